@@ -14,14 +14,14 @@ const batches = 200;
 const rounds = 15;
 const nowMs = 1_767_225_600_000;
 
-/** A case: what it does with one batch. */
+/** A benchmark case, which processes one batch per call. */
 interface Case {
   readonly name: string;
   run(reports: readonly Uint8Array[]): number | Promise<number>;
   readonly reports: readonly Uint8Array[];
 }
 
-/** What the cases compute goes here, so that no compiler can leave the work out. */
+/** Accumulates the results, so that the compiler cannot optimise the work away. */
 let sink = 0;
 
 const canonical = createReports(batchReports, nowMs, true);
@@ -30,7 +30,7 @@ const reader = new BatchReader(defaultRules);
 /** Reads every report as if it came for the first time. */
 const forgetful = new BatchReader(defaultRules, 0);
 const stored: WriteFate = { status: "stored", durability: "memory", copies: 1 };
-/** Stands still: no timer is ever due. */
+/** A frozen clock, whose timers never fire. */
 const clock: Clock = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
 const store = { write: async (fragments: readonly unknown[]) => fragments.map(() => stored) };
 const intake = new Intake({ store, clock });
@@ -72,7 +72,7 @@ const all: readonly Case[] = [
 ];
 const cases = all.filter(({ name }) => filter.test(name));
 
-/** The least that can be done with a report: checks its framing, sample by sample, and finds its host and time. */
+/** The minimum work for a report: checks its framing, sample by sample, and finds its host and timestamp. */
 function walk(report: Uint8Array): number {
   const view = new DataView(report.buffer, report.byteOffset, report.byteLength);
   let position = 0;
@@ -93,7 +93,7 @@ function walk(report: Uint8Array): number {
   return position === report.length && hostEnd > 0 && time > 0 ? 1 : 0;
 }
 
-/** The same reports, each pass a millisecond later, so that none repeats another. The times are theirs to change. */
+/** Changes the timestamps of the reports in place, by one millisecond per pass, so that they are not deduplicated. */
 function atAnotherTime(reports: readonly Uint8Array[]): readonly Uint8Array[] {
   passes = (passes + 1) % 500_000;
   for (const report of reports) {

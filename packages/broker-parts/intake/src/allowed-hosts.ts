@@ -1,7 +1,7 @@
 import type { ReadBatch } from "./batch.ts";
 import type { Rejection } from "./reason.ts";
 
-/** A batch without the reports of hosts that its sender may not report for, which are rejected. O(reports). */
+/** Rejects the reports of hosts that the sender may not report for, and returns the rest of the batch. O(reports). */
 export function keepHosts(batch: ReadBatch, mayReportFor: (hostId: string) => boolean): ReadBatch {
   const isKept = batch.fragments.map(({ hostId }) => mayReportFor(hostId));
   if (!isKept.includes(false)) return batch;

@@ -1,6 +1,6 @@
 import { BufferPool, freeBuffer } from "@mon/base";
 
-/** Bytes that are allocated at a time for small buffers. */
+/** Size of the blocks from which small buffers are allocated. */
 const blockBytes = 65_536;
 const partBytesMax = blockBytes / 8;
 /** Limits for free large buffers: their total size, and the size of one. */
@@ -8,9 +8,9 @@ const keptBytesMax = 8 * 1024 * 1024;
 const largestKeptBytes = 1024 * 1024;
 
 /**
- * Allocates small buffers as parts of larger blocks, which costs a fraction of an allocation each. A block is freed when none of
- * its parts is in use any more. Large buffers are used again: left to the collector, every 64 MB of them would begin a collection
- * of the whole heap.
+ * Allocates small buffers as slices of larger blocks, which is much cheaper than allocating each one. A block is freed when none
+ * of its slices is in use. Large buffers are reused: if they were left to the garbage collector, every 64 MB of them would
+ * trigger a full collection.
  */
 export class BatchBuffers {
   #block = new Uint8Array(0);
@@ -18,7 +18,7 @@ export class BatchBuffers {
   #lent: ArrayBuffer[] = [];
   readonly #pool = new BufferPool({ keptBytesMax, largestKeptBytes });
 
-  /** Allocates a buffer, with any content. */
+  /** Allocates a buffer without clearing it. */
   take(length: number): Uint8Array {
     if (length > partBytesMax) return new Uint8Array(this.#lend(length), 0, length);
     if (this.#position + length > this.#block.length) {
@@ -30,7 +30,7 @@ export class BatchBuffers {
     return this.#block.subarray(start, this.#position);
   }
 
-  /** The memory of the large buffers that were taken since the last call; undefined when there is none. */
+  /** Returns the large buffers that were allocated since the last call, or undefined if there are none. */
   takeLent(): readonly ArrayBuffer[] | undefined {
     const lent = this.#lent;
     if (lent.length === 0) return undefined;
@@ -46,7 +46,7 @@ export class BatchBuffers {
     }
   }
 
-  /** There are four sizes from one power of two to the next. */
+  /** Takes a large buffer from the pool. Its size is rounded up to one of four size classes per power of two. */
   #lend(length: number): ArrayBuffer {
     const step = 2 ** (29 - Math.clz32(length));
     const memory = this.#pool.take(Math.ceil(length / step) * step);

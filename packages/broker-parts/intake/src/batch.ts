@@ -21,55 +21,57 @@ import { MalformedError } from "./wire-reader.ts";
 
 /** The result of reading a batch: fragments to store, and rejections. */
 export interface ReadBatch {
-  /** One for each report that has at least one good sample. */
+  /** One fragment for each report that has at least one valid sample. */
   readonly fragments: Fragment[];
-  /** By fragment: the place of its report in the batch. */
+  /** For each fragment, the index of its report in the batch. */
   readonly reportIndexes: number[];
-  /** By fragment: how many samples it holds. */
+  /** For each fragment, its number of samples. */
   readonly sampleCounts: number[];
-  /** By fragment, and by sample in its bytes: the sample's place in the report. Absent when they are the same. */
+  /** For each fragment, the index in the report of each of its samples. An entry may be undefined if the indexes are the same. */
   readonly places: (readonly number[] | undefined)[];
   readonly rejections: Rejection[];
   /** Large buffers that hold fragments, for {@link BatchReader.release}; absent when there are none. */
   lentMemory?: readonly ArrayBuffer[];
-  /** Reports from the future while the clock is thought to be behind; absent when there are none. */
+  /** Reports with a future timestamp that may be retried, because this broker's clock may be behind. Absent if there are none. */
   refusals?: Refusal[];
-  /** Reports whose time came in another unit. */
+  /** Number of reports whose timestamp was not in milliseconds and was converted. */
   timestampsConverted: number;
 }
 
-/** The cache of hosts has one entry for so many bytes that layouts may take, within these limits. */
+/** Sizes the host cache: one entry per `layoutBytes` of the layout cache's budget, but at least `min` and at most `max`. */
 const cachedHosts = { layoutBytes: 512, min: 4_096, max: 65_536 } as const;
-/** Layouts of larger scrapes are not learned: each host has its own, and learning one costs as much as checking several reports. */
+/**
+ * Layouts of larger scrapes are not cached: each host has its own, and caching one costs as much as validating several reports.
+ */
 const scrapeBytesMax = 20_480;
 
-/** A report whose layout may be learned. */
+/** A report whose layout may be added to the cache. */
 interface LearnableReport {
-  /** All samples as sent, and nothing else. */
+  /** The encoded samples as they were sent, without the report's other fields. */
   readonly samples: Uint8Array;
   readonly host: KnownHost;
 }
 
-/** The last scrape of a batch that was checked part by part, and passed. */
+/** The most recent scrape in the batch that passed full validation. */
 interface CheckedScrape {
   readonly host: KnownHost;
   readonly checked: CheckedSamples;
-  /** Set up when the host has another report in the batch. */
+  /** Created when the same host has another report in the batch. */
   series?: RepeatedSeries | undefined;
 }
 
 /** A report whose host is valid, and whose samples have yet to be read. */
 interface SentReport extends LearnableReport, SentTimestamp {
-  /** As it was submitted. */
+  /** The report as it was submitted. */
   readonly report: Uint8Array | PlainReport;
 }
 
 /**
- * Reads batches of reports by one set of rules.
+ * Validates batches of reports against one set of rules, and converts the reports to fragments.
  *
- * Programs send the same list of series again and again. The first report of a layout is checked part by part. The layout is then
- * remembered, together with the way to its canonical bytes, and later reports are recognised by comparing words: only their host,
- * time and values need a check.
+ * Senders repeat the same list of series in every report. A layout is the encoded form of such a list without its values. The
+ * first report with a layout is validated field by field, and the layout is cached together with its mapping to canonical bytes.
+ * Later reports are matched against it word by word, so only their host, timestamp and values need validation.
  */
 export class BatchReader {
   readonly #rules: IntakeRules;
@@ -81,14 +83,14 @@ export class BatchReader {
   readonly #pool = new BatchBuffers();
   readonly #plainWriter = new PlainSampleWriter();
   readonly #hostText = new EncodeBuffer();
-  /** These four belong to the current batch. */
+  /** This field and the next three hold the state of the current batch. */
   #hasLazyIds = false;
   #lastScrape: CheckedScrape | undefined;
   #judge: TimeJudge | undefined;
-  /** Samples that the rest of the batch may have. */
+  /** Number of samples that the rest of the batch may contain. */
   #samplesLeft = 0;
 
-  /** @param layoutBytesMax - approximate memory for layouts, in bytes; 0 remembers none */
+  /** @param layoutBytesMax - approximate size of the layout cache, in bytes; 0 disables it */
   constructor(rules: IntakeRules, layoutBytesMax = 33_554_432) {
     this.#rules = rules;
     const ranges = new RangeRules(rules.ranges);
@@ -100,13 +102,13 @@ export class BatchReader {
   }
 
   /**
-   * Reads a batch. Malformed bytes and too many samples reject the whole batch, a bad host id or time its report, a bad sample
-   * only itself (R7).
+   * Reads a batch. Malformed bytes or too many samples reject the whole batch. An invalid host id or timestamp rejects its
+   * report, and an invalid sample rejects only that sample (R7).
    *
    * @param reports - encoded or as plain values; fragments may be views of the encoded bytes
-   * @param nowMs - the clock, in milliseconds since the Unix epoch
-   * @param judge - decides on times that the clock does not allow; absent when the clock is right
-   * @param hasLazyIds - for a caller that does not need the ids of fragments: they may then be computed when they are first read
+   * @param nowMs - the current time, in milliseconds since the Unix epoch
+   * @param judge - handles timestamps outside the accepted window; omit it to trust the clock
+   * @param hasLazyIds - whether fragment ids may be computed on first access, for callers that rarely need them
    */
   read(
     reports: readonly (Uint8Array | PlainReport)[],
@@ -123,7 +125,7 @@ export class BatchReader {
     return batch;
   }
 
-  /** Lets later batches use the memory of a batch's fragments. Optional; at most once for a batch. */
+  /** Lets later batches reuse the memory of a batch's fragments. Calling it is optional, but call it at most once per batch. */
   release({ lentMemory }: ReadBatch): void {
     if (lentMemory !== undefined) this.#pool.give(lentMemory);
   }
@@ -147,9 +149,13 @@ export class BatchReader {
     return batch;
   }
 
-  /** @returns samples sent, or −1 if the bytes are malformed: the last rejection says why */
+  /**
+   * Reads an encoded report.
+   *
+   * @returns the number of samples sent, or −1 if the bytes are malformed; the last rejection then says why
+   */
   #take(batch: ReadBatch, reportIndex: number, report: Uint8Array, nowMs: number): number {
-    // Programs write host and time first, and the length of a host id fits into one byte.
+    // Fast path: most encoders write the host id and the timestamp first, and the id's length fits into one byte.
     const time = 2 + report[1]!;
     const isPlain =
       report[0] === tag.hostId && time < 130 && time + 9 < report.length && report[time] === tag.timestampMs;
@@ -167,7 +173,7 @@ export class BatchReader {
     );
   }
 
-  /** @returns samples sent */
+  /** @returns the number of samples sent */
   #takePlain(batch: ReadBatch, reportIndex: number, report: PlainReport, nowMs: number): number {
     const { length } = report.samples;
     if (length > this.#samplesLeft) return length;
@@ -194,7 +200,11 @@ export class BatchReader {
     return this.#hosts.find(text.bytes, 0, text.length);
   }
 
-  /** Reads a report whose host is valid. @returns as {@link BatchReader.#take} */
+  /**
+   * Reads a report whose host id is valid.
+   *
+   * @returns the same as {@link BatchReader.#take}
+   */
   #takeSent(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
     const repeated = this.#takeRepeated(batch, reportIndex, sent, nowMs);
@@ -212,7 +222,11 @@ export class BatchReader {
     return known.samples;
   }
 
-  /** Reads a report if it has the same series as the last scrape of the batch. @returns samples sent; 0 if it has others */
+  /**
+   * Reads a report if it has the same series as the last scrape of the batch.
+   *
+   * @returns the number of samples sent, or 0 if the series differ
+   */
   #takeRepeated(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const last = this.#lastScrape;
     if (last?.host !== sent.host) return 0;
@@ -241,7 +255,11 @@ export class BatchReader {
     return series.samples;
   }
 
-  /** Reads a report with a new layout, and learns the layout. @returns as {@link BatchReader.#take} */
+  /**
+   * Reads a report whose layout is not cached, and caches the layout.
+   *
+   * @returns the same as {@link BatchReader.#take}
+   */
   #takeUnknown(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
     if (beginsWithInstance(samples)) return this.#takeScrape(batch, reportIndex, sent, nowMs);
@@ -257,10 +275,11 @@ export class BatchReader {
   }
 
   /**
-   * Reads a scrape without a scan, which would fail only at its end, where series such as `up` are out of order. Senders cut scrapes
-   * at any place, so a layout is learned only when the host's last scrape had the same size.
+   * Reads a Prometheus scrape. It skips the fast scan, which would fail only at the end, where series such as `up` are out of
+   * order. Senders split scrapes at arbitrary points, so the layout is cached only if the host's previous scrape had the same
+   * size.
    *
-   * @returns as {@link BatchReader.#take}
+   * @returns the same as {@link BatchReader.#take}
    */
   #takeScrape(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
@@ -279,10 +298,10 @@ export class BatchReader {
   }
 
   /**
-   * Reads any report, part by part.
+   * The slow path: validates any report field by field.
    *
-   * @param host - given if the layout may be learned
-   * @returns as {@link BatchReader.#take}
+   * @param host - given if the layout may be cached
+   * @returns the same as {@link BatchReader.#take}
    */
   #takeIrregular(
     batch: ReadBatch,
@@ -303,13 +322,13 @@ export class BatchReader {
       batch.rejections.push(rejection(reportIndex, "", "malformed", "", error.message));
       return -1;
     }
-    // Host and time may come again behind the first samples.
+    // The layout is not cached if the report repeats its host or timestamp among the samples, or has a `time` field.
     const { fields, time } = cleaned.header;
     const isLearnable = host !== undefined && fields === 2 && time === undefined;
     return this.#takeCleaned(batch, reportIndex, cleaned, nowMs, isLearnable ? { samples, host } : undefined);
   }
 
-  /** @returns as {@link BatchReader.#take} */
+  /** @returns the same as {@link BatchReader.#take} */
   #takeCleaned(
     batch: ReadBatch,
     reportIndex: number,
@@ -341,7 +360,7 @@ export class BatchReader {
     const known = checked && this.#learn(checked, learnable.host);
     this.#words.put(bytes);
     const made = { layout: known?.layout, samples: places.length, places };
-    // A host without an entry has an invalid id, which is a fault of the report.
+    // `host` is undefined only for an invalid host id, and such a report was rejected above.
     this.#push(batch, reportIndex, host!, timestampMs, bytes, made);
     return samplesSent;
   }
@@ -353,7 +372,7 @@ export class BatchReader {
     return this.#layouts.at(slot);
   }
 
-  /** The canonical bytes of samples that were sent in another order. Leaves them in the word buffer, too. */
+  /** Returns the canonical bytes of samples that were sent in another order, and also copies them to the word buffer. */
   #canonical(known: KnownLayout, samples: Uint8Array): Uint8Array {
     const bytes = this.#pool.take(known.layout.length);
     known.writeCanonical(samples, bytes);
@@ -361,7 +380,7 @@ export class BatchReader {
     return bytes;
   }
 
-  /** Adds a fragment, whose bytes are also in the word buffer. */
+  /** Adds a fragment to the batch. Its bytes must already be in the word buffer, from which its id is hashed. */
   #push(
     batch: ReadBatch,
     reportIndex: number,
@@ -386,10 +405,10 @@ export class BatchReader {
     );
   }
 
-  /** As {@link BatchReader.#takeTime}, and faster for times that need no conversion. */
+  /** The same as {@link BatchReader.#takeTime}, with a fast path for timestamps that need no conversion. */
   #takeSentTime(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number | undefined {
     const timestampMs = sent.timestampHigh * 2 ** 32 + sent.timestampLow;
-    // Milliseconds without doubt, and in the window.
+    // The timestamp is unambiguously in milliseconds, and inside the accepted window.
     if (
       timestampMs >= 1e11 &&
       timestampMs < 1e14 &&
@@ -400,7 +419,7 @@ export class BatchReader {
     return this.#takeTime(batch, reportIndex, sent.host.hostId, sent, nowMs);
   }
 
-  /** The report's time; undefined when it is not taken for its time. */
+  /** Returns the report's timestamp. If the timestamp is not accepted, records a rejection or refusal and returns undefined. */
   #takeTime(
     batch: ReadBatch,
     reportIndex: number,
@@ -452,7 +471,7 @@ function rejection(
   return { reportIndex, hostId, name: "", reason, field: field === "" ? path : `${path}.${field}`, message };
 }
 
-/** A batch that is rejected as a whole. */
+/** Creates the result for a batch that is rejected as a whole. */
 function refused(cause: Rejection): ReadBatch {
   const batch = emptyBatch();
   batch.rejections.push(cause);

@@ -5,17 +5,17 @@ import { type PendingWrite, WriteQueue } from "./write-queue.ts";
 
 /** How fragments are gathered into flushes. */
 export interface BatcherOptions {
-  /** Fragments a flush, at least 1. Default 500. */
+  /** Maximum number of fragments in a flush, at least 1. Default 500. */
   readonly batchReportsMax: number;
-  /** Bytes a flush, at least 1; a larger fragment is flushed alone. Default 1 MiB. */
+  /** Maximum size of a flush in bytes, at least 1. A larger fragment is flushed alone. Default 1 MiB. */
   readonly batchBytesMax: number;
-  /** Flushes under way at a time, at least 1; one that timed out counts until the store has answered. Default 2. */
+  /** Maximum number of concurrent flushes, at least 1. A flush that timed out counts until the store responds. Default 2. */
   readonly flushesInFlightMax: number;
-  /** How long a flush waits for more fragments while the store is idle, in milliseconds. Default 0: not at all. */
+  /** How long a flush waits for more fragments while the store is idle, in milliseconds. Default 0, which flushes at once. */
   readonly lingerMs: number;
   /**
-   * How long a flush may take before its fragments are refused, in milliseconds, at least 1. Default 5,000. Fragments that
-   * have waited for a flush as long, beyond `lingerMs`, are refused too: so every fragment gets an answer when flushes hang.
+   * How long a flush may take before its fragments are refused, in milliseconds, at least 1. Default 5,000. Queued fragments are
+   * refused after this time plus `lingerMs`, so every fragment gets a result even if flushes hang.
    */
   readonly flushTimeoutMs: number;
 }
@@ -32,26 +32,26 @@ export const defaultBatcherOptions: BatcherOptions = Object.freeze({
 /** The longest delay of a timer in Node.js. */
 const timerMsMax = 2 ** 31 - 1;
 
-/** Writes a flush. */
+/** Writes the fragments of one flush, and returns a result for each. */
 export type Write = (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
 
 /**
- * Gathers fragments into flushes. While the store is idle, fragments are written at once; those that arrive during a flush
- * form the next one. The caller bounds the queue by what it adds, see {@link ByteBudget}.
+ * Gathers fragments into flushes. While the store is idle, fragments are written at once; those that arrive during a flush form
+ * the next one. The queue has no limit of its own, so the caller must limit what it adds; see {@link ByteBudget}.
  */
 export class Batcher {
   readonly #write: Write;
   readonly #clock: Clock;
   #options: BatcherOptions;
   readonly #queue = new WriteQueue();
-  /** Refuses fragments that have waited too long; set while any wait. */
+  /** Refuses fragments that have been queued too long. It is set while the queue is not empty. */
   #waitTimer: Timer | undefined;
   #inFlight = 0;
   #lingerTimer: Timer | undefined;
   #hasLingered = false;
   #drained: (() => void)[] = [];
 
-  /** @throws {RangeError} that names the option and the value it got */
+  /** @throws {RangeError} if an option is out of range */
   constructor(write: Write, clock: Clock, options: BatcherOptions) {
     assertOptions(options);
     this.#write = write;
@@ -59,7 +59,11 @@ export class Batcher {
     this.#options = options;
   }
 
-  /** Uses other options, also for fragments that wait. @throws {RangeError} as the constructor; then nothing has changed */
+  /**
+   * Changes the options, also for fragments that are already queued.
+   *
+   * @throws {RangeError} if an option is out of range; the old options then stay in effect
+   */
   configure(options: BatcherOptions): void {
     assertOptions(options);
     this.#options = options;
@@ -75,7 +79,7 @@ export class Batcher {
     return Math.min(this.#options.lingerMs + this.#options.flushTimeoutMs, timerMsMax);
   }
 
-  /** Fragments that wait for a flush. */
+  /** Number of fragments that wait for a flush. */
   get queued(): number {
     return this.#queue.length;
   }
@@ -90,7 +94,7 @@ export class Batcher {
     this.#pump();
   }
 
-  /** Flushes what waits, without lingering, and resolves when nothing is under way. */
+  /** Flushes the queue without lingering, and resolves when no flush is in flight. */
   async drain(): Promise<void> {
     this.#hasLingered = true;
     this.#pump();
@@ -103,7 +107,7 @@ export class Batcher {
       void this.#flush(this.#take(this.#options.batchReportsMax, this.#options.batchBytesMax));
     }
     if (this.queued > 0)
-      this.#waitTimer ??= this.#clock.setTimeout(() => this.#refuseLate(), this.#waitMsMax);
+      this.#waitTimer ??= this.#clock.setTimeout(() => this.#refuseExpired(), this.#waitMsMax);
     if (this.queued > 0 || this.#inFlight > 0) return;
     this.#waitTimer?.cancel();
     this.#waitTimer = undefined;
@@ -111,7 +115,9 @@ export class Batcher {
     for (const resolve of this.#drained.splice(0)) resolve();
   }
 
-  /** Whether the next flush is full, has lingered, or need not. */
+  /**
+   * Whether to flush now: the next flush is full, `lingerMs` has passed, or lingering is off. Otherwise starts the linger timer.
+   */
   #isFlushDue(): boolean {
     const { lingerMs, batchReportsMax, batchBytesMax } = this.#options;
     const isFull = this.queued >= batchReportsMax || this.#queue.bytes >= batchBytesMax;
@@ -131,8 +137,8 @@ export class Batcher {
     return taken;
   }
 
-  /** Refuses what has waited too long, and sets the timer for the next in the queue. */
-  #refuseLate(): void {
+  /** Refuses the fragments that have been queued too long, and sets the timer for the oldest remaining one. */
+  #refuseExpired(): void {
     this.#waitTimer = undefined;
     const fate = retry(`the store had no room for another flush within ${this.#waitMsMax} ms`);
     let waitedMs = this.#waitedMs();
@@ -141,10 +147,10 @@ export class Batcher {
       waitedMs = this.#waitedMs();
     }
     if (waitedMs !== undefined)
-      this.#waitTimer ??= this.#clock.setTimeout(() => this.#refuseLate(), this.#waitMsMax - waitedMs);
+      this.#waitTimer ??= this.#clock.setTimeout(() => this.#refuseExpired(), this.#waitMsMax - waitedMs);
   }
 
-  /** How long the first in the queue has waited. If the clock is set back, it waits at most twice as long. */
+  /** How long the oldest queued fragment has waited. If the clock is set back, it waits at most twice the limit. */
   #waitedMs(): number | undefined {
     const { firstSinceMs } = this.#queue;
     return firstSinceMs === undefined ? undefined : Math.abs(monotonicNow(this.#clock) - firstSinceMs);
@@ -153,16 +159,16 @@ export class Batcher {
   async #flush(writes: readonly PendingWrite[]): Promise<void> {
     this.#inFlight++;
     const written = this.#written(writes);
-    const fates = await this.#inTime(writes, written);
+    const fates = await this.#withTimeout(writes, written);
     for (let i = 0; i < writes.length; i++) writes[i]!.landed(fates[i]!);
-    // A flush that timed out still counts as under way: otherwise a store that hangs would collect more and more of them.
+    // A flush that timed out keeps its slot. Otherwise flushes would pile up on a store that hangs.
     await written;
     this.#inFlight--;
     this.#pump();
   }
 
-  /** The fates; after `flushTimeoutMs` without an answer, all are to be retried. */
-  async #inTime(
+  /** Returns the store's results, or `retry` for every fragment if the store does not respond within `flushTimeoutMs`. */
+  async #withTimeout(
     writes: readonly PendingWrite[],
     written: Promise<readonly WriteFate[]>,
   ): Promise<readonly WriteFate[]> {
@@ -179,7 +185,7 @@ export class Batcher {
     return fates;
   }
 
-  /** Never rejects: an error becomes the fate of all fragments. */
+  /** Writes a flush. Never rejects: an error becomes a `retry` result for every fragment. */
   async #written(writes: readonly PendingWrite[]): Promise<readonly WriteFate[]> {
     try {
       const fates = await this.#write(writes.map(({ fragment }) => fragment));

@@ -1,4 +1,4 @@
-/** A request that waits for room. */
+/** A request that waits for bytes to be released. */
 interface Waiter {
   readonly bytes: number;
   /** Set for a request that holds bytes already and waits for more. */
@@ -6,14 +6,12 @@ interface Waiter {
   readonly admit: () => void;
 }
 
-/**
- * A bound on the bytes under way. Requests beyond it wait in order, so that small ones cannot starve a large one.
- */
+/** Limits the bytes in flight. Requests over the limit wait in FIFO order, so that small ones cannot starve a large one. */
 export class ByteBudget {
   #max = 1;
   #used = 0;
-  readonly #line = new Set<Waiter>();
-  /** The one request that may exceed the bound; see {@link tryGrow}. */
+  readonly #waiters = new Set<Waiter>();
+  /** The one request that may exceed the limit; see {@link tryGrow}. */
   #exempt: object | undefined;
 
   /** @param max - bytes; at least 1 */
@@ -21,41 +19,41 @@ export class ByteBudget {
     this.resize(max);
   }
 
-  /** The bound, in bytes. */
+  /** The limit, in bytes. */
   get max(): number {
     return this.#max;
   }
 
-  /** Sets another bound. Bytes that are under way stay so. */
+  /** Changes the limit. Bytes that are already acquired are not affected. */
   resize(max: number): void {
     if (!(max >= 1)) throw new RangeError(`expected a budget of at least 1 byte, got ${max}`);
     this.#max = max;
     this.#admitWaiting();
   }
 
-  /** Bytes under way. */
+  /** Bytes that are acquired and not yet released. */
   get used(): number {
     return this.#used;
   }
 
-  /** Requests that wait for room. */
+  /** Number of waiting requests. */
   get waiting(): number {
-    return this.#line.size;
+    return this.#waiters.size;
   }
 
   /**
-   * Takes `bytes` if there is room and no request waits. A request for more than the whole budget succeeds when nothing else is
-   * under way, as it could never pass otherwise.
+   * Acquires `bytes` if they fit and no request is waiting. A request for more than the whole budget succeeds when the budget is
+   * unused, because it could never succeed otherwise.
    */
   tryAcquire(bytes: number): boolean {
-    if (this.#line.size > 0 || !this.#fits(bytes)) return false;
+    if (this.#waiters.size > 0 || !this.#fits(bytes)) return false;
     this.#used += bytes;
     return true;
   }
 
   /**
-   * As {@link tryAcquire}, for a request that holds bytes and needs more to finish. If such requests filled the budget, they would
-   * wait for each other forever. One of them at a time may therefore exceed the bound, until it calls {@link finish}.
+   * Like {@link tryAcquire}, for a request that holds bytes and needs more to finish. If such requests filled the budget, they
+   * would deadlock. One of them at a time may therefore exceed the limit, until it calls {@link finish}.
    *
    * @param holder - identifies the request
    */
@@ -67,10 +65,13 @@ export class ByteBudget {
     return true;
   }
 
-  /** Ends a request that has called {@link tryGrow}. If it was allowed to exceed the bound, the next one that waits is. */
+  /**
+   * Ends a request that has called {@link tryGrow}. If it was allowed to exceed the limit, that right passes to the next such
+   * waiter.
+   */
   finish(holder: object): void {
     if (this.#exempt !== holder) return;
-    const next = [...this.#line].find((waiter) => waiter.holder !== undefined);
+    const next = [...this.#waiters].find((waiter) => waiter.holder !== undefined);
     this.#exempt = next?.holder;
     if (next !== undefined) this.#admit(next);
     this.#admitWaiting();
@@ -87,7 +88,7 @@ export class ByteBudget {
     if (holder === undefined ? this.tryAcquire(bytes) : this.tryGrow(bytes, holder)) return;
     await new Promise<void>((resolve, reject) => {
       const abort = (): void => {
-        this.#line.delete(waiter);
+        this.#waiters.delete(waiter);
         this.#admitWaiting();
         reject(signal.reason);
       };
@@ -100,7 +101,7 @@ export class ByteBudget {
         },
       };
       signal.addEventListener("abort", abort, { once: true });
-      this.#line.add(waiter);
+      this.#waiters.add(waiter);
     });
   }
 
@@ -115,14 +116,14 @@ export class ByteBudget {
   }
 
   #admitWaiting(): void {
-    for (const waiter of this.#line) {
+    for (const waiter of this.#waiters) {
       if (!this.#fits(waiter.bytes)) return;
       this.#admit(waiter);
     }
   }
 
   #admit(waiter: Waiter): void {
-    this.#line.delete(waiter);
+    this.#waiters.delete(waiter);
     this.#used += waiter.bytes;
     waiter.admit();
   }

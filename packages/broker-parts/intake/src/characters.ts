@@ -1,4 +1,4 @@
-/** Classes of a byte; a bit each. */
+/** Character classes, one bit each: whether a byte may be the first or a later character of each kind of name. */
 const hostFirst = 1;
 const hostRest = 2;
 const nameFirst = 4;
@@ -25,7 +25,7 @@ function mark(range: string, bits: number): void {
 
 const underscore = 0x5f;
 
-/** Bytes that a host id may have. */
+/** Maximum length of a host id. */
 export const hostIdBytesMax = 128;
 
 /** Whether bytes are a host id: `[A-Za-z0-9][A-Za-z0-9._-]{0,127}`. */
@@ -34,22 +34,22 @@ export function isHostId(bytes: Uint8Array, start: number, end: number): boolean
 }
 
 /**
- * Whether bytes are a metric's name, but for its length: `[a-zA-Z_:][a-zA-Z0-9_:]*`.
+ * Whether the bytes are a valid metric name: `[a-zA-Z_:][a-zA-Z0-9_:]*`. The length is not checked.
  *
- * @param checked - so many of the first bytes are known to begin a name
+ * @param checked - the length of a prefix that is already known to be valid
  */
 export function isMetricName(bytes: Uint8Array, start: number, end: number, checked = 0): boolean {
   if (checked === 0) return isWord(bytes, start, end, nameFirst, nameRest);
   return start + checked === end || isWord(bytes, start + checked, end, nameRest, nameRest);
 }
 
-/** Whether bytes are a label's name, but for its length: `[a-zA-Z_][a-zA-Z0-9_]*`, not beginning with `__`. */
+/** Whether the bytes are a valid label name: `[a-zA-Z_][a-zA-Z0-9_]*`, not beginning with `__`. The length is not checked. */
 export function isLabelName(bytes: Uint8Array, start: number, end: number): boolean {
   if (bytes[start] === underscore && bytes[start + 1] === underscore && end - start > 1) return false;
   return isWord(bytes, start, end, labelFirst, labelRest);
 }
 
-/** Whether bytes are a name as OpenTelemetry has them, of a metric or an attribute: `[a-zA-Z][a-zA-Z0-9_./-]*`. */
+/** Whether the bytes are a valid OpenTelemetry metric or attribute name: `[a-zA-Z][a-zA-Z0-9_./-]*`. */
 export function isOpenTelemetryName(bytes: Uint8Array, start: number, end: number): boolean {
   return isWord(bytes, start, end, otelFirst, otelRest);
 }
@@ -60,9 +60,7 @@ function isWord(bytes: Uint8Array, start: number, end: number, first: number, re
   return true;
 }
 
-/**
- * Whether two texts in `bytes` are equal. Compares from the end, as names in one report often have the same beginning.
- */
+/** Whether two ranges of `bytes` are equal. Compares from the end, because names in one report often share a prefix. */
 export function isSameText(
   bytes: Uint8Array,
   startA: number,
@@ -77,7 +75,7 @@ export function isSameText(
   return true;
 }
 
-/** Text of bytes that are known to be ASCII. */
+/** Decodes bytes that are known to be ASCII. */
 export function asciiText(bytes: Uint8Array, start: number, end: number): string {
   let text = "";
   for (let i = start; i < end; i++) text += String.fromCharCode(bytes[i]!);
@@ -86,7 +84,7 @@ export function asciiText(bytes: Uint8Array, start: number, end: number): string
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Text of bytes; what is not UTF-8 becomes U+FFFD. */
+/** Decodes UTF-8. Invalid sequences become U+FFFD. */
 export function utf8Text(bytes: Uint8Array, start: number, end: number): string {
   for (let i = start; i < end; i++) if (bytes[i]! >= 0x80) return decoder.decode(bytes.subarray(start, end));
   return asciiText(bytes, start, end);
@@ -103,7 +101,7 @@ export function isUtf8(bytes: Uint8Array, start: number, end: number): boolean {
     strictDecoder.decode(bytes.subarray(i, end));
     return true;
   } catch {
-    // The decoder throws for nothing else: that is its answer.
+    // The decoder throws only for invalid UTF-8.
     return false;
   }
 }

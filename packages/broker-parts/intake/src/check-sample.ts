@@ -6,13 +6,14 @@ import { acceptsUtf8, labelNameAction, metricNameAction } from "./name-rules.ts"
 import { type IntakeRules, isInRange, type RangeRule } from "./rules.ts";
 import type { SentLabel, SentSample } from "./sent-sample.ts";
 
-/** Text for a reply, cut to 128 characters; what is not UTF-8 becomes U+FFFD. */
+/** Decodes bytes for an error message, truncated to 128 characters. Invalid UTF-8 becomes U+FFFD. */
 export function quotable(bytes: Uint8Array, start: number, end: number): string {
   return utf8Text(bytes, start, Math.min(end, start + 512)).slice(0, 128);
 }
 
 /**
- * Checks the texts and the kind of a sample in `bytes`. A name that will be translated passes here: check the result again.
+ * Validates the name, the labels and the kind of a sample in `bytes`. A name that will be translated passes, so call this again
+ * after the translation.
  */
 export function checkTexts(
   bytes: Uint8Array,
@@ -94,7 +95,7 @@ function checkKind({ kind }: SentSample): SampleFault | undefined {
   return { reason: "kind_invalid", field: ".kind", message: `expected a kind of 0, 1 or 2, got ${kind}` };
 }
 
-/** The value of a sample in `bytes`; a NaN without its payload. */
+/** Returns the value of a sample in `bytes`. A NaN loses its payload. */
 export function sampleValue(bytes: Uint8Array, { valueStart }: SentSample): number {
   return valueStart < 0 ? 0 : doubleAt(bytes, valueStart);
 }

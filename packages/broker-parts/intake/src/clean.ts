@@ -18,16 +18,16 @@ import { Translator } from "./translate.ts";
 import { WireReader } from "./wire-reader.ts";
 import { writeSample } from "./write-sample.ts";
 
-/** The good samples of a report, and the faults of the rest. */
+/** The valid samples of a report, and the reasons why the others were rejected. */
 export interface CleanedReport {
   readonly header: SentHeader;
   /** The bytes that the header refers to; valid until the next report is cleaned. */
   readonly headerBytes: Uint8Array;
-  /** Samples sent. A report with too many is not read to its end, and this is a lower bound. */
+  /** Number of samples sent. It is a lower bound if the report has too many, because reading then stops early. */
   readonly samplesSent: number;
-  /** The canonical bytes of the good samples; empty if there are none. */
+  /** The canonical bytes of the valid samples; empty if there are none. */
   readonly bytes: Uint8Array;
-  /** By sample in the canonical bytes: its place in the report. */
+  /** For each sample in the canonical bytes, its index in the report. */
   readonly places: readonly number[];
   readonly faults: readonly Fault[];
 }
@@ -40,9 +40,8 @@ const noSamples: Fault = {
 };
 
 /**
- * Checks reports part by part, and encodes their good samples canonically. It reads encoded reports in any way that the wire
- * format allows, and plain values. Samples that are canonical already are copied, the others encoded one by one, and all are
- * sorted.
+ * Validates reports field by field, and encodes their valid samples canonically. It accepts plain values and any encoding that
+ * Protobuf allows. Samples that are already canonical are copied, the others are re-encoded, and all are then sorted.
  */
 export class ReportCleaner {
   readonly #rules: IntakeRules;
@@ -53,15 +52,15 @@ export class ReportCleaner {
   readonly #translator: Translator;
   readonly #buffer = new EncodeBuffer();
   readonly #sample = new SentSample();
-  /** By place in the report: where the canonical field of the sample begins in the buffer; −1 for one with a fault. */
+  /** For each sample of the report, the offset of its canonical field in the buffer, or −1 if the sample is invalid. */
   readonly #starts: number[] = [];
   readonly #ends: number[] = [];
-  /** By place: whether the sample is known to come after the one before it in canonical order. */
+  /** For each sample of the report, whether it is known to sort after the previous one. */
   readonly #ascends: boolean[] = [];
-  /** The order of the last report without a fault: a program sends its series in the same order each time. */
+  /** The sort order of the last fully valid report. It is tried first, because senders keep the order of their series. */
   #order: readonly number[] = [];
 
-  /** @param pool - for the canonical bytes */
+  /** @param pool - allocates the canonical bytes */
   constructor(rules: IntakeRules, ranges: RangeRules, pool: BatchBuffers) {
     this.#pool = pool;
     this.#rules = rules;
@@ -71,8 +70,8 @@ export class ReportCleaner {
   }
 
   /**
-   * Cleans an encoded report. O(n log n). Creates no object for a canonical sample, and no string for a good one that has
-   * Prometheus's names.
+   * Cleans an encoded report. O(n log n). It allocates no object for a canonical sample, and no string for a valid sample whose
+   * names need no translation.
    *
    * @param samplesMax - a report with more is not read to its end, and none of its samples is kept
    * @throws {MalformedError} when the bytes are not a Protobuf message
@@ -82,7 +81,11 @@ export class ReportCleaner {
     return this.#cleanFields(report, createHeader(), samplesMax);
   }
 
-  /** As {@link clean}, for a report of plain values. @param samples - the same ones as fields */
+  /**
+   * Like {@link clean}, for a report of plain values.
+   *
+   * @param samples - the report's samples, encoded as Protobuf fields
+   */
   cleanPlain(report: PlainReport, samples: Uint8Array, samplesMax: number): CleanedReport {
     const buffer = this.#buffer;
     buffer.put(samples);
@@ -101,9 +104,9 @@ export class ReportCleaner {
   }
 
   /**
-   * @param fields - of a report; the buffer begins with a copy
-   * @param headerFaults - what is known to be wrong with the whole report
-   * @param found - the same of its samples
+   * @param fields - the encoded fields of a report; the buffer must begin with a copy of them
+   * @param headerFaults - faults of the whole report that the caller has already found
+   * @param found - faults of single samples that the caller has already found
    */
   #cleanFields(
     fields: Uint8Array,
@@ -147,7 +150,7 @@ export class ReportCleaner {
     return this.#conclude(header, samples, faults, [...headerFaults, typeFault]);
   }
 
-  /** @param headerFaults - what is wrong with the whole report, its host id aside */
+  /** @param headerFaults - faults of the whole report; the host id is checked here */
   #conclude(
     header: SentHeader,
     samplesSent: number,
@@ -201,7 +204,10 @@ export class ReportCleaner {
     return undefined;
   }
 
-  /** The places of the samples in canonical order. Of a series that was sent twice the first stays, the others are faults. */
+  /**
+   * Returns the indexes of the valid samples in canonical order. If a series was sent twice, the first sample is kept and the
+   * later ones are added to `faults`, unless `exactRepeats` allows them.
+   */
   #inOrder(samples: number, faults: Fault[]): readonly number[] {
     const { bytes, view } = this.#buffer;
     const starts = this.#starts;
@@ -246,7 +252,7 @@ export class ReportCleaner {
     return places.filter(isNext);
   }
 
-  /** Joins the canonical fields. */
+  /** Concatenates the canonical fields of the samples, in the given order. */
   #gather(places: readonly number[]): Uint8Array {
     const buffer = this.#buffer;
     const start = buffer.length;
@@ -267,7 +273,11 @@ function tooLong(header: SentHeader, headerBytes: Uint8Array, samplesSent: numbe
   return { header, headerBytes, samplesSent, bytes: headerBytes.subarray(0, 0), places: [], faults: [] };
 }
 
-/** Writes a time into a header as it is on the wire. @returns the fault of a time that the wire cannot have */
+/**
+ * Copies a plain report's timestamp into the header.
+ *
+ * @returns a fault if the timestamp is not an unsigned 64-bit integer
+ */
 function placeTime(report: PlainReport, header: SentHeader): Fault | undefined {
   const timestamp = wireTimestampOf(report);
   if (timestamp === undefined) {
@@ -278,7 +288,11 @@ function placeTime(report: PlainReport, header: SentHeader): Fault | undefined {
   return undefined;
 }
 
-/** The samples of a report, for their layout to be learned; undefined for one with a fault or a repeat. @param sent - nothing but its samples */
+/**
+ * Returns what the layout cache needs of a report, or undefined if the report has a fault or a duplicate sample.
+ *
+ * @param sent - the report's encoded samples, without its other fields
+ */
 export function checkedSamplesOf(
   { bytes, places, faults, samplesSent }: CleanedReport,
   sent: Uint8Array,

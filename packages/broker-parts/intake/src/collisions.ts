@@ -5,30 +5,30 @@ import type { Rejection } from "./reason.ts";
 /** Samples that had the same series and timestamp, and different values. Only one of them is kept. */
 export interface Collision {
   readonly hostId: string;
-  /** The series as a selector, or its name; cut to 200 characters. */
+  /** The series as a selector, or only its name, truncated to 200 characters. */
   readonly series: string;
   /** The two values; absent when both samples were in one request. */
   readonly values?: readonly [number, number];
 }
 
-/** Samples that are remembered: those of about 13 seconds at the full rate. */
+/** Number of remembered samples, which covers about 13 seconds at the maximum rate of comparison. */
 const slots = 262_144;
-/** Fragments are compared at about this rate, which takes a few milliseconds a second, and never at more than twice of it. */
+/** Target rate at which fragments are compared. It costs a few milliseconds per second, and the hard limit is twice this rate. */
 const bytesPerSecond = 2_000_000;
 const seriesLengthMax = 200;
 
 /**
- * Notices samples that collide. Stores keep the greater value without telling anyone (R4), so this remembers a hash of the series and
- * timestamp of recent samples, with their values.
+ * Detects samples with the same series and timestamp but different values. Stores silently keep the greater value (R4), so this
+ * class remembers a hash of the series and timestamp of recent samples, with their values.
  *
  * Under load it compares only a share of the fragments. The share is chosen by host and timestamp, so colliding fragments are chosen
  * together. The count is then a lower bound, and senders that keep colliding are still noticed.
  */
 export class Collisions {
   readonly #monotonicNow: () => number;
-  /** By slot: two hashes of the sample's identity. */
+  /** For each slot, two hashes of the sample's series and timestamp. */
   readonly #keys = new Int32Array(2 * slots);
-  /** By slot: the first value, or NaN once its collision is counted. */
+  /** For each slot, the first value seen, or NaN once a collision with it has been counted. */
   readonly #values = new Float64Array(slots);
   /** The state of both hashes while a sample is read. */
   readonly #hashes = new Int32Array(2);
@@ -143,7 +143,7 @@ export class Collisions {
     hashes[1] = mixSecond(hashes[1]!, word);
   }
 
-  /** Counts a collision, also one that a protocol has found itself. */
+  /** Counts a collision. Protocols also call this for collisions that they detect themselves. */
   add(collision: Collision): void {
     this.#count++;
     this.#last = { collision, atMs: this.#monotonicNow() };

@@ -1,6 +1,9 @@
 import type { UnitRule } from "./rules.ts";
 
-/** By unit: what OpenTelemetry's conventions measure in it. Units in braces are left out: no name has them. */
+/**
+ * The metrics of OpenTelemetry's semantic conventions, by unit. Units in braces are omitted, because they add no suffix to a
+ * name.
+ */
 const metrics = {
   "1": ["system.*.utilization", "process.cpu.utilization"],
   s: ["system.uptime", "system.cpu.time", "system.disk.*_time", "process.uptime", "process.cpu.time"],
@@ -28,7 +31,7 @@ const metrics = {
 };
 
 /**
- * The units of OpenTelemetry's own metrics of systems and processes.
+ * The units of the system and process metrics in OpenTelemetry's semantic conventions.
  *
  * @see https://opentelemetry.io/docs/specs/semconv/system/
  */

@@ -2,25 +2,25 @@ import type { ReadBatch } from "./batch.ts";
 import type { Outcome } from "./outcome.ts";
 import type { Reason } from "./reason.ts";
 
-/** What an intake has done since it was made. Numbers only rise. */
+/** Monotonic counters of what an intake has processed since it was created. */
 export interface IntakeCounters {
-  /** Batches that got an outcome. */
+  /** Batches that were completed, with any outcome. */
   batches: number;
   /** Reports stored, repeats included. */
   reports: number;
   /** Samples stored, repeats included. */
   samples: number;
-  /** Reports that were answered without a write of their own. */
+  /** Duplicate reports that needed no write of their own. */
   reportsRepeated: number;
-  /** Reports refused for now. */
+  /** Reports that were refused with a retryable error. */
   reportsRefused: number;
-  /** Reports whose time came in another unit. */
+  /** Reports whose timestamp was not in milliseconds and was converted. */
   timestampsConverted: number;
   /** Rejections by reason. */
   readonly rejections: Map<Reason, number>;
 }
 
-/** Counters at zero. */
+/** Creates counters that are all zero. */
 export function createCounters(): IntakeCounters {
   return {
     batches: 0,
@@ -33,7 +33,7 @@ export function createCounters(): IntakeCounters {
   };
 }
 
-/** Counts a batch that got its outcome. */
+/** Adds the outcome of a batch to the counters. */
 export function countOutcome(
   counters: IntakeCounters,
   { timestampsConverted }: Pick<ReadBatch, "timestampsConverted">,

@@ -1,74 +1,77 @@
 import type { Fragment, WriteFate } from "@mon/store";
 import { hostHash } from "@mon/store/driver";
-import type { FateListener } from "./submission.ts";
+import type { WriteListener } from "./submission.ts";
 
-/** A repeat that waits for the fate of the fragment that it repeats. */
+/** A duplicate that waits for the write result of the original fragment. */
 interface Waiting {
-  readonly listener: FateListener;
+  readonly listener: WriteListener;
   readonly index: number;
 }
 
-/** Memory that a fragment takes here at most, in bytes: its columns and its share of the table. */
+/** Maximum memory per remembered fragment, in bytes: its columns and its share of the hash table. */
 const entryBytes = 64;
-/** The handle of no fragment. */
+/** The handle that means "not found". */
 const none = -1;
 
 /**
- * Recognises repeated fragments by (host, instant, id), so that they need no second write (R9). It only saves work: the store
- * is correct without it. Fragments are kept in two generations. When the younger is full, the older is forgotten, so at least
- * half of the memory is always in use.
+ * Recognises duplicate fragments by (host, timestamp, id), so that they need no second write (R9). It only saves work: the store
+ * is correct without it. Fragments are kept in two generations. When the newer one is full, the older one is dropped, so at least
+ * half of the memory stays in use.
  *
  * Each fragment gets a handle, a number that is never reused.
  */
 export class Deduplicator {
   readonly #perGeneration: number;
-  #young: Generation;
-  #old: Generation;
-  /** By handle: the repeats of a fragment whose fate is not known yet. They outlive the fragment's generation. */
+  #current: Generation;
+  #previous: Generation;
+  /**
+   * Duplicates that wait for a write result, by the original's handle. They are kept even if the original's generation is
+   * dropped.
+   */
   readonly #waiting = new Map<number, Waiting[]>();
 
   /** @param bytesMax - approximate memory, in bytes; less than 128 turns deduplication off */
   constructor(bytesMax: number) {
     this.#perGeneration = Math.floor(bytesMax / entryBytes / 2);
-    this.#young = new Generation(0, this.#perGeneration);
-    this.#old = this.#young;
+    this.#current = new Generation(0, this.#perGeneration);
+    this.#previous = this.#current;
   }
 
   /** The handle of a fragment seen before, or −1. O(1). */
   find(fragment: Fragment, hash: number = hashOf(fragment)): number {
-    const handle = this.#young.find(fragment, hash);
-    return handle !== none || this.#old === this.#young ? handle : this.#old.find(fragment, hash);
+    const handle = this.#current.find(fragment, hash);
+    return handle !== none || this.#previous === this.#current ? handle : this.#previous.find(fragment, hash);
   }
 
   /** Adds a fragment that is about to be written. @returns its handle, or −1 when deduplication is off */
   add(fragment: Fragment, hash: number = hashOf(fragment)): number {
     if (this.#perGeneration === 0) return none;
-    if (this.#young.size >= this.#perGeneration) {
-      const [full, forgotten] = [this.#young, this.#old];
-      this.#old = full;
+    if (this.#current.size >= this.#perGeneration) {
+      const [full, forgotten] = [this.#current, this.#previous];
+      this.#previous = full;
       // Reuses the memory: megabytes of new arrays a second would trigger full garbage collections.
-      if (forgotten === full) this.#young = new Generation(full.end, this.#perGeneration);
+      if (forgotten === full) this.#current = new Generation(full.end, this.#perGeneration);
       else {
         forgotten.reset(full.end);
-        this.#young = forgotten;
+        this.#current = forgotten;
       }
     }
-    return this.#young.add(fragment, hash);
+    return this.#current.add(fragment, hash);
   }
 
-  /** The fate of a fragment; undefined until it is known. */
+  /** Returns the write result of a fragment, or undefined until it is known. */
   fateOf(handle: number): WriteFate | undefined {
     return this.#generationOf(handle)?.fateOf(handle);
   }
 
-  /** Gives a listener the fate of a fragment once it is known. */
-  wait(handle: number, listener: FateListener, index: number): void {
+  /** Passes the write result of a fragment to `listener` once it is known. */
+  wait(handle: number, listener: WriteListener, index: number): void {
     const waiting = this.#waiting.get(handle);
     if (waiting === undefined) this.#waiting.set(handle, [{ listener, index }]);
     else waiting.push({ listener, index });
   }
 
-  /** Sets the fate of a fragment, and passes it to the repeats that wait. A fragment that was not stored is forgotten. */
+  /** Records the write result of a fragment, and passes it to waiting duplicates. A fragment that was not stored is forgotten. */
   settle(handle: number, fate: WriteFate): void {
     this.#generationOf(handle)?.settle(handle, fate);
     if (this.#waiting.size === 0) return;
@@ -80,28 +83,28 @@ export class Deduplicator {
 
   /** Forgets all fragments. Needed after a failover, a reconnect, and a change of the store's id or of the ring (R9). */
   clear(): void {
-    this.#young = new Generation(this.#young.end, this.#perGeneration);
-    this.#old = this.#young;
+    this.#current = new Generation(this.#current.end, this.#perGeneration);
+    this.#previous = this.#current;
   }
 
   #generationOf(handle: number): Generation | undefined {
-    if (this.#young.holds(handle)) return this.#young;
-    return this.#old.holds(handle) ? this.#old : undefined;
+    if (this.#current.holds(handle)) return this.#current;
+    return this.#previous.holds(handle) ? this.#previous : undefined;
   }
 }
 
 /**
- * Fragments in columns, and a hash table with open addressing to find them. Fragments are never removed one by one, and columns
- * never copied to larger ones, which would take milliseconds: typed arrays have their full size from the start, of which the
- * operating system provides only the pages that are used, and the other columns grow page by page.
+ * Holds fragment keys in columns, with an open-addressing hash table to find them. Fragments are never removed individually. The
+ * columns are never copied to grow, which would take milliseconds: typed arrays are allocated at full size, and the operating
+ * system commits only the pages in use; the other columns grow page by page.
  */
 class Generation {
   /** The handle of its first fragment. */
   #start: number;
   size = 0;
   /**
-   * Two numbers a slot: the index of the fragment plus one, or 0 for a free slot; and its hash, which rules out most others
-   * without a look at the columns. At least two slots for each fragment.
+   * The hash table, with at least two slots per fragment. A slot has two numbers: the fragment's index plus one (0 if the slot is
+   * free), and its hash, which rules out most mismatches without reading the columns.
    */
   readonly #slots: Int32Array;
   readonly #idHighs: Uint32Array;
@@ -110,7 +113,7 @@ class Generation {
   readonly #hostIds = new Pages<string>();
   readonly #fates = new Pages<WriteFate | undefined>();
 
-  /** @param capacity - fragments that there is room for */
+  /** @param capacity - the maximum number of fragments */
   constructor(start: number, capacity: number) {
     this.#start = start;
     this.#slots = new Int32Array(4 * 2 ** Math.ceil(Math.log2(Math.max(capacity, 1))));
@@ -119,14 +122,18 @@ class Generation {
     this.#timestamps = new Float64Array(capacity);
   }
 
-  /** Removes all fragments. @param start - the handle of the next one */
+  /**
+   * Removes all fragments.
+   *
+   * @param start - the handle of the next fragment to be added
+   */
   reset(start: number): void {
     this.#start = start;
     this.size = 0;
     this.#slots.fill(0);
   }
 
-  /** The handle after its last fragment's. */
+  /** One past the handle of the last fragment. */
   get end(): number {
     return this.#start + this.size;
   }
@@ -168,7 +175,7 @@ class Generation {
   settle(handle: number, fate: WriteFate): void {
     const index = handle - this.#start;
     this.#fates.set(index, fate);
-    // NaN equals no instant, so the fragment is not found again.
+    // NaN equals no timestamp, so `find` no longer returns this fragment.
     if (fate.status !== "stored") this.#timestamps[index] = Number.NaN;
   }
 
@@ -182,10 +189,10 @@ class Generation {
   }
 }
 
-/** Items of a page. */
+/** Number of items in a page. */
 const pageLength = 1_024;
 
-/** A list that grows without copying what it has. */
+/** A list that grows without copying its items. */
 class Pages<T> {
   readonly #pages: T[][] = [];
 
@@ -200,7 +207,7 @@ class Pages<T> {
   }
 }
 
-/** Hashes host, instant and id of a fragment. Hosts that report the same values at the same time get different hashes. */
+/** Hashes the host, timestamp and id of a fragment. Hosts that report the same values at the same time get different hashes. */
 export function hashOf({ hostId, hostHash: known, timestampMs, idLow }: Fragment): number {
   const host = known ?? hostHash(hostId);
   const hash = Math.imul(Math.imul(host ^ idLow, 0x01000193) ^ (timestampMs | 0), 0x85ebca6b);

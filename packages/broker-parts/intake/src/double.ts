@@ -13,13 +13,13 @@ export function isFiniteAt(bytes: Uint8Array, at: number): boolean {
 
 /** Whether the eight bytes at `at` are +0, which canonical bytes leave out. */
 export function isZeroAt(bytes: Uint8Array, at: number): boolean {
-  // Nearly every other number differs in its last two bytes.
+  // Checks the two most significant bytes first, because they are non-zero in nearly every other number.
   if (bytes[at + 7] !== 0 || bytes[at + 6] !== 0) return false;
   for (let i = at; i < at + 6; i++) if (bytes[i] !== 0) return false;
   return true;
 }
 
-/** Whether the eight bytes at `at` are the NaN by which Prometheus says that a series has ended: 0x7ff0000000000002. */
+/** Whether the eight bytes at `at` are Prometheus's stale marker, the NaN 0x7ff0000000000002. */
 export function isStaleMarkerAt(bytes: Uint8Array, at: number): boolean {
   if (bytes[at] !== 2 || bytes[at + 7] !== 0x7f || bytes[at + 6] !== 0xf0) return false;
   for (let i = at + 1; i < at + 6; i++) if (bytes[i] !== 0) return false;

@@ -2,15 +2,15 @@ import { copyWords } from "@mon/base";
 import type { ValueBits } from "@mon/store";
 
 const encoder = new TextEncoder();
-/** Runs up to this length are copied word by word, which is faster for them than a call. */
+/** Ranges up to this length are copied word by word, which is faster for them than `copyWithin`. */
 const shortBytesMax = 128;
 
 /**
- * Memory in which a report is cleaned: a copy of the report, followed by everything that is encoded from it, so that one
- * position is enough to refer to either. It grows with the largest report, and does not shrink.
+ * Scratch buffer for cleaning a report. It holds a copy of the report, followed by everything that is encoded from it, so that a
+ * single offset can refer to either. It grows to fit the largest report, and never shrinks.
  */
 export class EncodeBuffer {
-  /** These two are replaced when the buffer grows. */
+  /** `bytes` and `view` are replaced when the buffer grows. */
   bytes: Uint8Array = new Uint8Array(4_096);
   view: DataView = new DataView(this.bytes.buffer);
   /** Bytes in use. */
@@ -44,7 +44,7 @@ export class EncodeBuffer {
     this.length += bytes.length;
   }
 
-  /** Appends a copy of `bytes[start, end)`, which are in no buffer. */
+  /** Appends a copy of `bytes[start, end)`, where `bytes` is an array outside this buffer. */
   addRange(bytes: Uint8Array, start: number, end: number): void {
     this.#reserve(end - start);
     const to = this.length - start;
@@ -53,12 +53,12 @@ export class EncodeBuffer {
     this.length = to + end;
   }
 
-  /** Appends a text in UTF-8. */
+  /** Appends a string as UTF-8. */
   addText(text: string): void {
     const { length } = text;
     this.#reserve(length);
     const { bytes } = this;
-    // Nearly all texts are short and ASCII, for which this is faster than TextEncoder.
+    // Nearly all strings are short and ASCII, and for those this loop is faster than TextEncoder.
     for (let i = 0; i < length; i++) {
       const code = text.charCodeAt(i);
       if (code >= 0x80) {
@@ -97,7 +97,7 @@ export class EncodeBuffer {
     this.length = position;
   }
 
-  /** Makes room for so many more bytes, plus the seven that {@link copy} may write too many. */
+  /** Ensures capacity for `size` more bytes, plus the seven that {@link copy} may write past its end. */
   #reserve(size: number): void {
     const needed = this.length + size + 7;
     if (needed <= this.bytes.length) return;

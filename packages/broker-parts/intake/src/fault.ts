@@ -10,7 +10,7 @@ export interface SampleFault {
 
 /** Why a report or one of its samples is rejected. */
 export interface Fault {
-  /** The sample's place in its report; absent when the whole report is rejected. */
+  /** The sample's index in its report; absent when the whole report is rejected. */
   readonly sampleIndex?: number;
   readonly name: string;
   readonly reason: Reason;
@@ -19,5 +19,8 @@ export interface Fault {
   readonly message: string;
 }
 
-/** Faults found while a report was converted from another format, by the place of the sample, which is then ignored; −1 is the whole report. */
+/**
+ * Faults that were found while a report was converted from another format, by sample index. Those samples are rejected without
+ * further checks. The key −1 means the whole report.
+ */
 export type FoundFaults = ReadonlyMap<number, Fault>;

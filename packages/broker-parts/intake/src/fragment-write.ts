@@ -1,12 +1,12 @@
 import type { Fragment, WriteFate } from "@mon/store";
 import type { Deduplicator } from "./deduplicator.ts";
-import type { FateListener } from "./submission.ts";
+import type { WriteListener } from "./submission.ts";
 import type { PendingWrite } from "./write-queue.ts";
 
-/** A fragment to be written, and the listener that waits for its fate. */
+/** A fragment to be written, and the listener that waits for its write result. */
 export class FragmentWrite implements PendingWrite {
   readonly fragment: Fragment;
-  readonly #listener: FateListener;
+  readonly #listener: WriteListener;
   readonly #index: number;
   readonly #deduplicator: Deduplicator;
   readonly #handle: number;
@@ -14,7 +14,7 @@ export class FragmentWrite implements PendingWrite {
   constructor(
     fragment: Fragment,
     hash: number,
-    listener: FateListener,
+    listener: WriteListener,
     index: number,
     deduplicator: Deduplicator,
   ) {

@@ -1,14 +1,14 @@
 import type { Fragment, WriteFate } from "@mon/store";
 
-/** Writes fragments and returns their fates. */
+/** Writes fragments, and returns a result for each. */
 type Write = (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
 
 /** Retry delay for refused fragments, in milliseconds. */
 const retryDelayMs = 1_000;
 
 /**
- * Makes a write that acknowledges nothing while there is a reason not to (R11). It checks before and after each write, as the
- * process may have been paused in between.
+ * Wraps `write` so that nothing is acknowledged while `refusal` returns a reason (R11). It checks both before and after each
+ * write, because the process may have been paused in between.
  */
 export function guardedWrite(refusal: () => string | undefined, write: Write): Write {
   return async (fragments) => {

@@ -1,9 +1,9 @@
-/** One less than an id may have: its length takes one byte then. */
+/** One less than the maximum length of a host id, so that the length fits into a one-byte varint. */
 const idLengthMax = 127;
-/** Values of labels whose hosts are remembered. */
+/** Maximum number of label values whose host id is cached. */
 const knownMax = 65_536;
 
-/** Labels that name a host, the first that is there; Telegraf has `host` alone. */
+/** Labels that can name a series' host, in order of precedence. Telegraf sets only `host`. */
 export const hostLabelNames: readonly string[] = ["host_name", "host_id", "instance", "host", "job"];
 
 /** Finds the host that a series belongs to by the values of its labels. */
@@ -11,10 +11,10 @@ export class HostNames {
   readonly #known = new Map<string, string>();
 
   /**
-   * The id of a host.
+   * Derives a host id from a label value.
    *
-   * @param value - of the label that names it: a name, an address with or without port, a URL
-   * @returns empty when nothing in it can be one
+   * @param value - a host name, an address with or without a port, or a URL
+   * @returns the empty string if the value has no letter or digit to start an id with
    */
   idOf(value: string): string {
     let id = this.#known.get(value);
@@ -29,7 +29,7 @@ export class HostNames {
 
 function hostIdOf(value: string): string {
   const [, host = value] = /^[a-z][a-z0-9+.-]*:\/\/(?:[^/@]*@)?([^/?#]+)/i.exec(value) ?? [];
-  // The colons of a bare IPv6 address are not before a port.
+  // Strips the port. A bare IPv6 address does not match, so its last group is not mistaken for a port.
   const [, name = host] = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/.exec(host) ?? [];
   return name
     .replace(/^[^A-Za-z0-9]+/, "")

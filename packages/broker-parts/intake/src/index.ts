@@ -1,5 +1,6 @@
 /**
- * The way of reports into a store: validate, clean, deduplicate, batch. Pure: the caller provides store, clock and options.
+ * Validates, cleans, deduplicates and batches reports, and writes them to a store. The package does no I/O of its own: the caller
+ * provides the store, the clock and the options.
  *
  * @packageDocumentation
  */

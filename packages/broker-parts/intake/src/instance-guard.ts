@@ -9,14 +9,14 @@ import type { Rejection } from "./reason.ts";
 /** Finds out whether a host exists anywhere in the cluster. Rejects when it cannot tell. */
 export type HostLookup = (hostId: string) => Promise<boolean>;
 
-/** How long the result of a look-up is used. A host that first reports to another broker is protected at most this much later. */
+/** How long a lookup is cached. A new host that reports to another broker may therefore be unprotected for this long. */
 const cachedMs = 10_000;
 const cachedMax = 65_536;
 const lookupsAtOnce = 16;
 
 /**
- * Keeps a sender that may report for some hosts only from writing series that PromQL shows as those of another host. It rejects a
- * sample whose `instance` names a known host outside of the sender's pattern. Values that name no host, such as UUIDs, pass.
+ * Prevents a sender that is restricted to some hosts from writing series that PromQL would show as another host's. It rejects a
+ * sample whose `instance` names a known host outside the sender's pattern. Values that name no host, such as UUIDs, pass.
  */
 export class InstanceGuard {
   readonly #lookUp: HostLookup;
@@ -30,14 +30,17 @@ export class InstanceGuard {
     this.#monotonicNow = monotonicNow;
   }
 
-  /** Notes that the hosts of some fragments exist from now on. */
+  /** Updates cached negative lookups, because the hosts of these fragments now exist. */
   noteHosts(fragments: readonly Fragment[]): void {
     if (this.#cached.size === 0) return;
     for (const { hostId } of fragments)
       if (this.#cached.get(hostId)?.exists === false) this.#remember(hostId, true);
   }
 
-  /** A batch without the samples that the sender may not write. It is a promise only when hosts have to be looked up. Never rejects. */
+  /**
+   * Removes the samples that the sender may not write from a batch. Returns a promise only if hosts have to be looked up, and
+   * that promise never rejects.
+   */
   check(batch: ReadBatch, mayReportFor: (hostId: string) => boolean): ReadBatch | Promise<ReadBatch> {
     const others = new Set<string>();
     for (const fragment of batch.fragments)
@@ -95,7 +98,7 @@ export class InstanceGuard {
   /** `db-1`, `db-1:9100` and `http://db-1/health` all name `db-1`. @returns empty for a value that names no host */
   #hostNamedBy(instance: string): string {
     if (instance === noInstance) return "";
-    // Ids that are derived from labels are cut, so one of the greatest length is taken as it is.
+    // `idOf` truncates ids to 127 characters, so a valid id of the maximum length, 128, is used as it is.
     return /^[A-Za-z0-9][\w.-]{127}$/.test(instance) ? instance : this.#names.idOf(instance);
   }
 
@@ -128,7 +131,9 @@ export class InstanceGuard {
   }
 }
 
-/** The values of `instance` in canonical samples. One that follows itself, as nearly all do, is decoded once. */
+/**
+ * Returns the distinct `instance` values of canonical samples. Consecutive equal values, the usual case, are decoded only once.
+ */
 function instancesOf(bytes: Uint8Array): string[] {
   const instances = new Set<string>();
   for (let at = 0, lastStart = 0, lastEnd = 0; at < bytes.length; at = fieldEnd(bytes, at)) {

@@ -16,28 +16,28 @@ import type { PlainReport } from "./plain-report.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { storedOf } from "./stored-fragments.ts";
-import { type FateListener, Submission } from "./submission.ts";
+import { Submission, type WriteListener } from "./submission.ts";
 import type { TimeJudge } from "./time-judge.ts";
 import { isTranslated, translatedName } from "./translate.ts";
 
-/** How an intake is set up. */
+/** Options of an {@link Intake}. */
 export interface IntakeOptions extends Partial<BatcherOptions> {
   /** Rules for reports; see {@link IntakeRules} for the defaults. */
   readonly rules?: Partial<IntakeRules>;
   /** Memory for the ids of recent fragments, in bytes. Default 32 MiB; 0 turns deduplication off. */
   readonly dedupBytesMax?: number;
-  /** Approximate memory for the layouts of reports, in bytes. Default 32 MiB; 0 reads each report as a new one. */
+  /** Approximate size of the layout cache, in bytes. Default 32 MiB; 0 disables it, and every report is validated in full. */
   readonly layoutBytesMax?: number;
 }
 
 /**
- * Routes for fragments that are stored elsewhere, such as on another broker. Each lane has its own flushes, so a slow one does
- * not delay the others. The number of lane names must be bounded: a lane is kept as long as the intake.
+ * Routes fragments that are stored elsewhere, such as on another broker. A lane is one destination with its own flushes, so a
+ * slow one does not delay the others. The number of lane names must be bounded, because lanes are never removed.
  */
 export interface IntakeRoutes {
-  /** The name of a fragment's lane; the empty name is the store. Must not throw. */
+  /** Returns the name of a fragment's lane, or the empty string for the local store. Must not throw. */
   laneOf(fragment: Fragment): string;
-  /** Writes a flush of any lane but the store's. */
+  /** Writes a flush to a lane other than the local store. */
   write(lane: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
 }
 
@@ -47,35 +47,39 @@ export interface IntakeQueue extends Pick<MetricStore, "write"> {
   readonly isOpen: boolean;
 }
 
-/** What an intake works with. */
+/** Dependencies of an {@link Intake}. */
 export interface IntakeDeps {
   readonly store: Pick<MetricStore, "write">;
   readonly clock: Clock;
-  /** Called with fragments that a sender has just submitted, whatever becomes of them; must not throw, nor keep their bytes. */
+  /** Called with newly submitted fragments, before they are written. It must not throw or retain their bytes. */
   readonly received?: (fragments: readonly Fragment[]) => void;
   /** Called instead of `received` with the fragments of {@link Intake.forHistory}. */
   readonly receivedHistory?: (fragments: readonly Fragment[]) => void;
-  /** Called with fragments that the store has just written; must not throw, nor keep their bytes. */
+  /** Called with fragments that the store has just written. It must not throw or retain their bytes. */
   readonly stored?: (fragments: readonly Fragment[]) => void;
-  /** Counts the series that a report has twice. */
+  /** Counts the series that occur twice in one report. */
   readonly collisions?: Pick<Collisions, "addRejections"> | undefined;
-  /** With it, a sender that may report for some hosts only cannot name another known host in the label `instance`. */
+  /** If set, a sender that is restricted to some hosts cannot name another known host in the label `instance`. */
   readonly hostExists?: HostLookup | undefined;
   /** Absent when all fragments go to the store. */
   readonly routes?: IntakeRoutes | undefined;
-  /** Absent when there is none. */
+  /** Absent when reports are never queued. */
   readonly queue?: IntakeQueue | undefined;
-  /** Judges the times of reports that are submitted without a judge. By default the clock alone decides. */
+  /** The default judge, for reports that are submitted without one. If absent, timestamps are checked against the clock alone. */
   readonly judge?: TimeJudge | undefined;
   /** Returns why nothing may be acknowledged now, or undefined. Called before and after each write (R11). */
   readonly refusal?: (() => string | undefined) | undefined;
 }
 
-/** An {@link Intake} as one protocol uses it. */
+/** A view of an {@link Intake} with the rules of one protocol. */
 export interface ProtocolIntake {
-  /** Those that are its own. */
+  /** The rules that this protocol overrides. */
   readonly rules: Partial<IntakeRules>;
-  /** As {@link Intake.submit}. @param counters - count this as well as those of the intake */
+  /**
+   * Like {@link Intake.submit}.
+   *
+   * @param counters - updated in addition to the intake's own counters
+   */
   submit(
     reports: readonly (Uint8Array | PlainReport)[],
     mayReportFor?: ((hostId: string) => boolean) | undefined,
@@ -83,7 +87,7 @@ export interface ProtocolIntake {
   ): Promise<Outcome>;
 }
 
-/** How a batch is taken; see {@link Intake.submit}. */
+/** Options for one batch; see {@link Intake.submit}. */
 interface SubmitOptions {
   readonly mayReportFor?: ((hostId: string) => boolean) | undefined;
   readonly mayQueue?: boolean;
@@ -94,15 +98,15 @@ interface SubmitOptions {
 }
 
 /**
- * The way of reports into a store: reads and cleans them, leaves out repeats, and writes the rest in flushes. Each batch gets
- * its outcome when the store has answered for all of it.
+ * Validates and cleans reports, drops duplicates, and writes the rest to a store in flushes. A batch gets its outcome when the
+ * store has responded for all of its reports.
  */
 export class Intake {
   readonly counters: IntakeCounters = createCounters();
   readonly #clock: Clock;
   /** Writes to the store. */
   #batcher: Batcher;
-  /** The same of stores that {@link writeTo} has replaced, while they have writes under way. */
+  /** Batchers of stores that {@link writeTo} has replaced. They are kept until their writes have finished. */
   readonly #replaced = new Set<Batcher>();
   #batcherOptions: BatcherOptions;
   readonly #routes: IntakeRoutes | undefined;
@@ -110,19 +114,23 @@ export class Intake {
   readonly #stored: IntakeDeps["stored"];
   readonly #lanes = new Map<string, Batcher>();
   readonly #deduplicator: Deduplicator;
-  /** Queued reports have a deduplicator of their own: being queued is no answer for senders who want them stored (R9). */
+  /**
+   * Queued reports have their own deduplicator: the result "queued" must not be given to a sender that asked for storage (R9).
+   */
   readonly #queue: IntakeQueue | undefined;
   readonly #queueLane: Batcher | undefined;
   readonly #queuedRepeats: Deduplicator;
   /** The series that were recently rejected for a series limit. */
   readonly limited: LimitedSeriesLog = new LimitedSeriesLog(() => monotonicNow(this.#clock));
-  /** What was recently rejected of the reports that {@link counters} count. */
+  /** Recent rejections. Like {@link counters}, it leaves out imports and the broker's own reports. */
   readonly rejected: RejectionLog = new RejectionLog(() => this.#clock.now());
   readonly #layoutBytesMax: number;
   readonly #judge: TimeJudge | undefined;
   readonly #received: ((fragments: readonly Fragment[]) => void) | undefined;
   readonly #receivedHistory: IntakeDeps["receivedHistory"];
-  /** Remembers nothing. History would evict the fragments of live senders, and the store is correct without deduplication (R9). */
+  /**
+   * A disabled deduplicator for imports, which would evict the fragments of live senders. The store is correct without it (R9).
+   */
   readonly #noRepeats = new Deduplicator(0);
   readonly #collisions: IntakeDeps["collisions"];
   readonly #instances: InstanceGuard | undefined;
@@ -131,7 +139,7 @@ export class Intake {
   /** Readers of protocols that have rules of their own. */
   readonly #protocols = new Map<ProtocolIntake, BatchReader>();
 
-  /** @throws {RangeError} that names the option and the value it got */
+  /** @throws {RangeError} if an option or rule is out of range */
   constructor(deps: IntakeDeps, options: IntakeOptions = {}) {
     const {
       store,
@@ -173,7 +181,7 @@ export class Intake {
     this.#queueLane = writeToQueue && new Batcher(writeToQueue, clock, this.#batcherOptions);
   }
 
-  /** Fragments that wait for a flush. */
+  /** Number of fragments that wait for a flush. */
   get queued(): number {
     return this.#batchers.reduce((sum, { queued }) => sum + queued, 0);
   }
@@ -192,7 +200,7 @@ export class Intake {
   }
 
   /**
-   * Changes how reports are gathered into flushes, also for those that wait.
+   * Changes how reports are gathered into flushes, including reports that are already queued.
    *
    * @throws {RangeError} and changes nothing when an option is out of range
    */
@@ -203,18 +211,18 @@ export class Intake {
   }
 
   /**
-   * This intake for a protocol whose reports differ: what it does not say of the rules is as configured. Limits, deduplication,
-   * routing and counters are the same.
+   * Returns a view of this intake for a protocol that overrides some rules. All other rules follow the configuration. Limits,
+   * deduplication, routing and counters are shared.
    *
-   * @param isCounted - false for what a broker stores of itself: the counters say what senders deliver
+   * @param isCounted - false for the broker's own metrics, because the counters measure only what senders deliver
    */
   forProtocol(rules: Partial<IntakeRules>, isCounted = true): ProtocolIntake {
     return this.#addProtocol(rules, { isCounted, judge: this.#judge });
   }
 
   /**
-   * As {@link forProtocol}, for samples that are imported from another system. They show neither that a host is alive nor what its
-   * clock says, and the intake's counters, on which alerts are based, leave them out.
+   * Like {@link forProtocol}, for samples that are imported from another system. They count neither as a sign of life of their
+   * host nor as evidence about the clock. The intake's counters, on which alerts are based, leave them out.
    */
   forHistory(rules: Partial<IntakeRules>): ProtocolIntake {
     const live = this.#judge;
@@ -240,13 +248,13 @@ export class Intake {
 
   /**
    * Stores a batch of reports. Each is an encoded `mon.v1.Report` or a {@link PlainReport}; both are treated the same. Never
-   * rejects: errors are in the outcome. The caller bounds how much is under way, and does not change the bytes before it has the
-   * outcome.
+   * rejects: errors are in the outcome. The caller must limit how much is in flight, and must not change the bytes until the
+   * outcome has arrived.
    *
-   * @param mayReportFor - whether the sender may report for a host; by default for all
+   * @param mayReportFor - whether the sender may report for a host; by default it may report for all hosts
    * @param mayQueue - whether the sender accepts that reports are only queued; without a queue they are stored
    * @param judge - judges the times of this sender's reports; by default `IntakeDeps.judge`
-   * @param protocol - one from {@link forProtocol} whose rules apply; by default the intake's own
+   * @param protocol - a result of {@link forProtocol}, whose rules then apply instead of the intake's
    */
   submit(
     reports: readonly (Uint8Array | PlainReport)[],
@@ -262,14 +270,14 @@ export class Intake {
   /**
    * Stores fragments that another intake has read and routed here. Never rejects.
    *
-   * @returns their fates, in their order
+   * @returns a write result for each fragment, in the same order
    */
   take(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     return new Promise((resolve) => {
       if (fragments.length === 0) resolve([]);
       const fates: WriteFate[] = [];
       let open = fragments.length;
-      const listener: FateListener = {
+      const listener: WriteListener = {
         settled: (index, fate) => {
           fates[index] = fate;
           this.limited.add(fragments[index]!, fate);
@@ -281,7 +289,7 @@ export class Intake {
     });
   }
 
-  /** Writes to another store from now on. Resolves when nothing is under way to the one before. */
+  /** Switches to another store. Resolves when all writes to the previous store have finished. */
   async writeTo(store: IntakeDeps["store"]): Promise<void> {
     const before = this.#batcher;
     this.#batcher = this.#batcherFor(store);
@@ -290,7 +298,11 @@ export class Intake {
     this.#replaced.delete(before);
   }
 
-  /** The name under which the samples of a metric family are stored. @param kind - of its samples as they are sent */
+  /**
+   * Returns the name under which a metric family is stored.
+   *
+   * @param kind - the kind that its samples are sent with
+   */
   storedName(name: string, kind: Kind): string {
     const { names = defaultRules.names, units = defaultRules.units } = this.#rules;
     return names === "translate" && isTranslated(name) ? translatedName(name, kind, units) : name;
@@ -316,7 +328,7 @@ export class Intake {
     const writeToStore = guardedWrite(this.#refusal, (fragments) => store.write(fragments));
     const write = async (fragments: readonly Fragment[]): Promise<readonly WriteFate[]> => {
       const fates = await writeToStore(fragments);
-      // The batcher reports a store that answers for another number of fragments.
+      // If the store returned the wrong number of results, the batcher turns that into an error.
       if (stored !== undefined && fates.length === fragments.length) stored(storedOf(fragments, fates));
       return fates;
     };
@@ -358,7 +370,7 @@ export class Intake {
             this.rejected.add(outcome.rejections);
           }
           if (counters !== undefined) countOutcome(counters, batch, outcome);
-          // What was refused may still be in use.
+          // A refused fragment may still be in use by a write that timed out, so its memory is not reused.
           if (outcome.refusals.length === 0) reader.release(batch);
           resolve(outcome);
         },
@@ -374,7 +386,7 @@ export class Intake {
     return new BatchReader(resolveRules({ ...this.#rules, ...rules }), this.#layoutBytesMax);
   }
 
-  /** Sends fragments where their route goes, except for repeats. */
+  /** Drops duplicates, and adds the other fragments to the batcher of their lane. */
   #write(fragments: readonly Fragment[], submission: Submission, deduplicator: Deduplicator): void {
     const writes = this.#withoutRepeats(fragments, submission, deduplicator);
     if (writes.length === 0) return;
@@ -393,7 +405,10 @@ export class Intake {
     for (const [lane, group] of byLane) this.#lane(lane, routes).add(group);
   }
 
-  /** Sends fragments to the queue, except for repeats: those of stored fragments count too, as stored is more than queued. */
+  /**
+   * Sends fragments to the queue, except duplicates of queued or stored fragments. Storage is the stronger guarantee, so it
+   * suffices.
+   */
   #enqueue(fragments: readonly Fragment[], submission: Submission, lane: Batcher): void {
     const writes: FragmentWrite[] = [];
     for (let index = 0; index < fragments.length; index++) {
@@ -420,7 +435,7 @@ export class Intake {
 
   #withoutRepeats(
     fragments: readonly Fragment[],
-    listener: FateListener,
+    listener: WriteListener,
     deduplicator: Deduplicator,
   ): FragmentWrite[] {
     const writes: FragmentWrite[] = [];
@@ -433,12 +448,12 @@ export class Intake {
     return writes;
   }
 
-  /** Whether a fragment repeats another. The listener then gets the fate of that one. */
+  /** Whether a fragment is a duplicate. If it is, the listener gets the write result of the original. */
   #isRepeat(
     fragment: Fragment,
     hash: number,
     deduplicator: Deduplicator,
-    listener: FateListener,
+    listener: WriteListener,
     index: number,
   ): boolean {
     const known = deduplicator.find(fragment, hash);

@@ -1,16 +1,16 @@
-/** The range of an option that is an integer; both ends included. */
+/** The inclusive range of an integer option. */
 export type IntegerBounds = readonly [min: number, max: number];
 
 /**
  * Checks options that are integers.
  *
- * @throws {RangeError} that names the first that is out of range, and the value it got
+ * @throws {RangeError} that names the first option that is out of range, and its value
  */
 export function assertIntegers<T extends object>(
   options: T,
   bounds: Readonly<Partial<Record<keyof T, IntegerBounds>>>,
 ): void {
-  // Object.entries forgets what the keys are.
+  // `Object.entries` loses the type of the keys.
   for (const [name, [min, max]] of Object.entries(bounds) as [keyof T & string, IntegerBounds][]) {
     const value: unknown = options[name];
     if (!Number.isInteger(value) || Number(value) < min || Number(value) > max) {

@@ -2,7 +2,7 @@ import { hostHash } from "@mon/store/driver";
 import { asciiText, hostIdBytesMax, isHostId } from "./characters.ts";
 import { KnownTexts } from "./known-texts.ts";
 
-/** What is cached of a host that reports. */
+/** The cache entry of a reporting host. */
 export interface KnownHost {
   readonly hostId: string;
   readonly hash: number;
@@ -10,7 +10,7 @@ export interface KnownHost {
   readonly text: Uint8Array;
   /** The slot of the last layout that it sent: the first guess of {@link KnownLayouts.find}. */
   slot: number;
-  /** The size of its last scrape that had no known layout. */
+  /** The size of the host's last scrape whose layout was not cached. */
   scrapeBytes: number;
 }
 
@@ -18,7 +18,7 @@ export interface KnownHost {
 export class KnownHosts {
   readonly #hosts: KnownTexts<KnownHost>;
 
-  /** @param capacity - hosts in the cache; one more empties it */
+  /** @param capacity - the maximum number of hosts; adding another clears the cache */
   constructor(capacity: number) {
     this.#hosts = new KnownTexts(capacity);
   }

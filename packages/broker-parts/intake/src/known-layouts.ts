@@ -9,35 +9,35 @@ import { hasValue } from "./write-sample.ts";
 
 /** The samples of a report that has passed every rule. */
 export interface CheckedSamples {
-  /** As they were sent: all bytes of the report after its host and time. */
+  /** The samples as they were sent: all bytes of the report after its host and timestamp. */
   readonly sent: Uint8Array;
-  /** As they are stored (R2). */
+  /** The samples as they are stored (R2). */
   readonly canonical: Uint8Array;
   readonly samples: number;
-  /** By sample in the canonical bytes: its place in the report. Absent when `sent` is canonical. */
+  /** For each sample in the canonical bytes, its index in the report. Absent when `sent` is canonical. */
   readonly places?: readonly number[];
 }
 
 /**
- * A layout in which samples are sent, and the layout in which they are stored. Samples of one layout differ in their values
- * only. As one report has passed every check on names, labels, kinds, order and encoding, only the values of the others need a
- * check.
+ * Maps the layout in which samples are sent to the layout in which they are stored. Reports with the same layout differ only in
+ * their values. Once one of them has passed the checks of names, labels, kinds, order and encoding, the others need only their
+ * values checked.
  */
 export class KnownLayout {
   readonly sent: Layout;
-  /** The layout of the canonical bytes; the same object as `sent` if the samples are sent so. */
+  /** The layout of the canonical bytes. It is the same object as `sent` if the samples are sent in canonical form. */
   readonly layout: Layout;
   readonly samples: number;
   readonly places: readonly number[] | undefined;
-  /** Approximate. */
+  /** Estimated memory use of this entry. */
   readonly memoryBytes: number;
   /** The offsets of the values as sent, in the order of `layout.valueOffsets`. */
   readonly #sentOffsets: readonly number[];
   readonly #rules: IntakeRules;
-  /** By value: the rule for its range. Absent when no value has one. */
+  /** The range rule of each value. Absent when no value has one. */
   readonly #ranges: readonly (RangeRule | undefined)[] | undefined;
 
-  /** @param layout - of the canonical bytes, if it exists already */
+  /** @param layout - an existing layout of the canonical bytes, to be shared */
   constructor(checked: CheckedSamples, layout: Layout | undefined, rules: IntakeRules, ranges: RangeRules) {
     this.layout = layout ?? new Layout(checked.canonical);
     this.samples = checked.samples;
@@ -56,7 +56,11 @@ export class KnownLayout {
     if (!ranges.isEmpty) this.#ranges = rangesOfValues(checked.canonical, ranges);
   }
 
-  /** Whether all values pass every rule unchanged. @param samples - as sent, in this layout */
+  /**
+   * Whether all values pass every rule unchanged.
+   *
+   * @param samples - encoded samples that match `sent`
+   */
   accepts(samples: Uint8Array): boolean {
     const offsets = this.#sentOffsets;
     for (let i = 0; i < offsets.length; i++)
@@ -117,7 +121,7 @@ function sentOffsetsOf(sent: Uint8Array, places: readonly number[]): readonly nu
   return places.map((place) => starts[place]!).filter((start) => start >= 0);
 }
 
-/** By value that is not 0: the rule for its range. Undefined when no value has one. */
+/** Returns the range rule of each non-zero value, or undefined if no value has one. */
 function rangesOfValues(
   canonical: Uint8Array,
   ranges: RangeRules,
@@ -128,9 +132,11 @@ function rangesOfValues(
   return rules.some((rule) => rule !== undefined) ? rules : undefined;
 }
 
-/** Layouts of one length that are compared. */
+/** Maximum number of layouts of the same length that a lookup compares. */
 const perLengthMax = 8;
-/** Lengths in the index. With one more the index is emptied, and layouts are found by their host alone. */
+/**
+ * Maximum number of lengths in the index. Adding another clears the index; older layouts are then found only through their host.
+ */
 const lengthsMax = 4_096;
 
 /**
@@ -145,12 +151,14 @@ export class KnownLayouts {
   #bytes = 0;
   readonly #slots: (KnownLayout | undefined)[] = [];
   readonly #free: number[] = [];
-  /** By slot: whether it was used since the hand passed. */
+  /** The reference bit of each slot: whether it was used since the CLOCK hand last passed it. */
   readonly #used: boolean[] = [];
   #hand = 0;
-  /** State of the generator that draws new layouts for a full cache. Random, as a fixed count could always miss the same ones. */
+  /**
+   * State of the random generator for admission to a full cache. Admitting every eighth layout could always skip the same ones.
+   */
   #random = 1;
-  /** By length as sent: the slots of the last layouts. A slot may have another layout by now. */
+  /** The slots of the most recent layouts, by their length as sent. A slot may have been reused for another layout since. */
   readonly #byLength = new Map<number, { readonly slots: number[]; next: number }>();
 
   /** @param bytesMax - approximate memory, in bytes; 0 turns the cache off */
@@ -177,14 +185,14 @@ export class KnownLayouts {
   /**
    * Adds the layout of some samples, unless a value was changed to pass the rules.
    *
-   * @param words - is overwritten
+   * @param words - a scratch buffer, which is overwritten
    * @returns its slot, or −1 when it was not added
    */
   learn(checked: CheckedSamples, words: WordBuffer): number {
     const size = memoryOf(checked);
     // A very large layout would replace too many others.
     if (size > this.#bytesMax / 16) return -1;
-    if (this.#bytes + size > this.#bytesMax && !this.#isDrawn()) return -1;
+    if (this.#bytes + size > this.#bytesMax && !this.#isAdmitted()) return -1;
     const layout = new KnownLayout(
       checked,
       this.#canonicalLayoutOf(checked, words),
@@ -202,13 +210,13 @@ export class KnownLayouts {
     return true;
   }
 
-  #isDrawn(): boolean {
+  #isAdmitted(): boolean {
     // The linear congruential generator of Numerical Recipes, whose upper bits are random enough.
     this.#random = (Math.imul(this.#random, 1_664_525) + 1_013_904_223) >>> 0;
     return this.#random < 2 ** 29;
   }
 
-  /** The layout of the canonical bytes, if it is known from a report that was sent so. */
+  /** Returns the layout of the canonical bytes, if it was cached for a report that was sent in canonical form. */
   #canonicalLayoutOf({ canonical, places }: CheckedSamples, words: WordBuffer): Layout | undefined {
     if (places === undefined) return undefined;
     words.put(canonical);
@@ -233,7 +241,7 @@ export class KnownLayouts {
     return slot;
   }
 
-  /** Moves the hand on to the next layout that was not used in the last round, and removes that one. */
+  /** Advances the CLOCK hand to the next layout that was not used in the last round, and evicts it. */
   #evict(): void {
     for (;;) {
       const slot = this.#hand;

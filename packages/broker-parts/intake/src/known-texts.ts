@@ -1,14 +1,14 @@
-/** A cache with texts as keys, given as bytes, so that a look-up needs no string. */
+/** A cache whose keys are byte ranges, so that a lookup does not have to decode a string. */
 export class KnownTexts<T extends { readonly text: Uint8Array }> {
   readonly #capacity: number;
   readonly #byHash = new Map<number, T>();
 
-  /** @param capacity - texts in the cache; one more empties it */
+  /** @param capacity - the maximum number of entries; adding another clears the cache */
   constructor(capacity: number) {
     this.#capacity = capacity;
   }
 
-  /** The entry of the text in `bytes[start, end)`. O(end − start). */
+  /** Returns the entry whose key equals `bytes[start, end)`. O(end − start). */
   find(bytes: Uint8Array, start: number, end: number): T | undefined {
     const known = this.#byHash.get(hashOf(bytes, start, end));
     return known !== undefined && isSame(known.text, bytes, start, end) ? known : undefined;

@@ -1,7 +1,7 @@
 import type { Fragment } from "@mon/store";
 import { type Hash64, murmur3 } from "@mon/store/driver";
 
-/** A smaller fragment is hashed faster than an object with accessors is made. */
+/** Minimum size of a fragment with a lazy id. Hashing a smaller one is cheaper than creating an object with getters. */
 export const lazyIdBytesMin = 1_024;
 
 /**

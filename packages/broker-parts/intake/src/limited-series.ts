@@ -1,9 +1,9 @@
 import { decodeSamples, type Fragment, type Series, seriesKey, type WriteFate } from "@mon/store";
 
-/** A host whose new series have been rejected for a limit. */
+/** A host whose new series were rejected because it reached its series limit. */
 export interface LimitedSeries {
   readonly hostId: string;
-  /** The samples that were rejected. */
+  /** Number of rejected samples. */
   readonly samples: number;
   /** The metric that most of them belong to. */
   readonly metric: string;
@@ -15,26 +15,26 @@ interface HostRecord {
   readonly sinceMs: number;
   lastMs: number;
   samples: number;
-  /** The length of the keys of all examples. */
+  /** Total length of the series keys of all examples. */
   length: number;
   readonly metrics: Map<string, { samples: number; readonly examples: Map<string, Series> }>;
 }
 
-/** A host is forgotten this long after its last rejection. One that goes on is counted from zero again after as long. */
+/** A host is forgotten this long after its last rejection. If rejections continue, its counts are reset at this interval. */
 const keptMs = 600_000;
 const limits = { hosts: 32, metrics: 256, examples: 32, length: 131_072 } as const;
 
 /** Remembers which series were recently rejected for a series limit, in a few megabytes at most. */
 export class LimitedSeriesLog {
   readonly #monotonicNow: () => number;
-  /** The host with the oldest last rejection is first. */
+  /** Ordered by the time of the last rejection, oldest first. */
   readonly #hosts = new Map<string, HostRecord>();
 
   constructor(monotonicNow: () => number) {
     this.#monotonicNow = monotonicNow;
   }
 
-  /** Records the samples that a store has refused of a fragment, if there are any. */
+  /** Records the samples of a fragment that the store has refused, if there are any. */
   add({ hostId, bytes }: Fragment, fate: WriteFate): void {
     const refused = fate.status === "retry" ? undefined : fate.refusedSamples;
     if (refused === undefined || refused.length === 0) return;
@@ -52,7 +52,7 @@ export class LimitedSeriesLog {
     }
   }
 
-  /** The hosts with the most rejected samples first. */
+  /** Returns the hosts with recent rejections, those with the most rejected samples first. */
   recent(): LimitedSeries[] {
     const nowMs = this.#monotonicNow();
     for (const [hostId, { lastMs }] of this.#hosts) if (nowMs - lastMs > keptMs) this.#hosts.delete(hostId);
@@ -76,7 +76,9 @@ export class LimitedSeriesLog {
     return host;
   }
 
-  /** When the table is full, the rarer half of the metrics makes room, so that a frequent one that comes late is still found. */
+  /**
+   * Adds a metric. A full table first evicts its less frequent half, so that a frequent metric that appears late is still found.
+   */
   #addMetric({ metrics }: HostRecord, name: string) {
     if (metrics.size === limits.metrics) {
       const ranked = [...metrics].sort(([, a], [, b]) => a.samples - b.samples);

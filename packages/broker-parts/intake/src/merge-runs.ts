@@ -1,9 +1,9 @@
 /**
- * Sorts items that come in ascending runs, and keeps equal ones in their order. Few runs, or runs that hardly overlap, take few
- * comparisons however long they are: O(n log n) of them only for items in random order.
+ * A stable merge sort for items that consist of ascending runs. Few runs, or runs that hardly overlap, need few comparisons
+ * however long they are. Only items in random order need O(n log n) comparisons.
  *
  * @param items - is overwritten
- * @param runStarts - where each run begins, rising from 0
+ * @param runStarts - the index at which each run begins, ascending from 0
  * @param isBefore - whether one item belongs before another
  */
 export function mergeRuns(
@@ -25,7 +25,7 @@ export function mergeRuns(
   return source;
 }
 
-/** Merges two runs that follow each other. It takes from them by turns, as many items as come before the other run's next. */
+/** Merges two adjacent runs. It alternates between them, and copies all items that precede the other run's next item. */
 function merge(
   source: readonly number[],
   target: number[],
@@ -49,7 +49,10 @@ function merge(
   while (right < end) target[to++] = source[right++]!;
 }
 
-/** The first place that fails a test, which all later ones fail too; else `end`. O(log of its distance from `start`). */
+/**
+ * Galloping search for the first index that fails `passes`, or `end` if there is none. All later indexes must fail too.
+ * O(log(result − start)).
+ */
 function firstFailing(passes: (at: number) => boolean, start: number, end: number): number {
   let low = start;
   let high = start;

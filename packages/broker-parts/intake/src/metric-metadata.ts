@@ -15,7 +15,7 @@ export type MetricType = (typeof metricTypes)[number];
 
 /** The description of a metric family. */
 export interface MetricMetadata {
-  /** The name of a histogram or a summary has no `_bucket`, `_sum` or `_count`. */
+  /** The family's name. For a histogram or a summary it has no `_bucket`, `_sum` or `_count` suffix. */
   readonly name: string;
   readonly type: MetricType;
   /** Empty when there is none. */
@@ -24,7 +24,7 @@ export interface MetricMetadata {
   readonly unit: string;
 }
 
-/** Takes descriptions from any protocol. It never throws, and a description that is known costs one look-up. */
+/** Records metric metadata from any protocol. It never throws, and metadata that is already known costs one lookup. */
 export type DescribeMetrics = (metadata: readonly MetricMetadata[]) => void;
 
 /** The name of the family that a series belongs to, if the family has this type. */

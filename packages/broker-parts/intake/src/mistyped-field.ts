@@ -2,17 +2,17 @@ import type { SampleFault } from "./fault.ts";
 import type { Reason } from "./reason.ts";
 
 /**
- * What a field should hold, to find fields that hold another type, such as a value as a float or a time as a varint. Protobuf
- * takes those for unknown fields and gives the field its default, so that another value would be stored than was sent.
+ * The expected type of a field, used to detect a wrong wire type, such as a value sent as a float or a timestamp as a varint.
+ * Protobuf treats such a field as unknown and uses the default, so the stored value would differ from the one that was sent.
  */
 interface Expectation {
   readonly reason: Reason;
-  /** As a path from the message. */
+  /** The field's path, relative to the message. */
   readonly field: string;
   readonly type: string;
 }
 
-/** By field number. */
+/** Indexed by field number. */
 type Expectations = readonly (Expectation | undefined)[];
 
 const reportFields: Expectations = [
@@ -38,10 +38,10 @@ const labelFields: Expectations = [
   { reason: "label_value_invalid", field: ".value", type: "text" },
 ];
 
-/** The content of a field, by wire type. */
+/** Descriptions for error messages, indexed by wire type. */
 const contents = ["a varint", "64 bits", "text or bytes", "a group", "", "32 bits"] as const;
 
-/** Whether a tag has the number of a report's field. Call it for tags that are not those of the contract. */
+/** Whether a tag's field number belongs to `Report`. For a tag that matched no expected one, true means a wrong wire type. */
 export function isReportField(fieldTag: number): boolean {
   return fieldTag >>> 3 < reportFields.length;
 }
@@ -61,7 +61,11 @@ export function reportTypeFault(fieldTag: number): SampleFault {
   return typeFault(reportFields, fieldTag);
 }
 
-/** The fault of a sample with a mistyped field. @param label - the place of the label that has the field, or −1 */
+/**
+ * Returns the fault of a sample with a mistyped field.
+ *
+ * @param label - the index of the label that has the field, or −1
+ */
 export function sampleTypeFault(fieldTag: number, label: number): SampleFault {
   if (label < 0) return typeFault(sampleFields, fieldTag);
   const fault = typeFault(labelFields, fieldTag);

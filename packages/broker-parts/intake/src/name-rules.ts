@@ -1,7 +1,7 @@
 import { asciiText, isLabelName, isMetricName, isOpenTelemetryName, isUtf8 } from "./characters.ts";
 import type { IntakeRules } from "./rules.ts";
 
-/** What becomes of a name, apart from its length. */
+/** What the rules do with a name. Its length is checked separately. */
 export type NameAction = "keep" | "translate" | "reject";
 
 type NameRules = Pick<IntakeRules, "names" | "utf8Names">;
@@ -14,7 +14,7 @@ export function acceptsUtf8({ names, utf8Names }: NameRules): boolean {
   return names === "keep" || (names === "translate" && utf8Names === true);
 }
 
-/** What becomes of the metric name in `bytes[start, end)`. */
+/** Decides whether the metric name in `bytes[start, end)` is kept, translated or rejected. */
 export function metricNameAction(
   bytes: Uint8Array,
   start: number,
@@ -24,7 +24,7 @@ export function metricNameAction(
   return isMetricName(bytes, start, end) ? "keep" : otherNameAction(bytes, start, end, rules);
 }
 
-/** What becomes of the label name in `bytes[start, end)`. */
+/** Decides whether the label name in `bytes[start, end)` is kept, translated or rejected. */
 export function labelNameAction(bytes: Uint8Array, start: number, end: number, rules: NameRules): NameAction {
   if (isLabelName(bytes, start, end)) return "keep";
   const action = otherNameAction(bytes, start, end, rules);
@@ -32,7 +32,7 @@ export function labelNameAction(bytes: Uint8Array, start: number, end: number, r
   return action === "keep" && isReserved ? "translate" : action;
 }
 
-/** What becomes of a name that Prometheus's classic syntax does not allow. */
+/** Decides on a name that Prometheus's classic syntax does not allow. */
 function otherNameAction(bytes: Uint8Array, start: number, end: number, rules: NameRules): NameAction {
   if (rules.names === "translate" && isOpenTelemetryName(bytes, start, end)) return "translate";
   return acceptsUtf8(rules) && start < end && isUtf8(bytes, start, end) ? "keep" : "reject";

@@ -1,20 +1,20 @@
 import type { Durability } from "@mon/store";
 import type { Rejection } from "./reason.ts";
 
-/** A report that could not be stored now, and may be if sent again. */
+/** A report that could not be stored now. The sender may retry it. */
 export interface Refusal {
-  /** The report's place in the batch, from 0. */
+  /** The report's index in the batch. */
   readonly reportIndex: number;
   readonly message: string;
 }
 
-/** What became of a batch. Whatever is in neither `rejections` nor `refusals` is stored. */
+/** The result of a batch. Everything that is in neither `rejections` nor `refusals` was stored. */
 export interface Outcome {
   readonly reportsStored: number;
   readonly samplesStored: number;
-  /** The weakest that a stored report reached; absent when none was stored. */
+  /** The weakest durability of any stored report; undefined when none was stored. */
   readonly durability: Durability | undefined;
-  /** The fewest that a stored report reached; 0 when none was stored. */
+  /** The lowest number of copies of any stored report; 0 when none was stored. */
   readonly copies: number;
   readonly rejections: readonly Rejection[];
   readonly refusals: readonly Refusal[];

@@ -11,7 +11,7 @@ export interface PlainReport {
   readonly time?: SentTime | undefined;
   /** In any order. */
   readonly samples: readonly PlainSample[];
-  /** What the caller could not convert. */
+  /** Faults that the caller found while it converted the report from another format. */
   readonly faults?: FoundFaults | undefined;
 }
 
@@ -34,17 +34,17 @@ export interface PlainLabel {
   readonly value: PlainText;
 }
 
-/** A text, or the place of its UTF-8 in a message. */
+/** A string, or a range of UTF-8 bytes in a message. */
 export type PlainText = string | TextRange;
 
-/** The place of a text in UTF-8. */
+/** A range of bytes that holds a string in UTF-8. */
 export interface TextRange {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
 }
 
-/** The time of a report as the wire has it; undefined for one that the wire cannot have. */
+/** Splits a report's timestamp into the halves of an unsigned 64-bit integer. Returns undefined if it is not such an integer. */
 export function wireTimestampOf({
   timestampMs,
 }: PlainReport): Pick<SentHeader, "timestampHigh" | "timestampLow"> | undefined {

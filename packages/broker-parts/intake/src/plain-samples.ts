@@ -7,10 +7,12 @@ import { textSize, varintSize } from "./write-sample.ts";
 const encoder = new TextEncoder();
 const noLabels: readonly PlainLabel[] = [];
 
-/** Writes plain samples in the form that is stored (R2), unchecked and in their order: good samples need nothing more than that. */
+/**
+ * Encodes plain samples in the stored form (R2), without validating or sorting them. Valid, sorted samples need no further work.
+ */
 export class PlainSampleWriter {
   readonly #buffer = new EncodeBuffer();
-  /** Bytes of the texts of a sample's labels: name, value, name, value, and so on. */
+  /** Byte lengths of the current sample's label names and values: name, value, name, value, and so on. */
   readonly #sizes: number[] = [];
 
   /** @returns a field for each sample; valid until the next call */
@@ -67,7 +69,7 @@ function isZero({ high, low }: ValueBits): boolean {
   return high === 0 && low === 0;
 }
 
-/** The size of a text in UTF-8. */
+/** Returns the length of a string in UTF-8 bytes. */
 function bytesOf(text: PlainText): number {
   if (typeof text !== "string") return text.end - text.start;
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) >= 0x80) return encoder.encode(text).length;

@@ -40,7 +40,7 @@ const units: Readonly<Record<string, string>> = {
   "%": "percent",
 };
 
-/** Units after a stroke, in the singular. */
+/** Spelled-out units for the part after a slash, as in `By/s`. */
 const perUnits: Readonly<Record<string, string>> = {
   s: "second",
   m: "minute",
@@ -54,9 +54,9 @@ const perUnits: Readonly<Record<string, string>> = {
 /**
  * The Prometheus name of an OpenTelemetry metric, by OpenTelemetry's published rules: words joined by single
  * underscores, then the unit, `_total` for a counter, `_ratio` for a gauge of unit 1, none of them twice. A unit in
- * braces is a remark and left out.
+ * braces is an annotation, and is left out.
  *
- * @returns the empty string when nothing is left of the name
+ * @returns the empty string if the name has no usable characters
  * @see https://opentelemetry.io/docs/specs/otel/compatibility/prometheus_and_openmetrics/#otlp-metric-points-to-prometheus
  * @example
  * prometheusName({ name: "system.cpu.utilization", unit: "1", kind: Kind.gauge }); // system_cpu_utilization_ratio
@@ -65,17 +65,17 @@ export function prometheusName({ name, unit = "", kind }: OpenTelemetryMetric): 
   const words = wordsOf(name);
   if (words.length === 0) return "";
   const [main = "", per = ""] = splitUnit(unit);
-  const unitWord = isRemark(main) ? "" : wordsOf(spelledOut(main, units)).join("_");
+  const unitWord = isAnnotation(main) ? "" : wordsOf(spelledOut(main, units)).join("_");
   if (unitWord !== "" && !words.includes(unitWord)) words.push(unitWord);
-  const perWord = isRemark(per) ? "" : wordsOf(spelledOut(per, perUnits)).join("_");
+  const perWord = isAnnotation(per) ? "" : wordsOf(spelledOut(per, perUnits)).join("_");
   if (perWord !== "" && !words.includes(`per_${perWord}`)) words.push(`per_${perWord}`);
   const named = withSuffix(words, unit, kind).join("_");
   return /^[0-9]/.test(named) ? `_${named}` : named;
 }
 
 /**
- * The Prometheus name of an OpenTelemetry attribute: what a label may not have becomes an underscore, and a name that
- * would start with a digit or an underscore gets `key` before it.
+ * Returns the Prometheus label name of an OpenTelemetry attribute. Invalid characters become underscores, and a name that would
+ * start with a digit or an underscore gets the prefix `key`.
  *
  * @example
  * prometheusLabel("cpu.mode"); // cpu_mode
@@ -91,15 +91,15 @@ function wordsOf(text: string): string[] {
 }
 
 function splitUnit(unit: string): string[] {
-  const stroke = unit.indexOf("/");
-  return (stroke < 0 ? [unit] : [unit.slice(0, stroke), unit.slice(stroke + 1)]).map((part) => part.trim());
+  const slash = unit.indexOf("/");
+  return (slash < 0 ? [unit] : [unit.slice(0, slash), unit.slice(slash + 1)]).map((part) => part.trim());
 }
 
 function spelledOut(unit: string, words: Readonly<Record<string, string>>): string {
   return Object.hasOwn(words, unit) ? words[unit]! : unit;
 }
 
-function isRemark(unit: string): boolean {
+function isAnnotation(unit: string): boolean {
   return /[{}]/.test(unit);
 }
 

@@ -25,17 +25,17 @@ export type Reason =
 
 /** A report or sample that will never be accepted, and why. */
 export interface Rejection {
-  /** The report's place in the batch, from 0. */
+  /** The report's index in the batch. */
   readonly reportIndex: number;
-  /** The sample's place in its report, from 0; absent when the whole report is rejected. */
+  /** The sample's index in its report; absent when the whole report is rejected. */
   readonly sampleIndex?: number;
-  /** The host as sent, cut to 128 characters. */
+  /** The host id as sent, truncated to 128 characters. */
   readonly hostId: string;
-  /** The metric as sent, cut to 128 characters; empty when the whole report is rejected. */
+  /** The metric name as sent, truncated to 128 characters; empty when the whole report is rejected. */
   readonly name: string;
   readonly reason: Reason;
   /** The offending field, as a path from the batch: `reports[3].samples[0].labels[2].value`. */
   readonly field: string;
-  /** For people. */
+  /** A human-readable explanation. */
   readonly message: string;
 }

@@ -4,7 +4,7 @@ import type { Reason, Rejection } from "./reason.ts";
 export interface RejectionGroup {
   readonly hostId: string;
   readonly reason: Reason;
-  /** Empty for whole reports, and for the metrics of a host that has too many groups. */
+  /** The metric name. It is empty for rejections of whole reports, and for further metrics of a host that has too many groups. */
   readonly name: string;
   count: number;
   readonly firstMs: number;
@@ -21,7 +21,7 @@ const limits = { hosts: 500, namedGroups: 16, messageLength: 300 } as const;
 /** Counts recent rejections by host, reason and metric, in a few megabytes at most. */
 export class RejectionLog {
   readonly #now: () => number;
-  /** The host with the oldest last rejection is first. */
+  /** Ordered by the time of the last rejection, oldest first. */
   readonly #hosts = new Map<string, RejectionGroup[]>();
 
   /** @param now - milliseconds since the Unix epoch */

@@ -8,7 +8,7 @@ import type { IntakeRules } from "./rules.ts";
 /** Runs up to this length are copied word by word, which is faster for them than a call of `set`. */
 const shortBytesMax = 192;
 
-/** The numbers kept for each sample: where its name field and the fields after its value are, and their sizes. */
+/** Indexes of the four numbers that are kept per sample: offset and size of its name field, and of the fields after its value. */
 const field = { name: 0, nameBytes: 1, rest: 2, restBytes: 3 } as const;
 const fields = 4;
 
@@ -24,18 +24,18 @@ export class RepeatedSeries {
   /** See `Fragment.seriesIdentity`. */
   readonly seriesIdentity: object = {};
   readonly samples: number;
-  /** By sample in the canonical bytes: its place in the report. Absent when they are the same. */
+  /** For each sample in the canonical bytes, its index in the report. Undefined when the order is the same. */
   readonly places: readonly number[] | undefined;
   readonly #rules: IntakeRules;
   readonly #canonical: DataView;
-  /** By place in the report: the {@link field}s of the sample in the canonical bytes. */
+  /** For each sample, in the report's order, its offsets and sizes in the canonical bytes; see {@link field}. */
   readonly #fields: number[];
-  /** By place: where the sample begins in the report that was matched last. The last entry is the report's length. */
+  /** The offset of each sample in the report that was matched last. The last entry is the report's length. */
   readonly #starts: number[];
 
   /**
    * @param checked - must not change while the result is in use
-   * @param rules - without ranges
+   * @param rules - must have no range rules
    * @returns undefined when cleaning has changed more than the order of the samples
    */
   static of(checked: CheckedSamples, rules: IntakeRules): RepeatedSeries | undefined {
@@ -108,7 +108,7 @@ export class RepeatedSeries {
       const from = this.#starts[places[i]!]!;
       for (i++; i < places.length && places[i] === places[i - 1]! + 1; ) i++;
       const size = this.#starts[places[i - 1]! + 1]! - from;
-      // `copyWords` may go on for seven bytes.
+      // `copyWords` may read and write up to seven bytes past the end.
       const isShort = size <= shortBytesMax && Math.max(from, to) + size + 7 <= sent.length;
       if (isShort) copyWords(read, from, written, to, size);
       else target.set(sent.subarray(from, from + size), to);

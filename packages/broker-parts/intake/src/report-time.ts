@@ -7,7 +7,7 @@ import { type ReadTimestamp, readTimestamp } from "./timestamp.ts";
 /** The time of a report as sent. */
 export type SentTimestamp = Pick<SentHeader, "timestampHigh" | "timestampLow" | "time">;
 
-/** What a report's time means for it. */
+/** The result of checking a report's timestamp. */
 export type JudgedTime =
   | ({ readonly verdict: "taken" } & ReadTimestamp)
   | {
@@ -16,7 +16,7 @@ export type JudgedTime =
       readonly field: string;
       readonly message: string;
     }
-  /** It may be taken later: this clock may be behind. */
+  /** The report may be accepted on a retry, because this broker's clock may be behind. */
   | { readonly verdict: "refused"; readonly message: string };
 
 /** Reads the time of a report, and checks it against the window of the rules. */
@@ -53,7 +53,7 @@ export function judgeTime(
   return { verdict: "taken", ...read };
 }
 
-/** A time for messages; in milliseconds when it is out of the range of dates. */
+/** Formats a timestamp for messages: as an ISO date, or in milliseconds if it is outside the range of `Date`. */
 function iso(timestampMs: number): string {
   return Math.abs(timestampMs) <= 8.64e15 ? new Date(timestampMs).toISOString() : `${timestampMs} ms`;
 }

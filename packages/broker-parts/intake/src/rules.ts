@@ -15,7 +15,7 @@ export interface RangeRule {
   readonly action: RangeAction;
 }
 
-/** The unit of the metrics that match a pattern, as reports have no units. */
+/** Assigns a unit to the metrics that match a pattern, because reports carry no units. */
 export interface UnitRule {
   /** An OpenTelemetry name, with `*` and `?` as in {@link RangeRule}. The first rule that matches a metric applies. */
   readonly metric: string;
@@ -34,17 +34,19 @@ export type NamePolicy = "translate" | "reject" | "keep";
 
 /** The rules for reports. {@link Intake.configure} changes them at run time. */
 export interface IntakeRules {
-  /** How far back a report's time may lie, in milliseconds. Default 7 days. */
+  /** Maximum age of a report, in milliseconds. Default 7 days. */
   readonly behindMs: number;
-  /** The same for one host, where hosts differ. At least `behindMs`: it is not called for times within that. */
+  /**
+   * Returns the maximum age for one host, if hosts differ. It must be at least `behindMs`, as newer reports may skip this call.
+   */
   readonly behindMsOf?: (hostId: string) => number;
-  /** How far ahead of the clock a report's time may lie, in milliseconds. Default 10 minutes. */
+  /** How far a report's timestamp may be ahead of the clock, in milliseconds. Default 10 minutes. */
   readonly aheadMs: number;
-  /** Samples that a batch may hold. Default 10,000; more rejects the batch. */
+  /** Maximum number of samples in a batch. Default 10,000. A batch with more is rejected as a whole. */
   readonly samplesMax: number;
-  /** Labels that a series may have. Default 32. */
+  /** Maximum number of labels of a series. Default 32. */
   readonly labelsMax: number;
-  /** Bytes of a metric's or label's name. Default 1,024; at most 65,536. */
+  /** Maximum length of a metric or label name, in bytes. Default 1,024; at most 65,536. */
   readonly nameBytesMax: number;
   /** Default "translate"; see {@link prometheusName}. */
   readonly names: NamePolicy;
@@ -56,11 +58,11 @@ export interface IntakeRules {
   /** Whether a sample that a report has twice with the same value is stored once, instead of rejected. Default false. */
   readonly exactRepeats?: boolean;
   /**
-   * Units of metrics whose names are translated: the new name ends with the unit. Default none. The units of OpenTelemetry's own
-   * metrics of systems and processes are known, and come last.
+   * Units of metrics whose names are translated; the unit becomes a suffix of the name. Default none. The units of
+   * OpenTelemetry's system and process metrics are built in, and apply if none of these rules matches.
    */
   readonly units: readonly UnitRule[];
-  /** Bytes of a label's value. Default 2,048; at most 65,536. */
+  /** Maximum length of a label value, in bytes. Default 2,048; at most 65,536. */
   readonly labelValueBytesMax: number;
   /** Default "reject". */
   readonly nan: NonFinitePolicy;
@@ -85,7 +87,11 @@ export const defaultRules: IntakeRules = Object.freeze({
   ranges: [],
 });
 
-/** Completes rules with the defaults. @throws {RangeError} that names the rule and the value it got */
+/**
+ * Fills in the defaults and validates the rules.
+ *
+ * @throws {RangeError} that names the invalid rule and its value
+ */
 export function resolveRules(rules: Partial<IntakeRules>): IntakeRules {
   const resolved = { ...defaultRules, ...rules };
   assertIntegers(resolved, {
@@ -110,7 +116,7 @@ function assertPolicy(rule: string, policy: string, known: readonly string[]): v
 }
 
 function assertMetric(path: string, { metric }: { readonly metric: string }): void {
-  if (metric === "") throw new RangeError(`expected ${path}.metric to name a metric, got an empty text`);
+  if (metric === "") throw new RangeError(`expected ${path}.metric to name a metric, got an empty string`);
 }
 
 function assertRange(path: string, rule: RangeRule): void {
@@ -124,7 +130,7 @@ function assertRange(path: string, rule: RangeRule): void {
     throw new RangeError(`expected ${path}.min to be at most ${path}.max, got ${min} and ${max}`);
 }
 
-/** Metric names whose rule {@link RangeRules} caches. */
+/** Maximum number of metric names whose rule {@link RangeRules} caches. */
 const rememberedNames = 10_000;
 
 /** Range rules, found by metric name. */
@@ -155,7 +161,7 @@ export class RangeRules {
   }
 }
 
-/** Whether a text matches a pattern with `*` and `?`. O(pattern × text) at worst. */
+/** Whether a string matches a pattern with `*` and `?`. O(pattern × text) at worst. */
 export function matchesGlob(pattern: string, text: string): boolean {
   let p = 0;
   let t = 0;

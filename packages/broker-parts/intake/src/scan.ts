@@ -5,10 +5,12 @@ import { labelNameAction, metricNameAction } from "./name-rules.ts";
 import { type IntakeRules, isInRange, type RangeRules } from "./rules.ts";
 
 /**
- * Checks in one pass, without creating objects, whether samples are canonical (R2) and pass every rule, so that their bytes can
- * be stored as sent. All others, from an unknown field to a NaN, are irregular: a {@link ReportCleaner} handles them.
+ * Checks in one pass, without allocating, whether samples are canonical (R2) and pass every rule, so that their bytes can be
+ * stored as sent. Such samples are called regular. Anything else, such as an unknown field or a NaN, is irregular and is left to
+ * {@link ReportCleaner}.
  *
- * Samples mostly share their name and labels with the one before. Such texts are compared word by word, and not checked again.
+ * Most samples share their name and labels with the previous one. Shared bytes are compared word by word, and not validated
+ * again.
  */
 export class RunScanner {
   readonly #rules: IntakeRules;
@@ -16,17 +18,17 @@ export class RunScanner {
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = new DataView(this.#bytes.buffer);
   #position = 0;
-  /** The name of the last sample; empty when there is none, or it was irregular. */
+  /** The byte range of the previous sample's name. It is empty if there is no previous sample, or if that was irregular. */
   #nameStart = 0;
   #nameEnd = 0;
-  /** Whether that name has Prometheus's classic syntax: only then is its beginning that of a valid name. */
+  /** Whether that name has Prometheus's classic syntax. Only then can a prefix that is shared with it skip validation. */
   #isNameClassic = true;
-  /** Its labels. */
+  /** The byte range of the previous sample's labels. */
   #labelsStart = 0;
   #labelsEnd = 0;
-  /** Whether the label that was checked last has the same name as that of the last sample in its place. */
+  /** Whether the label just checked has the same name as the previous sample's label at the same index. */
   #isNameKnown = false;
-  /** Negative when the sample before comes first in canonical order; 0 until a text differs. */
+  /** Negative if the previous sample sorts before the current one. It is 0 until a name or label differs. */
   #order = 0;
 
   constructor(rules: IntakeRules, ranges: RangeRules) {
@@ -36,7 +38,7 @@ export class RunScanner {
 
   /**
    * @param samples - encoded, one after another
-   * @param samplesMax - stops after one more
+   * @param samplesMax - the scan stops once the count exceeds this
    * @returns how many samples there are; 0 when there are none, or one is irregular
    */
   scan(samples: Uint8Array, samplesMax: number): number {
@@ -67,7 +69,7 @@ export class RunScanner {
     return this.#order < 0;
   }
 
-  /** @returns the end of the sample field that begins at `at`; −1 when it is irregular, or no sample */
+  /** @returns the end of the sample field that begins at `at`, or −1 if the field is not a regular sample */
   scanSample(at: number): number {
     this.#position = at;
     if (this.#scanField(this.#bytes.length)) return this.#position;
@@ -108,7 +110,7 @@ export class RunScanner {
     return this.#position === end;
   }
 
-  /** Checks a name, and compares it with the last one. What both begin with is not checked again. */
+  /** Validates a name, and compares it with the previous sample's. Their common prefix is not validated again. */
   #scanName(start: number, end: number): boolean {
     const bytes = this.#bytes;
     const lastStart = this.#nameStart;
@@ -127,13 +129,13 @@ export class RunScanner {
     return true;
   }
 
-  /** Checks the labels at the position. Those that the last sample has in the same places are stepped over. */
+  /** Validates the labels at the current position. It skips those that equal the previous sample's label at the same index. */
   #scanLabels(end: number): boolean {
     const bytes = this.#bytes;
     const lastEnd = this.#labelsEnd;
     const start = this.#position;
     let at = start;
-    // The last sample's label in the same place, and how far its bytes are known to be the same from there on.
+    // `last` is the offset of the previous sample's label at the same index. Its bytes are known to match up to `sharedEnd`.
     let last = this.#labelsStart;
     let sharedEnd = -1;
     let previous = -1;
@@ -143,7 +145,7 @@ export class RunScanner {
       if (last > sharedEnd)
         sharedEnd = last + commonPrefixLength(this.#view, at, last, Math.min(end - at, lastEnd - last));
       const restEnd = at + lastEnd - last;
-      // Most samples end in the same labels as the last.
+      // In most samples, all remaining labels equal those of the previous sample.
       if (sharedEnd === lastEnd && isPreviousKnown && (restEnd === end || bytes[restEnd] !== tag.labels)) {
         at = restEnd;
         break;
@@ -152,7 +154,7 @@ export class RunScanner {
       const isRepeated = last < next && next <= sharedEnd;
       const labelEnd = isRepeated ? at + next - last : this.#scanLabel(at, end, last, next);
       if (labelEnd < 0) return false;
-      // Two names that the last sample has in the same places are known to be in order.
+      // If the previous sample had the same two names at these indexes, their order has already been checked.
       const isKnown = isRepeated || this.#isNameKnown;
       if (count > 0 && !(isKnown && isPreviousKnown) && compareLabelNames(bytes, previous, at) >= 0)
         return false;
@@ -168,9 +170,9 @@ export class RunScanner {
   }
 
   /**
-   * Checks a label, and compares it with the last sample's in the same place.
+   * Validates a label, and compares it with the previous sample's label at the same index.
    *
-   * @param last - where that begins; at `lastEnd` when there is none
+   * @param last - the offset of that label, or `lastEnd` if there is none
    * @returns where the label ends; −1 when it is irregular
    */
   #scanLabel(at: number, end: number, last: number, lastEnd: number): number {
@@ -184,7 +186,7 @@ export class RunScanner {
     if (nameLength < 0 || nameLength > this.#rules.nameBytesMax) return -1;
     const nameStart = this.#position;
     const nameEnd = nameStart + nameLength;
-    // A label without a value is none.
+    // A label without a value is not canonical, because it counts as absent.
     if (nameEnd === labelEnd || bytes[nameEnd] !== tag.labelValue) return -1;
     this.#position = nameEnd + 1;
     const valueLength = this.#length(labelEnd);
@@ -213,7 +215,9 @@ export class RunScanner {
     return isInRange(rule, hasValue ? doubleAt(bytes, nameEnd + 1) : 0);
   }
 
-  /** Reads a minimal varint of up to four bytes that must not reach past `limit`; -1 when it is none. */
+  /**
+   * Reads a length as a minimal varint of up to four bytes. Returns −1 if it is not one, or if the content would pass `limit`.
+   */
   #length(limit: number): number {
     const bytes = this.#bytes;
     const first = bytes[this.#position]!;

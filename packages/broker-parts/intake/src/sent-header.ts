@@ -4,7 +4,7 @@ import { WireReader } from "./wire-reader.ts";
 
 /** Host and time of a report as sent, unchecked. */
 export interface SentHeader {
-  /** The place of the host id; an empty range if there is none. */
+  /** The byte range of the host id; empty if there is none. */
   hostStart: number;
   hostEnd: number;
   /** The time as sent, an unsigned 64-bit integer in two halves; 0 when there is none. */
@@ -12,7 +12,7 @@ export interface SentHeader {
   timestampLow: number;
   /** The `time` field; undefined when there is none. */
   time: SentTime | undefined;
-  /** How often host and timestamp came. */
+  /** How many `host_id` and `timestamp_ms` fields were read, including repeated ones. */
   fields: number;
   /** The tag of the first field with a wrong type, or 0. */
   mistypedTag: number;
@@ -65,27 +65,27 @@ export interface SentTime {
 }
 
 /**
- * Merges a google.protobuf.Timestamp into the one before, as Protobuf does with a message that comes twice.
+ * Merges a google.protobuf.Timestamp into `time`, as Protobuf does when a message field occurs more than once.
  *
  * @returns whether its fields have the right types
  */
 function readTime(bytes: Uint8Array, start: number, end: number, time: SentTime): boolean {
   const reader = timeReader;
   reader.open(bytes, start, end);
-  let isSound = true;
+  let isValid = true;
   while (!reader.done) {
     const fieldTag = reader.tag();
     if (fieldTag === 0x08) time.seconds = BigInt.asIntN(64, reader.uint64());
     else if (fieldTag === 0x10) time.nanos = reader.uint32() | 0;
     else {
-      if (fieldTag >>> 3 <= 2) isSound = false;
+      if (fieldTag >>> 3 <= 2) isValid = false;
       reader.skip(fieldTag);
     }
   }
-  return isSound;
+  return isValid;
 }
 
-/** Cut to the millisecond. */
+/** Converts a Timestamp to milliseconds, rounding down. */
 export function millisecondsOf({ seconds, nanos }: SentTime): number {
   return Number(seconds) * 1_000 + Math.floor(nanos / 1e6);
 }

@@ -2,7 +2,7 @@ import { compareRuns, tag } from "@mon/store/driver";
 import { isLabelField, isSampleField } from "./mistyped-field.ts";
 import { WireReader } from "./wire-reader.ts";
 
-/** The places of a label's texts. An absent text is an empty range. */
+/** The byte ranges of a label's name and value. An absent string is an empty range. */
 export interface SentLabel {
   nameStart: number;
   nameEnd: number;
@@ -10,14 +10,14 @@ export interface SentLabel {
   valueEnd: number;
 }
 
-/** Labels that are kept: the most that rules can allow. Further ones are only counted. */
+/** Maximum number of labels that are recorded, which is the highest limit that rules can set. Further labels are only counted. */
 const labelsKept = 1_000;
 
-/** The places of a sample's parts, unchecked. One object is reused for all samples. */
+/** The offsets of an encoded sample's fields, not yet validated. One object is reused for all samples. */
 export class SentSample {
   nameStart = 0;
   nameEnd = 0;
-  /** The place of the eight bytes of its value, or −1 if it has none. */
+  /** The offset of the value's eight bytes, or −1 if the sample has no value field. */
   valueStart = -1;
   /** As a signed 32-bit integer. */
   kind = 0;
@@ -27,7 +27,7 @@ export class SentSample {
   labelCount = 0;
   /** The tag of the first field with a wrong type, or 0. */
   mistypedTag = 0;
-  /** The place of the label that has that field, or −1 if it is the sample's. */
+  /** The index of the label that has the mistyped field, or −1 if the field belongs to the sample itself. */
   mistypedLabel = -1;
   readonly #reader = new WireReader();
   readonly #labelReader = new WireReader();

@@ -11,7 +11,11 @@ export function storedOf(fragments: readonly Fragment[], fates: readonly WriteFa
   });
 }
 
-/** A fragment without some of its samples. @param refused - their places */
+/**
+ * Returns a fragment without some of its samples.
+ *
+ * @param refused - the indexes of the samples to leave out
+ */
 function without({ hostId, timestampMs, bytes }: Fragment, refused: ReadonlySet<number>): Fragment {
   const kept = decodeSamples(bytes).filter((_, place) => !refused.has(place));
   return fragmentFromSamples(hostId, timestampMs, kept);

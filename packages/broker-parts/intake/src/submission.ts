@@ -7,14 +7,14 @@ import type { Rejection } from "./reason.ts";
 /** Retry delay of reports that are refused because this clock is behind, in milliseconds. */
 const clockRetryDelayMs = 10_000;
 
-/** Receives the fates of a list of fragments. */
-export interface FateListener {
-  /** Called once for each fragment, with its place in the list. */
+/** Receives the write results of a list of fragments. */
+export interface WriteListener {
+  /** Called once for each fragment, with its index in the list. */
   settled(index: number, fate: WriteFate): void;
 }
 
-/** A submitted batch: collects the fates of its fragments, and makes the outcome when it has all of them. */
-export class Submission implements FateListener {
+/** A submitted batch. It collects the write results of its fragments, and builds the outcome when it has all of them. */
+export class Submission implements WriteListener {
   readonly #batch: Omit<ReadBatch, "timestampsConverted">;
   /** Samples whose series exceed the limit of their host. */
   readonly #beyondLimit: Rejection[] = [];
@@ -54,7 +54,8 @@ export class Submission implements FateListener {
       this.#durability = weaker(this.#durability, fate.durability);
       this.#copies = this.#reportsStored === 1 ? fate.copies : Math.min(this.#copies, fate.copies);
     } else if (refused === undefined) {
-      // A store rejects a fragment only if the intake should have: sending it again is harmless, and the sender gets an answer.
+      // A store rejects only fragments that the intake should have rejected. That is reported as a refusal too, as a retry is
+      // harmless.
       this.#refusals.push({ reportIndex: this.#batch.reportIndexes[index]!, message: fate.reason });
       const delayMs = fate.status === "retry" ? fate.retryDelayMs : 1_000;
       this.#retryDelayMs = Math.max(this.#retryDelayMs, delayMs);
@@ -62,7 +63,11 @@ export class Submission implements FateListener {
     if (--this.#open === 0) this.#finish();
   }
 
-  /** Rejects samples whose series exceed the limit of the host. @param refused - their places in the fragment */
+  /**
+   * Rejects samples whose series exceed the host's limit.
+   *
+   * @param refused - their indexes in the fragment
+   */
   #reject(index: number, refused: readonly number[]): void {
     const { fragments, reportIndexes, places } = this.#batch;
     const { hostId, bytes } = fragments[index]!;
@@ -95,7 +100,7 @@ export class Submission implements FateListener {
     });
   }
 
-  /** In the order of the batch. */
+  /** Returns all rejections, sorted by report and sample. */
   #rejections(): readonly Rejection[] {
     const { rejections } = this.#batch;
     if (this.#beyondLimit.length === 0) return rejections;

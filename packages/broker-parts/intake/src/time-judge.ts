@@ -1,9 +1,15 @@
-/** Decides on times that the clock does not allow: the clock of the broker may be wrong, and not the report. */
+/**
+ * Helps to decide on timestamps outside the accepted window, for cases in which the broker's clock is wrong and the report is
+ * right.
+ */
 export interface TimeJudge {
-  /** Called with the time of each report that the clock does not allow, and of one report in each batch. */
+  /** Called with the timestamp of each report outside the window, and of at least one accepted report in each batch. */
   heard(hostId: string, timestampMs: number): void;
-  /** The time that ages are counted from, in milliseconds: the clock's, or an earlier one while the clock may be ahead. */
+  /** The time from which a report's age is measured, in milliseconds: now, or an earlier time while the clock may be ahead. */
   readonly ageClockMs: number;
-  /** Why reports from the future may be right, for people. They are then refused and may be sent again; if undefined, rejected. */
+  /**
+   * A human-readable reason why the clock may be behind. While it is set, reports from the future are refused and may be retried.
+   * While it is undefined, they are rejected.
+   */
   readonly behind: string | undefined;
 }

@@ -1,13 +1,13 @@
-/** A time as sent, in milliseconds. */
+/** A report's timestamp, converted to milliseconds. */
 export interface ReadTimestamp {
   readonly timestampMs: number;
-  /** Whether it came in another unit. */
+  /** Whether it was sent in another unit. */
   readonly converted: boolean;
 }
 
 /**
- * Reads a time and recognises its unit by the magnitude: below 10^11 seconds, below 10^14 milliseconds, below 10^17
- * microseconds, else nanoseconds. These hold for times from 1973 to 5138. Finer units are cut to the millisecond.
+ * Reads a timestamp and infers its unit from its magnitude: seconds below 10^11, milliseconds below 10^14, microseconds below
+ * 10^17, and otherwise nanoseconds. This is correct for the years 1973 to 5138. Finer units are truncated to milliseconds.
  *
  * @param high - upper 32 bits of the unsigned number sent
  * @param low - lower 32 bits

@@ -8,15 +8,15 @@ import { prometheusLabel, prometheusName } from "./prometheus-name.ts";
 import { type IntakeRules, matchesGlob, type UnitRule } from "./rules.ts";
 import { compareNames, type SentSample } from "./sent-sample.ts";
 
-/** How many names of a type a {@link Translator} remembers the translation of. */
+/** Maximum number of translations that a {@link Translator} caches for each type of name. */
 const rememberedNames = 10_000;
 const encoder = new TextEncoder();
 const semicolon = 0x3b;
 
-/** What has the name: a metric of some kind, or a label. */
+/** What a name belongs to: a metric of some kind, or a label. */
 type NameType = Kind | "label";
 
-/** An OpenTelemetry name and Prometheus's for it. */
+/** An OpenTelemetry name and its Prometheus translation. */
 interface KnownName {
   readonly text: Uint8Array;
   readonly translation: Uint8Array;
@@ -38,7 +38,7 @@ export class Translator {
 
   /**
    * Translates the names of a sample that has passed all checks, and appends the new ones to the buffer. Labels whose names become
-   * the same are joined into one, their values by `;` in the order of the names sent.
+   * the same are merged into one, and their values are joined with `;` in the sort order of the original names.
    *
    * @returns whether a name was translated
    */
@@ -90,7 +90,7 @@ export function translatedName(name: string, kind: Kind, units: readonly UnitRul
   return prometheusName({ name, unit, kind: kind === Kind.unspecified ? Kind.gauge : kind });
 }
 
-/** Makes one label of those that have one name. */
+/** Merges labels that have the same name, joining their values with `;`. */
 function joinLabels(buffer: EncodeBuffer, sample: SentSample): void {
   const { labels } = sample;
   for (let i = 0; i < sample.labelCount; i++) {

@@ -3,13 +3,13 @@ export class MalformedError extends Error {
   override readonly name = "MalformedError";
 }
 
-/** Nesting of groups that are skipped. */
+/** Maximum nesting depth of skipped groups. */
 const groupDepthMax = 100;
 
 /**
  * Reads everything that Protobuf's wire format allows: fields in any order, repeated or unknown, and varints that are longer than
- * needed. It returns the places of contents and does not decode them. All methods throw {@link MalformedError} when the bytes are
- * not a message.
+ * needed. It returns the offsets of field contents and does not decode them. All methods throw {@link MalformedError} when the
+ * bytes are not a valid message.
  *
  * @see https://protobuf.dev/programming-guides/encoding/
  */
@@ -29,15 +29,15 @@ export class WireReader {
     return this.#position >= this.#end;
   }
 
-  /** The place of the next field, which is the end of the last. */
+  /** The offset of the next field, which is also the end of the previous one. */
   get position(): number {
     return this.#position;
   }
 
-  /** The next field's number and wire type, as the tag has them: number << 3 | type. */
+  /** Reads the next tag: `fieldNumber << 3 | wireType`. */
   tag(): number {
     const first = this.#bytes[this.#position]!;
-    // A number of one byte that is not 0, within the message: nearly every tag there is.
+    // Fast path for nearly all tags: a single byte with a non-zero field number.
     if (first < 0x80 && first > 7 && this.#position < this.#end) {
       this.#position++;
       return first;
@@ -77,7 +77,11 @@ export class WireReader {
     throw this.#malformed("a varint of at most ten bytes");
   }
 
-  /** Skips bytes. @returns their place */
+  /**
+   * Skips `length` bytes.
+   *
+   * @returns their offset
+   */
   fixed(length: number): number {
     const start = this.#position;
     if (length > this.#end - start) throw this.#malformed(`${length} more bytes`);

@@ -3,7 +3,7 @@ import type { Fragment, WriteFate } from "@mon/store";
 /** A fragment that waits for a flush. */
 export interface PendingWrite {
   readonly fragment: Fragment;
-  /** Called once, with what became of the fragment. */
+  /** Called once, with the fragment's write result. */
   landed(fate: WriteFate): void;
 }
 
@@ -14,13 +14,13 @@ export type Passenger = PendingWrite;
 interface Group {
   readonly writes: readonly PendingWrite[];
   readonly sinceMs: number;
-  /** How many have been taken out. */
+  /** Number of writes that have been dequeued. */
   taken: number;
 }
 
 /**
- * Writes that wait for a flush, first in, first out. They stay in the arrays that they were added in: one long array leaves a
- * copy behind each time it grows, and the garbage collector keeps what is in the copies.
+ * A FIFO queue of writes that wait for a flush. The writes stay in the arrays that they were added in. A single long array would
+ * leave an old copy behind each time it grows, and those copies would keep their writes from being garbage-collected.
  */
 export class WriteQueue {
   #groups: Group[] = [];
@@ -48,7 +48,7 @@ export class WriteQueue {
     for (const { fragment } of writes) this.#bytes += fragment.bytes.length;
   }
 
-  /** Takes out the first writes, as many as both limits allow, and at least one if there is one. */
+  /** Dequeues as many writes as both limits allow, but at least one unless the queue is empty. */
   take(writesMax: number, bytesMax: number): PendingWrite[] {
     const taken: PendingWrite[] = [];
     let bytes = 0;

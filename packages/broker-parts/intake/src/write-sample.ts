@@ -3,7 +3,7 @@ import { isZeroAt } from "./double.ts";
 import type { EncodeBuffer } from "./encode-buffer.ts";
 import type { SentLabel, SentSample } from "./sent-sample.ts";
 
-/** Appends a sample to the buffer as a canonical field (R2). Its parts are in the buffer, its labels sorted. */
+/** Appends a sample to the buffer as a canonical field (R2). Its fields must be in the buffer, and its labels must be sorted. */
 export function writeSample(buffer: EncodeBuffer, sample: SentSample): void {
   const { valueStart, kind, flags } = sample;
   const isValueWritten = hasValue(buffer.bytes, sample);
@@ -32,7 +32,7 @@ export function writeSample(buffer: EncodeBuffer, sample: SentSample): void {
   if (flags !== 0) buffer.addVarint(tag.flags, flags);
 }
 
-/** Whether the canonical bytes of a sample have its value: they leave out +0. */
+/** Whether the sample's canonical bytes have a value field. They omit it for +0. */
 export function hasValue(bytes: Uint8Array, { valueStart }: SentSample): boolean {
   return valueStart >= 0 && !isZeroAt(bytes, valueStart);
 }
@@ -41,7 +41,9 @@ function labelSize({ nameStart, nameEnd, valueStart, valueEnd }: SentLabel): num
   return textSize(nameEnd - nameStart) + textSize(valueEnd - valueStart);
 }
 
-/** The size of a field that has `length` bytes. In canonical samples no text is empty: labels without a value are left out. */
+/**
+ * The encoded size of a field with `length` bytes of content. Canonical samples have no empty strings, so no field is omitted.
+ */
 export function textSize(length: number): number {
   return 1 + varintSize(length) + length;
 }

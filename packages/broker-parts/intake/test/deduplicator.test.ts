@@ -49,7 +49,7 @@ describe("a deduplicator", () => {
             if (flying.length === 0) continue;
             const [{ flight, of }] = flying.splice(step.land % flying.length, 1) as [(typeof flying)[number]];
             deduplicator.settle(flight, step.fate);
-            // After a clear another flight may have its place, and nothing is known of this one.
+            // After a clear, the key may belong to a later write, and this one is forgotten.
             const isKnown = known.get(keyOf(of)) === flight;
             expect(deduplicator.fateOf(flight)).toBe(isKnown ? step.fate : undefined);
             if (step.fate !== stored && isKnown) known.delete(keyOf(of));
@@ -71,7 +71,7 @@ describe("a deduplicator", () => {
       const count = remembered.filter((flight) => flight >= 0).length;
       expect(count).toBeLessThanOrEqual(bound);
       expect(count).toBeGreaterThanOrEqual(Math.min(i + 1, bound / 2));
-      // What it remembers is the newest.
+      // The remembered fragments are the newest ones.
       expect(remembered.slice(-count).every((flight) => flight >= 0)).toBe(true);
     }
   });

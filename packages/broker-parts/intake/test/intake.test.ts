@@ -103,7 +103,7 @@ describe("an intake", () => {
     expect([queue.writes.length, store.writes.length]).toEqual([1, 1]);
     store.writes[0]!.finish();
     expect(await strong).toMatchObject({ durability: "fsync" });
-    // What is stored is as good as queued.
+    // A duplicate of a stored report does not need to be queued.
     expect(await submit(true)).toMatchObject({ durability: "fsync" });
     expect([queue.writes.length, store.writes.length]).toEqual([1, 1]);
   });
@@ -395,7 +395,7 @@ describe("an intake", () => {
         names.map((name) => ({ name, value: 1 })),
       );
     expect(await intake.submit([report(5, "b", "a")])).toMatchObject({ samplesStored: 2, rejections: [] });
-    // What is sent again while it is known shares the answer.
+    // A duplicate gets the result of the original.
     for (let round = 0; round < 2; round++) {
       expect(await intake.submit([report(4, "c", "b", "a"), report(3, "d")])).toMatchObject({
         reportsStored: 1,

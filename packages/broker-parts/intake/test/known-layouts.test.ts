@@ -28,7 +28,7 @@ const allRules = [
   },
 ].map((rules) => resolveRules(rules));
 
-/** What a batch says, layouts apart. */
+/** Serialises a batch for comparison, without its layouts. */
 function told({ fragments, places, ...rest }: ReadBatch): string {
   return JSON.stringify({
     ...rest,
@@ -40,7 +40,7 @@ function told({ fragments, places, ...rest }: ReadBatch): string {
   });
 }
 
-/** The report with what canonical bytes would leave out: the first value that is written, as +0. */
+/** Sets the report's first value to an explicit +0, which canonical bytes would omit. */
 function spelledOutZero(report: Uint8Array): Uint8Array {
   const bytes = report.slice();
   // A value follows a name: tag 0x11 in the first sample, which begins after host and time.
@@ -50,12 +50,12 @@ function spelledOutZero(report: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** The report with another host after its samples, which is the one that counts. */
+/** Appends a second host id to the report, which overrides the first. */
 function rehosted(report: Uint8Array): Uint8Array {
   return Uint8Array.from([...report, 0x0a, 0x01, 0x67]);
 }
 
-/** The report with `time` instead of `timestamp_ms`, which is written out as 0 where it stands. */
+/** Moves the report's timestamp to `time`, and sets `timestamp_ms` to an explicit 0. */
 function timed(report: Uint8Array): Uint8Array {
   const bytes = report.slice();
   const timestamp = 2 + report[1]!;
@@ -63,7 +63,7 @@ function timed(report: Uint8Array): Uint8Array {
   return withTime(bytes, now - 1_500);
 }
 
-/** Some messages of one program, some of them changed, a few of others between them; then all of them again. */
+/** Reports of one sender, some of them mutated and mixed with a few others, and then the same sequence again. */
 const history = fc
   .tuple(
     arbitraryProgram(now),
@@ -94,7 +94,7 @@ describe("a reader that knows layouts", () => {
     fc.assert(
       fc.property(history, fc.nat(allRules.length - 1), (reports, which) => {
         const rules = allRules[which]!;
-        // One that has seen thousands of reports, one that begins with these, and one that has room for very little.
+        // One reader has seen thousands of reports, one is new, and one has a very small cache.
         const readers = [old[which]!, new BatchReader(rules), new BatchReader(rules, 40_000)];
         for (const report of reports) {
           messages++;
@@ -102,7 +102,7 @@ describe("a reader that knows layouts", () => {
           for (const reader of readers) {
             const batch = reader.read([report], now);
             const layout = batch.fragments[0]?.layout;
-            // An expectation costs more than what is compared here.
+            // `expect` is slower than this comparison, so it is called only on a mismatch.
             if (told(batch) !== expected) expect(told(batch)).toBe(expected);
             if (layout === undefined) continue;
             recognised++;
@@ -221,7 +221,7 @@ describe("a reader that knows layouts", () => {
       layoutsOf(reader, report(`h${i}`, { name: `once_${i}`, value: 1 }));
     }
     expect(known).toBeGreaterThan(1_900);
-    // Those that came once were learned while there was room, and an eighth of them afterwards.
+    // Layouts seen once were all cached until the cache was full, and one in eight after that.
     const newest = Array.from({ length: 100 }, (_, i) =>
       report("h", { name: `once_${1_900 + i}`, value: 1 }),
     );

@@ -2,7 +2,11 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { mergeRuns } from "../src/merge-runs.ts";
 
-/** Merges runs of keys. @returns the places of the keys in order, and the pairs of places that were compared */
+/**
+ * Merges runs of keys.
+ *
+ * @returns the indexes of the keys in sorted order, and the pairs of indexes that were compared
+ */
 function merged(runs: readonly (readonly number[])[]) {
   const keys = runs.flat();
   const starts = runs.map((_, i) => runs.slice(0, i).flat().length);

@@ -16,7 +16,7 @@ function sampleField(sample: Uint8Array): Uint8Array<ArrayBuffer> {
   return message((writer) => writer.tag(3, WireType.LengthDelimited).bytes(sample));
 }
 
-/** What is made of a report behind one that is right, whose bytes are these behind a host, a time and a good sample. */
+/** Reads a valid report, followed by one that has a host, a timestamp, a valid sample and then `parts`. */
 function read(...parts: readonly Uint8Array[]) {
   const good = encodeReport("good", now, [{ name: "up", value: 1 }]);
   const report = Buffer.concat([encodeReport("h", now, [{ name: "a", value: 1 }]), ...parts]);
@@ -131,7 +131,7 @@ describe("a batch with too many samples", () => {
     ["that are regular", encodeReport("h", now, [{ name: "a", value: 1 }]).subarray(header.length)],
     ["with a fault", sampleField(message((writer) => writer.tag(2, WireType.Bit32).float(1)))],
   ])("is refused, and not read to its end: %s", (_what, sample) => {
-    // What follows the hundred and first is no message at all.
+    // The bytes after the 101st sample are malformed.
     const report = Buffer.concat([
       header,
       ...Array.from({ length: 101 }, () => sample),

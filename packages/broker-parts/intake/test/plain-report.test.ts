@@ -8,7 +8,7 @@ import { arbitraryPlainReport, encodePlain } from "./support/reports.ts";
 
 const nowMs = new VirtualClock().now();
 
-/** An intake, and what it has written, by lane: the store's is empty. */
+/** Creates an intake that records its writes by lane. The store's lane has the empty name. */
 function setUp(rules: Partial<IntakeRules> = {}) {
   const written: [lane: string, fragment: Fragment][] = [];
   const write = async (lane: string, fragments: readonly Fragment[]) => {

@@ -8,7 +8,7 @@ const now = 1_767_225_600_000;
 
 describe("the Prometheus name of an OpenTelemetry metric", () => {
   it.each([
-    // As the semantic conventions for system metrics have them.
+    // Examples from the semantic conventions for system metrics.
     ["system.cpu.utilization", "1", Kind.gauge, "system_cpu_utilization_ratio"],
     ["system.cpu.time", "s", Kind.counter, "system_cpu_time_seconds_total"],
     ["system.memory.usage", "By", Kind.gauge, "system_memory_usage_bytes"],
@@ -16,7 +16,7 @@ describe("the Prometheus name of an OpenTelemetry metric", () => {
     ["system.disk.operations", "{operation}", Kind.counter, "system_disk_operations_total"],
     ["system.network.packet.count", "{packet}", Kind.counter, "system_network_packet_count_total"],
     ["system.uptime", "s", Kind.gauge, "system_uptime_seconds"],
-    // Nothing twice.
+    // No suffix is added twice.
     ["request.duration.seconds", "s", Kind.gauge, "request_duration_seconds"],
     ["requests.total", "1", Kind.counter, "requests_total"],
     ["total.requests", "", Kind.counter, "requests_total"],
@@ -122,7 +122,7 @@ describe("names in reports", () => {
       "system_uptime",
       "heap_used_bytes",
     ]);
-    // It is Prometheus's, and says its unit or has none.
+    // A Prometheus name is not translated, so it gets no unit.
     expect(nameOf(units, "heap_used")).toBe("heap_used");
   });
 

@@ -49,7 +49,7 @@ describe("a range rule", () => {
 
   it("is found in time linear in the name, whatever its pattern", () => {
     const rules = new RangeRules([rule(`${"*a".repeat(30)}*b`)]);
-    // An engine that tries every split of the name would not come back.
+    // A matcher that tries every split of the name would never finish.
     expect(rules.find("a".repeat(1_024))).toBeUndefined();
   });
 
@@ -89,8 +89,11 @@ describe("rules", () => {
     [{ names: "escape" }, 'expected names to be "translate" or "reject" or "keep", got "escape"'],
     [{ nan: "drop" }, 'expected nan to be "reject" or "keep", got "drop"'],
     [{ infinite: "" }, 'expected infinite to be "reject" or "keep", got ""'],
-    [{ units: [{ metric: "", unit: "s" }] }, "expected units[0].metric to name a metric, got an empty text"],
-    [{ ranges: [rule("a"), rule("")] }, "expected ranges[1].metric to name a metric, got an empty text"],
+    [
+      { units: [{ metric: "", unit: "s" }] },
+      "expected units[0].metric to name a metric, got an empty string",
+    ],
+    [{ ranges: [rule("a"), rule("")] }, "expected ranges[1].metric to name a metric, got an empty string"],
     [
       { ranges: [rule("a", { min: 2, max: 1 })] },
       "expected ranges[0].min to be at most ranges[0].max, got 2 and 1",

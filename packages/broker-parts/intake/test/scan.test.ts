@@ -38,7 +38,7 @@ const allRules = [
   return { rules, ranges, cleaner: new ReportCleaner(rules, ranges, new BatchBuffers()) };
 });
 
-/** What is made of a report, or that it is none. */
+/** Returns the result of `make`, or "malformed" if it throws for malformed bytes. */
 function attempt<T>(make: () => T): T | "malformed" {
   try {
     return make();
@@ -60,7 +60,7 @@ describe("the slow way", () => {
           const bytes = mutate(report, one);
           const result = attempt(() => toldBy(bytes, under.cleaner.clean(bytes, samplesMax)));
           const plain = attempt(() => toldPlainly(cleanPlainly(bytes, under.rules, under.ranges)));
-          // An expectation costs more than what is compared here.
+          // `expect` is slower than this comparison, so it is called only on a mismatch.
           if (!isDeepStrictEqual(result, plain)) expect(result).toEqual(plain);
           if (plain === "malformed") told.malformed++;
           else if (plain.places.length > 0) told.cleaned++;
@@ -111,7 +111,7 @@ describe("the slow way", () => {
         const second = cleaner.clean(again, samplesMax);
         expect(second.faults).toEqual([]);
         expect(Buffer.compare(second.bytes, result.bytes)).toBe(0);
-        // The scan leaves samples with flags to the slow way, and values that are no numbers.
+        // The scanner leaves samples with flags or non-finite values to the slow path.
         const isPlain = decodeSamples(result.bytes).every(
           ({ flags, nan }) => flags === 0 && nan === undefined,
         );

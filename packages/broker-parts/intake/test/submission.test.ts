@@ -110,7 +110,7 @@ describe("a submission", () => {
     );
     const outcomes: Outcome[] = [];
     const submission = new Submission(batch, (outcome) => outcomes.push(outcome));
-    // In the bytes of the fragments "x" stands before "y".
+    // In the fragment's bytes, "x" comes before "y".
     submission.settled(2, { status: "rejected", reason: "too many", refusedSamples: [0, 1] });
     submission.settled(1, { status: "stored", durability: "fsync", copies: 1 });
     submission.settled(0, { status: "stored", durability: "fsync", copies: 1, refusedSamples: [1] });

@@ -9,7 +9,7 @@ const clock = new VirtualClock();
 const now = clock.now();
 const sample = [{ name: "a", value: 1 }];
 
-/** What becomes of reports with these times, and which of them the judge was told. */
+/** Submits reports with these timestamps, and returns the outcome and the timestamps that the judge saw. */
 async function submitted(judge: Omit<TimeJudge, "heard">, timesMs: readonly number[]) {
   await using store = new MemoryStore();
   await store.open();

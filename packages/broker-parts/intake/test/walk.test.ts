@@ -29,7 +29,7 @@ const plain = new BatchReader(defaultRules, 0);
 const keyOf = (fragment: Fragment): string =>
   `${fragment.hostId}/${fragment.timestampMs}/${fragmentId(fragment)}`;
 
-/** An intake behind a byte budget, and a store that ends its writes when it likes, late or not at all well. */
+/** An intake behind a byte budget, and a store whose writes finish at random times, time out or fail. */
 class Walk {
   readonly clock = new VirtualClock();
   readonly budget = new ByteBudget(600);
@@ -37,13 +37,13 @@ class Walk {
   readonly #random: Random;
   readonly #intake: Intake;
   readonly #lingerMs: number;
-  /** What the store has said that it has. */
+  /** The fragments that the store has confirmed. */
   readonly #stored = new Set<string>();
-  /** When each fragment that waits came, in order. */
+  /** The arrival time of each queued fragment, in order. */
   readonly #waitingSinceMs: number[] = [];
-  /** When each batch came that has no outcome, in order. */
+  /** The arrival time of each batch that has no outcome yet, in order. */
   readonly #openSinceMs = new Set<{ readonly ms: number }>();
-  /** Since when there has been room for another flush. */
+  /** The time since which a flush slot has been free. */
   #roomSinceMs = 0;
   #fragments = 0;
   /** Flushes since the last check: a store may not throw, so they are looked at later. */
@@ -99,7 +99,7 @@ class Walk {
       this.budget.release(bytes);
       this.#openSinceMs.delete(since);
       this.#take(reports.length, told);
-      // What is acknowledged, the store has.
+      // Everything that was acknowledged is in the store.
       const refused = new Set(told.refusals.map(({ reportIndex }) => reportIndex));
       for (const [i, fragment] of fragments.entries())
         if (!refused.has(reportIndexes[i]!)) expect(this.#stored.has(keyOf(fragment))).toBe(true);
@@ -155,7 +155,7 @@ class Walk {
     const now = this.clock.now();
     this.#waitingSinceMs.splice(0, this.#waitingSinceMs.length - this.#intake.queued);
     expect(this.flights.size).toBeLessThanOrEqual(limits.flushesInFlightMax);
-    // Whatever the store does, a batch waits for a flush and then for its end, each no longer than the time-out.
+    // Whatever the store does, a batch waits at most one timeout for its flush to start, and one for it to finish.
     const [first] = this.#openSinceMs;
     if (first !== undefined)
       expect(now - first.ms).toBeLessThanOrEqual(this.#lingerMs + 2 * limits.flushTimeoutMs);
@@ -164,7 +164,7 @@ class Walk {
     else if (this.#roomSinceMs > now) this.#roomSinceMs = now;
     const eldest = this.#waitingSinceMs[0];
     if (!hasRoom || eldest === undefined) return;
-    // With room for another flush nothing waits, but as long as it was told to linger.
+    // While a flush slot is free, fragments wait only for `lingerMs`.
     expect(this.#lingerMs).toBeGreaterThan(0);
     expect(now - Math.max(eldest, this.#roomSinceMs)).toBeLessThan(this.#lingerMs);
     expect(this.#intake.queued).toBeLessThan(limits.batchReportsMax);

@@ -3,7 +3,7 @@ import type { Fragment, WriteFate } from "@mon/store";
 /** A write that waits for the test. */
 export interface GatedWrite {
   readonly fragments: readonly Fragment[];
-  /** Lets it end: all stored, or each as told. */
+  /** Completes the write with the given results. By default all fragments are stored. */
   finish(fates?: readonly WriteFate[]): void;
   fail(error: Error): void;
 }
@@ -23,5 +23,5 @@ export class GatedStore {
   }
 }
 
-/** What a store says of what it has. */
+/** The result of a successful write. */
 export const stored: WriteFate = { status: "stored", durability: "fsync", copies: 1 };

@@ -10,7 +10,7 @@ import { type MistypedField, type RawSample, readRawReport } from "./raw-report.
 
 /** Something wrong with a report or a sample of it. */
 export interface Fault {
-  /** The sample's place in its report; absent when the whole report is at fault. */
+  /** The sample's index in its report; absent when the whole report is at fault. */
   readonly sampleIndex?: number;
   readonly name: string;
   readonly reason: Reason;
@@ -32,10 +32,10 @@ export interface PlainlyCleaned {
 }
 
 /**
- * The oracle: reads an encoded `mon.v1.Report` into objects and strings and checks each part by the rules, written for
- * its meaning alone.
+ * The oracle: decodes a `mon.v1.Report` into objects and strings, and checks each field against the rules. It is written for
+ * clarity, not for speed.
  *
- * @throws {MalformedError} when the bytes are no message
+ * @throws {MalformedError} when the bytes are not a valid message
  */
 export function cleanPlainly(bytes: Uint8Array, rules: IntakeRules, ranges: RangeRules): PlainlyCleaned {
   const raw = readRawReport(bytes);
@@ -87,7 +87,7 @@ export function cleanPlainly(bytes: Uint8Array, rules: IntakeRules, ranges: Rang
   };
 }
 
-/** What fields are to hold, and why a report or sample is rejected when they do not; by the end of their paths. */
+/** The expected type of each field, and the rejection reason for a wrong one, by the suffix of the field's path. */
 const typeReasons: readonly (readonly [path: RegExp, reason: Reason, type: string])[] = [
   [/^\.host_id$/, "host_id_invalid", "text"],
   [/^\.timestamp_ms$/, "field_invalid", "a fixed64"],
@@ -104,7 +104,7 @@ const typeReasons: readonly (readonly [path: RegExp, reason: Reason, type: strin
 
 function typeFault({ path, wireType }: MistypedField): Pick<Fault, "reason" | "message"> {
   const [, reason, type] = typeReasons.find(([pattern]) => pattern.test(path))!;
-  // What is wrong within a time is said of the time.
+  // A mistyped field inside `time` is reported as a fault of `time` itself.
   const got = path.startsWith(".time.") ? WireType.LengthDelimited : wireType;
   return { reason, message: `expected ${type}, got ${contents[got]}` };
 }
@@ -121,12 +121,12 @@ const contents: Partial<Record<WireType, string>> = {
   [WireType.Bit32]: "32 bits",
 };
 
-/** Cuts text that goes into a reply. */
+/** Truncates a string for an error message. */
 function cut(text: string): string {
   return text.slice(0, 128);
 }
 
-/** Cut to the millisecond. */
+/** Converts a Timestamp to milliseconds, rounding down. */
 function millisecondsOf({ seconds, nanos }: Timestamp): number {
   return Number(seconds) * 1_000 + Math.floor(nanos / 1e6);
 }
@@ -172,7 +172,7 @@ function halves(bits: bigint): ValueBits {
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** Text of bytes; what is not UTF-8 becomes U+FFFD. */
+/** Decodes UTF-8. Invalid sequences become U+FFFD. */
 function lenientText(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
@@ -197,10 +197,10 @@ function checkTexts(sample: SentSample, rules: IntakeRules): SampleFault | undef
   return checkName(sample, rules) ?? checkLabels(sample.labels, rules) ?? checkKind(sample);
 }
 
-/** The sample with its names of OpenTelemetry as Prometheus's. */
+/** Translates the sample's OpenTelemetry names to Prometheus names. */
 function translated(sample: SentSample, rules: IntakeRules): SentSample {
   const isName = metricNamePattern.test(sample.name) || !openTelemetryPattern.test(sample.name);
-  // Whether the kind is one is checked before this is looked at.
+  // An invalid kind is rejected before this result is used.
   const kind = (sample.kind || Kind.gauge) as Kind;
   const name = isName
     ? sample.name
@@ -311,7 +311,7 @@ function markOutlier(sample: SentSample, ranges: RangeRules): Sample {
     value: sample.value,
     ...(Number.isNaN(sample.value) && { nan: sample.bits }),
     labels: sample.labels.map(({ name, value }): Label => ({ name, value })),
-    // checkKind has seen it.
+    // checkKind has validated it.
     kind: sample.kind as Kind,
     flags: isOutlier ? (sample.flags | SampleFlag.outlier) >>> 0 : sample.flags,
   };
@@ -321,7 +321,7 @@ function sortedLabels(labels: readonly Label[]): readonly Label[] {
   return labels.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Whether a value is the NaN by which Prometheus says that a series has ended. */
+/** Whether a value is Prometheus's stale marker. */
 function isStaleMarker({ high, low }: ValueBits): boolean {
   return high === 0x7ff00000 && low === 2;
 }

@@ -8,7 +8,7 @@ import {
 import { ReportSchema } from "@mon/proto";
 import { MalformedError } from "../../src/wire-reader.ts";
 
-/** A `mon.v1.Report` as protobuf-es reads it, with texts and doubles as they stand on the wire. */
+/** A `mon.v1.Report` as protobuf-es reads it, with strings and doubles left as raw bytes and bits. */
 export interface RawReport {
   readonly hostId: Uint8Array;
   readonly timestampMs: bigint;
@@ -33,7 +33,7 @@ export interface RawSample {
 
 const rawReportSchema = rawTwin();
 
-/** The schema of reports with types that are the same on the wire and keep all that stands there. */
+/** Builds a copy of the report schema with wire-compatible types that preserve the raw bytes. */
 function rawTwin(): DescMessage {
   const file = clone(FileDescriptorProtoSchema, ReportSchema.file.proto);
   for (const field of file.messageType.flatMap((message) => message.field)) {
@@ -47,17 +47,17 @@ function rawTwin(): DescMessage {
 }
 
 /**
- * Reads a report by protobuf-es, but for three things in which that is laxer than the format, and other parsers:
+ * Reads a report with protobuf-es, and corrects three cases in which that library is laxer than the format and other parsers:
  *
  * - A field of another wire type than the schema's is an unknown field, and named. protobuf-es reads on as if it had the
  *   right one.
  * - A field must end where its message ends, or before. protobuf-es reads on behind it.
  * - A varint has at most ten bytes. protobuf-es skips longer ones in unknown fields.
  *
- * A fourth is left out by the types: protobuf-es refuses a message for a text that is no UTF-8; here that is a fault of
- * the sample or the host that it belongs to.
+ * The schema's types avoid a fourth difference: protobuf-es refuses a whole message if a string is not UTF-8, whereas here that
+ * is a fault of the sample or the host id.
  *
- * @throws {MalformedError} when the bytes are no message
+ * @throws {MalformedError} when the bytes are not a valid message
  */
 export function readRawReport(
   bytes: Uint8Array,
@@ -74,7 +74,7 @@ export function readRawReport(
   }
 }
 
-/** Walks through a message, refuses what protobuf-es should, and renames fields that it should not know. */
+/** Walks a message, throws for what protobuf-es should refuse, and renumbers mistyped fields so that they are unknown to it. */
 class StrictReader extends BinaryReader {
   readonly mistyped: MistypedField[] = [];
   readonly #bytes: Uint8Array;
@@ -122,7 +122,7 @@ class StrictReader extends BinaryReader {
     return skipped;
   }
 
-  /** Makes 15 of a field number below 16, which no message here has. */
+  /** Changes a field number below 16 to 15, which no message here uses. */
   #rename(tagStart: number): void {
     this.#bytes[tagStart]! |= 0x78;
   }

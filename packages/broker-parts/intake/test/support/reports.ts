@@ -61,7 +61,7 @@ function textOf(text: PlainText): string {
   return typeof text === "string" ? text : Buffer.from(text.bytes).toString("utf8", text.start, text.end);
 }
 
-/** The text, or a place of it among other bytes. */
+/** Returns the string itself, or a range of a larger buffer that holds it. */
 function asSent(text: string, isRange: boolean): PlainText {
   if (!isRange) return text;
   const bytes = Buffer.from(`<${text}>`);
@@ -197,7 +197,7 @@ const oddFields = fc.constantFrom(
   [0x22, 0x0b, 0x10, ...Array<number>(9).fill(0xff), 0x01],
 );
 
-/** Encoded reports, some of them in parts that add up to one, with odd fields behind each. */
+/** Encoded reports, some of them concatenated from parts that Protobuf merges, with unusual fields after each part. */
 export function arbitraryMessage(nowMs: number): fc.Arbitrary<Uint8Array> {
   const report = arbitraryReport(nowMs);
   const parts = fc.array(fc.tuple(report, oddFields), { minLength: 1, maxLength: 3 });
@@ -207,7 +207,7 @@ export function arbitraryMessage(nowMs: number): fc.Arbitrary<Uint8Array> {
   );
 }
 
-/** Reports that one program sends time after time, in the order that it has its series in: few values change. */
+/** Successive reports of one sender: the same series in the same order, with few changed values. */
 export function arbitraryProgram(nowMs: number): fc.Arbitrary<Uint8Array[]> {
   const value = fc.oneof(
     { weight: 12, arbitrary: fc.double({ min: -10, max: 2e6, noNaN: true }) },
