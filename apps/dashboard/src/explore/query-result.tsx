@@ -1,3 +1,4 @@
+import { Code } from "@connectrpc/connect";
 import type { ComponentChildren, VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useInstantPromql, useRangePromql } from "../api/use-promql.ts";
@@ -10,7 +11,7 @@ import { useFormat } from "../i18n/use-format.ts";
 import { useRoute } from "../shell/router.ts";
 import { Button } from "../ui/button.tsx";
 import { Checkbox, TextField } from "../ui/fields.tsx";
-import { Loaded, PartialResult } from "../ui/states.tsx";
+import { Loaded, Notice, PartialResult } from "../ui/states.tsx";
 import { Segmented } from "../ui/tabs.tsx";
 import { csvOf, downloadCsv } from "./csv.ts";
 import { messages } from "./messages.ts";
@@ -58,6 +59,14 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
   }, [view, range, earlier, title, t]);
   const warnings = [...new Set([current, before, atEnd].flatMap((result) => result.data?.warnings ?? []))];
   const error = current.error ?? before.error ?? atEnd.error;
+
+  if (current.data === undefined && current.error?.code === Code.InvalidArgument) {
+    return (
+      <Notice tone="bad" title={t.invalidQuery}>
+        {current.error.rawMessage.replace(/^invalid parameter "query": /, "")}
+      </Notice>
+    );
+  }
 
   const download = (): void => {
     const names = labelNamesOf(rows);
