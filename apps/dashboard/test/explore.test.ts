@@ -2,6 +2,7 @@ import { parse } from "@mon/promql";
 import { Kind } from "@mon/proto";
 import { expect, it } from "vitest";
 import { relativeChange, verdictOf, windowShares } from "../src/changes/change-summary.ts";
+import { selectorFromText } from "../src/changes/selector.ts";
 import { statisticsOf } from "../src/charts/chart-data.ts";
 import { csvOf } from "../src/explore/csv.ts";
 import { catalogueOf } from "../src/explore/metric-catalogue.ts";
@@ -135,4 +136,13 @@ it("the shaded window begins between the last point before it and its first poin
 
 it("a gap in the points of a change does not flatten its chart", () => {
   expect(statisticsOf([Number.NaN, 1, 5])).toEqual({ last: 5, min: 1, mean: 3, max: 5 });
+});
+
+it.each([
+  ["region=eu, role!=db", '{region="eu", role!="db"}'],
+  ['up{region="eu"}', 'up{region="eu"}'],
+  ["node_load1", "node_load1"],
+  ["", ""],
+])("the filter %j is the selector %j", (text, selector) => {
+  expect(selectorFromText(text)).toBe(selector);
 });

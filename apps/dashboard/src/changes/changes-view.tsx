@@ -1,3 +1,4 @@
+import { Code } from "@connectrpc/connect";
 import { ChangeService } from "@mon/proto";
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -16,6 +17,7 @@ import { Loaded, Loading, Notice } from "../ui/states.tsx";
 import { Segmented } from "../ui/tabs.tsx";
 import { ChangeReport } from "./change-report.tsx";
 import { messages } from "./messages.ts";
+import { selectorFromText } from "./selector.ts";
 import "./changes.css";
 
 /** The broker ends a slow request by its own limit, with a better message than a deadline has. */
@@ -38,7 +40,7 @@ export function ChangesView(): VNode {
     const request = {
       startMs: BigInt(Math.floor(startMs)),
       endMs: BigInt(Math.floor(endMs)),
-      selector,
+      selector: selectorFromText(selector),
       limit: 30,
       seriesLimit: 10,
     };
@@ -95,6 +97,10 @@ export function ChangesView(): VNode {
       </form>
       {query.isLoading ? (
         <Loading label={t.comparing} />
+      ) : query.error?.code === Code.InvalidArgument ? (
+        <Notice tone="bad" title={t.invalidRequest}>
+          {query.error.rawMessage}
+        </Notice>
       ) : (
         <Loaded query={query}>{(report) => <ChangeReport report={report} grouping={grouping} />}</Loaded>
       )}
