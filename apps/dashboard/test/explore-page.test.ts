@@ -74,8 +74,7 @@ it("shows last night from 03:00 to 04:00 within three actions, with the values o
 it("shows what else changed within three actions, with the values of the query API", async () => {
   const page = await site.open("#/");
   const actions = await countActions(page);
-  await page.getByRole("navigation").getByRole("link", { name: "Explore" }).click();
-  await page.getByRole("link", { name: "What changed?" }).click();
+  await page.getByRole("link", { name: "What changed?" }).first().click();
   const row = page
     .getByRole("region", { name: "db-eu-01" })
     .getByRole("listitem")
@@ -86,7 +85,7 @@ it("shows what else changed within three actions, with the values of the query A
   expect(await row.textContent()).toContain(
     `Rose from ${await loadAt(startMs - 1)} to ${await loadAt(startMs)}`,
   );
-  expect(await actions()).toBe(2);
+  expect(await actions()).toBe(1);
   const hosts = await page.getByRole("heading", { level: 2 }).allInnerTexts();
   expect(hosts.slice(0, 4).sort()).toEqual(["api-eu-01", "api-eu-02", "db-eu-01", "db-eu-02"]);
 });
@@ -120,6 +119,8 @@ it("completes names from the broker, marks errors, and suggests a misspelt metri
     .getByRole("status")
     .filter({ hasText: /^1:\d+: / })
     .waitFor();
+  await editor.press("Enter");
+  await page.getByText("The query cannot be run").waitFor();
   await editor.fill("max(node_laod1)");
   await editor.press("Enter");
   await page.getByText("There is no metric node_laod1").waitFor();
@@ -235,7 +236,7 @@ it("ranks the hosts of the incident after a drag over a chart, and says when not
     .locator("canvas")
     .waitFor();
   await page.goBack();
-  await page.getByLabel("Series selector").fill('{region="us"}');
+  await page.getByLabel("Series selector").fill("region=us");
   await page.keyboard.press("Enter");
   await page.getByText("Nothing changed noticeably").waitFor();
 });
