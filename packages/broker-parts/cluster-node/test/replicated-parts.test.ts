@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { describe, expect, it, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
@@ -151,5 +152,40 @@ describe("boards", { timeout: 300_000 }, () => {
     await Promise.all([a.boards.catchUp(), b.boards.catchUp()]);
     expect(b.boards.state).toEqual(a.boards.state);
     expect(cluster.failures).toEqual([]);
+  });
+});
+
+// A broker wrote these while it went from version 7 to 8, and then created, updated and deleted boards.
+describe("what version 8 of the commands stored", () => {
+  const fixture = (name: string): Buffer =>
+    readFileSync(new URL(`fixtures/released/${name}`, import.meta.url));
+  /** Each line has the fingerprint after an entry, and the entry in base64. */
+  const log = fixture("commands-8.log")
+    .toString()
+    .trimEnd()
+    .split("\n")
+    .map((line) => line.split(" "));
+
+  function expectLastState(agreement: Agreement): void {
+    expect([agreement.cluster.state.commandVersion, agreement.hash()]).toEqual([8, log.at(-1)![0]]);
+    expect(agreement.machineOf(replicatedParts.boards).state.boards).toEqual([
+      { name: "Shop", revision: 3, updatedAtMs: 3, charts: [{ title: "负载", query: 'load1{region="eu"}' }] },
+    ]);
+  }
+
+  it("is replayed from the log with the same fingerprints", async () => {
+    const agreement = new Agreement();
+    for (const [i, [hash, entry]] of log.entries()) {
+      const data = Buffer.from(entry!, "base64");
+      await agreement.apply([{ index: i + 1, term: 1, type: "command", data, timestampMs: 0 }]);
+      expect([i, agreement.hash()]).toEqual([i, hash]);
+    }
+    expectLastState(agreement);
+  });
+
+  it("is restored from the snapshot", async () => {
+    const agreement = new Agreement();
+    await agreement.restoreBytes(fixture("snapshot-8.bin"));
+    expectLastState(agreement);
   });
 });
