@@ -204,7 +204,9 @@ export class MemoryStore implements MetricStore {
   async deleteSamples(deletion: Deletion): Promise<void> {
     this.#assertOpen();
     const filter = new DeletionFilter(deletion);
-    for (const hostId of await hostsOfDeletion(this, deletion)) this.#deleteOfHost(hostId, filter);
+    // A block that `trim` has kept can hold samples of series that the catalogue no longer lists.
+    const hostIds = new Set([...(await hostsOfDeletion(this, deletion)), ...this.#hosts.keys()]);
+    for (const hostId of hostIds) this.#deleteOfHost(hostId, filter);
   }
 
   #deleteOfHost(hostId: string, filter: DeletionFilter): void {
