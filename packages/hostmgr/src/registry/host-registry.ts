@@ -112,6 +112,8 @@ export class HostRegistry {
     const base = known ?? emptyHost(key, sighting.atMs);
     const host = merged(base, sighting, key);
     if (known !== undefined && known.key !== key) this.#hosts.delete(known.key);
+    // The host may have dropped its oldest address to stay within the limit.
+    if (known !== undefined) for (const before of known.addresses) this.#release(before, known.key);
     if (address !== undefined) this.#claim(address, key);
     for (const kept of host.addresses) this.#byAddress.set(kept, key);
     this.#hosts.set(key, host);

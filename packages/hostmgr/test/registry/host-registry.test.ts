@@ -188,6 +188,14 @@ describe("the same host found twice is one", () => {
     expect(registry.size).toBe(2);
   });
 
+  it("and an address that it has dropped no longer leads to it", () => {
+    const registry = new HostRegistry();
+    for (let last = 1; last <= 9; last++) see(registry, { address: `127.0.0.${last}` });
+    expect(registry.host("web-1")?.addresses).not.toContain("127.0.0.1");
+    expect(registry.see({ source: "scan", address: "127.0.0.1", atMs: 0 })?.hostId).toBeUndefined();
+    expect(registry.see({ source: "scan", address: "127.0.0.2", atMs: 0 })?.hostId).toBe("web-1");
+  });
+
   it("and leaves no entry for its address", () => {
     const registry = new HostRegistry();
     see(registry);
