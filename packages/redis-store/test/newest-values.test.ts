@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { RedisStore } from "../src/index.ts";
 import { HostBuckets } from "../src/keys/host-buckets.ts";
 import { KeySpace } from "../src/keys/key-space.ts";
+import { registryPartition } from "../src/keys/registry-partition.ts";
 import { KnownSeriesLists } from "../src/series-lists/known-series-lists.ts";
 import type { CallOptions, Servers, SlotBatch } from "../src/servers/servers.ts";
 import { condense } from "../src/write/condense.ts";
@@ -213,6 +214,18 @@ it("needs no script for a host that is written to by many at once: one waits for
   expect(fates.flat().every(({ status }) => status === "stored")).toBe(true);
   expect(await commandCount("evalsha")).toBe(before);
   expect(await newestOf(store)).toContainEqual(["a", pointOf(50, 49)]);
+});
+
+it("does not acknowledge a report whose host Redis refused to register", async () => {
+  const prefix = `n${prefixes++}`;
+  const store = await open(prefix);
+  const registry = `${prefix}:hosts:index:{${registryPartition(hostId)}}`;
+  await server.redis.set(registry, "text");
+  const [refused] = await store.write([report(0, { a: 1 })]);
+  expect(refused).toMatchObject({ status: "retry", reason: expect.stringContaining("WRONGTYPE") });
+  await server.redis.del(registry);
+  await store.write([report(0, { a: 1 })]);
+  expect(await newestOf(store)).toContainEqual(["a", pointOf(0, 1)]);
 });
 
 it("writes what many hosts report by one command each, and tells of each what became of it", async () => {

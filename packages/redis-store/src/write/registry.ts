@@ -1,10 +1,11 @@
 import { randomBytes } from "node:crypto";
 import type { KeySpace } from "../keys/key-space.ts";
 import { registryPartition } from "../keys/registry-partition.ts";
-import type { ServerError } from "../servers/server-error.ts";
+import { ServerError } from "../servers/server-error.ts";
 import type { Servers, SlotBatch } from "../servers/servers.ts";
 import { slotOf } from "../servers/slot.ts";
 import { CommandWriter } from "../wire/command-writer.ts";
+import { type Reply, ReplyError } from "../wire/reply.ts";
 import { registerScript, unregisterScript } from "./scripts.ts";
 import type { WriterHost } from "./writer-host.ts";
 
@@ -107,9 +108,19 @@ export class Registry {
     const outcomes = await this.#servers.send(calls.map(({ batch }) => batch));
     const failures = new Map<T, ServerError>();
     for (const [i, { page }] of calls.entries()) {
-      const failure = outcomes[i]!.error;
+      const failure = outcomes[i]!.error ?? refusalOf(outcomes[i]!.replies[0]);
       if (failure !== undefined) for (const item of page) failures.set(item, failure);
     }
     return failures;
   }
+}
+
+function refusalOf(reply: Reply | undefined): ServerError | undefined {
+  if (!(reply instanceof ReplyError)) return undefined;
+  const facts = { fault: "unexpected", isRetryable: true, isInDoubt: true } as const;
+  return new ServerError(
+    "STORE_UNAVAILABLE",
+    `the registry of hosts was not updated: ${reply.message}`,
+    facts,
+  );
 }
