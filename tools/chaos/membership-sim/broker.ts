@@ -65,13 +65,19 @@ export class SimBroker {
   readonly #transport: Transport;
   readonly #raft: RaftNode<ClusterOutcome>;
   readonly #heartbeats: Heartbeats;
+  /** Whether its last known state was one from which the cluster evicts a silent member. */
+  #isEvictable = false;
 
   constructor(world: World, nodeId: string, disk: Disk, isFounder: boolean) {
     this.#world = world;
     this.nodeId = nodeId;
     this.disk = disk;
     this.process = new SimProcess(nodeId, 0, world.loop);
-    this.#fsm = new ClusterFsm((state) => this.#heartbeats.follow(state));
+    this.#fsm = new ClusterFsm((state) => {
+      this.#heartbeats.follow(state);
+      const own = state.members.get(nodeId)?.state ?? "left";
+      if (own !== "left") this.#isEvictable = own === "active" || own === "down";
+    });
     this.#transport = world.network.transport(nodeId);
     // Long ticks keep the number of events low.
     const timing = { tickMs: 500, heartbeatMs: 500, electionTimeoutMs: 2_000 };
@@ -153,6 +159,7 @@ export class SimBroker {
     if (form !== undefined) await this.propose(form);
     else if (!isNew && (this.state.members.get(this.nodeId)?.state ?? "left") === "left") await this.#join();
     if (this.state.scope === "shared") return;
+    this.#every(1_000, () => this.#stay());
     const copies = new SimCopies(this.#world, this);
     this.#every(2_000, () => copies.handOver());
     this.#every(10_000, () => copies.sweep());
@@ -234,6 +241,13 @@ export class SimBroker {
       if (!(error instanceof RaftError)) throw error;
       return false;
     }
+  }
+
+  /** Joins again after an eviction, as `Membership.stay` does. */
+  async #stay(): Promise<void> {
+    if (!this.#isEvictable || this.state.removed?.has(this.disk.incarnation)) return;
+    const hasLeft = (this.state.members.get(this.nodeId)?.state ?? "left") === "left";
+    if (hasLeft || this.raftStatus()?.leaderId === undefined) await this.#askToJoin();
   }
 
   async #join(): Promise<void> {

@@ -33,6 +33,14 @@ export class Operator {
     await this.#world.call(this.#brokerToAsk().admin.transferLeadership({ nodeId })).catch(() => {});
   }
 
+  /** Runs `monctl cluster leave` without waiting for its end. The departure lasts until {@link depart} completes it. */
+  async askToLeave(nodeId: string): Promise<void> {
+    const world = this.#world;
+    this.#departureCount++;
+    this.#departing.add(nodeId);
+    if (world.leader !== undefined) await world.call(world.leader.admin.leave({ nodeId })).catch(() => {});
+  }
+
   /**
    * Takes a broker out, and destroys its disk as soon as the commands allow it. A replaced one starts with an empty disk.
    *

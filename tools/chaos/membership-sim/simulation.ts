@@ -157,7 +157,7 @@ class Scenario {
     const departure = action === "wipe" ? "replace" : action;
     // A dead broker cannot finish a leave; the status and the commands advise to remove it.
     if (isDead && (departure === "leave" || departure === "scale in")) {
-      await world.call(world.leader?.admin.leave({ nodeId }) ?? Promise.resolve(undefined)).catch(() => {});
+      await this.#operator.askToLeave(nodeId);
       await world.pause(random.below(20_000));
       return await this.#operator.depart(nodeId, "remove", incarnation);
     }
