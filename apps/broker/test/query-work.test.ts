@@ -33,7 +33,8 @@ describe("an expression", { timeout }, () => {
   const now = Date.now();
   /** Takes half a million steps for each of these paths: less than it may. */
   const slow = "(a?){250}b";
-  const paths = Array.from({ length: 600 }, (_, i) => `${"a".repeat(1_900)}${i}`);
+  /** Matching all of them takes several times the timeout, also on a fast machine. */
+  const paths = Array.from({ length: 3_000 }, (_, i) => `${"a".repeat(1_900)}${i}`);
 
   beforeAll(async () => {
     for (let begin = 0; begin < paths.length; begin += 100) {
