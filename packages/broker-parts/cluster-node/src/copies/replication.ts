@@ -326,7 +326,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
 
   /** The other brokers. */
   #others(): string[] {
-    const { nodeIds } = this.#rings.view.topology.everybody();
+    const { nodeIds } = this.#rings.view.topology.allHolders();
     return nodeIds.filter((id) => id !== this.#deps.cluster.nodeId);
   }
 
