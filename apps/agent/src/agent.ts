@@ -9,16 +9,15 @@ import { LogLimiter } from "./log-limiter.ts";
 import { everyInterval, wait } from "./rounds.ts";
 import type { Scraper } from "./scrape/scraper.ts";
 
-/** How often the account of what was sent is logged. */
+/** How often the client's ledger (its counts of sent, acknowledged and lost samples) is logged. */
 const summaryMs = 60_000;
 
 /** How long `--once` waits for its outcome. */
 const onceTimeoutMs = 15_000;
 
-/** Time between the two readings that a share of CPU time needs before the first report. */
+/** CPU utilisation is computed from two readings. This is the time between them before the first report. */
 const firstReadingMs = 500;
 
-/** What an agent works with. */
 export interface AgentDeps {
   readonly client: MonClient;
   readonly collection: Collection;
@@ -26,22 +25,22 @@ export interface AgentDeps {
   readonly hostId: string;
   readonly version: string;
   readonly brokers: readonly string[];
-  /** What the client is content with. */
+  /** The durability that the client requires of an acknowledgement. */
   readonly durability: AckDurability;
-  /** Gets the id of the cluster that the agent reports to. */
+  /** The agent sets its `clusterId` after registering with a broker. */
   readonly identityServer?: Pick<IdentityServer, "clusterId"> | undefined;
-  /** Reads exporters, and gives the client what they print; undefined where there are none. */
+  /** Scrapes exporters and passes their samples to the client. It is undefined if there are no targets. */
   readonly scraper?: Pick<Scraper, "run" | "once" | "keepsNonFinite"> | undefined;
 }
 
-/** What became of the one report of `--once`. */
+/** The outcome of the single report that `--once` sends. */
 export interface OnceResult {
   readonly exitCode: number;
-  /** For people. */
+  /** A human-readable summary. */
   readonly summary: string;
 }
 
-/** Takes a first reading, so that the next has something to compare with. */
+/** Takes a baseline reading and waits briefly, so that the next reading can compute CPU utilisation. */
 export async function takeFirstReading(
   collection: Collection,
   intervalMs: number,
@@ -51,13 +50,13 @@ export async function takeFirstReading(
   await wait(Math.min(firstReadingMs, intervalMs), signal);
 }
 
-/** Reads the machine. The instant is that of the beginning. */
+/** Runs the collectors and returns a report. Its timestamp is the time at which collection began. */
 export async function readMachine(collection: Collection, hostId: string): Promise<ReportInput> {
   const timestampMs = Date.now();
   return { hostId, timestampMs, samples: await collection.collect() };
 }
 
-/** Reports one machine for as long as it runs. */
+/** Collects the metrics of one machine and reports them to the brokers. */
 export class Agent {
   readonly #deps: AgentDeps;
   readonly #limiter = new LogLimiter();
@@ -66,9 +65,7 @@ export class Agent {
     this.#deps = deps;
   }
 
-  /**
-   * Reports every `intervalMs` until the signal fires, then gives what is left to the brokers and stops the client.
-   */
+  /** Reports every `intervalMs` until the signal fires, then flushes the buffered reports and stops the client. */
   async run(intervalMs: number, signal: AbortSignal): Promise<void> {
     const { client, collection, log, hostId, scraper } = this.#deps;
     this.#logEvents();
@@ -88,7 +85,7 @@ export class Agent {
     log.info({ ledger: client.ledger }, "stopped");
   }
 
-  /** Sends one report and waits for its outcome, or until every broker was tried in vain. */
+  /** Sends one report and waits for its outcome, or until the connection to every broker has failed. */
   async once(signal: AbortSignal): Promise<OnceResult> {
     const { client, collection, hostId, brokers, durability, scraper } = this.#deps;
     const abort = new AbortController();
@@ -96,7 +93,7 @@ export class Agent {
     client.on("disconnected", ({ broker, error }) => {
       // An attempt that was cancelled because all others failed has no cause of its own.
       if (error !== undefined || !failures.has(broker))
-        failures.set(broker, error?.message ?? "the broker let go");
+        failures.set(broker, error?.message ?? "the broker closed the connection");
       if (failures.size === new Set(brokers).size) abort.abort();
     });
     const reasons: string[] = [];
@@ -146,7 +143,7 @@ export class Agent {
         log.info({ brokerId, brokerVersion, clusterId }, "registered");
       },
       (error: Error) => {
-        if (error.name !== "AbortError") log.warn({ err: error }, "the broker did not take the registration");
+        if (error.name !== "AbortError") log.warn({ err: error }, "the broker rejected the registration");
       },
     );
   }
@@ -178,7 +175,7 @@ export class Agent {
         if (!this.#limiter.allows(`rejected ${reason} ${name}`, performance.now())) continue;
         log.warn({ name, reason: reasonName(reason), field, message }, "rejected");
       }
-      log.debug({ samples, reports }, "rejected in all");
+      log.debug({ samples, reports }, "rejection totals");
     });
     client.on("dropped", (drop) => {
       if (this.#limiter.allows(`dropped ${drop.reason}`, performance.now())) log.warn(drop, "dropped");

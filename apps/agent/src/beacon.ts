@@ -3,28 +3,28 @@ import { BeaconSender, beaconKeyOf } from "@mon/hostmgr/hosts";
 import { MulticastSocket } from "@mon/hostmgr-node";
 import type { Identity, ListenAddress } from "./identity-server.ts";
 
-/** Where beacons go. */
+/** The multicast group to which beacons are sent. */
 export interface BeaconGroup {
-  /** A multicast address of IPv4. */
+  /** An IPv4 multicast address. */
   readonly address: string;
   readonly port: number;
 }
 
 /** What beacons contain, and where they go. */
 export interface BeaconOptions {
-  /** What agents and brokers share. */
+  /** The secret that agents and brokers share. Beacons are signed with a key derived from it. */
   readonly secret: string;
   readonly group: BeaconGroup;
-  /** Where the agent can be identified. */
+  /** The address of the agent's identity server. */
   readonly listen: ListenAddress;
   readonly identity: Identity;
-  /** The cluster that it reports to; empty until a broker has named it. */
+  /** Returns the id of the cluster that the agent reports to, or an empty string before it has registered. */
   readonly clusterId: () => string;
-  /** Told why nothing goes out at an interface. */
+  /** Called with the reason when beacons cannot be sent on an interface. */
   readonly onFault: (reason: string) => void;
 }
 
-/** Announces the agent, and where it can be identified, to brokers of the same network that have the secret. */
+/** Announces the agent and its identity server by multicast to brokers on the same network that share the secret. */
 export class Beacon {
   readonly #multicast: MulticastSocket;
   readonly #sender: BeaconSender;
@@ -32,7 +32,7 @@ export class Beacon {
   /** @throws {RangeError} for a secret of fewer than 16 characters */
   constructor({ secret, group, listen, identity, clusterId, onFault }: BeaconOptions) {
     const { version, hostId: id } = identity;
-    // Brokers ask the address that a beacon came from: it must leave by the one that the identity server listens on.
+    // Brokers connect to a beacon's source address, so beacons must leave by the interface that the identity server listens on.
     const interfaces = isAny(listen)
       ? {}
       : { interfaces: [listen.host === "localhost" ? "127.0.0.1" : listen.host] };

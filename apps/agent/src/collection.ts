@@ -1,20 +1,20 @@
 import type { SampleInput } from "@mon/client";
 import type { Collector, CollectorName } from "./collector.ts";
 
-/** Events of collectors. */
+/** Callbacks for changes in the health of a collector. */
 export interface CollectionEvents {
-  /** A collector failed that had worked, or failed in another way; not repeated for the same error. */
+  /** Called when a collector starts failing or fails with a different error. It is not called again for the same error. */
   readonly onFailed: (name: CollectorName, error: Error) => void;
-  /** A collector works that had failed. */
+  /** Called when a collector succeeds after a failure. */
   readonly onRecovered: (name: CollectorName) => void;
 }
 
-/** How long a round waits for a collector that is not done. */
+/** How long a round waits for an asynchronous collector. */
 const collectorTimeoutMs = 3_000;
 
 /**
- * Runs collectors side by side. One that throws or hangs costs only its own samples, and a hanging one is not started a
- * second time.
+ * Runs collectors concurrently. If one throws or hangs, only its own samples are lost. A collector that hangs is not called
+ * again until it has finished.
  */
 export class Collection {
   readonly #collectors: readonly Collector[];
@@ -27,7 +27,7 @@ export class Collection {
     this.#events = events;
   }
 
-  /** One round: the samples of every collector that could read. Never rejects. */
+  /** Runs every collector once, and returns the samples of those that succeeded. It never rejects. */
   async collect(): Promise<SampleInput[]> {
     const parts = await Promise.all(this.#collectors.map((collector) => this.#read(collector)));
     return parts.flat();
@@ -37,7 +37,7 @@ export class Collection {
     if (this.#busy.has(collector.name)) return [];
     try {
       const reading = collector.collect();
-      const samples = reading instanceof Promise ? await this.#inTime(collector.name, reading) : reading;
+      const samples = reading instanceof Promise ? await this.#withTimeout(collector.name, reading) : reading;
       if (this.#failures.delete(collector.name)) this.#events.onRecovered(collector.name);
       return samples;
     } catch (error) {
@@ -49,7 +49,7 @@ export class Collection {
     }
   }
 
-  async #inTime(
+  async #withTimeout(
     name: CollectorName,
     reading: Promise<readonly SampleInput[]>,
   ): Promise<readonly SampleInput[]> {

@@ -1,6 +1,6 @@
 import type { SampleInput } from "@mon/client";
 
-/** What a collector may be called. */
+/** The names of all collectors. */
 export const collectorNames = [
   "cpu",
   "load",
@@ -16,13 +16,13 @@ export const collectorNames = [
 /** The name of a collector, as `--include` and `--exclude` take it. */
 export type CollectorName = (typeof collectorNames)[number];
 
-/** Reads one part of the machine. */
+/** Collects the metrics of one subsystem, such as CPU or memory. */
 export interface Collector {
   readonly name: CollectorName;
   /**
-   * Reads now. A collector that needs two readings for a value leaves that value out of its first.
+   * Returns the current samples. A value that is computed from two readings is omitted on the first call.
    *
-   * @throws whatever makes the reading impossible; the next call tries again
+   * @throws if the subsystem cannot be read; the next call tries again
    */
   collect(): readonly SampleInput[] | Promise<readonly SampleInput[]>;
 }

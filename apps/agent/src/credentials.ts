@@ -3,11 +3,11 @@ import type { ClientOptions } from "@mon/client";
 import { EncodingError, pemOf, textOf } from "@mon/config-file/text";
 import type { Settings } from "./settings.ts";
 
-/** What lets the agent in, and by what it knows its brokers, as options of its client. */
+/** The client options with which the agent authenticates itself and verifies its brokers. */
 export type Credentials = Pick<ClientOptions, "tls" | "headers">;
 
 /**
- * Reads what lets the agent in, and by what it knows its brokers.
+ * Reads the agent's token, its client certificate and the CA certificate of its brokers.
  *
  * @throws {RangeError} that names the flag whose file cannot be used
  */
@@ -29,12 +29,12 @@ function tokenOf({ token, tokenFile }: Settings): string | undefined {
   const text = tokenFile === undefined ? token : readNamed("--token-file", tokenFile, textOf);
   if (text === undefined) return undefined;
   if (/^[!-~]{1,200}$/.test(text.trim())) return text.trim();
-  // What it is instead may be a secret of another kind.
+  // The error omits the invalid value, because it may be some other secret.
   const from = tokenFile === undefined ? "MON_AGENT_TOKEN" : "--token-file";
   throw new RangeError(`${from} has no valid token`);
 }
 
-/** What beacons are signed with; undefined where none are sent. @throws {RangeError} as {@link credentialsOf} */
+/** Reads the secret that signs beacons; undefined if beacons are off. @throws {RangeError} as {@link credentialsOf} does */
 export function beaconSecretOf({ beaconSecretFile }: Settings): string | undefined {
   if (beaconSecretFile === undefined) return undefined;
   const secret = readNamed("--beacon-secret-file", beaconSecretFile, textOf).trim();

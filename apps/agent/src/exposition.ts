@@ -1,6 +1,6 @@
 import type { SampleInput } from "@mon/client";
 
-/** Samples as text, one a line, in the way of Prometheus's exposition format. */
+/** Formats samples in Prometheus's text exposition format, one per line. */
 export function expositionOf(samples: readonly SampleInput[]): string {
   return samples
     .map(

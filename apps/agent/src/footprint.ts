@@ -1,8 +1,8 @@
 import { setFlagsFromString } from "node:v8";
 
 /**
- * An agent runs on each of many machines and does little, so memory counts for more than speed. V8's compilers for hot code, and
- * its room for what is new, which grows to 16 MiB, took 20 of 89 MiB, and saved no processor time.
+ * Tunes V8 for low memory use, which matters more than speed for a mostly idle process that runs on every machine. The optimising
+ * compilers and the young generation, which grows to 16 MiB, took 20 of 89 MiB and saved no CPU time.
  */
 for (const flag of ["--semi-space-growth-factor=1", "--no-opt", "--no-maglev", "--no-sparkplug"])
   setFlagsFromString(flag);

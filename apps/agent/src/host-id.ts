@@ -1,11 +1,11 @@
 const valid = /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/;
 
-/** Whether a broker takes this host id. */
+/** Returns whether a broker accepts the string as a host id. */
 export function isHostId(text: string): boolean {
   return valid.test(text);
 }
 
-/** A host id made of a host name: other characters become "-", at most 128 remain, and the first is a letter or digit. */
+/** Derives a valid host id from a host name: replaces invalid characters with "-", drops leading punctuation, and truncates. */
 export function hostIdFromName(name: string): string {
   const id = name
     .replace(/[^A-Za-z0-9._-]/g, "-")

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 export interface ListenAddress {
   /** An address of this machine, `0.0.0.0` or `::` for all; IPv6 without brackets. */
   readonly host: string;
-  /** 0 for one that the system picks. */
+  /** With 0, the system picks a free port. */
   readonly port: number;
 }
 
@@ -19,7 +19,7 @@ export interface Identity {
 /** The versions of the protocol that this agent speaks. */
 const protocol = { min: 1, max: 1 } as const;
 
-/** A request is one line, and comes at once. */
+/** The limits are tight because a legitimate request is short and arrives at once. */
 const limits = {
   maxHeaderSize: 4_096,
   headersTimeout: 2_000,
@@ -30,11 +30,11 @@ const limits = {
 const connectionsMax = 32;
 
 /**
- * Answers `GET /identify` with the agent's identity, and nothing else, so that a broker's scan finds it. The answer is public:
- * callers need no token.
+ * An HTTP server that lets a broker's network scan find the agent. Its only route, `GET /identify`, returns the agent's identity.
+ * The response is public: callers need no token.
  */
 export class IdentityServer {
-  /** The cluster that it reports to; empty until a broker has named it. */
+  /** The id of the cluster that the agent reports to. It is empty until the agent has registered. */
   clusterId = "";
   readonly #server: Server;
   readonly #address: ListenAddress;
@@ -42,7 +42,7 @@ export class IdentityServer {
   constructor(address: ListenAddress, { version, hostId }: Identity) {
     this.#address = address;
     this.#server = createServer(limits, (request, response) => {
-      // One request a connection, and no body.
+      // Each connection serves one request, whose body is ignored.
       response.setHeader("connection", "close");
       if (request.method !== "GET" || request.url !== "/identify") {
         response.writeHead(404).end();
@@ -69,7 +69,7 @@ export class IdentityServer {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Who is being answered is let go. Safe before {@link open}, and twice. */
+  /** Closes the server and its open connections. It is safe to call before {@link open}, and more than once. */
   async close(): Promise<void> {
     if (!this.#server.listening) return;
     const closed = new Promise((resolve) => this.#server.close(resolve));

@@ -1,14 +1,14 @@
-/** How long a line is not repeated. */
+/** Minimum time between two log lines with the same key. */
 const quietMs = 60_000;
 
-/** How many different lines are remembered; the one remembered longest is forgotten for a new one. */
+/** Maximum number of keys to remember. Above it, the key that was logged longest ago is evicted. */
 const keysMax = 200;
 
-/** Lets each kind of log line through once a minute, so that a fault that repeats does not fill the disk. */
+/** Limits each kind of log line to one a minute, so that a repeating error does not fill the disk. */
 export class LogLimiter {
   readonly #lastMs = new Map<string, number>();
 
-  /** Whether a line of this kind may be written now. */
+  /** Returns whether a line with this key may be logged now, and if so records it. */
   allows(key: string, nowMs: number): boolean {
     const lastMs = this.#lastMs.get(key);
     if (lastMs !== undefined && nowMs - lastMs < quietMs) return false;

@@ -16,14 +16,14 @@ import { scraperOf, targetsOf } from "./scrape/setup.ts";
 import type { Target } from "./scrape/target.ts";
 import { type Settings, settingsFrom } from "./settings.ts";
 
-/** One report must fit; the rest waits for brokers for this many reports: at 1 s about an hour and a half. */
+/** The number of reports to buffer while no broker is reachable: about 80 minutes at an interval of 1 s. */
 const bufferReportsMax = 5_000;
 
 const { version } = manifest;
 
 async function main(): Promise<number> {
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-    // The reader of a pipe has had enough, as `head` does.
+    // EPIPE means that the reader closed the pipe early, as `head` does.
     if (error.code === "EPIPE") return;
     process.stderr.write(`error: could not write the output: ${error.message}\n`);
     process.exit(exitCodes.broken);
@@ -33,7 +33,7 @@ async function main(): Promise<number> {
     error: (text) => process.stderr.write(text),
   });
   if ("isUsageError" in settings) return settings.isUsageError ? exitCodes.usage : exitCodes.ok;
-  // Written at once: a line that explains an exit must not be lost by it.
+  // The log is synchronous, so that a line that explains an exit is written before the process ends.
   const log = pino(
     { level: settings.logLevel, base: { hostId: settings.hostId } },
     destination({ fd: 2, sync: true }),
@@ -51,11 +51,14 @@ async function main(): Promise<number> {
     return exitCodes.usage;
   }
   process.on("uncaughtException", (error) => {
-    log.fatal({ err: error }, "broken");
+    log.fatal({ err: error }, "internal error");
     process.exit(exitCodes.broken);
   });
   if (settings.changedHostName !== undefined) {
-    log.warn({ hostName: settings.changedHostName }, "the host name is no host id; characters were replaced");
+    log.warn(
+      { hostName: settings.changedHostName },
+      "the host name is not a valid host id; characters were replaced",
+    );
   }
   return run(settings, { ...credentials, beaconSecret }, targets, log);
 }
@@ -73,8 +76,8 @@ async function run(
   const { hostId, brokers, intervalMs, durability, task, json } = settings;
   const collection = new Collection(await collectorsOf(process.platform, settings.collectors), {
     onFailed: (collector, error) =>
-      log.error({ collector, err: error }, "a collector failed; the others go on"),
-    onRecovered: (collector) => log.info({ collector }, "a collector works again"),
+      log.error({ collector, err: error }, "a collector failed; the others continue"),
+    onRecovered: (collector) => log.info({ collector }, "a collector recovered"),
   });
   const { signal } = stopOnSignals(log);
   if (task === "print") {
@@ -86,7 +89,7 @@ async function run(
     await (await scraperOf(targets, { report: print }, log))?.once(signal);
     return exitCodes.ok;
   }
-  // With `--once` what is not settled at the end is lost, and waiting longer would not help.
+  // With `--once`, the agent has already waited for its report when it stops, so a longer timeout would not help.
   const stopTimeoutMs = task === "once" ? 500 : 5_000;
   const client = createClient({
     brokers,
@@ -116,7 +119,7 @@ async function run(
     let port: number | undefined;
     try {
       port = await identityServer?.open();
-      if (port !== undefined) log.info({ ...settings.listen, port }, "can be found");
+      if (port !== undefined) log.info({ ...settings.listen, port }, "identity server listening");
     } catch (error) {
       log.fatal({ err: error }, "cannot listen on the address of --listen");
       return exitCodes.addressInUse;
@@ -141,32 +144,32 @@ async function run(
   return exitCode;
 }
 
-/** Without beacons the agent reports all the same: why none go out is logged. */
+/** Starts sending beacons. A failure is only logged, because the agent can report without them. */
 async function startBeacon(
   { listen, hostId, beaconGroup: group }: Settings,
-  { port, ...said }: { readonly secret: string; readonly port: number; readonly clusterId: () => string },
+  { port, ...options }: { readonly secret: string; readonly port: number; readonly clusterId: () => string },
   log: Logger,
 ): Promise<Beacon | undefined> {
-  // Most agents send none, and need not hold what sends them.
+  // The module is loaded on demand to save memory, because most agents send no beacons.
   const { Beacon } = await import("./beacon.ts");
   const beacon = new Beacon({
-    ...said,
+    ...options,
     group,
     listen: { host: listen!.host, port },
     identity: { version, hostId },
-    onFault: (reason) => log.warn({ reason }, "no beacons go out at an interface"),
+    onFault: (reason) => log.warn({ reason }, "cannot send beacons on an interface"),
   });
   try {
     await beacon.start();
-    log.info(group, "sends beacons");
+    log.info(group, "sending beacons");
     return beacon;
   } catch (error) {
-    log.error({ ...group, err: error }, "no beacons go out");
+    log.error({ ...group, err: error }, "cannot send beacons");
     return undefined;
   }
 }
 
-/** The first SIGTERM or SIGINT asks for a stop in good order; the second ends the process at once. */
+/** The first SIGTERM or SIGINT starts a graceful shutdown; the second ends the process at once. */
 function stopOnSignals(log: Logger): AbortController {
   const abort = new AbortController();
   const onSignal = (name: "SIGTERM" | "SIGINT"): void => {
@@ -179,6 +182,6 @@ function stopOnSignals(log: Logger): AbortController {
   return abort;
 }
 
-// Set rather than exited: what was written to a pipe still goes out. All sockets and timers are closed by now. A fault
-// rejects, which ends up with the handler of uncaught exceptions.
+// Setting `exitCode` instead of calling `exit` lets output to a pipe drain. All sockets and timers are closed by now.
+// If `main` rejects, the `uncaughtException` handler gets the error.
 process.exitCode = await main();

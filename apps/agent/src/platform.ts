@@ -10,7 +10,7 @@ import { SwapCollector } from "./collectors/swap.ts";
 import { UptimeCollector } from "./collectors/uptime.ts";
 import { ProcFs } from "./proc-fs.ts";
 
-/** The collectors for a platform: Linux is read directly, any other through a library. */
+/** Returns the named collectors. On Linux they read `/proc` directly; elsewhere they use `systeminformation`. */
 export async function collectorsOf(
   platform: NodeJS.Platform,
   names: ReadonlySet<CollectorName>,
@@ -19,7 +19,7 @@ export async function collectorsOf(
   return all.filter(({ name }) => names.has(name));
 }
 
-/** The library is large, and loaded only where it is used. */
+/** Loads the portable collectors on demand, because `systeminformation` is large. */
 async function otherCollectors(): Promise<Collector[]> {
   const { portableCollectors } = await import("./portable-collectors.ts");
   return portableCollectors();

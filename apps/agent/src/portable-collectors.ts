@@ -8,10 +8,10 @@ import { LoadCollector } from "./collectors/load.ts";
 import { UptimeCollector } from "./collectors/uptime.ts";
 import { counter, gauge, ratio } from "./sample.ts";
 
-/** The most filesystems and interfaces that are reported. */
+/** Maximum number of filesystems, and of interfaces, to report. */
 const itemsMax = 64;
 
-/** Samples of the machine's CPUs together, from what every platform tells. */
+/** Reads the total times of all CPUs with `os.cpus()`, which works on every platform. */
 function readCpu(before: CpuTimes | undefined): { times: CpuTimes; samples: SampleInput[] } {
   const all = cpus();
   const seconds = (mode: "user" | "nice" | "sys" | "idle" | "irq"): number =>
@@ -54,14 +54,14 @@ async function readSwap(): Promise<SampleInput[]> {
   });
 }
 
-/** Bytes and operations of all disks together: the library does not tell them apart. */
+/** Reads bytes and operations summed over all disks, because `systeminformation` has no figures for single disks. */
 async function readDisks(): Promise<SampleInput[]> {
   const [bytes, operations] = [await fsStats(), await disksIO()];
   const directions = [
     { direction: "read", bytes: bytes?.rx, operations: operations?.rIO },
     { direction: "write", bytes: bytes?.wx, operations: operations?.wIO },
   ];
-  // Where a platform has no such reading the library answers with nothing.
+  // `systeminformation` returns null for a reading that the platform does not support.
   return directions.flatMap(({ direction, bytes, operations }) => {
     const labels = { disk_io_direction: direction };
     const samples: SampleInput[] = [];
@@ -76,7 +76,7 @@ async function readFilesystems(): Promise<SampleInput[]> {
   return (await fsSize()).slice(0, itemsMax).flatMap(({ fs, type, size, used, available, mount, rw }) =>
     filesystemSamples(
       { id: mount, device: fs, mountpoint: mount, type, mode: rw === false ? "ro" : "rw" },
-      // Sizes come in bytes: blocks of one.
+      // The sizes are in bytes, so the block size is 1.
       { bsize: 1, blocks: size, bfree: Math.max(size - used, available), bavail: available },
     ),
   );
@@ -101,15 +101,15 @@ async function readNetwork(): Promise<SampleInput[]> {
 
 async function readProcesses(): Promise<SampleInput[]> {
   const { all, running } = await processes();
-  // The library counts waiting on a disk apart; for the convention that is sleeping too.
+  // `systeminformation` counts processes blocked on I/O separately, but OpenTelemetry counts them as sleeping.
   return Object.entries({ running, sleeping: all - running }).map(([state, count]) =>
     gauge("system_process_count", count, { process_state: state }),
   );
 }
 
 /**
- * Collectors for platforms without `/proc`, over the library `systeminformation`, which asks the platform's own programs.
- * The names are those of Linux; what a platform does not tell is missing.
+ * Returns the collectors for platforms without `/proc`. They use `systeminformation`, which runs the platform's own tools.
+ * Metrics have the same names as on Linux, and those that a platform does not provide are omitted.
  */
 export function portableCollectors(): Collector[] {
   let before: CpuTimes | undefined;

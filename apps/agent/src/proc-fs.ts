@@ -2,13 +2,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * Linux's `/proc` and `/sys`. Reads are synchronous: the kernel writes these files from memory on demand, and a trip
+ * Reads Linux's `/proc` and `/sys`. Reads are synchronous: the kernel generates these files from memory on demand, and a trip
  * through the thread pool costs more than the read.
  */
 export class ProcFs {
   readonly #root: string;
 
-  /** @param root - where `proc` and `sys` are; "/" but in tests and containers */
+  /** @param root - the directory that contains `proc` and `sys`; "/" except in tests and containers */
   constructor(root = "/") {
     this.#root = root;
   }
@@ -18,7 +18,7 @@ export class ProcFs {
     return readFileSync(join(this.#root, path), "latin1");
   }
 
-  /** The text of a file, or undefined when it cannot be read: a process that ended, a kernel without the feature. */
+  /** Like {@link read}, but returns undefined on failure, for example if the process has exited or the kernel lacks the file. */
   tryRead(path: string): string | undefined {
     try {
       return this.read(path);
@@ -44,7 +44,7 @@ export function fieldsOf(line: string): string[] {
 }
 
 /**
- * The number in a field.
+ * Parses the field at `index` as a number. `what` names the field in the error.
  *
  * @throws {Error} when it is not a number
  */

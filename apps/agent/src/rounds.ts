@@ -1,6 +1,6 @@
 /**
- * Does something every `intervalMs`, the first time at once, until the signal fires. Rounds keep to the interval's grid, even when the
- * machine's clock is set; one that takes longer leaves out those it missed.
+ * Calls `round` immediately and then every `intervalMs`, until the signal fires. The schedule uses the monotonic clock and does
+ * not drift. If a round overruns the interval, the missed rounds are skipped.
  */
 export async function everyInterval(
   intervalMs: number,

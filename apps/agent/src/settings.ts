@@ -14,28 +14,28 @@ const logLevels = ["silent", "fatal", "error", "warn", "info", "debug", "trace"]
 /** The agent's settings. */
 export interface Settings {
   readonly brokers: readonly string[];
-  /** PEM file of the authority that signs for brokers; undefined for those that the system trusts. */
+  /** PEM file of the CA that signed the brokers' certificates. If undefined, the default trusted CAs are used. */
   readonly caFile: string | undefined;
   /** PEM files of the agent's own certificate and its key: both or neither. */
   readonly certFile: string | undefined;
   readonly keyFile: string | undefined;
-  /** What lets the agent in: a token, or a file that holds one; the file wins. */
+  /** The agent's access token, or a file that holds it. The file takes precedence. */
   readonly token: string | undefined;
   readonly tokenFile: string | undefined;
   readonly hostId: string;
-  /** The host name that was changed to make the host id; undefined when nothing was changed. */
+  /** The original host name, if it had to be changed to make a valid host id. */
   readonly changedHostName: string | undefined;
   readonly intervalMs: number;
-  /** What is enough as an ack. */
+  /** The durability that the agent requires of an acknowledgement. */
   readonly durability: AckDurability;
-  /** Where the agent answers scans; undefined for nowhere. */
+  /** The address of the identity server, which answers brokers' scans. If undefined, the server is off. */
   readonly listen: ListenAddress | undefined;
   /** File with the secret that agents and brokers share for beacons; undefined for no beacons. */
   readonly beaconSecretFile: string | undefined;
   readonly beaconGroup: BeaconGroup;
-  /** Exporters that the command line names. */
+  /** The exporter URLs from `--scrape`. */
   readonly scrape: readonly URL[];
-  /** A configuration of Prometheus that names more of them. */
+  /** A Prometheus configuration file with further targets. */
   readonly scrapeConfigFile: string | undefined;
   readonly task: "report" | "once" | "print";
   readonly json: boolean;
@@ -43,8 +43,8 @@ export interface Settings {
   readonly logLevel: (typeof logLevels)[number];
 }
 
-/** What the command line asked for instead of work: text to show, and whether it was a mistake. */
-export interface Refusal {
+/** The result of a command line that only printed help, the version or a usage error. */
+export interface EarlyExit {
   readonly isUsageError: boolean;
 }
 
@@ -70,7 +70,7 @@ interface Flags {
   readonly logLevel: (typeof logLevels)[number];
 }
 
-/** Where help and complaints go. */
+/** The output streams for help and usage errors. */
 export interface Console {
   readonly out: (text: string) => void;
   readonly error: (text: string) => void;
@@ -84,24 +84,28 @@ Examples:
   mon-agent                                        report this machine to 127.0.0.1:7400 every 15 s
   mon-agent --broker http://10.0.0.5:7400 --interval 1s
   mon-agent --broker http://a:7400,http://b:7400   fail over between two
-  mon-agent --broker https://a:7400 --ca ca.pem    over TLS, with an authority of your own
-  mon-agent --token-file agent.token               where brokers ask for a token
-  mon-agent --scrape http://127.0.0.1:9100/metrics  report what node_exporter prints as well
-  mon-agent --listen 0.0.0.0:7410                  let brokers find it that look through the network
+  mon-agent --broker https://a:7400 --ca ca.pem    use TLS with your own CA
+  mon-agent --token-file agent.token               authenticate with a token
+  mon-agent --scrape http://127.0.0.1:9100/metrics  also scrape node_exporter
+  mon-agent --listen 0.0.0.0:7410                  let brokers find this agent by a network scan
   mon-agent --listen 0.0.0.0:7410 --beacon-secret-file beacon.secret
   mon-agent --print                                show what would be sent
-  mon-agent --once --json                          send one report and say what became of it
+  mon-agent --once --json                          send one report and print its outcome
 
-Exit codes: 0 done, 1 not everything was stored (--once), 2 usage, 5 no broker answered (--once), 69 --listen is taken, 70 broken.`;
+Exit codes: 0 done, 1 not everything was stored (--once), 2 usage, 5 no broker answered (--once), 69 cannot listen on --listen, 70 internal error.`;
 
 /**
- * Reads command line and environment. Shows help, version and complaints itself.
+ * Parses the command line and the environment. It prints help, the version and usage errors itself.
  *
  * @param args - the arguments after the program's name
  */
-export function settingsFrom(args: readonly string[], version: string, console: Console): Settings | Refusal {
+export function settingsFrom(
+  args: readonly string[],
+  version: string,
+  console: Console,
+): Settings | EarlyExit {
   const command = new Command("mon-agent")
-    .description("Reads this machine and reports to a mon broker.")
+    .description("Collects the metrics of this machine and reports them to a mon broker.")
     .version(version)
     .addOption(
       new Option("--broker <url>", "broker address; repeat it or separate by commas to fail over")
@@ -109,7 +113,7 @@ export function settingsFrom(args: readonly string[], version: string, console: 
         .argParser(collectList),
     )
     .addOption(
-      new Option("--ca <file>", "PEM file of the authority that signed the brokers' certificates").env(
+      new Option("--ca <file>", "PEM file of the CA that signed the brokers' certificates").env(
         "MON_AGENT_CA",
       ),
     )
@@ -118,7 +122,7 @@ export function settingsFrom(args: readonly string[], version: string, console: 
     .addOption(
       new Option(
         "--token-file <file>",
-        "file that holds the agent's token, or the token in MON_AGENT_TOKEN",
+        "file that holds the agent's token; or set MON_AGENT_TOKEN to the token itself",
       ).env("MON_AGENT_TOKEN_FILE"),
     )
     .option("--host-id <id>", "the host to report for (default: the host name)", parseHostId)
@@ -145,7 +149,7 @@ export function settingsFrom(args: readonly string[], version: string, console: 
     .addOption(
       new Option(
         "--beacon-secret-file <file>",
-        "with --listen: let brokers hear by multicast that this agent is there; the file holds what they share",
+        "with --listen: announce this agent by multicast; the file holds the secret shared with the brokers",
       ).env("MON_AGENT_BEACON_SECRET_FILE"),
     )
     .addOption(
@@ -157,7 +161,7 @@ export function settingsFrom(args: readonly string[], version: string, console: 
     .addOption(
       new Option(
         "--durability <which>",
-        "queued: content when a report is in a queue on the way to the store",
+        "when a report counts as delivered: once it is stored, or once it is queued for the store",
       )
         .env("MON_AGENT_DURABILITY")
         .choices(["stored", "queued"])
@@ -165,14 +169,14 @@ export function settingsFrom(args: readonly string[], version: string, console: 
     )
     .option("--once", "send one report, wait for its outcome, and exit")
     .addOption(new Option("--print", "show the samples and exit; no broker is needed").conflicts("once"))
-    .option("--json", "with --print or --once: JSON")
+    .option("--json", "with --print or --once: print JSON")
     .option("--include <names>", `only these collectors: ${collectorNames.join(", ")}`, collectList)
     .option("--exclude <names>", "all but these collectors", collectList)
     .addOption(new Option("--log-level <level>", "how much to log").choices(logLevels).default("info"))
     .addHelpText("after", examples)
     .configureOutput({ writeOut: console.out, writeErr: console.error })
     .exitOverride();
-  // Commander takes an empty variable for a value; here it counts as not set.
+  // Commander treats an empty variable as a value. The agent treats it as unset.
   for (const [name, value] of Object.entries(process.env))
     if (name.startsWith("MON_AGENT_") && value?.trim() === "") delete process.env[name];
   try {
@@ -194,12 +198,14 @@ function resolve(flags: Flags, token: string | undefined): Settings {
   const plain = flags.ca === undefined ? undefined : brokers.find((broker) => !broker.startsWith("https:"));
   if (plain !== undefined) throw new RangeError(`expected https:// brokers with --ca, got ${plain}`);
   if ((flags.cert === undefined) !== (flags.key === undefined))
-    throw new RangeError("--cert and --key are only used together");
+    throw new RangeError("--cert and --key must be used together");
   const host = flags.listen?.host;
   const isHeard = host !== undefined && (isIP(host) !== 6 || host === "::");
   if (flags.beaconSecretFile !== undefined && !isHeard)
-    throw new RangeError("--beacon-secret-file goes with --listen at an IPv4 address, where brokers can ask");
-  if (flags.json && !flags.print && !flags.once) throw new RangeError("--json goes with --print or --once");
+    throw new RangeError(
+      "--beacon-secret-file requires --listen with an IPv4 address that brokers can reach",
+    );
+  if (flags.json && !flags.print && !flags.once) throw new RangeError("--json requires --print or --once");
   const task = flags.print ? "print" : flags.once ? "once" : "report";
   const name = hostname();
   const hostId = flags.hostId ?? hostIdFromName(name);
@@ -214,7 +220,7 @@ function resolve(flags: Flags, token: string | undefined): Settings {
     changedHostName: flags.hostId === undefined && hostId !== name ? name : undefined,
     intervalMs: flags.interval,
     durability: flags.durability,
-    // Who reports once, or not at all, is gone before anybody could ask.
+    // With `--once` or `--print`, the agent exits before a broker could scan it.
     listen: task === "report" ? flags.listen : undefined,
     beaconSecretFile: flags.beaconSecretFile,
     beaconGroup: flags.beaconGroup,

@@ -13,7 +13,7 @@ import { AgentProcess } from "./agent-process.ts";
 import { TestBroker } from "./broker.ts";
 import { reportBytesOf } from "./report-bytes-of.ts";
 
-/** Starting Node and reading the machine takes its time where eight others do the same. */
+/** Starting Node and collecting metrics is slow on a busy machine. */
 const timeout = 20_000;
 
 test("--once sends this machine's samples, waits for the outcome, and says what became of them", {
@@ -41,7 +41,7 @@ test("--once sends this machine's samples, waits for the outcome, and says what 
   expect(report?.samples.find(({ name }) => name === "system_network_io_bytes_total")?.kind).toBe(
     Kind.COUNTER,
   );
-  // Canonical (R2): sorting it again changes no byte.
+  // The report is canonical (R2): sorting it again changes no byte.
   expect(Buffer.from(toBinary(ReportSchema, report!)).equals(reportBytesOf(report!))).toBe(true);
   const count = report?.samples.length;
   expect(agent.stdout).toBe(`web-1: ${count} samples sent, ${count} stored, 0 rejected\n`);
@@ -178,7 +178,7 @@ test("it registers, reports at its interval, and at SIGTERM sends what is left a
   const times = broker.reports.map(({ timestampMs }) => Number(timestampMs));
   for (let index = 1; index < times.length; index += 1)
     expect(times[index]).toBeGreaterThan(times[index - 1]!);
-  // Rounds keep to the grid: their mean distance is the interval, or a multiple where the machine is slow.
+  // Rounds do not drift: their mean spacing is the interval, or a multiple of it on a slow machine.
   expect((times.at(-1)! - times[0]!) / (times.length - 1)).toBeGreaterThan(80);
   const stopped = agent.log.find(({ msg }) => msg === "stopped") as {
     ledger?: { samples: Record<string, number> };

@@ -13,14 +13,14 @@ import {
 } from "@mon/proto";
 import type { TestCertificate } from "../../../tools/harness/certificate.ts";
 
-/** The outcome of a batch; undefined never answers. */
+/** Decides the outcome of a batch. If it returns undefined, the broker never responds. */
 export type Judge = (request: ReportRequest) => MessageInitShape<typeof OutcomeSchema> | undefined;
 
 /** A real HTTP/2 server with `MonitorService`, on a port of its own. Stores everything unless told otherwise. */
 export class TestBroker implements AsyncDisposable {
   readonly reports: Report[] = [];
   readonly registrations: RegisterRequest[] = [];
-  /** What callers have shown. */
+  /** The `authorization` headers that callers have sent. */
   readonly authorizations: Set<string> = new Set();
   readonly #server: Http2Server;
   readonly #sessions = new Set<ServerHttp2Session>();
@@ -67,7 +67,7 @@ export class TestBroker implements AsyncDisposable {
     return `${this.#scheme}://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Resolves as soon as `condition` holds; looked at after each thing received. */
+  /** Resolves as soon as `condition` holds. It is checked after each received message. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => this.#watchers.push(resolve));
   }

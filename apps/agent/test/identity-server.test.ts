@@ -88,7 +88,9 @@ test("an agent with --listen can be found, and says whose it is once a broker to
   ];
   await using agent = new AgentProcess([...args, "--broker", broker.url]);
   await agent.logged("registered");
-  const { port } = agent.log.find(({ msg }) => msg === "can be found") as unknown as { port: number };
+  const { port } = agent.log.find(({ msg }) => msg === "identity server listening") as unknown as {
+    port: number;
+  };
   const said = await (await fetch(`http://127.0.0.1:${port}/identify`)).json();
   expect(said).toMatchObject({ hostId: "web-9", clusterId: "cluster-1" });
   agent.signal("SIGTERM");
@@ -126,7 +128,9 @@ test("an agent with --beacon-secret-file is heard by those with the secret, and 
   const args = ["--listen", "127.0.0.1:0", "--host-id", "web-9", "--include", "uptime", ...beacons];
   await using agent = new AgentProcess([...args, "--broker", "http://127.0.0.1:1"]);
   const reading = await heard.promise;
-  const { port } = agent.log.find(({ msg }) => msg === "can be found") as unknown as { port: number };
+  const { port } = agent.log.find(({ msg }) => msg === "identity server listening") as unknown as {
+    port: number;
+  };
   expect(reading).toMatchObject({ is: "beacon", beacon: { role: "agent", id: "web-9", port } });
   await rm(directory, { recursive: true });
 });

@@ -13,7 +13,7 @@ import { ProcFs } from "../src/proc-fs.ts";
 
 const proc = new ProcFs(fileURLToPath(new URL("./fixtures/linux", import.meta.url)));
 
-/** Samples as `name{label=value,…}` with labels in order, to their values. */
+/** Maps each sample's `name{label=value,…}`, with sorted labels, to its value. */
 function byKey(samples: readonly SampleInput[]): Record<string, number> {
   return Object.fromEntries(
     samples.map(({ name, labels = {}, value }) => {

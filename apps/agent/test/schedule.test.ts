@@ -15,7 +15,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-/** An agent that runs, and when it has reported, by its clock. */
+/** Starts an agent and records the times of its reports. */
 function running() {
   const reported: number[] = [];
   const client = {

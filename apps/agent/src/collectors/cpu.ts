@@ -3,7 +3,7 @@ import type { Collector } from "../collector.ts";
 import { fieldsOf, linesOf, numberIn, type ProcFs } from "../proc-fs.ts";
 import { counter, gauge, ratio } from "../sample.ts";
 
-/** OpenTelemetry's well-known values of `cpu.mode`, as far as Linux tells them apart. */
+/** The values of OpenTelemetry's `cpu.mode` attribute that Linux reports. */
 const modes = ["user", "nice", "system", "idle", "iowait", "interrupt", "steal"] as const;
 
 type CpuMode = (typeof modes)[number];
@@ -14,14 +14,14 @@ export type CpuTimes = Readonly<Record<CpuMode, number>>;
 /** Times of the machine and of each logical CPU. */
 export interface CpuStat {
   readonly total: CpuTimes;
-  /** By logical number; a CPU that is offline is missing. */
+  /** Times by logical CPU number. Offline CPUs are omitted. */
   readonly cpus: ReadonlyMap<number, CpuTimes>;
 }
 
 /** `/proc/stat` counts in USER_HZ, which is 100 on every architecture that Node runs on. */
 const ticksPerSecond = 100;
 
-/** Beyond this many CPUs their times come summed, without `cpu_logical_number`. */
+/** On a machine with more CPUs than this, only the total times are reported, without `cpu_logical_number`. */
 const cpusMax = 64;
 
 /** Reads the `cpu` lines of `/proc/stat`. Guest time is part of user time, as in the kernel. */
@@ -50,8 +50,8 @@ export function parseCpuStat(text: string): CpuStat {
 }
 
 /**
- * Shares of the time between two readings: of each mode, which add up to 1, and "busy", all but idle and iowait.
- * None when no time has passed. A mode that seems to run backwards, as iowait may, counts as standing still.
+ * Returns the fraction of CPU time spent in each mode between two readings, and in "busy", which is every mode except idle and
+ * iowait. The result is empty if no time has passed. A counter that decreased, as iowait can, counts as unchanged.
  */
 export function utilization(before: CpuTimes, after: CpuTimes): SampleInput[] {
   const name = "system_cpu_utilization_ratio";
@@ -70,9 +70,9 @@ function timeSamples(times: CpuTimes, labels: Record<string, string>): SampleInp
 }
 
 /**
- * CPU time by logical CPU and mode, and utilisation of the whole machine by mode.
+ * Collects CPU time by logical CPU and mode, and the utilisation of the whole machine by mode.
  *
- * From `/proc/stat`: `os.cpus()` has neither iowait nor steal and reads the clock of each core besides.
+ * It reads `/proc/stat` because `os.cpus()` lacks iowait and steal, and also reads the frequency of each core.
  */
 export class CpuCollector implements Collector {
   readonly name = "cpu";

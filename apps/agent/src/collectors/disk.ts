@@ -3,13 +3,13 @@ import type { Collector } from "../collector.ts";
 import { fieldsOf, linesOf, numberIn, type ProcFs } from "../proc-fs.ts";
 import { counter } from "../sample.ts";
 
-/** The most disks that are reported; beyond that, the last in the kernel's order are left out. */
+/** Maximum number of disks to report. The first ones in the kernel's order are kept. */
 const disksMax = 64;
 
 /** `/proc/diskstats` counts sectors of 512 bytes, whatever the disk's own sectors are. */
 const sectorBytes = 512;
 
-/** Memory and files in the guise of disks: loop devices, RAM disks, compressed swap, optical and floppy drives. */
+/** Block devices that are not disks: loop devices, RAM disks, compressed swap, and optical and floppy drives. */
 const notDisks = /^(loop|ram|zram|sr|fd)\d/;
 
 interface Direction {
@@ -24,7 +24,7 @@ export interface DiskStat {
   readonly device: string;
   readonly read: Direction;
   readonly write: Direction;
-  /** Time with at least one operation under way. */
+  /** Time during which at least one operation was in progress. */
   readonly ioSeconds: number;
 }
 
@@ -44,7 +44,6 @@ function parseDiskstats(text: string): DiskStat[] {
   });
 }
 
-/** Samples of one disk. */
 function diskSamples({ device, read, write, ioSeconds }: DiskStat): SampleInput[] {
   const directions = Object.entries({ read, write }).flatMap(([direction, stat]) => {
     const labels = { disk_io_direction: direction, system_device: device };
@@ -59,8 +58,8 @@ function diskSamples({ device, read, write, ioSeconds }: DiskStat): SampleInput[
 }
 
 /**
- * Whole disks, from `/proc/diskstats`. Partitions are left out, so that bytes are not counted twice: `/sys/block` names
- * whole devices only. The library spawns programs, and knows only the sum of all disks.
+ * Collects I/O counters of whole disks from `/proc/diskstats`. Partitions, which `/sys/block` does not list, are skipped so that
+ * bytes are not counted twice. `systeminformation` is not used because it spawns programs and reports only the sum of all disks.
  */
 export class DiskCollector implements Collector {
   readonly name = "disk";

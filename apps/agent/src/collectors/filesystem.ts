@@ -4,16 +4,16 @@ import type { Collector } from "../collector.ts";
 import { linesOf, type ProcFs } from "../proc-fs.ts";
 import { gauge, ratio } from "../sample.ts";
 
-/** The most filesystems that are reported; beyond that, the last mounted are left out. */
+/** Maximum number of filesystems to report. The ones that were mounted first are kept. */
 const filesystemsMax = 64;
 
-/** How long one mount may take to answer: a network filesystem whose server is gone takes for ever. */
+/** Timeout of one `statfs` call. The call blocks indefinitely on a network filesystem whose server is unreachable. */
 const statfsTimeoutMs = 1_000;
 
-/** Mounts that hang at once before the collector gives up: each holds one of the process's few threads. */
+/** The collector fails while this many `statfs` calls hang, because each one occupies a thread of libuv's small pool. */
 const hangingMax = 2;
 
-/** Filesystems that store nothing on a disk of their own: the kernel's, memory, images and overlays. */
+/** Filesystem types without a disk of their own: kernel interfaces, in-memory filesystems, images and overlays. */
 const pseudoTypes = new Set(
   `autofs binfmt_misc bpf cgroup cgroup2 configfs debugfs devpts devtmpfs efivarfs fuse.lxcfs fuse.portal fusectl
    hugetlbfs iso9660 mqueue nsfs overlay proc pstore ramfs rpc_pipefs securityfs selinuxfs squashfs sysfs tmpfs tracefs`
@@ -36,9 +36,9 @@ export interface Mount {
 export interface Blocks {
   readonly bsize: number;
   readonly blocks: number;
-  /** Free for the superuser. */
+  /** Free blocks, including those reserved for the superuser. */
   readonly bfree: number;
-  /** Free for everyone. */
+  /** Free blocks that unprivileged users can use. */
   readonly bavail: number;
 }
 
@@ -62,7 +62,7 @@ export function parseMountinfo(text: string): Mount[] {
   });
 }
 
-/** The kernel writes space, tab, newline and backslash as three octal digits, and the rest as bytes. */
+/** Decodes a path of `mountinfo`, in which the kernel escapes space, tab, newline and backslash as three octal digits. */
 function unescapeOctal(text: string): string {
   const bytes = text.replace(/\\([0-7]{3})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
@@ -71,8 +71,8 @@ function unescapeOctal(text: string): string {
 }
 
 /**
- * The mounts worth a sample: real filesystems, each once, at the mount point that is shortest. In a container the root
- * is an overlay, and is reported all the same.
+ * Selects the mounts to report: each real filesystem once, at its shortest mount point. An overlay at `/` is included, because
+ * it is the root filesystem of a container.
  */
 export function realMounts(mounts: readonly Mount[]): Mount[] {
   const byId = new Map<string, Mount>();
@@ -84,7 +84,7 @@ export function realMounts(mounts: readonly Mount[]): Mount[] {
   return [...byId.values()].slice(0, filesystemsMax);
 }
 
-/** Samples of one filesystem; its states add up to its limit. None of one without blocks. */
+/** Returns the samples of a filesystem, or none if it has no blocks. Used, free and reserved bytes add up to the limit. */
 export function filesystemSamples(mount: Mount, { bsize, blocks, bfree, bavail }: Blocks): SampleInput[] {
   if (blocks === 0) return [];
   const labels = {
@@ -105,8 +105,8 @@ export function filesystemSamples(mount: Mount, { bsize, blocks, bfree, bavail }
 }
 
 /**
- * Filesystems: mounts from `/proc/self/mountinfo`, sizes by statfs(2). The library runs `df`, which hangs as a whole
- * when one server is gone.
+ * Collects filesystem usage: mounts from `/proc/self/mountinfo`, and sizes from statfs(2). `systeminformation` is not used
+ * because it runs `df`, which hangs for all mounts when one file server is unreachable.
  */
 export class FilesystemCollector implements Collector {
   readonly name = "filesystem";
@@ -122,7 +122,7 @@ export class FilesystemCollector implements Collector {
     for (const mount of realMounts(parseMountinfo(this.#proc.read("proc/self/mountinfo")))) {
       if (this.#hanging.has(mount.mountpoint)) continue;
       if (this.#hanging.size >= hangingMax) {
-        throw new Error(`filesystems do not answer: ${[...this.#hanging].join(", ")}`);
+        throw new Error(`filesystems are not responding: ${[...this.#hanging].join(", ")}`);
       }
       const blocks = await this.#blocksOf(mount.mountpoint);
       if (blocks !== undefined) samples.push(...filesystemSamples(mount, blocks));
@@ -130,13 +130,13 @@ export class FilesystemCollector implements Collector {
     return samples;
   }
 
-  /** The sizes, or undefined when the mount is gone, forbidden or hangs. */
+  /** Returns the sizes of a filesystem, or undefined if it was unmounted, access is denied, or the call times out. */
   async #blocksOf(mountpoint: string): Promise<Blocks | undefined> {
     const { promise: late, resolve } = Promise.withResolvers<undefined>();
     const timer = setTimeout(() => resolve(undefined), statfsTimeoutMs);
     this.#hanging.add(mountpoint);
     const answer = statfs(mountpoint)
-      .catch(() => undefined) // Unmounted since it was listed, or not ours to see.
+      .catch(() => undefined) // It was unmounted after it was listed, or access is denied.
       .finally(() => this.#hanging.delete(mountpoint));
     const blocks = await Promise.race([answer, late]);
     clearTimeout(timer);

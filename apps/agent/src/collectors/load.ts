@@ -3,7 +3,7 @@ import type { SampleInput } from "@mon/client";
 import type { Collector } from "../collector.ts";
 import { gauge } from "../sample.ts";
 
-/** Load averages. From the system call behind `os.loadavg`, which has more digits than `/proc/loadavg`. */
+/** Collects load averages with `os.loadavg`. */
 export class LoadCollector implements Collector {
   readonly name = "load";
 

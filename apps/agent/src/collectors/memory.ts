@@ -15,7 +15,7 @@ export function parseMeminfo(text: string): ReadonlyMap<string, number> {
 }
 
 /**
- * The bytes of one entry.
+ * Returns the value of one entry in bytes.
  *
  * @throws {Error} that names the entry, when it is missing
  */
@@ -25,7 +25,7 @@ export function entryOf(meminfo: ReadonlyMap<string, number>, name: string): num
   return bytes;
 }
 
-/** Samples of memory. Used is what programs could not get: total less available, as the convention has it. */
+/** Returns the memory samples. Following OpenTelemetry's convention, used memory is total minus available. */
 export function memorySamples(meminfo: ReadonlyMap<string, number>): SampleInput[] {
   const total = entryOf(meminfo, "MemTotal");
   const available = entryOf(meminfo, "MemAvailable");
@@ -50,7 +50,7 @@ export function memorySamples(meminfo: ReadonlyMap<string, number>): SampleInput
   ];
 }
 
-/** Memory, from `/proc/meminfo`: one read; `os.freemem()` knows neither buffers nor cache. */
+/** Collects memory usage from `/proc/meminfo`, because `os.freemem()` reports neither buffers nor cache. */
 export class MemoryCollector implements Collector {
   readonly name = "memory";
   readonly #proc: ProcFs;

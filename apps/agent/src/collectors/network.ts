@@ -3,10 +3,10 @@ import type { Collector } from "../collector.ts";
 import { fieldsOf, linesOf, numberIn, type ProcFs } from "../proc-fs.ts";
 import { counter, gauge } from "../sample.ts";
 
-/** The most interfaces that are reported; beyond that, the last in the kernel's order are left out. */
+/** Maximum number of interfaces to report. The first ones in the kernel's order are kept. */
 const interfacesMax = 64;
 
-/** Ends of containers' cables, which come and go with them, and devices that carry nothing of the machine's own. */
+/** Interfaces to skip: veth devices, which come and go with containers, and ifb and dummy, which have no traffic of their own. */
 const notReported = /^(veth|ifb|dummy)/;
 
 interface Direction {
@@ -41,7 +41,7 @@ function parseNetDev(text: string): InterfaceStat[] {
     });
 }
 
-/** Sockets by transport, from `/proc/net/sockstat` and `sockstat6`: in use and, for TCP, in TIME_WAIT. */
+/** Counts the sockets in use by transport, from `/proc/net/sockstat` and `sockstat6`. The TCP count includes TIME_WAIT. */
 function parseSockstat(texts: readonly string[]): { tcp: number; udp: number } {
   const counts = { tcp: 0, udp: 0 };
   for (const line of texts.flatMap(linesOf)) {
@@ -56,7 +56,7 @@ function parseSockstat(texts: readonly string[]): { tcp: number; udp: number } {
   return counts;
 }
 
-/** Samples of one interface. For packets the convention calls the interface `system.device`. */
+/** Returns the samples of an interface. For packet counts, OpenTelemetry names the interface attribute `system.device`. */
 function interfaceSamples({ name, receive, transmit }: InterfaceStat): SampleInput[] {
   return Object.entries({ receive, transmit }).flatMap(([direction, stat]) => {
     const labels = { network_interface_name: name, network_io_direction: direction };
@@ -73,8 +73,8 @@ function interfaceSamples({ name, receive, transmit }: InterfaceStat): SampleInp
 }
 
 /**
- * Interfaces from `/proc/net/dev`, and connections by transport from `/proc/net/sockstat`. Connections by state would
- * need a line of `/proc/net/tcp` for each, which on a busy server is megabytes a reading; so would the library.
+ * Collects interface counters from `/proc/net/dev`, and connection counts by transport from `/proc/net/sockstat`. It does not
+ * count connections by state, because that means reading `/proc/net/tcp`, which is megabytes long on a busy server.
  */
 export class NetworkCollector implements Collector {
   readonly name = "network";

@@ -3,7 +3,7 @@ import type { Collector } from "../collector.ts";
 import { fieldsOf, linesOf, numberIn, type ProcFs } from "../proc-fs.ts";
 import { counter, gauge } from "../sample.ts";
 
-/** Beyond this many processes their number comes without states: each state is a file to read. */
+/** With more processes than this, only their total is reported, because counting by state reads one file for each process. */
 const statesMax = 1_000;
 
 /** OpenTelemetry's values of `process.state`. */
@@ -11,7 +11,7 @@ const states = ["running", "sleeping", "stopped", "defunct"] as const;
 
 type ProcessState = (typeof states)[number];
 
-/** Letters of `/proc/<pid>/stat`, see proc_pid_stat(5). Any other, such as idle kernel threads, is asleep. */
+/** Maps the state letters of proc_pid_stat(5). Any other letter, such as that of idle kernel threads, counts as sleeping. */
 const stateOfLetter: Readonly<Record<string, ProcessState>> = {
   R: "running",
   T: "stopped",
@@ -21,7 +21,7 @@ const stateOfLetter: Readonly<Record<string, ProcessState>> = {
   x: "defunct",
 };
 
-/** The state in `/proc/<pid>/stat`. The name before it may hold anything, closing brackets too. */
+/** Parses the state from `/proc/<pid>/stat`. The command name before it can contain any character, including ")". */
 function parseProcessState(text: string): ProcessState {
   const letter = text[text.lastIndexOf(")") + 2] ?? "";
   return stateOfLetter[letter] ?? "sleeping";
@@ -33,7 +33,7 @@ function parseProcessesCreated(text: string): number {
   return numberIn(fieldsOf(line ?? ""), 1, "/proc/stat processes");
 }
 
-/** Processes by state, and processes created. The library runs `ps`. */
+/** Collects process counts by state, and the number of processes created. `systeminformation` would run `ps` for this. */
 export class ProcessCollector implements Collector {
   readonly name = "process";
   readonly #proc: ProcFs;

@@ -4,7 +4,7 @@ import { fieldsOf, linesOf, numberIn, type ProcFs } from "../proc-fs.ts";
 import { counter, gauge, ratio } from "../sample.ts";
 import { entryOf, parseMeminfo } from "./memory.ts";
 
-/** Reads the counters of `/proc/vmstat` that are asked for; one that the kernel does not have is 0. */
+/** Returns the named counters of `/proc/vmstat`, with 0 for any that the kernel lacks. */
 function parseVmstat(text: string, names: readonly string[]): number[] {
   const wanted = new Map(names.map((name) => [name, 0]));
   for (const line of linesOf(text)) {
@@ -15,7 +15,7 @@ function parseVmstat(text: string, names: readonly string[]): number[] {
   return [...wanted.values()];
 }
 
-/** Usage of all swap together. A machine without swap reports zeros and no utilisation. */
+/** Returns the total usage of all swap devices. A machine without swap reports zeros and no utilisation. */
 export function swapSamples(meminfo: ReadonlyMap<string, number>): SampleInput[] {
   const total = entryOf(meminfo, "SwapTotal");
   const free = entryOf(meminfo, "SwapFree");
@@ -47,7 +47,7 @@ function pagingSamples(vmstat: string): SampleInput[] {
   ];
 }
 
-/** Swap and paging, from `/proc/meminfo` and `/proc/vmstat`; the library asks other programs for the same. */
+/** Collects swap usage and paging counters from `/proc/meminfo` and `/proc/vmstat`. */
 export class SwapCollector implements Collector {
   readonly name = "swap";
   readonly #proc: ProcFs;

@@ -29,7 +29,7 @@ export class ConfigSection {
     const document = parseYaml(text, { lineCounter, merge: true });
     const [error] = document.errors;
     if (error !== undefined) {
-      // What follows a colon may quote the file, and with it a password.
+      // The rest of the message after a colon is dropped, because it may quote a line of the file that has a password.
       const found = { line: lineCounter.linePos(error.pos[0]).line, value: error.message.split(": ")[0] };
       const { line, value } = oddityOf(text) ?? found;
       throw new RangeError(`invalid YAML on line ${line}: ${value}`);

@@ -7,7 +7,7 @@ import { readRelabelRule } from "./relabel-config.ts";
 import { type Job, staticTarget } from "./static-target.ts";
 import { defaultTimeoutMs, type ScrapeLimits, type Target } from "./target.ts";
 
-/** What the reader needs besides the file's text. */
+/** The context in which a configuration file is read. */
 export interface ScrapeDefaults {
   readonly ownHostId: string;
   /** The interval of jobs for which the file sets none. */

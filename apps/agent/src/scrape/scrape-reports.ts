@@ -1,7 +1,7 @@
 import type { ReportInput, SampleInput } from "@mon/client";
 import type { ScrapedSample } from "./scrape.ts";
 
-/** The limits of one report. They keep it within a broker's limits, and the agent small while it is encoded. */
+/** The size limits of one report. They keep it within a broker's limits, and bound the agent's memory while it is encoded. */
 const reportSamplesMax = 500;
 const reportCharactersMax = 524_288;
 

@@ -26,7 +26,7 @@ interface TimedSample {
 const defaultSamplesMax = 1_000_000;
 /** Prometheus discards samples that are further in the future. */
 const aheadMsMax = 600_000;
-/** A broker would take a lower timestamp for seconds, and convert it. */
+/** A broker would interpret a lower timestamp as seconds, and convert it. */
 const timestampMsMin = 1e11;
 
 /**

@@ -10,7 +10,7 @@ import { scrapeReports } from "./scrape-reports.ts";
 import { SeriesCache } from "./series-cache.ts";
 import type { Target } from "./target.ts";
 
-/** What a scraper works with. */
+/** The callbacks through which a scraper delivers its results. */
 export interface ScraperDeps {
   readonly report: (report: ReportInput) => void;
   /** Called with the type, help and unit of the metrics of each scrape that succeeds. */
@@ -44,7 +44,7 @@ export class Scraper {
   async run(signal: AbortSignal): Promise<void> {
     await Promise.all(
       this.#states.map((state) => {
-        // A signal of its own, because Node warns of more than ten listeners on one.
+        // Each target gets its own signal, because Node warns about more than ten listeners on one.
         const stopped = AbortSignal.any([signal]);
         return everyInterval(state.target.intervalMs, stopped, () => this.#scrape(state, stopped));
       }),

@@ -16,7 +16,7 @@ export interface Series {
   isLive: boolean;
 }
 
-/** What a series as the exporter prints it is stored as. */
+/** Maps the text of a series in the exporter's response to the series that is stored. */
 interface Entry {
   /** Undefined if relabeling drops it. */
   readonly series: Series | undefined;
@@ -25,8 +25,8 @@ interface Entry {
 }
 
 /**
- * The series of a target from one scrape to the next. It saves parsing and relabeling them again, and knows which ones have
- * disappeared. Several printed series can be the same {@link Series}, by relabeling or by the order of their labels.
+ * Caches the series of a target between scrapes, to avoid parsing and relabeling them again and to detect those that disappear.
+ * Several exposed series can map to the same {@link Series}, through relabeling or because their labels differ only in order.
  */
 export class SeriesCache {
   readonly #byText = new Map<string, Entry>();

@@ -71,7 +71,7 @@ export interface Target extends JobSettings {
   readonly timeoutMs: number;
 }
 
-/** How a target differs from one that `--scrape` names. */
+/** The options of {@link targetOf}. Omitted settings get the defaults of a `--scrape` target. */
 export interface TargetOptions extends Partial<Omit<Target, "url" | "hostId">> {
   readonly ownHostId: string;
   readonly intervalMs: number;
