@@ -8,13 +8,13 @@ await buildProgramPackage(import.meta.dirname, {
     "mon-agent": "apps/agent/src/launch.ts",
     monctl: "apps/monctl/src/main.ts",
   },
-  // `npx` runs the command that is called as the package.
+  // `npx @mon/broker` runs the command named `broker`.
   aliases: { broker: "mon" },
   helpers: { "follow-parent": "tools/harness/follow-parent.mjs" },
   workers: ["packages/level-store/src/chunk-worker.ts", "packages/redis-store/src/encoder-worker.ts"],
   pages: ["apps/dashboard"],
   folders: {
-    // Where classic-level looks for its binary, of any platform.
+    // classic-level looks for its native binary here. The folder has those of all platforms.
     "programs/dist/prebuilds": "node_modules/classic-level/prebuilds",
     systemd: "deploy/systemd",
   },

@@ -5,9 +5,9 @@ import { start } from "./start.ts";
 const usage = `Usage: mon [start] [options of the broker]
        mon service install <broker|agent>
 
-start            run a broker, its page, and an agent that reports this machine, until Ctrl-C; the default.
+start            run a broker, its console, and an agent that reports this machine, until Ctrl-C; the default.
                  Options are those of mon-broker, for example: mon start --http-port 8480
-service install  have systemd run a broker or an agent
+service install  install a broker or an agent as a systemd service
 `;
 
 async function main([command, ...args]: readonly string[]): Promise<number> {
@@ -19,7 +19,7 @@ async function main([command, ...args]: readonly string[]): Promise<number> {
       return 0;
     case "--version":
     case "-V":
-      // One product, one version.
+      // All programs share one version, so the broker prints it.
       return startProgram("broker", ["--version"], 1).exited;
     case "service":
       return service(args);

@@ -3,14 +3,14 @@ import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
 import { allocatorSettings, heapFlags } from "@mon/runtime/allocator";
 
-/** A program of this product that runs as a child. */
+/** A broker or agent that runs as a child process. */
 export interface RunningProgram {
   readonly child: ChildProcess;
-  /** Its exit code, or 128 plus the signal's number as a shell counts it. */
+  /** Resolves to the exit code, or to 128 plus the signal number, as in a shell. */
   readonly exited: Promise<number>;
 }
 
-/** In a checkout each program is an app of its own; built, they lie side by side. */
+/** Whether mon runs from source. There each program is in its own app folder; in the package they share one folder. */
 export const isCheckout: boolean = import.meta.url.endsWith(".ts");
 
 const programs: Readonly<Record<"broker" | "agent", string>> = {
@@ -20,8 +20,8 @@ const programs: Readonly<Record<"broker" | "agent", string>> = {
 const followParent = isCheckout ? "../../../tools/harness/follow-parent.mjs" : "./follow-parent.js";
 
 /**
- * Starts a program whose output goes to the file descriptor `output`. It is in a process group of its own, so that Ctrl-C reaches
- * it through this process only, and it stops when this process dies, however it dies.
+ * Starts a program whose output goes to the file descriptor `output`. It runs in its own process group, so that Ctrl-C reaches
+ * it only through this process. It stops when this process dies, even by SIGKILL.
  */
 export function startProgram(
   name: keyof typeof programs,

@@ -19,22 +19,22 @@ type ServiceName = keyof typeof services;
 
 const usage = `Usage: mon service install <broker|agent> [--root <folder>]
 
-Has systemd run a broker or an agent: writes its unit, and its settings unless there are some, and makes its user.
---root <folder>  write below this folder, as for an image, and run nothing
+Installs a broker or an agent as a systemd service: writes its unit file, and creates its user and settings file if missing.
+--root <folder>  write the files under this folder, for example to build an image, and run no commands
 `;
 
-/** Home directories are not there for services. */
-const hidden = /^\/(?:home|root)\//;
+/** Matches paths in home directories, which a service cannot read. */
+const protectedHome = /^\/(?:home|root)\//;
 
 /** `mon service`. @returns the exit code */
 export function service(args: readonly string[]): number {
-  const asked = wanted(args);
-  if (asked === undefined) {
+  const installation = parseInstallation(args);
+  if (installation === undefined) {
     process.stderr.write(usage);
     return 2;
   }
-  const problem = problemOf(asked);
-  if (problem === undefined) return install(asked);
+  const problem = problemOf(installation);
+  if (problem === undefined) return install(installation);
   process.stderr.write(`mon: ${problem}\n`);
   return 1;
 }
@@ -44,8 +44,8 @@ interface Installation {
   readonly root: string | undefined;
 }
 
-/** @returns undefined when it is not what the usage says */
-function wanted(args: readonly string[]): Installation | undefined {
+/** Parses the arguments. @returns undefined if they are invalid */
+function parseInstallation(args: readonly string[]): Installation | undefined {
   const options = { root: { type: "string" } } as const;
   try {
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
@@ -62,13 +62,14 @@ function isService(name: string): name is ServiceName {
   return Object.hasOwn(services, name);
 }
 
-/** @returns what is in the way of it on this machine */
+/** Returns the reason why the service cannot be installed on this machine, if there is one. */
 function problemOf({ name, root }: Installation): string | undefined {
-  if (isCheckout) return "a service runs the installed package: npm install --global @mon/broker";
+  if (isCheckout)
+    return "a service cannot run from a checkout; install the package first: npm install --global @mon/broker";
   if (root !== undefined) return undefined;
-  if (!existsSync("/run/systemd/system")) return "systemd does not run this machine";
+  if (!existsSync("/run/systemd/system")) return "systemd is not running on this machine";
   if (process.getuid?.() !== 0) return "run this as root";
-  const unreadable = [process.execPath, programOf(name)].find((file) => hidden.test(file));
+  const unreadable = [process.execPath, programOf(name)].find((file) => protectedHome.test(file));
   return unreadable === undefined
     ? undefined
     : `a service cannot read ${unreadable}: install Node and this package for all users, as in /usr/local`;
@@ -82,7 +83,7 @@ function install({ name, root }: Installation): number {
   const { settings, initial } = services[name];
   const unit = `/etc/systemd/system/mon-${name}.service`;
   const template = readFileSync(new URL(`../../systemd/mon-${name}.service`, import.meta.url), "utf8");
-  // By full paths: systemd looks for Node in fewer places than a shell.
+  // The paths are absolute because systemd's PATH may not include Node.
   const command = `ExecStart=${process.execPath} ${programOf(name)}`;
   write(
     join(root ?? "/", unit),

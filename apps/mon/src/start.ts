@@ -5,14 +5,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { ensureConfigFile } from "./config-file.ts";
 import { isCheckout, type RunningProgram, startProgram } from "./programs.ts";
 
-/** A broker that replays a large store may take long; after this it is taken for stuck. */
+/** How long to wait for the broker to become ready. Replaying a large store can be slow. */
 const readyTimeoutMs = 120_000;
-/** A broker that logs its addresses has done so by then. */
+/** If the broker has not logged its addresses after this time, they are derived from its flags. */
 const quietBrokerMs = 5000;
 /** npm forwards a Ctrl-C that the terminal has already delivered; a repeat this soon is the same one. */
 const repeatedSignalMs = 300;
 
-/** Where data and logs are: in the checkout, else where the system keeps a user's data. */
+/** The folder for data and logs: `.mon` in a checkout, otherwise `mon` in the user's XDG data directory. */
 const homeFolder: string = isCheckout
   ? resolve(import.meta.dirname, "../../../.mon")
   : join(process.env.XDG_DATA_HOME || join(homedir(), ".local", "share"), "mon");
@@ -35,7 +35,7 @@ interface LoggedProgram extends RunningProgram {
 }
 
 /**
- * Runs a broker and an agent that reports this machine, until the broker stops or a signal asks for it.
+ * Runs a broker and an agent that reports this machine, until the broker exits or a stop signal arrives.
  *
  * @param brokerArgs - the broker's own options
  * @returns the broker's exit code
@@ -67,7 +67,7 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
     if (!isStopping)
       console.error(`the agent stopped with code ${code}; the broker is still running\n${tailOf(agent.log)}`);
   });
-  greet(addresses, configFile);
+  printWelcome(addresses, configFile);
 
   const code = await broker.exited;
   if (!isStopping) {
@@ -79,9 +79,9 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
   return code;
 }
 
-/** Stops the agent first, so that the broker takes its last batch. */
+/** Stops the agent first, so that the broker still accepts its last batch. */
 async function stop(running: readonly LoggedProgram[]): Promise<void> {
-  console.log("stopping: the broker drains (Ctrl-C again to kill)");
+  console.log("stopping: the broker is draining (Ctrl-C again to kill)");
   for (const { child, exited } of running.toReversed()) {
     child.kill("SIGTERM");
     await exited;
@@ -179,12 +179,12 @@ function addressesInLog(log: string): Addresses | undefined {
     .find((candidate) => candidate.includes('"msg":"serving"'));
   if (line === undefined) return undefined;
   const { http, grpc } = JSON.parse(line) as Addresses;
-  // A browser cannot open "all addresses".
+  // A browser cannot open a wildcard address.
   const toLoopback = (url: string): string => url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, "//127.0.0.1:");
   return { http: toLoopback(http), grpc: toLoopback(grpc) };
 }
 
-/** For a broker whose log level hides the addresses. */
+/** Derives the addresses from the flags, for a broker whose log level hides the `serving` line. */
 function addressesByFlags(args: readonly string[]): Addresses {
   return {
     http: `http://127.0.0.1:${flagValue(args, "--http-port") ?? 7480}`,
@@ -197,7 +197,7 @@ function flagValue(args: readonly string[], name: string): string | undefined {
   return args[at] === name ? args[at + 1] : args[at]?.slice(name.length + 1);
 }
 
-function greet({ http, grpc }: Addresses, configFile: string | undefined): void {
+function printWelcome({ http, grpc }: Addresses, configFile: string | undefined): void {
   const report = `{"reports":[{"hostId":"kitchen","time":"'$(date -u +%FT%TZ)'","samples":[{"name":"temperature_celsius","value":21.5}]}]}`;
   const monctl = `${monctlCommand()}${grpc === "http://127.0.0.1:7400" ? "" : ` --broker ${grpc}`}`;
   const receivers =
@@ -215,9 +215,9 @@ ${receivers}
 The agent reports to ${grpc} every second. Data and logs are in ${homeFolder}. Ctrl-C stops both.`);
 }
 
-/** How the user of this terminal calls `monctl`. */
+/** Returns the command with which the user can run `monctl` in this terminal. */
 function monctlCommand(): string {
   if (isCheckout) return "npm run -s monctl --";
-  // npx installs the commands where no PATH leads.
+  // npx installs the commands in a folder that is not on the user's PATH.
   return process.env.npm_command === "exec" ? join(dirname(process.argv[1]!), "monctl") : "monctl";
 }
