@@ -1,4 +1,4 @@
 import { defineTests } from "../../tools/harness/define-tests.ts";
 
-// Most of the time goes by in other processes, or in waiting for them.
+// The tests mostly wait for other processes, so several files can run at once.
 export default defineTests({ maxWorkers: 3, globalSetup: "test/support/global-setup.ts" });

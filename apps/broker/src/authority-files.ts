@@ -3,9 +3,9 @@ import type { BrokerConfig } from "@mon/config";
 import { assertUsable, readPem } from "@mon/runtime";
 
 /**
- * Reads the authority that signs the certificates of brokers.
+ * Reads the CA certificate and key with which this broker signs the certificates of other brokers.
  *
- * @returns undefined where this broker signs none
+ * @returns undefined if this broker has no CA key
  * @throws {ConfigError} that names the key whose file cannot be used
  */
 export function readAuthority({ cluster }: Pick<BrokerConfig, "cluster">): Authority | undefined {

@@ -6,15 +6,15 @@ import type { Fragment, WriteFate } from "@mon/store";
 import type { BrokerDeps } from "./compose/context.ts";
 import { type BrokerParts, composeBroker } from "./compose.ts";
 
-/** Where a broker listens. */
+/** The ports on which a broker listens. */
 export interface Addresses {
   readonly grpcPort: number;
   readonly httpPort: number;
-  /** Undefined for a broker that is alone. */
+  /** Undefined for a standalone broker. */
   readonly peerPort?: number;
 }
 
-/** One running broker, started once and stopped once. `compose.ts` has its parts. */
+/** Starts and stops the parts of a broker in order; `compose.ts` creates them. A broker can be started only once. */
 export class Broker {
   readonly #deps: BrokerDeps;
   readonly #parts: BrokerParts;
@@ -24,7 +24,7 @@ export class Broker {
     this.#parts = composeBroker(deps);
   }
 
-  /** Opens the store, then the ports, then joins its cluster if it has one. @throws what any of them throws, with nothing left open */
+  /** Opens the store, then the ports, then joins the cluster, if any. If a step fails, it closes everything and rethrows. */
   async start(): Promise<Addresses> {
     const { created, cluster } = this.#deps;
     const { ports, configuration, alerts, administration, load } = this.#parts;
@@ -38,9 +38,9 @@ export class Broker {
     try {
       await clockWatch.start(created.ownStore);
       await descriptions.start();
-      await this.#rehearse();
+      await this.#warmUp();
       const addresses = await this.#listen();
-      // A broker that has just joined did not know its cluster when it opened the store.
+      // Claim the Redis again: a broker that has just joined did not know its cluster id when it opened the store.
       if (cluster !== undefined) await created.redis?.claim();
       await configuration.start();
       load.start();
@@ -65,8 +65,8 @@ export class Broker {
   }
 
   /**
-   * Stops: tells callers, answers the reports it has taken, stores them, and closes everything. Callers that are still connected
-   * after `shutdown.drainTimeoutMs` are cut off.
+   * Shuts down gracefully: notifies clients, stores and acknowledges the reports already accepted, and closes everything.
+   * Connections that are still open after 80% of `shutdown.drainTimeoutMs` are destroyed.
    */
   async stop(): Promise<void> {
     const { cluster, logger } = this.#deps;
@@ -84,9 +84,10 @@ export class Broker {
       ports.destroy();
     }, drainTimeoutMs * 0.8);
     await Promise.all([hosts.finishHistory(), alerts.stop()]);
-    // The ports stay open meanwhile, so that health checks see it going. A member takes more in, so that may have no end.
-    const patience = delay(drainTimeoutMs * 0.2, undefined, { ref: false });
-    await Promise.race([intake.drain(), patience]);
+    // The ports stay open during this drain, so that health checks see the broker draining. The wait is bounded because a
+    // cluster member keeps accepting reports, so its intake may never become empty.
+    const drainLimit = delay(drainTimeoutMs * 0.2, undefined, { ref: false });
+    await Promise.race([intake.drain(), drainLimit]);
     await ports.close();
     clearTimeout(cutOff);
     await intake.drain();
@@ -111,7 +112,7 @@ export class Broker {
     await store.close();
   }
 
-  /** Shows and trusts what the certificate files hold now, from the next connection on. */
+  /** Applies the reloaded certificates to new connections. */
   renewTls(): void {
     const { tls, cluster } = this.#deps;
     if (tls !== undefined) this.#parts.ports.renewTls(tls);
@@ -123,17 +124,17 @@ export class Broker {
     this.#parts.configuration.reload();
   }
 
-  /** Answers one query, so that the first caller need not wait for the code to be compiled. */
-  async #rehearse(): Promise<void> {
+  /** Runs a warm-up query, so that the first client does not wait for the query code to be compiled. */
+  async #warmUp(): Promise<void> {
     try {
       await rehearseQuery(this.#parts.queries.deps, this.#deps.created.ownStore);
     } catch (error) {
-      // The first query takes longer then, no more.
-      this.#deps.logger.debug({ err: error }, "could not rehearse a query");
+      // The only consequence is that the first query is slower.
+      this.#deps.logger.debug({ err: error }, "warm-up query failed");
     }
   }
 
-  /** Opens the ports for callers, then the one for other brokers, by which it joins its cluster. */
+  /** Opens the client ports, then opens the peer port and joins the cluster. */
   async #listen(): Promise<Addresses> {
     const { config, cluster } = this.#deps;
     const { ports, portNames, hosts } = this.#parts;
@@ -177,7 +178,7 @@ export class Broker {
     });
   }
 
-  /** @returns undefined while too many bytes of other brokers are under way */
+  /** Submits fragments that another broker forwarded. @returns undefined if the budget of bytes in flight from peers is used up */
   #takeFromPeer(fragments: readonly Fragment[], bytes: number): Promise<readonly WriteFate[]> | undefined {
     const { intake } = this.#parts.ingestion;
     const { peerBudget } = this.#parts.storage;

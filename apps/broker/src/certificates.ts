@@ -5,17 +5,17 @@ import type { Logger } from "@mon/runtime";
 import type { TlsFiles } from "@mon/server";
 import { readTlsFiles } from "./tls-files.ts";
 
-/** How often files are looked at, in milliseconds. */
-const lookIntervalMs = 5_000;
+/** How often the certificate files are polled for changes. */
+const pollIntervalMs = 5_000;
 
 /**
- * The certificates of a broker, read again when their files change or at SIGHUP. Files that cannot be used, as a
- * certificate whose key was not replaced yet, change nothing until they change again.
+ * Holds a broker's certificates, and reloads them when their files change or on SIGHUP. If the new files are invalid, such as a
+ * certificate whose key has not been replaced yet, the previous certificates stay in use.
  */
 export class Certificates {
-  /** For the ports of callers; undefined without TLS. The object stays the same when its content changes. */
+  /** The certificates of the client ports; undefined without TLS. A reload updates this object in place. */
   readonly ports: TlsFiles | undefined;
-  /** For the port of other brokers; as above. */
+  /** The certificates of the peer port; undefined without TLS. A reload updates this object in place. */
   readonly peers: PeerTls | undefined;
   readonly #config: BrokerConfig;
   readonly #logger: Logger;
@@ -30,9 +30,9 @@ export class Certificates {
   }
 
   /**
-   * Looks at the files every five seconds, and at each SIGHUP. Does nothing without TLS: the signal is left alone then.
+   * Polls the files every five seconds, and reloads them on SIGHUP. Without TLS it does nothing and installs no signal handler.
    *
-   * @param renewed - called when {@link ports} and {@link peers} hold other certificates
+   * @param renewed - called after {@link ports} and {@link peers} have been reloaded
    */
   watch(renewed: () => void): void {
     const { tls, cluster } = this.#config;
@@ -42,7 +42,7 @@ export class Certificates {
     );
     if (files.length === 0) return;
     const renew = (): void => this.#renew(renewed);
-    for (const file of files) watchFile(file, { interval: lookIntervalMs, persistent: false }, renew);
+    for (const file of files) watchFile(file, { interval: pollIntervalMs, persistent: false }, renew);
     process.on("SIGHUP", renew);
     this.#stop = () => {
       for (const file of files) unwatchFile(file, renew);

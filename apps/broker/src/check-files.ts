@@ -11,7 +11,7 @@ import { readTlsFiles } from "./tls-files.ts";
 /**
  * Reads every file that a configuration names, as a running broker would.
  *
- * @throws {ConfigError} with what is wrong in all of them
+ * @throws {ConfigError} with the problems of all files
  */
 export function checkFiles({ config, settings }: LoadedConfig<BrokerConfig>): void {
   const { store, hosts } = config;

@@ -15,16 +15,16 @@ import { Command, type OptionValues } from "commander";
 import { ExitCode } from "./exit-code.ts";
 import { version } from "./version.ts";
 
-/** What the broker was told to do. */
+/** The parsed command line. */
 export interface Instruction {
-  /** Flags, variables, and the file as it is now. @throws {ConfigError} when the file cannot be read */
+  /** Returns the flags, the environment and the current content of the file. @throws {ConfigError} if the file is unreadable */
   readonly read: () => ConfigInput;
   readonly action: "run" | "check" | "print" | "recover";
-  /** With `recover`. */
+  /** The options of the `recover` action. */
   readonly recovery: {
-    /** The backup to begin with; undefined to go on with what the broker knows. */
+    /** The backup file to recover from. If undefined, the broker recovers from its own state. */
     readonly backup: string | undefined;
-    /** Whether to do it; else it only says what it would do. */
+    /** Whether `--yes` was given. Without it, recovery is a dry run. */
     readonly isAgreed: boolean;
   };
 }
@@ -33,33 +33,32 @@ const examples = `
 Examples:
   mon-broker                                     start on 127.0.0.1, data in ./data
   mon-broker --config /etc/mon/broker.yaml       start from a file
-  mon-broker --check-config --config broker.yaml say whether a file is valid, and exit
+  mon-broker --check-config --config broker.yaml validate a file, and exit
   mon-broker --print-config --grpc-port 7500     show each value and where it comes from
   MON_STORE_RETENTION_MS=30d mon-broker          set any key by environment
   mon-broker --set store.retentionMs=30d         set any key by flag`;
 
-/** Reads the arguments. */
+/** Parses the command line. The process exits after `--help`, `--version` or a usage error. */
 export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv): Instruction {
   const command = new Command("mon-broker")
-    .description("The broker cluster that monitoring data flows through: one node of it.")
+    .description(
+      "Runs a mon broker, which receives, stores and queries monitoring data, standalone or in a cluster.",
+    )
     .version(version)
     .option("--config <file>", "YAML file with the configuration (environment MON_CONFIG)")
     .option(
       "--check-config",
       "check the configuration and the files that it names, and exit: 0 when they are valid, 78 when not",
     )
-    .option(
-      "--print-config",
-      "print what flags, variables, file and defaults say, with the origin of each value, and exit",
-    )
+    .option("--print-config", "print the effective configuration, with the origin of each value, and exit")
     .option(
       "--recover-cluster [backup]",
-      "when a majority of the voters is lost: say how this broker would continue alone, from its own state or a backup of the cluster's, and exit",
+      "after losing a majority of the voters: preview how this broker would continue alone, from its own state or a cluster backup, and exit",
     )
-    .option("--yes", "with --recover-cluster: do it, and exit")
+    .option("--yes", "with --recover-cluster: perform the recovery, and exit")
     .option("--set <path=value>", "set any key by its path; repeatable", collect, [])
     .addHelpText("after", examples)
-    .showHelpAfterError("(--help shows what there is)")
+    .showHelpAfterError("(run with --help for usage)")
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : ExitCode.configInvalid));
   for (const { flag, description } of listFlags(brokerSchema)) command.option(flag, description);
   command.parse(argv, { from: "user" });
@@ -81,7 +80,7 @@ export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv)
 /** @throws {ConfigError} when the configuration is invalid */
 export function loadBrokerConfig(input: ConfigInput): LoadedConfig<BrokerConfig> {
   const loaded = loadConfig(brokerSchema, input);
-  // The schema knows of what checks are made, not what makes one, nor where one may connect to.
+  // The schema validates only the fields of checks and scan ranges. These calls also validate their meaning and allowed addresses.
   const { hosts } = loaded.config;
   new CheckRules(hosts, loaded.settings.get("hosts.checks"));
   assertScanRanges(hosts, loaded.settings.get("hosts.scan.ranges")!);
@@ -98,7 +97,7 @@ function collect(value: string, values: string[]): string[] {
   return [...values, value];
 }
 
-/** A host name with whatever a node's name may not have replaced. */
+/** Derives a valid node id from a host name by replacing invalid characters. */
 function nodeIdFrom(name: string): string {
   return (
     name

@@ -1,10 +1,10 @@
-/** Exit codes of the broker (R33), those of sysexits.h. */
+/** The broker's exit codes (R33). They follow sysexits.h. */
 export const ExitCode = {
-  /** Everything taken was stored, and nothing was left open. */
+  /** The broker shut down cleanly, and stored all reports that it had accepted. */
   drained: 0,
-  /** A port is in use, or its address is none of this machine's. */
+  /** A port is in use, or the listen address does not belong to this machine. */
   portUnavailable: 69,
-  /** An invariant is broken. */
+  /** An internal error occurred, or the shutdown did not complete. */
   broken: 70,
   /** The data directory is locked, or cannot be written. */
   dataUnusable: 73,

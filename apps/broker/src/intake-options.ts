@@ -4,7 +4,7 @@ import type { BatcherOptions, IntakeOptions, IntakeRules } from "@mon/intake";
 import { peerMessageBytesMax } from "@mon/rpc";
 import type { Retention } from "@mon/store-node";
 
-/** How the configuration has reports batched, and checked for a store that keeps data for so long. */
+/** Derives the intake's batching options and validation rules from the configuration and the store's retention. */
 export function intakeOptions(config: BrokerConfig, retention: Retention): IntakeOptions {
   const { dedupBytesMax } = config.intake;
   return {
@@ -26,13 +26,13 @@ export function batcherOptions({ intake }: BrokerConfig): BatcherOptions {
   return { batchReportsMax, batchBytesMax, flushesInFlightMax, lingerMs, flushTimeoutMs };
 }
 
-/** Bytes of reports that may be under way: those of agents, and those of other brokers. */
+/** Returns the limits on report bytes in flight: one for agents, and one for other brokers. */
 export function budgetsOf({ intake }: BrokerConfig): { readonly agents: number; readonly peers: number } {
   const agents = intake.bytesInFlightMax || getHeapStatistics().heap_size_limit / 4;
   return { agents, peers: Math.max(peerMessageBytesMax, agents / 4) };
 }
 
-/** The rules for reports. */
+/** Derives the validation rules for reports. */
 export function intakeRules({ intake, limits }: BrokerConfig, retention: Retention): Partial<IntakeRules> {
   return {
     behindMs: retention.shortestMs,

@@ -1,4 +1,4 @@
-/** The installed command: runs the broker, in a process that has {@link allocatorSettings} and {@link heapFlags} from its beginning. */
+/** The entry point of the installed command. It relaunches Node with {@link allocatorSettings} and {@link heapFlags}. */
 import { allocatorSettings, heapFlags } from "@mon/runtime/allocator";
 import { relaunchWith } from "@mon/runtime/relaunch";
 

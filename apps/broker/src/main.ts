@@ -32,22 +32,22 @@ import { createProvider } from "./scaling/create-provider.ts";
 import { notifySystemd } from "./systemd.ts";
 import { version } from "./version.ts";
 
-/** What `listen` fails with when the port or the address is not to be had. */
+/** The error codes of `listen` when the port or the address is unavailable. */
 const listenErrors = new Set<unknown>(["EADDRINUSE", "EADDRNOTAVAIL", "EACCES", "ENOTFOUND", "EAI_AGAIN"]);
-/** Codes of a log of the cluster that is locked, damaged, or cannot be written. */
+/** Matches the error codes of a Raft log that is locked, damaged, or not writable. */
 const unusableLog = /^RAFT_(STORAGE|LOG|SNAPSHOT|WRONG)_/;
-/** The web page, beside this app in a checkout. */
+/** The folder of the built console, relative to this file in a checkout. */
 const pageDirectory = resolve(import.meta.dirname, "../../dashboard/dist");
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  // The reader of a pipe has had enough, as `head` does. The log has a stream of its own.
+  // EPIPE means that the reader closed the pipe early, as `head` does. The log uses a separate stream.
   if (error.code !== "EPIPE") fail(`could not write the output: ${error.message}`);
 });
 
 try {
   await main();
 } catch (error) {
-  // The operator can act on the reason, and not on a stack trace.
+  // For a startup error, the operator needs the reason and not a stack trace.
   fail(error, "one line");
 }
 
@@ -59,7 +59,7 @@ async function main(): Promise<void> {
     return;
   }
   if (action === "print") {
-    // Unless these are set, the memory and the cluster's ring decide them.
+    // Unless these keys are set, their values depend on the available memory or on the cluster's ring.
     const adjusted = [...fittedKeys, "cluster.copies", "cluster.weightPercent"];
     process.stdout.write(
       printConfig(loadBrokerConfig(read()), { origins: true, secretReferences: true, adjusted }),
@@ -103,7 +103,7 @@ async function main(): Promise<void> {
       ...(cluster && { directoryFormat: () => cluster.directoryFormat }),
     });
   const found = Migrations.of({ config, create, clock: systemClock, logger });
-  // A cluster's brokers would have to move together.
+  // Cluster members cannot migrate their store, because all of them would have to switch together.
   const migrations = cluster === undefined ? found : undefined;
   if (cluster !== undefined) found.assertSettled();
   const { created } = found;
@@ -121,7 +121,7 @@ async function main(): Promise<void> {
     audit,
     cluster,
     member,
-    // New brokers get the cluster's keys from the cluster.
+    // The provider gets only the local configuration: new brokers receive the cluster-wide keys when they join.
     scalingProvider: cluster && (await createProvider({ config: local.own.config, cluster, authority })),
     hostNames: [hostname(), config.nodeId, config.listen.address],
     clock: systemClock,
@@ -130,7 +130,7 @@ async function main(): Promise<void> {
   const addresses = await broker.start();
   certificates.watch(() => broker.renewTls());
   stopOnSignal(broker, local, logger);
-  // Without a file nothing can have changed: the signal ends the process then, as that of a terminal that closes should.
+  // Without a file there is nothing to reload, so SIGHUP keeps its default action and ends the process when its terminal closes.
   if (local.configFile !== undefined) process.on("SIGHUP", () => broker.reload());
   const scheme = config.tls.certFile === undefined ? "http" : "https";
   const urlOf = (port: number): string =>
@@ -152,7 +152,7 @@ async function main(): Promise<void> {
   returnMemoryUnderPressure();
 }
 
-/** Stops the broker at the first signal, and ends the process at the second, or when the first takes too long. */
+/** Stops the broker gracefully on the first signal. A second signal, or the drain timeout, ends the process at once. */
 function stopOnSignal(broker: Broker, local: LocalConfig, logger: Logger): void {
   let isStopping = false;
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
@@ -176,7 +176,7 @@ function stopOnSignal(broker: Broker, local: LocalConfig, logger: Logger): void 
   }
 }
 
-/** Says what went wrong, in one line unless an invariant is broken, and ends the process with the code for it. */
+/** Prints an error and exits with the matching code. Internal errors include their stack trace, unless `length` is given. */
 function fail(error: unknown, length?: "one line"): never {
   const code = exitCode(error);
   const isBug = code === ExitCode.broken && length === undefined;
@@ -192,7 +192,7 @@ function exitCode(error: unknown): ExitCode {
     return error.fault === "data" ? ExitCode.dataUnusable : ExitCode.configInvalid;
   if (error instanceof RaftError && unusableLog.test(error.code)) return ExitCode.dataUnusable;
   const code = error instanceof Error && "code" in error ? error.code : undefined;
-  // Of a file, and all that a broker writes are in its data directory.
+  // An error with a `path` is a file system error, and a broker writes files only in its data directory.
   if (error instanceof Error && "path" in error) return ExitCode.dataUnusable;
   return listenErrors.has(code) ? ExitCode.portUnavailable : ExitCode.broken;
 }

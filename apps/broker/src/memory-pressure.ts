@@ -1,26 +1,26 @@
 import { memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
 import { beginReturningCollection } from "./garbage-collection.ts";
 
-/** The share of its limit from which a process is under pressure. The rest is for peaks, and for the files that it reads. */
+/** The process is under pressure above this fraction of its memory limit. The rest is for peaks and the page cache. */
 const pressureShare = 2 / 3;
-/** Under pressure the process collects each time it has grown by this share of its limit. */
+/** Under pressure, a collection starts each time the process has grown by this fraction of its limit. */
 const growthShare = 1 / 16;
 const checkMs = 1_000;
 
 /**
- * Decides when a process returns memory. V8 knows only its own heap: it lets garbage pile up, and keeps the pages of its highest
- * peak, while the threads and buffers beside it fill the container.
+ * Decides when to start a collection that returns memory to the operating system. V8 sees only its own heap, so it lets garbage
+ * accumulate and keeps the pages of its peak, even while worker threads and off-heap buffers fill the container.
  */
 export class MemoryPressure {
   readonly #limitBytes: number;
-  /** The least memory of the process since the last collection began. */
+  /** The lowest memory usage since the last collection began. */
   #leastBytes = 0;
 
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes;
   }
 
-  /** To be called every second or so. @returns whether to collect now */
+  /** Returns whether to start a collection now. Call it about once a second. */
   shouldCollect(privateBytes: number): boolean {
     const isDue =
       privateBytes > pressureShare * this.#limitBytes &&
@@ -30,7 +30,7 @@ export class MemoryPressure {
   }
 }
 
-/** Watches this process until it ends. */
+/** Checks the memory of this process every second, and starts a collection when it is under pressure. */
 export function returnMemoryUnderPressure(): void {
   const pressure = new MemoryPressure(memoryLimitBytes());
   setInterval(() => {

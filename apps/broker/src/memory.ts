@@ -3,7 +3,7 @@ import type { BrokerConfig, LoadedConfig } from "@mon/config";
 import { scrapeBytesMax } from "@mon/store-node";
 import { layoutBytesMax } from "./intake-options.ts";
 
-/** The largest share of the memory that a cache or buffer gets by default, as its inverse. */
+/** By default, each cache or buffer gets at most the memory limit divided by this number. */
 const shares = {
   "intake.dedupBytesMax": 64,
   "store.level.generationBytes": 64,
@@ -18,8 +18,8 @@ export const fittedKeys: readonly string[] = Object.keys(shares);
 const MiB = 1024 * 1024;
 
 /**
- * The configuration with smaller caches and buffers where the process may have little memory: from 4 GiB on all have their
- * defaults. Keys that are set stay as they are.
+ * Returns the configuration with the default sizes of caches and buffers scaled down to fit a memory limit. With 4 GiB or more,
+ * nothing changes. Keys that are set explicitly are never changed.
  */
 export function fitToMemory(
   { config, settings }: Pick<LoadedConfig<BrokerConfig>, "config" | "settings">,
@@ -47,19 +47,19 @@ export function fitToMemory(
   };
 }
 
-/** Generations in memory: one that is written to, one that is flushed, and one that readers still have. */
+/** The store holds up to three generations in memory: one being written, one being flushed, and one still in use by readers. */
 const generationsMax = 3;
-/** What a byte of reports takes in memory, with the lists of where they stand, and what a flush makes of them. */
+/** Memory used per byte of reports in a generation, including its index and the output of its flush. */
 const generationFactor = 1.4;
 
-/** The caches of segments take one and a half times as much as LevelDB's, and come on top of it. */
+/** Total cache memory per byte of `cacheBytes`: 1 for LevelDB's block cache, plus 1.5 for the segment caches. */
 const segmentCacheFactor = 2.5;
 
 /**
- * What the JavaScript heap of the main thread, caches and buffers take together at most. The threads that flush and merge, and
- * the program itself, come on top.
+ * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes the threads that flush
+ * and merge, and the program's code.
  *
- * @param inFlightBytesMax - of reports that are not stored yet
+ * @param inFlightBytesMax - the limit on bytes of reports that are accepted but not stored yet
  */
 export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlightBytesMax: number): number {
   const { generationBytes, cacheBytes, writeBufferBytes } = store.level;

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 
-/** Tells systemd that the broker serves, where a unit of `Type=notify` runs it. */
+/** Notifies systemd that the broker is ready, if it runs in a unit of `Type=notify`. */
 export function notifySystemd(): void {
   if (process.env.NOTIFY_SOCKET === undefined) return;
-  // Node has no datagram sockets of Unix, which systemd listens on. Without the command the unit's start times out, and says so.
+  // Node does not support the Unix datagram socket that systemd listens on. If the command is missing, systemd reports a timeout.
   spawn("systemd-notify", ["--ready"], { stdio: "ignore" }).on("error", () => {});
 }

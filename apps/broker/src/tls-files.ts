@@ -5,9 +5,9 @@ import { assertUsable, readPem } from "@mon/runtime";
 import type { TlsFiles } from "@mon/server";
 
 /**
- * Reads the certificate of the ports and its key, and checks that they go together; and who signs those of callers.
+ * Reads the certificate and key of the client ports, checks that they match, and reads the CA for client certificates.
  *
- * @returns undefined when there is to be no TLS
+ * @returns undefined if TLS is not configured
  * @throws {ConfigError} that names the key whose file cannot be used
  */
 export function readTlsFiles({ tls }: Pick<BrokerConfig, "tls">): TlsFiles | undefined {

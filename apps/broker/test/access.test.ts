@@ -39,7 +39,7 @@ beforeAll(async () => {
 }, timeout);
 afterAll(() => broker[Symbol.asyncDispose]());
 
-/** Clients that show a token, on a connection of their own. */
+/** Creates clients that present a token, on their own connection. */
 function clients(shown: Shown | { token: string }, from = broker) {
   const token = typeof shown === "string" ? tokens.get(shown) : shown.token;
   const bearing: Interceptor = (next) => (request) => {
@@ -65,7 +65,7 @@ function isIn(audience: Audience, shown: Shown): boolean {
   return audience === "anyone" || (shown !== "none" && audience.includes(shown));
 }
 
-/** The code of a port that is shut, also while its broker reads its log still. */
+/** Matches the code of a refused call. It is Unavailable while the broker is still replaying its log. */
 const shut = expect.toSatisfy((code: Code) => [Code.Unauthenticated, Code.Unavailable].includes(code));
 
 const callers: readonly Shown[] = ["none", "agent", "reader", "admin", "metrics"];
@@ -79,7 +79,7 @@ describe("at port 7400", { timeout }, () => {
   it.each(calls)("%s is open to its audience only", async (method, audience) => {
     await using connection = await RawConnection.open(broker.grpcUrl);
     for (const shown of callers) {
-      // Streams that would go on are ended by the deadline.
+      // The deadline ends streams that would otherwise stay open.
       const headers = { ...headersOf(shown), "grpc-timeout": "300m" };
       const { code } = await connection.post(
         `/${method}`,
@@ -88,7 +88,7 @@ describe("at port 7400", { timeout }, () => {
         headers,
       );
       const refusal = shown === "none" ? Code.Unauthenticated : Code.PermissionDenied;
-      // Enroll asks for a join token by itself.
+      // Enroll does its own authentication, with a join token.
       const isLetIn = method === "mon.v1.EnrollService/Enroll" || (code !== refusal && code !== undefined);
       expect([shown, isLetIn]).toEqual([shown, isIn(audience, shown)]);
     }
@@ -115,7 +115,7 @@ describe("at port 7480", { timeout }, () => {
       const { status } = await fetch(`${broker.httpUrl}${path}`, { method, headers: headersOf(shown) });
       const refusal = shown === "none" ? 401 : 403;
       expect([shown, status !== refusal]).toEqual([shown, isIn(audience, shown)]);
-      // Who is let in is answered, if only that there is no such host, or that a body or a query is missing.
+      // An authorised caller gets a response, even if it only says that the host, the body or the query is missing.
       if (status !== refusal) expect([200, 204, 400, 404, 415]).toContain(status);
     }
   });
@@ -207,7 +207,7 @@ describe("a stream", { timeout }, () => {
       [Symbol.asyncIterator]();
     const first = answers.next();
     const push = () => clients("agent").monitor.push({ reports: [reportOf("w", Date.now(), sample)] });
-    // It has begun when something comes out of it.
+    // The stream has started once it yields a message.
     let begun = false;
     void first.then(() => (begun = true));
     while (!begun) await push();
@@ -276,7 +276,7 @@ describe("brokers of a cluster", { timeout }, () => {
     const { query } = clients({ token }, other);
     await vi.waitFor(() => query.listHosts({}), waiting);
     const answers = query.watch({})[Symbol.asyncIterator]();
-    // It ends by itself, whenever that is.
+    // The stream may end at any time after the revocation, so the expectation is attached first.
     const ended = expect(answers.next()).rejects.toMatchObject({ code: Code.Unauthenticated });
     await clients("admin").admin.revokeToken({ id: info!.id });
     await expect(clients({ token }).query.listHosts({})).rejects.toMatchObject({
@@ -326,7 +326,7 @@ describe("a broker on loopback", { timeout }, () => {
     await expect(other.query.listHosts({})).rejects.toMatchObject({ code: shut });
     await vi.waitFor(() => clients({ token }, other).query.listHosts({}), { timeout: 60_000, interval: 50 });
     const { tokens: kept } = await clients({ token }, other).admin.listTokens({});
-    // Nor does it open when the last one is gone.
+    // Revoking the last token does not open the broker either.
     await clients({ token }, other).admin.revokeToken({ id: kept[0]!.id });
     await expect(other.query.listHosts({})).rejects.toMatchObject({ code: Code.Unauthenticated });
     await other[Symbol.asyncDispose]();
@@ -400,7 +400,7 @@ it("the log has a line for each action of an admin and for refusals, and no toke
   await expect(clients("admin").admin.leave({ nodeId: "x" })).rejects.toThrow();
   const id = (shown: Shown): string => tokens.get(shown)!.split("_")[1]!;
   const operation = "mon.v1.AdminService/Leave";
-  // An answer may be here before the line about it.
+  // A response may arrive before its audit line is written.
   const audit = await vi.waitFor(() => {
     const lines = broker.stdout.split("\n").filter((line) => line.includes('"audit"') && line.endsWith("}"));
     expect(lines.at(-1)).toContain("not_found");

@@ -30,9 +30,9 @@ interface Message {
 /** A server for webhooks. */
 interface Hooks extends Disposable {
   readonly url: string;
-  /** What each path was told, as `firing: <case>` or `resolved: <case>`. */
+  /** The notifications that each path received, as `firing: <case>` or `resolved: <case>`. */
   readonly told: Readonly<Record<string, string[]>>;
-  /** All that were seen, as `<case> <fingerprint>`. */
+  /** All fingerprints received, as `<case> <fingerprint>`. */
   readonly fingerprints: ReadonlySet<string>;
 }
 
@@ -56,7 +56,7 @@ async function startHooks(): Promise<Hooks> {
   return { url: `http://127.0.0.1:${port}`, told, fingerprints, [Symbol.dispose]: () => void server.close() };
 }
 
-/** The broker that has a role, as another one knows. */
+/** Returns the broker that has a role, according to broker `a`. */
 async function findBroker(cluster: BrokerCluster, role: "evaluator" | "leader"): Promise<string> {
   const { admin, transport } = cluster.broker("a");
   return await vi.waitFor(async () => {
@@ -67,7 +67,7 @@ async function findBroker(cluster: BrokerCluster, role: "evaluator" | "leader"):
   }, waiting);
 }
 
-// Nightly: it starts and kills brokers for minutes.
+// Runs only in the full suite, because it starts and kills brokers for minutes.
 it.runIf(isFull)(
   "an Alertmanager, a mail server and a webhook get every notification while the leader and the evaluating broker are killed",
   { timeout: 1_800_000 },
@@ -131,7 +131,7 @@ it.runIf(isFull)(
       await untilReceived();
       const killed = await findBroker(cluster, round % 2 === 0 ? "evaluator" : "leader");
       const other = ids.find((id) => id !== killed)!;
-      // Of the others one begins just before the kill, one just after it, and one ends then.
+      // Of the other alerts, one fires just before the kill, one fires just after it, and one resolves then.
       await report(other, `before-${round}`, "firing");
       await cluster.broker(killed).kill();
       await report(other, `after-${round}`, "firing");

@@ -13,7 +13,7 @@ const seed = Number(process.env.SEED ?? (isFull ? Date.now() % 2 ** 32 : 2026122
 const below = randomFrom(seed);
 /** Messages to each method of each port, in each format. */
 const messagesPerMethod = isFull ? 100 : 5;
-/** As large as callers may send. */
+/** Close to the largest message that a caller may send. */
 const floodBytes = 2_000_000;
 const workMsMax = 1_000;
 
@@ -31,7 +31,7 @@ const methods: readonly DescMethod[] = [mon, grpc]
 interface Route {
   readonly title: string;
   readonly method: DescMethod;
-  /** @returns the code of the answer; undefined when it is no error */
+  /** @returns the error code of the response, or undefined on success */
   call(isJson: boolean, message: Uint8Array): Promise<Code | undefined>;
 }
 
@@ -42,14 +42,14 @@ let overPeer: RawConnection;
 beforeAll(async () => {
   const args = [
     ...["--bootstrap", "--peer-port", "0", "--set", "store.kind=memory"],
-    // It calls no other machine, whatever it is told.
+    // Whatever the messages contain, the broker may connect only to loopback addresses.
     ...["--set", 'hosts.ranges=["127.0.0.0/8"]'],
   ];
   broker = await BrokerProcess.start({ args });
   ({ token } = await broker.admin.createToken({ role: mon.AccessRole.ADMIN }));
   overGrpc = await RawConnection.open(broker.grpcUrl);
   overPeer = await RawConnection.open(`http://127.0.0.1:${broker.peerPort}`);
-  // A client that has not got the broker's settings yet opens more streams than the broker takes.
+  // Wait for the broker's SETTINGS frame. Without it, a client opens more streams than the broker allows.
   for (const { session } of [overGrpc, overPeer]) await new Promise((resolve) => session.ping(resolve));
 });
 afterAll(async () => {
@@ -68,7 +68,7 @@ const routes: readonly Route[] = methods.flatMap((method) => {
   ];
 });
 
-/** Streams whose answers would go on for ever end with their deadline. */
+/** Gives server streams a deadline, because some never end. */
 function headersOf({ methodKind }: DescMethod): Record<string, string> {
   const deadline = methodKind === "server_streaming" && {
     "grpc-timeout": "100m",
@@ -91,7 +91,7 @@ async function callHttp2(
   const type = `application/${protocol}${isJson ? "json" : "proto"}`;
   const { status, code } = await connection.post(path, type, body, headersOf(method));
   if (status === 0) return Code.Unknown;
-  // 0 is gRPC's for a call without an error.
+  // gRPC status 0 means success.
   return code || undefined;
 }
 
@@ -122,10 +122,10 @@ const codes = new Map(
   ]),
 );
 
-/** Processor time that the broker has used, in milliseconds: another program's use of the machine does not count. */
+/** Returns the broker's CPU time in milliseconds, which other load on the machine does not affect. */
 function workMs(): number {
   const fields = readFileSync(`/proc/${broker.pid}/stat`, "utf8").split(") ")[1]!.split(" ");
-  // In hundredths of a second, of the program and of the system for it.
+  // The fields are user and system time, in hundredths of a second.
   return (Number(fields[11]) + Number(fields[12])) * 10;
 }
 
@@ -161,7 +161,7 @@ describe(`whatever a message holds (SEED=${seed})`, () => {
           const startedMs = workMs();
           const code = await call(isJson, message);
           const costMs = workMs() - startedMs;
-          // A batch with too many samples has an outcome that says so; only binary ones come by streams.
+          // A batch with too many samples is rejected in its outcome, not by an error code. Streams carry only binary batches.
           const isBatch = batches.includes(method.input);
           if (costMs > workMsMax || (code !== Code.ResourceExhausted && !isBatch))
             tooMuch.push(

@@ -11,7 +11,7 @@ const logger = createLogger("b1", "silent");
 const nowMs = Date.now();
 const hosts = ["web-1", "db.eu-1"];
 
-/** Reports of some hours: several programs for one instant, conflicts, labels, and what is no number. */
+/** Several hours of reports, with multiple senders for one timestamp, conflicts, labels and non-finite values. */
 function reports(): Fragment[] {
   return hosts.flatMap((hostId) =>
     Array.from({ length: 400 }, (_, i) =>
@@ -29,7 +29,7 @@ function reports(): Fragment[] {
   );
 }
 
-/** What readers see of a store: a checksum of all samples of each host, and what is known of it. */
+/** Returns what readers see of a store: each host's metadata and a checksum of its samples. */
 async function viewOf(store: MetricStore): Promise<unknown> {
   const view: unknown[] = [];
   for (const { hostId, lastSeenMs, series, metadata } of await store.hosts({ limit: 10 })) {
@@ -72,7 +72,7 @@ it("a backup of the embedded store restores into Redis, and one of that into an 
     [first, redis],
     [redis, last],
   ] as const) {
-    // Part of it packed, part of it not, and late reports to a packed block.
+    // The source has packed data, unpacked data, and late reports for a packed block.
     await source.pack(nowMs - blockMs);
     await source.write(reports().slice(0, 10));
     const backup = await bytesOf(source);
@@ -81,7 +81,7 @@ it("a backup of the embedded store restores into Redis, and one of that into an 
     const restored = await restoreBackup(target, piecesOf(backup), options);
     expect(restored).toMatchObject({ fragmentsPastRetention: 0, durability: target.durability });
     expect(await viewOf(target)).toEqual(await viewOf(first));
-    // Once more changes nothing.
+    // Restoring a second time changes nothing.
     await restoreBackup(target, piecesOf(backup), options);
     expect(await viewOf(target)).toEqual(await viewOf(first));
   }

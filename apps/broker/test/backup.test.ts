@@ -30,7 +30,7 @@ async function backupOf(broker: BrokerProcess): Promise<{ bytes: Buffer; partiti
   return { bytes: Buffer.concat(chunks), partitions: Number(partitions) };
 }
 
-/** The bytes of a backup in messages of so many. */
+/** Splits the bytes of a backup into restore messages. */
 async function* messagesOf(
   bytes: Uint8Array,
   dryRun = false,
@@ -77,13 +77,13 @@ describe("a broker under load", { timeout }, () => {
     });
     const readings = await readLedger(target.query, startMs);
     expect(readings.length).toBeGreaterThanOrEqual(earlier.acked + 500);
-    // The others say how the broker has found its hosts.
+    // The remaining fragments are the broker's own series about host health.
     expect(readings.length).toBeLessThanOrEqual(summary!.fragments);
     const early = readings.filter(({ timestampMs }) => timestampMs < startMs + hour / 2);
     expect(earlier.check(early)).toEqual({ lost: 0, wrong: 0, duplicates: 0, phantoms: 0 });
     const { hosts } = await target.query.listHosts({ prefix: "web-1" });
     expect(hosts[0]!.metadata).toMatchObject({ agent_name: "a" });
-    // Again, and after a dry run: it is all there.
+    // A dry run after the restore reports the same counts.
     const dry = await target.admin.restore(messagesOf(bytes, true));
     expect(dry).toEqual({ ...restored, keepFromMs: dry.keepFromMs });
     await target.admin.restore(messagesOf(bytes));
@@ -92,7 +92,7 @@ describe("a broker under load", { timeout }, () => {
 });
 
 describe("Backup and Restore", { timeout }, () => {
-  /** A broker that has a report of each of the last hours, from now back. */
+  /** Starts a broker with one report for each of the last `hours` hours. */
   async function brokerWithHours(hours: number, ...args: readonly string[]): Promise<BrokerProcess> {
     const broker = await BrokerProcess.start({ args });
     const nowMs = Date.now();
@@ -138,7 +138,7 @@ describe("Backup and Restore", { timeout }, () => {
         rawMessage: expect.stringMatching(message),
       });
     }
-    // Each call has let go of its turn.
+    // The failed calls have released their concurrency slots.
     await broker.admin.restore(messagesOf(bytes));
   });
 
@@ -153,7 +153,7 @@ describe("Backup and Restore", { timeout }, () => {
       code: Code.Unavailable,
       rawMessage: expect.stringContaining("more than 1 restore"),
     });
-    // It does not wait until callers are cut off.
+    // The broker stops without waiting for the drain timeout.
     expect(await broker.stop()).toEqual({ code: 0, signal: null });
     await expect(restoring).rejects.toMatchObject({ code: Code.Unavailable });
     await broker[Symbol.asyncDispose]();
@@ -162,7 +162,7 @@ describe("Backup and Restore", { timeout }, () => {
   it("let the next one in when a caller goes away in the middle", async () => {
     await using broker = await BrokerProcess.start();
     const nowMs = Date.now();
-    // More than the sockets between the two take in.
+    // Write more than the socket buffers between client and broker can hold.
     for (let i = 0; i < 8; i++) {
       const samples = Array.from({ length: 10_000 }, (_, n) => ({
         name: `metric_${n}`,
@@ -177,7 +177,7 @@ describe("Backup and Restore", { timeout }, () => {
     leaving.abort();
     let partitions: number | undefined;
     while (partitions === undefined) {
-      // The broker hears of it a moment later.
+      // The broker notices the cancellation a moment later.
       partitions = await backupOf(broker).then(
         (backup) => backup.partitions,
         () => undefined,

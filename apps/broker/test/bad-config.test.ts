@@ -16,7 +16,7 @@ const casesPerMistake = 40;
 /** A file with one mistake. */
 interface BadConfig {
   readonly text: string;
-  /** What the line about it has to contain. */
+  /** A string that the error line must contain. */
   readonly said: string;
 }
 
@@ -95,7 +95,7 @@ const cases = Object.entries(mistakes).flatMap(([mistake, config]) => {
 });
 
 let temp: TempDirectory;
-/** A broker that tries to listen on its port ends with 69 instead of 78. */
+/** Occupies the port, so that a broker that accepts a bad file exits with 69 instead of 78. */
 let occupant: Server;
 beforeAll(async () => {
   temp = await TempDirectory.create();
@@ -107,7 +107,7 @@ afterAll(async () => {
   await temp[Symbol.asyncDispose]();
 });
 
-/** The message of the loader for a file; undefined when it takes the file. */
+/** Returns the loader's error message for a file, or undefined if the file is valid. */
 function refusalOf(text: string): string | undefined {
   const readSecret = (): never => {
     throw new Error("no such file");

@@ -35,7 +35,7 @@ beforeAll(async () => {
 }, timeout);
 afterAll(() => broker[Symbol.asyncDispose]());
 
-/** The ways by which a batch of reports comes in. */
+/** The transports by which a batch of reports can arrive. */
 const ports: Readonly<Record<string, (reports: ReportInit[]) => Promise<Outcome>>> = {
   "the gRPC stream": async (reports) => {
     async function* requests() {
@@ -54,7 +54,7 @@ const ports: Readonly<Record<string, (reports: ReportInit[]) => Promise<Outcome>
   },
 };
 
-/** A report that is right but for what is overridden. */
+/** Returns a valid report with the given overrides. */
 function report(overrides: ReportInit): ReportInit {
   return {
     hostId: "bad-1",
@@ -268,7 +268,7 @@ describe("what can never be stored", { timeout }, () => {
   });
 });
 
-/** Ways to call with a binary message; the body goes as it is, or in an envelope. */
+/** The ways to send a binary message, either bare or in an envelope. */
 const formats = [
   { title: "Report, gRPC", path: "/mon.v1.MonitorService/Report", type: "application/grpc+proto" },
   { title: "Report, Connect", path: "/mon.v1.MonitorService/Report", type: "application/connect+proto" },
@@ -296,7 +296,7 @@ describe.each(formats)("bytes that are no message ($title)", { timeout }, ({ pat
   const framed = (bytes: Uint8Array, flags = 0) => (isEnveloped ? envelope(bytes, flags) : bytes);
   const gzip = { [encodingHeaders[type]]: "gzip" };
   const bodies: [what: string, body: () => Uint8Array, code: Code, headers?: Record<string, string>][] = [
-    // A first byte with a wire type that there is none of, so that no draw is a message by chance.
+    // The first byte has an invalid wire type, so that random bytes are never a valid message by chance.
     ["random bytes", () => framed(Buffer.concat([Buffer.of(0x0f), randomBytes(500)])), Code.InvalidArgument],
     ["a truncated message", () => framed(message.subarray(0, -3)), Code.InvalidArgument],
     ["a message over 4 MiB", () => framed(Buffer.alloc(4_194_305)), Code.ResourceExhausted],
@@ -317,7 +317,7 @@ describe.each(formats)("bytes that are no message ($title)", { timeout }, ({ pat
   }
 
   it.each(bodies)("%s: a coded error, counted, and the broker goes on", async (_, body, code, headers) => {
-    // Before there are connections: packing a bomb blocks this process.
+    // Build the body before connecting, because compressing a bomb blocks this process.
     const bytes = body();
     await using neighbour = await RawConnection.open(broker.grpcUrl);
     await using connection = await RawConnection.open(broker.grpcUrl);
@@ -327,7 +327,7 @@ describe.each(formats)("bytes that are no message ($title)", { timeout }, ({ pat
     const answer = await connection.post(path, type, bytes, headers);
     expect(answer).toMatchObject({ code, message: expect.stringMatching(/\S/) });
     expect(metricValue(await metricsText(), "mon_call_errors_total", { code: name })).toBe(before + 1);
-    // The same connection, one beside it, and the broker as a whole are none the worse.
+    // The same connection, another connection and the broker itself still work.
     for (const alive of [connection, neighbour]) {
       const health = await alive.post(
         "/grpc.health.v1.Health/Check",
@@ -363,7 +363,7 @@ it("twenty gzip bombs at once leave the broker's memory bounded (P6)", { timeout
     ),
   );
   expect(new Set(answers.map(({ code }) => code))).toEqual(new Set([Code.ResourceExhausted]));
-  // One of them alone unpacks to 256 MiB.
+  // A single bomb would decompress to 256 MiB.
   expect(broker.residentBytesMax - before).toBeLessThan(256 * 2 ** 20);
   expect(broker.residentBytesMax).toBeLessThan(500 * 2 ** 20);
 });
@@ -528,14 +528,14 @@ describe("a broker that cannot start says why in one line and opens nothing", { 
   });
 });
 
-/** About 250 KiB that unpack to 256 MiB of zeros; made once. */
+/** Caches about 250 KiB that decompress to 256 MiB of zeros. */
 let packed: Buffer | undefined;
 function bomb(): Buffer {
   packed ??= gzipSync(Buffer.alloc(256 * 2 ** 20), { level: 9 });
   return packed;
 }
 
-/** Begins a call that stays open. The broker closes a connection that has had none for ten seconds. */
+/** Starts a call that stays open, because the broker closes a connection that has had no call for ten seconds. */
 async function watchHealth(connection: RawConnection): Promise<ClientHttp2Stream> {
   const stream = connection.call("/grpc.health.v1.Health/Watch", "application/grpc+proto");
   stream.on("error", () => {});
@@ -544,7 +544,7 @@ async function watchHealth(connection: RawConnection): Promise<ClientHttp2Stream
   return stream;
 }
 
-/** Instants that no other test of this file uses. */
+/** The source of timestamps that no other test of this file uses. */
 let instant = Date.now() - hour;
 function nextInstant(): number {
   instant += 10;
@@ -555,7 +555,7 @@ async function metricsText(): Promise<string> {
   return (await fetch(`${broker.httpUrl}/metrics`)).text();
 }
 
-/** How often something was rejected for a reason so far: by `Status`, and by `/metrics`. */
+/** Returns the rejection counts for a reason so far, from both `Status` and `/metrics`. */
 async function countedRejections(): Promise<(reason: Reason) => number[]> {
   const { intake } = await broker.admin.status({});
   const text = await metricsText();

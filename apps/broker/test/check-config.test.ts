@@ -10,14 +10,14 @@ beforeAll(async () => {
 });
 afterAll(() => temp[Symbol.asyncDispose]());
 
-/** Writes a file, and names it. */
+/** Writes a file and returns its path. */
 async function file(name: string, content: string, encoding: BufferEncoding = "utf8"): Promise<string> {
   const path = join(temp.path, name);
   await writeFile(path, content, encoding);
   return path;
 }
 
-/** What `--check-config` says, and its exit code. */
+/** Returns the exit code and output of `--check-config`. */
 async function check(...args: string[]): Promise<[code: number | null, said: string[]]> {
   const { code, stdout, stderr } = await runBroker(["--check-config", ...args]);
   return [code, `${stdout}${stderr}`.trimEnd().split("\n")];

@@ -8,7 +8,7 @@ import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 const preload = [import.meta.resolve("./support/clock-set.ts")];
 const hour = 3_600_000;
@@ -22,7 +22,7 @@ beforeEach(async () => {
   onTestFinished(() => temp[Symbol.asyncDispose]());
 });
 
-/** Sets the clock of the brokers of a test, to so many milliseconds after the right time. */
+/** Sets the brokers' clock to `offsetMs` ahead of the real time. */
 async function setClock(offsetMs: number): Promise<void> {
   await writeFile(join(directory, "clock"), String(offsetMs));
 }
@@ -63,7 +63,7 @@ it("a clock 30 days ahead deletes nothing that is not old by the time that was k
     expect((await broker.admin.status({})).problems).toEqual([
       expect.stringMatching(/^this clock is 30 days ahead/),
     ]);
-    // Programs elsewhere report by the right time, those of this machine by its clock.
+    // Remote senders use the real time, and local senders use this machine's wrong clock.
     expect(await push(broker, "right", 0)).toBeUndefined();
     expect(await push(broker, "wrong", -30 * day)).toBeUndefined();
     await broker.stop();

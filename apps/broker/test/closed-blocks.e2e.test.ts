@@ -34,7 +34,7 @@ it("a cluster adds up each sample once, however its brokers have flushed their c
     240,
   ];
 
-  /** Once no broker is missing, the answer has to be right. */
+  /** Waits for a response that is not partial, and checks its totals. */
   async function expectTotals(nodeId: string): Promise<void> {
     const broker = cluster.broker(nodeId);
     for (const [name, expected] of [
@@ -87,7 +87,7 @@ it("a cluster adds up each sample once, however its brokers have flushed their c
     const metrics = await (await fetch(`${cluster.broker("c").httpUrl}/metrics`)).text();
     expect(metrics).toMatch(/^mon_query_cache_hits_total [1-9]/m);
   }, waiting);
-  // Each broker lacks some blocks, and learns of late reports to these from the others.
+  // Each broker lacks some blocks, and learns from the others about late reports for them.
   for (const minutes of [30, 90, 150]) {
     await push([endMs - minutes * minuteMs - 1], () => 1_000);
     [sum, count] = [sum + 1_000, count + 1];

@@ -24,7 +24,7 @@ describe("the configuration of three brokers", () => {
   const newest = async () => (await admin("a").listConfigVersions({})).versions[0]!;
   const cause = (id: string, fault: string) =>
     writeFileSync(join(cluster.broker(id).dataDir, "fault"), fault);
-  /** Waits until each broker has heard all others, and can commit. @returns the leader */
+  /** Waits until each broker has heard from all others, and can commit. @returns the leader */
   const whole = async (): Promise<string> => {
     await cluster.settled(ids);
     return await vi.waitFor(async () => {
@@ -150,7 +150,7 @@ describe("the configuration of three brokers", () => {
       const { brokers } = await set(leader, { "store.retentionMs": "30d", "store.level.cacheBytes": "8MiB" });
       expect(brokers.filter(({ hasResponded }) => !hasResponded)).toMatchObject([{ brokerId: away }]);
       const { stdout } = await cluster.restart(away);
-      // On a machine so busy that no majority answers within seconds it serves first.
+      // On a very busy machine, where no majority responds within seconds, the broker starts serving before it applies the version.
       if (isFull) expect(stdout).toMatch(/"configuration version applied".*"serving"/s);
       await expect
         .poll(async () => (await admin(away).status({})).store!.retentionMs, waiting)
@@ -253,7 +253,7 @@ it.runIf(isFull)(
     await using recovered = await BrokerProcess.start({ dataDir: otherDir, args: member });
     await expect.poll(() => retentionOf(recovered), waiting).toBe(30n * day);
 
-    // Versions name their author by its token, whose lifetime is a live key.
+    // A version records the token of its author. The maximum token lifetime is a live key.
     await expect(recovered.admin.createToken({ role: AccessRole.ADMIN, ttlMs: 2n * day })).rejects.toThrow(
       "at most 86400000",
     );

@@ -46,7 +46,7 @@ describe("scans in a cluster", { timeout }, () => {
       });
       expect((await hostsOf(nodeId).listScans({})).scans).toHaveLength(3);
     }
-    // Called off by the one that does not look.
+    // Cancel the scans through the broker that is not running them.
     const other = hostsOf(brokerId === "a" ? "b" : "a");
     for (const scan of [first, elsewhere.scan, byAnotherPort.scan])
       await other.cancelScan({ scanId: scan!.scanId });
@@ -74,7 +74,7 @@ describe("scans in a cluster", { timeout }, () => {
   it("are not begun by a new broker where one that did them before still looks", async () => {
     const request = { port: agent.port, probesPerSecond: 1 };
     const { scan } = await hostsOf("b").startScan({ ...request, ranges: ["127.9.7.0/24"] });
-    // By the ring it does the scans from now on.
+    // The ring assigns the scans to the new broker from now on.
     await cluster.add("c");
     await cluster.settled(["a", "b", "c"]);
     await vi.waitFor(async () => {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 const waiting = { timeout: 60_000, interval: 50 };
 const inMemory = ["--set", "store.kind=memory"];
@@ -18,7 +18,7 @@ function broker(nodeId: string): BrokerProcess {
   return brokers.get(nodeId)!;
 }
 
-/** Starts a broker of the cluster, over the directory that it had before if it had one. */
+/** Starts a broker of the cluster, reusing its data directory if it has one. */
 async function start(nodeId: string, ...args: string[]): Promise<void> {
   const dataDir = join(temp.path, nodeId);
   const started = await BrokerProcess.start({ dataDir, args: ["--node-id", nodeId, ...inMemory, ...args] });
@@ -29,7 +29,7 @@ function seed(): string {
   return `127.0.0.1:${broker("a").peerPort}`;
 }
 
-/** Runs a broker that does not get to serve. */
+/** Runs a broker that is expected to exit before it serves. */
 function refused(directory: string, ...args: string[]) {
   const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
   return runBroker(["--data-dir", join(temp.path, directory), ...ports, ...inMemory, ...args]);
@@ -212,7 +212,7 @@ describe("a broker is refused, with the way out", { timeout }, () => {
     const { dataDir } = other;
     const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
     const args = ["--data-dir", dataDir, "--node-id", "z", "--join", seed(), ...ports, ...inMemory];
-    // Alone it leads its own cluster, and what it is told now contradicts that.
+    // The broker leads its own one-member cluster, which its new arguments contradict.
     const { code, stderr } = await runBroker(args);
     expect([code, stderr]).toEqual([
       78,

@@ -20,7 +20,7 @@ it("applies at SIGHUP what its file says of reports, without refusing one, and n
     const reports = Array.from({ length: 20 }, (_, i) => reportOf(hostId, startMs - 20 * at - i, samples));
     return (await broker.monitor.push({ reports })).outcome!;
   };
-  /** Why samples of a host of its own are rejected, each reason once. */
+  /** Pushes samples for a host, and returns the distinct reasons for which they are rejected. */
   const reasonsFor = async (hostId: string): Promise<string[]> => {
     const samples = [
       { name: "hot_celsius", value: 200 },

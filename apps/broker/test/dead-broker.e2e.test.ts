@@ -22,7 +22,7 @@ async function push(cluster: BrokerCluster, nodeId: string, some: typeof reports
   return outcome!;
 }
 
-/** Who an answer says may have more. It may name several reasons for one, which goes away between two of its reads. */
+/** Returns the brokers that a response lists as missing. One that dies between two reads may be listed with several reasons. */
 function absentIn({ missing }: { readonly missing: readonly string[] }): Set<string | undefined> {
   return new Set(missing.map((reason) => reason.split(":")[0]));
 }
@@ -50,14 +50,14 @@ it("what a dead broker held is copied again from the others, by itself (P3)", as
   );
   await cluster.settled(["a", "b", "c"]);
   await expect.poll(async () => (await cluster.memberOf("d", "a"))?.state, waiting).toBe(MemberState.LEFT);
-  // There are two copies again: the next may die.
+  // There are two copies again, so another broker may die.
   await cluster.broker("c").kill();
   for (const nodeId of ["a", "b"])
     await vi.waitFor(
       async () => expect(await readBy(cluster, nodeId)).toEqual({ values: written, missing: [] }),
       waiting,
     );
-  // Both are taken in again, though they are told of no cluster.
+  // Both brokers are readmitted, although their arguments name no cluster.
   await Promise.all([cluster.restart("c"), cluster.restart("d")]);
   await cluster.settled(["a", "b", "c", "d"]);
 });
@@ -80,7 +80,7 @@ it("each of two brokers goes on alone, and gives the other what it has missed (P
   await cluster.settled(["a", "b"]);
   const [before, during] = [reports.slice(0, 30), reports.slice(30)];
   expect(await push(cluster, "a", before)).toMatchObject({ copies: 2 });
-  // Without "a", which alone votes, nothing can be agreed on; reports are taken all the same.
+  // Without "a", the only voter, nothing can be committed, but reports are still accepted.
   await cluster.broker("a").kill();
   await vi.waitFor(
     async () => expect(await push(cluster, "b", during)).toMatchObject({ copies: 1 }),
@@ -99,7 +99,7 @@ it("each of two brokers goes on alone, and gives the other what it has missed (P
 it("where there is one copy, what a dead broker has is missing until it is back (P5)", async () => {
   await using cluster = await BrokerCluster.start(["a", "b"], ["--set", "cluster.copies=1"]);
   await cluster.settled(["a", "b"]);
-  // By the one that dies: the others may have yet to hear that it stores copies.
+  // Push through the broker that will die: the others may not know yet that it stores copies.
   await push(cluster, "b");
   await cluster.broker("b").kill();
   const alone = await readBy(cluster, "a");
@@ -126,12 +126,12 @@ it.runIf(process.env.MON_TEST === "full")(
     const chunks: Uint8Array[] = [];
     for await (const { chunk } of cluster.broker("e").admin.backup({})) chunks.push(chunk);
     await cluster.broker("e").kill();
-    // The first time its share goes to the others, the second time it is forgotten.
+    // The first removal moves its share to the others, and the second forgets the member.
     for (const state of [MemberState.LEFT, undefined]) {
       await vi.waitFor(() => cluster.broker("a").admin.remove({ nodeId: "e" }), waiting);
       await vi.waitFor(async () => expect((await cluster.memberOf("e", "a"))?.state).toBe(state), waiting);
     }
-    // It is asked for until the others have given up what they held by the ring that it was part of.
+    // Queries list it as missing until the others have released the data that they held under the old ring.
     const sweeping = { ...waiting, timeout: 180_000 };
     for (const nodeId of left)
       await vi.waitFor(async () => expect((await readBy(cluster, nodeId)).missing).toEqual([]), sweeping);
@@ -142,7 +142,7 @@ it.runIf(process.env.MON_TEST === "full")(
     await cluster.broker("a").admin.restore(messages());
     for (const nodeId of left)
       expect(await readBy(cluster, nodeId)).toEqual({ values: written, missing: [] });
-    // Of one hour a reader asks three of the four: the one that restored it need not be among them.
+    // For one hour of data a reader asks three of the four brokers, which need not include the one that restored it.
     for (const { hostId, timestampMs, value } of reports) {
       const at = BigInt(timestampMs);
       const { series } = await queryRange(cluster.broker("b").query, {

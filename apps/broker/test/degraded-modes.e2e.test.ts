@@ -14,12 +14,12 @@ import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
 
 const isFull = process.env.MON_TEST === "full";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 const clockAhead = import.meta.resolve("./support/clock-ahead.ts");
 const heldStore = import.meta.resolve("./support/held-store.ts");
 
-/** What a broker does with one report: how many copies it acknowledged, or why it is to be sent again. */
+/** Pushes one report. Returns the number of acknowledged copies, or the reason why it must be retried. */
 async function push(
   broker: BrokerProcess,
   hostId: string,
@@ -34,7 +34,7 @@ async function push(
   return outcome!.refusals[0]?.message ?? outcome!.copies;
 }
 
-/** Which hosts a broker has a value of, and what it says is missing. */
+/** Returns the hosts for which a broker has a value, and what it lists as missing. */
 async function answer(broker: BrokerProcess): Promise<{ hosts: string[]; missing: string[] }> {
   const { series, summary } = await queryRange(broker.query, {
     name: "v0",
@@ -97,7 +97,7 @@ it("with a clock an hour from the others': reports refused, queries answered and
     async () => expect(await push(cluster.broker("a"), "web-1")).toBeTypeOf("number"),
     waiting,
   );
-  // It has to learn how the cluster stands, too.
+  // The broker first has to learn the state of the cluster.
   await vi.waitFor(async () => {
     expect(await answer(ahead)).toEqual({
       hosts: ["web-1"],
@@ -155,12 +155,12 @@ it.runIf(isFull)(
     }, waiting);
     const before = Array.from({ length: 12 }, (_, i) => `web-${10 + i}`);
     const meanwhile = before.map((hostId) => `${hostId}-later`);
-    // Some are the broker's own: it drains until they are on its disk, or on others'.
+    // The broker owns some of these reports. It drains until they are on its own disk or on those of others.
     const underWay = Promise.all(before.map((hostId) => push(leaving, hostId)));
     while ((await leaving.admin.status({})).intake!.bytesInFlight === 0n);
     leaving.signal("SIGTERM");
     await leaving.logged("stopping");
-    // On a busy machine it may miss the others for a moment: then it refuses, and a client sends again.
+    // On a busy machine the broker may briefly lose contact with the others. It then refuses, and the client retries.
     const forwarded = Promise.all(
       meanwhile.map((hostId) => vi.waitFor(async () => expect(await push(leaving, hostId)).toBe(2), waiting)),
     );
@@ -189,13 +189,13 @@ describe.runIf(hasSmallDisks)("with a full disk", { timeout }, () => {
     const [status, state] = await readiness(broker);
     expect([status, state]).toEqual([503, BrokerState.DEGRADED]);
     expect((await answer(broker)).hosts).toEqual(["web-1"]);
-    // The store tries again every five seconds at least (full-disk.test.ts of @mon/level-store; the broker has no setting for
-    // it), and goes on with the first try that there is room for: within ten seconds, five of them for opening.
+    // The store retries at least every five seconds (see full-disk.test.ts of @mon/level-store; the broker has no setting for this).
+    // It recovers at the first attempt with free space: within ten seconds, five of them for opening.
     const failedTries = (): number => broker.stdout.split("the directory cannot be written yet").length - 1;
     await disk.free();
     const before = failedTries();
     await broker.logged("writes are taken again");
-    // One may have been under way.
+    // One attempt may already have been in progress.
     expect(failedTries() - before).toBeLessThanOrEqual(1);
     expect(await readiness(broker)).toEqual([200, BrokerState.SERVING, []]);
     expect(await push(broker, "web-2")).toBe(1);
@@ -219,7 +219,7 @@ describe.runIf(hasSmallDisks)("with a full disk", { timeout }, () => {
     }, waiting);
     await disk.fill();
     const hosts = Array.from({ length: 12 }, (_, i) => `web-${10 + i}`);
-    // What is left in files that were there is used up first.
+    // Space that existing files have already allocated is used up first.
     for (let value = 0; (await readiness(c))[0] === 200 && value < 2_000; value++)
       await push(c, hosts[value % hosts.length]!, value, 1_000);
     expect((await readiness(c)).slice(0, 2)).toEqual([503, BrokerState.DEGRADED]);
@@ -267,7 +267,7 @@ describe.runIf(hasSmallDisks)("with a full disk", { timeout }, () => {
     await cluster.broker("a").monitor.register({ hostId: "watched-1", ...agent });
     await vi.waitFor(async () => expect(await watched()).toHaveLength(1), waiting);
     await disk.fill();
-    // Each change of the leader is an entry of the log, and a vote.
+    // Each leader change writes a log entry and a vote.
     await vi.waitFor(async () => {
       const { leaderId } = await cluster.broker("a").admin.listMembers({});
       await cluster.broker("a").admin.transferLeadership({ nodeId: leaderId === "a" ? "b" : "a" });

@@ -77,7 +77,7 @@ it("a delete reaches the leader that was down, and keeps what is written afterwa
   }
   await push(cluster.broker("b"), [1]);
 
-  // It serves nothing that was deleted, from its first answer on.
+  // Even the first response of the restarted broker has no deleted samples.
   const returned = await cluster.restart("a");
   const { series } = await vi.waitFor(
     () => queryRange(returned.query, { name: "debug", startMs: BigInt(startMs) }),

@@ -15,7 +15,7 @@ describe("every acknowledged report is there after kill -9 under load", () => {
   it(`in ${rounds} rounds: nothing lost, wrong, doubled or made up (P1)`, { timeout: 600_000 }, async () => {
     const { check, rounds: ran } = await killUnderLoad({}, rounds);
     expect(check).toEqual({ lost: 0, wrong: 0, duplicates: 0, phantoms: 0 });
-    // A run in which little was acknowledged, or nothing was under way when the broker died, shows nothing.
+    // A run proves nothing if little was acknowledged, or if no batch was in flight when the broker died.
     for (const { acked, unanswered } of ran) {
       expect(acked).toBeGreaterThanOrEqual(ackedMin);
       expect(unanswered).toBeGreaterThan(0);
@@ -39,7 +39,7 @@ async function killUnderLoad(options: BrokerProcessOptions, roundCount: number) 
   const ran: Round[] = [];
   for (let i = 0; i < roundCount; i++) {
     await using broker = await BrokerProcess.start({ ...options, dataDir });
-    // Somewhere within the next flushes, with some of them half done.
+    // Kill the broker at a varying point within the next flushes, so that some are half done.
     ran.push(
       await writer.write(broker, ackedMin, () => delay((ran.length * 7) % 20).then(() => broker.kill())),
     );

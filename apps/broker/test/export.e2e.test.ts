@@ -93,7 +93,7 @@ async function fill(broker: BrokerProcess): Promise<void> {
   const pod = { name: "pod_load", labels: { job: "test", instance: "pod" } };
   const reports = [
     ...[0, 1, 2, 3].map((value) => reportOf("web-1", nowMs - 30_000 * (3 - value), [{ ...jobs, value }])),
-    // A pod moves to a host whose id comes first.
+    // A pod moves to a host whose id sorts first.
     reportOf("node-b", nowMs - 60_000, [{ ...pod, value: 1 }]),
     reportOf("node-a", nowMs, [{ ...pod, value: 2 }]),
   ];

@@ -6,7 +6,7 @@ import { queryRange, reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
@@ -34,7 +34,7 @@ async function push(nodeId: string, some: typeof reports) {
   return outcome!;
 }
 
-/** All that was written and is read by one broker, and what it says is missing. */
+/** Reads all written data through one broker, along with what it lists as missing. */
 async function readBy(nodeId: string) {
   const { series, summary } = await queryRange(cluster.broker(nodeId).query, {
     name: "load",
@@ -53,7 +53,7 @@ describe("data is handed over", { timeout }, () => {
     await cluster.settled(["a", "b", "c"]);
     expect(await readBy("c")).toEqual({ values: written, missing: [] });
     await cluster.cleared("a");
-    // Any of them may be gone now.
+    // Any one broker can now be lost.
     await cluster.broker("a").kill();
     await vi.waitFor(
       async () => expect(await readBy("c")).toEqual({ values: written, missing: [] }),

@@ -45,7 +45,7 @@ it("checks hosts by HTTP, gRPC and scripts as its file says, also when that chan
     async () =>
       expect(await found()).toMatchObject({
         page: [CheckStatus.PASSING, "200"],
-        // It runs with nothing of the broker's environment.
+        // The script does not inherit the broker's environment.
         lag: [CheckStatus.WARNING, "web-1 lags, \n"],
       }),
     { timeout, interval: 100 },
@@ -66,7 +66,7 @@ it("checks hosts by HTTP, gRPC and scripts as its file says, also when that chan
     { timeout, interval: 100 },
   );
 
-  // What it found is data of its own, and outlives it.
+  // Check results are stored as series, so they survive a restart.
   broker.signal("SIGTERM");
   await broker.exited;
   await using next = await BrokerProcess.start(options);

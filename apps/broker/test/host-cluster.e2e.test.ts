@@ -18,10 +18,10 @@ const isFull = process.env.MON_TEST === "full";
 describe("brokers of a cluster", () => {
   let temp: TempDirectory;
   let cluster: BrokerCluster;
-  /** Hosts whose agents live; all of them are connected to the first broker. */
+  /** Hosts whose agents are alive. All of them are connected to the first broker. */
   const alive = new Set<string>();
   let beating: NodeJS.Timeout;
-  /** Hosts that only report, each time to another broker. */
+  /** Hosts that send reports but no heartbeats, each time to a different broker. */
   const reporting = new Set(["push-0", "push-1", "push-2", "push-3", "job"]);
   let pushing: NodeJS.Timeout;
   const agent = createServer((_, response) => {
@@ -35,7 +35,7 @@ describe("brokers of a cluster", () => {
     return createClient(HostService, cluster.broker(nodeId).transport);
   }
 
-  /** Resolves when all these brokers say of a host what is expected, and the same of who watches it. */
+  /** Resolves when all these brokers report the expected facts about a host, and agree on its owner. */
   async function agreed(
     hostId: string,
     expected: Partial<WatchedHost>,
@@ -49,7 +49,7 @@ describe("brokers of a cluster", () => {
     }, waiting);
   }
 
-  /** Notes how the states of hosts change, by what the first broker tells. */
+  /** Records the state changes of hosts that the first broker reports. */
   function watchChanges(): { end(): Promise<string[]> } {
     const changes: string[] = [];
     const ends = new AbortController();
@@ -86,7 +86,7 @@ describe("brokers of a cluster", () => {
       await monitor.register({ hostId, agentName: "test", agentVersion: "1.0.0" });
       alive.add(hostId);
     }
-    // A beat that is lost is followed by the next.
+    // A failed heartbeat is ignored, because another one follows.
     beating = setInterval(() => {
       for (const hostId of alive) monitor.heartbeat({ hostId }).catch(() => {});
     }, 500);
@@ -119,13 +119,13 @@ describe("brokers of a cluster", () => {
     ];
     await cluster.broker("b").monitor.push({ reports });
     await agreed("silent", { state: HostState.REGISTERED });
-    // The others follow a host's owner some seconds later.
+    // The other brokers lag a host's owner by some seconds.
     await vi.waitFor(async () => {
       const listed = await Promise.all(
         ids.map(async (nodeId) => {
           const response = await fetch(`${cluster.broker(nodeId).httpUrl}/api/v1/hosts?prefix=web-`);
           const { hosts } = (await response.json()) as { hosts: { lastHeartbeatMs: number }[] };
-          // One that comes between two answers makes no difference.
+          // Ignore the exact time, because a heartbeat may arrive between two responses.
           return hosts.map((host) => ({ ...host, lastHeartbeatMs: host.lastHeartbeatMs > 0 }));
         }),
       );
@@ -158,7 +158,7 @@ describe("brokers of a cluster", () => {
   });
 
   it("know when a host has stopped reporting, to whichever of them it did", { timeout }, async () => {
-    /** As its owner knows it: the others follow some seconds later. */
+    /** Returns a host as its owner knows it. The other brokers lag by some seconds. */
     const stateOf = async (hostId: string) => (await hostsOf("a").getHost({ key: hostId })).host;
     const states = async () => (await Promise.all([...reporting].map(stateOf))).map((host) => host?.state);
     const healthy = (): unknown[] => [...reporting].map(() => HostState.HEALTHY);
@@ -171,7 +171,7 @@ describe("brokers of a cluster", () => {
       expect([host?.state, host?.lastTransition?.reason]).toEqual([HostState.DOWN, "its reports stopped"]);
     }, waiting);
     expect(await states()).toEqual(healthy());
-    // A sender that is no machine has ended.
+    // A silent sender that is not a machine counts as ended, not as down.
     await vi.waitFor(() => expect(stateOf("job")).rejects.toThrow("is not watched"), waiting);
     // Later tests must not see this change arrive.
     await agreed("push-0", { state: HostState.DOWN });
@@ -227,13 +227,13 @@ describe("brokers of a cluster", () => {
         for (const host of hosts) expect(rest).toContain(host.brokerId);
         return hosts[0]!;
       }, waiting);
-      // The next one watches it for longer than a host may be silent.
+      // Let the new owner watch the host for longer than a host may be silent.
       await vi.waitFor(async () => {
         const { host } = await hostsOf("a").getHost({ key });
         expect(host!.lastHeartbeatMs - taken.lastHeartbeatMs).toBeGreaterThan(6_000n);
       }, waiting);
       await agreed(key, { state: HostState.HEALTHY }, rest);
-      // When it reported last, only who watches it knows, and tells the next one.
+      // Only the owner knows when the host last reported, and it passes that on to the next owner.
       const timestampMs = BigInt(Date.now());
       const reports = [{ hostId: key, timestampMs, samples: [{ name: "m", value: 1 }] }];
       await cluster.broker(rest[1]!).monitor.push({ reports });
@@ -259,7 +259,7 @@ describe("brokers of a cluster", () => {
     await vi.waitFor(async () => {
       const { host } = await hostsOf("a").getHost({ key });
       expect(ids.filter((nodeId) => nodeId !== brokerId)).toContain(host!.brokerId);
-      // Only who watches it knows that.
+      // Only the host's owner knows this.
       expect(host!.lastHeartbeatMs).toBeGreaterThan(0n);
     }, waiting);
     await agreed(key, { state: HostState.HEALTHY });

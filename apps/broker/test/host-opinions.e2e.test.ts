@@ -37,7 +37,7 @@ it("hosts that die at once stay suspect on every broker until they are forced do
   ]);
   await cluster.settled(ids);
   const hosts = createClient(HostService, cluster.broker("b").transport);
-  /** Resolves when all of those that die are in a state, the others well, and these brokers are alarmed. */
+  /** Resolves when the dying hosts are in the expected state, the others are up, and the given brokers are alarmed. */
   const dyingAre = (expected: HostState, alarmed: readonly string[] = []): Promise<void> =>
     vi.waitFor(async () => {
       const { hosts: found, alarm } = await hosts.findHosts({ sources: [HostSource.FILE], pageSize: 100 });
@@ -61,7 +61,7 @@ it("hosts that die at once stay suspect on every broker until they are forced do
   expect(new Set(down.map(({ lastTransition }) => lastTransition?.reason))).toEqual(
     new Set(["a check fails"]),
   );
-  // One that does not answer is named.
+  // The response names a broker that does not respond.
   await cluster.broker("c").kill();
   const after = await hosts.forceDown({});
   expect(after.brokers.filter(({ problem }) => problem !== "").map(({ brokerId }) => brokerId)).toEqual([
@@ -76,7 +76,7 @@ it.runIf(process.env.MON_TEST === "full")(
   async () => {
     await using temp = await TempDirectory.create();
     const server = createServer((socket) => socket.destroy());
-    // All of 127.0.0.0/8 leads here.
+    // The server accepts connections to all of 127.0.0.0/8.
     server.listen(0, "0.0.0.0");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
@@ -90,7 +90,7 @@ it.runIf(process.env.MON_TEST === "full")(
     }));
     const file = join(temp.path, "hosts.json");
     await writeFile(file, JSON.stringify([...live, ...dead]));
-    // Without ranges nothing may be sent to this machine.
+    // Without `hosts.ranges`, broker "a" may not connect to loopback addresses.
     await using cluster = await BrokerCluster.start(["a"], ["--set", `hosts.file=${file}`]);
     for (const nodeId of ["b", "c"]) await cluster.add(nodeId, ["--set", 'hosts.ranges=["127.0.0.0/8"]']);
     await cluster.settled(["a", "b", "c"]);

@@ -33,7 +33,7 @@ it("a broker that is alone knows after kill -9 what it has answered for, and bri
     await hosts.unregisterHost({ key: "gone" });
     await broker.kill();
   }
-  // What it wrote when it died may be half of a line.
+  // Simulate a line that was half written when the broker died.
   await appendFile(join(temp.path, "hosts.jsonl"), '[1,0,[["half');
   {
     await using broker = await BrokerProcess.start(options);
@@ -54,7 +54,7 @@ it("a broker that is alone knows after kill -9 what it has answered for, and bri
     const { hosts } = await hostsOf(member).findHosts({});
     expect(hosts).toMatchObject([db, { key: "web-1" }]);
   }, waiting);
-  // Why its state changed is read back from the store.
+  // The reasons for the host's transitions are read back from the store.
   const { transitions } = await hostsOf(member).getHost({ key: "web-1" });
   expect(transitions.map(({ to, reason }) => [to, reason])).toEqual([
     [HostState.REGISTERED, "nothing is known of its health"],

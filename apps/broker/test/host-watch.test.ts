@@ -42,7 +42,7 @@ describe("a broker that is alone", () => {
     return hosts;
   }
 
-  /** Asks until it is so; the test's own time limit ends it. */
+  /** Polls a host until the condition holds, or until the test times out. */
   async function until(hostId: string, isSo: (row: Row | undefined) => boolean): Promise<Row | undefined> {
     for (;;) {
       const row = (await rows()).find((each) => each.hostId === hostId);

@@ -20,7 +20,7 @@ const secret = "what the agents and brokers of this test share";
 let temp: TempDirectory;
 let broker: BrokerProcess;
 let hosts: Client<typeof HostService>;
-/** Agents at 127.9.0.1 and others, all at one port; and one at 127.0.0.1, where nothing may connect to. */
+/** Agents at 127.9.0.1 and other addresses, all on one port, and one at 127.0.0.1, which the broker must never contact. */
 const servers = new Map<string, LoopbackServer>();
 let port = 0;
 
@@ -108,7 +108,7 @@ describe("/api/v1/hosts", { timeout }, () => {
     ["127.0.0.1:PORT", "127.0.0.1 is in none of the ranges that are allowed"],
     // Its agent redirects requests to 127.0.0.1.
     ["127.9.0.201:PORT", "expected status 200, got 302"],
-    // Allowed when it is looked at, and 127.0.0.1 when it is connected to.
+    // The name resolves to an allowed address during validation, and to 127.0.0.1 when the broker connects.
     ["rebinding.test:PORT", "127.0.0.1 is in none of the ranges that are allowed"],
     ["127.9.0.100:PORT", "it reports to cluster elsewhere"],
   ])("does not connect to %s for anybody, and says why", async (text, reason) => {
@@ -287,7 +287,7 @@ describe("HostService", { timeout }, () => {
     const changes = createClient(HostService, transport)
       .watchHosts({ prefix: "watched-", states: [HostState.HEALTHY] }, { signal: done.signal })
       [Symbol.asyncIterator]();
-    // It watches from here on.
+    // The first message confirms that the watch is active.
     expect((await changes.next()).value).toMatchObject({ key: "", missed: 0n });
     await broker.monitor.register({ hostId: "watched-1", agentName: "test", agentVersion: "1.0.0" });
     await broker.monitor.heartbeat({ hostId: "watched-1" });

@@ -9,7 +9,7 @@ it("brokers at IPv6 addresses form a cluster, whose members say where they are a
   await using first = await BrokerProcess.start({ args: [...args, "--node-id", "a", "--bootstrap"] });
   const join = ["--node-id", "b", "--join", `[::1]:${first.peerPort}`];
   await using second = await BrokerProcess.start({ args: [...args, ...join] });
-  // Connect's own client names them without brackets.
+  // Connect's own client writes an IPv6 authority without brackets.
   const transport = createGrpcTransport({ baseUrl: `http://[::1]:${second.grpcPort}` });
   const { members } = await createClient(AdminService, transport).listMembers({ stale: true });
   expect(members.map(({ facts }) => facts?.peerAddress).sort()).toEqual(

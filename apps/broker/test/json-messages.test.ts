@@ -25,7 +25,7 @@ async function post(
 }
 const push = "/mon.v1.MonitorService/Push";
 
-/** What is stored of a host in the last hour: names and values. */
+/** Returns the metric names and values that were stored for a host in the last hour. */
 async function storedOf(hostId: string): Promise<(string | number)[][]> {
   const endMs = BigInt(Date.now());
   const { series } = await queryRange(broker.query, { hosts: [hostId], startMs: endMs - 3_600_000n, endMs });

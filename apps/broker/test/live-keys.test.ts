@@ -14,11 +14,11 @@ import { reportOf, type TestSample } from "./support/reports.ts";
 
 const one = { name: "one", value: 1 };
 
-/** A report, and why it is rejected once its key has another value, or no more is. */
+/** A report, with the reasons for which it is rejected before and after a key changes. */
 interface Effect {
   readonly value: unknown;
   readonly samples: readonly TestSample[];
-  /** How far in the future it is, in milliseconds. */
+  /** How far in the future the report's timestamp is. */
   readonly aheadMs?: number;
   readonly before?: Reason;
   readonly after?: Reason;
@@ -87,7 +87,7 @@ const effects: Readonly<Record<string, Effect>> = {
   },
 };
 
-/** How the HTTP port answers who asks for a host. */
+/** Returns the HTTP status of a request with the given `Host` header. */
 async function statusFor(port: number, host: string): Promise<number | undefined> {
   const [response] = await once(
     get({ hostname: "127.0.0.1", port, path: "/healthz", headers: { host } }),
@@ -141,7 +141,7 @@ async function push(hostId: string, samples: readonly TestSample[], aheadMs = 0)
 const many = (count: number): TestSample[] =>
   Array.from({ length: count }, (_, i) => ({ name: `many_${i}`, value: i }));
 const promql = (path: string, init?: RequestInit) => fetch(`${broker.httpUrl}/api/v1/${path}`, init);
-/** Takes seconds. */
+/** A query that takes seconds. */
 const slowQuery = "query?query=sum_over_time(quantile_over_time(0.5,vector(time())[2d:1s])[1d:1s])";
 
 describe("takes effect without a restart:", () => {

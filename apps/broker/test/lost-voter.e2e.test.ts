@@ -28,12 +28,12 @@ it.runIf(process.env.MON_TEST === "full")(
     const after = [...voters.filter((nodeId) => nodeId !== lost), learner].sort();
     await vi.waitFor(async () => expect([...(await raftBy(learner)).voters].sort()).toEqual(after), waiting);
     expect((await cluster.memberOf(lost, learner))?.state).toBe(MemberState.DOWN);
-    // Of the three that voted at first one is left now.
+    // After this kill, only one of the three original voters is left.
     await cluster.broker(leaderId).kill();
     const survivors = after.filter((nodeId) => nodeId !== leaderId);
     for (const nodeId of survivors) {
       const { admin, monitor } = cluster.broker(nodeId);
-      // Not what it has heard, but what a majority agrees on.
+      // A read that is not stale needs a majority of the voters.
       await vi.waitFor(() => admin.getRing({ stale: false }), waiting);
       const { outcome } = await monitor.push({
         reports: [reportOf("web-1", Date.now(), [{ name: "load", value: 1 }])],

@@ -66,7 +66,7 @@ class Operated implements AsyncDisposable {
     await this.cluster.startWith(nodeId, ["--peer-port", `${own}`, "--join", `127.0.0.1:${other}`]);
   }
 
-  /** Waits until exactly these brokers have a share and so many vote, and checks that each answers with all reports. */
+  /** Waits until exactly these brokers are in the ring, with that many voters, and checks that each returns all reports. */
   async expectHealthy(ids: readonly string[], voters: number): Promise<void> {
     await this.cluster.settled(ids);
     for (const nodeId of ids) {

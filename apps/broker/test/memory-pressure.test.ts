@@ -6,7 +6,7 @@ import { MemoryPressure } from "../src/memory-pressure.ts";
 
 const MiB = 2 ** 20;
 
-/** The readings, in MiB, at which a process in 512 MiB collects. */
+/** Returns the readings, in MiB, at which a process with a limit of 512 MiB starts a collection. */
 function collectionsAt(readings: readonly number[]): number[] {
   const pressure = new MemoryPressure(512 * MiB);
   return readings.filter((reading) => pressure.shouldCollect(reading * MiB));
@@ -31,7 +31,7 @@ it("returns free pages to the system with its collection", async () => {
   while (newSpace().space_size < 8 * MiB) kept.push(Array.from({ length: 100 }, () => ({})));
   kept = [];
   beginReturningCollection();
-  // Left alone, V8 would do it after eight seconds without work.
+  // V8 would shrink the young generation by itself after eight idle seconds, so the timeout is shorter.
   await expect.poll(() => newSpace().space_size, { timeout: 5_000 }).toBeLessThan(4 * MiB);
   expect(kept).toEqual([]);
 });

@@ -5,7 +5,7 @@ import { fitToMemory, memoryBoundsBytes } from "../src/memory.ts";
 const MiB = 1024 * 1024;
 const defaults = { nodeId: "a" };
 
-/** The sizes that a broker goes by where it may have so much memory. */
+/** Returns the cache and buffer sizes that a broker uses under a memory limit. */
 function sizesIn(limitBytes: number, env: Readonly<Record<string, string>> = {}) {
   const { intake, store } = fitToMemory(loadConfig(brokerSchema, { env, defaults }), limitBytes);
   const { generationBytes, cacheBytes, writeBufferBytes } = store.level;
@@ -31,7 +31,7 @@ describe("caches and buffers", () => {
   it("count among what the broker takes at most", () => {
     const loaded = loadConfig(brokerSchema, { defaults });
     const [large, small] = [65_536, 512].map((size) => memoryBoundsBytes(fitToMemory(loaded, size * MiB), 0));
-    // Of repeats, three generations with their lists, the caches of LevelDB and segments, two write buffers, and results of queries.
+    // The terms are: deduplicator, three generations, LevelDB and segment caches, two write buffers, and the query cache.
     expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.4 * 24 + 2.5 * 48 + 2 * 12 + 56, 3);
   });
 });

@@ -19,7 +19,7 @@ import { BrokerCluster } from "./support/broker-cluster.ts";
 import { promtoolWarnings } from "./support/promtool.ts";
 import { reportOf } from "./support/reports.ts";
 
-/** Names that were released, as prom-client has them, and that promtool warns of. */
+/** promtool warns about these names of prom-client, but they were released and must stay. */
 const releasedWarnings = ["handles", "requests", "resources"].map(
   (what) => `nodejs_active_${what}_total non-counter metrics should not have "_total" suffix`,
 );
@@ -57,7 +57,7 @@ beforeAll(async () => {
   };
 });
 
-/** What a broker of each set-up says after a report, a rejected one and a query that failed. */
+/** The `/metrics` text of each set-up after a stored report, a rejected report and a failed query. */
 const expositions = new Map<SetUp, string>();
 
 describe.each(Object.keys(setUps) as SetUp[])("the metrics of a broker %s", (setUp) => {
@@ -65,7 +65,7 @@ describe.each(Object.keys(setUps) as SetUp[])("the metrics of a broker %s", (set
 
   beforeAll(async () => {
     await using broker = await setUps[setUp]();
-    // Some have a value for each reason or code that there was.
+    // Some metrics have a series only for the reasons or codes that have occurred.
     await broker.monitor.push({
       reports: [reportOf("web-1", Date.now(), [{ name: "up", value: 1 }]), reportOf("web-1", 1, [])],
     });

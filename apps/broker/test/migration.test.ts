@@ -31,7 +31,7 @@ async function runMonctl(broker: BrokerProcess, ...args: string[]): Promise<Reco
   return JSON.parse(stdout);
 }
 
-/** Reports all the while, to whichever broker there is, and keeps its own account of it. */
+/** Writes reports continuously to the current broker, and records them in a ledger. */
 class SteadyWriter {
   readonly ledger: Ledger = new Ledger();
   readonly startMs: number = Date.now() - 20 * 3_600_000;
@@ -45,7 +45,7 @@ class SteadyWriter {
     this.broker = broker;
   }
 
-  /** Reports of twenty hours. */
+  /** Writes twenty hours of past reports. */
   async history(): Promise<void> {
     for (let hour = 0; hour < 20; hour++) await this.#push(this.startMs + hour * 3_600_000, 100);
   }
@@ -62,15 +62,15 @@ class SteadyWriter {
 
   async #run(): Promise<void> {
     while (!this.#isStopped) {
-      // No faster than the instants that it reports of go by.
+      // Pause, so that the timestamps do not run ahead of the clock.
       await delay(25);
       try {
-        // Now, and late reports of an hour that has been copied or will be.
+        // Write current reports, and late reports for an hour that has been or will be copied.
         this.#lastMs = Math.max(this.#lastMs + 10, Date.now() - 1_000);
         await this.#push(this.#lastMs - this.#count, 10);
         await this.#push(this.startMs + (this.#count % 20) * 3_600_000 + 1_000_000, 3);
       } catch (error) {
-        // A broker that is killed answers nothing; what it was sent counts as never acknowledged.
+        // A killed broker does not respond, so its reports count as unacknowledged.
         if (!(error instanceof ConnectError)) throw error;
       }
     }
@@ -131,7 +131,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
       await using second = await start();
       writer.broker = second;
       await second.logged("resuming a migration");
-      // Faster, now that it has been caught in the middle.
+      // The migration has been interrupted midway, so it can now be repeated at full speed.
       expect(await runMonctl(second, "migrate", "cancel")).toMatchObject({ phase: "cancelled" });
       const moved = await runMonctl(second, "migrate", "--to", redisUrl);
       expect(moved).toMatchObject({
@@ -146,7 +146,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
       expect(store!.warnings.at(-1)).toMatch(/^the configuration names .*, but the data was moved to redis:/);
       await second.kill();
 
-      // With the old configuration it stays where the data is, and says so.
+      // With the old configuration, the broker keeps using the store that has the data, and says so.
       await using third = await start();
       writer.broker = third;
       expect((await third.admin.status({})).store).toMatchObject({ kind: "redis", location: redisUrl });
@@ -156,7 +156,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
       writer.start();
       await third.stop();
 
-      // With the new one, all is as if it had never been elsewhere; database 0 is the same whether it is named or not.
+      // With the new configuration, no trace of the migration remains. A URL with `/0` names the same database as one without.
       const onRedis = ["--set", "store.kind=redis", "--set", `store.redis.url=${redisUrl}/0`];
       await using fourth = await start(...onRedis);
       writer.broker = fourth;
@@ -213,7 +213,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
       await first.kill();
       await server!.kill();
 
-      // As after a power cut from which the broker is back first.
+      // Simulate a power cut after which the broker starts before Redis.
       await using second = await BrokerProcess.start({ dataDir });
       await vi.waitFor(async () => {
         const { migration } = await second.admin.getMigration({});
@@ -234,7 +234,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
 
       await server!.start();
       await third.admin.startMigration({ to, bytesPerSecondMax: 20_000n });
-      // How far it is cannot be written down any more.
+      // Make it impossible to save the migration's progress.
       const blocked = `${dataDir}/migration.json.next`;
       await mkdir(blocked);
       await third.logged("the migration has stopped: start it again to resume");
@@ -250,7 +250,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
       await vi.waitFor(() => third.admin.startMigration({ to: "level", bytesPerSecondMax: 5_000n }), waiting);
       expect(await third.admin.cancelMigration({})).toMatchObject(cancelled);
       await third.kill();
-      // It is with the store that it had before the move back.
+      // The broker still uses the store that it had before the cancelled migration.
       await using fourth = await BrokerProcess.start({ dataDir });
       expect((await fourth.admin.status({})).store).toMatchObject({ kind: "redis", location: to });
       expect(writer.ledger.check(await readLedger(fourth.query, writer.startMs))).toEqual(whole);
@@ -297,10 +297,10 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
     let last: { isDone: boolean } | undefined;
     for await (const message of broker.admin.cleanStore({ dryRun: true })) last = message;
     expect(last).toMatchObject({ isDone: true, keysRemoved: 0n });
-    // Five days are more than it keeps of this host now; of the other one it has what came after.
+    // Five days now exceeds this host's retention. The other host has the reports that came afterwards.
     const { series } = await queryRange(broker.query, { name: "v", startMs: 1n, endMs: BigInt(startMs) });
     expect(series.map(({ hostId }) => hostId)).toEqual(["db-1"]);
-    // The configuration that the broker was started with says seven days, but of another store.
+    // The startup configuration says seven days, but that applies to the previous store.
     broker.signal("SIGHUP");
     await broker.logged("configuration reloaded");
     expect(await push(startMs + 2)).toEqual(["db-1"]);
@@ -348,7 +348,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
         cluster: { nodes: addresses.join() },
       }[kind];
       const target = join(directory.path, `${kind}.yaml`);
-      // YAML takes JSON.
+      // JSON is valid YAML.
       await writeFile(target, JSON.stringify({ store: { kind: "redis", redis } }));
       const moved = await runMonctl(writer.broker, "migrate", "--to", target);
       expect(moved).toMatchObject({ phase: "switched", damage: [] });

@@ -19,13 +19,13 @@ beforeAll(async () => {
 }, timeout);
 afterAll(() => broker[Symbol.asyncDispose]());
 
-/** The HTTP/2 ports, with a call that each has for anyone. */
+/** The HTTP/2 ports, each with a method that needs no authentication. */
 const http2Ports = [
   ["7400", () => broker.grpcPort, "/grpc.health.v1.Health/Check", 0],
   ["7401", () => broker.peerPort!, "/mon.v1.PeerService/Join", Code.InvalidArgument],
 ] as const;
 
-/** Ways to write where a request goes that no URL has. Node's own client writes the first for `http://[::1]:7400`. */
+/** Authorities that are not valid in a URL. Node's own client sends the first for `http://[::1]:7400`. */
 const authorities = ["::1:7400", "[::1", "%", "localhost:99999"];
 
 describe.each(http2Ports)("port %s", { timeout }, (_, port, path, code) => {
@@ -73,7 +73,7 @@ describe.each(http2Ports)("port %s", { timeout }, (_, port, path, code) => {
     ["a hundred values", values(100, 200), "got 2"],
   ])("refuses a call with %s in words, and lets the connection's others live", async (_, headers, size) => {
     await using connection = await RawConnection.open(`http://127.0.0.1:${port()}`);
-    // Its message has begun, and does not end.
+    // This call sends the start of a message and never completes it.
     const other = connection.call(path, "application/grpc").on("error", () => {});
     other.write(Buffer.alloc(1));
     const refused = await connection.post(path, "application/grpc", envelope(Buffer.alloc(0)), headers);
@@ -132,7 +132,7 @@ describe("port 7480", { timeout }, () => {
     expect(await sent("GET /healthz HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n")).toMatch(/^HTTP\/1\.1 200 /);
   });
 
-  /** Sends bytes, and reads what comes until the connection ends. */
+  /** Sends a raw request, and returns everything received until the connection closes. */
   async function sent(request: string): Promise<string> {
     const socket = connect(broker.httpPort, "127.0.0.1");
     socket.write(request.replace("\r\n\r\n", "\r\nconnection: close\r\n\r\n"), "latin1");

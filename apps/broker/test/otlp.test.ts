@@ -163,7 +163,7 @@ it("has all that OpenTelemetry's SDK counts, by each of its exporters, though it
     protobuf: new ProtobufExporter({ url }),
   };
   const programs = Object.entries(exporters).map(([name, exporter]) => {
-    // It exports when the test says so.
+    // The interval is so long that only the test triggers exports.
     const reader = new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 3_600_000 });
     const meters = new MeterProvider({ readers: [reader] });
     const jobs = meters.getMeter("test").createCounter("jobs", { unit: "s" });

@@ -35,5 +35,5 @@ it("starts a broker whose rehearsal fails", async () => {
     args: ["--log-level", "debug"],
     preload: [import.meta.resolve("./support/unreadable-store.ts")],
   });
-  expect(broker.stdout).toContain("could not rehearse a query");
+  expect(broker.stdout).toContain("warm-up query failed");
 });

@@ -1,4 +1,4 @@
-/** Queries whose work would be without bound, and values that must come back to the bit. */
+/** Tests queries that would do unbounded work, and values that must be returned bit for bit. */
 import {
   create,
   type DescMessage,
@@ -31,7 +31,7 @@ const matching = (value: string) => [{ label: "path", type: MatchType.REGEXP, va
 
 describe("an expression", { timeout }, () => {
   const now = Date.now();
-  /** Takes half a million steps for each of these paths: less than it may. */
+  /** Matching one of these paths takes half a million steps, which is below the limit. */
   const slow = "(a?){250}b";
   /** Matching all of them takes several times the timeout, also on a fast machine. */
   const paths = Array.from({ length: 3_000 }, (_, i) => `${"a".repeat(1_900)}${i}`);
@@ -100,7 +100,7 @@ describe("an expression", { timeout }, () => {
         reports: [reportOf("rx", timestampMs, [{ name: "load", value: 2, labels: { path } }])],
       });
     let timestampMs = now + 1_000;
-    // A watch begins somewhat after it was asked for.
+    // A watch becomes active shortly after it is requested.
     while (seen.length === 0) await push("short", timestampMs++);
     const { outcome } = await push(paths[0]!, timestampMs);
     expect(outcome).toMatchObject({ reportsStored: 1 });
@@ -141,7 +141,7 @@ describe("Prometheus's stale marker", { timeout }, () => {
   const marker = Buffer.from("020000000000f07f", "hex");
   const [value] = new Float64Array(new Uint8Array(marker).buffer);
 
-  /** The answer to a call as it is on the wire: clients decode numbers to their own NaN. */
+  /** Returns the raw bytes of a response, because decoding would lose the payload of a NaN. */
   async function bytesOf<Schema extends DescMessage>(
     method: string,
     schema: Schema,

@@ -22,7 +22,7 @@ async function metricsOf(broker: BrokerProcess): Promise<string> {
   return await (await fetch(`${broker.httpUrl}/metrics`)).text();
 }
 
-/** Pushes reports whose sender is content when they are queued; what is acknowledged goes into the ledger. */
+/** Pushes reports with the durability `QUEUED`, and records the acknowledged ones in the ledger. */
 async function queue(
   broker: BrokerProcess,
   ledger: Ledger,
@@ -50,7 +50,7 @@ async function queue(
 /** The last slot of a cluster's first server, of three. */
 const lastSlotOfFirst = 5_460;
 
-/** The server that has copies of another one's data. */
+/** Returns the replica of a primary. */
 async function replicaOf({ servers }: RedisDeployment, primary: RedisServer): Promise<RedisServer> {
   for (const server of servers) {
     const redis = new Redis({ port: server.port });
@@ -103,7 +103,7 @@ describe.concurrent("reports that may be queued", { timeout }, () => {
       await broker.kill();
     }
     expect(ledger.acked).toBeGreaterThan(1_000);
-    // What the dead had taken is taken over when they have been silent for half a minute.
+    // Items that a dead broker had claimed are taken over after it has been silent for half a minute.
     await using last = await brokerOn(deployment);
     await vi.waitFor(async () => {
       expect(metricValue(await metricsOf(last), "mon_queue_bytes")).toBe(0);
@@ -131,12 +131,12 @@ describe.concurrent("reports that may be queued", { timeout }, () => {
 
       await (await replicaOf(deployment, dead)).kill();
       await dead.kill();
-      // Those of the dead shard are in the queue, and have been refused by the store.
+      // Reports for the dead shard are queued, and the store has refused them.
       await vi.waitFor(async () => {
         await queue(broker, ledger, startMs + ledger.sent, 300, hosts);
         expect(metricValue(await metricsOf(broker), "mon_queue_reports_postponed_total")).toBeGreaterThan(0);
       }, waiting);
-      // So it is with each partition that is left: an item goes to the next one.
+      // The same holds for every remaining partition, because items are spread over the partitions in turn.
       for (let i = 0; i < 32; i++) await queue(broker, ledger, startMs + ledger.sent, hosts.length, hosts);
       await vi.waitFor(async () => {
         expect(metricValue(await metricsOf(broker), "mon_queue_items")).toBe(0);

@@ -6,13 +6,13 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 
 const ready = { http: 200, all: ServingStatus.SERVING, reports: ServingStatus.SERVING, refusal: undefined };
 const notReady = { http: 503, all: ServingStatus.NOT_SERVING, reports: ServingStatus.NOT_SERVING };
 
-/** What a broker says of itself at both ports, and what it does with a report. */
+/** Returns a broker's health on both ports, and its response to a report. */
 async function readiness(broker: BrokerProcess) {
   const { typeName } = MonitorService;
   const reports = [reportOf("web-1", Date.now(), [{ name: "up", value: 1 }])];

@@ -41,13 +41,13 @@ async function rangeOf(
   );
 }
 
-/** Compares series by series: a difference of all at once takes minutes to print. */
+/** Compares series by series, because a diff of all of them takes minutes to print. */
 function expectSame(found: ReadonlyMap<string, unknown>, wanted: ReadonlyMap<string, unknown>): void {
   for (const [series, values] of wanted) expect(found.get(series), series).toEqual(values);
   expect(found.size).toBe(wanted.size);
 }
 
-/** The kinds of variables and panels that node_exporter's usual dashboard has give the same as at Prometheus. */
+/** Checks that queries typical of the node_exporter dashboard return the same from mon as from Prometheus. */
 async function expectDashboard(
   mon: string,
   prometheus: string,
@@ -159,7 +159,7 @@ it.runIf(isFull)(
       join(programs, "vmagent/bin/vmagent"),
       [
         ...["-httpListenAddr=127.0.0.1:18430", "-remoteWrite.tmpDataPath=queue"],
-        // The backlog takes some seconds then.
+        // With this rate limit, sending the backlog takes some seconds.
         ...[`-remoteWrite.url=${a}/api/v1/write`, "-remoteWrite.rateLimit=100000"],
       ],
       options,
@@ -207,7 +207,7 @@ it.runIf(isFull)(
     );
     const alerts = await Program.start(
       join(programs, "vmagent/bin/vmalert"),
-      // Nothing takes the alerts: they are stored as series.
+      // No receiver handles the alerts; they are only stored as series.
       [
         "-rule=rules.yml",
         "-httpListenAddr=127.0.0.1:18881",

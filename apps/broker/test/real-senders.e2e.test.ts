@@ -67,7 +67,7 @@ scrape_configs: [{ job_name: node, static_configs: [{ targets: ['${exporter.foun
       join(binaries, "vmalert"),
       [
         ...["-rule=rules.yml", "-httpListenAddr=127.0.0.1:18880"],
-        // Nothing takes the alerts: they are stored as series.
+        // No receiver handles the alerts; they are only stored as series.
         `-notifier.url=${broker.httpUrl}`,
         ...[`-datasource.url=${broker.httpUrl}`, `-remoteWrite.url=${broker.httpUrl}`],
       ],

@@ -14,7 +14,7 @@ import { queryRange, reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 const startMs = Date.now() - 3 * 3_600_000;
 const reports = Array.from({ length: 60 }, (_, i) => ({
@@ -24,9 +24,9 @@ const reports = Array.from({ length: 60 }, (_, i) => ({
 }));
 
 let cluster: BrokerCluster;
-/** What `a` owned a copy of when the others were lost; it may have stood in for one of them besides. */
+/** The data that `a` owned when the others were lost. It may also hold copies that it stored on their behalf. */
 let owned: string[];
-/** All that it had. */
+/** All data that `a` held. */
 let kept: readonly string[];
 
 async function push(nodeId: string, pushed: typeof reports): Promise<void> {
@@ -97,7 +97,7 @@ describe("a cluster that has lost the majority of its voters", { timeout }, () =
     expect(preview.stdout).toMatch(/^up to: +entry \d+ of term \d+, of 20.*\nstays: +a, alone/m);
     expect(preview.stdout).toMatch(/^goes: +b at .*\ngoes: +c at /m);
     expect(preview.stdout).toContain("Nothing has changed");
-    // It says the same again: nothing has.
+    // A second dry run prints the same, because the first changed nothing.
     expect(await recover()).toEqual(preview);
     expect(await recover("--yes")).toMatchObject({ code: 0, stdout: expect.stringContaining("Done.") });
     await cluster.restart("a");
@@ -135,7 +135,7 @@ describe("a cluster that has lost the majority of its voters", { timeout }, () =
       await rename(`${dataDir}-lost`, dataDir);
       const seed = ["--join", `127.0.0.1:${cluster.broker("a").peerPort}`];
       const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
-      // What it knew of the others is enough.
+      // The broker's stored knowledge of its peers is enough for the refusal, with or without a seed.
       for (const told of [[], seed]) {
         const refused = await runBroker(["--data-dir", dataDir, "--node-id", "c", ...told, ...ports]);
         expect(refused).toMatchObject({ code: 78, stderr: expect.stringContaining("c was left behind") });
@@ -186,7 +186,7 @@ it("a lost cluster starts again from a backup of its state, on the Redis that it
     stdout: expect.stringMatching(/tokens \(1\)\n.*rule files \(1\), silences \(1\), boards \(1\)/),
   });
   expect((await runBroker([...recovery, "--yes"])).code).toBe(0);
-  // What is there is not replaced.
+  // Recovery does not overwrite existing state.
   expect((await runBroker([...recovery, "--yes"])).code).toBe(73);
   await using begun = await BrokerProcess.start({ dataDir, args });
   await vi.waitFor(async () => {

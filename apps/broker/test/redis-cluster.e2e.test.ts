@@ -50,7 +50,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     await deployment.stop();
   });
 
-  /** Reports one instant of each host to a broker. @returns how many were stored */
+  /** Sends one report for each host to a broker. @returns how many were stored */
   const report = async (broker: BrokerProcess, value: number): Promise<number> => {
     const timestampMs = Date.now();
     const reports = hosts.map((hostId) => reportOf(hostId, timestampMs, [{ name: "v", value }]));
@@ -82,7 +82,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     for (let round = 0; round < 10; round++) {
       for (const broker of [a, b, c]) {
         expect(await report(broker, round)).toBe(hosts.length);
-        // Of one host and instant the greater value is kept.
+        // Wait for a new timestamp: of two values with the same host and timestamp, only the greater is kept.
         await delay(2);
       }
     }
@@ -107,12 +107,12 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     }
     const { store } = await a.admin.status({});
     expect(store!.kind).toBe("redis");
-    // Brokers may have written by now how their hosts are.
+    // The brokers may have added their own host health series by now.
     expect(Number(store!.hosts)).toBeGreaterThanOrEqual(hosts.length);
   });
 
   it("show watchers what any of them stores, whichever is asked", { timeout }, async () => {
-    // The third is dead.
+    // The third broker is dead.
     for (const broker of brokers.slice(0, 2)) {
       const ended = new AbortController();
       const seen = new Set<string>();
@@ -203,7 +203,7 @@ describe("three brokers that share a Redis, the leader of which is cut off from 
   });
 
   it("store all reports that any of them takes in (D2)", { timeout }, async () => {
-    // Until the others have heard of it some are refused, and sent again.
+    // Until the other brokers learn of it, some reports are refused and must be retried.
     for (const broker of brokers)
       await vi.waitFor(async () => {
         const reports = hosts.map((hostId) => reportOf(hostId, Date.now(), [{ name: "v", value: 1 }]));

@@ -14,10 +14,10 @@ const password = "s3cret/of:mon";
 
 let temp: TempDirectory;
 let server: RedisServer;
-/** Settings of a broker that the server lets in. */
+/** The settings with which a broker can connect to the server. */
 let settings: Readonly<Record<string, string>>;
 
-/** A file that only this test knows. @returns its path */
+/** Writes a file in the test's directory. @returns its path */
 async function file(name: string, content: string): Promise<string> {
   const path = join(temp.path, name);
   await writeFile(path, content);
@@ -36,7 +36,7 @@ beforeAll(async () => {
     folder: join(temp.path, "redis"),
     port: port!,
     directives: {
-      // No port without TLS, no caller without a password, and no keys but ours.
+      // The server requires TLS and a password, and allows only mon's keys.
       port: 0,
       "tls-port": port!,
       "tls-auth-clients": "yes",

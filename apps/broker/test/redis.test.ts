@@ -49,7 +49,7 @@ async function readiness(broker: BrokerProcess): Promise<[status: number, text: 
   return [response.status, await response.text()];
 }
 
-// Most of what they do is wait.
+// These tests mostly wait, so they run concurrently.
 describe.concurrent("a broker on Redis", { timeout }, () => {
   it("answers an instant query without fetching the other series of a host", async () => {
     await using deployment = await startDeployment("standalone");
@@ -91,7 +91,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
         endMs: BigInt(timestampMs),
       });
       expect([series[0]?.points, summary.partial, summary.ageMs]).toEqual([[[timestampMs, 42]], false, 0]);
-      // All replicas that there are had it before it was acknowledged.
+      // All replicas had the report before it was acknowledged.
       const old = await queryRange(broker.query, {
         name: "v",
         startMs: BigInt(timestampMs - 1_000),
@@ -182,12 +182,12 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     }
     await broker.logged("lost a server of the store");
     await broker.logged("connected to a server of the store");
-    // It was killed, and had nothing on disk.
+    // The server was killed, and had no data on disk.
     await vi.waitFor(async () => {
       const { store } = await broker.admin.status({});
       expect(store?.damage).toEqual([expect.stringMatching(/came back without the data it had$/)]);
     }, waiting);
-    // That it was stored before counts for nothing now (R9).
+    // The report is not dropped as a duplicate, although it was stored before the data was lost (R9).
     expect((await broker.monitor.push(first)).outcome).toMatchObject({ reportsStored: 1 });
     const range = { name: "v", startMs: BigInt(firstMs), endMs: BigInt(firstMs) };
     expect((await queryRange(broker.query, range)).series[0]?.points).toEqual([[firstMs, 1]]);
@@ -227,7 +227,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     const hosts = Array.from({ length: 60 }, (_, i) => `host-${i}`);
     const reports = hosts.map((hostId) => reportOf(hostId, at, [{ name: "v", value: 1 }]));
     const { outcome } = await broker.monitor.push({ reports });
-    // Of the registry of hosts a third is there as well, so that few hosts are known at once.
+    // That shard also holds a third of the host registry, so few hosts can be registered at once.
     expect(outcome!.refusals.length).toBeGreaterThan(0);
     expect(outcome!.reportsStored + outcome!.refusals.length).toBe(hosts.length);
     expect(outcome!.reportsStored).toBeGreaterThan(0);
@@ -317,7 +317,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     expect((await broker.monitor.push(old)).outcome).toMatchObject({ reportsStored: 0, rejections: [{}] });
     const recent = { reports: [reportOf("web-1", Date.now(), [{ name: "v", value: 1 }])] };
     expect((await broker.monitor.push(recent)).outcome).toMatchObject({ reportsStored: 1 });
-    // Never shorter than the data, of which this host has seven days.
+    // The key never expires before the host's data, which is kept for seven days.
     expect(await timeLeftOf("monitor:hosts:{web-1}", deployment)).toBeLessThan(8 * 86_400_000);
     await write("30d");
     broker.signal("SIGHUP");
@@ -362,7 +362,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     await using broker = await brokerOn(deployment, `store.retentionRules=${rules}`);
     const at = Date.now() - 20 * 86_400_000;
     const reports = ["db-1", "web-1"].map((hostId) => reportOf(hostId, at, [{ name: "v", value: 1 }]));
-    // Within the seven days of hosts that no rule names, and beyond its own.
+    // This report is within the default retention of seven days, but beyond the retention of its host.
     reports.push(reportOf("web-2", Date.now() - 3 * 86_400_000, [{ name: "v", value: 1 }]));
     const { outcome } = await broker.monitor.push({ reports });
     expect(outcome).toMatchObject({
@@ -376,7 +376,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
       endMs: BigInt(at),
     });
     expect(series.map(({ hostId }) => hostId)).toEqual(["db-1"]);
-    // A backup of it is no younger.
+    // Restoring the report from a backup does not get around the retention.
     const pieces: Uint8Array[] = [];
     for await (const { chunk } of broker.admin.backup({})) pieces.push(chunk);
     async function* requests() {

@@ -17,7 +17,7 @@ const commits = (await readdir(releases, { withFileTypes: true }))
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name);
 
-/** What was stored is older than a broker keeps by default. */
+/** The fixtures are older than the default retention. */
 const keepsAll = ["--set", "store.retentionMs=3650d"];
 const waiting = { timeout: 60_000, interval: 100 };
 const firstMs = Date.UTC(2026, 11, 19);
@@ -79,7 +79,7 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
       .trimEnd()
       .split("\n");
     const [had, has] = [new Set(wanted), new Set(samples)];
-    // All of them at once would fill the screen.
+    // Printing all differences would flood the output.
     const differences = [
       ...wanted.filter((line) => !has.has(line)).map((line) => `- ${line}`),
       ...samples.filter((line) => !had.has(line)).map((line) => `+ ${line}`),
@@ -168,11 +168,11 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
       ],
     });
     const headers = { authorization: `Bearer ${token}` };
-    // It knows its tokens when it has read its log.
+    // The broker knows its tokens once it has replayed its log.
     const { tokens } = await vi.waitFor(() => broker.admin.listTokens({}, { headers }), waiting);
     expect(tokens).toMatchObject([{ id: tokenIds[commit], role: AccessRole.ADMIN }]);
     await expect(samplesOf(broker)).rejects.toMatchObject({ code: Code.Unauthenticated });
-    // Its answers are partial until it has looked for data that is not its own.
+    // Responses are partial until the broker has checked for data that it does not own.
     await expectAll(await vi.waitFor(() => samplesOf(broker, headers), waiting));
     if (commit === "92889b4") await expectReplicatedParts(broker, headers);
   });

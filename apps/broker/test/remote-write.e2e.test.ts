@@ -60,7 +60,7 @@ it("has what Prometheus writes, sample for sample and label for label, though it
     expect(wanted.size).toBeGreaterThan(5);
     expect(await samplesOf(broker.httpUrl, query, until)).toEqual(wanted);
   }, waiting);
-  // A host of the job's name has the rule's series, which has no instance.
+  // The rule's series has no instance, so it is stored under a host named after its job.
   for (const condition of ['instance=""', 'instance="broker"', 'instance!="broker"', 'instance=~"127.*"']) {
     const some = `{__name__=~"up|job:up:sum",${condition}}[1m]`;
     expect(await samplesOf(broker.httpUrl, some, until)).toEqual(
@@ -79,7 +79,7 @@ it("has what Prometheus writes, sample for sample and label for label, though it
   expect([...remote.values()].map(({ length }) => length)).toEqual([300]);
   expect(remote).toEqual(await samplesOf(broker.httpUrl, load, until));
 
-  // Grafana: what goes wrong is counted from the first time on.
+  // The Grafana dashboards use error counters that exist only after the first error.
   await expect(broker.query.listHosts({ pageSize: 1_000_000 })).rejects.toThrow();
   await broker.monitor.push({ reports: [reportOf("web-1", 1, [])] });
   const queries = ["mon.json", "hosts.json"].flatMap(queriesOf);

@@ -5,7 +5,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
@@ -25,7 +25,7 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-/** All that was written and is read by one broker, and whether it says that something is missing. */
+/** Reads all written data through one broker, along with whether the response is partial. */
 async function readBy(nodeId: string) {
   const { series, summary } = await queryRange(cluster.broker(nodeId).query, {
     name: "load",
@@ -52,7 +52,7 @@ async function selectBy(nodeId: string) {
   };
 }
 
-/** On a busy machine, members may not answer in time, which the response says. The first response that claims to be whole counts. */
+/** Returns the first response that is not partial. On a busy machine, members may time out, which the response reports. */
 function whole(read: typeof readBy, nodeId: string): Promise<string[]> {
   return vi.waitFor(async () => {
     const { values, missing } = await read(nodeId);
@@ -83,7 +83,7 @@ describe("brokers with stores of their own", { timeout }, () => {
       expect(await whole(readBy, nodeId)).toEqual(written);
       expect(await whole(selectBy, nodeId)).toEqual(written);
       const { query } = cluster.broker(nodeId);
-      // Brokers write how their hosts are under their own names.
+      // Filter by host, because brokers write host health series under their own names.
       const latest = await query.queryLatest({ hosts });
       expect(latest.hosts.map(({ hostId, values }) => [hostId, values[0]?.sample?.value])).toEqual(
         hosts.map((hostId, h) => [hostId, 100 * h + 35]),
@@ -100,7 +100,7 @@ describe("brokers with stores of their own", { timeout }, () => {
     const watching = cluster.broker("c").query.watch({ hosts: ["watched"] }, { signal: ended.signal });
     const shown: bigint[] = [];
     const takers = new Set<number>();
-    // Until a broker is watched, what it takes passes unseen.
+    // Reports that a broker stores before the watch reaches it are not delivered.
     const seen = (async () => {
       for await (const each of watching) {
         shown.push(...each.reports.map(({ timestampMs }) => timestampMs));
@@ -145,7 +145,7 @@ describe("brokers with stores of their own", { timeout }, () => {
   });
 
   it("lose nothing when one is killed, and say so: all answers are whole (P3)", async () => {
-    // What brokers stored of themselves before all had joined may have one copy until then.
+    // Until then, the series that brokers wrote about themselves before all had joined may have only one copy.
     await cluster.cleared("a");
     await cluster.broker("b").kill();
     for (const nodeId of ["a", "c"]) expect(await whole(readBy, nodeId)).toEqual(written);
@@ -154,10 +154,10 @@ describe("brokers with stores of their own", { timeout }, () => {
     await vi.waitFor(async () => {
       const { members } = await admin.listMembers({});
       const { health } = members.find(({ facts }) => facts?.nodeId === "b")!;
-      // On a busy machine it may be down before anyone has seen it suspected.
+      // On a busy machine the broker may be marked down before the test sees it as suspect.
       expect([PeerHealth.SUSPECT, PeerHealth.DOWN]).toContain(health);
     }, waiting);
-    // New watchers are shown what the others store.
+    // A new watch receives the reports that the remaining brokers store.
     const ended = new AbortController();
     const watching = query.watch({}, { signal: ended.signal })[Symbol.asyncIterator]();
     const pushing = setInterval(() => {
@@ -166,7 +166,7 @@ describe("brokers with stores of their own", { timeout }, () => {
     }, 50);
     const shown = await watching.next().finally(() => clearInterval(pushing));
     ended.abort();
-    // One, or as many as have come since.
+    // The message has one report, or all that have arrived since.
     expect(shown.value.reports[0]).toMatchObject({ hostId: "watched" });
     await cluster.restart("b");
     await cluster.settled(["a", "b", "c"]);

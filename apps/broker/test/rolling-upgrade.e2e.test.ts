@@ -11,7 +11,7 @@ const ids = ["a", "b", "c"];
 const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
-/** A broker looks once a minute whether it may upgrade its directory. */
+/** A broker checks once a minute whether it may upgrade its directory. */
 const waitingLong = { timeout: 300_000, interval: 1_000 };
 
 /** Writes reports through all brokers in turn, and remembers those that were acknowledged. */

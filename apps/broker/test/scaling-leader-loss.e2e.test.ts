@@ -9,15 +9,15 @@ import { ScaledBrokers, scalingOf, settled } from "./support/scaled-brokers.ts";
 
 const ids = ["a", "b", "c"];
 
-/** When leaders die: in each state before anything is done, and after all is done but before it is known. */
+/** The points at which a leader is killed: just after each state is committed, and just before the next one is. */
 const deathsOf = (states: readonly string[]): string[] =>
   states.slice(1).flatMap((state, i) => [`after ${states[i]}`, `before ${state}`]);
 
-/** Without `joining`, which a broker that is quick is never seen in. */
+/** `joining` is omitted, because a broker that starts quickly is never seen in that state. */
 const deathsOut = deathsOf(["planned", "creating", "booting", "rebalancing", "active"]);
 const deathsIn = deathsOf(["cordoned", "draining", "left", "deleting", "gone"]);
 
-/** Brokers with data below a directory, by what the machine says: a provider may not know of one. */
+/** Finds broker processes with data under a directory by asking the system, because a provider may have lost track of one. */
 async function processesIn(directory: string): Promise<string[]> {
   const found: string[] = [];
   for (const pid of await readdir("/proc")) {

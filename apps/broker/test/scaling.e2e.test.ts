@@ -32,12 +32,12 @@ import {
 const timeout = 240_000;
 const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
-/** So many that each broker has some of them. */
+/** Enough hosts that each broker owns some. */
 const hosts = Array.from({ length: 40 }, (_, i) => `web-${i}`);
-/** Not sooner than a loop would need without it, and a light load. */
+/** The pause between pushes, which keeps the load light. */
 const pushEveryMs = 25;
 
-/** Reports to whichever broker takes it, all the time, and notes what was acknowledged. */
+/** Writes reports continuously to any broker that accepts them, and records the acknowledged ones. */
 async function writeTo(cluster: BrokerCluster, ledger: Ledger, startMs: number, stop: AbortSignal) {
   for (let number = 0; !stop.aborted; number++) {
     const timestampMs = startMs + number;
@@ -52,7 +52,7 @@ async function writeTo(cluster: BrokerCluster, ledger: Ledger, startMs: number, 
       const refused = new Set(outcome!.refusals.map(({ reportIndex }) => reportIndex));
       for (const [i, hostId] of hosts.entries()) if (!refused.has(i)) ledger.ack(hostId, timestampMs);
     } catch {
-      // A broker that is killed answers nothing, and nothing was promised.
+      // A killed broker does not respond, so nothing was acknowledged.
     }
     await delay(pushEveryMs);
   }
@@ -65,7 +65,7 @@ async function sharedStore(): Promise<AsyncDisposable & { readonly flags: readon
   return { flags, [Symbol.asyncDispose]: () => deployment[Symbol.asyncDispose]() };
 }
 
-/** An agent that is there and reports nothing, until its connection is ended. */
+/** Connects an idle agent, which stays until its connection is closed. */
 function connectAgent(baseUrl: string): Http2SessionManager {
   const sessionManager = new Http2SessionManager(baseUrl);
   const client = createClient(MonitorService, createGrpcTransport({ baseUrl, sessionManager }));
@@ -112,7 +112,7 @@ it.runIf(isFull)(
       { name: "ledger_value" },
       { signal: seen.signal },
     );
-    // It shows what it stores itself.
+    // The broker's watch delivers the reports that it stores itself.
     expect((await watching[Symbol.asyncIterator]().next()).value.reports).not.toHaveLength(0);
     seen.abort();
 
@@ -136,7 +136,7 @@ it.runIf(isFull)(
   },
 );
 
-// Where brokers have stores of their own each change of the ring copies data, and waits.
+// When each broker has its own store, every ring change copies data, which is slow.
 it.runIf(isFull)(
   "a fourth broker gets its part of the data, and gives it back, the leader killed meanwhile (P3)",
   { timeout },
@@ -161,14 +161,14 @@ it.runIf(isFull)(
     await settled(follower, 4);
     const [fourth] = (await ringOf(follower)).filter((nodeId) => !ids.includes(nodeId));
     expect(await scaled.log(fourth!)).toContain('"msg":"serving"');
-    // The broker that is asked has heard from all.
+    // Wait until the queried broker has the load of every member.
     await vi.waitFor(async () => {
       const { loads } = await scaling.getScaling({});
       const said = loads.filter(({ load }) => load?.cpu !== undefined && load.memory! > 0);
       expect(said.map(({ nodeId }) => nodeId)).toEqual([...ids, fourth]);
     }, waiting);
 
-    // By its load, which asks for fewer.
+    // Return to scaling by load, which needs fewer brokers.
     await scaling.setBrokers({ brokers: 0 });
     await settled(follower, 3);
     expect(await ringOf(follower)).toEqual(ids);

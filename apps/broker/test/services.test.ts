@@ -352,7 +352,7 @@ describe("QueryService", { timeout }, () => {
         reports: [reportOf("w-2", timestampMs, samples), reportOf("w-1", timestampMs, samples)],
       });
     };
-    // A watch begins somewhat after it was asked for.
+    // A watch becomes active shortly after it is requested.
     while (seen.length === 0) await push();
     last = BigInt(timestampMs + 1);
     await push();

@@ -74,7 +74,7 @@ it("names each host that falls silent, whatever protocol it uses, and none that 
     };
     const otlpDown = ["otlp", 0];
     await vi.waitFor(async () => expect(await downHosts()).toEqual([["native", 0], otlpDown]), waiting);
-    // What rules store lies under ids that are no hosts.
+    // Rules store their series under ids that are not listed as hosts.
     const listed = await (await fetch(`${broker.httpUrl}/api/v1/hosts`)).text();
     const { hosts } = await broker.query.listHosts({});
     expect(`${listed} ${hosts.map(({ hostId }) => hostId)}`).not.toContain("mon-rules");

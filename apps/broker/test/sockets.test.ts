@@ -22,7 +22,7 @@ const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 /** An empty SETTINGS frame. */
 const settings = Buffer.from("000000040000000000", "hex");
 
-/** A client in a thread of its own. It has a call open, and tells when its answer to a ping is written. */
+/** A client in its own thread. It keeps a call open, and signals when it has written its response to a ping. */
 const answeringPeer = `
   const { port, hasAnswered } = require("node:worker_threads").workerData;
   const session = require("node:http2").connect("http://127.0.0.1:" + port);
@@ -51,12 +51,12 @@ describe("SessionGuard", { timeout }, () => {
     for (const close of closing.splice(0)) close();
   });
 
-  /** A real server that answers each call after so long, or never. */
+  /** Starts a real server behind a session guard. With `answers` false, it never responds to calls. */
   async function guarded(limits: Partial<SessionLimits>, answers = true) {
     const guard = new SessionGuard({ ...unlimited, ...limits }, () => 0.5);
     const server = createServer();
     guard.guard(server);
-    /** Emits `end` when the guard has let go of a session. */
+    /** Emits `end` when a session closes. */
     const sessions = new EventEmitter();
     server.on("session", (session) => session.once("close", () => sessions.emit("end")));
     server.on("stream", (stream) => {
@@ -116,7 +116,7 @@ describe("SessionGuard", { timeout }, () => {
           callback: (error: Error | null, durationMs: number, payload: Buffer) => void,
         ) => {
           session.ping = ping;
-          // After the ping is written, and before its answer is read.
+          // Block after the ping is written and before its response is read.
           setImmediate(() => {
             Atomics.wait(hasAnswered, 0, 0, 60_000);
             Atomics.wait(hasAnswered, 0, 1, 2 * pingTimeoutMs);
@@ -269,14 +269,14 @@ describe("the ports of a broker", { timeout }, () => {
       args: ["--set", "limits.connectionsPerAddressMax=20", "--set", "limits.httpBodyBytesMax=1KiB"],
     });
   }, timeout);
-  // A connection that is closed after its answer may lose the answer when the request is not whole yet.
+  // Keep connections alive: closing one before its request is complete may lose the response.
   const agent = new Agent({ keepAlive: true });
   afterAll(async () => {
     agent.destroy();
     await broker[Symbol.asyncDispose]();
   });
 
-  /** What a caller gets whose headers never end; it takes a while, so the other tests run meanwhile. */
+  /** The response to a request whose headers never end. It takes a while, so the other tests run meanwhile. */
   let slowHeaders: Promise<string>;
   beforeAll(() => {
     const slow = connect(broker.httpPort, "127.0.0.1");

@@ -10,10 +10,10 @@ import { queryRange, reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 
-/** The arguments with which every broker of a list is started, whatever happened before. */
+/** Builds the arguments for brokers that start from a list of peers. They are the same on every start. */
 class CommandLine {
   readonly #ids: readonly string[];
   readonly #peerPorts: readonly number[];
@@ -29,7 +29,7 @@ class CommandLine {
     return new CommandLine(ids, await freePorts(2 * ids.length));
   }
 
-  /** @param order - of the list; by default the same for all */
+  /** @param order - the order of the peers in the list; by default the same for all brokers */
   of(nodeId: string, order: readonly string[] = this.#ids): string[] {
     const list = order.map((id) => `127.0.0.1:${this.#peerPorts[this.#ids.indexOf(id)]}`);
     const at = this.#ids.indexOf(nodeId);
@@ -37,7 +37,7 @@ class CommandLine {
     return ["--bootstrap", "--join", list.join(), ...ports];
   }
 
-  /** What a probe of a broker says, also while it does not serve yet. */
+  /** Returns the response of a broker's probe, even before the broker serves. */
   async probe(nodeId: string, name: "healthz" | "readyz"): Promise<string> {
     const answer = await fetch(`http://127.0.0.1:${this.#httpPorts[this.#ids.indexOf(nodeId)]}/${name}`);
     return `${answer.status} ${await answer.text()}`;
@@ -56,7 +56,7 @@ describe("three brokers that are started by one command line", { timeout }, () =
   let cluster: BrokerCluster;
   let line: CommandLine;
   let temp: TempDirectory;
-  /** What the first one has besides. */
+  /** Additional arguments of the first broker. */
   let peersFile: string[];
   beforeAll(async () => {
     cluster = await BrokerCluster.start([]);
@@ -121,7 +121,7 @@ describe("three brokers that are started by one command line", { timeout }, () =
     await cluster.broker("a").kill();
     await rename(dataDir, `${dataDir}-lost`);
     const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"];
-    // The file of its peers is enough, also where it is not told of any cluster.
+    // Its peers file is enough, even when the arguments name no cluster.
     for (const told of [line.of("a"), [...ports, ...peersFile, "--bootstrap"], [...ports, ...peersFile]]) {
       const args = ["--node-id", "a", "--data-dir", dataDir, ...ports, ...told];
       expect(await runBroker(args)).toMatchObject({

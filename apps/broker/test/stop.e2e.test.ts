@@ -19,7 +19,7 @@ import { Writer } from "./support/writer.ts";
 
 const timeout = 300_000;
 const pushPath = "/mon.v1.MonitorService/Push";
-/** So long that callers are cut off after the test has given up. */
+/** A drain timeout longer than the test's, so that a stop that waits for it fails the test. */
 const patient = ["--set", "shutdown.drainTimeoutMs=10m"];
 const heldStore = new URL("./support/held-store.ts", import.meta.url).href;
 
@@ -32,7 +32,7 @@ describe("a broker that is asked to stop", { timeout }, () => {
     {
       await using broker = await BrokerProcess.start({ dataDir });
       await new Writer(ledger, startMs).write(broker, 2_000, async () => {
-        // It ends with 70 when `shutdown.drainTimeoutMs` has gone by.
+        // The broker would exit with 70 if `shutdown.drainTimeoutMs` elapsed.
         expect(await broker.stop()).toEqual({ code: 0, signal: null });
       });
       expect(broker.stdout).toContain('"msg":"stopped"');
@@ -40,7 +40,7 @@ describe("a broker that is asked to stop", { timeout }, () => {
     await using broker = await BrokerProcess.start({ dataDir });
     const readings = await readLedger(broker.query, startMs);
     expect(ledger.check(readings)).toEqual({ lost: 0, wrong: 0, duplicates: 0, phantoms: 0 });
-    // Whatever was stored was acknowledged too: no outcome was left behind.
+    // Every stored report was also acknowledged.
     expect(readings).toHaveLength(ledger.acked);
   });
 
@@ -63,7 +63,7 @@ describe("a broker that is asked to stop", { timeout }, () => {
         const request = create(PushRequestSchema, { reports: [report] });
         const bytes = envelope(toBinary(PushRequestSchema, request));
         const answer = await connection.post(pushPath, "application/grpc+proto", bytes);
-        // What was on its way out when the caller heard that the broker goes has never left it.
+        // A stream that crossed the broker's GOAWAY is refused, and was never processed.
         if (answer.resetCode === constants.NGHTTP2_REFUSED_STREAM) return;
         const { outcome } = fromBinary(PushResponseSchema, answer.body.subarray(5));
         if (outcome?.copies !== 2) noteUnstored(outcome);
@@ -159,7 +159,7 @@ describe("a broker that is asked to stop", { timeout }, () => {
     broker.signal("SIGTERM");
     expect(await broker.exited).toEqual({ code: 70, signal: null });
     expect(broker.stdout).not.toContain('"msg":"stopped"');
-    // Cut off without an outcome: nothing was promised.
+    // The call was cut off without an outcome, so nothing was acknowledged.
     expect((await push).code).toBeUndefined();
   });
 
@@ -176,7 +176,7 @@ describe("a broker that is asked to stop", { timeout }, () => {
     const requests = new AsyncQueue<{ sequence: number; reports: ReturnType<typeof reportOf>[] }>();
     const outcomes = broker.monitor.report(requests)[Symbol.asyncIterator]();
     let sequence = 0;
-    // A watch begins somewhat after it was asked for: report until it sees something.
+    // A watch becomes active shortly after it is requested, so report until it delivers something.
     const seen = sighting.then(() => true);
     do {
       const report = reportOf("web-1", Date.now() - ++sequence, [{ name: "up", value: 1 }]);
@@ -201,7 +201,7 @@ async function lastOf(iterator: AsyncIterator<unknown>): Promise<void> {
   while (!(await iterator.next()).done);
 }
 
-/** Resolves when the broker has bytes on their way to its store. */
+/** Resolves when the broker has a write in flight to its store. */
 async function inFlight(broker: BrokerProcess): Promise<void> {
   while ((await broker.admin.status({})).intake!.bytesInFlight === 0n);
 }

@@ -36,7 +36,7 @@ async function fetched(path: string, ca: string): Promise<{ status: number | und
   return { status: response.statusCode, body: await text(response) };
 }
 
-/** A TLS connection, once its handshake is through. */
+/** Opens a TLS connection and waits for its handshake. */
 async function handshake(port: number, options: object): Promise<TLSSocket> {
   const socket = connectTls({ port, host: "127.0.0.1", ca: authority.certificate, ...options });
   await once(socket, "secureConnect");
@@ -238,7 +238,7 @@ describe("certificates of callers and brokers", { timeout }, () => {
     ];
     for (const [wrong, code] of mistakes)
       await expect(enroll({ ...request, ...wrong })).rejects.toMatchObject({ code });
-    // Others may guess at the same address, behind a proxy.
+    // Behind a proxy, other clients may send wrong tokens from the same address.
     for (let i = 0; i < 5; i++)
       await expect(enroll({ ...request, nodeId: "a" })).rejects.toThrow("join token");
     const answers = await Promise.allSettled([enroll(request), enroll(request), enroll(request)]);
@@ -305,7 +305,7 @@ describe("certificates between brokers", { timeout: 2 * timeout }, () => {
     await issue(authority);
     await using a = await start("a", "--bootstrap", "--peer-port", "0");
     await using before = await start("b", "--join", `127.0.0.1:${a.peerPort}`, "--peer-port", "0");
-    /** How a broker judges the other, by its own heartbeats. */
+    /** Returns the health of the other broker, as this one sees it from its own heartbeats. */
     const judged = async ({ admin }: BrokerProcess): Promise<PeerHealth | undefined> => {
       const { members } = await admin.listMembers({ stale: true });
       return members.find(({ health }) => health !== PeerHealth.UNSPECIFIED)?.health;

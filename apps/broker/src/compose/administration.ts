@@ -80,7 +80,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
   };
 }
 
-/** Creates the calls that tell a caller its permissions and this broker's addresses. */
+/** Creates the service that returns a caller's permissions and this broker's addresses. */
 function createCallerAccess(
   { config, tls, peerTls }: Context,
   access: AccessControl,

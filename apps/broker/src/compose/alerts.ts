@@ -13,7 +13,7 @@ interface AlertsDeps extends Core {
   readonly portNames: ReadonlyMap<number, string>;
 }
 
-/** Creates what evaluates rules and sends notifications. */
+/** Creates the alert node, which evaluates rules and sends notifications. */
 export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const { config, cluster, clock, logger, fileOf } = context;
   const { time, health, storage, hosts, queries, metrics, portNames } = deps;
@@ -26,7 +26,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     draining: health.lifecycle.draining,
     logger,
     file: fileOf("alerts.json"),
-    // Every start writes this file, and this one has not done so yet.
+    // Every start writes `clock.json`, but only after this point, so the file exists only if the broker has run before.
     isRestart: existsSync(fileOf("clock.json") ?? ""),
     keepsNames,
     series: () => openSeries(storage.source),
@@ -39,7 +39,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   });
 }
 
-/** The address at which other machines most likely reach this broker's page; undefined until the port is open. */
+/** Returns the URL at which other machines most likely reach this broker's console; undefined until the port is open. */
 function pageUrl(
   { config, hostNames, tls }: Context,
   portNames: AlertsDeps["portNames"],

@@ -4,7 +4,7 @@ import type { CallerServices } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
 
-/** Creates the calls with which operators plan space: the disk, and the bytes that a change of the ring would move. */
+/** Creates the RPCs for capacity planning: free disk space, and an estimate of the bytes that a ring change would move. */
 export function composeCapacity({ config, created, cluster }: Context, time: Time): CallerServices["admin"] {
   const copySize =
     created.ownStore &&

@@ -11,7 +11,7 @@ import type { Core } from "./core.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Queries } from "./queries.ts";
 
-/** The parts that have live keys. */
+/** The parts that have live keys: settings that can change without a restart. */
 interface ConfigurableParts extends Core {
   readonly queries: Queries;
   readonly alerts: AlertNode;
@@ -24,7 +24,7 @@ interface ConfigurationDeps extends Core {
   readonly configurable: () => ConfigurableParts;
 }
 
-/** Creates what follows the configuration file and the cluster's versions, and applies their changes. */
+/** Creates the config node, which watches the configuration file and the cluster's versions, and applies their changes. */
 export function composeConfiguration(context: Context, deps: ConfigurationDeps): ConfigNode {
   const { local, cluster, logger } = context;
   const { time, storage, metrics, configurable } = deps;

@@ -13,42 +13,42 @@ import type { MetricStore } from "@mon/store";
 import type { CreatedStore, Migrations } from "@mon/store-node";
 import { version } from "../version.ts";
 
-/** What a broker is made of; `main.ts` makes these. */
+/** The dependencies of a broker, which `main.ts` creates. */
 export interface BrokerDeps {
-  /** The configuration at the start. */
+  /** The configuration at startup. */
   readonly config: BrokerConfig;
   readonly local: LocalConfig;
   readonly setLogLevel: (level: BrokerConfig["log"]["level"]) => void;
   readonly created: CreatedStore;
-  /** Moves of the store to another one; undefined for a broker in a cluster. */
+  /** Migrates the data to another store. It is undefined for a cluster member. */
   readonly migrations: Migrations | undefined;
   readonly page: Page;
-  /** The certificate of the ports for callers; its content may change. */
+  /** The certificates of the client ports. A reload updates the object in place. */
   readonly tls: TlsFiles | undefined;
-  /** The certificate that other brokers see; as above. */
+  /** The certificates of the peer port. A reload updates the object in place. */
   readonly peerTls: PeerTls | undefined;
-  /** Signs the certificates of brokers that show a join token; undefined where this broker signs none. */
+  /** The CA that signs certificates for brokers that present a join token; undefined if this broker has no CA key. */
   readonly authority: Authority | undefined;
   readonly audit: AuditLog;
-  /** Undefined for a broker that is alone. */
+  /** Undefined for a standalone broker. */
   readonly cluster: ClusterNode | undefined;
-  /** The code that only members run; undefined for a broker that is alone. */
+  /** The lazily loaded module that only cluster members need; undefined for a standalone broker. */
   readonly member: typeof import("@mon/cluster-node/member") | undefined;
-  /** Adds and removes brokers of the cluster; undefined when nothing does. */
+  /** Starts and stops brokers for autoscaling; undefined if no provider is configured. */
   readonly scalingProvider: BrokerProvider | undefined;
   readonly hostNames: readonly string[];
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
-/** What every area of a broker is built from. */
+/** The dependencies and shared state that every `compose` function receives. */
 export interface Context extends BrokerDeps {
   readonly identity: BrokerIdentity;
   /** The current configuration, in which live keys change while the broker runs. */
   readonly inForce: { config: BrokerConfig };
-  /** The store. During a migration it stands for both the source and the target. */
+  /** The store. During a migration it wraps both the source and the target. */
   readonly store: MetricStore;
-  /** The tokens that were made while the broker was in no cluster. */
+  /** The tokens that were created while the broker was standalone. */
   readonly standaloneTokens: StandaloneTokens;
   /** Returns the path of a file in the data directory, or undefined for a broker that stores in memory. */
   readonly fileOf: (name: string) => string | undefined;

@@ -7,7 +7,7 @@ import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Queries } from "./queries.ts";
 
-/** What deletes samples: from this broker's store, or on all members of its cluster. */
+/** The API that deletes samples from this broker's store, or from all members of its cluster. */
 export interface Deletes {
   /** Undefined for a standalone broker. */
   readonly ofCluster: ClusterDeletes | undefined;

@@ -23,7 +23,7 @@ export interface Health {
   readonly availability: BrokerAvailability;
   readonly refusedNames: RefusedNames;
   readonly collisions: Collisions;
-  /** Says why no report may be acknowledged now, if that is so. */
+  /** Returns the reason why the broker must not acknowledge reports now, or undefined if it may. */
   readonly refusal: () => string | undefined;
   readonly certificates: () => ReturnType<typeof certificateFactsOf>;
 }
@@ -43,7 +43,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const { now, monotonicNow } = time.knownClock;
   const refusal = (): string | undefined => (cluster === undefined ? clockProblem() : cluster.refusal);
   const accessProblem = (): string | undefined =>
-    cluster?.knowsTokens === false ? "this broker does not know yet who may call it" : undefined;
+    cluster?.knowsTokens === false ? "this broker has not loaded the cluster's tokens yet" : undefined;
   const certificates: Health["certificates"] = () => certificateFactsOf({ callers: tls, peers: peerTls });
   const refusedNames = new RefusedNames(monotonicNow);
   const collisions = new Collisions(monotonicNow);

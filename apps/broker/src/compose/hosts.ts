@@ -6,7 +6,7 @@ import type { Ingestion } from "./ingestion.ts";
 import type { Storage } from "./storage.ts";
 import type { Time } from "./time.ts";
 
-/** What watches the hosts. */
+/** The parts that track the health of hosts. */
 export interface Hosts {
   readonly node: HostNode;
   /** Receives the heartbeats of agents. */

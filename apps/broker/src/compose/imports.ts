@@ -9,7 +9,7 @@ import { Kind } from "@mon/store";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 
-/** The ways in which history arrives: VictoriaMetrics's import API, and the service that `monctl import` calls. */
+/** The APIs that import historical data: VictoriaMetrics's import API, and the service that `monctl import` calls. */
 export interface Imports {
   readonly routes: Routes;
   readonly service: ReturnType<typeof createImportService>;
@@ -17,9 +17,9 @@ export interface Imports {
   readonly activity: ProtocolActivity;
 }
 
-/** The largest JSON line, and the largest message of the service. */
+/** Maximum size of a JSON line, and of a message of the import service. */
 const inputBytesMax = 33_554_432;
-/** The most objects that such a message may be decoded into. */
+/** Maximum number of objects that one message of the import service may decode into. */
 const elementsMax = 500_000;
 
 export function composeImports({ inForce }: Context, { time, health, storage, ingestion }: Core): Imports {
@@ -48,7 +48,7 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
         bytesMax: inputBytesMax,
         elementsMax: () => elementsMax,
         numbersPerElement: 1,
-        // Imports have a budget of their own, so that they never take the room of live reports.
+        // Imports have their own byte budget, so that they cannot starve live reports.
         budget: new ByteBudget(bufferBytesMax),
         refused: (error) =>
           activity.rejected(error.code === Code.Unavailable ? "unavailable" : "malformed", 1),

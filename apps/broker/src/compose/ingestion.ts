@@ -8,12 +8,12 @@ import type { Health } from "./health.ts";
 import type { Storage } from "./storage.ts";
 import type { Time } from "./time.ts";
 
-/** What validates and batches the reports of all protocols, and records their metadata. */
+/** The parts that validate and batch the reports of all protocols, and record their metadata. */
 export interface Ingestion {
   readonly intake: Intake;
-  /** The same intake with the rules of Prometheus and OpenTelemetry. */
+  /** A view of the intake with the validation rules of Prometheus and OpenTelemetry. */
   readonly foreign: ProtocolIntake;
-  /** The same for imported history. */
+  /** A view of the intake for imported historical data. */
   readonly history: ProtocolIntake;
   /** Limits the bytes in flight from callers. */
   readonly budget: ByteBudget;
@@ -52,7 +52,7 @@ export function composeIngestion(
       judge: time.clockCheck.judgeOf(undefined),
       received: (fragments) => {
         hosts().watch.received(fragments);
-        // Other members may store these, and the sender's operator may ask this one.
+        // Look for collisions here too: other members may store these fragments, but the sender's operator may check this broker.
         if (cluster !== undefined) collisions.inspect(fragments);
       },
       receivedHistory: (fragments) => hosts().watch.receivedHistory(fragments),

@@ -17,9 +17,9 @@ export interface Protocols {
   readonly countRefusedName: (path: string) => void;
 }
 
-/** The largest remote write or OTLP request after decompression. Senders such as vmagent retry a larger one for ever. */
+/** Maximum decompressed size of a remote write or OTLP request. Senders such as vmagent retry a larger one indefinitely. */
 const writeBytesMax = 33_554_432;
-/** The most objects that such a request may be decoded into. */
+/** Maximum number of objects that an OTLP request may decode into. */
 const writeElementsMax = 1_000_000;
 
 export function composeProtocols(context: Context, core: Core): Protocols {

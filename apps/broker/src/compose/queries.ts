@@ -17,7 +17,7 @@ import {
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 
-/** The ways to read: mon's own queries, PromQL, and Prometheus remote read. They share one concurrency limit. */
+/** The read APIs: mon's own queries, PromQL, and Prometheus remote read. They share one concurrency limit. */
 export interface Queries {
   readonly deps: QueryDeps & ExportDeps;
   readonly results: ResultCache;
@@ -26,12 +26,12 @@ export interface Queries {
   readonly sharedWatches: SharedWatches | undefined;
   readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export" | "usage" | "changes">;
   readonly routes: Routes;
-  /** The method with which an import is checked. */
+  /** The RPC that counts stored samples, which `monctl import` uses to verify an import. */
   readonly countSamples: ReturnType<typeof createCountSamples>;
   configure(config: BrokerConfig): void;
 }
 
-/** Exports that run at a time. Each holds some tens of megabytes. */
+/** Maximum number of concurrent exports. Each one holds tens of megabytes. */
 const exportsMax = 4;
 
 export function composeQueries(context: Context, { time, health, storage, ingestion, hosts }: Core): Queries {

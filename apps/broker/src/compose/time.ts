@@ -6,9 +6,12 @@ import type { Context } from "./context.ts";
 export interface Time {
   readonly clockCheck: ClockCheck;
   readonly clockWatch: ClockWatch;
-  /** The time that the other members confirm, or the time since the last start does. Ages are counted from it. */
+  /**
+   * The clock from which the age of data is computed. In a cluster it is corrected by the skew against the other members.
+   * Otherwise it is checked against the time that has elapsed since startup.
+   */
   readonly knownClock: Required<Clock>;
-  /** Says how far the system clock is from that of the other members or of the store, if it is too far. */
+  /** Describes the offset of the system clock from the other members or the store, if that offset is too large. */
   readonly clockProblem: () => string | undefined;
 }
 
@@ -25,7 +28,7 @@ export function composeTime(context: Context, storeClockProblem: () => string | 
     clockCheck,
     clockWatch: new ClockWatch({ check: clockCheck, file: fileOf("clock.json"), logger }),
     knownClock: {
-      // The skew has half milliseconds, and timestamps are integers.
+      // The skew can be fractional, but timestamps must be integers.
       now: () =>
         cluster?.skewMs === undefined ? clockCheck.ageClockMs : Math.round(clock.now() - cluster.skewMs),
       monotonicNow,

@@ -4,21 +4,21 @@ import { type BrokerConfig, ConfigError } from "@mon/config";
 import type { BrokerProvider } from "@mon/hostmgr/scaling";
 import { WebhookProvider } from "@mon/hostmgr-node";
 
-/** What a provider may need of this broker. */
+/** The parts of this broker that a scaling provider may need. */
 export interface ProviderSource {
   readonly config: BrokerConfig;
   readonly cluster: ClusterNode;
-  /** Undefined where this broker signs no certificates. */
+  /** Undefined if this broker has no CA key. */
   readonly authority: Authority | undefined;
 }
 
-/** Where an operator's own service may be: anywhere but where no service is. */
+/** The operator's scaling webhook may be at any address that the webhook client does not always forbid. */
 const anywhere = ["0.0.0.0/0", "::/0"];
 
 /**
- * What adds and removes brokers, by `scaling.provider`; undefined when people do.
+ * Creates the provider that `scaling.provider` names, which starts and stops brokers. Returns undefined if scaling is manual.
  *
- * @throws {ConfigError} where it cannot work: processes elsewhere than on Linux, pods without Kubernetes
+ * @throws {ConfigError} if the provider cannot work here: `process` needs Linux, and `kubernetes` needs a kubeconfig
  */
 export async function createProvider(from: ProviderSource): Promise<BrokerProvider | undefined> {
   try {
@@ -32,7 +32,7 @@ export async function createProvider(from: ProviderSource): Promise<BrokerProvid
   }
 }
 
-/** The configuration has what the others need. */
+/** Validation of the configuration guarantees that the keys which `webhook` and `kubernetes` need are set. */
 async function providerBy({
   config,
   cluster,
@@ -53,7 +53,7 @@ async function providerBy({
     case "webhook":
       return new WebhookProvider({ url: webhook.url!, secret: webhook.secret!, ranges: anywhere });
     case "kubernetes":
-      // Kubernetes' client takes half a second to load, and 80 MB: only clusters that use it load it.
+      // The Kubernetes client takes half a second and 80 MB to load, so it is imported on demand.
       return (await import("./pods.ts")).podsOf(kubernetes.statefulSet!);
     default:
       return provider satisfies never;

@@ -13,7 +13,7 @@ import { TimestampSchema } from "@bufbuild/protobuf/wkt";
 /** Gives an integer from 0 to `limit` − 1. */
 export type Below = (limit: number) => number;
 
-/** Numbers that follow from a seed: Numerical Recipes' linear congruential generator. */
+/** Creates a seeded random generator: the linear congruential generator of Numerical Recipes. */
 export function randomFrom(seed: number): Below {
   let state = seed >>> 0;
   return (limit) => {
@@ -23,13 +23,13 @@ export function randomFrom(seed: number): Below {
 }
 
 /**
- * Texts that are no host, address or path, also when some bytes change: a broker calls the hosts that it is told of. What is
- * left behind a text that got shorter is no field. Names of metrics and labels may be right.
+ * Strings that cannot be a host, address or path even when some bytes are mutated, because a broker connects to hosts that
+ * messages name. If a length prefix shrinks, the leftover bytes are not a valid field. Metric and label names may be valid.
  */
 const texts = ["", "<<<<<<<<", "\u{1f525}<<<<<<<<", "<".repeat(200)] as const;
 const names = [...texts, "__name__", "temperature"] as const;
 
-/** A message with any fields, valid but for its texts. */
+/** Returns a message with random fields, valid except for its strings. */
 function anyMessage(desc: DescMessage, below: Below, depth = 0): Message {
   if (desc.typeName === TimestampSchema.typeName)
     return create(TimestampSchema, { seconds: BigInt(below(2 ** 32)), nanos: below(1e9) });
@@ -92,11 +92,11 @@ export function anyBytes(desc: DescMessage, isJson: boolean, below: Below): Buff
   return bytes;
 }
 
-/** A list or map of a message, or of one in it, that is as long as a message may be. */
+/** Generates messages in which one list or map, possibly nested, fills the whole message. */
 export interface Flood {
-  /** The path to it. */
+  /** The path of the list or map field. */
   readonly path: string;
-  /** @returns a message of about so many bytes */
+  /** @returns a message of about `size` bytes */
   binary(size: number): Uint8Array;
   json(size: number): Uint8Array;
 }
@@ -118,7 +118,7 @@ function floodOf(field: DescField): Flood {
   return {
     path: name,
     binary(size) {
-      // Zeros are numbers; tag and length 0 are an empty message or text.
+      // In a packed list each zero byte is a number. Otherwise a tag with length 0 is an empty message or string.
       if (isPacked)
         return new BinaryWriter().tag(number, WireType.LengthDelimited).bytes(new Uint8Array(size)).finish();
       const element = new BinaryWriter().tag(number, WireType.LengthDelimited).uint32(0).finish();
@@ -138,7 +138,7 @@ function isPackable({ message, scalar }: DescField): boolean {
   return message === undefined && scalar !== ScalarType.STRING && scalar !== ScalarType.BYTES;
 }
 
-/** A flood in a message that a field holds. */
+/** Wraps a flood of a nested message in the field that holds it. */
 function within({ name, jsonName, number, fieldKind }: DescField, { path, binary, json }: Flood): Flood {
   const [open, close] = fieldKind === "list" ? ["[", "]"] : fieldKind === "map" ? ['{"":', "}"] : ["", ""];
   return {

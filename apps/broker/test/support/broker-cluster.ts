@@ -8,7 +8,7 @@ import { waiting } from "../../../../tools/harness/waiting.ts";
 /** How the processes of a cluster are started. */
 export type ClusterProcessOptions = Pick<BrokerProcessOptions, "env" | "preload">;
 
-/** Brokers that are a cluster, in processes of their own; each with a LevelDB of its own. */
+/** A cluster of broker processes, each with its own embedded store. */
 export class BrokerCluster implements AsyncDisposable {
   readonly brokers = new Map<string, BrokerProcess>();
   /** By node id, the sources that a broker runs from its next start on; see {@link BrokerProcessOptions.sources}. */
@@ -25,7 +25,7 @@ export class BrokerCluster implements AsyncDisposable {
 
   /**
    * @param ids - brokers to begin with; the first forms the cluster, the others join it at once
-   * @param args - of each
+   * @param args - arguments for every broker
    */
   static async start(
     ids: readonly string[],
@@ -48,7 +48,7 @@ export class BrokerCluster implements AsyncDisposable {
     return this.brokers.get(nodeId)!;
   }
 
-  /** Starts a broker that joins those that are there, or forms the cluster. @param args - its own, besides those of all */
+  /** Starts a broker that joins the cluster, or forms it. @param args - added to the arguments of every broker */
   async add(nodeId: string, args: readonly string[] = []): Promise<BrokerProcess> {
     const [seed] = this.brokers.values();
     const begin = seed === undefined ? ["--bootstrap"] : ["--join", `127.0.0.1:${seed.peerPort}`];
@@ -60,7 +60,7 @@ export class BrokerCluster implements AsyncDisposable {
     return await this.startWith(nodeId, ["--peer-port", `${this.broker(nodeId).peerPort}`]);
   }
 
-  /** Starts a broker over what it has, if anything, told what to do by these arguments alone. */
+  /** Starts a broker on its existing data directory, if any, without adding `--join` or `--bootstrap`. */
   async startWith(nodeId: string, args: readonly string[]): Promise<BrokerProcess> {
     const dataDir = join(this.#temp.path, nodeId);
     const started = await BrokerProcess.start({
@@ -73,7 +73,7 @@ export class BrokerCluster implements AsyncDisposable {
     return started;
   }
 
-  /** Resolves when exactly these have a share of the ring, by what each of them knows, and no change is pending. */
+  /** Resolves when each of these brokers sees exactly these members in the ring, with no change pending. */
   async settled(ids: readonly string[]): Promise<void> {
     await vi.waitFor(async () => {
       for (const nodeId of ids) {
@@ -85,8 +85,8 @@ export class BrokerCluster implements AsyncDisposable {
   }
 
   /**
-   * Resolves when no broker has data left that it owned only under an earlier ring, by what one of them knows. Until then that
-   * broker may have the only copy, so that answers without it are partial.
+   * Resolves when, according to broker `asked`, no broker still has data that it owned only under an earlier ring. Until then such
+   * a broker may have the only copy, so responses without it are partial.
    */
   async cleared(asked: string): Promise<void> {
     await vi.waitFor(async () => {
@@ -95,7 +95,7 @@ export class BrokerCluster implements AsyncDisposable {
     }, waiting);
   }
 
-  /** What a member is, by what another knows. */
+  /** Returns a member as broker `asked` sees it. */
   async memberOf(nodeId: string, asked: string): Promise<ClusterMember | undefined> {
     const { members } = await this.broker(asked).admin.listMembers({ stale: true });
     return members.find(({ facts }) => facts?.nodeId === nodeId);

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 
 /**
- * Preloaded into a broker: its wall clock is off by as many milliseconds as the file says that `CLOCK_FILE` names, as if an operator
- * had set the clock. Old data is removed at once after the start, and not ten seconds later.
+ * Preloaded into a broker: offsets its wall clock by the milliseconds in the file `CLOCK_FILE`, as if an operator had set the
+ * clock. It also makes the broker remove expired data right after startup instead of ten seconds later.
  */
 const now = Date.now;
 Date.now = () => now() + Number(readFileSync(process.env.CLOCK_FILE!, "utf8"));

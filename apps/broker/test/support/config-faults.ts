@@ -5,8 +5,8 @@ import { LocalConfig } from "@mon/config-node";
 import { Intake } from "@mon/intake";
 
 /**
- * Loaded before a broker, it has the fault that the file `fault` in its data directory names, once: `fail` halfway through applying a
- * version, or a death while `validating`, `before commit`, `after commit`, `applying` or `before ringChanged`.
+ * Preloaded into a broker: injects, once, the fault named in the file `fault` in its data directory. `fail` throws halfway through
+ * applying a version. `validating`, `before commit`, `after commit`, `applying` and `before ringChanged` kill the process there.
  */
 const file = join(process.argv[process.argv.indexOf("--data-dir") + 1]!, "fault");
 

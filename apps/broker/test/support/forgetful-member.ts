@@ -1,6 +1,6 @@
 import { AlertsFsm } from "@mon/alerts/agreed";
 
-/** Preloaded into a broker: its state machine of alerts has a bug, and leaves out the first command that it is to apply. */
+/** Preloaded into a broker: makes its alerts state machine skip the first command, so that its state diverges. */
 const { apply } = AlertsFsm.prototype;
 
 AlertsFsm.prototype.apply = (entries) => {

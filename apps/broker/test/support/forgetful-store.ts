@@ -2,8 +2,8 @@ import { LevelStore } from "@mon/level-store";
 import type { Fragment, WriteFate } from "@mon/store";
 
 /**
- * Loaded before a broker, it breaks the broker's promise: one fragment in a thousand is acknowledged and never written.
- * A test that does not notice proves nothing.
+ * Preloaded into a broker: one fragment in a thousand is acknowledged but never written. It verifies that the durability test
+ * detects lost data.
  */
 const write = LevelStore.prototype.write;
 let fragmentsSeen = 0;

@@ -1,6 +1,6 @@
 import { LevelStore } from "@mon/level-store";
 
-/** Loaded before a broker, it holds all that is to be written until the broker gets a SIGUSR2. */
+/** Preloaded into a broker: blocks all writes to its store until the broker receives SIGUSR2. */
 const { promise: released, resolve: release } = Promise.withResolvers<void>();
 process.once("SIGUSR2", () => release());
 const write = LevelStore.prototype.write;

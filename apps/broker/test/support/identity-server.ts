@@ -29,7 +29,7 @@ export class LoopbackServer implements AsyncDisposable {
   }
 }
 
-/** Answers as an agent does that is asked who it is. */
+/** Returns a handler that responds like an agent's identity server. */
 export function agentOf(hostId: string, said: object = {}): RequestListener {
   const identity = { agent: "mon-agent", version: "0.1.0", clusterId: "", protocol: { min: 1, max: 1 } };
   return (_request, response) => response.end(JSON.stringify({ ...identity, hostId, ...said }));

@@ -5,7 +5,7 @@ export interface Reading {
   readonly value: number;
 }
 
-/** How what was read compares with what was sent. All 0 when every promise was kept. */
+/** The differences between what was read and what was sent. All counts are 0 if the broker kept its guarantees. */
 export interface LedgerCheck {
   /** Acknowledged and not read. */
   readonly lost: number;
@@ -17,7 +17,7 @@ export interface LedgerCheck {
   readonly phantoms: number;
 }
 
-/** A writer's own account of what it sent and what was acknowledged, kept apart from the broker. */
+/** Records what a writer sent and what was acknowledged, independently of the broker. */
 export class Ledger {
   readonly #sent = new Set<string>();
   readonly #acked = new Set<string>();
@@ -30,7 +30,7 @@ export class Ledger {
     return this.#sent.size;
   }
 
-  /** The value that a host has at an instant: any program can tell whether a reading is right. */
+  /** Derives a sample's value from its host and timestamp, so that any process can verify a reading. */
   static value(hostId: string, timestampMs: number): number {
     let hash = 0;
     for (const character of `${hostId}:${timestampMs}`) hash = (hash * 31 + character.charCodeAt(0)) | 0;

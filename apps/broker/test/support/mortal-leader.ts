@@ -4,12 +4,12 @@ import type { ScalingCommand } from "@mon/hostmgr/scaling";
 import type { CallOptions } from "@mon/raft";
 
 /**
- * Loaded before brokers, it kills the one that leads at the moment that is written in the file `DEATH_FILE`: `before left`, when all
- * is done for an action to come to that state and it is not known yet, or `after left`, when all know it and nothing more is done. Once:
- * the file is gone then.
+ * Preloaded into brokers: kills the leader at the point named in the file `DEATH_FILE`, and deletes the file so that it happens
+ * once. `before left` means that a scaling action has done the work for the state `left` but has not committed it. `after left`
+ * means that the state is committed and nothing further has been done.
  */
 const file = process.env.DEATH_FILE!;
-/** The number of the part in the log, which never changes. */
+/** The fixed number of the scaling state machine in the Raft log. */
 const scalingNumber = 2;
 const part = ClusterNode.prototype.part;
 

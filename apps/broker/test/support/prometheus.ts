@@ -11,7 +11,7 @@ export interface Answer {
   readonly data: { readonly result: readonly { metric: object; values: readonly [number, string][] }[] };
 }
 
-/** Asks a server a query in PromQL. */
+/** Sends an instant PromQL query to a server. */
 export async function ask(url: string, query: string, atSeconds: number): Promise<Answer> {
   const response = await fetch(
     `${url}/api/v1/query?${new URLSearchParams({ query, time: String(atSeconds) })}`,

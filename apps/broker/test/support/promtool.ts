@@ -4,7 +4,7 @@ import { text } from "node:stream/consumers";
 
 const program = resolve(import.meta.dirname, "../../../../tools/harness/promtool.mjs");
 
-/** What promtool has to say against its input, a line each. */
+/** Runs promtool on the input, and returns its warnings, one per line. */
 export async function promtoolWarnings(args: readonly string[], input: string): Promise<string[]> {
   const child = spawn(process.execPath, [program, ...args], { stdio: ["pipe", "ignore", "pipe"] });
   child.stdin.end(input);

@@ -1,7 +1,7 @@
 import dns from "node:dns/promises";
 import { syncBuiltinESMExports } from "node:module";
 
-/** Preloaded into a broker: `rebinding.test` is 127.9.0.1 the first time, and 127.0.0.1 from then on. */
+/** Preloaded into a broker: `rebinding.test` resolves to 127.9.0.1 the first time, and to 127.0.0.1 from then on. */
 const lookup = dns.lookup;
 let lookups = 0;
 dns.lookup = (async (name: string, options: object) => {

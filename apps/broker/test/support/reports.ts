@@ -41,7 +41,7 @@ export interface AnsweredSeries {
   readonly points: readonly (readonly [timestampMs: number, value: number])[];
 }
 
-/** Asks for a range and joins the answer. */
+/** Runs a range query and joins the messages of its response. */
 export async function queryRange(
   client: Client<typeof QueryService>,
   request: MessageInitShape<typeof QueryRangeRequestSchema>,

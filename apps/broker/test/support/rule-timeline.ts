@@ -8,7 +8,7 @@ const settings = { externalLabels: Labels.empty, externalUrl: "" };
 const groups = Object.values(starterRules).flatMap((text) => parseRuleFile(text).groups);
 
 /**
- * Evaluates the starter rules on the series of real processes, in virtual time: a rule waits for minutes, and a test does not.
+ * Evaluates the starter rules on the series of real processes. It uses virtual time, because rules take minutes to fire.
  */
 export class RuleTimeline {
   readonly #read: () => Promise<readonly ExposedValue[]>;
@@ -26,7 +26,7 @@ export class RuleTimeline {
   }
 
   /**
-   * Runs `cause` once, and lets its effect last: in each step counters rise as much as they did, and gauges keep their values.
+   * Runs `cause` once, then extrapolates: in each step, counters rise as much as they did during it, and gauges keep their values.
    *
    * @returns the names of the alerts that have begun to fire, sorted
    */

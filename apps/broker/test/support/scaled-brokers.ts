@@ -8,13 +8,13 @@ import type { BrokerProcess } from "../../../../tools/harness/broker-process.ts"
 import type { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
 
-/** Settings of a cluster that scales at once, by connections of agents alone. */
+/** Settings of a cluster that scales immediately, and only on the number of agent connections. */
 export const scalesAtOnce = {
   everyMs: "250ms",
   pollMs: "250ms",
   maxBrokers: 4,
   targetConnections: 4,
-  // A machine that is busy with other tests says nothing of these brokers.
+  // Latency and CPU must not trigger scaling, because other tests load the machine.
   ackP95Ms: "10m",
   targetCpuPercent: 100,
   warmUpMs: 0,
@@ -35,23 +35,23 @@ export class ScaledBrokers implements AsyncDisposable {
     this.directory = join(temp.path, "scaled");
   }
 
-  /** Flags of the brokers that are there before. */
+  /** The flags for the brokers that the test starts itself. */
   get flags(): string[] {
     return scalingFlags({ "process.directory": this.directory, ...scalesAtOnce });
   }
 
-  /** What they have logged, for who looks into a failure. */
+  /** Returns the log of a started broker, for diagnosing a failure. */
   log(nodeId: string): Promise<string> {
     return readFile(join(this.directory, nodeId, "log"), "utf8");
   }
 
-  /** They outlive the broker that started them. */
+  /** Stops the brokers, which would otherwise outlive the broker that started them. */
   async [Symbol.asyncDispose](): Promise<void> {
     const stateFolder = join(this.directory, "processes");
     const provider = new ProcessProvider({ command: ["false"], stateFolder, killAfterMs: 0 });
     const { signal } = new AbortController();
     for (const nodeId of await provider.list({ signal })) {
-      // The second time it is killed.
+      // The second call kills the process.
       await provider.delete({ nodeId, key: "" }, { signal });
       await provider.delete({ nodeId, key: "" }, { signal });
     }
@@ -61,13 +61,13 @@ export class ScaledBrokers implements AsyncDisposable {
 export const scalingOf = (broker: BrokerProcess): Client<typeof ScalingService> =>
   createClient(ScalingService, broker.transport);
 
-/** Who has a share, by what a broker knows; none while the ring changes. */
+/** Returns the members of the ring as a broker sees it, or none while the ring is changing. */
 export async function ringOf(broker: BrokerProcess): Promise<string[]> {
   const { ring, pending } = await broker.admin.getRing({ stale: true });
   return pending === undefined ? ring!.members.map(({ nodeId }) => nodeId) : [];
 }
 
-/** Resolves when so many brokers have a share, nothing is under way, and no process is left over. */
+/** Resolves when the ring has that many brokers, no scaling action is in progress, and no process is left over. */
 export async function settled(broker: BrokerProcess, brokers: number): Promise<void> {
   const scaling = scalingOf(broker);
   await vi.waitFor(

@@ -6,10 +6,10 @@ import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 
 const run = promisify(execFile);
 
-/** Whether file systems can be mounted: it takes root. */
+/** Whether file systems can be mounted, which requires root. */
 export const hasSmallDisks: boolean = process.getuid?.() === 0 && process.platform === "linux";
 
-/** A file system of its own with little room, gone when disposed. */
+/** A small file system that is unmounted when disposed. */
 export class SmallDisk implements AsyncDisposable {
   readonly #temp: TempDirectory;
 
@@ -27,11 +27,11 @@ export class SmallDisk implements AsyncDisposable {
     return this.#temp.path;
   }
 
-  /** Takes all the room that is left. */
+  /** Uses up all free space. */
   async fill(): Promise<void> {
     const ballast = await open(this.#ballast, "a");
     try {
-      // What is written last is a page, so that not a page remains.
+      // Finish with writes of one page, so that no free page remains.
       for (const bytes of [1_048_576, 4_096]) {
         try {
           for (;;) await ballast.write(new Uint8Array(bytes));
@@ -44,7 +44,7 @@ export class SmallDisk implements AsyncDisposable {
     }
   }
 
-  /** Gives back what {@link fill} took. */
+  /** Frees the space that {@link fill} used. */
   async free(): Promise<void> {
     await rm(this.#ballast);
   }

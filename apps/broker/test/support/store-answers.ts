@@ -1,6 +1,6 @@
 import { type MetricStore, seriesKey } from "@mon/store";
 
-/** All that a store answers of its hosts, values as bits, so that two stores can be compared. */
+/** Returns everything that a store has for its hosts, with values as bits, so that two stores can be compared. */
 export async function answersOf(store: MetricStore): Promise<unknown> {
   const hosts = await store.hosts({ limit: 10_000 });
   const points: Record<string, string[]> = {};

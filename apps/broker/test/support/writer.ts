@@ -11,23 +11,23 @@ const batchReports = 50;
 const windowBatches = 8;
 const hosts = ["web-1", "web-2", "db.eu-1", "cache_9"];
 
-/** Reports of a batch, by host and instant. */
+/** The reports of a batch, each identified by host and timestamp. */
 type Batch = readonly { readonly hostId: string; readonly timestampMs: number }[];
 
-/** What a round was like. */
+/** The counts of one round of writing. */
 export interface Round {
   /** Reports acknowledged in this round. */
   readonly acked: number;
-  /** Batches that were under way when the stream ended. */
+  /** Batches that were in flight when the stream ended. */
   readonly unanswered: number;
 }
 
-/** Streams numbered reports of several hosts, and keeps its own account of them. */
+/** Streams numbered reports of several hosts, and records them in a ledger. */
 export class Writer {
   readonly #ledger: Ledger;
   readonly #startMs: number;
   #reports = 0;
-  /** What had no outcome when its broker died; sent again to the next one, as an agent does. */
+  /** Batches that had no outcome when their broker died. They are resent to the next broker, as an agent would do. */
   #unanswered: Batch[] = [];
 
   constructor(ledger: Ledger, startMs: number) {
@@ -36,8 +36,8 @@ export class Writer {
   }
 
   /**
-   * Writes with a full window until the stream ends. Once so many reports are acknowledged, `end` is called, with
-   * batches under way.
+   * Writes with a full window until the stream ends. Once `ackedTarget` reports are acknowledged, it calls `end` while batches are
+   * still in flight.
    */
   async write(broker: BrokerProcess, ackedTarget: number, end: () => Promise<unknown>): Promise<Round> {
     const client = createClient(MonitorService, createGrpcTransport({ baseUrl: broker.grpcUrl }));
@@ -67,7 +67,7 @@ export class Writer {
         if (ending === undefined && this.#ledger.acked - ackedBefore >= ackedTarget) ending = end();
       }
     } catch (error) {
-      // The stream of a broker that dies ends in an error; which one depends on where it was.
+      // When a broker dies, its stream ends with an error whose code depends on the timing.
       if (!(error instanceof ConnectError)) throw error;
     }
     queue.end();
