@@ -125,7 +125,8 @@ const en = {
   } as Record<ScalingPause, string>,
   action: (nodeId: string, isRemoval: boolean, state: string, duration: string): string =>
     `${nodeId} is being ${isRemoval ? "removed" : "added"}: ${state} for ${duration}.`,
-  orphan: (nodeId: string): string => `${nodeId} runs and is no member: it is starting, or was left behind.`,
+  orphan: (nodeId: string): string =>
+    `${nodeId} is running but is not a member: it is starting, or was left behind.`,
   providerSilent: "The provider that adds and removes brokers does not respond",
   decisions: "Decisions about the number of brokers",
   noDecisions: "Nothing was decided yet.",
