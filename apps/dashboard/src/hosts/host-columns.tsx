@@ -110,7 +110,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
     },
     {
       id: "reason",
-      title: `${t.reason} / ${t.labels}`,
+      title: t.details,
       shownFrom: "desktop",
       cell: either((host) => details(host, context)),
     },
@@ -118,8 +118,8 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       id: "since",
       title: t.since,
       sorts: "descending",
-      width: "112px",
-      shownFrom: "desktop",
+      width: "104px",
+      shownFrom: "wide",
       cell: either(({ sinceMs }) => <span class="muted">{format.dateTime(sinceMs)}</span>),
     },
     ...RESOURCES.map(
@@ -128,7 +128,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
         title: t.resources[resource],
         sorts: "descending",
         isNumeric: resource === "load",
-        width: resource === "load" ? "68px" : "clamp(104px, 10vw, 150px)",
+        width: resource === "load" ? "68px" : "clamp(104px, 8.5vw, 150px)",
         ...(resource !== narrowResource && { shownFrom: "tablet" }),
         cell: either(
           (host) => hostFigure(host, resource, context),
@@ -141,8 +141,8 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       title: t.lastSeen,
       sorts: "ascending",
       isNumeric: true,
-      width: "128px",
-      shownFrom: "desktop",
+      width: "120px",
+      shownFrom: "wide",
       cell: either(({ key }) => {
         const atMs = usage?.byHost.get(key)?.lastSeenMs;
         return atMs ? (

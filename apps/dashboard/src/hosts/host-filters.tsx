@@ -5,9 +5,9 @@ import { useRoute } from "../shell/router.ts";
 import { Status } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { SelectField, TextField } from "../ui/fields.tsx";
-import { type Fleet, STATES, toneOf } from "./fleet.ts";
+import { type Fleet, RESOURCES, STATES, toneOf } from "./fleet.ts";
 import { GroupSelect } from "./group-select.tsx";
-import { type HostFilter, SOURCES, type Source } from "./host-selection.ts";
+import { type HostFilter, SOURCES, type Source, sortFrom } from "./host-selection.ts";
 import { messages } from "./messages.ts";
 
 /** The search, the filters and the grouping of the list, all of which are kept in the URL. */
@@ -26,6 +26,11 @@ export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilte
     value,
     label: value === "" ? t.anySource : t.sources[value],
   }));
+  const sortOptions = [
+    { value: "state", label: t.sortedBy(t.state) },
+    { value: "host", label: t.sortedBy(t.host) },
+    ...RESOURCES.map((value) => ({ value, label: t.sortedBy(t.resources[value]) })),
+  ];
   return (
     <div class="hosts-filters">
       <TextField
@@ -67,6 +72,15 @@ export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilte
           onValue={(value) => setParams({ source: value })}
         />
       )}
+      <div class="hosts-sort">
+        <SelectField
+          label={t.sortBy}
+          isLabelHidden
+          value={sortFrom(params.get("sort")).column}
+          options={sortOptions}
+          onValue={(sort) => setParams({ sort })}
+        />
+      </div>
       <GroupSelect
         fleet={fleet}
         label={params.get("group") ?? ""}

@@ -1,7 +1,7 @@
 import { FleetService, type LatestValue, QueryService, type RejectionGroup } from "@mon/proto";
 import type { VNode } from "preact";
 import { useRpc } from "../api/use-rpc.ts";
-import { useMessages } from "../i18n/language.ts";
+import { useLanguage, useMessages } from "../i18n/language.ts";
 import { unitOfMetric } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { adviceFor } from "../intake/rejection.ts";
@@ -18,6 +18,7 @@ import { messages } from "./messages.ts";
 export function HostRejections({ hostId }: { hostId: string }): VNode {
   const t = useMessages(messages);
   const format = useFormat();
+  const language = useLanguage();
   const query = useRpc(FleetService.method.listRejections, { hostId });
   const columns: Column<RejectionGroup>[] = [
     { id: "metric", title: t.metric, isRowHeader: true, cell: ({ name }) => name || t.otherMetrics },
@@ -26,9 +27,9 @@ export function HostRejections({ hostId }: { hostId: string }): VNode {
       title: t.reason,
       cell: ({ reason, message }) => (
         <>
-          {adviceFor(reason).title}
+          {adviceFor(reason, language).title}
           <small class="hosts-note">{message}</small>
-          <small class="hosts-note">{adviceFor(reason).remedy}</small>
+          <small class="hosts-note">{adviceFor(reason, language).remedy}</small>
         </>
       ),
     },
@@ -90,13 +91,14 @@ export function HostMetrics({ hostId }: { hostId: string }): VNode {
       title: t.series,
       isNumeric: true,
       width: "72px",
+      shownFrom: "tablet",
       cell: ([, values]) => format.count(values.length),
     },
     {
       id: "value",
       title: t.lastValue,
       isNumeric: true,
-      width: "clamp(96px, 20vw, 220px)",
+      width: "clamp(150px, 20vw, 220px)",
       cell: ([name, values]) => {
         const numbers = values
           .map(({ sample }) => sample!.value)

@@ -15,8 +15,8 @@ export interface Column<Row> {
   readonly sorts?: "ascending" | "descending";
   /** A CSS width. */
   readonly width?: string;
-  /** Hides the column in windows narrower than 640 px (`tablet`) or 1024 px (`desktop`). */
-  readonly shownFrom?: "tablet" | "desktop";
+  /** Hides the column in windows narrower than 640 px (`tablet`), 1024 px (`desktop`) or 1360 px (`wide`). */
+  readonly shownFrom?: "tablet" | "desktop" | "wide";
 }
 
 export interface TableSort {

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { EmptyState } from "./states.tsx";
-import { TableCells, TableHead, type TableLayout } from "./table.tsx";
+import { type Column, TableCells, TableHead, type TableLayout } from "./table.tsx";
 
 interface VirtualTableProps<Row> extends TableLayout<Row> {
   readonly count: number;
@@ -19,6 +19,8 @@ interface VirtualTableProps<Row> extends TableLayout<Row> {
 
 /** Rows that are rendered beyond each edge, so that scrolling and the Tab key always find one. */
 const OVERSCAN = 10;
+/** The rendered rows change in steps of this many, so that most frames of a scroll need no layout. */
+const STEP = 4;
 
 /** A table of any length that renders only the visible rows. Columns without a width share the remaining space. */
 export function VirtualTable<Row>(props: VirtualTableProps<Row>): VNode {
@@ -61,7 +63,7 @@ export function VirtualTable<Row>(props: VirtualTableProps<Row>): VNode {
       // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
       tabIndex={0}
       style={{ maxHeight }}
-      onScroll={(event) => setTopRow(Math.floor(event.currentTarget.scrollTop / rowHeightPx))}
+      onScroll={(event) => setTopRow(STEP * Math.round(event.currentTarget.scrollTop / rowHeightPx / STEP))}
     >
       <table aria-label={label} aria-rowcount={count + 1}>
         <TableHead columns={columns} sort={sort} onSort={onSort} />
@@ -71,18 +73,34 @@ export function VirtualTable<Row>(props: VirtualTableProps<Row>): VNode {
             const index = start + offset;
             const row = rowAt(index);
             return (
-              <tr
+              <VirtualRow
                 key={row === undefined ? index : rowKey(row)}
-                aria-rowindex={index + 2}
-                style={{ height: `${rowHeightPx}px` }}
-              >
-                <TableCells columns={columns} row={row} />
-              </tr>
+                {...{ columns, row, index, rowHeightPx }}
+              />
             );
           })}
           {end < count && spacer(count - end)}
         </tbody>
       </table>
     </div>
+  );
+}
+
+interface VirtualRowProps<Row> {
+  readonly columns: readonly Column<Row>[];
+  readonly row: Row | undefined;
+  readonly index: number;
+  readonly rowHeightPx: number;
+}
+
+/** Scrolling changes none of the props of a row that stays, so its cells are not rendered again. */
+function VirtualRow<Row>({ columns, row, index, rowHeightPx }: VirtualRowProps<Row>): VNode {
+  return useMemo(
+    () => (
+      <tr aria-rowindex={index + 2} style={{ height: `${rowHeightPx}px` }}>
+        <TableCells columns={columns} row={row} />
+      </tr>
+    ),
+    [columns, row, index, rowHeightPx],
   );
 }
