@@ -86,7 +86,7 @@ it("shows a command on the first visit that makes a host appear with its value",
   const command = await page.locator("pre", { hasText: "curl" }).textContent();
   await promisify(execFile)("sh", ["-c", command!]);
   await page.getByRole("region", { name: "Host map" }).waitFor();
-  await page.goto(`${empty.httpUrl}/#/hosts/web-1`);
+  await page.getByRole("status").getByRole("link", { name: "web-1" }).click();
   await page.getByRole("row", { name: "room_temperature_celsius 1 21.5\u00a0°C" }).waitFor();
 });
 

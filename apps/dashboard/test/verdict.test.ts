@@ -15,6 +15,7 @@ import {
 import { describe, expect, it } from "vitest";
 import { messages as hostMessages } from "../src/hosts/messages.ts";
 import { Format } from "../src/i18n/format.ts";
+import { pointFromStatus } from "../src/intake/intake-history.ts";
 import { messages } from "../src/overview/messages.ts";
 import { type ProblemInputs, problemsOf, type Wording } from "../src/overview/problems.ts";
 import { timelineEvents } from "../src/overview/timeline-events.ts";
@@ -35,7 +36,15 @@ const status = (change: MessageInitShape<typeof StatusResponseSchema> = {}): Sta
     ...(change as object),
   });
 const usual = {
-  ...{ status: status(), silenceMs: 0, failing: false, isOutdated: false, haveRulesRun: true },
+  ...{
+    status: status(),
+    history: [pointFromStatus(status())],
+    pending: [],
+    silenceMs: 0,
+    failing: false,
+    isOutdated: false,
+    haveRulesRun: true,
+  },
   ...{
     fleet: fleetOf(hostOf("a"), hostOf("b")),
     alarm: undefined,
@@ -81,6 +90,7 @@ describe("the verdict", () => {
 
   it.each<[Change, string]>([
     [{ haveRulesRun: false }, "waiting: Ready: Alert rules have not run yet."],
+    [{ pending: [alert("Full", "a")] }, "good: Nothing urgent"],
     [{ fleet: fleetOf() }, "waiting: Ready: No host has reported yet."],
     [{ fleet: fleetOf(down("a")) }, "bad: 1 problem needs attention: 0 of 1 host healthy"],
     [{ status: status({ state: BrokerState.STARTING }) }, "waiting: Starting"],

@@ -1,9 +1,10 @@
-import { HostService } from "@mon/proto";
+import { AlertState, HostService } from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useClient } from "../api/use-rpc.ts";
 import type { FleetUsage } from "../hosts/fleet.ts";
 import type { FleetStatus } from "../hosts/use-fleet.ts";
+import { useLanguage } from "../i18n/language.ts";
 import { recentRejections } from "../intake/intake-history.ts";
 import { adviceFor } from "../intake/rejection.ts";
 import { useBrokerStatus, useRuleGroups } from "../shell/broker-state.tsx";
@@ -30,6 +31,7 @@ export function HealthSummary({
   usage: FleetUsage | undefined;
 }): VNode {
   const wording = useWording();
+  const language = useLanguage();
   const broker = useBrokerStatus();
   const rules = useRuleGroups().data;
   const inputs = {
@@ -38,8 +40,11 @@ export function HealthSummary({
     alarm: hosts?.alarm,
     usage,
     alerts: firingAlerts(rules).filter(({ silenced }) => !silenced),
+    pending: (rules?.groups ?? [])
+      .flatMap((group) => group.rules.flatMap((rule) => rule.alerts))
+      .filter(({ state, silenced }) => state === AlertState.PENDING && !silenced),
     rejections: [...recentRejections(broker.history, REJECTIONS_SPAN_MS)].map(
-      ([reason, count]) => [adviceFor(reason).title, count] as const,
+      ([reason, count]) => [adviceFor(reason, language).title, count] as const,
     ),
   };
   const problems = problemsOf(inputs, wording);

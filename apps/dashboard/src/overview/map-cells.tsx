@@ -39,6 +39,10 @@ export function MapCells({ title, hosts, usage, shading, pitchPx, hintId }: MapC
   );
   const host = hosts[index];
   const [x, y] = [(index % columns) * pitchPx, Math.floor(index / columns) * pitchPx];
+  const name =
+    host === undefined
+      ? `${title}: ${hostText.count(hosts.length)}`
+      : `${host.key}: ${shading.shadeOf(host).label}`;
 
   const point = ({ clientX, clientY }: PointerEvent): void => {
     const { left, top } = ref.current!.getBoundingClientRect();
@@ -63,11 +67,6 @@ export function MapCells({ title, hosts, usage, shading, pitchPx, hintId }: MapC
     <div ref={ref} class="overview-cells">
       <a
         href={href(host === undefined ? "/hosts" : pathOf("hosts", host.key))}
-        aria-label={
-          host === undefined
-            ? `${title}: ${hostText.count(hosts.length)}`
-            : `${host.key}: ${shading.shadeOf(host).label}`
-        }
         aria-describedby={hintId}
         onPointerMove={point}
         onPointerDown={point}
@@ -77,6 +76,7 @@ export function MapCells({ title, hosts, usage, shading, pitchPx, hintId }: MapC
         onBlur={() => setIndex(-1)}
         onKeyDown={press}
       >
+        <span class="hidden">{name}</span>
         <svg
           width="100%"
           height={widthPx === 0 ? 0 : Math.ceil(hosts.length / columns) * pitchPx}

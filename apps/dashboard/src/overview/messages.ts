@@ -22,6 +22,7 @@ const en = {
   noDataDetail: (hosts: number): string => `${counted(hosts, "host")} known, and no report arrives now.`,
   noRules: "Alert rules have not run yet.",
   allWell: "All well",
+  onlyNotices: "Nothing urgent",
   problems: (count: number): string =>
     `${counted(count, "problem")} ${count === 1 ? "needs" : "need"} attention`,
   healthy: (healthy: number, all: number): string => `${n(healthy)} of ${counted(all, "host")} healthy`,
@@ -48,6 +49,7 @@ const en = {
   notForced: (brokers: string): string => `No response from ${brokers}`,
   alertCount: (name: string, count: number): string =>
     count === 1 ? name : `${name} (${counted(count, "alert")})`,
+  pending: (count: number): string => `${counted(count, "alert")} pending`,
   moreAlerts: (count: number): string => `${counted(count, "more alert")} firing`,
   storeBehind: "The store is behind",
   storeBehindDetail: (share: string): string =>
@@ -99,6 +101,7 @@ export const messages: Catalogue<OverviewMessages> = {
     noDataDetail: (hosts) => `已知 ${n(hosts)} 台主机，但目前没有收到任何上报。`,
     noRules: "告警规则尚未执行。",
     allWell: "一切正常",
+    onlyNotices: "没有紧急问题",
     problems: (count) => `${n(count)} 个问题需要处理`,
     healthy: (healthy, all) => `${n(healthy)} / ${n(all)} 台主机正常`,
     firing: (count) => `${n(count)} 条告警触发中`,
@@ -119,6 +122,7 @@ export const messages: Catalogue<OverviewMessages> = {
     forced: (count) => `已将 ${n(count)} 台主机标记为宕机`,
     notForced: (brokers) => `${brokers} 没有响应`,
     alertCount: (name, count) => (count === 1 ? name : `${name}（${n(count)} 条）`),
+    pending: (count) => `${n(count)} 条告警待触发`,
     moreAlerts: (count) => `另有 ${n(count)} 条告警触发中`,
     storeBehind: "存储写入滞后",
     storeBehindDetail: (share) => `等待写入的数据已占用内存上限的 ${share}。`,

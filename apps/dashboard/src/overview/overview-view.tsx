@@ -1,5 +1,6 @@
 import "./overview.css";
 import type { VNode } from "preact";
+import { useRef } from "preact/hooks";
 import { useFleet, useFleetUsage } from "../hosts/use-fleet.ts";
 import { AddHost } from "../settings/add-host/add-host.tsx";
 import { ButtonLink } from "../ui/button.tsx";
@@ -16,6 +17,9 @@ export function OverviewView(): VNode {
   const { t, hostText } = useWording();
   const hosts = useFleet();
   const usage = useFleetUsage(hosts.data !== undefined);
+  // The commands stay when the first host arrives, because they may hold a token that is shown only once.
+  const wasEmpty = useRef(false);
+  wasEmpty.current ||= hosts.data?.fleet.total === 0;
   return (
     <>
       <PageHeader
@@ -29,15 +33,14 @@ export function OverviewView(): VNode {
         }
       />
       <HealthSummary hosts={hosts.data} usage={usage.data} />
+      {wasEmpty.current && <AddHost isFirst />}
       <Loaded query={hosts}>
         {({ fleet }) =>
-          fleet.total === 0 ? (
-            <AddHost isFirst />
-          ) : (
+          fleet.total > 0 && (
             <>
               <HostMap fleet={fleet} usage={usage.data} />
               <TopHosts fleet={fleet} usage={usage} />
-              <Timeline />
+              <Timeline isWanted={!usage.isLoading} />
             </>
           )
         }

@@ -42,6 +42,8 @@ export interface ProblemInputs {
   readonly usage: FleetUsage | undefined;
   /** The alerts that fire and are not silenced. */
   readonly alerts: readonly Alert[];
+  /** The alerts that will fire if their conditions last, and are not silenced. */
+  readonly pending: readonly Alert[];
   /** The rejections of the past minute, by the title of their reason. */
   readonly rejections: readonly (readonly [reason: string, count: number])[];
 }
@@ -75,6 +77,7 @@ export function problemsOf(inputs: ProblemInputs, wording: Wording): Problem[] {
     ...findings.map((finding) => findingProblem(finding, wording)),
     ...hostProblems(inputs, wording),
     ...alertProblems(inputs, wording),
+    ...pendingNotice(inputs, wording),
     ...intakeProblems(inputs, wording),
   ].sort((a, b) => PROBLEM_TONES.indexOf(a.tone) - PROBLEM_TONES.indexOf(b.tone));
 }
@@ -187,6 +190,13 @@ function alertProblems({ fleet, alerts }: ProblemInputs, { t, format }: Wording)
     ...problems,
     { area: "alerts", tone, title: t.moreAlerts(rest.length), detail: "", link: { to: "/alerts" } },
   ];
+}
+
+function pendingNotice({ pending }: ProblemInputs, { t }: Wording): Problem[] {
+  if (pending.length === 0) return [];
+  const detail = shortList([...new Set(pending.map(({ labels }) => labels.alertname ?? ""))], t);
+  const link = { to: "/alerts", params: { state: "pending" } };
+  return [{ area: "alerts", tone: "waiting", title: t.pending(pending.length), detail, link }];
 }
 
 function intakeProblems({ status, rejections }: ProblemInputs, { t, format }: Wording): Problem[] {

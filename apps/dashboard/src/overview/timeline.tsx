@@ -23,14 +23,18 @@ const DAY_MS = 86_400_000;
 /** "What changed?" examines this window around the start of an event. */
 const CHANGE_WINDOW = { beforeMs: 600_000, afterMs: 1_800_000 } as const;
 
-/** What happened in the page's time range: alerts, unhealthy hosts and changes of the configuration. */
-export function Timeline(): VNode {
+/**
+ * What happened in the page's time range: alerts, unhealthy hosts and changes of the configuration.
+ *
+ * @param isWanted - false while the cards above it are loading, which its requests would delay
+ */
+export function Timeline({ isWanted }: { isWanted: boolean }): VNode {
   const wording = useWording();
   const { t } = wording;
   const alertClient = useClient(AlertService);
   const fleetClient = useClient(FleetService);
   const query = useRangeQuery(
-    "timeline",
+    isWanted ? "timeline" : null,
     async (interval, signal) => {
       const range = { startMs: BigInt(interval.startMs), endMs: BigInt(interval.endMs) };
       const [alerts, fleet] = await Promise.all([

@@ -11,11 +11,14 @@ export interface Verdict {
 }
 
 export interface VerdictInputs
-  extends Pick<StatusView, "status" | "failing" | "silenceMs" | "isOutdated">,
+  extends Pick<StatusView, "status" | "history" | "failing" | "silenceMs" | "isOutdated">,
     Pick<ProblemInputs, "fleet" | "alerts"> {
   readonly problems: readonly Problem[];
   readonly haveRulesRun: boolean;
 }
+
+/** The status is read every two seconds, so these cover a minute. */
+const RATE_READINGS = 30;
 
 /** Says "All well" only when the broker responds, hosts report, rules have run, and nothing is wrong. */
 export function verdictOf(inputs: VerdictInputs, wording: Wording): Verdict {
@@ -38,17 +41,19 @@ export function verdictOf(inputs: VerdictInputs, wording: Wording): Verdict {
   // Hosts that report every few minutes are healthy between their reports.
   if (!status.intake?.samplesPerSecond && !fleet.hosts.some(({ state }) => state === "healthy"))
     return verdict("waiting", t.noData, t.noDataDetail(fleet.total));
-  return haveRulesRun
-    ? verdict("good", t.allWell, figures(inputs, wording))
-    : verdict("waiting", t.ready, t.noRules);
+  if (!haveRulesRun) return verdict("waiting", t.ready, t.noRules);
+  return verdict("good", problems.length === 0 ? t.allWell : t.onlyNotices, figures(inputs, wording));
 }
 
-function figures({ status, fleet, alerts }: VerdictInputs, { t, format }: Wording): string {
-  const { samplesPerSecond = 0, ackLatency } = status?.intake ?? {};
+function figures({ status, history, fleet, alerts }: VerdictInputs, { t, format }: Wording): string {
+  const ackLatency = status?.intake?.ackLatency;
+  // The broker's rate covers a few seconds, so it is zero between the reports of hosts that report together.
+  const rates = history.slice(-RATE_READINGS).map(({ samplesPerSecond }) => samplesPerSecond);
+  const rate = rates.reduce((sum, each) => sum + each, 0) / rates.length;
   return [
     fleet && t.healthy(fleet.hosts.filter(({ state }) => state === "healthy").length, fleet.total),
     t.firing(alerts.length),
-    t.stored(format.value(samplesPerSecond)),
+    rate > 0 && t.stored(format.value(rate)),
     ackLatency !== undefined &&
       ackLatency.count > 0n &&
       t.acks(format.value(ackLatency.p99Ms, "milliseconds")),
