@@ -36,10 +36,10 @@ it("shows a rate summed by region within three actions, with the values of the q
   await page.getByRole("link", { name: "http_requests_total by region" }).click();
   const lines = await chartValues(page, "http_requests_total, sum by region");
   expect(await actions()).toBe(3);
-  const query = await page.getByRole("textbox", { name: "PromQL query" }).innerText();
+  const query = await page.getByRole("textbox", { name: "PromQL query" }).textContent();
   expect(query).toBe("sum by (region) (rate(http_requests_total[10m]))");
   const [atMs] = lines.get("eu")!.keys();
-  const expected = await valuesOfApi(query, atMs!, "region");
+  const expected = await valuesOfApi(query!, atMs!, "region");
   expect([...lines.keys()]).toEqual(["eu", "us"]);
   for (const [region, values] of lines) expect(values.get(atMs!)).toBeCloseTo(expected.get(region)!, 9);
   expect(await accessibilityProblems(page)).toEqual([]);
@@ -126,7 +126,7 @@ it("completes names from the broker, marks errors, and suggests a misspelt metri
   await page.getByText("There is no metric node_laod1").waitFor();
   await page.getByRole("status").getByRole("link", { name: "node_load1" }).click();
   await page.getByRole("figure", { name: "max(node_load1)" }).locator("canvas").waitFor();
-  expect(await editor.innerText()).toBe("max(node_load1)");
+  expect(await editor.textContent()).toBe("max(node_load1)");
 });
 
 it("picks a metric by the keyboard, and draws a counter of some hosts as its increase per second", async () => {
