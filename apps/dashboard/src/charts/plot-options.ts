@@ -52,11 +52,7 @@ const TONE_COLOURS = { neutral: "--accent", warning: "--warning", bad: "--bad" }
  * Returns the extent of the value axis. It starts at zero, so that heights can be compared, unless all values lie within a fifth of
  * the greatest: then their changes are what matters.
  */
-export function valueSpan(
-  dataMin: number | null,
-  dataMax: number | null,
-  style: PlotStyle,
-): [number, number] {
+function valueSpan(dataMin: number | null, dataMax: number | null, style: PlotStyle): [number, number] {
   const { axisMax = null, fromZero = false, thresholds = [] } = style;
   const values = [dataMin, dataMax, ...thresholds.map(({ value }) => value)].filter(
     (value) => value !== null,

@@ -18,7 +18,7 @@ export interface ResultRow extends Partial<Record<Figure, number | undefined>> {
 }
 
 /** Writes the labels of a series as a PromQL selector. */
-export function seriesText({ __name__: name = "", ...labels }: Labels): string {
+function seriesText({ __name__: name = "", ...labels }: Labels): string {
   const pairs = Object.entries(labels).map(([label, value]) => `${label}=${JSON.stringify(value)}`);
   return name !== "" && pairs.length === 0 ? name : `${name}{${pairs.join(", ")}}`;
 }

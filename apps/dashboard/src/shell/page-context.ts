@@ -1,10 +1,8 @@
 import { type Context, createContext } from "preact";
 import { useContext } from "preact/hooks";
 import type { AccessToken } from "../api/access-token.ts";
-import type { Broker } from "../api/broker.ts";
 import type { BrokerClock } from "../api/broker-clock.ts";
 import type { Connection } from "../api/connection.ts";
-import type { HostChanges } from "../hosts/host-changes.ts";
 import type { Theme } from "./theme.ts";
 
 /** What every part of the page may use. */
@@ -12,8 +10,6 @@ export interface PageTools {
   readonly connection: Connection;
   readonly token: AccessToken;
   readonly clock: BrokerClock;
-  readonly broker: Broker;
-  readonly changes: HostChanges;
   /** The theme that is shown; charts take their colours from it. */
   readonly theme: Theme;
 }

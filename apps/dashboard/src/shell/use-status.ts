@@ -9,7 +9,7 @@ import { usePageTools } from "./page-context.ts";
 /** How often the broker's status is requested, in milliseconds. */
 export const STATUS_INTERVAL_MS = 2_000;
 /** Without a response for this long, what the page shows is out of date. */
-export const OUTDATED_MS = 5_000;
+const OUTDATED_MS = 5_000;
 
 /** The codes with which a broker refuses the page; the last one after many wrong tokens. */
 const refusals: ReadonlySet<Code> = new Set([

@@ -1,4 +1,4 @@
-import { type Fleet, type FleetHost, type FleetUsage, type HostUsage } from "../../src/hosts/fleet.ts";
+import type { Fleet, FleetHost, FleetUsage, HostUsage } from "../../src/hosts/fleet.ts";
 
 /** A healthy host without labels, unless `change` says otherwise. */
 export function hostOf(key: string, change: Partial<FleetHost> = {}): FleetHost {

@@ -47,13 +47,6 @@ export async function countActions(page: Page): Promise<() => Promise<number>> {
   return () => counter.evaluate(({ actions }) => actions);
 }
 
-/** Records the path of each request from now on, in the array that it returns. */
-export function recordRequests(page: Page): string[] {
-  const paths: string[] = [];
-  page.on("request", (request) => paths.push(new URL(request.url()).pathname));
-  return paths;
-}
-
 /** Returns the route in the page's URL, without the time range and zone. */
 export function routeOf(page: Page): string {
   return new URL(page.url()).hash.replace(/[?&]from=.*/, "");

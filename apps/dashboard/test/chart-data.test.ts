@@ -1,0 +1,30 @@
+import { expect, it } from "vitest";
+import { seriesNamer, statisticsOf, styledLines, valuesOn } from "../src/charts/chart-data.ts";
+
+it("places samples on the grid, with gaps for missing and infinite values", () => {
+  const series = { labels: {}, timesMs: [0, 20, 30], values: [1, 3, Number.POSITIVE_INFINITY] };
+  expect(valuesOn({ startMs: 0, endMs: 30, stepMs: 10 }, series)).toEqual([1, null, 3, null]);
+});
+
+it("names lines by the labels that tell them apart", () => {
+  const all = [
+    { instance: "web-1", region: "eu", device: "sda", job: "node" },
+    { instance: "web-1", region: "eu", device: "sdb", job: "node" },
+    { instance: "web-2", region: "us", device: "sda", job: "node" },
+  ].map((labels) => ({ labels, timesMs: [], values: [] }));
+  const nameOf = seriesNamer(all, "all");
+  expect(all.map(({ labels }) => nameOf(labels))).toEqual(["web-1 · sda", "web-1 · sdb", "web-2 · sda"]);
+});
+
+it("keeps the lines with the highest peaks when there are too many", () => {
+  const lines = [
+    { name: "spike", values: [9, 0] },
+    { name: "low", values: [1, 1] },
+    { name: "high", values: [5, 5] },
+  ];
+  expect(styledLines(lines, 2).map(({ name }) => name)).toEqual(["spike", "high"]);
+});
+
+it("leaves gaps out of the statistics of a line", () => {
+  expect(statisticsOf([4, null, 1, undefined, 7, null])).toEqual({ last: 7, min: 1, mean: 4, max: 7 });
+});
