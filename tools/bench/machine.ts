@@ -3,7 +3,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import process from "node:process";
-import { root } from "../setup.mjs";
+
+const root = path.resolve(import.meta.dirname, "../..");
 
 /** What a figure is worth nothing without. */
 export interface Machine {

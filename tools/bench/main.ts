@@ -5,6 +5,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
   alerts: { script: "./alerts/main.ts", about: "the same rules in mon and in vmalert" },
   cluster: { script: "./cluster/main.ts", about: "forwarding, migration and slow peers in a cluster" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
+  console: { script: "../../apps/dashboard/bench/main.ts", about: "the console with 10,000 hosts" },
   healing: {
     script: "./healing/main.ts",
     about: "how long a cluster takes to replace a dead broker's copies",
