@@ -14,7 +14,7 @@ export function explicitBuckets(counts: readonly bigint[], bounds: readonly numb
   });
 }
 
-/** A bound as a label has it: without an exponent. */
+/** Formats a bucket bound as a label value, in decimal notation without an exponent. */
 export function boundText(bound: number): string {
   const text = String(bound);
   const [, sign = "", digits = "", fraction = "", exponent] =

@@ -79,7 +79,7 @@ export class ExponentialLayout {
    */
   convert(point: ExponentialHistogramDataPoint): { buckets: Bucket[]; isOutOfRange: boolean } {
     const bounds = this.#bounds;
-    // Our buckets for each of the sender's. The limits keep it finite and above 0 for any scale.
+    // The number of our buckets per bucket of the sender. Clamping the exponent keeps it finite and above 0 for any scale.
     const ratio = 2 ** Math.max(-64, Math.min(64, this.#scale - point.scale));
     const positive = this.#countsOf(point.positive, (index) => Math.floor(index * ratio));
     const negative = this.#countsOf(point.negative, (index) => Math.ceil((index + 1) * ratio) - 1);
@@ -101,7 +101,9 @@ export class ExponentialLayout {
     return { buckets, isOutOfRange: share(-1) > 0.01 || share(0) > 0.5 };
   }
 
-  /** Counts by magnitude. Slot `i` ends at bound `i`, and the last slot has what is beyond the last bound. */
+  /**
+   * Sums the sender's counts into our buckets, by absolute value. Slot `i` ends at bound `i`, and the last slot is the overflow.
+   */
   #countsOf(buckets: Buckets | undefined, ourIndex: (index: number) => number): Float64Array {
     const counts = new Float64Array(this.#bounds.length + 1);
     if (buckets === undefined) return counts;

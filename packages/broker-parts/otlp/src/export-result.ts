@@ -4,10 +4,10 @@ import { type ExportMetricsServiceResponse, ExportMetricsServiceResponseSchema }
 import type { HostReport } from "./parts.ts";
 import type { TranslatedPoint } from "./translate.ts";
 
-/** The most rejections, and the most warnings, that a response spells out. */
+/** Maximum number of rejection messages in a response. The same limit applies separately to warnings. */
 const messagesMax = 5;
 
-/** Collects what became of the data points of one export. */
+/** Collects the rejections and warnings of one export request. */
 export class ExportResult {
   /** The metrics of which a point was stored. */
   readonly storedMetrics: Set<MetricMetadata> = new Set();
@@ -28,7 +28,7 @@ export class ExportResult {
     if (this.#warnings.size < messagesMax) this.#warnings.add(message);
   }
 
-  /** Records the outcome of reports that the intake has taken. */
+  /** Records the outcome of reports that were submitted to the intake. */
   add(reports: readonly HostReport[], rejections: readonly Rejection[]): void {
     for (const { reportIndex, sampleIndex, name, message } of rejections) {
       const { points } = reports[reportIndex]!;

@@ -1,5 +1,5 @@
 /**
- * OpenTelemetry's protocol for metrics, OTLP, by gRPC and by HTTP, mapped to intake.
+ * Receives metrics in OTLP, OpenTelemetry's protocol, over gRPC and HTTP, and submits them to an intake.
  *
  * @packageDocumentation
  */

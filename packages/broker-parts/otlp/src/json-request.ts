@@ -19,7 +19,7 @@ export function requestFromJson(body: Uint8Array, elementsMax: number): ExportMe
   reader.end();
   const json: JsonValue = JSON.parse(reader.text.replace(longInteger, '$1"$2"'));
   restoreNaN(json);
-  // Receivers must ignore what they do not know, such as exemplars here.
+  // OTLP requires receivers to ignore unknown fields. Exemplars are unknown to this schema.
   return fromJson(ExportMetricsServiceRequestSchema, json, { ignoreUnknownFields: true });
 }
 

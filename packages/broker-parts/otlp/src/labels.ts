@@ -2,7 +2,7 @@ import { prometheusLabel } from "@mon/intake";
 import type { AnyValue, KeyValue } from "@mon/proto/otlp";
 import type { Label } from "@mon/store";
 
-/** Converts attributes to labels. The values of those whose names become the same are joined, as OpenTelemetry specifies. */
+/** Converts attributes to labels. If several translate to the same name, their values are joined, as OpenTelemetry specifies. */
 export function labelsOf(attributes: readonly KeyValue[], keepsNames: boolean): Map<string, string> {
   const labels = new Map<string, string>();
   const sorted = attributes.length < 2 ? attributes : attributes.toSorted((a, b) => (a.key < b.key ? -1 : 1));
@@ -15,7 +15,7 @@ export function labelsOf(attributes: readonly KeyValue[], keepsNames: boolean): 
   return labels;
 }
 
-/** Labels in the order that stores have them. */
+/** Returns the labels sorted by name, as stores keep them. */
 export function sortedLabels(labels: ReadonlyMap<string, string>): Label[] {
   return Array.from(labels, ([name, value]) => ({ name, value })).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -33,7 +33,7 @@ export function setOwnLabel(labels: Map<string, string>, name: string, value: st
   labels.set(exported, sent);
 }
 
-/** The text of an attribute; empty for one that has no value. Lists and maps are JSON. Integers keep all their digits. */
+/** Formats an attribute value, or returns "" if there is none. Lists and maps become JSON, and integers keep all their digits. */
 export function textOf(any: AnyValue | undefined): string {
   const { case: kind, value } = any?.value ?? { case: undefined };
   switch (kind) {

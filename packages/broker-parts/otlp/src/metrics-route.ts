@@ -20,14 +20,14 @@ import { requestFromJson } from "./json-request.ts";
 import type { MetricsExport } from "./metrics-service.ts";
 import { countRefusal, numbersPerElement, type RequestLimits } from "./request-limits.ts";
 
-/** What the route works with. */
+/** Dependencies of {@link createMetricsRoute}. */
 export interface MetricsRouteDeps extends RequestLimits {
   readonly metrics: MetricsExport;
 }
 
 type Format = "application/json" | "application/x-protobuf";
 
-/** Statuses of HTTP by code: senders try again after 503 alone. */
+/** The HTTP status for each error code. Of these, senders retry only 503. */
 const statuses: Partial<Record<Code, number>> = {
   [Code.InvalidArgument]: 400,
   [Code.PermissionDenied]: 403,
@@ -35,7 +35,7 @@ const statuses: Partial<Record<Code, number>> = {
   [Code.Unavailable]: 503,
 };
 
-/** `POST /v1/metrics`: OTLP by HTTP, in Protobuf or JSON; the answer has the format of the request. */
+/** Serves `POST /v1/metrics`, which is OTLP over HTTP in Protobuf or JSON. The response has the format of the request. */
 export function createMetricsRoute(deps: MetricsRouteDeps): Route {
   return async (request, response, { caller }) => {
     const format = formatOf(request);
@@ -75,7 +75,7 @@ function formatOf({ headers }: IncomingMessage): Format | undefined {
 
 /**
  * @throws {ConnectError} RESOURCE_EXHAUSTED when the body is too large, INVALID_ARGUMENT when it cannot be decompressed, UNAVAILABLE
- *   when there is no room for it
+ *   when the byte budget is exhausted
  */
 async function bodyOf(request: IncomingMessage, bytesMax: number, reservation: Reservation): Promise<Buffer> {
   const sent = await readBody(request, bytesMax, Buffer.allocUnsafe, reservation);
@@ -89,7 +89,7 @@ async function bodyOf(request: IncomingMessage, bytesMax: number, reservation: R
   );
 }
 
-/** @throws {ConnectError} for what is no export, or has too many elements */
+/** @throws {ConnectError} if the body is not an export request, or has too many elements */
 function messageOf(body: Buffer, format: Format, elementsMax: number): ExportMetricsServiceRequest {
   const schema = ExportMetricsServiceRequestSchema;
   try {

@@ -19,11 +19,11 @@ export interface OtlpSettings {
   readonly histogramRanges?: readonly HistogramRange[];
 }
 
-/** What OTLP works with. */
+/** Dependencies of {@link MetricsExport}. */
 export interface OtlpDeps {
-  /** Takes reports. NaN and the infinities must pass. */
+  /** Submits reports to the intake. Its rules must accept NaN and infinite values. */
   readonly submit: ProtocolIntake["submit"];
-  /** Called with what is turned away before it is submitted: data points, or requests. */
+  /** Counts data points or requests that are rejected before they reach the intake. */
   readonly rejected: (reason: string, count: number) => void;
   /** The most samples that may be submitted at a time; by default 5,000. */
   readonly samplesMax?: () => number;
@@ -31,7 +31,10 @@ export interface OtlpDeps {
   readonly settings?: () => OtlpSettings;
   /** Returns whether metrics and attributes keep the names that they are sent with. By default they are translated. */
   readonly keepsNames?: () => boolean;
-  /** Called for each data point that translation puts into another's series at another timestamp, which the intake cannot notice. */
+  /**
+   * Called for each data point that is translated into another source's series with a different timestamp. The intake cannot
+   * detect such a collision.
+   */
   readonly collided?: (collision: { readonly hostId: string; readonly series: string }) => void;
   /** Called with the type, help and unit of the metrics of which a data point was stored. */
   readonly describe?: DescribeMetrics;
@@ -41,10 +44,10 @@ export interface OtlpDeps {
   readonly draining: AbortSignal;
 }
 
-/** The samples that are submitted at a time: some milliseconds of work. */
+/** Maximum number of samples per submission, which is a few milliseconds of work. */
 const partSamplesMax = 5_000;
 
-/** Takes exports, by whatever way they come. */
+/** Handles export requests for both gRPC and HTTP. */
 export class MetricsExport {
   readonly #deps: OtlpDeps;
   readonly #hosts = new HostNames();
@@ -54,10 +57,10 @@ export class MetricsExport {
   }
 
   /**
-   * Stores what was exported.
+   * Stores the data points of an export request.
    *
-   * @returns what was not, which must not be sent again
-   * @throws {ConnectError} UNAVAILABLE when it should be sent again
+   * @returns a response that counts the rejected points, which must not be sent again
+   * @throws {ConnectError} UNAVAILABLE if the sender should retry the request
    */
   async take(
     request: ExportMetricsServiceRequest,
@@ -74,7 +77,7 @@ export class MetricsExport {
       histogramRanges,
       keepsNames: deps.keepsNames?.() ?? false,
       reject: (reason, count, message) => {
-        // A metric without data has no points, and is counted itself.
+        // A metric without data has no points, but still counts as one rejection.
         deps.rejected(reason, Math.max(1, count));
         result.reject(count, message);
       },

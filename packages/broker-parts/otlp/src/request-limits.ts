@@ -7,7 +7,7 @@ import type { OtlpDeps } from "./metrics-service.ts";
 export interface RequestLimits {
   /** As in {@link OtlpDeps}. */
   readonly rejected: OtlpDeps["rejected"];
-  /** Bounds the bytes that have arrived and are not stored yet. */
+  /** Limits the bytes that have arrived and are not stored yet. */
   readonly budget: ByteBudget;
   /** The largest request, before and after decompression. */
   readonly bodyBytesMax: number;
@@ -15,7 +15,10 @@ export interface RequestLimits {
   readonly elementsMax: number;
 }
 
-/** How many bucket counts are one element. The Collector's default batch of 8,192 histograms can have 2.6 million. */
+/**
+ * Number of bucket counts that count as one element. The Collector's default batch of 8,192 histograms can have 2.6 million
+ * counts.
+ */
 export const numbersPerElement = 8;
 
 const reasons: Partial<Record<Code, string>> = {

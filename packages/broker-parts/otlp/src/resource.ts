@@ -25,7 +25,7 @@ const identifyingKeys: ReadonlySet<string> = new Set([
 /** How resources are read. */
 export interface ResourceOptions {
   readonly hosts: HostNames;
-  /** The host of resources that do not say where they are. */
+  /** The host id for resources whose attributes name no host or service. */
   readonly fallbackHost: string;
   /** Further attributes that become labels of every series of their resource. */
   readonly promoteResourceAttributes: readonly string[];

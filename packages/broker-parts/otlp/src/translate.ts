@@ -34,9 +34,9 @@ export interface HistogramRange extends ValueRange {
 
 /** How a request is translated. */
 export interface TranslateOptions extends ResourceOptions {
-  /** The first that matches a metric replaces its default range. */
+  /** The first entry that matches a metric replaces that metric's default range. */
   readonly histogramRanges: readonly HistogramRange[];
-  /** Called for data points that cannot be translated. A metric without data has none. */
+  /** Called for data points that cannot be translated. For a metric without data, `points` is 0. */
   readonly reject: (
     reason: "name_invalid" | "no_data" | "no_value" | "delta_temporality",
     points: number,
@@ -50,7 +50,7 @@ export interface TranslateOptions extends ResourceOptions {
 
 type DataPoint = NumberDataPoint | HistogramDataPoint | ExponentialHistogramDataPoint | SummaryDataPoint;
 
-/** Says that a series has ended, as Prometheus does. */
+/** Prometheus's stale marker, which ends a series. */
 const staleMarker: ValueBits = { high: 0x7ff0_0000, low: 2 };
 /** The bit of a data point's flags that says that its series has ended. */
 const noRecordedValue = 1;
@@ -119,7 +119,7 @@ class MetricTranslator implements NamedMetric {
     const { name, data } = this.metric;
     const { reject } = this.#options;
     if (data.value === undefined) {
-      reject("no_data", 0, `${name}: it has no data that is known`);
+      reject("no_data", 0, `${name}: the metric has no data of a known type`);
       return;
     }
     const { length } = data.value.dataPoints;
@@ -129,7 +129,7 @@ class MetricTranslator implements NamedMetric {
       reject(
         "name_invalid",
         length,
-        `expected a metric name with a letter or digit of ASCII, got ${JSON.stringify(name)}`,
+        `expected a metric name with an ASCII letter or digit, got ${JSON.stringify(name)}`,
       );
       return;
     }
@@ -251,7 +251,7 @@ function metadataOf({ name, unit, description, data }: Metric, keepsNames: boole
   const type = typeOf(data);
   // A sum that is not monotonic is stored as a gauge, but its unit 1 does not mean a ratio.
   const kind = type === "counter" ? Kind.counter : data.case === "gauge" ? Kind.gauge : Kind.unspecified;
-  // The unit is what it adds to a name.
+  // Translating a dummy name yields the spelled-out unit as its suffix.
   const spelledUnit = prometheusName({ name: "x", unit, kind: Kind.unspecified }).slice("x_".length);
   return {
     name: keepsNames ? name : prometheusName({ name, unit, kind }),

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { MetricsExport } from "../src/metrics-service.ts";
 import { attributes, gauge, type MetricInit, nowMs, requestOf, timeUnixNano } from "./support/requests.ts";
 
-/** Exports to an intake that takes four samples at a time. */
+/** Exports to an intake that accepts four samples per batch. */
 async function exported(request: ExportMetricsServiceRequest) {
   await using store = new MemoryStore();
   await store.open();

@@ -106,7 +106,7 @@ it("makes buckets of histograms with explicit bounds", () => {
     'latency_seconds_bucket{instance="a",le="+Inf"}': 6,
     'latency_seconds_count{instance="a"}': 6,
     'latency_seconds_sum{instance="a"}': 9.5,
-    // A bound without a count is not 0.
+    // A bound without a count is left out, not stored as 0.
     'size_bucket{exported_le="x",instance="a",le="+Inf"}': 7,
     'size_count{exported_le="x",instance="a"}': 7,
   });

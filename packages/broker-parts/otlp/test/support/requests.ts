@@ -44,10 +44,10 @@ export function requestOf(
   });
 }
 
-/** What a request becomes. */
+/** The result of translating a request. */
 interface Translated {
   readonly points: TranslatedPoint[];
-  /** Values by the text of their series. */
+  /** Sample values by series selector. */
   readonly samples: Record<string, number>;
   readonly rejections: Parameters<TranslateOptions["reject"]>[];
   readonly warnings: string[];
