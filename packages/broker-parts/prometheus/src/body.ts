@@ -5,16 +5,16 @@ import { isOutOfRoom, Reservation, readBody } from "@mon/rpc";
 import { buffers } from "./buffers.ts";
 import { Refusal } from "./refusal.ts";
 
-/** A request's body, whose memory counts as under way until it is disposed, and is gone then. */
+/** A request body. It counts against the byte budget until it is disposed, which also returns its memory to the pool. */
 export interface Body extends AsyncDisposable {
   readonly bytes: Buffer;
 }
 
 /**
- * Reads a body that is compressed with Snappy. Room in the budget is reserved as its bytes arrive.
+ * Reads and decompresses a Snappy-compressed body. Its bytes are reserved in the budget as they arrive.
  *
- * @param bytesMax - before and after decompression
- * @throws {Refusal} 413 when it is larger, 400 when it is not Snappy's, 503 when there is no room
+ * @param bytesMax - applies both before and after decompression
+ * @throws {Refusal} 413 if the body is too large, 400 if it is not valid Snappy, 503 if the budget is exhausted
  */
 export async function readSnappy(
   request: IncomingMessage,

@@ -1,4 +1,7 @@
 import { MessageBuffers } from "@mon/rpc";
 
-/** For bodies, and the reports that are made of them. Left to the collector, every 64 MB would begin a collection of the whole heap. */
+/**
+ * Buffer pool for request bodies and the reports built from them. Without a pool, every 64 MB of allocations would trigger a
+ * full garbage collection.
+ */
 export const buffers: MessageBuffers = new MessageBuffers();

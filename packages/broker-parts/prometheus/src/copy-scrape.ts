@@ -2,7 +2,7 @@ import { copyWords, Memory } from "@mon/base";
 import { commonPrefixLength, isSameBytes, tag } from "@mon/store/driver";
 import { instanceRank, isNameLabel, noRank, rankOf } from "./host-labels.ts";
 
-/** The places in a request of what the series of one scrape share: the text that names the host, and the field with the time. */
+/** Locates, in a request, what all series of one scrape share: the label value that names the host, and the timestamp field. */
 export interface Scrape {
   readonly hostStart: number;
   readonly hostLength: number;
@@ -10,27 +10,28 @@ export interface Scrape {
   readonly timeLength: number;
 }
 
-/** How far series were copied: where the request and the target go on, and how many samples that was. */
+/** Progress of a copy: the next offset in the request, the next offset in the target, and the number of samples. */
 export interface Copied {
   readonly from: number;
   readonly to: number;
   readonly samples: number;
 }
 
-/** Tags of version 1. */
+/** Protobuf field tags of remote write 1.0. */
 const seriesTag = 0x0a;
 const labelTag = 0x0a;
 const sampleTag = 0x12;
 const valueTag = 0x09;
-/** Words are copied, so that reading and writing go on for some bytes behind a series. */
+/** Bytes are copied a word at a time, so reads and writes may run this far past the end of a series. */
 const spareBytes = 8;
 
 /**
- * Copies series of version 1 to the form that is stored, as long as they belong to a scrape and are as nearly all are: the name first,
- * an `instance`, labels below 128 bytes, one sample. Their labels differ from stored ones in a tag alone. Whatever else comes, also
- * what is malformed, is left to `SentSeries`, which takes four times as long.
+ * The fast path of remote write 1.0. Copies consecutive series of one scrape into the stored form, as long as they have the
+ * usual shape: the name first, an `instance` label, labels under 128 bytes, and one sample. Such labels differ from stored
+ * labels only in their tag. Any other series, including a malformed one, is left to `SentSeries`, which takes four times as
+ * long.
  *
- * @param limits - where to begin in the request and in the target, and the most samples
+ * @param limits - the start offsets in the request and in the target, and the maximum number of samples
  */
 export function copyScrape(source: Memory, target: Memory, scrape: Scrape, limits: Copied): Copied {
   const read = source.view;
@@ -79,7 +80,7 @@ export function copyScrape(source: Memory, target: Memory, scrape: Scrape, limit
   return { from, to, samples };
 }
 
-/** Where a label ends that has a name and a value, and less than 128 bytes; −1 when anything else stands there. */
+/** Returns the end of the label at `at`, or −1 unless it is a plain label: a name and a value, in less than 128 bytes. */
 function labelEnd(read: DataView, at: number, limit: number): number {
   const end = at + 2 + read.getUint8(at + 1);
   const value = at + 4 + read.getUint8(at + 3);
@@ -106,12 +107,18 @@ function nameLabelEnd(read: DataView, at: number, limit: number): number {
   return isName && read.getUint8(at + 13) === length - 12 ? end : -1;
 }
 
-/** Checks the labels of the series of a scrape. They mostly end in the same labels, which are then compared at once. */
+/**
+ * Validates the labels of a scrape's series. Most series end in the same labels, so those are compared in bulk with the last
+ * validated series.
+ */
 class ScrapeLabels {
   readonly #read: DataView;
   readonly #hostStart: number;
   readonly #hostLength: number;
-  /** Of the last series that was checked whole: its labels from the first that may name a host, and their length up to the last such. */
+  /**
+   * The known labels, taken from the last fully validated series: its labels from the first that may name a host. These fields
+   * hold their offset, their first four bytes, their length, and their length up to the last label that may name a host.
+   */
   #knownStart = 0;
   #knownHead = 0;
   #knownLength = 0;
@@ -123,7 +130,10 @@ class ScrapeLabels {
     this.#hostLength = hostLength;
   }
 
-  /** Where the labels after the name end; −1 unless all are plain, one is `instance`, and they name the host of the scrape. */
+  /**
+   * Returns the end of the labels after the name, or −1 unless all are plain, one is `instance`, and they name the scrape's
+   * host.
+   */
   endOf(start: number, limit: number): number {
     const read = this.#read;
     let at = start;
@@ -139,14 +149,18 @@ class ScrapeLabels {
     return read.getUint8(at) === labelTag ? this.#check(first, limit) : at;
   }
 
-  /** How many bytes at a place are those of the known labels; 0 when their first lengths differ. */
+  /** Returns the length of the common prefix of the bytes at `at` and the known labels, or 0 if their first four bytes differ. */
   #sharedAt(at: number, limit: number): number {
     const read = this.#read;
     if (read.getInt32(at, true) !== this.#knownHead) return 0;
     return commonPrefixLength(read, at, this.#knownStart, Math.min(this.#knownLength, limit - at - 1));
   }
 
-  /** As {@link endOf}, label by label. @param start - of the first label that may name a host */
+  /**
+   * Like {@link endOf}, but validates each label.
+   *
+   * @param start - the offset of the first label that may name a host
+   */
   #check(start: number, limit: number): number {
     const read = this.#read;
     let hasInstance = false;
@@ -178,7 +192,7 @@ class ScrapeLabels {
   }
 }
 
-/** Whether a plain label stands at a place that names neither the metric nor a host. */
+/** Whether the field at `at` is a plain label that names neither the metric nor a host. */
 function isOtherLabel(read: DataView, at: number, limit: number): boolean {
   if (read.getUint8(at) !== labelTag || labelEnd(read, at, limit) < 0) return false;
   const nameLength = read.getUint8(at + 3);

@@ -1,5 +1,5 @@
 /**
- * Readers of the formats in which Prometheus and VictoriaMetrics hand out their history. They need no broker.
+ * Readers for the formats in which Prometheus and VictoriaMetrics export their history. They work without a broker.
  *
  * @packageDocumentation
  */

@@ -3,7 +3,7 @@ import { hostLabelNames } from "@mon/intake";
 import { isSameBytes } from "@mon/store/driver";
 
 const views = hostLabelNames.map(viewOf);
-/** No two of them have the same length; −1 for other lengths. */
+/** The rank of each host label, indexed by the length of its name, or −1. No two host labels have the same length. */
 const rankByLength = Int8Array.from({ length: 16 }, (_, bytes) =>
   hostLabelNames.findIndex(({ length }) => length === bytes),
 );
@@ -14,7 +14,11 @@ export const instanceRank: number = hostLabelNames.indexOf("instance");
 /** The rank of labels that name no host. */
 export const noRank: number = hostLabelNames.length;
 
-/** Of the labels of a series, that with the lowest rank names its host. @param start - of the label's name */
+/**
+ * Returns the rank of a label name. A series' host is named by its label with the lowest rank.
+ *
+ * @param start - the offset of the label's name
+ */
 export function rankOf(request: DataView, start: number, length: number): number {
   const rank = length < rankByLength.length ? rankByLength[length]! : -1;
   return rank >= 0 && isSameBytes(request, start, views[rank]!, 0, length) ? rank : noRank;
@@ -29,7 +33,11 @@ export function hostLabelValueOf(labels: readonly (readonly [name: string, value
   return "";
 }
 
-/** Whether a label holds the metric's name. @param start - of the label's name */
+/**
+ * Whether a label is `__name__`.
+ *
+ * @param start - the offset of the label's name
+ */
 export function isNameLabel(request: DataView, start: number, length: number): boolean {
   return length === nameLabel.byteLength && isSameBytes(request, start, nameLabel, 0, length);
 }

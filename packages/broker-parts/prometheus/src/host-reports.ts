@@ -5,11 +5,11 @@ import { copyScrape, type Scrape } from "./copy-scrape.ts";
 import { putVarint } from "./proto-writer.ts";
 import type { SentSeries } from "./sent-series.ts";
 
-/** A part of a request. */
+/** A part of a request, which is submitted to the intake as one batch. */
 export interface WritePart {
-  /** As the intake takes them: host, time, and the samples in the form that is stored. Views of one of `buffers`. */
+  /** Encoded reports for the intake: host, timestamp, and samples in the stored form. All are views of one pooled buffer. */
   readonly reports: readonly Uint8Array[];
-  /** By report. */
+  /** The number of samples in each report. */
   readonly sampleCounts: readonly number[];
   readonly samples: number;
 }
@@ -19,11 +19,14 @@ interface OpenReport {
   readonly hostId: string;
   readonly timestampMs: number;
   samples: number;
-  /** The size of its samples. */
+  /** The encoded size of its samples. */
   bytes: number;
   /** Start and end of each run of its samples in the buffer. */
   readonly runs: number[];
-  /** For each sample that is a copy with another value: the offset of the value in the samples, and its place in the request. */
+  /**
+   * Two numbers for each sample that is a copy with another value: the value's offset in the report's samples, and its offset
+   * in the request.
+   */
   readonly values: number[];
   /** The report that got the next sample after this one. The series of a host mostly have the same timestamps. */
   next: OpenReport | undefined;
@@ -37,17 +40,17 @@ interface WrittenSample {
   valueOffset: number;
 }
 
-/** Two tags, the length of the host id in at most two bytes, and the time. */
+/** Maximum size of a report's header without the host id: two tags, up to two bytes for the id's length, and the timestamp. */
 export const reportHeadBytes = 12;
 
-/** The buffer that the last part was gathered in, for the next one of any request; larger ones are not kept. */
+/** The buffer of the last finished part, kept for the next part of any request. Buffers above `spareBytesMax` are not kept. */
 let spare: Memory | undefined;
 const spareBytesMax = 4 * 1024 * 1024;
 const empty = new Memory(new Uint8Array(0));
 
 /**
- * Gathers samples that come series by series into one report for each host and instant. Creates no object for a sample. A series is
- * encoded once, and its further samples are copies with another value.
+ * Regroups samples, which arrive series by series, into one report per host and timestamp. It allocates no object per sample. A
+ * series is encoded once, and its further samples are copies with the value replaced.
  */
 export class HostReports {
   readonly #request: Memory;
@@ -71,12 +74,12 @@ export class HostReports {
     return this.#samples;
   }
 
-  /** Their size. */
+  /** The encoded size of the samples since the last {@link take}. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Of the last sample. */
+  /** The host of the sample that was added last. */
   get lastHostId(): string | undefined {
     return this.#last?.hostId;
   }
@@ -127,9 +130,9 @@ export class HostReports {
   }
 
   /**
-   * Adds the series that follow to the report of the last sample, as far as {@link copyScrape} gets.
+   * Adds the following series to the report of the last sample, for as long as {@link copyScrape} can copy them.
    *
-   * @returns where the request goes on
+   * @returns the offset in the request at which to continue
    */
   addScrape(from: number, scrape: Scrape, samplesMax: number): number {
     const limits = { from, to: this.#written, samples: samplesMax };
@@ -157,7 +160,7 @@ export class HostReports {
     this.#last = undefined;
     this.#samples = 0;
     this.#bytes = this.#written = 0;
-    // The current series may go on in the next part.
+    // The current series may continue in the next part.
     this.beginSeries();
     return part;
   }
@@ -177,7 +180,7 @@ export class HostReports {
     return at;
   }
 
-  /** The report for the next sample, which becomes the last one. */
+  /** Returns the report for the next sample, and remembers it as the last report. */
   #nextReport(hostId: string, timestampMs: number): OpenReport {
     const last = this.#last;
     if (last?.timestampMs === timestampMs && last.hostId === hostId) return last;
@@ -205,7 +208,11 @@ export class HostReports {
   }
 }
 
-/** @param hostId - ASCII. @returns where the samples begin */
+/**
+ * Writes a report's host id, which must be ASCII, and its timestamp.
+ *
+ * @returns the offset at which the samples begin
+ */
 export function writeReportHead(
   { bytes, view }: Memory,
   start: number,
@@ -217,7 +224,7 @@ export function writeReportHead(
   at = putVarint(bytes, at, hostId.length);
   for (let i = 0; i < hostId.length; i++) bytes[at++] = hostId.charCodeAt(i);
   bytes[at++] = tag.timestampMs;
-  // A report has no time before 1970: the earliest one is rejected as too old, too.
+  // Reports cannot encode times before 1970. The timestamp 1 replaces them, and is likewise rejected as too old.
   const time = timestampMs < 0 ? 1 : timestampMs;
   view.setUint32(at, time % 2 ** 32, true);
   view.setUint32(at + 4, time / 2 ** 32, true);

@@ -1,17 +1,21 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
-/** Parts of one request that are under way at a time: a usual request has no more. */
+/** Maximum number of parts of one request in flight. A typical request has no more than this. */
 const partsAtOnceMax = 4;
 
 /**
- * Decides when the parts of requests are read and submitted. Each part has a turn of the event loop to itself, so that others are
- * served. Requests take turns with a few parts each, and do not wait for the store between these: if all requests advanced together,
- * they would all wait for the disk and for their senders at the same time.
+ * Schedules the parsing and submission of the parts of write requests. Each part runs in its own turn of the event loop, so
+ * that other work is not blocked. Requests take turns, and submit a few parts per turn without waiting for the store in
+ * between. If all requests advanced in step instead, they would all wait for the disk and for their senders at the same time.
  */
 export class PartScheduler {
   #last: Promise<unknown> = Promise.resolve();
 
-  /** Submits parts, and yields each with its outcome, in order. @throws what `parts` throws, after the outcomes of those before */
+  /**
+   * Submits parts, and yields each with its outcome, in order.
+   *
+   * @throws the error of `parts`, after yielding the outcomes of the earlier parts
+   */
   async *run<Part, Outcome>(
     parts: Iterator<Part>,
     submit: (part: Part) => Promise<Outcome>,

@@ -1,9 +1,9 @@
-/** A request is no message of its protocol. */
+/** The request body is not a valid message of its protocol. */
 export class MalformedRequest extends Error {
   override readonly name = "MalformedRequest";
 }
 
-/** Reads the fields of one Protobuf message after another, without making anything of them. */
+/** A cursor over the fields of one Protobuf message. It returns offsets and numbers, and allocates nothing. */
 export class ProtoReader {
   readonly bytes: Buffer;
   position: number;
@@ -19,7 +19,7 @@ export class ProtoReader {
     return this.position < this.end;
   }
 
-  /** An unsigned varint as a number; of more than 53 bits the lowest are lost. */
+  /** Reads an unsigned varint. Values of more than 53 bits lose their lowest bits. */
   varint(): number {
     const first = this.bytes[this.position]!;
     if (first >= 0x80 || this.position >= this.end) return this.#longVarint();
@@ -42,13 +42,17 @@ export class ProtoReader {
     throw this.#malformed("a varint has more than ten bytes", this.position + 10);
   }
 
-  /** A varint that stands for an `int64`. */
+  /** Reads a varint as an `int64`. */
   int64(): number {
     const value = this.varint();
     return value >= 2 ** 63 ? value - 2 ** 64 : value;
   }
 
-  /** Steps over bytes. @returns where they begin */
+  /**
+   * Skips `length` bytes.
+   *
+   * @returns their start offset
+   */
   skip(length: number): number {
     const start = this.position;
     if (length > this.end - start) throw this.#malformed("a field is longer than its message");
@@ -56,19 +60,27 @@ export class ProtoReader {
     return start;
   }
 
-  /** Steps over a text, a list or a message. @returns where it begins; it ends at the position */
+  /**
+   * Skips a length-delimited field.
+   *
+   * @returns the start offset of its content, which ends at the new `position`
+   */
   block(): number {
     return this.skip(this.varint());
   }
 
-  /** Steps over a message, and has another reader read it. @returns that reader */
+  /**
+   * Skips an embedded message, and points `inner` at it.
+   *
+   * @returns `inner`
+   */
   enter(inner: ProtoReader): ProtoReader {
     inner.position = this.block();
     inner.end = this.position;
     return inner;
   }
 
-  /** Steps over a field that is not needed. */
+  /** Skips the value of a field whose tag has just been read. */
   skipField(tag: number): void {
     switch (tag & 7) {
       case 0:

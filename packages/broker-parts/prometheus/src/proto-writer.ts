@@ -2,7 +2,7 @@
 export function putVarint(bytes: Uint8Array, at: number, value: number): number {
   let rest = value;
   let position = at;
-  // Shifts are faster, and know 32 bits.
+  // Shifts are faster than division, but work only on 32 bits.
   for (; rest >= 2 ** 31; rest = Math.floor(rest / 0x80)) bytes[position++] = (rest % 0x80) | 0x80;
   for (; rest >= 0x80; rest >>>= 7) bytes[position++] = (rest & 0x7f) | 0x80;
   bytes[position++] = rest;
@@ -15,7 +15,7 @@ export function varintSize(value: number): number {
   return size;
 }
 
-/** A text, a list or a message with its tag, and how long it is. */
+/** Encodes a length-delimited field: the tag, the length, and the parts. */
 export function block(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const head = Buffer.allocUnsafe(1 + varintSize(length));
@@ -24,7 +24,7 @@ export function block(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   return Buffer.concat([head, ...parts]);
 }
 
-/** A number with its tag, written as a varint. */
+/** Encodes a varint field with its tag. */
 export function number(tag: number, value: number): Buffer {
   const bytes = Buffer.allocUnsafe(1 + varintSize(value));
   bytes[0] = tag;

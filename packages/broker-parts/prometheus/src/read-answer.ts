@@ -7,17 +7,17 @@ import type { ReadForm, ReadQuery, ReadRequest } from "./read-request.ts";
 import { Refusal } from "./refusal.ts";
 import { chunkSamplesMax, encodeXorChunk } from "./xor-chunk.ts";
 
-/** What an answer may take. */
+/** Limits on a remote read response. */
 export interface ReadBounds {
   readonly samplesMax: number;
-  /** Of the whole answer, as it is sent. */
+  /** Maximum size of the whole response, as sent. */
   readonly bytesMax: number;
   readonly signal: AbortSignal;
 }
 
-/** Samples that are encoded at a time: some milliseconds of work. */
+/** The number of samples encoded per turn of the event loop, which is a few milliseconds of work. */
 const turnSamples = 10_000;
-/** Chunks of one frame: readers take a mebibyte at least. */
+/** Maximum number of chunks per frame. This keeps a frame within the mebibyte that every client accepts. */
 const frameChunksMax = 400;
 
 const headers = {
@@ -33,21 +33,22 @@ const headers = {
 interface EncodedSeries {
   readonly labels: Labels;
   readonly bytes: Buffer;
-  /** Before compression. */
+  /** The size before compression. */
   readonly size: number;
 }
 
-/** An answer to a request of remote read. */
+/** A remote read response. */
 export interface ReadAnswer {
   readonly headers: Readonly<Record<string, string>>;
   readonly pieces: Iterable<Buffer>;
 }
 
 /**
- * Reads what is asked for. Readers merge series from several places, so each query's are in order of their labels; they are encoded as
- * they come, in any order, and sorted as bytes.
+ * Runs the queries of a request and encodes the response. Clients merge series from several sources, so the series of each
+ * query must be sorted by labels. They are encoded in the order in which they arrive, and the encoded series are sorted
+ * afterwards.
  *
- * @throws {Refusal} 422 for more than the bounds allow
+ * @throws {Refusal} 422 if the response exceeds the limits
  */
 export async function readAnswer(
   source: SeriesSource,
@@ -56,9 +57,9 @@ export async function readAnswer(
 ): Promise<ReadAnswer> {
   const results: EncodedSeries[][] = [];
   const left = { samples: bounds.samplesMax, bytes: bounds.bytesMax };
-  for (const [place, query] of queries.entries()) {
+  for (const [index, query] of queries.entries()) {
     const encode =
-      form === "samples" ? encodeSamples : (series: SeriesSamples) => encodeChunks(series, place);
+      form === "samples" ? encodeSamples : (series: SeriesSamples) => encodeChunks(series, index);
     results.push(await readQuery(source, query, { encode, left, signal: bounds.signal }));
   }
   return {
@@ -108,8 +109,8 @@ function* bytesOf(all: readonly EncodedSeries[]): Generator<Buffer, void, void> 
 }
 
 /**
- * A `prometheus.ReadResponse` in Snappy's block format: its size, then what each piece was compressed to. No piece refers to another, so
- * they may follow one another in any order.
+ * Yields a `prometheus.ReadResponse` in Snappy's block format: the uncompressed size, then the separately compressed pieces. No
+ * piece has back-references into another, so they can be concatenated in any order.
  */
 function* samplesPieces(results: readonly (readonly EncodedSeries[])[]): Generator<Buffer, void, void> {
   const sizes = results.map((all) => all.reduce((sum, { size }) => sum + size, 0));
@@ -129,7 +130,7 @@ function* samplesPieces(results: readonly (readonly EncodedSeries[])[]): Generat
   }
 }
 
-/** What Snappy makes of a piece, without the size before it. */
+/** Compresses a piece with Snappy, and strips the size prefix. */
 function compressed(piece: Buffer): Buffer {
   return snappy.compress(piece).subarray(varintSize(piece.length));
 }
@@ -141,7 +142,7 @@ function encodeSamples({ labels, timestampsMs, values }: SeriesSamples): Encoded
   let length = 0;
   for (let i = 0; i < values.length; i++) {
     const timestampMs = timestampsMs[i]!;
-    // Protobuf leaves a zero out.
+    // Protobuf omits a field whose value is zero.
     const isZero = Object.is(values[i], 0);
     samples[length++] = 0x12;
     samples[length++] = (isZero ? 1 : 10) + varintSize(timestampMs);
@@ -156,10 +157,14 @@ function encodeSamples({ labels, timestampsMs, values }: SeriesSamples): Encoded
   return { labels, bytes: compressed(series), size: series.length };
 }
 
-/** A series as frames, each with a `prometheus.ChunkedReadResponse`. @param place - of its query in the request */
-function encodeChunks({ labels, timestampsMs, values }: SeriesSamples, place: number): EncodedSeries {
+/**
+ * Encodes a series as frames, each with a `prometheus.ChunkedReadResponse`.
+ *
+ * @param index - the index of its query in the request
+ */
+function encodeChunks({ labels, timestampsMs, values }: SeriesSamples, index: number): EncodedSeries {
   const own = encodeLabels(labels);
-  const queryIndex = place === 0 ? [] : [number(0x10, place)];
+  const queryIndex = index === 0 ? [] : [number(0x10, index)];
   const frames: Buffer[] = [];
   let chunks: Buffer[] = [];
   for (let start = 0; start < values.length; start += chunkSamplesMax) {
@@ -178,7 +183,7 @@ function encodeChunks({ labels, timestampsMs, values }: SeriesSamples, place: nu
 /** `prometheus.Chunk.Encoding.XOR` */
 const xorEncoding = 1;
 
-/** A message as the stream has it: its length, its checksum, itself. */
+/** Frames a message for the stream, by prefixing its length and its checksum. */
 function frame(message: Buffer): Buffer {
   const head = Buffer.allocUnsafe(varintSize(message.length) + 4);
   head.writeUInt32BE(crc32c(message, 0, message.length), putVarint(head, 0, message.length));

@@ -1,27 +1,27 @@
 import type { LabelMatcher } from "@mon/promql";
 import { MalformedRequest, ProtoReader } from "./proto-reader.ts";
 
-/** One of the queries of a request of remote read. */
+/** One query of a remote read request. */
 export interface ReadQuery {
-  /** The first instant, in milliseconds since the Unix epoch. */
+  /** The start of the range, inclusive, in milliseconds since the Unix epoch. */
   readonly startMs: number;
-  /** The last one. */
+  /** The end of the range, inclusive. */
   readonly endMs: number;
   readonly matchers: readonly LabelMatcher[];
 }
 
-/** The forms of an answer, by their numbers in `prometheus.ReadRequest.ResponseType`. */
+/** The response types. `forms` lists them by their numbers in `prometheus.ReadRequest.ResponseType`. */
 export type ReadForm = "samples" | "chunks";
 const forms: readonly ReadForm[] = ["samples", "chunks"];
 
 /** A `prometheus.ReadRequest`. */
 export interface ReadRequest {
   readonly queries: readonly ReadQuery[];
-  /** The first form that the sender accepts and mon has. */
+  /** The first response type that the client accepts and mon supports. */
   readonly form: ReadForm;
 }
 
-/** By their numbers in `prometheus.LabelMatcher.Type`. */
+/** The matcher types, indexed by their numbers in `prometheus.LabelMatcher.Type`. */
 export const matcherTypes = ["=", "!=", "=~", "!~"] as const;
 const queriesMax = 64;
 
@@ -40,7 +40,7 @@ export function readRequestOf(bytes: Buffer): ReadRequest {
     } else request.skipField(tag);
     if (queries.length > queriesMax) throw new MalformedRequest(`expected at most ${queriesMax} queries`);
   }
-  // Those who name none know only the oldest.
+  // A client that lists no response types supports only the original one, samples.
   const form = accepted.length === 0 ? "samples" : accepted.map((type) => forms[type]).find(Boolean);
   if (form === undefined)
     throw new MalformedRequest(`accepted_response_types: expected 0 or 1 among them, got ${accepted}`);

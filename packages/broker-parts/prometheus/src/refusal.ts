@@ -1,7 +1,7 @@
-/** A request that gets another answer than it asked for. The message says why, and what to do. */
+/** An error that becomes an HTTP error response. The message says what is wrong, and what to do. */
 export class Refusal extends Error {
   override readonly name = "Refusal";
-  /** Of HTTP. */
+  /** The HTTP status code. */
   readonly status: 400 | 413 | 415 | 422 | 503;
   /** The reason under which the request is counted, where the status does not determine it. */
   readonly reason: string | undefined;

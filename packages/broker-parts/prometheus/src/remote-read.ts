@@ -8,36 +8,36 @@ import { readAnswer } from "./read-answer.ts";
 import { readRequestOf } from "./read-request.ts";
 import { Refusal } from "./refusal.ts";
 
-/** What is stored, as one request reads it. */
+/** One request's view of the stored series. */
 export interface StoredSeries {
   readonly source: SeriesSource;
-  /** What could not be read so far, for people. */
+  /** Returns readable descriptions of the data that could not be read so far. */
   readonly missing: () => readonly string[];
 }
 
-/** What remote read works with. */
+/** Dependencies of {@link createRemoteRead}. */
 export interface RemoteReadDeps {
   readonly open: () => Promise<StoredSeries>;
   /** With `wait`, a request waits for its turn. Without, it is refused while too many others run. */
   readonly limiter: Pick<ConcurrencyLimiter, "enter"> & Partial<Pick<ConcurrencyLimiter, "wait">>;
-  /** Bounds what is under way of requests. */
+  /** Limits the bytes of request bodies in flight. */
   readonly budget: ByteBudget;
-  /** Of one answer. */
+  /** Maximum number of samples in one response. */
   readonly samplesMax: number;
   readonly timeoutMs: number;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
-  /** What an error of the limiter or the source is for the caller; undefined for one that is the broker's own fault. */
+  /** Maps an error of the limiter or the source to an HTTP status and a message. Returns undefined for an internal error. */
   readonly refusalOf: (error: unknown) => { readonly status: number; readonly message: string } | undefined;
 }
 
 const requestBytesMax = 262_144;
-/** Of an answer: it is put in order before it is sent. */
+/** Maximum size of a response. It is held in memory, because it must be sorted before it is sent. */
 const answerBytesMax = 67_108_864;
 
 /**
- * `POST /api/v1/read`: Prometheus's remote read, as samples or as a stream of chunks. The protocol has no word for an incomplete answer:
- * when something is missing the request fails, and Prometheus shows why beside its own data.
+ * Serves `POST /api/v1/read`, Prometheus's remote read, with samples or with streamed chunks. The protocol cannot mark a
+ * response as incomplete, so the request fails if data is missing. Prometheus then shows the reason next to its own data.
  *
  * @see https://prometheus.io/docs/prometheus/latest/querying/remote_read_api/
  */

@@ -16,17 +16,17 @@ import { Refusal } from "./refusal.ts";
 import { RecentMetadata } from "./sent-metadata.ts";
 import { WriteRequest, type WriteVersion } from "./write-request.ts";
 
-/** What remote write works with. */
+/** Dependencies of {@link createRemoteWrite}. */
 export interface RemoteWriteDeps {
-  /** Takes reports. NaN and the infinities must pass. */
+  /** Submits reports to the intake. Its rules must accept NaN and infinite values. */
   readonly submit: ProtocolIntake["submit"];
-  /** Called with what is turned away before it is submitted: samples, or requests. */
+  /** Counts samples or requests that are rejected before they reach the intake. */
   readonly rejected: (reason: string, count: number) => void;
-  /** Takes the type, help text and unit of metrics. */
+  /** Receives the type, help text and unit of metrics. */
   readonly describe?: DescribeMetrics;
-  /** Bounds what is under way. */
+  /** Limits the bytes of request bodies in flight. */
   readonly budget: ByteBudget;
-  /** Of a request, before and after decompression. */
+  /** Maximum size of a request body, both before and after decompression. */
   readonly bodyBytesMax: number;
   /** The most samples that may be submitted at a time; by default 5,000. */
   readonly samplesMax?: () => number;
@@ -34,12 +34,12 @@ export interface RemoteWriteDeps {
   readonly draining: AbortSignal;
 }
 
-/** Rejections that an answer spells out. */
+/** Maximum number of rejections that a response describes. */
 const namedMax = 5;
 const retryAfterSeconds = 1;
 const accepted =
   "application/x-protobuf;proto=io.prometheus.write.v2.Request, application/x-protobuf;proto=prometheus.WriteRequest";
-/** Why a request is rejected that must not be sent again, by status. */
+/** The rejection reason that is counted for each non-retryable status. */
 const rejections: Readonly<Record<number, string>> = {
   400: "malformed",
   413: "message_too_large",
@@ -47,8 +47,8 @@ const rejections: Readonly<Record<number, string>> = {
 };
 
 /**
- * `POST /api/v1/write`: Prometheus's remote write, versions 1 and 2. What can be stored is stored whatever else is wrong; a sender that gets
- * a 503 sends all of it again, which is safe.
+ * Serves `POST /api/v1/write`, Prometheus's remote write, in versions 1 and 2. Valid samples are stored even if others in the
+ * request are rejected. After a 503 the sender retries the whole request, which is safe.
  *
  * @see https://prometheus.io/docs/specs/prw/remote_write_spec_2_0/
  */
@@ -71,7 +71,7 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       const submit = (part: WritePart): Promise<Outcome> => deps.submit(part.reports, caller.mayReportFor);
       for await (const [part, outcome] of scheduler.run(write.parts(deps.samplesMax?.()), submit)) {
         tally.add(part, outcome);
-        // Not after a refusal: the store may still be at work on what took too long.
+        // A refusal throws above, so its buffer is not reused: the store may still be reading it for a write that timed out.
         buffers.give(part.reports[0]!);
       }
       if (write.histograms > 0) deps.rejected("native_histogram", write.histograms);
@@ -85,7 +85,7 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (reason !== undefined) deps.rejected(reason, 1);
       problem = error.message;
     }
-    // Also after a refusal: what was read is skipped when the request is sent again.
+    // Metadata is recorded even after a refusal, because the retry would skip it as recently seen.
     if (write !== undefined && write.metadata.length > 0) deps.describe?.(write.metadata);
     if (status === 503) response.setHeader("retry-after", retryAfterSeconds);
     if (status === 413) response.setHeader("connection", "close");
@@ -101,13 +101,13 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   };
 }
 
-/** What became of a request's samples. */
+/** Counts the written and rejected samples of a request. */
 class Tally {
   written = 0;
   #rejected = 0;
   readonly #reasons: string[] = [];
 
-  /** @throws {Refusal} 503 when some of it can be stored later */
+  /** @throws {Refusal} 503 if the intake refused reports that a retry may store */
   add({ samples, sampleCounts }: WritePart, { refusals, rejections }: Outcome): void {
     const [refusal] = refusals;
     if (refusal !== undefined) throw new Refusal(503, refusal.message);
@@ -120,7 +120,11 @@ class Tally {
       this.#reasons.push(`${name || "all"} of ${hostId}: ${message}`);
   }
 
-  /** What was not stored and why; empty when all was. @param histograms - native ones in the request */
+  /**
+   * Describes what was not stored and why, or returns "" if everything was.
+   *
+   * @param histograms - the number of native histograms in the request
+   */
   problemWith(histograms: number): string {
     const parts = [];
     if (this.#rejected > 0) {
@@ -132,7 +136,7 @@ class Tally {
   }
 }
 
-/** @throws {Refusal} 415 for what is not remote write */
+/** @throws {Refusal} 415 if the content type or encoding is not that of remote write */
 function versionOf({ headers }: IncomingMessage): WriteVersion {
   const { "content-type": type = "", "content-encoding": encoding = "" } = headers;
   if (encoding !== "snappy")

@@ -4,27 +4,27 @@ import type { ProtoReader } from "./proto-reader.ts";
 /** The start and end of a string in a request. */
 export type Span = readonly [start: number, end: number];
 
-/** Descriptions that are taken from one request. Prometheus sends 2,000 at a time. */
+/** Maximum number of metadata entries read from one request. Prometheus sends 2,000 at a time. */
 const perRequestMax = 100_000;
-/** Version 2 refers to strings, so that a small request could have a long one decoded many times. */
+/** Longer strings are truncated. Version 2 uses a symbol table, so a small request could refer to a long string many times. */
 const stringBytesMax = 8_192;
 const slots = 65_536;
 const recentMs = 60_000;
 
 /**
- * Remembers hashes of the descriptions that were read lately. Version 2 repeats the description with every series of every request,
- * and decoding it each time would cost more than the sample.
+ * Remembers hashes of recently read metadata. Version 2 repeats the metadata with every series of every request, and decoding
+ * it each time would cost more than the sample.
  */
 export class RecentMetadata {
   readonly #hashes = new Int32Array(slots);
   #seed = 0;
 
-  /** Changes the seed every minute, so that each description is read again, including one whose hash collided. */
+  /** Changes the seed every minute, so that each entry is read again, including one whose hash collided. */
   advance(nowMs: number): void {
     this.#seed = Math.floor(nowMs / recentMs) | 0;
   }
 
-  /** The value that a hash starts with. */
+  /** The initial value for hashes. */
   get seed(): number {
     return this.#seed;
   }
@@ -38,7 +38,7 @@ export class RecentMetadata {
   }
 }
 
-/** Collects the descriptions of metrics in one request. */
+/** Collects the metric metadata of one request. */
 export class SentMetadata {
   readonly found: MetricMetadata[] = [];
   readonly #bytes: Buffer;
@@ -65,7 +65,7 @@ export class SentMetadata {
     if (this.found.length < perRequestMax) this.found.push(metadata);
   }
 
-  /** Adds the description of a series of version 2, unless it was read lately. */
+  /** Adds the metadata of a version 2 series, unless it was read recently. */
   addOfSeries(typeNumber: number, name: Span, help: Span, unit: Span): void {
     if (this.found.length === perRequestMax) return;
     const seed = Math.imul(this.#recent.seed, metricTypes.length) + typeNumber;

@@ -12,14 +12,15 @@ const noInstanceField = Uint8Array.of(
   ...[tag.labelName, instanceLabel.length, ...instanceLabel],
   ...[tag.labelValue, noInstance.length, ...Buffer.from(noInstance)],
 );
-/** Version 2 refers to texts, so that a small request could have a series of any size. */
+/** Maximum size of a series' labels. Version 2 uses a symbol table, so a small request could expand to a series of any size. */
 const seriesBytesMax = 4_194_304;
 
 /**
- * The series of a request that is being read: the places of its texts in the request. One object serves all series.
+ * The series that is currently being parsed, held as the offsets of its strings in the request. One object is reused for all
+ * series.
  *
- * A series without `instance` gets {@link noInstance}, so that it reads back without, where series of mon's own agents get their
- * host's id.
+ * A series without `instance` is stored with {@link noInstance}, so that it reads back without that label. Otherwise queries
+ * would fill in the host id, as they do for the series of mon's own agents.
  */
 export class SentSeries {
   readonly #bytes: Buffer;
@@ -36,7 +37,7 @@ export class SentSeries {
   #hostRank = 0;
   #hostStart = 0;
   #hostEnd = 0;
-  /** The last host that was looked up, and the place of its text: the series of a host mostly follow each other. */
+  /** The last host that was looked up, and the offsets of its label value. The series of a host are usually consecutive. */
   readonly #last: { hostId: string; start: number; end: number };
 
   /** @param fallbackHost - for series without a label that names a host */
@@ -73,7 +74,7 @@ export class SentSeries {
     this.#labelBytes += fieldBytes(fieldBytes(nameBytes) + fieldBytes(valueEnd - valueStart));
     if (this.#labelBytes > seriesBytesMax)
       throw new MalformedRequest(`a series has more than ${seriesBytesMax} bytes of labels: shorten them`);
-    // An empty label is none.
+    // A label with an empty value counts as absent.
     if (valueStart === valueEnd) return;
     const rank = rankOf(view, nameStart, nameBytes);
     this.#hasInstance ||= rank === instanceRank;
@@ -83,7 +84,7 @@ export class SentSeries {
     this.#hostEnd = valueEnd;
   }
 
-  /** The host that its labels name. */
+  /** Returns the host that the series' labels name. */
   hostId(): string {
     const { view } = this.#source;
     const last = this.#last;
@@ -97,12 +98,12 @@ export class SentSeries {
     return last.hostId;
   }
 
-  /** The place of its metric's name. */
+  /** The offsets of the metric name in the request. */
   get nameSpan(): Span {
     return [this.#nameStart, this.#nameEnd];
   }
 
-  /** The place of the text that names its host. */
+  /** The offset and length of the label value that names the host. */
   get hostText(): { readonly hostStart: number; readonly hostLength: number } {
     return { hostStart: this.#hostStart, hostLength: this.#hostEnd - this.#hostStart };
   }
@@ -117,17 +118,21 @@ export class SentSeries {
     return fieldBytes(this.#nameEnd - this.#nameStart) + this.#labelBytes + added;
   }
 
-  /** Whether the value at a place in the request is written; +0 is left out. @param valueAt - −1 for a sample without one */
+  /**
+   * Whether the sample needs a value field, which is omitted for +0.
+   *
+   * @param valueAt - the value's offset in the request, or −1 if the sample has none
+   */
   hasValue(valueAt: number): boolean {
     const { view } = this.#source;
     return valueAt >= 0 && (view.getInt32(valueAt) | view.getInt32(valueAt + 4)) !== 0;
   }
 
   /**
-   * Writes a sample of the series in the form that is stored (R2), unchecked.
+   * Writes a sample of the series in the stored form (R2), without validating it.
    *
-   * @param valueAt - the place of its eight bytes in the request; −1 for 0
-   * @returns where it ends
+   * @param valueAt - the offset of the eight-byte value in the request, or −1 for the value 0
+   * @returns the end offset of the sample
    */
   writeSample(target: Memory, start: number, valueAt: number): number {
     const hasValue = this.hasValue(valueAt);
@@ -161,7 +166,7 @@ export class SentSeries {
   }
 }
 
-/** The size of a field with so many bytes of content. */
+/** Returns the encoded size of a field with `length` bytes of content. */
 function fieldBytes(length: number): number {
   return length < 0x80 ? 2 + length : 1 + Math.ceil((32 - Math.clz32(length)) / 7) + length;
 }

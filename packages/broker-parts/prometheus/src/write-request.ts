@@ -9,9 +9,9 @@ import { SentSeries } from "./sent-series.ts";
 export type WriteVersion = 1 | 2;
 
 /**
- * Samples and bytes after which a part is handed over: some milliseconds of work. From half of them on a part ends with a host's
- * series, since the store is fastest with a list of series that it has seen before. It also ends before a series that is unlikely
- * to fit, so that all reports of a host in a part have the same series.
+ * The samples and bytes at which a part is submitted, which is a few milliseconds of work. Once a part is half full, it ends
+ * where the host changes, because the store is fastest with a series list that it has seen before. It also ends before a series
+ * that is unlikely to fit, so that all reports of a host in a part have the same series.
  */
 const partSamplesMax = 5_000;
 const partBytesMax = 2_097_152;
@@ -25,20 +25,20 @@ const labelsTag = 0x0a;
 const samplesTag = 0x12;
 const valueTag = 0x09;
 const timestampTag = 0x10;
-/** The field of a sample with a value and a timestamp of six bytes, as all have from 1971 to 2109. */
+/** Size and offsets of the usual sample field: a value and a six-byte timestamp, which covers the years 1971 to 2109. */
 const usualSample = { bytes: 18, value: 3, timestamp: 12 } as const;
 
-/** A request of remote write, which is made into reports in one pass over its bytes, without an object for a series or a sample. */
+/** Converts a remote write request to reports in one pass over its bytes, without allocating an object per series or sample. */
 export class WriteRequest {
-  /** Native histograms that were read; they are in no report. */
+  /** The number of native histograms found so far. They are left out of the reports. */
   histograms = 0;
   readonly #version: WriteVersion;
   readonly #request: ProtoReader;
   readonly #memory: Memory;
-  /** Reads the current series, and a label or a sample in it. */
+  /** Readers for the current series, and for a label or a sample inside it. */
   readonly #seriesFields: ProtoReader;
   readonly #innerFields: ProtoReader;
-  /** Of version 2: start and end of each text in the request's list. */
+  /** The start and end of each string in the request's symbol table. Only version 2 has one. */
   readonly #symbols: number[] = [];
   readonly #series: SentSeries;
   readonly #metadata: SentMetadata;
@@ -48,8 +48,8 @@ export class WriteRequest {
   readonly #reports: HostReports;
 
   /**
-   * @param fallbackHost - for series without a label that names a host
-   * @param recent - descriptions that earlier requests had
+   * @param fallbackHost - the host of series without a label that names one
+   * @param recent - the metadata seen in earlier requests
    */
   constructor(
     bytes: Buffer,
@@ -68,12 +68,16 @@ export class WriteRequest {
     this.#metadata = new SentMetadata(bytes, recent);
   }
 
-  /** The descriptions of metrics that were read so far. */
+  /** The metric metadata read so far. */
   get metadata(): readonly MetricMetadata[] {
     return this.#metadata.found;
   }
 
-  /** Its samples, part by part. @param samplesMax - of a part. @throws {MalformedRequest} */
+  /**
+   * Yields the request's samples in parts of at most `samplesMax`.
+   *
+   * @throws {MalformedRequest}
+   */
   *parts(samplesMax: number = partSamplesMax): Generator<WritePart, void, void> {
     for (;;) {
       this.#readPart(Math.min(samplesMax, partSamplesMax));
@@ -123,7 +127,7 @@ export class WriteRequest {
     return false;
   }
 
-  /** Labels stand at the beginning of a series. */
+  /** Reads the labels, which come first in a series. */
   #readLabels(fields: ProtoReader): void {
     this.#series.clear();
     this.#reports.beginSeries();
@@ -136,7 +140,7 @@ export class WriteRequest {
     this.#hostId = this.#series.hostId();
   }
 
-  /** A label as version 1 has it: a message. */
+  /** Reads a label of version 1, which is an embedded message. */
   #readLabel(label: ProtoReader): void {
     let nameStart = 0;
     let nameEnd = 0;
@@ -155,18 +159,18 @@ export class WriteRequest {
     this.#series.addLabel(nameStart, nameEnd, valueStart, valueEnd);
   }
 
-  /** Labels as version 2 has them: places in the request's list of texts. */
-  #readReferences(places: ProtoReader): void {
+  /** Reads the labels of version 2, which are indexes into the request's symbol table. */
+  #readReferences(references: ProtoReader): void {
     const symbols = this.#symbols;
-    while (places.hasMore) {
-      const name = this.#symbolAt(places.varint());
-      if (!places.hasMore) throw new MalformedRequest("labels_refs: the last label has no value");
-      const value = this.#symbolAt(places.varint());
+    while (references.hasMore) {
+      const name = this.#symbolAt(references.varint());
+      if (!references.hasMore) throw new MalformedRequest("labels_refs: the last label has no value");
+      const value = this.#symbolAt(references.varint());
       this.#series.addLabel(symbols[name]!, symbols[name + 1]!, symbols[value]!, symbols[value + 1]!);
     }
   }
 
-  /** The description of a series as version 2 has it. */
+  /** Reads the metadata of a version 2 series. */
   #readMetadata(fields: ProtoReader): void {
     let type = 0;
     let help = 0;
@@ -182,18 +186,22 @@ export class WriteRequest {
     this.#metadata.addOfSeries(type, this.#series.nameSpan, this.#spanOf(help), this.#spanOf(unit));
   }
 
-  #spanOf(place: number): Span {
-    const at = this.#symbolAt(place, "metadata");
+  #spanOf(index: number): Span {
+    const at = this.#symbolAt(index, "metadata");
     return [this.#symbols[at]!, this.#symbols[at + 1]!];
   }
 
-  #symbolAt(place: number, field = "labels_refs"): number {
+  #symbolAt(index: number, field = "labels_refs"): number {
     const count = this.#symbols.length / 2;
-    if (place >= count) throw new MalformedRequest(`${field}: expected 0 to ${count - 1}, got ${place}`);
-    return 2 * place;
+    if (index >= count) throw new MalformedRequest(`${field}: expected 0 to ${count - 1}, got ${index}`);
+    return 2 * index;
   }
 
-  /** Reads the next field if it is a {@link usualSample}, which takes a fraction of the general way. @returns whether it is */
+  /**
+   * Reads the next field if it is a {@link usualSample}, which is much faster than the general path.
+   *
+   * @returns whether it was one
+   */
   #readUsualSample(fields: ProtoReader): boolean {
     const { view } = this.#memory;
     const at = fields.position;
@@ -216,7 +224,7 @@ export class WriteRequest {
     return true;
   }
 
-  /** Reads a sample, and the series behind it that are of the same scrape. */
+  /** Reads a sample, then copies the following series that belong to the same scrape. */
   #readSample(sample: ProtoReader, samplesMax: number): void {
     let timeStart = -1;
     let timeEnd = -1;

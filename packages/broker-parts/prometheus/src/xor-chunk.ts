@@ -1,10 +1,10 @@
-/** Samples of one chunk, as Prometheus cuts them. */
+/** The number of samples per chunk, as in Prometheus. */
 export const chunkSamplesMax = 120;
 
-/** The most that a sample takes, in bytes: four bits and 64 of its time, thirteen and 64 of its value. */
+/** Maximum encoded size of a sample: 4 + 64 bits for the timestamp, and 13 + 64 bits for the value. */
 const sampleBytesMax = 19;
 
-/** By the bits that a difference takes: the prefix that says so, and its length. */
+/** The size classes of a timestamp's delta of deltas: its width, the prefix that selects it, and the prefix's length. */
 const differences = [
   { bits: 14, prefix: 0b10, prefixBits: 2 },
   { bits: 17, prefix: 0b110, prefixBits: 3 },
@@ -12,11 +12,11 @@ const differences = [
 ] as const;
 
 /**
- * Encodes samples as an XOR chunk of Prometheus: how many they are, then times as differences of differences and values as what differs
- * from the one before.
+ * Encodes samples as a Prometheus XOR chunk: the sample count, then timestamps as deltas of deltas, and values as the XOR with
+ * the previous value.
  *
- * @param start - place of the first sample
- * @param end - place after the last; at most 65,535 samples
+ * @param start - the index of the first sample
+ * @param end - the index after the last sample; a chunk holds at most 65,535 samples
  * @see https://github.com/prometheus/prometheus/blob/main/tsdb/docs/format/chunks.md
  */
 export function encodeXorChunk(
@@ -35,7 +35,7 @@ export function encodeXorChunk(
   out.put(high, 32);
   out.put(low, 32);
   let deltaMs = 0;
-  // Of the last value that had a window of its own: the zeros before and after its bits.
+  // The current XOR window: the numbers of zeros before and after the significant bits.
   let leading = 64;
   let trailing = 64;
   for (let i = start + 1; i < end; i++) {
@@ -60,7 +60,7 @@ export function encodeXorChunk(
       trailing = ownTrailing;
       out.put(0b11, 2);
       out.put(leading, 5);
-      // 64 does not fit, and stands as 0.
+      // A width of 64 does not fit in six bits, and is written as 0.
       out.put((64 - leading - trailing) & 63, 6);
     }
     const width = 64 - leading - trailing;
@@ -99,14 +99,14 @@ function trailingZeros(value: number): number {
 class BitWriter {
   readonly #bytes: Buffer;
   #position = 0;
-  /** Bits of the byte at the position that are written. */
+  /** The number of bits already written in the current byte. */
   #used = 0;
 
   constructor(bytesMax: number) {
     this.#bytes = Buffer.alloc(bytesMax);
   }
 
-  /** The lowest bits of a value, at most 32. */
+  /** Writes the lowest `width` bits of a value, at most 32. */
   put(value: number, width: number): void {
     for (let left = width; left > 0; ) {
       const count = Math.min(left, 8 - this.#used);

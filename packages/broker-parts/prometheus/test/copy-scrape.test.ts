@@ -8,7 +8,7 @@ import { WriteRequest } from "../src/write-request.ts";
 
 const atMs = 1_800_000_000_000;
 
-/** The samples of each host and instant, or why there are none. With one sample a part, no series is copied. */
+/** Returns the samples by host and timestamp, or the error. With one sample per part, the fast path copies no series. */
 function read(bytes: Buffer, samplesMax?: number) {
   const samples = new Map<string, string>();
   try {

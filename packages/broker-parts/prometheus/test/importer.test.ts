@@ -20,7 +20,7 @@ const rules = {
 const caller = { name: "token:1", mayReportFor: undefined, assertAllowed: () => {} };
 const never = new AbortController().signal;
 const stopped = { now: () => nowMs, setTimeout: () => ({ cancel() {} }) };
-/** Its timers fire at once. */
+/** A clock whose timers fire at once. */
 const hurried = {
   now: () => nowMs,
   setTimeout(callback: () => void) {
@@ -103,7 +103,7 @@ it("stores the same series for the same hosts as remote write, whatever the size
       const [imported, written] = [await setUp({ bufferBytesMax }), await setUp()];
       const hosts = new HostNames();
       const { submit } = written.intake.forProtocol(rules);
-      // Remote write rejects a second value for an instant in one request, and an import leaves it to the fold.
+      // Remote write rejects a second value for a timestamp in one request, while an import lets the store merge the two.
       for (const one of all.flatMap(({ labels, samples }) =>
         samples.map((sample) => ({ labels, samples: [sample] })),
       ))

@@ -9,7 +9,7 @@ import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/ha
 import { createRemoteWrite } from "../src/remote-write.ts";
 
 /**
- * What Prometheus's compliance suite asks of receivers of remote write, and whether all of it reads back.
+ * Checks what Prometheus's compliance suite requires of remote write receivers, and that everything stored reads back.
  *
  * @see https://github.com/prometheus/compliance/tree/main/remotewrite/receiver
  */

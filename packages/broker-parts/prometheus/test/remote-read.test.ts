@@ -22,7 +22,7 @@ let stored: SeriesSamples[];
 let missing: string[];
 let server: Server;
 
-/** The answer of a real Prometheus 2.42 that has the same samples. */
+/** The response of a real Prometheus 2.42 that has the same samples. */
 const prometheusAnswer = (form: "samples" | "chunks"): Buffer =>
   readFileSync(join(import.meta.dirname, "fixtures", `awkward.${form}`));
 

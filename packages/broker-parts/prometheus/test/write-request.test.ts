@@ -11,7 +11,7 @@ const up: SentSeries = {
   samples: [[atMs, 1]],
 };
 
-/** What an intake stores of a request. */
+/** Returns the reports that an intake would store for a request. */
 function reportsOf(request: WriteRequest) {
   const intake = new BatchReader({ ...defaultRules, nan: "keep" });
   return [...request.parts()]

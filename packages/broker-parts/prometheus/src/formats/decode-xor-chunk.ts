@@ -1,6 +1,6 @@
 import { MalformedInput, type SeriesSamples } from "./series-samples.ts";
 
-/** By the number of leading ones: the bits of a timestamp's second difference. */
+/** The width in bits of a timestamp's delta of deltas, indexed by the number of leading ones in its prefix. */
 const differenceBits = [0, 14, 17, 20, 64] as const;
 
 /**
@@ -21,7 +21,7 @@ export function decodeXorChunk(bytes: Uint8Array): Pick<SeriesSamples, "timestam
   words[1] = bits.take(32);
   words[0] = bits.take(32);
   let deltaMs = 0;
-  // The bits in which the last value differed: how many they are, and how many follow them.
+  // The current XOR window: the number of significant bits, and the number of trailing zeros.
   let width = 64;
   let trailing = 0;
   for (let i = 1; i < count; i++) {

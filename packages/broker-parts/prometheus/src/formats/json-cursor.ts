@@ -59,7 +59,7 @@ export class JsonCursor {
     return true;
   }
 
-  /** @param expected - what the error calls it */
+  /** @param expected - how the error message describes the expected token */
   expect(character: string, expected = `"${character}"`): void {
     if (!this.accept(character)) throw this.unexpected(expected);
   }
@@ -163,7 +163,7 @@ export class JsonCursor {
     }
   }
 
-  /** The error for the next token. */
+  /** Creates the error for an unexpected next token. */
   unexpected(expected: string): MalformedInput {
     const next = this.#bytes.toString("utf8", this.#at, this.#at + 32).trimEnd();
     const got = next === "" ? "the end of the line" : JSON.stringify(next);

@@ -12,18 +12,20 @@ import {
 } from "./series-samples.ts";
 import { TimestampCache } from "./timestamp-cache.ts";
 
-/** A sample takes at least this much of a line: a timestamp of 13 digits, a value, and two commas. */
+/** Minimum bytes of a line per sample: a 13-digit timestamp, a value, and two commas. */
 const sampleBytesMin = 16;
 const labelsMax = 1_024;
 const example = '{"metric":{"__name__":"up"},"values":[1],"timestamps":[1767225600000]}';
 
 /**
- * Reads VictoriaMetrics's JSON lines, one series a line. The columns of a series are valid until the next one is read, and must not be changed.
+ * Reads VictoriaMetrics's JSON lines, which have one series per line. The columns of a series are valid until the next series
+ * is read, and must not be changed.
  *
- * A value may also be `NaN`, `Inf` or `Infinity`, with or without sign and quotes. `null` is a stale marker. So is an unquoted `NaN`
- * that has none next to it: `vmctl` and older versions of VictoriaMetrics write stale markers so, and two never follow each other.
+ * A value may also be `NaN`, `Inf` or `Infinity`, with or without sign and quotes. `null` is a stale marker. So is an unquoted
+ * `NaN`, unless it is next to another: `vmctl` and older versions of VictoriaMetrics write stale markers that way, and stale
+ * markers are never consecutive.
  *
- * @throws {MalformedInput} that names the line
+ * @throws {MalformedInput} with the line number
  * @see https://docs.victoriametrics.com/victoriametrics/single-server-victoriametrics/#json-line-format
  */
 export async function* readJsonLines(
@@ -156,7 +158,7 @@ function readLabels(cursor: JsonCursor): LabelPair[] {
   return labels;
 }
 
-/** The value of what is not a JSON number. Prometheus's API writes all numbers in quotes. */
+/** Parses a value that is not a JSON number: NaN, an infinity, or a quoted number, as Prometheus's API writes them. */
 function valueOfWord(word: string): number | undefined {
   const text = /^"(.*)"$/.exec(word)?.[1] ?? word;
   if (/^(nan|null)$/i.test(text)) return Number.NaN;
@@ -165,7 +167,7 @@ function valueOfWord(word: string): number | undefined {
   return /^[+-]?[\d.][\d.e+-]*$/i.test(text) && Number.isFinite(Number(text)) ? Number(text) : undefined;
 }
 
-/** A list of numbers whose memory is used again for each line. */
+/** A growable list of numbers whose memory is reused for each line. */
 class Column {
   length = 0;
   readonly #lengthMax: number;

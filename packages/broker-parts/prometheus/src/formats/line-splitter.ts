@@ -51,7 +51,7 @@ export class LineSplitter {
     this.#pending = [];
     this.#pendingBytes = 0;
     this.lineNumber++;
-    // Files that were joined have the mark on later lines, too.
+    // Concatenated files can have a byte order mark on later lines, too.
     return line[0] === byteOrderMark[0] && byteOrderMark.equals(line.subarray(0, 3))
       ? line.subarray(3)
       : line;

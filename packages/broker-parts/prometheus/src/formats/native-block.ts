@@ -4,7 +4,10 @@ import { bitsOf, MalformedInput, type SeriesSamples, staleMarkerBits } from "./s
 /** The two headers that a block may have. VictoriaMetrics added the last timestamp and the precision in 1.82, without a version. */
 export type BlockLayout = "before 1.82" | "since 1.82";
 
-/** How a column of integers is stored, by the number in the header: the order of its differences, and whether zstd follows. */
+/**
+ * The encodings of an integer column, indexed by the number in the header: the kind of delta encoding, and whether zstd is
+ * applied.
+ */
 const encodings: readonly ({ readonly form: ColumnForm; readonly isCompressed: boolean } | undefined)[] = [
   undefined,
   { form: "second differences", isCompressed: true },
@@ -18,7 +21,7 @@ type ColumnForm = "constant" | "constant difference" | "differences" | "second d
 
 const rowsMax = 16_384;
 const varintBytesMax = 10;
-/** Mantissas that stand for what is no decimal. */
+/** Reserved mantissas, which represent the infinities and the stale marker. */
 const special = { infinity: 2n ** 63n - 1n, negativeInfinity: -(2n ** 63n), stale: 2n ** 63n - 2n } as const;
 
 /**
@@ -121,7 +124,7 @@ class VarintReader {
     throw new MalformedInput("a number is cut off or too long");
   }
 
-  /** The sign is in the lowest bit. */
+  /** Reads a zigzag-encoded varint. */
   signed(): bigint {
     const value = this.unsigned();
     return (value >> 1n) ^ -(value & 1n);

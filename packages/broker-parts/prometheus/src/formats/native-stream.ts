@@ -7,8 +7,8 @@ import { type LabelPair, MalformedInput, type SeriesSamples } from "./series-sam
 const partBytesMax = 1_048_576;
 
 /**
- * Reads what VictoriaMetrics's `/api/v1/export/native` writes: the time range that was asked for, then blocks, each after the labels of
- * its series. Blocks are whole, so samples outside of the range are dropped here.
+ * Reads the output of VictoriaMetrics's `/api/v1/export/native`: the requested time range, then blocks, each preceded by the
+ * labels of its series. VictoriaMetrics exports whole blocks, so samples outside the range are dropped here.
  *
  * The format is not documented. This follows `lib/protoparser/native` and `lib/storage/block.go` of versions 1.79 and later.
  *
@@ -41,7 +41,11 @@ export async function* readNativeStream(
   }
 }
 
-/** Reads a length and so many bytes. @returns undefined at the end of the stream */
+/**
+ * Reads a length-prefixed part.
+ *
+ * @returns undefined at the end of the stream
+ */
 async function readPart(stream: ChunkReader): Promise<Buffer | undefined> {
   const head = await stream.read(4);
   if (head.length === 0) return undefined;
@@ -66,7 +70,10 @@ function decodeInAnyLayout(block: Buffer, layouts: BlockLayout[]): Omit<SeriesSa
   }
 }
 
-/** The metric's name comes first, then names and values in turn. Each ends with the byte 1. The byte 0 and a digit stand for 0, 1 or 2. */
+/**
+ * Parses the metric name, followed by alternating label names and values. Each string ends with the byte 1. Inside a string,
+ * the bytes 0, 1 and 2 are escaped as the byte 0 followed by that digit.
+ */
 function labelsOf(bytes: Buffer): LabelPair[] {
   if (!isUtf8(bytes)) throw new MalformedInput("its labels are not UTF-8");
   const texts = bytes.toString().split("\x01");

@@ -19,7 +19,7 @@ const xorEncoding = 1;
 const histogramEncodings: readonly number[] = [2, 3];
 
 /**
- * The body of a request of remote read. It asks for a stream of chunks, or else for samples.
+ * Encodes a remote read request. It asks for streamed chunks, with samples as the fallback.
  *
  * @see https://prometheus.io/docs/prometheus/latest/querying/remote_read_api/
  */
@@ -34,7 +34,7 @@ export function remoteReadBody({ startMs, endMs, matchers }: RemoteReadQuery): B
   );
   const query = block(0x0a, number(0x08, startMs), number(0x10, endMs), ...matcherFields);
   const request = Buffer.concat([query, block(0x12, Uint8Array.of(1, 0))]);
-  // A block of Snappy may be one literal: the size, the tag for a length of four bytes, and that length less one.
+  // A Snappy block may consist of one literal: the size, the tag for a four-byte length, and the length minus one.
   const head = Buffer.alloc(varintSize(request.length) + 5, 0xfc);
   head.writeUInt32LE(request.length - 1, putVarint(head, 0, request.length) + 1);
   return Buffer.concat([head, request]);
@@ -118,7 +118,7 @@ function* decodeEach(
   }
 }
 
-/** The messages in field 1, which has the results of a response, and the series of a result or a frame. */
+/** Yields the messages in field 1, which holds the results of a response, or the series of a result or a frame. */
 function* messagesOf(message: ProtoReader): Generator<ProtoReader, void, void> {
   while (message.hasMore) {
     const tag = message.varint();
@@ -168,7 +168,7 @@ function chunkOf(chunk: ProtoReader): { readonly encoding: number; readonly data
 function sampledSeriesOf(series: ProtoReader, skipHistograms: SkipHistograms): SeriesSamples {
   const labels: LabelPair[] = [];
   const timestampsMs: number[] = [];
-  /** The halves of the values' bits. */
+  /** The bits of the values, as two 32-bit words each. */
   const words: number[] = [];
   const sample = new ProtoReader(series.bytes);
   while (series.hasMore) {

@@ -2,7 +2,7 @@ const dayMs = 86_400_000;
 /** The largest value of `store.retentionMs`. */
 const retentionDaysMax = 3_650;
 
-/** Says which retention keeps a sample, with a day to spare for the import itself. */
+/** Returns advice on the retention that would keep a sample of this age, with a day to spare for the import itself. */
 export function retentionAdvice(oldestMs: number, nowMs: number): string {
   const days = Math.ceil((nowMs - oldestMs) / dayMs) + 1;
   if (days > retentionDaysMax)

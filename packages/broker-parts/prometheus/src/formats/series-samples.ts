@@ -9,9 +9,9 @@ export interface FamilyMetadata {
   readonly unit: string;
 }
 
-/** What an export of mon says of a series besides its labels. */
+/** What mon's exports record about a series in addition to its labels. */
 export interface SeriesOrigin {
-  /** Its host. By default the labels name it. */
+  /** The host id. By default it is derived from the labels. */
   readonly hostId?: string | undefined;
   /** Whether it is stored without the label `instance`, which queries then derive from the host, as for mon's own agents. */
   readonly instanceIsHost?: boolean | undefined;
@@ -20,8 +20,8 @@ export interface SeriesOrigin {
 }
 
 /**
- * Samples of one series, in any order, as the formats of imports have them. The columns have the same length. Copy values as bytes: a
- * stale marker may lose its bits when it is read as a number.
+ * Samples of one series, in any order, as read from an import format. The columns have the same length. Copy values as bytes,
+ * because a stale marker may lose its bits when it is read as a number.
  */
 export interface SeriesSamples extends SeriesOrigin {
   /** In any order, with the metric's name as `__name__`. */
@@ -31,11 +31,11 @@ export interface SeriesSamples extends SeriesOrigin {
   readonly values: Float64Array;
 }
 
-/** The input of an import is not in its format. The message says where, and what was expected. */
+/** The input of an import is malformed. The message says where, and what was expected. */
 export class MalformedInput extends Error {
   override readonly name = "MalformedInput";
 
-  /** An error of another copy of this package is known by its name: npm installs two where versions differ. */
+  /** Matches by name, so that errors from another copy of this package count too. npm installs two copies if versions differ. */
   static override [Symbol.hasInstance](error: unknown): boolean {
     return this === MalformedInput
       ? error instanceof Error && error.name === "MalformedInput"
@@ -70,8 +70,8 @@ export function parseNanBits(text: string): bigint {
 }
 
 /**
- * Converts a time since the Unix epoch to whole milliseconds. As for reports, the magnitude tells the unit: below 10^11 seconds, below
- * 10^14 milliseconds, below 10^17 microseconds, else nanoseconds.
+ * Converts a Unix time to whole milliseconds. As in reports, the magnitude determines the unit: seconds below 10^11,
+ * milliseconds below 10^14, microseconds below 10^17, and nanoseconds above.
  */
 export function epochMilliseconds(time: number): number {
   if (time < 1e11) return Math.round(time * 1_000);

@@ -1,4 +1,4 @@
-/** An array of timestamps as it is written, and as numbers. */
+/** A JSON array of timestamps, as text and parsed. */
 interface CachedTimestamps {
   readonly text: Buffer;
   readonly timestampsMs: Float64Array;
@@ -12,20 +12,20 @@ const textBytesMin = 256;
 const keyBytes = 32;
 
 /**
- * Remembers parsed arrays of timestamps by their text. They are three quarters of a JSON line, and the same for all series of a scrape
- * target. A full cache starts again empty.
+ * Caches parsed arrays of timestamps by their text. They make up three quarters of a JSON line, and are the same for all series
+ * of a scrape target. The cache is cleared when it is full.
  */
 export class TimestampCache {
   readonly #entries = new Map<string, CachedTimestamps>();
   #bytes = 0;
 
-  /** The numbers of a text that was added before. The caller must not change them. */
+  /** Returns the cached timestamps for a text. The caller must not change them. */
   find(text: Buffer): Float64Array | undefined {
     const entry = text.length < textBytesMin ? undefined : this.#entries.get(keyOf(text));
     return entry?.text.equals(text) === true ? entry.timestampsMs : undefined;
   }
 
-  /** Copies a text and its numbers. */
+  /** Caches copies of a text and its timestamps. */
   add(text: Buffer, timestampsMs: Float64Array): void {
     const bytes = entryBytes + text.length + timestampsMs.byteLength;
     if (text.length < textBytesMin || bytes > bytesMax / 8) return;

@@ -6,15 +6,15 @@ import { matchersOf, stopping } from "@mon/rpc";
 import { bitsOf, staleMarkerBits } from "../formats/series-samples.ts";
 import type { RemoteReadDeps } from "../remote-read.ts";
 
-/** Counting shares the limits of queries, except for that of samples: it holds none. */
+/** Counting is subject to the limits of queries, except for the sample limit, because it keeps no samples in memory. */
 export type CountSamplesDeps = Pick<
   RemoteReadDeps,
   "open" | "limiter" | "timeoutMs" | "draining" | "refusalOf"
 >;
 
 /**
- * `ImportService.CountSamples`. It counts all metrics in one pass. PromQL needs a query for each, and in Redis each of those would read all
- * samples that are not packed yet.
+ * Implements `ImportService.CountSamples`, which counts the samples of all metrics in one pass. PromQL would need one query per
+ * metric, and in Redis each query would read all samples that are not packed yet.
  */
 export function createCountSamples(
   deps: CountSamplesDeps,

@@ -9,7 +9,7 @@ import { ImportTally, samplesWere } from "./import-tally.ts";
 import type { Importer } from "./importer.ts";
 import { discardBody, streamedBody } from "./streamed-body.ts";
 
-/** What the routes of imports work with. */
+/** Dependencies of {@link createImportRoutes}. */
 export interface ImportRoutesDeps {
   readonly importer: Pick<Importer, "run">;
   /** The longest JSON line, after decompression. */
@@ -50,7 +50,7 @@ function importRoute(
     draining.addEventListener("abort", onDraining);
     response.once("close", () => {
       draining.removeEventListener("abort", onDraining);
-      stop.abort(new ConnectError("the sender has gone", Code.Canceled));
+      stop.abort(new ConnectError("the sender has disconnected", Code.Canceled));
     });
     const tally = new ImportTally();
     let failure: Failure | undefined;
@@ -80,7 +80,7 @@ interface Failure {
   readonly message: string;
 }
 
-/** @throws the error, if it is the broker's own fault */
+/** Converts an error to an HTTP status and a message. Internal errors are rethrown. */
 function failureOf(error: unknown): Failure {
   if (error instanceof MalformedInput) return { status: 400, message: error.message };
   if (error instanceof Refusal) return error;
@@ -101,7 +101,7 @@ function extraLabelsOf({ url = "" }: IncomingMessage): ReadonlyMap<string, strin
   );
 }
 
-/** Gives each series further labels, which replace its own of the same names. */
+/** Adds labels to each series. They replace existing labels with the same names. */
 async function* withLabels(
   source: AsyncIterable<SeriesSamples>,
   extra: ReadonlyMap<string, string>,

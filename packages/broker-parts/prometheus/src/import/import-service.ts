@@ -5,10 +5,10 @@ import { isHostId, metricNameOf, type SeriesSamples } from "../formats/series-sa
 import { ImportTally } from "./import-tally.ts";
 import type { ImportCaller, Importer } from "./importer.ts";
 
-/** What the service of imports works with. */
+/** Dependencies of {@link createImportService}. */
 export interface ImportServiceDeps {
   readonly importer: Pick<Importer, "run" | "hostOf">;
-  /** How long samples are kept, in milliseconds: at least, and those of one host. */
+  /** The retention in milliseconds: the shortest of any host, and that of a given host. */
   readonly retention: { readonly shortestMs: number; of(hostId: string): number };
   /** How far a timestamp may be ahead of the clock, in milliseconds. */
   readonly aheadMs: () => number;

@@ -7,16 +7,16 @@ export interface RejectedSamples {
   readonly reason: Reason;
   samples: number;
   oldestMs: number;
-  /** The first rejection, for people. */
+  /** A readable description of the first rejection. */
   readonly example: string;
 }
 
-/** The beginning of a sentence about some samples. */
+/** Returns the start of a sentence, such as "3 samples were". */
 export function samplesWere(samples: number): string {
   return samples === 1 ? "1 sample was" : `${samples} samples were`;
 }
 
-/** What became of the samples of an import. */
+/** Counts the stored and rejected samples of an import. */
 export class ImportTally {
   stored = 0;
   readonly #rejected = new Map<Reason, RejectedSamples>();
@@ -25,7 +25,7 @@ export class ImportTally {
     return [...this.#rejected.values()];
   }
 
-  /** @param outcome - without refusals */
+  /** Counts a submitted part. Its outcome must have no refusals. */
   add({ samples, sampleCounts, timestampsMs }: ImportPart, { rejections }: Outcome): void {
     this.stored += samples;
     for (const { reportIndex, sampleIndex, reason, hostId, name, message } of rejections) {

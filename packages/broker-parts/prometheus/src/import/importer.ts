@@ -10,28 +10,28 @@ import type { ImportTally } from "./import-tally.ts";
 import type { ImportPart } from "./part-writer.ts";
 import { SeriesBuffer } from "./series-buffer.ts";
 
-/** What imports work with. */
+/** Dependencies of {@link Importer}. */
 export interface ImporterDeps {
-  /** Takes reports as history, with the rules of remote write. It must accept 1 MiB of samples at a time. */
+  /** Submits reports as history, with the validation rules of remote write. It must accept 1 MiB of samples at a time. */
   readonly submit: ProtocolIntake["submit"];
   readonly describe: DescribeMetrics;
-  /** The memory in which one import gathers series before it stores them. */
+  /** Maximum bytes of series that one import buffers before it stores them. */
   readonly bufferBytesMax: number;
   readonly clock: Clock;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
 }
 
-/** Who imports. */
+/** The caller of an import. */
 export type ImportCaller = Pick<Caller, "name" | "mayReportFor" | "assertAllowed">;
 
-/** Further imports wait. With the size of the buffer, this bounds the memory of all imports. */
+/** Maximum number of concurrent imports; further ones wait. Together with the buffer size, this bounds their total memory. */
 const importsMax = 4;
-/** The parts of an import that the store has not answered yet. A live report waits behind no more than these. */
+/** Maximum number of parts that one import has in flight to the store. A live report waits behind at most this many. */
 const pendingPartsMax = 4;
-/** Samples that an import reads before it lets the event loop serve others. */
+/** The number of samples that an import reads before it yields to the event loop. */
 const turnSamplesMax = 50_000;
-/** A stream cannot be sent again in part, so the broker itself retries what the store refuses, for about 20 seconds. */
+/** A sender cannot resend part of a stream, so the broker itself retries refused writes, for about 20 seconds. */
 const retry = { attemptsMax: 8, msMin: 250, msMax: 5_000 } as const;
 
 /** Stores history. Its series belong to the same hosts as if they had come by remote write. */
@@ -50,11 +50,12 @@ export class Importer {
   }
 
   /**
-   * Stores all series of a source, which is read only as fast as the store takes them.
+   * Stores all series of a source, which is read only as fast as the store accepts them.
    *
-   * @param tally - gets what became of the samples, also when the import fails
-   * @throws {MalformedInput} of the source, after the series before it are stored
-   * @throws {ConnectError} UNAVAILABLE when the store keeps refusing or the broker stops; others when the caller may not go on
+   * @param tally - receives the counts of stored and rejected samples, even if the import fails
+   * @throws {MalformedInput} from the source, after the preceding series are stored
+   * @throws {ConnectError} UNAVAILABLE if the store keeps refusing or the broker stops; other codes if the import is cancelled
+   *   or the caller loses access
    */
   async run(
     source: AsyncIterable<SeriesSamples> | Iterable<SeriesSamples>,
@@ -122,7 +123,7 @@ export class Importer {
     const { submit, clock, draining } = this.#deps;
     let outcome = await submit(reports, caller.mayReportFor);
     if (outcome.refusals.length === 0) {
-      // Not after a refusal: the store may still be reading what took too long.
+      // The buffer is not reused after a refusal, because the store may still be reading it for a write that timed out.
       buffers.give(reports[0]!);
       return outcome;
     }

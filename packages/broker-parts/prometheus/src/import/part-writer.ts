@@ -4,17 +4,17 @@ import { type WritePart, writeReportHead } from "../host-reports.ts";
 
 /** Reports that are submitted together. */
 export interface ImportPart extends WritePart {
-  /** By report. */
+  /** The timestamp of each report. */
   readonly timestampsMs: readonly number[];
 }
 
 /** Where a series is in the memory of a `SeriesBuffer`. */
 export interface BufferedSeries {
-  /** Its sample in the stored form (R2), without a value and then with one. */
+  /** The series is encoded twice as a stored sample (R2): without a value from `start`, and with one from `withValueStart`. */
   readonly start: number;
   readonly withValueStart: number;
   readonly end: number;
-  /** Where the value is in the second form, from its start. */
+  /** The offset of the value from `withValueStart`. */
   readonly valueOffset: number;
   readonly valuesStart: number;
   /** The distance between its values: 8 bytes, or 0 if it has one value for all timestamps. */
@@ -30,11 +30,14 @@ interface LastReport {
   readonly list: readonly BufferedSeries[];
   readonly start: number;
   readonly end: number;
-  /** For each series that is not constant: where its values are in the source, and the offset of its value; −1 if that was +0. */
+  /**
+   * Two numbers for each series that is not constant: the offset of its values in the source, and the offset of its value in
+   * this report, or −1 if the value was +0.
+   */
   readonly varying: readonly number[];
 }
 
-/** Writes reports into one of `buffers`. Most are a copy of the report before with other values. */
+/** Writes reports into a pooled buffer. Most reports are a copy of the previous one with the values replaced. */
 export class PartWriter implements ImportPart {
   readonly reports: Uint8Array[] = [];
   readonly sampleCounts: number[] = [];
@@ -44,7 +47,7 @@ export class PartWriter implements ImportPart {
   #written = 0;
   #last: LastReport | undefined;
 
-  /** @param reportBytes - the size of the first report at most */
+  /** @param reportBytes - an upper bound on the size of the first report */
   constructor(reportBytes: number) {
     this.#target = new Memory(buffers.take(Math.max(partBytesMax, reportBytes)));
   }
@@ -74,7 +77,11 @@ export class PartWriter implements ImportPart {
     this.#written = end;
   }
 
-  /** Copies the samples of a report and replaces the values. @returns false if one has changed to or from +0, which has no field */
+  /**
+   * Copies the samples of the last report and replaces the values.
+   *
+   * @returns false if a value has changed to or from +0, which is encoded without a field
+   */
   #repeat(
     { start: from, end, varying }: LastReport,
     start: number,

@@ -3,7 +3,10 @@ import { tag } from "@mon/store/driver";
 import { metricNameOf, type SeriesSamples } from "../formats/series-samples.ts";
 import { putVarint, varintSize } from "../proto-writer.ts";
 
-/** The fields of a sample before and after its value. As in remote write, a series without `instance` gets {@link noInstance}. */
+/**
+ * Encodes the fields of a sample that precede and follow its value. As in remote write, a series without `instance` gets
+ * {@link noInstance}.
+ */
 export function fieldsOf(
   hostId: string,
   { labels, instanceIsHost, kind }: SeriesSamples,

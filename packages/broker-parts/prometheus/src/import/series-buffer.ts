@@ -15,15 +15,15 @@ interface SeriesGroup {
 
 /** A part should hold several reports of the same series, because the intake checks the series only in the first. */
 const reportBytesMax = partBytesMax / 8;
-/** What the objects of a series and of a group take, roughly. */
+/** Estimated heap size of the objects for one series and for one group. */
 const objectBytes = { series: 100, group: 400 } as const;
 const emptyValueField = Uint8Array.of(tag.value, 0, 0, 0, 0, 0, 0, 0, 0);
 const empty = new Memory(Buffer.alloc(0));
 
 /**
- * Turns history, which comes series by series, into reports, which have all series of a host at one instant. The more series it holds,
- * the fewer and larger the reports are, and the less a sample costs the store. It therefore keeps the timestamps once for all series
- * that share them, and the value of a constant series once.
+ * Transposes history, which arrives series by series, into reports, which hold all series of a host at one timestamp. The more
+ * series the buffer holds, the fewer and larger the reports are, and the cheaper each sample is for the store. To hold more, it
+ * keeps shared timestamps only once, and a single value for a constant series.
  */
 export class SeriesBuffer implements Disposable {
   /** By host, number of samples, and a hash of the timestamps. */
@@ -37,7 +37,7 @@ export class SeriesBuffer implements Disposable {
     return this.#written + this.#otherBytes;
   }
 
-  /** Copies a series. @param hostId - a valid one */
+  /** Copies a series into the buffer. `hostId` must be a valid host id. */
   add(hostId: string, series: SeriesSamples): void {
     const { timestampsMs, values } = series;
     if (values.length === 0) return;
@@ -63,7 +63,7 @@ export class SeriesBuffer implements Disposable {
     });
   }
 
-  /** Yields all samples as reports, and is empty afterwards. The reports of a part are views of one of `buffers`. */
+  /** Yields all samples as reports, and empties the buffer. The reports of a part are views of one pooled buffer. */
   *drain(): Generator<ImportPart, void, void> {
     let open: PartWriter | undefined;
     for (const { hostId, timestampsMs, series } of [...this.#groups.values()].flat()) {
@@ -89,8 +89,8 @@ export class SeriesBuffer implements Disposable {
   }
 
   /**
-   * Sorts series into canonical order, and cuts them into lists that fit into a report. A series that came twice goes into another
-   * report, so that the store folds the two (R4).
+   * Sorts series into canonical order, and splits them into lists that fit into a report. A duplicate of a series goes into a
+   * separate report, so that the store merges the two (R4).
    */
   #seriesLists(series: BufferedSeries[]): { readonly list: BufferedSeries[]; bytes: number }[] {
     const { bytes, view } = this.#memory;
@@ -125,7 +125,11 @@ export class SeriesBuffer implements Disposable {
     return group;
   }
 
-  /** Appends a sample that consists of some fields. @returns where it starts */
+  /**
+   * Appends a sample made of the given fields.
+   *
+   * @returns its start offset
+   */
   #writeSample(fields: readonly Uint8Array[]): number {
     const { bytes } = this.#memory;
     const start = this.#written;

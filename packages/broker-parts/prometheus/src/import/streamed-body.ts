@@ -14,17 +14,17 @@ const decompressors: ReadonlyMap<string, () => Transform> = new Map([
   ["zstd", (): Transform => createZstdDecompress({ chunkSize })],
 ]);
 
-/** How long a sender may be silent while the broker waits for its next bytes. The source of `vmctl vm-native` may search for a while. */
+/** Maximum wait for the sender's next bytes. It is long because the source of `vmctl vm-native` may search for a while. */
 const silenceMsMax = 120_000;
-/** How long the rest of a failed request is read before it is answered. */
+/** Maximum time spent draining a failed request before the response is sent. */
 const discardMsMax = 10_000;
 
 /**
- * The decompressed body of a request that may take any time. It is read only as fast as it is consumed.
+ * Returns the decompressed body of a request, with no limit on its total duration. It is read only as fast as it is consumed.
  *
- * @param stop - ends the wait for the sender, with its reason
- * @throws {Refusal} 415 for an unknown compression. Reading throws {@link MalformedInput} if the body cannot be decompressed, and
- *   {@link ConnectError} if the sender is silent or gone
+ * @param stop - aborts the wait for the sender; its reason is thrown
+ * @throws {Refusal} 415 for an unknown compression. Reading throws {@link MalformedInput} if the body cannot be decompressed,
+ *   and {@link ConnectError} if the sender stalls or disconnects
  */
 export function streamedBody(request: IncomingMessage, stop: AbortSignal): AsyncIterable<Buffer> {
   const encoding = request.headers["content-encoding"]?.toLowerCase() || "identity";
@@ -42,7 +42,7 @@ async function* chunksOf(
   stop: AbortSignal,
 ): AsyncGenerator<Buffer, void, void> {
   const decompressor = createDecompressor && request.pipe(createDecompressor());
-  // A request that is destroyed takes its connection along, and the response with it.
+  // Destroying the request would close its connection, and no response could be sent.
   const chunks: AsyncIterator<Buffer> = (decompressor ?? request).iterator({ destroyOnReturn: false });
   try {
     for (let isFirst = true; ; isFirst = false) {
@@ -88,7 +88,7 @@ async function nextWithin(chunks: AsyncIterator<Buffer>, stop: AbortSignal): Pro
 export async function discardBody(request: IncomingMessage, stop: AbortSignal): Promise<void> {
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), discardMsMax);
-  // However it ends, the response comes next.
+  // The response is sent whether or not draining succeeds.
   await finished(request.resume(), { signal: AbortSignal.any([stop, timeout.signal]) }).catch(() => {});
   clearTimeout(timer);
 }

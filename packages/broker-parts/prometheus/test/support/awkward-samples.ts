@@ -1,7 +1,7 @@
 /** The beginning of a block, so that Prometheus keeps all in one chunk. */
 const startMs = 1_800_000_000_000;
 
-/** What the time between two samples grows by: what takes 64, 20, 17, 14 bits and one, to both sides of each bound. */
+/** Deltas of deltas that need 64, 20, 17, 14 bits and one bit, on both sides of each boundary. */
 const growthsMs = [
   ...[600_000, -600_000, 524_289, -524_288, 524_288, -524_287, 65_537, -65_536, 65_536, -65_535],
   ...[8_193, -8_192, 8_192, -8_191, 0, 0, 1, -1, 0, 0, 0, 0],
@@ -11,7 +11,7 @@ const values = [
   ...[2 ** 53, 2 ** 53 + 2, 12, 24, 15, 12, 35, 1.5, 1.25, 1e-9],
 ];
 
-/** Samples whose chunk has every form that times and values may take. */
+/** Samples whose chunk uses every encoding of timestamps and values. */
 export const samples: readonly (readonly [timestampMs: number, value: number])[] = values.map((value, i) => {
   let betweenMs = 15_000;
   let timestampMs = startMs;

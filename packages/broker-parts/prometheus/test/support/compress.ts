@@ -1,6 +1,6 @@
 import snappy from "snappyjs";
 
-/** A request as it is sent. */
+/** Compresses a request with Snappy, as senders do. */
 export function compressed(request: Buffer): Buffer {
   return snappy.compress(request);
 }

@@ -1,13 +1,17 @@
 import { block, number } from "../../src/proto-writer.ts";
 
-/** A query as a test asks it. */
+/** A remote read query that a test sends. */
 export interface SentQuery {
   readonly startMs: number;
   readonly endMs: number;
   readonly matchers: readonly (readonly [type: "=" | "!=" | "=~" | "!~", label: string, value: string])[];
 }
 
-/** A `prometheus.ReadRequest`. @param accepted - the forms of the answer, by number */
+/**
+ * Encodes a `prometheus.ReadRequest`.
+ *
+ * @param accepted - the accepted response types, by number
+ */
 export function encodeRead(queries: readonly SentQuery[], accepted: readonly number[] = []): Buffer {
   return Buffer.concat([
     ...queries.map(({ startMs, endMs, matchers }) =>
