@@ -11,17 +11,17 @@ import { type AddressChooser, HostIoError } from "@mon/hostmgr-node";
 /** Whether an agent listens at an address, and may report here. */
 export interface AgentVerification {
   readonly verdict: IdentityVerdict;
-  /** For people. */
+  /** A readable explanation of the verdict. */
   readonly reason: string;
-  /** Undefined for what is not an agent. */
+  /** Undefined if the service at the address is not an agent. */
   readonly identity: AgentIdentity | undefined;
 }
 
-/** What a verifier works with. */
+/** Dependencies of {@link AgentVerifier}. */
 export interface AgentVerifierDeps {
   readonly addresses: Pick<AddressChooser, "choose">;
   readonly dialer: Pick<ScanDialer, "identify">;
-  /** Of the broker's cluster; empty for a standalone broker. */
+  /** Returns the id of the broker's cluster, or "" for a standalone broker. */
   readonly clusterId: () => string;
 }
 
@@ -36,10 +36,10 @@ export class AgentVerifier {
   }
 
   /**
-   * Resolves the name each time, and connects only to the address that was checked.
+   * Resolves the name on each call, and connects only to the IP address that passed the check.
    *
    * @param address - host:port, with brackets around IPv6
-   * @throws {HostIoError} for an address that may not be connected to, or no answer within 2 s; or the signal's reason
+   * @throws {HostIoError} if the address is not allowed, or there is no response within 2 s; or the signal's reason
    */
   async verify(address: string, signal: AbortSignal): Promise<AgentVerification> {
     const { addresses, dialer, clusterId } = this.#deps;

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Probes } from "@mon/hostmgr/hosts";
 import { AddressChooser, createNodeProbes } from "@mon/hostmgr-node";
 
-/** The addresses that a broker may connect to, by `hosts.ranges`, and probes that keep to them. The ranges may change. */
+/** Restricts the broker's outgoing connections and probes to `hosts.ranges`. The ranges can change at runtime. */
 export class AllowedAddresses {
   readonly probes: Probes;
   #allowed: Allowed;
@@ -11,7 +11,7 @@ export class AllowedAddresses {
   constructor(ranges: readonly string[], scriptFolders: readonly string[]) {
     this.#allowed = allowedBy(ranges);
     this.probes = {
-      // The limit of running scripts outlives a change of the ranges.
+      // The script probe is created only once, so that its concurrency limit survives a change of the ranges.
       ...createNodeProbes({ scriptFolders }),
       connect: (target, options) => this.#allowed.probes.connect(target, options),
       get: (url, options) => this.#allowed.probes.get(url, options),
@@ -19,7 +19,11 @@ export class AllowedAddresses {
     };
   }
 
-  /** Applies to connections from now on. @returns whether the ranges differ from those before */
+  /**
+   * Sets the ranges for new connections.
+   *
+   * @returns whether the ranges changed
+   */
   configure(ranges: readonly string[]): boolean {
     if (isDeepStrictEqual(ranges, this.#allowed.ranges)) return false;
     this.#allowed = allowedBy(ranges);

@@ -14,7 +14,7 @@ export interface BeaconsDeps {
   readonly secret: string;
   readonly group: string;
   readonly port: number;
-  /** Addresses of this machine; empty for all but loopback. */
+  /** The local addresses to use. An empty list means all except loopback. */
   readonly interfaces: readonly string[];
   /** This broker's own beacon; undefined while its peer port is closed. */
   readonly self: () => Beacon | undefined;
@@ -27,13 +27,13 @@ export interface BeaconsDeps {
 
 /** How often an agent that keeps sending beacons is verified, in milliseconds. */
 const verifyEveryMs = 300_000;
-/** How long a beacon keeps a host known, in milliseconds: two verifications may fail. */
+/** How long a beacon keeps a host known, in milliseconds. This allows two verifications to fail. */
 const leaseMs = 900_000;
-/** Agents that are verified at a time; the others wait for their next beacon. */
+/** Maximum number of concurrent verifications. Other agents are verified on a later beacon. */
 const verifyingMax = 16;
-/** Agents whose last verification is remembered; beyond, the oldest is forgotten. */
+/** Maximum number of agents whose last verification time is cached. The oldest entry is evicted. */
 const verifiedMax = 10_000;
-/** How often brokers that look for a cluster get an answer at most, in milliseconds. */
+/** Minimum interval between replies to brokers that are looking for a cluster, in milliseconds. */
 const answerEveryMs = 1_000;
 
 /**
@@ -97,7 +97,11 @@ export class Beacons {
     this.#sender.start();
   }
 
-  /** Peer addresses of a cluster's brokers, which answer this broker's beacons. @param clusterId - empty for any cluster */
+  /**
+   * Returns the peer addresses of a cluster's brokers, which reply to this broker's beacons.
+   *
+   * @param clusterId - empty for any cluster
+   */
   brokersOf(clusterId: string): PeerAddresses {
     if (this.#sender === undefined) this.announce();
     return this.#brokers.of(clusterId, monotonicNow(this.#deps.clock), this.#reader.dropped);
@@ -136,7 +140,7 @@ export class Beacons {
     const { beacon } = reading;
     const nowMs = monotonicNow(this.#deps.clock);
     if (beacon.role === "broker") this.#receiveBroker(beacon, from, nowMs);
-    // A broker that has yet to join a cluster cannot judge agents: it does not know its cluster id.
+    // A broker that has not joined a cluster yet cannot verify agents, because it does not know its cluster id.
     else if (this.#deps.self()?.clusterId !== "") this.#receiveAgent(`${from}:${beacon.port}`, nowMs);
   }
 

@@ -11,16 +11,16 @@ import { AddressChooser } from "@mon/hostmgr-node";
 import { matchesGlob } from "@mon/intake";
 
 /** The placeholders of a rule: the host's id, and its address without the port, with brackets around IPv6. */
-type Fact = "host" | "address";
+type Placeholder = "host" | "address";
 
 interface Rule {
   readonly rule: HostCheckRule;
-  /** The check for an example host; another host has its own target. */
+  /** The check, resolved for an example host. Only the target differs between hosts. */
   readonly spec: CheckSpec;
-  readonly needs: ReadonlySet<Fact>;
+  readonly needs: ReadonlySet<Placeholder>;
 }
 
-const someHost: Readonly<Record<Fact, string>> = { host: "host", address: "192.0.2.1" };
+const exampleHost: Readonly<Record<Placeholder, string>> = { host: "host", address: "192.0.2.1" };
 
 /** Which checks a host has: those of the configuration, and a TCP check of an address that was listed or registered. */
 export class CheckRules {
@@ -37,10 +37,10 @@ export class CheckRules {
     const { origin, source } = from;
     const addresses = new AddressChooser({ ranges: ranges.length === 0 ? undefined : ranges });
     this.#rules = checks.map((rule, i) => {
-      const needs = new Set<Fact>();
-      const target = targetOf(rule, (fact) => {
-        needs.add(fact);
-        return someHost[fact];
+      const needs = new Set<Placeholder>();
+      const target = targetOf(rule, (placeholder) => {
+        needs.add(placeholder);
+        return exampleHost[placeholder];
       });
       const invalid = (expected: string, value: string): ConfigError =>
         new ConfigError([{ path: `hosts.checks[${i}]`, expected, value, origin, source }]);
@@ -63,16 +63,17 @@ export class CheckRules {
   }
 
   /**
-   * The checks of a host. Of two rules with the same checkId the first applies. A rule with a placeholder whose value is not
-   * known is skipped. O(rules).
+   * Returns the checks of a host. If two rules have the same `checkId`, the first applies. A rule is skipped if the value of
+   * one of its placeholders is unknown. O(rules).
    */
   of(host: Host): readonly CheckSpec[] {
     const known = { host: host.hostId, address: host.addresses.at(-1)?.replace(/:\d+$/, "") };
     const specs = new Map<string, CheckSpec>();
     for (const { rule, spec, needs } of this.#rules) {
-      if (specs.has(spec.checkId) || [...needs].some((fact) => known[fact] === undefined)) continue;
+      if (specs.has(spec.checkId) || [...needs].some((placeholder) => known[placeholder] === undefined))
+        continue;
       if (!isFor(rule, host)) continue;
-      const target = targetOf(rule, (fact) => known[fact]!);
+      const target = targetOf(rule, (placeholder) => known[placeholder]!);
       specs.set(spec.checkId, { ...spec, ...target } as CheckSpec);
     }
     const listening = listeningCheckOf(host);
@@ -89,9 +90,9 @@ function isFor({ hosts, labels = {} }: HostCheckRule, host: Host): boolean {
 }
 
 /** The target of a rule's check: the fields that may have placeholders, filled in. */
-function targetOf(rule: HostCheckRule, factOf: (fact: Fact) => string): object {
+function targetOf(rule: HostCheckRule, valueFor: (placeholder: Placeholder) => string): object {
   const filled = (text: string): string =>
-    text.replace(/\{(host|address)\}/g, (_, fact: Fact) => factOf(fact));
+    text.replace(/\{(host|address)\}/g, (_, placeholder: Placeholder) => valueFor(placeholder));
   switch (rule.kind) {
     case "tcp":
     case "grpc":
@@ -105,7 +106,7 @@ function targetOf(rule: HostCheckRule, factOf: (fact: Fact) => string): object {
   }
 }
 
-/** The host that a rule's check connects to, where it is the same for all hosts. */
+/** Returns the host name that a rule's check connects to, or undefined if it contains a placeholder or the check is a script. */
 function fixedHostOf(rule: HostCheckRule): string | undefined {
   switch (rule.kind) {
     case "tcp":
@@ -120,7 +121,7 @@ function fixedHostOf(rule: HostCheckRule): string | undefined {
   }
 }
 
-/** A host whose address was listed or registered has to accept connections there. */
+/** Returns the implicit TCP check of a host whose address was listed or registered. */
 function listeningCheckOf({ addresses, sources }: Host): CheckSpec | undefined {
   const place = parseHostAndPort(addresses.at(-1) ?? "");
   if (place === undefined || !(sources.has("file") || sources.has("api"))) return undefined;

@@ -4,16 +4,16 @@ import { LRUCache } from "lru-cache";
 /** Peer addresses from beacons, for a broker that wants to join a cluster. */
 export interface PeerAddresses {
   readonly addresses: readonly { readonly host: string; readonly port: number }[];
-  /** Why there are none, for people; empty when there are some. */
+  /** A readable reason why there are no addresses; empty if there are some. */
   readonly problem: string;
 }
 
-/** How long a broker is remembered, in milliseconds: two of its beacons may get lost. */
+/** How long a broker is remembered, in milliseconds. This allows two of its beacons to be lost. */
 const rememberedMs = 90_000;
-/** Brokers that are remembered; beyond, the one heard from least recently is forgotten. */
+/** Maximum number of remembered brokers. The one with the oldest beacon is evicted. */
 const brokersMax = 64;
 
-/** Brokers of clusters, as their beacons name them. A beacon is only a hint: joining needs a token, as with any other address. */
+/** The cluster members known from beacons. A beacon is only a hint: joining still needs a token, as with any other address. */
 export class DiscoveredBrokers {
   /** By host and port. */
   readonly #brokers = new LRUCache<string, { host: string; port: number; clusterId: string; atMs: number }>({
@@ -25,10 +25,10 @@ export class DiscoveredBrokers {
   }
 
   /**
-   * The brokers of a cluster.
+   * Returns the addresses of a cluster's brokers.
    *
-   * @param clusterId - empty for the only cluster there is
-   * @param dropped - how many beacons were dropped, by reason
+   * @param clusterId - empty to accept any cluster, provided that only one sends beacons
+   * @param dropped - the number of dropped beacons, by reason
    */
   of(clusterId: string, nowMs: number, dropped: Readonly<Record<BeaconFault, number>>): PeerAddresses {
     const there = [...this.#brokers.values()].reverse().filter(({ atMs }) => nowMs - atMs <= rememberedMs);

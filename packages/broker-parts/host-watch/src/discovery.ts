@@ -17,12 +17,12 @@ import { ScanSchedule } from "./scan-schedule.ts";
 import { type ScanLimits, Scans } from "./scans.ts";
 import { SharedScans } from "./shared-scans.ts";
 
-/** What finds hosts. */
+/** Dependencies of {@link Discovery}. */
 export interface DiscoveryDeps {
   readonly config: Pick<BrokerConfig, "nodeId" | "hosts">;
   /** The broker's version, as semver, for its beacons. */
   readonly version: string;
-  /** Gets the hosts that are found. */
+  /** Receives the hosts that are found. */
   readonly hosts: HostWatch;
   /** Knows which addresses may be connected to. */
   readonly addresses: Pick<AddressChooser, "choose">;
@@ -89,7 +89,7 @@ export class Discovery {
     this.#schedule.configure(hosts.scan);
   }
 
-  /** Begins to receive beacons: a broker may have to find a cluster before it can {@link start}. */
+  /** Starts receiving beacons. This precedes {@link start}, because a broker may have to find its cluster first. */
   async listen(): Promise<void> {
     await this.#beacons?.start();
   }

@@ -1,20 +1,21 @@
 import { murmur3 } from "@mon/store/driver";
 
-/** How long an id is written to, in milliseconds, and how many ids there are at a time. */
+/** How long a history id is written to, in milliseconds. In each period, hosts are spread over `partsAtOnce` ids. */
 const periodMs = 21_600_000;
-/** Where hosts come and go quickly, ids may change this often. */
+/** Under high host churn, a broker switches early to new ids, called extra ids. This is the shortest time between switches. */
 const shortPeriodMs = 600_000;
 const partsAtOnce = 8;
-/** Characters of the broker's id that an id begins with, so that the whole fits into a host id. */
+/** Maximum length of the broker id's prefix in a history id, so that the result is a valid host id. */
 const brokerLettersMax = 100;
 
 const pattern = /\.hosts-\d{4}-\d\d-\d\dT\d\d-\d$/;
 
 /**
- * The host id under which a broker stores a host's history when the broker's own id has too many series. It changes every six
- * hours. So no id has many series, and the series of hosts that are gone end, leave memory, and are deleted with their data.
+ * Returns the host id under which a broker stores a host's history when the broker's own id has too many series. The id changes
+ * every six hours. That keeps the series per id few, and lets the series of departed hosts end, leave memory, and expire with
+ * their data.
  *
- * @param begunMs - when the broker last changed to extra ids, which it uses for the rest of those six hours
+ * @param begunMs - when the broker last switched to extra ids, which it uses for the rest of those six hours
  */
 export function historyIdOf(brokerId: string, host: string, atMs: number, begunMs = 0): string {
   const periodStartMs = Math.floor(atMs / periodMs) * periodMs;
@@ -24,12 +25,15 @@ export function historyIdOf(brokerId: string, host: string, atMs: number, begunM
   return `${prefix}.hosts-${period}-${partOf(host)}`;
 }
 
-/** What the extra ids of a broker begin with. Few brokers have any, so readers list them instead of trying each. */
+/**
+ * Returns the prefix of a broker's extra ids. Few brokers have any, so readers list by prefix instead of trying each possible
+ * id.
+ */
 export function extraIdPrefix(brokerId: string): string {
   return `${brokerId.slice(0, brokerLettersMax)}.x`;
 }
 
-/** The extra ids that a broker can make in some time. */
+/** Returns the maximum number of extra ids that a broker can create in `durationMs`. */
 export function extraIdsMax(durationMs: number): number {
   return partsAtOnce * Math.ceil(durationMs / shortPeriodMs);
 }
@@ -51,7 +55,7 @@ export function historyIdsOf(brokerId: string, host: string, startMs: number, en
   return ids;
 }
 
-/** Whether an id comes from {@link historyIdOf}: it is no host, and is not watched. */
+/** Whether an id comes from {@link historyIdOf}. Such an id is not a real host, and is not watched. */
 export function isHistoryId(hostId: string): boolean {
   return pattern.test(hostId);
 }

@@ -15,7 +15,7 @@ export interface HostCluster {
   readonly state: ClusterState;
   /** Undefined until the peer port is open. */
   readonly peerPort: number | undefined;
-  /** The hosts that the cluster agrees on. */
+  /** The host records replicated through Raft. */
   readonly hosts: {
     record(key: string): HostRecord | undefined;
     records(): Iterable<HostRecord>;
@@ -27,6 +27,6 @@ export interface HostCluster {
 
 /** Checks that a call comes from the broker that it names. */
 export interface MemberGate {
-  /** @throws {ConnectError} PERMISSION_DENIED when it does not */
+  /** @throws {ConnectError} PERMISSION_DENIED if the caller is not that member */
   assertMember(context: HandlerContext, nodeId: string): void;
 }

@@ -22,7 +22,7 @@ import {
   watchedHostMessage,
 } from "./host-message.ts";
 
-/** An event, for another broker. */
+/** Converts an event to its wire message, for another broker. */
 export function eventMessage(event: HostEvent): MessageInitShape<typeof wire.HostWordSchema> {
   const { key } = event;
   switch (event.is) {
@@ -54,9 +54,10 @@ export function eventMessage(event: HostEvent): MessageInitShape<typeof wire.Hos
 }
 
 /**
- * An event as another broker sent it; undefined for a kind that this version does not know.
+ * Converts a wire message to an event. Returns undefined for a kind that this version does not know.
  *
- * @param aheadMs - by how much this broker's clock is ahead of the sender's: leases, heartbeats and reports are judged by this clock
+ * @param aheadMs - how far this broker's clock is ahead of the sender's. The times of leases, heartbeats and reports are
+ *   shifted to this broker's clock
  */
 export function eventOf({ key, word }: wire.HostWord, aheadMs = 0): HostEvent | undefined {
   switch (word.case) {
@@ -101,7 +102,7 @@ export function outcomeOf(fate: wire.HostWordFate): HostEventOutcome {
   return fate === TAKEN ? "applied" : fate === ELSEWHERE ? "not owner" : "refused";
 }
 
-/** All that is known of a host. */
+/** Builds the response to `AskForHost`, which holds the full state of a host. */
 export function hostAnswer(
   host: Host,
   brokerId: string,
@@ -109,7 +110,7 @@ export function hostAnswer(
   return { host: watchedHostMessage(host, brokerId), memory: handoverMessage(host) };
 }
 
-/** Undefined for an answer without a host. */
+/** Converts a response to `AskForHost` to a host, or returns undefined if it has none. */
 export function hostOfAnswer({ host, memory }: wire.AskForHostResponse): Host | undefined {
   const state = host && hostStates.nameOf(host.state);
   if (host === undefined || memory === undefined || state === undefined) return undefined;

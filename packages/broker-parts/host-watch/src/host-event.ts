@@ -8,7 +8,7 @@ import type {
   Maintenance,
 } from "@mon/hostmgr/hosts";
 
-/** News of a host, for the broker that watches it. */
+/** An event about a host, addressed to the broker that watches it. */
 export type HostEvent = { readonly key: string } & (
   | { readonly is: "sighting"; readonly sighting: HostSighting }
   | { readonly is: "heartbeat"; readonly atMs: number }
@@ -22,13 +22,13 @@ export type HostEvent = { readonly key: string } & (
   | { readonly is: "seriesLabels"; readonly labels: ReadonlyMap<string, string> }
   /** A machine has reported under the host's id. */
   | { readonly is: "identity"; readonly identity: MachineIdentity }
-  /** What the broker that watched the host before knows of it. */
+  /** The host's state, handed over by the broker that watched it before. */
   | { readonly is: "handover"; readonly handover: HostHandover }
 );
 
 export type HostEventOutcome =
   | "applied"
-  /** There is no such host, the source did not name it, or there is no room for one more. */
+  /** The host is unknown, the source did not name it, or the limit of hosts is reached. */
   | "refused"
   /** Another broker watches the host. */
   | "not owner";

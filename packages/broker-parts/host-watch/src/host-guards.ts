@@ -4,7 +4,7 @@ import type { Logger } from "@mon/runtime";
 import type { HostPeerClient } from "./host-cluster.ts";
 import { alarmOf } from "./host-message.ts";
 
-/** What the guards work with. */
+/** Dependencies of {@link HostGuards}. */
 export interface HostGuardsDeps {
   readonly nodeId: string;
   readonly own: Pick<HostMonitor, "alarm" | "force">;
@@ -15,17 +15,17 @@ export interface HostGuardsDeps {
   readonly logger: Logger;
 }
 
-/** What overriding a broker's mass-failure guard did. */
+/** The result of overriding one broker's mass-failure guard. */
 export interface ForcedBroker {
   readonly brokerId: string;
   /** The alarm that it ended, if there was one. */
   readonly alarm: GuardAlarm | undefined;
   readonly hostsDown: number;
-  /** Why it did not answer; empty when it did. */
+  /** Why the broker did not respond; empty if it did. */
   readonly problem: string;
 }
 
-/** Short: each list of hosts waits for the alarms, and leaves out those that are late. */
+/** The timeout is short because every listing of hosts waits for the alarms. Late alarms are left out. */
 const alarmOptions: CallOptions = { timeoutMs: 1_000 };
 const forceOptions: CallOptions = { timeoutMs: 5_000 };
 
@@ -42,7 +42,7 @@ export class HostGuards {
     return this.#deps.own.alarm;
   }
 
-  /** The alarms of all brokers, by id; without brokers that do not answer within a second. */
+  /** Returns the active alarms by broker id. Brokers that do not respond within a second are left out. */
   async alarms(): Promise<ReadonlyMap<string, GuardAlarm>> {
     const { nodeId, others, peerOf } = this.#deps;
     const alarms = new Map<string, GuardAlarm>();

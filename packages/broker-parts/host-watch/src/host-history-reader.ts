@@ -5,7 +5,7 @@ import { extraIdPrefix, extraIdsMax, historyIdsOf, isHistoryIdOf } from "./histo
 import { hostStates } from "./host-message.ts";
 import { reasonOfCode } from "./host-reasons.ts";
 
-/** What the reader works with. */
+/** Dependencies of {@link HostHistoryReader}. */
 export interface HostHistoryReaderDeps {
   readonly source: QuerySource;
   /** All brokers that may have watched hosts, by id. */
@@ -13,24 +13,24 @@ export interface HostHistoryReaderDeps {
   readonly now: () => number;
 }
 
-/** How far back it reads, how long that may take, and how many transitions of a host it returns. */
+/** How far back the history is read, the timeout of a read, and the maximum number of transitions returned per host. */
 const rangeMs = 604_800_000;
 const timeoutMs = 2_000;
 const transitionsMax = 100;
-/** Size of the cache, and how long an entry is valid: a broker that did not answer may do so later. */
+/** The size of the cache and the lifetime of an entry. Entries expire because an unreachable broker may respond later. */
 const cachedMax = 200;
 const cachedMs = 60_000;
 
 interface CacheEntry {
-  /** By the monotonic clock. */
+  /** When the entry was read, on the monotonic clock. */
   readonly readAt: number;
   readonly beforeMs: number;
   readonly transitions: Promise<readonly HostTransition[]>;
 }
 
 /**
- * Reads changes of hosts' states from before the running brokers started. The broker that watched a host then has stored them,
- * without the evidence: see {@link HostHistoryWriter}.
+ * Reads the state transitions of hosts from before the running brokers started. They were stored, without their evidence, by
+ * the broker that watched the host at the time: see {@link HostHistoryWriter}.
  */
 export class HostHistoryReader {
   readonly #deps: HostHistoryReaderDeps;
@@ -40,7 +40,7 @@ export class HostHistoryReader {
     this.#deps = deps;
   }
 
-  /** The last transitions of a host, the oldest first; without stored ones if the store is slow. */
+  /** Returns the latest transitions of a host, the oldest first. Stored transitions are left out if the store is slow. */
   async transitionsOf({
     key,
     transitions,

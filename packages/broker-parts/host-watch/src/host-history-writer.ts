@@ -6,28 +6,31 @@ import { historyIdOf } from "./history-ids.ts";
 import { checkStatuses, hostStates } from "./host-message.ts";
 import { codeOfReason } from "./host-reasons.ts";
 
-/** What the writer works with. */
+/** Dependencies of {@link HostHistoryWriter}. */
 export interface HostHistoryWriterDeps {
-  /** The broker, as the host that reports the samples. */
+  /** The broker's id, which is the host id that the samples are reported under. */
   readonly nodeId: string;
   readonly intake: () => Pick<Intake, "submit">;
-  /** Knows how many series the broker's own id has. */
+  /** Used to look up how many series the broker's own id has. */
   readonly source: () => QuerySource;
   readonly logger: Logger;
-  /** Samples that wait at most, 50,000; beyond, new ones are dropped. */
+  /** Maximum number of buffered samples; by default 50,000. Further samples are dropped. */
   readonly samplesMax?: number;
-  /** Lowers {@link ownSeriesMax}, for a broker with little memory. After as many changes of state, the history gets new ids. */
+  /**
+   * Lowers {@link ownSeriesMax} for a broker with little memory. After this many state changes, the history also moves to new
+   * ids.
+   */
   readonly seriesMax?: number;
 }
 
 const writeEveryMs = 10_000;
 /**
- * Series of the broker's own id beyond which the history goes to other ids, see {@link historyIdOf}. A host may have 50,000
- * series. Where hosts come and go all day, the history alone would use them up, and an agent on the broker's machine could not
+ * Once the broker's own id has this many series, the history goes to other ids; see {@link historyIdOf}. A host may have 50,000
+ * series. Under constant host churn the history alone would use them up, and an agent on the broker's machine could no longer
  * report.
  */
 const ownSeriesMax = 20_000;
-/** Samples a report. By default the intake accepts 10,000, and after a start there may be more. */
+/** Samples per report. The intake accepts 10,000 by default, and more than that may be buffered after a start. */
 const samplesPerReport = 1_000;
 
 /** A sample, and the host that it describes. */
@@ -43,11 +46,11 @@ interface HostSample {
 export class HostHistoryWriter {
   readonly #deps: HostHistoryWriterDeps;
   readonly #writing: Recurring;
-  /** By second, then by series: a later sample replaces an earlier one. */
+  /** The buffered samples by second, then by series. A later sample replaces an earlier one. */
   #waiting = new Map<number, Map<string, HostSample>>();
   #size = 0;
   readonly #seriesMax: number;
-  /** When the ids were last changed early, and the changes of state since. Each may have been that of a new host. */
+  /** When the history last switched to extra ids, and the number of state changes since. Each change may be a new host's. */
   #ids = { begunMs: 0, changes: 0 };
 
   constructor(deps: HostHistoryWriterDeps) {
@@ -60,7 +63,7 @@ export class HostHistoryWriter {
     this.#writing.wake();
   }
 
-  /** Writes what waits first. Idempotent. */
+  /** Stops after flushing the buffered samples. Idempotent. */
   async stop(): Promise<void> {
     await this.#writing.stop();
     await this.flush();
@@ -77,12 +80,12 @@ export class HostHistoryWriter {
     this.#add(atMs, "mon_host_state_reason", { host }, codeOfReason(reason));
   }
 
-  /** Writes what waits, without a retry. Never rejects. */
+  /** Writes the buffered samples, without retrying. Never rejects. */
   async flush(): Promise<void> {
     if (this.#size === 0) return;
     const { nodeId, intake, logger } = this.#deps;
     const own = await this.#ownSeries();
-    // Each sample may begin a new series, and does after a start.
+    // This assumes that each sample creates a new series, which is true after a start.
     const isFull = own + this.#size > this.#seriesMax;
     const waiting = this.#waiting;
     this.#waiting = new Map();
@@ -98,7 +101,7 @@ export class HostHistoryWriter {
         }
       }
     }
-    // One at a time: together they may exceed what the intake accepts at once.
+    // Each report is submitted as its own batch, because together they may exceed the intake's batch limit.
     const outcomes = await Promise.all(reports.map((report) => intake().submit([report])));
     const lost = outcomes.filter(({ refusals, rejections }) => refusals.length + rejections.length > 0);
     if (lost.length > 0) logger.warn({ reports: lost.length }, "could not store all of the hosts' history");

@@ -30,7 +30,7 @@ class EnumNames<Name extends string, Value extends number> {
     return this.#values[name];
   }
 
-  /** Undefined for 0, and for a value of a newer version. */
+  /** Returns undefined for 0, and for a value that only a newer version knows. */
   nameOf(value: number): Name | undefined {
     return this.#names.get(value);
   }

@@ -4,16 +4,16 @@ import type { HostGuards } from "./host-guards.ts";
 import { hostStates } from "./host-message.ts";
 import type { HostSilence } from "./host-silence.ts";
 
-/** With more hosts `mon_host_up` is left out: each is a line of every scrape. */
+/** Above this many hosts `mon_host_up` is omitted, because each host adds a line to every scrape. */
 const upHostsMax = 10_000;
 
-/** Whether a host is not down; undefined while its health is not known. */
+/** Returns false for a host that is down, undefined while its health is unknown, and true otherwise. */
 export function isHostUp({ state }: Pick<Host, "state">): boolean | undefined {
   const isKnown = state === "healthy" || state === "degraded" || state === "suspect" || state === "down";
   return isKnown ? state !== "down" : undefined;
 }
 
-/** Adds metrics of hosts by state, of those that this broker watches, and of its mass-failure guard. */
+/** Registers the metrics for hosts by state, for the hosts that this broker watches, and for its mass-failure guard. */
 export function addHostMetrics(
   registry: Registry,
   watch: {

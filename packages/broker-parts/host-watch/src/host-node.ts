@@ -26,17 +26,20 @@ import { hostRoutes } from "./rest/host-routes.ts";
 import { assertScanRanges } from "./scan-ranges.ts";
 import { watchedHostsMax } from "./watched-hosts-max.ts";
 
-/** What the watching of hosts needs of the broker that it runs in. */
+/** Dependencies of {@link HostNode}. */
 export interface HostNodeDeps {
   readonly config: Pick<BrokerConfig, "nodeId" | "hosts" | "agents" | "limits">;
-  /** The broker's, as semver. */
+  /** The broker's version, as semver. */
   readonly version: string;
   /** Undefined for a standalone broker. */
   readonly cluster: HostCluster | undefined;
-  /** Where a standalone broker keeps its hosts, and beside it their rhythms; undefined to keep them in memory. */
+  /**
+   * The file in which a standalone broker keeps its hosts; undefined to keep them in memory. The hosts' report intervals are
+   * saved in the same directory.
+   */
   readonly file: string | undefined;
   readonly store: Pick<MetricStore, "hosts">;
-  /** Stores the history of the hosts, and knows what it has rejected. */
+  /** The intake, which stores the hosts' history and provides the log of recent rejections. */
   readonly intake: () => Pick<Intake, "submit"> & Partial<Pick<Intake, "rejected">>;
   readonly source: QuerySource;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
@@ -47,7 +50,7 @@ export interface HostNodeDeps {
   readonly logger: Logger;
 }
 
-/** All that a broker does about hosts: finds them, watches them, stores their history, and answers questions about them. */
+/** The host subsystem of a broker. It discovers and watches hosts, stores their history, and serves the APIs for them. */
 export class HostNode {
   readonly watch: HostWatch;
   readonly discovery: Discovery;
@@ -125,8 +128,8 @@ export class HostNode {
   }
 
   /**
-   * Puts in force `hosts.checks`, `hosts.ranges`, `hosts.shortLivedMs`, `hosts.scan` and `agents.heartbeatIntervalMs`. Checks that
-   * are the same keep running. A running scan is cancelled when it has addresses that are no longer allowed.
+   * Applies `hosts.checks`, `hosts.ranges`, `hosts.shortLivedMs`, `hosts.scan` and `agents.heartbeatIntervalMs`. Unchanged
+   * checks keep running. A running scan is cancelled if it includes addresses that are no longer allowed.
    *
    * @throws {ConfigError} for an invalid check, or ranges that may not be scanned; then nothing has changed
    */
@@ -166,7 +169,7 @@ export class HostNode {
     this.discovery.start();
   }
 
-  /** Stores what is known of the hosts. Call it while reports are still taken. */
+  /** Flushes the hosts' history and stops writing it. Call this while the intake still accepts reports. */
   async finishHistory(): Promise<void> {
     await this.#history.stop();
   }

@@ -1,19 +1,22 @@
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 
-/** What an outbox works with. */
+/** Dependencies of {@link HostOutbox}. */
 export interface HostOutboxDeps {
   /** The broker that watches a host; undefined while there is none. */
   readonly ownerOf: (key: string) => string | undefined;
-  /** Sends events to a broker, which may be this one. Rejects when their outcomes are not known. */
+  /** Sends events to a broker, which may be this one. The promise rejects if their outcomes are unknown. */
   readonly send: (nodeId: string, events: readonly HostEvent[]) => Promise<readonly HostEventOutcome[]>;
   readonly now: () => number;
-  /** Events that wait at most, 150,000, which is more than a list may name hosts; beyond, the oldest is dropped. */
+  /**
+   * Maximum number of pending events; the oldest is dropped above it. The default, 150,000, exceeds the size limit of a host
+   * list.
+   */
   readonly eventsMax?: number;
 }
 
 /** How long an event is retried, in milliseconds: longer than it takes until a dead broker's hosts have a new owner. */
 const retryMsMax = 60_000;
-/** The size of a message. A handover has up to 60 KB, any other event a few hundred bytes. */
+/** Maximum weight of a message, where an event counts as 1. A handover has up to 60 KB, and any other event a few hundred bytes. */
 const weightMax = 1_000;
 const handoverWeight = 20;
 
@@ -23,13 +26,13 @@ interface PendingEvent {
 }
 
 /**
- * Events on their way to the brokers that watch the hosts. Of two events of one kind for one host only the later is sent. An
- * event that no broker applies is sent to the next owner, for a minute; then it is dropped, since hosts keep sending heartbeats
- * and reports.
+ * Queues events for the brokers that watch the hosts. A newer event replaces a pending one of the same kind for the same host.
+ * An undelivered event is retried with the host's current owner for a minute, and then dropped. That is safe because hosts keep
+ * sending heartbeats and reports.
  */
 export class HostOutbox {
   readonly #deps: HostOutboxDeps;
-  /** In the order in which they were added last. */
+  /** The pending events, ordered by when each was last added. */
   readonly #pending = new Map<string, PendingEvent>();
 
   constructor(deps: HostOutboxDeps) {
@@ -40,7 +43,7 @@ export class HostOutbox {
     return this.#pending.size;
   }
 
-  /** Never waits. O(1). */
+  /** Queues an event without blocking. O(1). */
   add(event: HostEvent): void {
     const id = idOf(event);
     this.#pending.delete(id);
@@ -49,7 +52,7 @@ export class HostOutbox {
     this.#pending.set(id, { event, sinceMs: now() });
   }
 
-  /** Sends all pending events, to each broker one message after the other. Never rejects. One call at a time. */
+  /** Sends all pending events, with one message in flight per broker. It never rejects, and must not be called concurrently. */
   async flush(): Promise<void> {
     const oldestMs = this.#deps.now() - retryMsMax;
     const byOwner = new Map<string, PendingEvent[]>();
@@ -78,7 +81,7 @@ export class HostOutbox {
           if (outcomes[at] !== "not owner" && this.#pending.get(id) === pending) this.#pending.delete(id);
         }
       } catch {
-        // The broker does not answer, or is of a version without this service: its events stay pending.
+        // The broker is unreachable, or its version lacks this service. Its events stay pending.
         return;
       }
     }

@@ -7,7 +7,7 @@ import type { HostActivity } from "./host-event-message.ts";
 import { HostOutbox } from "./host-outbox.ts";
 import type { HostPeers } from "./host-peers.ts";
 
-/** What it works with. */
+/** Dependencies of {@link HostOwners}. */
 export interface HostOwnersDeps {
   readonly nodeId: string;
   /** The other brokers; undefined for a standalone broker, which owns all hosts. */
@@ -21,7 +21,7 @@ export interface HostOwnersDeps {
   readonly sendEveryMs: number;
 }
 
-/** The brokers that watch hosts, this one among them: sends them events, and asks them for hosts. */
+/** Routes events and lookups to a host's owner, the broker that watches it. The owner may be this broker. */
 export class HostOwners {
   readonly #deps: HostOwnersDeps;
   readonly #outbox: HostOutbox;
@@ -53,13 +53,13 @@ export class HostOwners {
     this.#flushing.wake();
   }
 
-  /** Drops pending events. Idempotent. */
+  /** Stops sending, and drops pending events. Idempotent. */
   async stop(): Promise<void> {
     this.#isRunning = false;
     await this.#flushing.stop();
   }
 
-  /** The broker that watches a host of this key, or would; undefined while there is none. */
+  /** Returns the broker that is responsible for a host key, whether or not the host exists; undefined while there is none. */
   ownerOf(key: string): string | undefined {
     const { peers, nodeId } = this.#deps;
     return peers === undefined ? nodeId : peers.ownerOf(key);
@@ -70,7 +70,10 @@ export class HostOwners {
     if (this.#isRemote(event.key) || this.#deps.apply(event) === "not owner") this.enqueue(event);
   }
 
-  /** Delivers an event with the next flush, even to this broker: many events at once would block the event loop. */
+  /**
+   * Delivers an event with the next flush, even to this broker. Use it for bulk events, which would otherwise block the event
+   * loop.
+   */
   enqueue(event: HostEvent): void {
     this.#outbox.add(event);
   }
@@ -89,7 +92,7 @@ export class HostOwners {
   }
 
   /**
-   * A host as its owner knows it, or as this broker does while the owner does not answer.
+   * Fetches a host from its owner. If the owner does not respond, this falls back to this broker's copy.
    *
    * @throws {ConnectError} UNAVAILABLE when the owner does not answer and this broker does not know the host
    */
@@ -106,7 +109,7 @@ export class HostOwners {
     }
   }
 
-  /** The last activity of hosts. @returns by key; without hosts whose owner does not answer within a second */
+  /** Returns the last activity of hosts, by key. Hosts whose owner does not respond within a second are left out. */
   async activityOf(keys: readonly string[], withStrips: boolean): Promise<ReadonlyMap<string, HostActivity>> {
     const { peers, host } = this.#deps;
     const remote = keys.filter((key) => this.#isRemote(key));

@@ -7,7 +7,7 @@ import { activityMessage, eventOf, hostAnswer, outcomeMessage } from "./host-eve
 import type { HostGuards } from "./host-guards.ts";
 import { alarmMessage } from "./host-message.ts";
 
-/** What the service works with. */
+/** Dependencies of {@link createHostPeerService}. */
 export interface HostPeerServiceDeps {
   readonly nodeId: string;
   /** @throws {ConnectError} when the caller is not the member with this id */
@@ -21,9 +21,9 @@ export interface HostPeerServiceDeps {
   readonly now: () => number;
 }
 
-/** Events or keys a message may have. */
+/** Maximum number of events or keys in a message. */
 const itemsMax = 1_000;
-/** How long a look at a host may take, in milliseconds. */
+/** Timeout for checking a host on behalf of another broker, in milliseconds. */
 const lookMs = 5_000;
 
 /** `mon.v1.HostPeerService`. */

@@ -13,7 +13,7 @@ import {
   outcomeOf,
 } from "./host-event-message.ts";
 
-/** What it works with. */
+/** Dependencies of {@link HostPeers}. */
 export interface HostPeersDeps {
   readonly nodeId: string;
   /** The host service of a member. @throws {ConnectError} UNAVAILABLE at once while the member sends no heartbeats */
@@ -22,17 +22,18 @@ export interface HostPeersDeps {
 }
 
 const callTimeoutMs = 5_000;
-/** Longer: the other broker runs the host's checks first. */
+/** This timeout is longer because the other broker runs the host's checks before it responds. */
 const lookTimeoutMs = 8_000;
-/** Shorter: a list of hosts is shown without their activity, too. */
+/** This timeout is shorter because a list of hosts can be shown without their activity. */
 const activityTimeoutMs = 1_000;
-/** Hosts a request for activity names at most. */
+/** Maximum number of hosts in one request for activity. */
 const activityPerRequest = 250;
 
 /**
- * The brokers of a cluster, as those that share the watching of hosts. The owner of a host's key on the ring watches the host;
- * time is no part of the key. The hosts of members that are down or leaving go to the others. Raft agrees on members and ring, so
- * two brokers think that they own the same host only for as long as one of them lags behind.
+ * Divides the watching of hosts between the brokers of a cluster, and calls the other brokers. A host is watched by the owner
+ * of its key on the ring; unlike the keys of samples, this key does not include the time. The hosts of members that are down or
+ * leaving move to the others. Members and ring are replicated through Raft, so two brokers claim the same host only while one
+ * of them lags behind.
  */
 export class HostPeers implements Confirmer {
   readonly #deps: HostPeersDeps;
@@ -42,7 +43,11 @@ export class HostPeers implements Confirmer {
     this.#deps = deps;
   }
 
-  /** Follows the cluster's state. @returns whether hosts may have other owners now */
+  /**
+   * Updates the ring from the cluster's state.
+   *
+   * @returns whether the owners of hosts may have changed
+   */
   follow({ ring, members }: ClusterState): boolean {
     const active = ring.members.filter(({ id }) => members.get(id)?.state === "active");
     const next = active.length === 0 ? undefined : ringOf({ ...ring, members: active });
@@ -62,7 +67,7 @@ export class HostPeers implements Confirmer {
     return ids.filter((id) => id !== this.#deps.nodeId);
   }
 
-  /** Whether all other brokers that hosts may report to answer. */
+  /** Whether all other brokers are reachable. Hosts may be reporting to any of them. */
   get isConnected(): boolean {
     try {
       for (const id of this.others) this.#deps.hostPeerOf(id);
@@ -80,7 +85,11 @@ export class HostPeers implements Confirmer {
     return fates.map(outcomeOf);
   }
 
-  /** A host as another broker knows it, if it does. @throws {ConnectError} when that broker does not answer */
+  /**
+   * Fetches a host from another broker, or returns undefined if it is unknown there.
+   *
+   * @throws {ConnectError} if that broker does not respond
+   */
   async find(nodeId: string, key: string): Promise<Host | undefined> {
     try {
       const request = { nodeId: this.#deps.nodeId, key };
@@ -94,7 +103,7 @@ export class HostPeers implements Confirmer {
     }
   }
 
-  /** The last activity of other brokers' hosts. @returns by key; without hosts of brokers that do not answer within a second */
+  /** Returns the last activity of other brokers' hosts, by key. Brokers that do not respond within a second are left out. */
   async activityOf(keys: readonly string[], withStrips: boolean): Promise<ReadonlyMap<string, HostActivity>> {
     const activity = new Map<string, HostActivity>();
     const ask = async (owner: string, all: readonly string[]): Promise<void> => {

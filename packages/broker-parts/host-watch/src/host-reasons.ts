@@ -1,6 +1,6 @@
 /**
- * Reasons for changes of a host's state, by number, since metrics have no texts. A number never changes its meaning, and the text
- * of a reason that is no longer used stays for stored history.
+ * Numeric codes for the reasons of state changes, because metrics cannot store strings. A code never changes its meaning, and a
+ * reason that is no longer used stays in the table for stored history.
  */
 const reasons: readonly (readonly [number, string])[] = [
   [1, "an address answers"],
@@ -28,7 +28,7 @@ export function codeOfReason(reason: string): number {
   return codes.get(reason) ?? 0;
 }
 
-/** @returns an empty text for an unknown number, such as one of a newer broker */
+/** @returns an empty string for an unknown code, such as one from a newer broker */
 export function reasonOfCode(code: number): string {
   return texts.get(code) ?? "";
 }

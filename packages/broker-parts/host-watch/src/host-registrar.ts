@@ -7,7 +7,7 @@ import type { AgentVerifier } from "./agent-verifier.ts";
 import { checked, hostChangeSchema, registrationSchema } from "./host-request.ts";
 import { HostRequestError } from "./host-request-error.ts";
 
-/** What a registrar works with. */
+/** Dependencies of {@link HostRegistrar}. */
 export interface HostRegistrarDeps {
   readonly hosts: {
     see(sighting: HostSighting): Promise<string | undefined>;
@@ -47,14 +47,13 @@ export class HostRegistrar {
   }
 
   /**
-   * Registers a host, or renews its lease. Without an id the agent at the address is asked for it; while the agent does not
-   * answer, the host is known by its address.
+   * Registers a host, or renews its lease. If the request has no host id, the agent at the address is asked for it. Until the
+   * agent responds, the host is known by its address.
    *
-   * @param sent - {@link registrationSchema}
-   * @param by - the caller. When its token is limited to some hosts, the agent at the address has to confirm the host id
-   * @throws {HostRequestError} invalid, full; {ConnectError} PERMISSION_DENIED, and UNAVAILABLE when the broker that watches the
-   *   host
-   * does not answer
+   * @param sent - the request, which is validated against {@link registrationSchema}
+   * @param by - the caller. If its token is limited to some hosts, the agent at the address has to confirm the host id
+   * @throws {HostRequestError} with the code `invalid` or `full`
+   * @throws {ConnectError} PERMISSION_DENIED, or UNAVAILABLE if the broker that watches the host does not respond
    */
   async register(sent: unknown, by: Registrant | undefined, signal: AbortSignal): Promise<Registration> {
     const { hostId, address, labels, leaseMs } = checked(registrationSchema, sent);
@@ -84,8 +83,9 @@ export class HostRegistrar {
   /**
    * Changes the labels or the maintenance of a host. Absent fields stay as they are.
    *
-   * @param sent - {@link hostChangeSchema}
-   * @throws {HostRequestError} invalid, unknown; {ConnectError} as {@link register}
+   * @param sent - the request, which is validated against {@link hostChangeSchema}
+   * @throws {HostRequestError} with the code `invalid` or `unknown`
+   * @throws {ConnectError} as {@link register} does
    */
   async update(key: string, sent: unknown, by: Registrant | undefined): Promise<void> {
     const { hosts, clock } = this.#deps;
@@ -104,7 +104,12 @@ export class HostRegistrar {
     assertKnown(key, await hosts.maintain(key, begun));
   }
 
-  /** Unregisters a host. @throws {HostRequestError} unknown; {ConnectError} as {@link register} */
+  /**
+   * Unregisters a host.
+   *
+   * @throws {HostRequestError} with the code `unknown`
+   * @throws {ConnectError} as {@link register} does
+   */
   async unregister(key: string, by: Registrant | undefined): Promise<void> {
     by?.assertHost(key);
     assertKnown(key, await this.#deps.hosts.unsee(key, "api"), "is not registered");
@@ -119,7 +124,11 @@ export class HostRegistrar {
     assertKnown(key, wasKnown);
   }
 
-  /** The agent at an address. @param mustConfirm - whether the agent has to confirm the host id */
+  /**
+   * Checks an address, and identifies the agent there if needed.
+   *
+   * @param mustConfirm - whether the agent has to confirm the host id
+   */
   async #agentAt(
     address: string,
     hostId: string | undefined,

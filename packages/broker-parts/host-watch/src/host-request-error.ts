@@ -8,10 +8,10 @@ export type HostRequestErrorCode =
   | "unknown"
   /** A limit is reached. */
   | "full"
-  /** It conflicts with something that is under way. */
+  /** The request conflicts with an operation in progress. */
   | "taken";
 
-/** Which field is wrong, and why: for one invalid value what was expected, otherwise the problem as a sentence. */
+/** The invalid field, with either a description of the expected value or a sentence that states the problem. */
 export type HostRequestFault = {
   /** A path with dots: `labels.zone`. */
   readonly field: string;

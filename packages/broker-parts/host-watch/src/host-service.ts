@@ -37,7 +37,7 @@ import type { HostRegistrar } from "./host-registrar.ts";
 import { withConnectErrors } from "./host-request-error.ts";
 import type { ScanRequest } from "./scan-target.ts";
 
-/** What the service works with. */
+/** Dependencies of {@link createHostService}. */
 export interface HostServiceDeps {
   readonly hosts: {
     readonly guards: Pick<HostGuards, "alarms" | "force">;
@@ -47,10 +47,10 @@ export interface HostServiceDeps {
     activityOf(keys: readonly string[], withStrips: boolean): Promise<ReadonlyMap<string, HostActivity>>;
     watch(options: WatchOptions): AsyncIterableIterator<FeedItem>;
   };
-  /** Has the transitions from before the brokers started. */
+  /** Provides the transitions from before the brokers started. */
   readonly history: Pick<HostHistoryReader, "transitionsOf">;
   readonly registrar: HostRegistrar;
-  /** Of all brokers. */
+  /** The scans of all brokers. */
   readonly scans: {
     start(request: ScanRequest): Promise<MessageInitShape<typeof HostScanSchema>>;
     list(): Promise<MessageInitShape<typeof HostScanSchema>[]>;
@@ -215,7 +215,7 @@ function alarmText(alarms: ReadonlyMap<string, GuardAlarm>): string {
   return `${failing} of ${watched} hosts of ${brokers} failed at once, ${since}: the mass-failure guard keeps them from being marked as down`;
 }
 
-/** The result of a promise, or undefined after a time; the promise can be awaited again. */
+/** Returns the result of a promise, or undefined after `timeMs`. The promise can be awaited again. */
 async function within<T>(awaited: Promise<T>, timeMs: number): Promise<T | undefined> {
   const { promise, resolve } = Promise.withResolvers<undefined>();
   const timer = setTimeout(resolve, timeMs, undefined);

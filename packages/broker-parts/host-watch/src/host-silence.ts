@@ -2,10 +2,13 @@ import type { Outage } from "@mon/hostmgr/hosts";
 
 /** The hosts whose reports have stopped. */
 export interface HostSilence {
-  /** Hosts that fell silent together, the most first. */
+  /** Groups of hosts that stopped reporting together, the largest group first. */
   readonly outages: readonly Outage[];
-  /** Since when nearly none of this broker's hosts has reported; then none is called silent, as the broker may be cut off. */
+  /**
+   * Since when almost none of this broker's hosts has reported. While this is set, no host is marked as silent, because the
+   * broker itself may be cut off.
+   */
   readonly unheardSinceMs: number | undefined;
-  /** The ids under which several machines report. The silence of one of them goes unnoticed. */
+  /** Host ids that several machines report under. If only one of those machines stops, that goes unnoticed. */
   readonly mixed?: readonly string[];
 }

@@ -44,16 +44,16 @@ import { ReportListener } from "./report-listener.ts";
 import { RhythmFile } from "./rhythm-file.ts";
 import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 
-/** What a host watch works with. */
+/** Dependencies of {@link HostWatch}. */
 export interface HostWatchDeps {
   readonly nodeId: string;
   /** Undefined for a standalone broker. */
   readonly cluster: Pick<HostCluster, "hosts" | "proposeHosts" | "hostPeerOf"> | undefined;
   /** The hosts of a standalone broker. When it joins a cluster, they are imported there. */
   readonly own: OwnHosts;
-  /** Where the rhythms of hosts are kept for the next start; undefined to keep none. */
+  /** The file that saves each host's report interval across restarts; undefined to save none. */
   readonly rhythmFile: string | undefined;
-  /** Has the hosts that reported before this broker started. */
+  /** The store, which lists the hosts that reported before this broker started. */
   readonly store: Pick<MetricStore, "hosts">;
   /** The file that lists hosts, the checks, and the addresses that checks may connect to. */
   readonly config: Pick<
@@ -74,23 +74,23 @@ export interface HostWatchDeps {
   readonly logger: Logger;
 }
 
-/** How long {@link HostWatch.silence} is kept, in milliseconds. */
+/** How long {@link HostWatch.silence} is cached, in milliseconds. */
 const silenceKeptMs = 1_000;
 /** How long a report keeps a host known. */
 const reportLeaseMs = 172_800_000;
-/** The same for a host that has only old or derived samples. */
+/** How long a report keeps a host known if the host has only old or derived samples. */
 const historyLeaseMs = 86_400_000;
 const versionMax = 128;
-/** Hosts a page when they are read from the store, and the delay before a retry, in milliseconds. */
+/** The page size for reading hosts from the store, and the delay before a retry, in milliseconds. */
 const storedPageSize = 1_000;
 const storeRetryMs = 5_000;
 /** How often events are sent to other brokers, in milliseconds; more often when heartbeats are more frequent. */
 const sendEveryMs = 500;
-/** How long a report may take from another broker to the host's owner, in milliseconds. */
+/** How long the event for a report may take to get from another broker to the host's owner, in milliseconds. */
 const newsDelayMs = sendEveryMs + 250;
 /** How long the cluster may take to commit a change, in milliseconds; then it is proposed again. */
 const commitMsMax = 10_000;
-/** Hosts a command when a standalone broker joins a cluster and its hosts are imported. */
+/** Hosts per Raft command when a standalone broker joins a cluster and imports its hosts. */
 const importedPerCommand = 500;
 
 /**
@@ -146,7 +146,7 @@ export class HostWatch {
         self: nodeId,
         ownerOf: (key) => this.#owners.ownerOf(key),
         checksOf: (host) => this.#checks.of(host),
-        // Read each time: the cluster replaces the object when it reopens its log.
+        // This is looked up on each call, because the cluster replaces the object when it reopens its log.
         agreed: {
           record: (key) => (cluster?.hosts ?? own).record(key),
           records: () => (cluster?.hosts ?? own).records(),
@@ -202,7 +202,7 @@ export class HostWatch {
             clock,
             logger,
             addresses,
-            // A list may name very many hosts.
+            // These events are queued rather than applied at once, because a list may have very many hosts.
             seen: (sighting) => this.#owners.enqueue(this.#sightingEvent(sighting)),
             gone: (host) =>
               this.#owners.enqueue({ key: this.#monitor.keyOf(host), is: "unseen", source: "file" }),
@@ -222,12 +222,12 @@ export class HostWatch {
     this.#monitor.reconfigure();
   }
 
-  /** Problems of the file that lists hosts, for people. */
+  /** Readable descriptions of the problems in `hosts.file`. */
   get listProblems(): readonly string[] {
     return this.#listed?.problems ?? [];
   }
 
-  /** How many entries of that file are invalid. */
+  /** The number of invalid entries in `hosts.file`. */
   get listProblemCount(): number {
     return this.#listed?.problemCount ?? 0;
   }
@@ -238,8 +238,8 @@ export class HostWatch {
   }
 
   /**
-   * The hosts that are silent, as this broker knows them. The one place to ask: findings, metrics and rules go by it. O(hosts), and
-   * kept for a second.
+   * The hosts that have stopped reporting, as this broker knows them. Findings, metrics and rules all use this, so that they
+   * agree. It takes O(hosts), and is cached for a second.
    */
   get silence(): HostSilence {
     const atMs = monotonicNow(this.#deps.clock);
@@ -253,7 +253,7 @@ export class HostWatch {
     return this.#silence.found;
   }
 
-  /** Whether each host is up, as rules see it: of those whose health is known, without those in maintenance. */
+  /** Yields whether each host is up, for alert rules. Hosts with unknown health or in maintenance are left out. */
   *upByKey(): Generator<readonly [key: string, isUp: boolean, state: Host["state"]]> {
     for (const host of this.#monitor.hosts) {
       const isUp = isHostUp(host);
@@ -287,13 +287,13 @@ export class HostWatch {
     return this.#monitor.watch(options);
   }
 
-  /** The broker that watches a host of this key, or would; empty while there is none. */
+  /** Returns the broker that is responsible for a host key, whether or not the host exists; empty while there is none. */
   ownerOf(key: string): string {
     return this.#owners.ownerOf(key) ?? "";
   }
 
   /**
-   * A host with its checks and activity, as its owner knows it; without them while the owner does not answer.
+   * Fetches a host with its checks and activity from its owner. If the owner does not respond, checks and activity are missing.
    *
    * @returns undefined for an unknown host
    * @throws {ConnectError} UNAVAILABLE when the owner does not answer and this broker does not know the host
@@ -303,10 +303,10 @@ export class HostWatch {
   }
 
   /**
-   * When hosts were last active. Only their owners know this.
+   * Returns when hosts were last active, which only their owners know.
    *
    * @param withStrips - whether to add the results of their last checks
-   * @returns by key; without those of owners that do not answer within a second
+   * @returns the activity by host key, without hosts whose owner does not respond within a second
    */
   async activityOf(keys: readonly string[], withStrips = false): Promise<ReadonlyMap<string, HostActivity>> {
     return await this.#owners.activityOf(keys, withStrips);
@@ -323,7 +323,7 @@ export class HostWatch {
     return (await this.#send(event)) ? event.key : undefined;
   }
 
-  /** The same without waiting: the host's owner gets the sighting within about a second. */
+  /** Like {@link see}, but does not wait. The host's owner gets the sighting within about a second. */
   note(sighting: HostSighting): void {
     this.#owners.post(this.#sightingEvent(sighting));
   }
@@ -371,22 +371,22 @@ export class HostWatch {
     this.#lag?.[Symbol.dispose]();
   }
 
-  /** Takes note of reports that have just arrived at this broker. */
+  /** Records reports that have just arrived at this broker. */
   received(reports: readonly Fragment[]): void {
     this.#listener.received(reports);
   }
 
-  /** Takes note of imported reports, whose hosts are listed but not watched. */
+  /** Records imported reports, whose hosts are listed but not watched. */
   receivedHistory(reports: readonly Fragment[]): void {
     this.#listener.receivedHistory(reports);
   }
 
-  /** Takes note that a sender with this host id is a process or a pod. Call it before its reports are submitted. */
+  /** Records that the sender with this host id is a process or a pod. Call this before its reports are submitted. */
   sawInstance(hostId: string): void {
     this.#listener.sawInstance(hostId);
   }
 
-  /** Takes note of an agent that connected and named its version. */
+  /** Records that an agent has connected, and its version. */
   registered(hostId: string, agentVersion: string): void {
     this.#sight(hostId, { agentVersion: agentVersion.slice(0, versionMax), kind: "machine" });
   }
@@ -420,7 +420,7 @@ export class HostWatch {
     else this.#monitor.agreedOn(keys);
   }
 
-  /** Sends an event to the host's owner, and waits. A standalone broker has written the change to disk then. */
+  /** Sends an event to the host's owner, and waits. On a standalone broker, the change is on disk when this resolves. */
   async #send(event: HostEvent): Promise<boolean> {
     const isApplied = await this.#owners.send(event);
     const { cluster, own } = this.#deps;
@@ -437,7 +437,7 @@ export class HostWatch {
       for (let at = 0; at < kept.length; at += importedPerCommand) {
         const put = kept.slice(at, at + importedPerCommand);
         const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(commitMsMax)]);
-        // With time 0 this changes no host that the cluster knows already.
+        // With the timestamp 0, the command does not overwrite hosts that the cluster already knows.
         await cluster.proposeHosts({ atMs: 0, put, forget: [] }, { signal });
       }
       await own.discard();
@@ -493,7 +493,7 @@ export class HostWatch {
     if (host === undefined || isHistoryOnly(host)) this.#owners.post({ key, is: "seriesLabels", labels });
   }
 
-  /** Older brokers watched the names of jobs and senders as hosts. Such a host would go down now, so it is removed. */
+  /** Older brokers watched the names of jobs and senders as hosts. Such an entry would now be marked as down, so it is removed. */
   #dropUnnamed(key: string): void {
     const host = this.#monitor.host(key);
     if (host !== undefined && host.profile === undefined && host.agentVersion === undefined)
@@ -505,7 +505,7 @@ export class HostWatch {
     return this.#monitor.state === "running" ? applyHostEvent(this.#monitor, event) : "not owner";
   }
 
-  /** Whether a host is alive as this broker finds it; undefined when it cannot tell. */
+  /** Checks from this broker whether a host is alive. Returns undefined if it cannot tell. */
   async #look(key: string, signal: AbortSignal): Promise<boolean | undefined> {
     const { clock, lastHeartbeatMs } = this.#deps;
     const heartbeatMs = this.#monitor.host(key)?.formerHeartbeatMs ?? this.#heartbeatMs;

@@ -22,7 +22,10 @@ const probeSuccess = ascii("probe_success");
 const alerts = ascii("ALERTS");
 const alertsForState = ascii("ALERTS_FOR_STATE");
 const colon = 0x3a;
-/** Prometheus writes these about a scrape, the blackbox exporter about a probe, and brokers about a check. */
+/**
+ * Prefixes of metrics about a host that others write: Prometheus about a scrape, the blackbox exporter about a probe, and
+ * brokers about a check.
+ */
 const observerPrefixes = ["scrape_", "probe_", "mon_host_"].map(ascii);
 const withoutInstance = labelField("instance", noInstance);
 /** Besides `instance`, these labels name a host. */
@@ -30,12 +33,12 @@ export const hostLabelNames: readonly string[] = ["host_name", "host_id", "host"
 const hostLabels = hostLabelNames.map(ascii);
 const jobLabel = ascii("job");
 const systemPrefix = ascii("system_");
-/** The number of failed targets that are kept for a host. */
+/** Maximum number of failed targets that are tracked per host. */
 const failedTargetsMax = 64;
 
 const cursor = new SampleCursor();
 
-/** Judges a sample by its name. By Prometheus's convention only recording rules write names with a colon. */
+/** Classifies a sample by its name. By Prometheus's convention, only recording rules write names with a colon. */
 export function originOf(sample: SampleCursor): SampleOrigin {
   for (const prefix of observerPrefixes) if (sample.nameStartsWith(prefix)) return "observer";
   return sample.nameIncludes(colon) || sample.nameIs(alerts) || sample.nameIs(alertsForState)
@@ -44,12 +47,12 @@ export function originOf(sample: SampleCursor): SampleOrigin {
 }
 
 /**
- * Reads whether a host was alive when its report was made. Prometheus goes on to write `up 0` for a host that it cannot scrape, and
- * ends its other series; it ends `up` when it no longer has the host as a target. Stops at the first sample of the host itself,
- * which usually is the first of all.
+ * Determines from a report whether its host was alive. A report alone is no proof: for a host that it cannot scrape, Prometheus
+ * keeps writing `up 0` and marks the other series stale. It marks `up` stale when the host is no longer a target. The scan
+ * stops at the first sample from the host itself, which is usually the very first.
  *
  * @param bytes - the canonical bytes of a fragment
- * @param failed - the host's targets that do not answer. Rules compute whatever else arrives for these, whatever its name
+ * @param failed - the host's failed targets. Any other sample for one of them must come from a rule, whatever its name
  */
 export function lifeSignOf(bytes: Uint8Array, failed?: FailedTargets): LifeSign {
   let sign: LifeSign = "none";
@@ -58,7 +61,7 @@ export function lifeSignOf(bytes: Uint8Array, failed?: FailedTargets): LifeSign 
     if (cursor.nameIs(up)) {
       if (cursor.isStale) sign = "end";
       else if (cursor.isZero) sign = "failed";
-      // In the report of a probe `up` is about the exporter that probed. Samples are sorted, so it comes after `probe_success`.
+      // In a probe's report, `up` describes the probing exporter. Samples are sorted, so `up` comes after `probe_success`.
       else if (!isProbe) return "alive";
     } else if (cursor.nameIs(probeSuccess)) {
       if (!cursor.isZero && !cursor.isStale) return "alive";
@@ -74,7 +77,7 @@ export function lifeSignOf(bytes: Uint8Array, failed?: FailedTargets): LifeSign 
   return sign;
 }
 
-/** Whether a report may announce an end: in such a report all samples are stale markers. O(1). */
+/** A quick test for whether a report may signal the end of a target. In such a report all samples are stale markers. O(1). */
 export function beginsWithStaleMarker(bytes: Uint8Array): boolean {
   return cursor.open(bytes).next() && cursor.isStale;
 }
@@ -98,11 +101,11 @@ export class FailedTargets {
     return this.#targets.size === 0;
   }
 
-  /** Follows the `up` samples of a report. O(samples). */
+  /** Updates the set from the `up` samples of a report. O(samples). */
   follow(bytes: Uint8Array): void {
     for (cursor.open(bytes); cursor.next(); ) {
       if (!cursor.nameIs(up)) continue;
-      // The fields are copied, since the bytes of a fragment are used again.
+      // The fields are copied, because the fragment's buffer is reused.
       const fields = new Map(
         cursor.labelFields().map((field) => [decodeLabel(field)[0], Uint8Array.from(field)]),
       );

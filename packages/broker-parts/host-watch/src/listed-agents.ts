@@ -2,7 +2,7 @@ import type { AgentIdentity, ListedHost } from "@mon/hostmgr/hosts";
 import type { Logger } from "@mon/runtime";
 import type { AgentVerifier } from "./agent-verifier.ts";
 
-/** What it works with. */
+/** Dependencies of {@link ListedAgents}. */
 export interface ListedAgentsDeps {
   readonly agents: Pick<AgentVerifier, "verify">;
   readonly logger: Logger;
@@ -12,7 +12,7 @@ export interface ListedAgentsDeps {
 
 /** How long until an agent that did not answer, or was rejected, is asked again. */
 const retryMs = 60_000;
-/** Agents that are asked at a time. */
+/** Maximum number of agents that are queried concurrently. */
 const concurrency = 16;
 
 /**
@@ -79,7 +79,7 @@ export class ListedAgents {
     try {
       const answer = await agents.verify(address, signal);
       const entry = this.#unknown.get(address);
-      // A new list no longer names it.
+      // The list was replaced in the meantime, and no longer has this address.
       if (entry === undefined) return;
       if (answer.verdict === "accepted" && answer.identity !== undefined) {
         this.#unknown.delete(address);

@@ -5,7 +5,7 @@ import type { Logger } from "@mon/runtime";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import { ListedAgents } from "./listed-agents.ts";
 
-/** What it works with. */
+/** Dependencies of {@link ListedHosts}. */
 export interface ListedHostsDeps {
   readonly file: string;
   /** Knows which addresses may be connected to. */
@@ -19,11 +19,11 @@ export interface ListedHostsDeps {
   readonly gone: (host: ListedHost) => void;
 }
 
-/** How long an entry keeps a host known: one that is removed while no broker reads the file is watched no longer than this. */
+/** How long an entry keeps a host known. A host that is removed from the file while no broker reads it expires after this time. */
 const leaseMs = 86_400_000;
 /** How often the lease is renewed. */
 const repeatMs = 3_600_000;
-/** Problems of a list that are described; the others are counted. */
+/** Maximum number of a list's problems that are described. The others are only counted. */
 const describedMax = 3;
 
 /** The hosts that a file lists. Agents that it names only by address are asked for their host ids. */
@@ -49,7 +49,7 @@ export class ListedHosts {
     this.#file = this.#createFile();
   }
 
-  /** Problems of the file, for people: the first few invalid entries, and how many others there are. */
+  /** Readable descriptions of the file's problems: the first few invalid entries, and how many others there are. */
   get problems(): readonly string[] {
     const { file } = this.#deps;
     const { fault } = this.#file;
@@ -62,18 +62,18 @@ export class ListedHosts {
     ];
   }
 
-  /** Invalid entries; 1 when the whole file is invalid. */
+  /** The number of invalid entries, or 1 if the whole file is invalid. */
   get problemCount(): number {
     return this.#file.fault === "" ? (this.#reading?.problemCount ?? 0) : 1;
   }
 
-  /** Resolves when the file has been read, or has failed to be. */
+  /** Resolves when the first read of the file has succeeded or failed. */
   async start(): Promise<void> {
     this.#timer = setInterval(() => this.#read(this.#listed, false), repeatMs).unref();
     await this.#file.start();
   }
 
-  /** Reads the file again although it is the same, since other addresses are allowed now. Does nothing unless it is started. */
+  /** Rereads the unchanged file, for use after the allowed addresses have changed. Does nothing before the start. */
   readAgain(): void {
     if (this.#timer === undefined) return;
     const before = this.#file;

@@ -10,9 +10,9 @@ import {
 } from "@mon/hostmgr/hosts";
 import { type Logger, makeDirectory, syncDirectoryOf } from "@mon/runtime";
 
-/** What it works with. */
+/** Dependencies of {@link OwnHosts}. */
 export interface OwnHostsDeps {
-  /** Undefined to keep them in memory. */
+  /** The path of the file; undefined to keep the hosts in memory only. */
   readonly file: string | undefined;
   readonly logger: Logger;
 }
@@ -22,9 +22,9 @@ const addedBytesMax = 4_194_304;
 const hostsPerLine = 500;
 
 /**
- * The hosts of a standalone broker, in a file that survives a restart. Each line is a command, as in a cluster's Raft log; a
- * later line replaces what earlier ones say of a host. After a failed write, which is logged, the hosts are in memory, and the
- * next change rewrites the file.
+ * Persists the hosts of a standalone broker in an append-only file. Each line is a command, as in a cluster's Raft log, and a
+ * later line overrides earlier ones for the same host. A failed write is logged; the hosts stay in memory, and the next change
+ * rewrites the file.
  *
  * created → open → closed
  */
@@ -35,7 +35,7 @@ export class OwnHosts {
   #path: string | undefined;
   #handle: FileHandle | undefined;
   #addedBytes = 0;
-  /** To be written. */
+  /** Lines that have not been written yet. */
   #lines: string[] = [];
   #written: Promise<void> = Promise.resolve();
 
@@ -78,7 +78,7 @@ export class OwnHosts {
     this.#apply(command);
     if (this.#path === undefined) return;
     this.#lines.push(lineOf(command));
-    // One write takes the lines of all calls that wait.
+    // Concurrent calls share one write.
     this.#written = this.#written.then(() => this.#write());
     await this.#written;
   }
@@ -137,7 +137,7 @@ export class OwnHosts {
     makeDirectory(dirname(path));
     const next = `${path}.next`;
     const handle = await open(next, "w");
-    // The handle stays valid after the rename, and takes what is appended.
+    // The handle stays valid after the rename, and is used for later appends.
     this.#handle = handle;
     const records = [...this.#records.values()];
     for (let at = 0; at < records.length; at += hostsPerLine)

@@ -9,7 +9,7 @@ export interface Inspection {
   readonly labels: ReadonlyMap<string, string>;
 }
 
-/** Metrics that describe a machine, of mon-agent and the Collector, node_exporter, windows_exporter and Telegraf. */
+/** Prefixes of machine-level metrics from mon-agent, the Collector, node_exporter, windows_exporter and Telegraf. */
 const machinePrefixes = [
   "system_cpu_time",
   "system_cpu_utilization",
@@ -52,9 +52,9 @@ const targetInfo = ascii("target_info");
 const cursor = new SampleCursor();
 
 /**
- * Reads all series of a report. O(bytes).
+ * Derives a host's kind and labels from all series of a report. O(bytes).
  *
- * @returns undefined when it has no sample of the host itself
+ * @returns undefined if the report has no sample from the host itself
  */
 export function inspect(bytes: Uint8Array): Inspection | undefined {
   let shared: Uint8Array[] | undefined;
@@ -88,17 +88,17 @@ function hasPodLabel(labels: ReadonlyMap<string, string>): boolean {
   return podLabels.some((name) => labels.has(name));
 }
 
-/** A hash that differs for the reports of different programs: that of the first series. O(1). */
+/** Returns the hash of a report's first series, which distinguishes the reports of different programs. O(1). */
 export function signatureOf(bytes: Uint8Array): number {
   return cursor.open(bytes).next() ? cursor.seriesHash() : 0;
 }
 
-/** Whether every machine may have this id. `1` is the id of the address `::1`. */
+/** Whether a host id is a loopback or wildcard name, which any machine may use. `1` is the id derived from the address `::1`. */
 export function isLocalName(hostId: string): boolean {
   return /^(localhost(\.localdomain)?|127\.0\.[01]\.1|0\.0\.0\.0|1)$/i.test(hostId);
 }
 
-/** A metric of which a machine has one series for each target. */
+/** A metric that has exactly one series per machine and target, so that it can tell machines apart. */
 interface IdentifyingMetric {
   readonly name: string;
   /** Set for metrics that say when the machine started. */

@@ -12,20 +12,20 @@ import { isHistoryId } from "./history-ids.ts";
 import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
 import { identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
 
-/** What a listener works with. */
+/** Dependencies of {@link ReportListener}. */
 export interface ReportListenerDeps {
   /** Milliseconds since the Unix epoch. */
   readonly now: () => number;
   readonly monotonicNow: () => number;
-  /** Whether other brokers watch some of the hosts, and need to know their rhythms. */
+  /** Whether other brokers watch some of the hosts, and need to know their report intervals. */
   readonly hasPeers: boolean;
-  /** The number of hosts that are remembered. Above it, the one that was heard first is forgotten. */
+  /** Maximum number of remembered hosts. Above it, the host that was added first is evicted. */
   readonly hostsMax: number;
-  /** Called when a host is seen: twice a minute, and when its kind changes. A host with only old samples comes with their labels. */
+  /** Called twice a minute for a reporting host, and when its kind changes. `oldLabels` is set for a host with only old samples. */
   readonly seen: (hostId: string, kind: HostKind, oldLabels?: ReadonlyMap<string, string>) => void;
   /** Called twice a minute for an id that is the name of a job or of a sender, and not of a host. */
   readonly unnamed: (id: string) => void;
-  /** Called with each report for the broker that watches the host. */
+  /** Called for each report, to pass it on to the broker that watches the host. */
   readonly heard: (hostId: string, report: HeardReport) => void;
   /** Called with the labels that the series of a report share, every few minutes for each program of a host. */
   readonly sawLabels: (hostId: string, labels: ReadonlyMap<string, string>) => void;
@@ -33,30 +33,33 @@ export interface ReportListenerDeps {
   readonly sawIdentity: (hostId: string, identity: MachineIdentity) => void;
 }
 
-/** How often a host that keeps reporting counts as seen, in milliseconds. */
+/** How often a sighting is emitted for a host that keeps reporting, in milliseconds. */
 const sightingEveryMs = 30_000;
-/** How long a silent host is remembered for other brokers, in milliseconds. */
+/** {@link ReportListener.repeat} skips hosts that have been silent for longer than this, in milliseconds. */
 const repeatedMs = 3_600_000;
-/** Reports of a host that follow each other faster count as one, in milliseconds. */
+/** Reports of a host that arrive within this many milliseconds of each other count as one. */
 const togetherMs = 100;
-/** Reading all series of a report is expensive. It is done once for each signature in a period, for a limited number of them. */
+/**
+ * Reading all series of a report is expensive, so it is done once per signature and period, for at most `reportsMax` signatures
+ * per host.
+ */
 const inspection = { periodMs: 300_000, reportsMax: 16 } as const;
-/** The same limits for the search for machines that share a local name. Here all reports count. */
+/** The corresponding limits for detecting machines that share a local name. Here every report counts, whatever its signature. */
 const identification = { periodMs: 5_000, reportsMax: 8 } as const;
 const never = Number.NEGATIVE_INFINITY;
 
-/** A host that this broker hears. Times are those of the monotonic clock, except for timestamps. */
+/** The state of a host that reports to this broker. Times are on the monotonic clock, except for report timestamps. */
 class HeardHost {
   readonly hostId: string;
   readonly hasLocalName: boolean;
   kind: HostKind = "history";
-  /** Whether its protocol has named it as a process or a pod. */
+  /** Whether the sender's protocol has identified the host as a process or a pod. */
   isInstance = false;
   heardMs: number = never;
   seenMs: number = never;
   /** When it was last seen with old, derived or unnamed samples. */
   notedMs: number = never;
-  /** Its newest timestamp, and the newest one that has arrived since then and is not newer. */
+  /** The host's newest timestamp, and the latest of the timestamps that arrived afterwards without exceeding it. */
   newestTimestampMs: number = never;
   behindTimestampMs: number = never;
   behindMs: number = never;
@@ -67,7 +70,7 @@ class HeardHost {
   layoutSerial = 0;
   identifiedMs: number = never;
   identifiedReports = 0;
-  /** These two are undefined for a standalone broker: there the monitor learns the rhythm. */
+  /** These two are undefined on a standalone broker, where the monitor learns the report interval itself. */
   last: HeardReport | undefined;
   rhythm: ReportRhythm | undefined;
 
@@ -77,7 +80,10 @@ class HeardHost {
   }
 }
 
-/** Listens to the reports that this broker receives, for the brokers that watch the hosts. */
+/**
+ * Turns the reports that this broker receives into events for the brokers that watch the hosts. It runs on the write path, so
+ * it rate-limits sightings and reads the full content of only a few reports.
+ */
 export class ReportListener {
   readonly #deps: ReportListenerDeps;
   readonly #hosts = new HostRecords<HeardHost>();
@@ -86,7 +92,7 @@ export class ReportListener {
     this.#deps = deps;
   }
 
-  /** Takes note of reports that have just arrived. O(1) for each, apart from a few inspections a minute for each host. */
+  /** Records reports that have just arrived. Each takes O(1), apart from a few inspections per host and minute. */
   received(reports: readonly Fragment[]): void {
     const atMs = this.#deps.now();
     const monotonicMs = this.#deps.monotonicNow();
@@ -102,7 +108,7 @@ export class ReportListener {
     }
   }
 
-  /** Takes note of imported reports. Their hosts are listed but not watched, however recent the samples are. */
+  /** Records imported reports. Their hosts are listed but not watched, however recent the samples are. */
   receivedHistory(reports: readonly Fragment[]): void {
     const monotonicMs = this.#deps.monotonicNow();
     for (const { hostId, hostHash, bytes } of reports) {
@@ -115,12 +121,12 @@ export class ReportListener {
     }
   }
 
-  /** Takes note that a host id is that of a process or a pod. Call it before its reports are submitted. */
+  /** Records that a host id belongs to a process or a pod. Call this before its reports are submitted. */
   sawInstance(hostId: string): void {
     (this.#hosts.get(hostId) ?? this.#add(hostId)).isInstance = true;
   }
 
-  /** Repeats the last report of each host, since other brokers may watch them now. O(hosts). */
+  /** Emits the last report of each host again, because the hosts may have new owners. O(hosts). */
   repeat(): void {
     const oldestMs = this.#deps.now() - repeatedMs;
     for (const { hostId, last } of this.#hosts.all)
@@ -211,7 +217,7 @@ export class ReportListener {
   }
 }
 
-/** Reads the sign of a fresh report, and keeps track of the host's failed targets. */
+/** Returns the life sign of a fresh report, and tracks the host's failed targets. */
 function followTargets(host: HeardHost, bytes: Uint8Array): LifeSign {
   host.failed?.follow(bytes);
   const sign = lifeSignOf(bytes, host.failed);
@@ -224,10 +230,10 @@ function followTargets(host: HeardHost, bytes: Uint8Array): LifeSign {
 }
 
 /**
- * Moves a host's newest timestamp. Timestamps that lie before it count when they advance from one request to the next: the host's
- * clock was set back, or only the slower of two senders is left.
+ * Advances a host's newest timestamp. Older timestamps also count if they increase from one request to the next, which happens
+ * when the host's clock was set back, or when only the slower of two senders is left.
  *
- * @returns whether the report is news, and not a part or a repetition of an earlier one
+ * @returns whether the report is new, rather than a part or a retry of an earlier one
  */
 function advance(host: HeardHost, timestampMs: number, atMs: number, monotonicMs: number): boolean {
   if (timestampMs <= host.newestTimestampMs) {

@@ -3,7 +3,7 @@ import type { FormerRhythm, KeptRhythm } from "@mon/hostmgr/hosts";
 import { type Logger, Recurring } from "@mon/runtime";
 import * as z from "zod";
 
-/** What the file works with. */
+/** Dependencies of {@link RhythmFile}. */
 export interface RhythmFileDeps {
   readonly file: string;
   /** The rhythms of the hosts that the broker watches now. */
@@ -13,10 +13,10 @@ export interface RhythmFileDeps {
   readonly logger: Logger;
 }
 
-/** How often the file is written, in milliseconds: for each host in it the next write waits a little longer. */
+/** Minimum interval between writes, in milliseconds. With many hosts, the interval is `waitMsPerHost` times their number. */
 const writeEveryMs = 5_000;
 const waitMsPerHost = 2;
-/** How long after the start a rhythm from the file is used, in milliseconds: a broker gets its share of the hosts sooner. */
+/** How long after the start the saved rhythms are kept, in milliseconds. A broker is assigned its hosts well within this time. */
 const usedMs = 600_000;
 
 const length = z.number().nonnegative();
@@ -28,8 +28,8 @@ const contentSchema = z.object({
 });
 
 /**
- * How often each host reports, in a file that survives a restart: so the broker notices soon which hosts stopped meanwhile. The
- * file is only a hint, and is not flushed to disk. Without it rhythms are learned again.
+ * Persists each host's rhythm, that is, how often it reports, so that a restarted broker soon notices which hosts stopped in
+ * the meantime. The file is only a hint, and is not synced to disk. Without it the rhythms are learned again.
  *
  * created → open → running → stopped
  */
@@ -38,7 +38,7 @@ export class RhythmFile {
   readonly #former = new Map<string, KeptRhythm>();
   readonly #writing: Recurring;
   #formerAtMs = 0;
-  /** Undefined unless it is running. */
+  /** The start time; undefined unless the writer is running. */
   #startedMs: number | undefined;
   #written = { atMs: 0, hosts: 0 };
   #hasFailed = false;
@@ -48,7 +48,7 @@ export class RhythmFile {
     this.#writing = new Recurring(() => this.#writeIfDue(), writeEveryMs);
   }
 
-  /** Reads the file. One that is missing or invalid has no rhythms. */
+  /** Reads the file. A missing or invalid file counts as empty. */
   async open(): Promise<void> {
     const { file, logger } = this.#deps;
     try {
@@ -63,7 +63,7 @@ export class RhythmFile {
     }
   }
 
-  /** The rhythm of a host from before the restart. Each is given once. */
+  /** Removes and returns the rhythm that a host had before the restart. */
   take(key: string): FormerRhythm | undefined {
     const rhythm = this.#former.get(key);
     this.#former.delete(key);
@@ -88,7 +88,7 @@ export class RhythmFile {
   async #writeIfDue(): Promise<void> {
     const nowMs = this.#deps.now();
     if (nowMs - this.#startedMs! > usedMs) this.#former.clear();
-    // The clock may have been set back.
+    // The difference is absolute because the clock may have been set back.
     if (Math.abs(nowMs - this.#written.atMs) >= this.#written.hosts * waitMsPerHost) await this.#write();
   }
 

@@ -5,7 +5,7 @@ import { scanMessage } from "./scan-message.ts";
 import type { Scans } from "./scans.ts";
 import type { SharedScans } from "./shared-scans.ts";
 
-/** What the service works with. */
+/** Dependencies of {@link createScanPeerService}. */
 export interface ScanPeerServiceDeps {
   readonly nodeId: string;
   readonly own: Scans;

@@ -16,7 +16,7 @@ export function assertScanRanges(
   const allowed = ranges.length === 0 ? undefined : ranges.map(parseRange);
   const refusal = scan.ranges.map((range) => rangeRefusalOf(parseRange(range), allowed)).find(Boolean);
   if (refusal !== undefined) {
-    const hint = "hosts.ranges says which may";
+    const hint = "hosts.ranges sets which ranges are allowed";
     throw new ConfigError([{ ...place, expected: "ranges that may be scanned", value: refusal, hint }]);
   }
   try {

@@ -12,7 +12,7 @@ export interface ScanPlan {
   readonly intervalMs: number;
 }
 
-/** The first plan, and what runs the scans. */
+/** The initial plan, and the dependencies of {@link ScanSchedule}. */
 export interface ScanScheduleDeps extends ScanPlan {
   readonly scans: Pick<SharedScans, "isOwn" | "begin">;
   readonly clock: Clock;
@@ -38,7 +38,7 @@ export class ScanSchedule {
     this.#plan = deps;
   }
 
-  /** Other ranges or another port are scanned soon, as after the start. Another interval counts from the last scan. */
+  /** Replaces the plan. New ranges or a new port are scanned soon, as after the start. A new interval counts from the last scan. */
   configure(plan: ScanPlan): void {
     const { ranges, port, intervalMs } = this.#plan;
     this.#plan = plan;

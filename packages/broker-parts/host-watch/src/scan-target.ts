@@ -20,9 +20,9 @@ export function targetOf({ ranges, port }: Pick<ScanRequest, "ranges" | "port">)
 }
 
 /**
- * The running scan of exactly this target, if there is one; the order of the ranges does not matter.
+ * Returns the running scan of exactly this target, if there is one. The order of the ranges does not matter.
  *
- * @throws {HostRequestError} taken, when a running scan has some of the same addresses
+ * @throws {HostRequestError} with the code `taken` if another running scan overlaps the target
  */
 export function scanOf(target: ScanTarget, running: readonly HostScan[]): HostScan | undefined {
   const near = running.filter(({ port }) => port === target.port);
@@ -52,7 +52,7 @@ export interface ScanRequest {
   readonly excludes: readonly string[];
   /** Where agents listen; 0 for 7410. */
   readonly port: number;
-  /** Probes a second at most; 0 for the broker's setting. */
+  /** Maximum probes per second; 0 for the broker's setting. */
   readonly probesPerSecond: number;
   /** Allows more than 65,536 addresses. */
   readonly allowLarge: boolean;

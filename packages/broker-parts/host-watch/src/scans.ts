@@ -27,20 +27,20 @@ export interface ScanReport {
   readonly problem: string;
 }
 
-/** What all scans of a broker keep to. */
+/** Limits that apply to all scans of a broker. */
 export interface ScanLimits {
   /** The only ranges that may be scanned; undefined for all but loopback, link-local and the like. */
   readonly allowed: readonly string[] | undefined;
   /** Ranges that no scan touches. */
   readonly excludes: readonly string[];
-  /** Probes a second of a scan that does not set them. */
+  /** The default probe rate, for scans that do not set one. */
   readonly probesPerSecond: number;
 }
 
-/** What scans work with. */
+/** Dependencies of {@link Scans}. */
 export interface ScansDeps extends ScanLimits {
   readonly nodeId: string;
-  /** Of the broker's cluster; empty for a standalone broker. */
+  /** Returns the id of the broker's cluster, or "" for a standalone broker. */
   readonly clusterId: () => string;
   readonly dialer: ScanDialer;
   readonly clock: Clock;
@@ -49,11 +49,11 @@ export interface ScansDeps extends ScanLimits {
   readonly found: (sighting: HostSighting) => void;
 }
 
-/** Scans that run at a time, each at its own rate. */
+/** Maximum number of concurrent scans. Each has its own rate limit. */
 const scanningMax = 4;
-/** Finished scans that are listed. */
-const overMax = 20;
-/** How long a scan keeps a host known, in milliseconds: until then the host reports, or another scan finds it. */
+/** Maximum number of finished scans that are listed. */
+const finishedMax = 20;
+/** How long a scan keeps a host known, in milliseconds. To stay longer, the host has to report or be found by another scan. */
 const leaseMs = 604_800_000;
 
 interface Entry {
@@ -71,7 +71,7 @@ interface Entry {
 export class Scans {
   #deps: ScansDeps;
   #allowed: readonly IpRange[] | undefined;
-  /** The newest at the end. */
+  /** The running and recently finished scans, the newest last. */
   #entries: readonly Entry[] = [];
 
   /** @throws {RangeError} for an invalid range */
@@ -98,8 +98,8 @@ export class Scans {
   /**
    * Starts a scan. The caller has to check that no other scan has the same addresses.
    *
-   * @throws {RangeError} for ranges that are invalid, too large or not allowed; {HostRequestError} full, while four others are
-   *   running
+   * @throws {RangeError} for ranges that are invalid, too large or not allowed
+   * @throws {HostRequestError} with the code `full` if four scans are already running
    */
   start(request: ScanRequest): ScanReport {
     if (this.#entries.filter(isRunning).length >= scanningMax)
@@ -109,8 +109,8 @@ export class Scans {
         value: undefined,
       });
     const entry = this.#begin(request);
-    const over = this.#entries.filter((each) => !isRunning(each)).slice(-(overMax - 1));
-    this.#entries = [...this.#entries.filter((each) => isRunning(each) || over.includes(each)), entry];
+    const finished = this.#entries.filter((each) => !isRunning(each)).slice(-(finishedMax - 1));
+    this.#entries = [...this.#entries.filter((each) => isRunning(each) || finished.includes(each)), entry];
     return reportOf(entry);
   }
 
@@ -119,7 +119,11 @@ export class Scans {
     return this.#entries.map(reportOf).reverse();
   }
 
-  /** Cancels a scan; the hosts it found stay. @throws {HostRequestError} unknown when it is not running */
+  /**
+   * Cancels a scan. The hosts that it found stay.
+   *
+   * @throws {HostRequestError} with the code `unknown` if the scan is not running
+   */
   async cancel(scanId: string): Promise<void> {
     const entry = this.#entries.find((each) => each.scanId === scanId && isRunning(each));
     if (entry === undefined)
@@ -169,11 +173,11 @@ export class Scans {
       cancelling,
       problem: "",
       run: scan.run(cancelling.signal).then(
-        () => this.#over(entry),
+        () => this.#logFinished(entry),
         (error: unknown) => {
           if (!cancelling.signal.aborted)
             entry.problem = error instanceof Error ? error.message : String(error);
-          this.#over(entry);
+          this.#logFinished(entry);
         },
       ),
     };
@@ -187,7 +191,7 @@ export class Scans {
     this.#deps.found({ source: "scan", address, hostId, agentVersion, leaseMs, atMs });
   }
 
-  #over({ scanId, ranges, scan, problem }: Entry): void {
+  #logFinished({ scanId, ranges, scan, problem }: Entry): void {
     const { state, addresses, verdicts, tookMs } = scan.progress;
     const about = { scanId, ranges, state, addresses, accepted: verdicts.accepted, tookMs };
     this.#deps.logger.info({ ...about, ...(problem !== "" && { problem }) }, "finished a scan for agents");

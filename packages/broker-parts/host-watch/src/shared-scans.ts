@@ -4,7 +4,7 @@ import { scanMessage } from "./scan-message.ts";
 import { type ScanRequest, scanOf, targetOf } from "./scan-target.ts";
 import type { Scans } from "./scans.ts";
 
-/** What it works with. */
+/** Dependencies of {@link SharedScans}. */
 export interface SharedScansDeps {
   readonly nodeId: string;
   readonly own: Scans;
@@ -16,10 +16,10 @@ export interface SharedScansDeps {
   readonly peerOf: (nodeId: string) => Client<typeof ScanPeerService>;
 }
 
-/** Finished scans that are listed. */
-const overMax = 20;
+/** Maximum number of finished scans that are listed. */
+const finishedMax = 20;
 const callOptions: CallOptions = { timeoutMs: 5_000 };
-/** Shorter: the start of a scan waits for the lists of all brokers. */
+/** This timeout is shorter because starting a scan waits for the scan lists of all brokers. */
 const listOptions: CallOptions = { timeoutMs: 2_000 };
 
 /**
@@ -41,8 +41,8 @@ export class SharedScans {
   /**
    * Calls {@link begin} on the broker that runs the scans.
    *
-   * @throws {RangeError | HostRequestError} as {@link begin}; {ConnectError} from that broker, UNAVAILABLE when it does not
-   *   answer
+   * @throws {RangeError | HostRequestError} as {@link begin} does
+   * @throws {ConnectError} the error of that broker, or UNAVAILABLE if it does not respond
    */
   async start(request: ScanRequest): Promise<HostScan> {
     const { nodeId, peerOf } = this.#deps;
@@ -53,16 +53,16 @@ export class SharedScans {
   }
 
   /**
-   * Starts a scan, or returns the running scan of the same ranges. It asks the other brokers, too, since one that ran the scans
-   * before may not have finished. A broker that does not answer counts as idle.
+   * Starts a scan, or returns the running scan of the same ranges. It also asks the other brokers, because a previous owner may
+   * still be scanning. A broker that does not respond counts as idle.
    *
-   * @throws {RangeError | HostRequestError} as {@link Scans.start}; {HostRequestError} taken, while another scan has some of the
-   *   addresses
+   * @throws {RangeError | HostRequestError} as {@link Scans.start} does, or with the code `taken` if another scan overlaps this
+   *   one
    */
   async begin(request: ScanRequest): Promise<HostScan> {
     const { nodeId, own } = this.#deps;
     const target = targetOf(request);
-    // The own scans are listed last: no await may separate that from the start.
+    // This broker's scans are listed last, so that no `await` comes between listing them and starting the new one.
     const scans = [...(await this.#theirs()), ...this.#ours()];
     const running = scans.filter(({ state }) => state === ScanState.SCANNING);
     return scanOf(target, running) ?? scanMessage(own.start(request), nodeId);
@@ -72,11 +72,14 @@ export class SharedScans {
   async list(): Promise<HostScan[]> {
     const all = [...(await this.#theirs()), ...this.#ours()];
     all.sort((a, b) => Number(b.startedAtMs - a.startedAtMs));
-    let over = 0;
-    return all.filter(({ state }) => state === ScanState.SCANNING || ++over <= overMax);
+    let finished = 0;
+    return all.filter(({ state }) => state === ScanState.SCANNING || ++finished <= finishedMax);
   }
 
-  /** @throws {HostRequestError} unknown, when it is not running; {ConnectError} as {@link start} */
+  /**
+   * @throws {HostRequestError} with the code `unknown` if the scan is not running
+   * @throws {ConnectError} as {@link start} does
+   */
   async cancel(scanId: string): Promise<void> {
     const { nodeId, own, others, peerOf } = this.#deps;
     const brokerId = scanId.slice(0, scanId.indexOf("/"));

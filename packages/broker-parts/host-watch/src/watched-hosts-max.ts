@@ -1,18 +1,18 @@
 import { getHeapStatistics } from "node:v8";
 
-/** Watched hosts may take a quarter of the heap beyond this, and an eighth of a smaller one. */
+/** Watched hosts may use a quarter of the heap above this reserve, or an eighth of the whole heap if that is more. */
 const reservedBytes = 128 * 1024 * 1024;
-/** With its rhythm, its series of states, and the alert that it has once it is silent. */
+/** Estimated memory per watched host, including its rhythm, its state series, and the alert that it has once it is silent. */
 const watchedHostBytes = 8_000;
 const watchedMax = 100_000;
 
-/** How many hosts can be watched: fewer where the heap is small. Beyond, the host that has been silent longest is forgotten. */
+/** Returns how many hosts fit in a heap of this size. Above the limit, the host that has been silent longest is forgotten. */
 export function watchedHostsMax(heapBytes: number = getHeapStatistics().heap_size_limit): number {
   const bytes = Math.max((heapBytes - reservedBytes) / 4, heapBytes / 8);
   return Math.min(watchedMax, Math.floor(bytes / watchedHostBytes));
 }
 
-/** How many hosts a broker remembers having heard, at some 400 bytes each. Other brokers may watch them. */
+/** Returns how many reporting hosts a broker tracks, at about 400 bytes each. They include hosts that other brokers watch. */
 export function heardHostsMax(): number {
   return Math.min(watchedMax, 2 * watchedHostsMax());
 }

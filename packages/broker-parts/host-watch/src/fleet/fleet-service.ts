@@ -7,7 +7,7 @@ import { FleetSnapshot } from "./fleet-snapshot.ts";
 import { episodesIn, readStateChanges } from "./host-episodes.ts";
 import type { Rejections } from "./rejections.ts";
 
-/** A version of the configuration, as far as readers may know it. */
+/** A configuration change, reduced to what callers with read access may see. */
 export interface ConfigEvent {
   readonly version: number;
   readonly atMs: number;
@@ -21,7 +21,7 @@ export interface FleetSources {
   readonly configEvents: () => readonly ConfigEvent[];
 }
 
-/** What the service works with. */
+/** Dependencies of {@link createFleetService}. */
 export interface FleetServiceDeps extends FleetSources {
   readonly nodeId: string;
   readonly source: QuerySource;
@@ -60,7 +60,7 @@ export function createFleetService(deps: FleetServiceDeps): FleetHandlers {
       }
       const view = deps.source.view();
       const changes = await deps.guardedQuery(context.signal, (signal) => {
-        // An episode may end after the range.
+        // Changes are read up to the present, because an episode may end after the requested range.
         const nowMs = Math.ceil(deps.now());
         const range = { startMs: Math.min(startMs, nowMs), endMs: nowMs };
         return readStateChanges(view, { ...range, brokerIds: deps.brokers(), signal });

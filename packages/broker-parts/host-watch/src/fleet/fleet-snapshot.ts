@@ -7,7 +7,7 @@ import { isUnhealthy } from "./host-episodes.ts";
 
 type FleetHosts = MessageInitShape<typeof FleetHostsSchema>;
 
-/** What a snapshot is taken of. */
+/** Dependencies of {@link FleetSnapshot}. */
 export interface FleetSnapshotDeps {
   readonly nodeId: string;
   readonly hosts: () => Iterable<Host>;
@@ -15,11 +15,11 @@ export interface FleetSnapshotDeps {
   readonly now: () => number;
 }
 
-/** Callers within this time share a snapshot, in milliseconds. */
+/** How long a snapshot is reused, in milliseconds. */
 const sharedMs = 1_000;
 const textLengthMax = 16_000_000;
 
-/** The columns of all hosts, with a version that changes only when they do. */
+/** A cached, columnar snapshot of all hosts, with a version that changes only when the content does. */
 export class FleetSnapshot {
   readonly #deps: FleetSnapshotDeps;
   #last: { readonly takenMs: number; readonly version: string; readonly hosts: FleetHosts } | undefined;
@@ -28,7 +28,7 @@ export class FleetSnapshot {
     this.#deps = deps;
   }
 
-  /** O(hosts) once a second. */
+  /** Returns the snapshot, which is rebuilt at most once a second, in O(hosts). */
   current(): { readonly version: string; readonly hosts: FleetHosts } {
     const { nodeId, hosts: all, outages, now } = this.#deps;
     const takenMs = now();
@@ -41,7 +41,10 @@ export class FleetSnapshot {
   }
 }
 
-/** Unhealthy hosts come first, so that a list that is cut at `lengthMax` characters has them. */
+/**
+ * Converts hosts to columns. Unhealthy hosts come first, so that they remain if the list is truncated at `lengthMax`
+ * characters.
+ */
 export function fleetColumns(
   all: readonly Host[],
   outages: readonly Outage[],

@@ -10,7 +10,7 @@ export interface HostEpisode {
   /** The worst state in the period. */
   readonly state: HostState;
   readonly startMs: number;
-  /** Undefined while it lasts. */
+  /** Undefined while the episode is ongoing. */
   readonly endMs: number | undefined;
 }
 
@@ -26,9 +26,9 @@ interface Range {
   readonly endMs: number;
 }
 
-/** From bad to worst. */
+/** The unhealthy states, from least to most severe. */
 const unhealthy: readonly HostState[] = ["degraded", "suspect", "down"];
-/** An episode that began longer before a range, and has ended since, is not found. */
+/** How far before a range state changes are read. An episode that began even earlier, and has ended since, is not found. */
 const lookBackMs = 604_800_000;
 
 export function isUnhealthy(state: HostState): boolean {
@@ -36,9 +36,9 @@ export function isUnhealthy(state: HostState): boolean {
 }
 
 /**
- * Reads the changes of state that the brokers have stored, from a week before `startMs` until `endMs`.
+ * Reads the state changes that the brokers have stored, from a week before `startMs` until `endMs`.
  *
- * @returns by the key of the host, in no order
+ * @returns the changes by host key, unordered
  */
 export async function readStateChanges(
   view: QueryView,
@@ -50,7 +50,7 @@ export async function readStateChanges(
   for await (const slices of queryRange(view, query, { signal, breathe: nextTurn })) {
     for (const { hostId, series, timestampsMs, values } of slices) {
       const key = series.labels.find(({ name }) => name === "host")?.value;
-      // Any sender may use this name, but only brokers know the states.
+      // Any sender can write this metric name, so only the series written by brokers are trusted.
       if (key === undefined || !(brokerIds.includes(hostId) || isHistoryId(hostId))) continue;
       const ofHost = changes.get(key) ?? [];
       changes.set(key, ofHost);
@@ -64,10 +64,10 @@ export async function readStateChanges(
 }
 
 /**
- * The episodes that overlap a range, the latest first.
+ * Returns the episodes that overlap a range, the latest first.
  *
- * @param stored - the changes until now, which lack those of the last seconds
- * @param hosts - the hosts as they are now
+ * @param stored - the stored changes up to now; those of the last few seconds are not stored yet
+ * @param hosts - the current state of the hosts
  */
 export function episodesIn(
   { startMs, endMs }: Range,

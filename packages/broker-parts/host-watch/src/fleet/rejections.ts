@@ -4,7 +4,7 @@ import { type RejectionGroup, RejectionGroupSchema } from "@mon/proto";
 import { reasonMessage } from "@mon/rpc";
 import type { HostPeerClient } from "../host-cluster.ts";
 
-/** What {@link Rejections} works with. */
+/** Dependencies of {@link Rejections}. */
 export interface RejectionsDeps {
   readonly nodeId: string;
   readonly log: () => Pick<RejectionLog, "recent"> | undefined;
@@ -25,7 +25,11 @@ export class Rejections {
     this.#deps = deps;
   }
 
-  /** Those of this broker, the latest first. @param hostId - empty for all hosts */
+  /**
+   * Returns this broker's rejections, the latest first.
+   *
+   * @param hostId - empty for all hosts
+   */
   own(hostId: string): RejectionGroup[] {
     const recent = this.#deps.log()?.recent(hostId === "" ? undefined : hostId) ?? [];
     return recent
@@ -33,7 +37,7 @@ export class Rejections {
       .slice(0, groupsMax)
       .map((group) =>
         create(RejectionGroupSchema, {
-          // The intake cuts these texts, possibly within a surrogate pair.
+          // The intake truncates these strings, possibly within a surrogate pair.
           hostId: group.hostId.toWellFormed(),
           name: group.name.toWellFormed(),
           message: group.message.toWellFormed(),
@@ -45,7 +49,7 @@ export class Rejections {
       );
   }
 
-  /** Those of all brokers, the latest first. Never rejects. */
+  /** Returns the rejections of all brokers, the latest first. An unreachable broker is listed, and causes no error. */
   async list(hostId: string): Promise<{ groups: RejectionGroup[]; silentBrokerIds: string[] }> {
     const { nodeId, others, peerOf } = this.#deps;
     const ids = others();

@@ -13,7 +13,7 @@ export const states = [
   "forgotten",
 ] as const satisfies readonly HostState[];
 
-/** What can name a host. */
+/** The sources through which a host can become known. */
 export const sources = [
   "scan",
   "multicast",
@@ -29,7 +29,7 @@ const timeMs = z.int().meta({ description: "Milliseconds since the Unix epoch." 
 const timeOrNever = z.int().meta({ description: "Milliseconds since the Unix epoch; 0 for never." });
 const texts = z.record(z.string(), z.string());
 
-/** What `GET /api/v1/hosts` answers. */
+/** The response of `GET /api/v1/hosts`. */
 export const hostListSchema = z.strictObject({
   hosts: z.array(
     z.strictObject({
@@ -58,7 +58,7 @@ export const hostListSchema = z.strictObject({
     .optional(),
 });
 
-/** What `GET /api/v1/hosts/{key}` answers. */
+/** The response of `GET /api/v1/hosts/{key}`. */
 export const hostSchema = z.strictObject({
   hostId: z.string().meta({ description: "The host's id; until that is known, its address in brackets." }),
   state,
@@ -93,13 +93,13 @@ export const hostSchema = z.strictObject({
     .meta({ description: "The oldest first." }),
 });
 
-/** What `POST /api/v1/hosts` answers. */
+/** The response of `POST /api/v1/hosts`. */
 export const registeredSchema = z.strictObject({
   hostId: z.string().meta({ description: "The host's `{key}` in other requests." }),
   expiresAtMs: timeMs.nullable().meta({ description: "When the lease ends; null for never." }),
 });
 
-/** The answer to a request that fails. */
+/** The response to a failed request. */
 export const errorSchema = z.strictObject({
   error: z.string().meta({ description: "What is wrong, for people." }),
   field: z.string().meta({ description: "The invalid field." }).optional(),

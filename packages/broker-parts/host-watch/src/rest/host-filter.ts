@@ -3,8 +3,8 @@ import type { HostRow } from "../host-rows.ts";
 import { sources, states } from "./answers.ts";
 
 /**
- * The filters of a list of hosts: `?state=` and `?source=`, any of the values given; `?label=name=value`, all of them; `?text=`
- * in the id or an address, ignoring case.
+ * Filters a list of hosts by query parameters. `state` and `source` match any of the given values, every `label=name=value`
+ * must match, and `text` is searched for in the id and the addresses, ignoring case.
  */
 export class HostFilter {
   readonly #states: ReadonlySet<string>;
@@ -12,7 +12,7 @@ export class HostFilter {
   readonly #labels: readonly (readonly [name: string, value: string])[];
   readonly #text: string;
 
-  /** @throws {HostRequestError} invalid, for an unknown state or source */
+  /** @throws {HostRequestError} with the code `invalid` for an unknown state or source */
   constructor(query: URLSearchParams) {
     this.#states = valuesOf(query, "state", states);
     this.#sources = valuesOf(query, "source", sources);

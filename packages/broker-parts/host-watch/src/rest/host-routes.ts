@@ -14,9 +14,9 @@ import { HostFilter } from "./host-filter.ts";
 import { BodyError, readJson, sendJson } from "./json.ts";
 import { openApiDocument } from "./openapi.ts";
 
-/** What the routes work with. */
+/** Dependencies of {@link hostRoutes}. */
 export interface HostRoutesDeps {
-  /** The broker's, as semver. */
+  /** The broker's version, as semver. */
   readonly version: string;
   readonly source: QuerySource;
   /** Knows the heartbeats that this broker received. */
@@ -46,7 +46,7 @@ export function hostRoutes(deps: HostRoutesDeps): Routes {
       sendJson(response, 200, document);
     },
 
-    /** {@link HostFilter} has the filters. */
+    /** See {@link HostFilter} for the query parameters. */
     "GET /api/v1/hosts": async ({ url }, response) => {
       const query = new URL(url ?? "", "http://localhost").searchParams;
       sendJson(response, 200, await listed(deps, query));
@@ -168,7 +168,7 @@ const statuses: Readonly<Record<HostRequestErrorCode, number>> = {
   taken: 409,
 };
 
-/** @throws unexpected errors, which are not shown to callers */
+/** Converts an error to a status and a body. Unexpected errors are rethrown, so that callers do not see them. */
 function errorAnswerOf(thrown: unknown): readonly [status: number, answer: z.infer<typeof errorSchema>] {
   if (thrown instanceof HostRequestError) {
     const { message: error, field, value } = thrown;

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { JsonReader, MessageError } from "@mon/proto/check";
 import { mediaTypeOf, readBody } from "@mon/rpc";
 
-/** JSON values that a body may have; valid requests have a few. */
+/** Maximum number of JSON values in a body. Valid requests have only a few. */
 const elementsMax = 65_536;
 
 /** A request body that cannot be read. */
@@ -18,8 +18,8 @@ export class BodyError extends Error {
 }
 
 /**
- * Reads a request's JSON body. The content type is required as a protection against other sites' pages: a browser lets them send
- * text across origins without a preflight request, but not JSON.
+ * Reads a request's JSON body. The content type is required to prevent cross-site request forgery: a browser lets other sites
+ * send plain text without a preflight request, but not JSON.
  *
  * @throws {BodyError}
  */

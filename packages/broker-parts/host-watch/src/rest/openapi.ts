@@ -116,7 +116,7 @@ function query(name: string, description: string, schema: z.ZodType): object {
   return { name, in: "query", description, schema: schemaOf(schema, "input") };
 }
 
-/** Without `$schema`: OpenAPI 3.1 implies JSON Schema 2020-12. */
+/** Converts a schema to JSON Schema without `$schema`, because OpenAPI 3.1 implies JSON Schema 2020-12. */
 function schemaOf(schema: z.ZodType, io: "input" | "output"): object {
   const { $schema: _, ...described } = z.toJSONSchema(schema, { io });
   return described;
