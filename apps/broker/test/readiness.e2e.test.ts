@@ -59,6 +59,6 @@ it("a broker that was removed and still runs refuses reports, and says so", { ti
   await vi.waitFor(async () => {
     expect(await readiness(removed)).toEqual({ ...notReady, refusal: expect.any(String) });
   }, waiting);
-  expect(await (await fetch(`${removed.httpUrl}/readyz`)).text()).toContain("no member of the cluster");
+  expect(await (await fetch(`${removed.httpUrl}/readyz`)).text()).toContain("not a member of the cluster");
   expect(await readiness(cluster.broker("a"))).toEqual(ready);
 });

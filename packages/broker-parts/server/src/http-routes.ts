@@ -4,13 +4,13 @@ import type { Registry } from "prom-client";
 import { findingText } from "./health/finding.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 
-/** What plain requests are answered from. */
+/** Dependencies of {@link httpRoutes}. */
 export interface HttpRouteDeps {
   readonly lifecycle: Lifecycle;
   readonly metrics: Registry;
 }
 
-/** What says how the broker does. */
+/** Creates the routes for liveness, readiness and metrics. */
 export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
   /** Reports whether the process is alive. */
   const healthy: Route = async (_request, response) => sendText(response, 200, "ok\n");
@@ -22,7 +22,7 @@ export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
   return {
     "GET /healthz": healthy,
     "GET /readyz": ready,
-    // These are Prometheus's names for the same.
+    // These are Prometheus's paths for the same checks.
     "GET /-/healthy": healthy,
     "GET /-/ready": ready,
     // This is VictoriaMetrics's name, which `vmctl` calls before it imports.

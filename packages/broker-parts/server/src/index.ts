@@ -1,5 +1,5 @@
 /**
- * The ports of a broker for callers: reports, queries, status, access, health, metrics, the page.
+ * A broker's client-facing gRPC and HTTP servers: reports, queries, status, access control, health, metrics and the console.
  *
  * @packageDocumentation
  */

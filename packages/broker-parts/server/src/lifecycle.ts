@@ -32,8 +32,8 @@ const noOtherFacts: OtherFacts = {
 };
 
 /**
- * The life of a broker: starting → serving → draining. A serving broker is degraded when it, its store or its cluster has a problem,
- * and not ready when it refuses reports.
+ * Tracks a broker's lifecycle: starting → serving → draining. A serving broker is degraded if it, its store or its cluster has
+ * a problem, and is not ready if it refuses reports.
  */
 export class Lifecycle {
   readonly #store: Pick<MetricStore, "stats">;
@@ -42,7 +42,7 @@ export class Lifecycle {
   readonly #draining = new AbortController();
   #phase: "starting" | "serving" | "draining" = "starting";
 
-  /** @param waitsFor - why a starting broker has not joined its cluster yet */
+  /** @param waitsFor - returns why a starting broker has not joined its cluster yet */
   constructor(
     store: Pick<MetricStore, "stats">,
     otherFacts: () => OtherFacts = () => noOtherFacts,
@@ -67,14 +67,14 @@ export class Lifecycle {
     this.#draining.abort();
   }
 
-  /** Alerts that fire and hosts at a series limit are findings, and do not change the broker's state. */
+  /** Computes the broker's health. Firing alerts and hosts at a series limit become findings, but do not change its state. */
   async health(
     alerts: readonly AlertFacts[] = [],
     limitedHosts: HealthFacts["limitedHosts"] = [],
   ): Promise<Health> {
     if (this.#phase === "starting")
-      return passing("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
-    if (this.#phase === "draining") return passing("draining", "stopping");
+      return transientHealth("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
+    if (this.#phase === "draining") return transientHealth("draining", "stopping");
     const store = await this.#store.stats();
     const facts = { ...this.#otherFacts(), store, alerts, limitedHosts };
     const findings = findingsFrom(facts);
@@ -93,7 +93,7 @@ export class Lifecycle {
 }
 
 /** A temporary state in which no reports are accepted. */
-function passing(state: "starting" | "draining", summary: string): Health {
+function transientHealth(state: "starting" | "draining", summary: string): Health {
   const finding: Finding = {
     kind: state,
     severity: "notice",

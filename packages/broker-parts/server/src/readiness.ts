@@ -1,16 +1,16 @@
 import { Recurring } from "@mon/runtime";
 import type { Lifecycle } from "./lifecycle.ts";
 
-/** How often it is checked, in milliseconds. */
+/** How often readiness is checked, in milliseconds. */
 const periodMs = 1_000;
 
-/** Whether the broker accepted reports a moment ago. Heartbeats carry that to other brokers, and must not wait for the store. */
+/** Caches whether the broker accepts reports. Heartbeats carry this to other brokers, and must not wait for the store. */
 export class Readiness {
-  readonly #looking: Recurring;
+  readonly #checking: Recurring;
   #isReady = true;
 
   constructor(lifecycle: Pick<Lifecycle, "health">) {
-    this.#looking = new Recurring(async () => {
+    this.#checking = new Recurring(async () => {
       this.#isReady = await lifecycle.health().then(
         ({ isReady }) => isReady,
         () => false,
@@ -23,11 +23,11 @@ export class Readiness {
   }
 
   start(): void {
-    this.#looking.wake();
+    this.#checking.wake();
   }
 
   /** Idempotent. */
   async stop(): Promise<void> {
-    await this.#looking.stop();
+    await this.#checking.stop();
   }
 }

@@ -66,7 +66,11 @@ describe("AvailabilityRecord", () => {
 describe("Availability", () => {
   const logger = { warn: () => {} };
 
-  /** Runs a broker of sorts for a while. @returns what its availability was at the end */
+  /**
+   * Simulates a broker for a while.
+   *
+   * @returns its availability at the end
+   */
   async function run(
     file: string,
     fromMs: number,

@@ -26,7 +26,7 @@ class Machine {
     });
   }
 
-  /** Time goes by; the broker looks at the clock meanwhile. */
+  /** Advances time, with the broker checking the clock meanwhile. */
   run(ms: number): void {
     const steps = Math.ceil(ms / hour);
     for (let i = 0; i < steps; i++) {
@@ -50,7 +50,7 @@ class Machine {
     expect([this.check.problem, this.check.ageClockMs]).toEqual([undefined, this.clockMs]);
   }
 
-  /** Reports come in that are so much newer than the clock. */
+  /** Delivers reports whose timestamps are `newerMs` ahead of the clock. */
   hear(sender: Sender, newerMs: number, hosts = 1): void {
     for (let i = 0; i < hosts; i++)
       this.check.judgeOf(sender).heard(`${sender} ${i} ${newerMs}`, this.clockMs + newerMs);

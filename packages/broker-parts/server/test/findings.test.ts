@@ -120,7 +120,7 @@ describe("findings", () => {
         copies: { wanted: 2, least: 1, missingShare: 0.667 },
       }),
       [
-        "warning: broker c is down: others take its part",
+        "warning: broker c is down: other brokers take over its share",
         "warning: 67 % of the data has 1 of 2 copies: it is lost if another disk fails",
       ],
     ],
@@ -130,7 +130,10 @@ describe("findings", () => {
         members: [member("a"), member("b", dead)],
         copies: { wanted: 1, least: 0, missingShare: 0.5 },
       }),
-      ["critical: broker b is down", "critical: 50 % of the data has 0 of 1 copies: answers lack it"],
+      [
+        "critical: broker b is down",
+        "critical: 50 % of the data has 0 of 1 copies: query results are incomplete",
+      ],
     ],
     [
       "a lost majority where each has a store, and that reports are refused",
@@ -146,7 +149,7 @@ describe("findings", () => {
       [
         "critical: too few brokers answer to store reports: reports are refused",
         "critical: brokers b and c are down",
-        "critical: some data has 0 of 2 copies: answers lack it",
+        "critical: some data has 0 of 2 copies: query results are incomplete",
         "warning: no leader of the cluster is known: changes of the cluster wait for a majority",
       ],
     ],
@@ -163,7 +166,7 @@ describe("findings", () => {
     [
       "a broker whose disk is full",
       inCluster({ members: [member("a", { takesReports: false }), member("b", { takesReports: false })] }),
-      ["notice: broker b stores nothing for now: others store their part"],
+      ["notice: broker b stores nothing for now: other brokers store the reports meanwhile"],
     ],
     [
       "hosts that too few brokers are there for",
@@ -173,7 +176,7 @@ describe("findings", () => {
     [
       "only that it is no member, to a broker that has left",
       inCluster({ members: [member("b", dead), member("c", dead)], leaderId: undefined }),
-      ["warning: this broker is no member of the cluster: it has left, and stores nothing"],
+      ["warning: this broker is not a member of the cluster: it has left, and stores nothing"],
     ],
     [
       "only the findings of others, on a broker that was removed without its knowledge",
@@ -181,7 +184,7 @@ describe("findings", () => {
         members: [member("a"), member("b", dead), member("c", dead)],
         exclusion: "a was removed from the cluster",
       }),
-      ["warning: this broker is no member of the cluster: a was removed from the cluster"],
+      ["warning: this broker is not a member of the cluster: a was removed from the cluster"],
     ],
     [
       "a key that has no effect",
@@ -195,7 +198,7 @@ describe("findings", () => {
     [
       "a broker that has left, and died before it had handed over all its data",
       inCluster({ members: [member("a"), member("b"), member("c", { ...dead, state: "left" })] }),
-      ["warning: broker c is down: others take its part"],
+      ["warning: broker c is down: other brokers take over its share"],
     ],
     [
       "an upgrade that is not done",
@@ -303,7 +306,7 @@ describe("findings", () => {
       "warning: a block of mon-0 is damaged",
       "warning: a block of mon-1 is damaged",
       "warning: 38 more of the same kind",
-      "warning: brokers mon-0, mon-1, mon-2, mon-3 and 36 others are down: others take their part",
+      "warning: brokers mon-0, mon-1, mon-2, mon-3 and 36 others are down: other brokers take over their share",
     ]);
   });
 

@@ -19,7 +19,7 @@ async function read(json: unknown, options: JsonPushOptions = limits) {
   return await pushFromJson(Buffer.from(text), options);
 }
 
-/** What an intake makes of it: what it rejects, and what is left, by report. */
+/** Returns what an intake rejects and what it keeps of each report. */
 async function taken(json: unknown, options: JsonPushOptions = limits) {
   const { reports } = await read(json, options);
   const { samplesMax } = options;

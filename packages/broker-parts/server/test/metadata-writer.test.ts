@@ -5,7 +5,7 @@ import { MetadataWriter } from "../src/services/metadata-writer.ts";
 
 const logger = createLogger("b1", "silent");
 
-/** A store whose writes of metadata end when they are told to. */
+/** A store whose metadata writes complete when the test says so. */
 class GatedStore {
   readonly calls: { hostId: string; metadata: Record<string, string>; end: (error?: Error) => void }[] = [];
 
@@ -40,7 +40,7 @@ describe("metadata of hosts", () => {
     const writer = new MetadataWriter({ store, logger });
     const first = writer.take("web-1", { os: "linux", role: "db" });
     const second = writer.take("web-1", { role: "cache" });
-    // One at a time for a host, or older could come after newer.
+    // A host has one write at a time, so that an older one cannot overwrite a newer one.
     expect(store.calls).toHaveLength(1);
     store.calls[0]!.end(new StoreError("STORE_UNAVAILABLE", "no answer"));
     await vi.waitFor(() => expect(store.calls).toHaveLength(2), 3_000);

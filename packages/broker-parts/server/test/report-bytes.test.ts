@@ -20,7 +20,7 @@ describe("a report batch", () => {
         reports: fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 4 }),
       })
       .map((message) => toBinary(ReportBatchSchema, create(ReportBatchSchema, message)));
-    // Bytes of a good batch with some changed; and anything.
+    // The inputs are a valid batch with some bytes changed, and arbitrary bytes.
     const changed = fc
       .tuple(batch, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }))
       .map(([bytes, changes]) => {
@@ -79,7 +79,7 @@ describe("a report batch", () => {
     });
     fc.assert(
       fc.property(uint32, outcome, (sequence, answer) => {
-        // A delay stands only beside refusals.
+        // A retry delay is sent only together with refusals.
         const consistent = answer.refusals.length === 0 ? { ...answer, retryDelayMs: 0 } : answer;
         const message = create(ReportResponseSchema, { sequence, outcome: outcomeMessage(consistent) });
         expect(encodeReportResponse(sequence, consistent)).toEqual(toBinary(ReportResponseSchema, message));

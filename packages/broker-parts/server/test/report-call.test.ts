@@ -105,12 +105,12 @@ class Harness implements AsyncDisposable {
     this.stream.write(requestOf(sequence, bytes));
   }
 
-  /** Resolves when everything that was sent has come, and everything that was answered has gone. */
+  /** Resolves when all requests have arrived and all responses have been sent. */
   async settle(): Promise<void> {
     for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => this.#client.session.ping(resolve));
   }
 
-  /** The numbers of the answers so far. */
+  /** The sequence numbers of the responses so far. */
   get sequences(): number[] {
     return this.answers.map(({ sequence }) => sequence);
   }

@@ -93,7 +93,7 @@ describe("a report stream", () => {
     expect([stream.read, stream.open.length]).toEqual([256, 256]);
     for (let i = 0; i < 3; i++) stream.open[i]!(stored);
     await stream.settle();
-    // Answers count until they are taken, so that a caller who reads none of them is not read either.
+    // Responses count until the caller reads them, so a caller that reads none is not read either.
     expect(stream.read).toBe(256);
     await first;
     await stream.answers.next();

@@ -14,11 +14,14 @@ import {
 } from "@mon/cluster";
 import { type AuditLog, Caller, type CallerDeps, socketOf } from "@mon/rpc";
 
-/** What access control works with. */
+/** Dependencies of {@link AccessControl}. */
 export interface AccessControlDeps {
-  /** The state that the cluster has agreed on; undefined for a single broker. */
+  /** The replicated state of the cluster; undefined for a standalone broker. */
   readonly cluster: { readonly state: ClusterState; readonly knowsTokens: boolean } | undefined;
-  /** The tokens that were made while the broker was in no cluster. A member does not accept them, but its ports stay closed. */
+  /**
+   * The tokens created while the broker was standalone. After it joins a cluster they are no longer accepted, but its ports
+   * still require credentials.
+   */
   readonly standalone?: { readonly state: TokenState };
   /** A token from the configuration that always has the role admin. */
   readonly adminToken: string | undefined;
@@ -29,11 +32,11 @@ export interface AccessControlDeps {
   readonly now: () => number;
 }
 
-/** What earlier calls of a connection have shown. */
+/** What is cached about a connection from its earlier calls. */
 interface KnownConnection {
   readonly address: string;
   readonly certified: CertifiedName | undefined;
-  /** The last accepted header, and the caller that it belongs to. */
+  /** The last accepted `Authorization` header, and the caller that it identifies. */
   authorization: string | undefined;
   principal: Principal | undefined;
 }
@@ -42,14 +45,14 @@ type Tokens = ReadonlyMap<string, AccessToken>;
 
 const noTokens: Tokens = new Map();
 
-/** Decides which calls are allowed on the ports for callers. Caches the caller of each connection. */
+/** Authenticates and authorizes calls on the client-facing ports. The caller's identity is cached for each connection. */
 export class AccessControl {
   readonly #deps: AccessControlDeps;
   readonly #access: Access;
   readonly #callers: CallerDeps;
   readonly #connections = new WeakMap<object, KnownConnection>();
   readonly #own: Tokens;
-  /** By token id, for tokens that exist. */
+  /** When each existing token was last accepted, by token id. */
   readonly #lastUses = new Map<string, number>();
   #made: Tokens = noTokens;
   #all: Tokens;
@@ -75,8 +78,8 @@ export class AccessControl {
   }
 
   /**
-   * Whether anyone who can reach the ports may do everything. That is so until there is a token, on loopback or where it was
-   * configured as insecure.
+   * Whether anyone who can reach the ports may do everything. This holds until a token exists, if the broker listens on
+   * loopback or is configured as insecure.
    */
   get isOpen(): boolean {
     const { isGuarded, standalone, cluster } = this.#deps;
@@ -94,8 +97,8 @@ export class AccessControl {
   }
 
   /**
-   * Checks whether a request may call an operation; the {@link Caller} has the answer. The same credentials on the same connection
-   * cost two map look-ups and no hash.
+   * Checks whether a request may call an operation, and returns the decision in a {@link Caller}. Repeated credentials on the
+   * same connection cost two map lookups and no hashing.
    */
   admit(operation: string, request: IncomingMessage | Http2ServerRequest): Caller {
     const nowMs = this.#deps.now();
@@ -105,7 +108,7 @@ export class AccessControl {
     if (principal !== undefined && connection.authorization === authorization) {
       const answer = this.#access.readmit(operation, principal, nowMs);
       if (!("code" in answer)) return new Caller(this.#callers, { operation, address }, answer);
-      // The caller may have another role by now, or need none: check it again.
+      // The caller's role may have changed, or the operation may need none, so the full check runs again.
       connection.principal = undefined;
     }
     const token = authorization === undefined ? undefined : tokenOf(authorization);
@@ -157,7 +160,7 @@ function tokenOf(authorization: string): string {
   return /^[^:]*:(\S{1,200})$/.exec(Buffer.from(pair, "base64").toString())?.[1] ?? "";
 }
 
-/** The token of the configuration as a record, so that it is checked like all others. */
+/** Converts the configured admin token to a record, so that it is checked like all others. */
 function ownTokens(adminToken: string | undefined): Tokens {
   const read = adminToken === undefined ? undefined : readToken("mon", adminToken);
   if (read === undefined) return noTokens;

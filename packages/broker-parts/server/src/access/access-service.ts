@@ -5,7 +5,7 @@ import { connectionKey } from "@mon/rpc";
 import type { AccessControl } from "./access-control.ts";
 import { endpointsOf, type Listener } from "./endpoints.ts";
 
-/** What the service works with. */
+/** Dependencies of {@link createAccessService}. */
 export interface AccessServiceDeps {
   readonly access: Pick<AccessControl, "isOpen" | "knowsTokens">;
   /** Read for each call, because certificates are renewed while the broker runs. */

@@ -4,7 +4,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { isLoopback } from "@mon/config";
 import type { GetEndpointsResponseSchema } from "@mon/proto";
 
-/** How the ports for callers listen. */
+/** The addresses and certificates of the client-facing ports. */
 export interface Listener {
   /** The value of `listen.address`. */
   readonly address: string;
@@ -14,7 +14,7 @@ export interface Listener {
   readonly machineHosts: readonly string[];
   /** The ports' certificate chain in PEM; undefined without TLS. */
   readonly certificate: Buffer | undefined;
-  /** Certificates in PEM, one of which may have signed it. */
+  /** Candidates for the authority that signed the certificate, in PEM. */
   readonly authorities: readonly Buffer[];
 }
 

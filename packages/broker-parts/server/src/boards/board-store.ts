@@ -1,9 +1,12 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { applyBoardsCommand, type BoardsCommand, type BoardsRefusal, type BoardsState } from "@mon/boards";
 
-/** Where boards are kept: in the Raft log of a cluster, or in a standalone broker's file. All members may throw `ConnectError`. */
+/**
+ * Where boards are kept: in the Raft log of a cluster, or in a standalone broker's file. Every property and method may throw
+ * `ConnectError`.
+ */
 export interface BoardStore {
-  /** What this broker knows; other members may be ahead. */
+  /** This broker's copy of the boards. Other members may be ahead of it. */
   readonly state: BoardsState;
   /** Resolves when {@link state} includes all changes that were completed before the call. */
   catchUp(): Promise<void>;

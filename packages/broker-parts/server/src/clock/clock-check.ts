@@ -2,15 +2,15 @@ import type { TimeJudge } from "@mon/intake";
 import { lengthOfTime } from "@mon/runtime";
 import { type ClockVotes, ReportTimes, type Sender } from "./report-times.ts";
 
-/** What is known about the time, kept over restarts. */
+/** The last known time, which is persisted across restarts. */
 export interface KnownTime {
   /** A time that is certainly past, in milliseconds since the Unix epoch. */
   readonly knownMs: number;
-  /** How long the broker has run with a clock in doubt, in milliseconds; 0 when it is not in doubt. */
+  /** How long the broker has run with a suspect clock, in milliseconds; 0 if the clock is trusted. */
   readonly doubtedMs: number;
 }
 
-/** What the check works with. */
+/** Dependencies of {@link ClockCheck}. */
 export interface ClockCheckDeps {
   /** The wall clock, in milliseconds since the Unix epoch. It may be set at any time. */
   readonly now: () => number;
@@ -22,7 +22,7 @@ export interface ClockCheckDeps {
   readonly retentionMs: () => number;
 }
 
-/** The state of the clock, with a message for people when it is wrong. */
+/** The state of the clock, with a readable message if it is wrong. */
 type Verdict = { readonly is: "right" } | { readonly is: "ahead" | "behind"; readonly problem: string };
 
 const minute = 60_000;
@@ -31,32 +31,33 @@ const day = 24 * hour;
 
 /** When this program was written: an earlier time is wrong. */
 const writtenMs = Date.UTC(2026, 0, 1);
-/** A clock that jumps ahead by more is in doubt. Time when the broker was off counts as a jump, too. */
+/** A larger forward jump makes the clock suspect. Time during which the broker was stopped also counts as a jump. */
 const jumpMsMax = 2 * day;
-/** How long a broker runs before it accepts a clock that has jumped ahead: if other machines agree, and if there are none. */
-const believedAfterMs = { confirmed: 5 * minute, alone: day } as const;
+/** How long a broker runs before it trusts a clock that jumped ahead: if other machines confirm it, and if none reports. */
+const trustedAfterMs = { confirmed: 5 * minute, alone: day } as const;
 
 const right = { is: "right" } as const;
 
 /**
- * Detects that the machine's clock is wrong, so that no data is deleted or rejected because of it. Compares the clock with the last
- * known time and with the times of reports, see {@link ReportTimes}.
+ * Detects that the machine's clock is wrong, so that no data is deleted or rejected because of it. It compares the clock with
+ * the last known time and with the timestamps of reports. All comparisons use a clock's lead, which is its offset from the
+ * monotonic clock; see {@link ReportTimes}.
  */
 export class ClockCheck {
   readonly #deps: ClockCheckDeps;
   readonly #reports = new ReportTimes();
-  /** The lead of the clock when it was last right; undefined until then. */
+  /** The wall clock's lead over the monotonic clock when it was last right; undefined until then. */
   #knownLeadMs: number | undefined;
-  /** Whether that was in this process. */
+  /** Whether the clock has been found right by this process, rather than only before a restart. */
   #isOwnKnowledge = false;
-  /** Since when the clock is in doubt, by the monotonic clock; undefined while it is not. */
+  /** Since when the clock has been suspect, on the monotonic clock; undefined while it is trusted. */
   #doubtedSinceMs: number | undefined;
 
   constructor(deps: ClockCheckDeps) {
     this.#deps = deps;
   }
 
-  /** Continues with what was known before a restart. */
+  /** Restores the known time from before a restart. */
   begin({ knownMs, doubtedMs }: KnownTime): void {
     const atMs = this.#deps.monotonicNow();
     this.#knownLeadMs = knownMs - atMs;
@@ -64,7 +65,7 @@ export class ClockCheck {
     this.#doubtedSinceMs = doubtedMs > 0 ? atMs - doubtedMs : undefined;
   }
 
-  /** What to keep for the next start; undefined while nothing is known. */
+  /** The known time to persist for the next start; undefined while there is none. */
   get known(): KnownTime | undefined {
     this.#check();
     if (this.#knownLeadMs === undefined) return undefined;
@@ -72,7 +73,7 @@ export class ClockCheck {
     return { knownMs: this.#knownLeadMs + atMs, doubtedMs: atMs - (this.#doubtedSinceMs ?? atMs) };
   }
 
-  /** What is wrong with the clock, for people; undefined when it is right. */
+  /** A readable description of what is wrong with the clock; undefined if it is right. */
   get problem(): string | undefined {
     const verdict = this.#check();
     return verdict.is === "right" ? undefined : verdict.problem;
@@ -88,7 +89,10 @@ export class ClockCheck {
     return this.isAhead ? Math.round(this.#knownLeadMs! + this.#deps.monotonicNow()) : this.#deps.now();
   }
 
-  /** A judge for the reports of one sender. The broker's own reports have no sender: they prove nothing about its clock. */
+  /**
+   * Creates the {@link TimeJudge} for one sender's reports. The broker's own reports have no sender, because they prove nothing
+   * about its clock.
+   */
   judgeOf(sender: Sender | undefined): TimeJudge {
     const clock = this;
     return {
@@ -127,12 +131,15 @@ export class ClockCheck {
     const isConfirmed = agree > earlier;
     // The waiting time starts again while other machines contradict the clock.
     if (earlier > 0 && !isConfirmed) this.#doubtedSinceMs = atMs;
-    if (this.#doubtedMs(atMs) >= believedAfterMs[isConfirmed ? "confirmed" : "alone"]) return right;
+    if (this.#doubtedMs(atMs) >= trustedAfterMs[isConfirmed ? "confirmed" : "alone"]) return right;
     const problem = `this clock is ${lengthOfTime(jumpMs)} ahead of the last known time: no data is deleted by it until reports of other machines agree with it, or the broker has run for 24 hours`;
     return { is: "ahead", problem };
   }
 
-  /** Checks a clock that may be behind, by majority. The last known time and the machine itself have a vote each. */
+  /**
+   * Decides by majority vote whether the clock is behind. Besides the reporting hosts, the last known time and this machine
+   * have one vote each.
+   */
   #behind(leadMs: number, atMs: number, votes: ClockVotes): Verdict {
     const toleranceMs = this.#toleranceMs;
     const behindMs = (this.#knownLeadMs ?? leadMs) - leadMs;
@@ -142,8 +149,8 @@ export class ClockCheck {
     const isFollowed = this.#isOwnKnowledge && this.#reports.isFollowed(leadMs, atMs, toleranceMs);
     const later = votes.later + (isSetBack ? 1 : 0);
     const agree = votes.agree + (isSetBack && !isFollowed ? 0 : 1);
-    const isBelieved = votes.later === 0 && this.#doubtedMs(atMs) >= believedAfterMs.alone;
-    if (unwrittenMs <= 0 && (later <= agree || isBelieved)) return right;
+    const isTrusted = votes.later === 0 && this.#doubtedMs(atMs) >= trustedAfterMs.alone;
+    if (unwrittenMs <= 0 && (later <= agree || isTrusted)) return right;
     const length = lengthOfTime(Math.max(behindMs, votes.laterMs, unwrittenMs));
     const problem = `this clock is ${length} behind: reports that are too new for it are refused until it is right`;
     return { is: "behind", problem };

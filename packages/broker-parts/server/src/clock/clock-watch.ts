@@ -5,7 +5,7 @@ import type { MetricStore } from "@mon/store";
 import * as z from "zod";
 import type { ClockCheck, KnownTime } from "./clock-check.ts";
 
-/** What the watch works with. */
+/** Dependencies of {@link ClockWatch}. */
 export interface ClockWatchDeps {
   readonly check: ClockCheck;
   /** The file for the known time; undefined for a broker without a data directory. */
@@ -14,32 +14,36 @@ export interface ClockWatchDeps {
 }
 
 /** How often the clock is checked, and how often the known time is written, in milliseconds. */
-const lookEveryMs = 5_000;
-const noteEveryMs = 300_000;
+const checkEveryMs = 5_000;
+const writeEveryMs = 300_000;
 
 const knownTime = z.object({ knownMs: z.number(), doubtedMs: z.number().min(0) });
 
 /** Logs when the clock becomes wrong or right, and keeps the known time over restarts. */
 export class ClockWatch {
   readonly #deps: ClockWatchDeps;
-  readonly #hasNote: boolean;
+  readonly #hasFile: boolean;
   #timer: NodeJS.Timeout | undefined;
   #problem: string | undefined;
-  #looks = 0;
+  #checks = 0;
 
   constructor(deps: ClockWatchDeps) {
     this.#deps = deps;
     const known = this.#read();
-    this.#hasNote = known !== undefined;
+    this.#hasFile = known !== undefined;
     if (known !== undefined) deps.check.begin(known);
   }
 
-  /** @param store - open; its newest report gives a known time if there is no file */
+  /**
+   * Starts the periodic check.
+   *
+   * @param store - an open store. If there is no file, its newest report provides the known time
+   */
   async start(store: Pick<MetricStore, "hosts"> | undefined): Promise<void> {
-    const known = this.#hasNote || store === undefined ? undefined : await newestIn(store);
+    const known = this.#hasFile || store === undefined ? undefined : await newestIn(store);
     if (known !== undefined) this.#deps.check.begin(known);
-    this.#look();
-    this.#timer = setInterval(() => this.#look(), lookEveryMs).unref();
+    this.#check();
+    this.#timer = setInterval(() => this.#check(), checkEveryMs).unref();
   }
 
   /** Idempotent. */
@@ -50,15 +54,15 @@ export class ClockWatch {
     this.#write();
   }
 
-  #look(): void {
+  #check(): void {
     const { check, logger } = this.#deps;
     const { problem } = check;
     const hasChanged = (problem === undefined) !== (this.#problem === undefined);
     if (hasChanged && problem !== undefined) logger.warn(problem);
     else if (hasChanged) logger.info("the clock is right again");
     this.#problem = problem;
-    if (hasChanged || this.#looks % (noteEveryMs / lookEveryMs) === 0) this.#write();
-    this.#looks++;
+    if (hasChanged || this.#checks % (writeEveryMs / checkEveryMs) === 0) this.#write();
+    this.#checks++;
   }
 
   #read(): KnownTime | undefined {
@@ -67,7 +71,7 @@ export class ClockWatch {
     try {
       return knownTime.parse(JSON.parse(readFileSync(file, "utf8")));
     } catch {
-      // Missing or unreadable: the store has a known time.
+      // If the file is missing or unreadable, the known time is taken from the store instead.
       return undefined;
     }
   }

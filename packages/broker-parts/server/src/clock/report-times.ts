@@ -1,6 +1,6 @@
 import { LRUCache } from "lru-cache";
 
-/** Where a report comes from: a program on the broker's machine has the same clock. */
+/** Where a report comes from. A program on the broker's machine shares its clock, so it is no independent evidence. */
 export type Sender = "same machine" | "elsewhere";
 
 /** How many of the last reports of other machines agree with a clock, and how many are later or earlier. */
@@ -8,28 +8,28 @@ export interface ClockVotes {
   readonly agree: number;
   readonly later: number;
   readonly earlier: number;
-  /** By how much the latest is ahead, in milliseconds. */
+  /** How far the latest report is ahead of the clock, in milliseconds. */
   readonly laterMs: number;
 }
 
-/** The lead of a report's time over the monotonic clock, and when it came by that clock. */
+/** The lead of a report's timestamp over the monotonic clock, and the report's arrival time on that clock. */
 interface ReportTime {
   readonly leadMs: number;
   readonly atMs: number;
 }
 
-/** Hosts that are kept, and how long a report counts, in milliseconds. */
+/** Maximum number of hosts that are tracked, and how long a report counts as a vote, in milliseconds. */
 const hostsMax = 100;
 const countsMs = 3_600_000;
-/** How old a report may be that was sent without delay by its program, in milliseconds. */
+/** A report up to this old still agrees with the clock, because senders may deliver late. In milliseconds. */
 const delayMsMax = 3_600_000;
 
 /**
- * The times of the last reports, each as its **lead** over the monotonic clock. The lead of a clock changes only when the clock is
- * set, so reports from before can be compared with the clock of now.
+ * The timestamps of recent reports, each kept as its **lead**: its offset from the monotonic clock. A clock's lead changes only
+ * when the clock is set, so earlier reports can be compared with the current clock.
  */
 export class ReportTimes {
-  /** By host. */
+  /** The last report of each host on another machine. */
   readonly #others = new LRUCache<string, ReportTime>({ max: hostsMax });
   #own: ReportTime | undefined;
 

@@ -11,12 +11,16 @@ const rememberedMs = 60_000;
 
 /** Finds out whether a program runs on the broker's machine. */
 export class Senders {
-  /** Undefined on systems without one. */
+  /** This machine's boot id; undefined on systems without one. */
   readonly #bootId = readBootId();
   #addresses: ReadonlySet<string> = new Set();
   #readAt = Number.NEGATIVE_INFINITY;
 
-  /** @param bootId - of the sender, as the address is not enough for one in a container */
+  /**
+   * Classifies a sender.
+   *
+   * @param bootId - the sender's boot id. The address alone does not identify a sender in a container
+   */
   of(address: string, bootId: string | undefined): Sender {
     const isHere = bootId !== undefined && bootId === this.#bootId;
     const plain = address.replace(/^::ffff:(?=\d+\.)/, "");

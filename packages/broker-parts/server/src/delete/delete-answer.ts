@@ -48,7 +48,7 @@ async function answerWithoutContent(
   }
 }
 
-/** Prometheus responds with `unavailable` while it takes no deletes. Here that is so during an upgrade or a migration. */
+/** Prometheus responds with `unavailable` when it does not accept deletes. mon does the same during an upgrade or a migration. */
 function refusalOf(error: unknown): ApiError | undefined {
   if (!(error instanceof ConnectError)) return undefined;
   return new ApiError(error.code === Code.InvalidArgument ? "bad_data" : "unavailable", error.rawMessage, {

@@ -2,7 +2,7 @@ import type { ConcurrencyLimiter } from "@mon/rpc";
 import type { Deletion } from "@mon/store";
 import type { ExportDeps } from "../export/export-deps.ts";
 
-/** What deletes are previewed from, and carried out by. A preview reads as much as an export, and counts as one. */
+/** Dependencies of deletes and their previews. A preview reads as much as an export, and counts against the same limit. */
 export interface DeleteDeps extends Omit<ExportDeps, "descriptions"> {
   /** Lets one delete run at a time. */
   readonly deleteLimiter: ConcurrencyLimiter;

@@ -3,22 +3,27 @@ import { ApiError } from "../prometheus-api/api-error.ts";
 import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
 import type { DeleteDeps } from "./delete-deps.ts";
 
-/** What a caller wants to delete, as the audit log has it. */
+/** What a caller wants to delete, in the form that the audit log records. */
 export interface DeleteRequest extends Partial<TimeRange> {
   readonly selectors: readonly string[];
   readonly hosts: readonly string[];
 }
 
-/** A request that has been checked. */
+/** A validated delete request. */
 export interface DeleteOrder {
   readonly selection: SeriesSelection;
   readonly deletion: Deletion;
 }
 
-/** Each selector is tested on each series by reads, until the segments are rewritten. */
+/** The number of selectors is limited because reads test each one against each series until the segments are rewritten. */
 const selectorsMax = 100;
 
-/** @throws {ApiError} for an invalid request; StoreError STORE_MATCHER_INVALID */
+/**
+ * Validates a request.
+ *
+ * @throws {ApiError} for an invalid request
+ * @throws {StoreError} STORE_MATCHER_INVALID
+ */
 export function orderOf({
   selectors,
   hosts,
@@ -56,7 +61,7 @@ function assertNotEmpty(matchers: readonly Matcher[], text: string): void {
   );
 }
 
-/** What a host has reported, what rules and scrapers have stored for it under other ids, and the history of its state. */
+/** Selects what a host has reported, what rules and scrapers have stored for it under other ids, and its state history. */
 function selectorsOfHost(hostId: string): Matcher[][] {
   const is = (label: string): Matcher => ({ label, type: "=", value: hostId });
   return [
@@ -67,7 +72,7 @@ function selectorsOfHost(hostId: string): Matcher[][] {
 }
 
 /**
- * Carries out a delete. Once it has begun, it continues when its caller goes away.
+ * Executes a delete. Once it has begun, it continues even if the caller disconnects.
  *
  * @returns the brokers that have yet to apply it
  */
@@ -79,7 +84,7 @@ export async function carryOut(
   const signal = AbortSignal.any([gone, deps.draining]);
   const leave = await deps.deleteLimiter.wait(AbortSignal.any([signal, AbortSignal.timeout(deps.timeoutMs)]));
   try {
-    // An expression that takes too long for some label must fail here, and not in every store after the delete was agreed on.
+    // A regular expression that is too slow for some label must fail here, not in every store after the delete is committed.
     for await (const _ of selection.list(deps.source.view(), { signal }));
     return await deps.deleteSamples(deletion);
   } finally {

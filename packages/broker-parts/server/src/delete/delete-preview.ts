@@ -21,7 +21,10 @@ interface Example {
 }
 
 const examplesMax = 20;
-/** The series that are told apart by key. Beyond this the index is asked, which may also count some without samples in the range. */
+/**
+ * Up to this many series are counted exactly, by key. Above it the count comes from the index, which may include series without
+ * samples in the range.
+ */
 const keysMax = 100_000;
 
 /** Counts the series and samples of a delete by reading them, in bounded memory. */

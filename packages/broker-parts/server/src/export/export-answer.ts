@@ -10,8 +10,8 @@ import { type ExportOrder, streamExport } from "./export-stream.ts";
 import { JsonLinesFormat } from "./json-lines-format.ts";
 
 /**
- * Answers `/api/v1/export`. A failure before the first chunk is an HTTP error. After it, the body ends with a line that is no JSON, and
- * the connection is closed without the last HTTP chunk.
+ * Serves `/api/v1/export`. A failure before the first chunk becomes an HTTP error. After that, the body ends with a line that
+ * is not JSON, and the connection is closed without the terminating HTTP chunk.
  *
  * @see https://docs.victoriametrics.com/#how-to-export-data-in-json-line-format
  */

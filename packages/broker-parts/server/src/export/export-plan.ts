@@ -12,23 +12,27 @@ export interface ExportPart {
   readonly hostIds: readonly string[] | undefined;
   /** Metrics that other parts read. */
   readonly skippedNames: ReadonlySet<string>;
-  /** Whether several hosts may have samples of one label set. A window is then held whole, and otherwise one host of it. */
+  /**
+   * Whether several hosts may have samples of one label set. If so, a whole time window is held in memory; otherwise only one
+   * host's share of it.
+   */
   readonly isMerged: boolean;
-  /** The most series that are held at a time. */
+  /** Maximum number of series held in memory at a time. */
   readonly seriesHeld: number;
   /** Its share of the export, from 0 to 1. */
   readonly share: number;
 }
 
-/** A host or a merged metric with more series is divided, so that its windows need not be short. */
+/** A host or a merged metric with more series is split into several parts, so that its time windows can stay long. */
 const seriesHeldMax = 2_000;
-/** The size of a part with several hosts. It bounds the index entries that a store holds for one read. */
+/** Maximum size of a part with several hosts. It bounds the index entries that a store holds for one read. */
 const partMax = { hosts: 1_000, series: 50_000 } as const;
 
 const noNames: ReadonlySet<string> = new Set();
 
 /**
- * Divides an export into parts, from the index alone. It holds a number for each host, and the label sets of one host or metric.
+ * Divides an export into parts, using only the index. It keeps in memory one count per host, and the label sets of one host or
+ * metric.
  *
  * @param mergesHosts - whether series with equal labels have to be read together, whichever hosts they are stored under
  */
@@ -51,7 +55,7 @@ export async function* planExport(
     }
   }
   const skippedNames = new Set(seriesOfMergedName.keys());
-  // Damage may be the reason why the index has nothing, and only a read reports it.
+  // An empty index may be due to damage, which only a read reports, so one part is read anyway.
   if (total === 0)
     yield { selection, hostIds: undefined, skippedNames, isMerged: false, seriesHeld: 1, share: 1 };
 

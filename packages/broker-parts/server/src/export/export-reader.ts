@@ -19,22 +19,22 @@ export interface ExportedSeries {
 export interface ExportRead {
   readonly selection: SeriesSelection;
   readonly range: TimeRange;
-  /** The time in which nearly all samples are: from the end of the retention until now. What is outside is read in one piece. */
+  /** The range that holds nearly all samples: from the retention cutoff until now. Time outside it is not split into windows. */
   readonly kept: TimeRange;
   /** Whether series with equal labels become one, whichever hosts they are stored under. */
   readonly mergesHosts: boolean;
   /** Called once with each reason why samples are missing. It may throw, which ends the read. */
   readonly onMissing: (reason: string) => void;
   readonly signal: AbortSignal;
-  /** The size at which a section ends. The default is 500,000. Twice as many samples are read at a time. */
+  /** The number of samples at which a section ends; by default 500,000. A window reads twice as many. */
   readonly sectionSamples?: number | undefined;
 }
 
 /** Windows are sized for this interval between samples, and shortened when a part turns out to have more. */
 const assumedIntervalMs = 10_000;
-/** What a series costs however few samples it has, in samples. */
+/** The fixed overhead of a series, expressed in samples. */
 const samplesPerSeries = 50;
-/** Further reasons are not reported. */
+/** Maximum number of reasons for missing data that are reported. */
 const reasonsMax = 100;
 
 /**
@@ -95,7 +95,10 @@ export class ExportReader {
     }
   }
 
-  /** Returns how long the start of a range is in which the index has no series. That time is still read, as it may be damaged. */
+  /**
+   * Returns the length of the leading part of a range in which the index has no series. That part is still read, as it may be
+   * damaged.
+   */
   async #emptyLengthMs(
     { selection, hostIds }: ExportPart,
     range: TimeRange,

@@ -13,13 +13,13 @@ export interface ExportOrder {
   readonly selectors: readonly string[];
   readonly range: TimeRange;
   readonly createFormat: (descriptions: Descriptions) => Format;
-  /** Called with what cannot be read. Without it, the export fails then. */
+  /** Called with each reason why data cannot be read. Without this callback, missing data fails the export. */
   readonly onMissing?: ((reason: string) => void) | undefined;
   /** Aborted when the caller has gone. */
   readonly signal: AbortSignal;
 }
 
-/** The next bytes of an export, which end with a line. */
+/** The next bytes of an export. They end at a line break. */
 export interface ExportChunk {
   readonly bytes: Buffer;
   /** The samples that have been read so far. */
@@ -33,10 +33,10 @@ const chunkLength = 131_072;
 const stallMsMax = 600_000;
 
 /**
- * Streams an export. It reads only as fast as the caller takes the chunks, and yields at least one.
+ * Streams an export. It reads only as fast as the caller consumes the chunks, and yields at least one.
  *
- * @throws {ConnectError} DATA_LOSS when samples cannot be read; UNAVAILABLE; DEADLINE_EXCEEDED
- * @throws what `ApiError.from` explains, for an invalid order and for errors of the store
+ * @throws {ConnectError} DATA_LOSS if samples cannot be read; UNAVAILABLE; DEADLINE_EXCEEDED
+ * @throws errors that `ApiError.from` converts, for an invalid request and for failures of the store
  */
 export async function* streamExport(deps: ExportDeps, order: ExportOrder): AsyncGenerator<ExportChunk> {
   const chunks = chunksOf(deps, order);

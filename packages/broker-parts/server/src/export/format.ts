@@ -28,7 +28,7 @@ export const kindNames: Readonly<Record<number, "gauge" | "counter">> = {
   [Kind.counter]: "counter",
 };
 
-/** Returns the bits of a value as 16 hexadecimal digits. Those of a NaN do not survive as a number. */
+/** Returns the bits of a value as 16 hexadecimal digits. It reads the bytes, because a NaN may lose its bits as a number. */
 export function bitsAt({ buffer, byteOffset }: Float64Array, index: number): string {
   return new DataView(buffer)
     .getBigUint64(byteOffset + 8 * index, true)
@@ -70,7 +70,7 @@ export function timestampFormatter(
   };
 }
 
-/** How many samples make a piece when each repeats a text, which may have tens of kilobytes. */
+/** Returns the number of samples per piece for a format that repeats `text` with each sample. The text may be tens of kilobytes. */
 export function samplesPerPieceWith(text: string): number {
   return Math.min(samplesPerPiece, Math.ceil(1_000_000 / text.length));
 }

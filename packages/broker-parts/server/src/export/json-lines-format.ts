@@ -56,7 +56,7 @@ export class JsonLinesFormat implements Format {
     }
   }
 
-  /** What an import would not derive from the labels. */
+  /** Returns the properties of a series that an import could not derive from its labels. */
   #identityOf({ hostId, series, labels }: ExportedSeries): object {
     const instanceIsHost = series.labels.every(({ name }) => name !== "instance");
     const named = hostLabelNames.map((name) => labels.get(name)).find((value) => value !== "") ?? "";
@@ -81,7 +81,7 @@ function specialBitsAt(values: Float64Array, index: number): string | undefined 
   return Number.isFinite(values[index]) ? undefined : bitsAt(values, index);
 }
 
-/** @param bits - of all the values, unless they are finite */
+/** @param bits - the bit pattern that all values share, or undefined if they are finite */
 function valuesText(values: Float64Array, bits: string | undefined): string {
   if (bits !== undefined)
     return new Array(values.length).fill(bits === staleBits ? "null" : `"${values[0]}"`).join();

@@ -20,10 +20,11 @@ import {
 const suffixes: Readonly<Record<string, string>> = { counter: "_total", info: "_info" };
 
 /**
- * OpenMetrics text with timestamps. Each section is sorted by family.
+ * Writes OpenMetrics text with timestamps. Each section is sorted by family.
  *
- * The format has no stale markers, only one NaN, and no comments. What it cannot express is therefore the help text of families without
- * samples, which other readers ignore: `mon_stale_N` has a series and a timestamp, and `mon_nan_N` the bits of the NaNs that follow.
+ * The format has no stale markers, only one NaN, and no comments. These are therefore written as notes: `HELP` lines of
+ * families without samples, which other readers ignore. `mon_stale_N` gives the series and timestamp of a stale marker, and
+ * `mon_nan_N` gives the bits of the NaNs that follow.
  */
 export class OpenMetricsFormat implements Format {
   readonly mergesHosts = true;
@@ -46,7 +47,8 @@ export class OpenMetricsFormat implements Format {
     );
     for (const name of [...families.keys()].sort()) {
       const members = families.get(name)!.sort((a, b) => Labels.compare(a.labels, b.labels));
-      // A note ends a family, so the usual case of one kind of NaN is noted before it.
+      // A note would end the family, so the note for its first NaN is written before it. Usually all its NaNs have the same
+      // bits.
       for (const { bits } of nansOf(members)) {
         if (bits === staleBits) continue;
         yield this.#nanNote(bits);
@@ -109,7 +111,7 @@ function* nansOf(
       if (Number.isNaN(one.values[index])) yield { one, index, bits: bitsAt(one.values, index) };
 }
 
-/** promtool 2 reads no quoted names, and this escaping can be undone. */
+/** Formats a series with the `values` escaping, because promtool 2 cannot read quoted names and this escaping is reversible. */
 function textOf({ series, labels }: ExportedSeries): string {
   return seriesText(series.name, labels, "values");
 }

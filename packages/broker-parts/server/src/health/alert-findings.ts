@@ -2,11 +2,11 @@ import type { AlertFacts, HealthFacts } from "./facts.ts";
 import { type Finding, type FindingKind, type Severity, severities } from "./finding.ts";
 import { timeText } from "./host-findings.ts";
 
-/** Rules that are told one by one; the alerts of further ones are counted. */
+/** Maximum number of findings about rules. The alerts of further rules are summarized in the last one. */
 const rulesMax = 5;
 
-/** Findings that say what an alert of the starter rules says. */
-const saidBy: Readonly<Record<string, readonly FindingKind[]>> = {
+/** For each starter rule, the kinds of findings that report the same problem. */
+const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonNotReady: ["reports_refused", "store_unavailable", "clock_off"],
   MonStoreUnavailable: ["store_unavailable"],
   MonStoreDamaged: ["data_damaged"],
@@ -19,7 +19,7 @@ const saidBy: Readonly<Record<string, readonly FindingKind[]>> = {
   ManyHostsDown: ["hosts_silent", "hosts_unheard"],
 };
 
-/** Adds the alerts that fire to other findings. What those say already is not said again. */
+/** Adds findings for firing alerts, except for alerts whose problem an existing finding already reports. */
 export function withAlerts(
   findings: readonly Finding[],
   { alerts = [], silence, nowMs }: Pick<HealthFacts, "alerts" | "silence" | "nowMs">,
@@ -30,7 +30,7 @@ export function withAlerts(
     name === "HostDown" && silentHosts.has(instance);
   const silent = alerts.filter(isSilence);
   const others = alerts.filter(
-    (alert) => !isSilence(alert) && !saidBy[alert.name]?.some((kind) => kinds.has(kind)),
+    (alert) => !isSilence(alert) && !equivalentKinds[alert.name]?.some((kind) => kinds.has(kind)),
   );
   return [
     ...findings.map((finding) =>
@@ -47,9 +47,9 @@ function alertFindings(alerts: readonly AlertFacts[], nowMs: number): Finding[] 
   const rules = [...Map.groupBy(alerts, ({ name, severity }) => `${severity} ${name}`).values()].sort(
     ([a], [b]) => severities.indexOf(a!.severity) - severities.indexOf(b!.severity),
   );
-  const told = rules.length > rulesMax ? rules.slice(0, rulesMax - 1) : rules;
-  const rest = rules.slice(told.length).flat();
-  const findings = told.map((all): Finding => {
+  const shown = rules.length > rulesMax ? rules.slice(0, rulesMax - 1) : rules;
+  const rest = rules.slice(shown.length).flat();
+  const findings = shown.map((all): Finding => {
     const first = all.reduce((a, b) => (b.sinceMs < a.sinceMs ? b : a));
     const { name, severity, summary, instance } = first;
     const text = summary || `an alert fires${instance === "" ? "" : ` for ${instance}`}`;

@@ -5,42 +5,42 @@ type Validity = Pick<CertificateFacts, "beginsAtMs" | "endsAtMs">;
 
 const pemCertificate = /-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----/gs;
 
-/** Files are asked about again and again, and replaced when they change. */
+/** Caches the parsed validity by PEM buffer. A changed file is read into a new buffer, so entries never become stale. */
 const known = new WeakMap<Buffer, readonly Validity[]>();
 
-/** The certificates that a broker shows and trusts, PEM; undefined where there is no TLS. */
+/** The certificates that a broker presents and trusts, in PEM; undefined for ports without TLS. */
 export interface ShownCertificates {
-  /** At the ports for callers. */
+  /** The certificates of the client-facing ports. */
   readonly callers: { readonly cert: Buffer; readonly clientCa: Buffer | undefined } | undefined;
-  /** Among brokers. */
+  /** The certificates of the peer port. */
   readonly peers: { readonly cert: Buffer; readonly ca: Buffer } | undefined;
 }
 
 /** How long the certificates of a broker are valid. */
 export function certificateFactsOf({ callers, peers }: ShownCertificates): CertificateFacts[] {
   return [
-    ...firstToEnd("tls.certFile", callers?.cert),
-    ...lastToEnd("tls.clientCaFile", callers?.clientCa),
-    ...firstToEnd("cluster.tls.certFile", peers?.cert),
-    ...lastToEnd("cluster.tls.caFile", peers?.ca),
+    ...firstToExpire("tls.certFile", callers?.cert),
+    ...lastToExpire("tls.clientCaFile", callers?.clientCa),
+    ...firstToExpire("cluster.tls.certFile", peers?.cert),
+    ...lastToExpire("cluster.tls.caFile", peers?.ca),
   ];
 }
 
-/** A chain is good for as long as each of its certificates. */
-function firstToEnd(key: string, pem: Buffer | undefined): CertificateFacts[] {
-  return byEnd(pem)
+/** A chain is valid only until its first certificate expires. */
+function firstToExpire(key: string, pem: Buffer | undefined): CertificateFacts[] {
+  return byExpiry(pem)
     .slice(0, 1)
     .map((validity) => ({ key, ...validity }));
 }
 
-/** Of authorities the file has old and new ones while they are changed. */
-function lastToEnd(key: string, pem: Buffer | undefined): CertificateFacts[] {
-  return byEnd(pem)
+/** During a rotation a CA file holds both the old and the new authority, so the one that expires last counts. */
+function lastToExpire(key: string, pem: Buffer | undefined): CertificateFacts[] {
+  return byExpiry(pem)
     .slice(-1)
     .map((validity) => ({ key, ...validity }));
 }
 
-function byEnd(pem: Buffer | undefined): readonly Validity[] {
+function byExpiry(pem: Buffer | undefined): readonly Validity[] {
   if (pem === undefined) return [];
   const before = known.get(pem);
   if (before !== undefined) return before;

@@ -9,21 +9,21 @@ import {
 import { silentMsMax } from "./cluster-findings.ts";
 import type { ChangeFacts, ClusterFacts } from "./facts.ts";
 
-/** A member of a cluster, as far as findings go by it. */
+/** The view of its cluster that a broker needs in order to compute findings. */
 export interface ObservedMember {
   readonly nodeId: string;
   readonly state: ClusterState;
   /** Why the other brokers refuse this one; undefined while they do not. */
   readonly exclusion: string | undefined;
   readonly idleSettings: readonly IdleSetting[];
-  /** Undefined while the log that the brokers agree by cannot be used. */
+  /** Returns undefined while the Raft log cannot be used. */
   raftStatus(): { readonly leaderId: string | undefined } | undefined;
   /** How long ago another member answered, in milliseconds; undefined for the broker itself. */
   silentMsOf(nodeId: string): number | undefined;
   /** The state of a member as operators should see it. Default: the state that the cluster has agreed on. */
   reportedStateOf?(nodeId: string): Member["state"];
   takesReports(nodeId: string): boolean;
-  /** What a member copies, and whose data it lacks. */
+  /** Returns a member's progress in copying data. `absent` lists the unreachable members that it needs data from. */
   copyingOf(nodeId: string): { readonly absent?: readonly string[] | undefined } | undefined;
 }
 

@@ -6,23 +6,23 @@ import type { Finding, FindingKind, Severity } from "./finding.ts";
 const { heartbeatMs, missedMax, downAfterMs } = defaultFailureDetectorOptions;
 /** How long a member may be silent before that is a finding, in milliseconds. */
 export const silentMsMax: number = heartbeatMs * missedMax;
-/** How long brokers may take to finish writes by the previous ring, in milliseconds. */
+/** How long brokers may take to finish the writes that used the previous ring, in milliseconds. */
 const drainMsMax = 60_000;
 
-/** Looks for one kind of finding. */
-type Look = (cluster: ClusterFacts) => Finding | undefined;
+/** Checks for one kind of finding. */
+type Check = (cluster: ClusterFacts) => Finding | undefined;
 
 /** Findings about the cluster. None for a broker that is not a member, as all others look dead to it. */
 export function clusterFindings(cluster: ClusterFacts): Finding[] {
   const { nodeId, members, exclusion, idleSettings } = cluster;
   const own = members.find((member) => member.nodeId === nodeId);
-  if (exclusion !== undefined || own === undefined || own.state === "left") return [strangerTo(cluster)];
-  return [...looks.flatMap((look) => look(cluster) ?? []), ...idleSettings.map(ignored)];
+  if (exclusion !== undefined || own === undefined || own.state === "left") return [notAMember(cluster)];
+  return [...checks.flatMap((check) => check(cluster) ?? []), ...idleSettings.map(ignored)];
 }
 
-function strangerTo({ nodeId, exclusion }: ClusterFacts): Finding {
+function notAMember({ nodeId, exclusion }: ClusterFacts): Finding {
   return about("not_a_member", "warning", [nodeId], {
-    summary: "this broker is no member of the cluster",
+    summary: "this broker is not a member of the cluster",
     meaning: exclusion ?? "it has left, and stores nothing",
     remedy: "stop it",
   });
@@ -36,19 +36,19 @@ function ignored({ key, configured, agreed, command }: IdleSetting): Finding {
   });
 }
 
-const down: Look = ({ members, scope, copies }) => {
+const down: Check = ({ members, scope, copies }) => {
   const ids = members.filter(isDown).map(({ nodeId }) => nodeId);
   if (ids.length === 0) return undefined;
   const [are, them, their] = ids.length === 1 ? ["is", "it", "its"] : ["are", "them", "their"];
   const isAllHeld = scope === "shared" || (copies !== undefined && copies.least > 0);
   return about("broker_down", isAllHeld ? "warning" : "critical", ids, {
     summary: `${brokersText(ids)} ${are} down`,
-    meaning: isAllHeld ? `others take ${their} part` : "",
-    remedy: `start ${them}; after the loss of a disk \`monctl cluster replace\`, for what will not come back \`monctl cluster remove\``,
+    meaning: isAllHeld ? `other brokers take over ${their} share` : "",
+    remedy: `start ${them}; if a disk was lost, run \`monctl cluster replace\`; if a broker will not come back, run \`monctl cluster remove\``,
   });
 };
 
-const silent: Look = ({ members }) => {
+const silent: Check = ({ members }) => {
   const ids = members.filter((member) => !isDown(member) && isSilent(member)).map(({ nodeId }) => nodeId);
   if (ids.length === 0) return undefined;
   return about("broker_silent", "notice", ids, {
@@ -58,7 +58,7 @@ const silent: Look = ({ members }) => {
   });
 };
 
-const refusing: Look = ({ members }) => {
+const refusing: Check = ({ members }) => {
   const refusers = members.filter(
     (member) =>
       member.state === "active" && member.silentMs !== undefined && !isSilent(member) && !member.takesReports,
@@ -67,12 +67,12 @@ const refusing: Look = ({ members }) => {
   const ids = refusers.map(({ nodeId }) => nodeId);
   return about("broker_refusing", "notice", ids, {
     summary: `${brokersText(ids)} ${ids.length === 1 ? "stores" : "store"} nothing for now`,
-    meaning: "others store their part",
+    meaning: "other brokers store the reports meanwhile",
     remedy: `\`monctl status --broker ${refusers[0]!.agentAddress}\` says why`,
   });
 };
 
-const agreement: Look = ({ isLogUsable, leaderId }) => {
+const agreement: Check = ({ isLogUsable, leaderId }) => {
   if (!isLogUsable)
     return about("log_unusable", "warning", [], {
       summary: "the cluster's log cannot be used; trying again",
@@ -84,23 +84,23 @@ const agreement: Look = ({ isLogUsable, leaderId }) => {
     summary: "no leader of the cluster is known",
     meaning: "changes of the cluster wait for a majority",
     remedy:
-      "start the brokers that are down; if most are lost, go on without them by `mon-broker --recover-cluster`",
+      "start the brokers that are down; if a majority is lost, continue without them by running `mon-broker --recover-cluster`",
   });
 };
 
-const fewCopies: Look = ({ copies }) => {
+const fewCopies: Check = ({ copies }) => {
   if (copies === undefined || copies.missingShare === 0) return undefined;
   const { wanted, least, missingShare } = copies;
   const part = least === wanted - 1 ? shareText(missingShare) : "some";
   return about("copies_missing", least === 0 ? "critical" : "warning", [], {
     summary: `${part} data has ${least} of ${wanted} copies`,
-    meaning: least === 0 ? "answers lack it" : "it is lost if another disk fails",
+    meaning: least === 0 ? "query results are incomplete" : "it is lost if another disk fails",
     remedy: "",
   });
 };
 
-/** No finding when all reports are refused: the refusing broker has one itself. */
-const refusedPart: Look = ({ refusedShare }) => {
+/** This yields no finding if all reports are refused, because the refusing broker already has one for that. */
+const refusedPart: Check = ({ refusedShare }) => {
   if (refusedShare === 0 || refusedShare === 1) return undefined;
   return about("reports_refused", "critical", [], {
     summary: `${shareText(refusedShare)} reports are refused`,
@@ -109,7 +109,7 @@ const refusedPart: Look = ({ refusedShare }) => {
   });
 };
 
-const hangingChange: Look = ({ change, members }) => {
+const hangingChange: Check = ({ change, members }) => {
   if (change === undefined) return undefined;
   const { wish, ageMs, waitsFor, isDraining, absent } = change;
   const down = new Set(members.filter(isDown).map(({ nodeId }) => nodeId));
@@ -120,17 +120,17 @@ const hangingChange: Look = ({ change, members }) => {
   return about("ring_change_hangs", "warning", ids, {
     summary: `a change of the ring (${wish}) has waited ${lengthOfTime(ageMs)} for ${brokersText(ids)}`,
     meaning: "data does not move, and other changes wait",
-    remedy: `${action}, or call the change off: \`monctl ring abort\``,
+    remedy: `${action}, or cancel the change with \`monctl ring abort\``,
   });
 };
 
-const versions: Look = ({ members }) => {
+const versions: Check = ({ members }) => {
   const byVersion = Map.groupBy(
     members.filter(({ state }) => state !== "left"),
     ({ version }) => version,
   );
   if (byVersion.size < 2) return undefined;
-  // 0.10.0 is newer than 0.9.0.
+  // Versions are compared numerically, so that 0.10.0 is newer than 0.9.0.
   const [newest, ...older] = [...byVersion.keys()].sort((a, b) =>
     b.localeCompare(a, "en", { numeric: true }),
   );
@@ -142,8 +142,8 @@ const versions: Look = ({ members }) => {
   });
 };
 
-/** The order of findings of the same severity. */
-const looks = [down, refusedPart, fewCopies, agreement, hangingChange, refusing, silent, versions] as const;
+/** All checks. Findings of the same severity are listed in this order. */
+const checks = [down, refusedPart, fewCopies, agreement, hangingChange, refusing, silent, versions] as const;
 
 /** A member that answers again is not down, even if the cluster has not agreed on that yet. */
 function isDown(member: MemberFacts): boolean {
@@ -164,7 +164,7 @@ function about(
   return { kind, severity, ...texts, brokerIds };
 }
 
-/** Names that are listed; further ones are counted. */
+/** Maximum number of names in a list. Further ones are only counted. */
 const namesMax = 5;
 
 /** Brokers as the subject of a sentence: `broker a`, `brokers a, b and c`, `brokers a, b, c, d and 9 others`. */

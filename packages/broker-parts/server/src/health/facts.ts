@@ -2,9 +2,9 @@ import type { CopyCount, IdleSetting, MemberState, StoreScope } from "@mon/clust
 import type { Collision } from "@mon/intake";
 import type { Severity } from "./finding.ts";
 
-/** What {@link findingsFrom} judges by: all that a broker knows of how it, its store and its cluster are. */
+/** The input of {@link findingsFrom}: everything that a broker knows about its own health, its store's and its cluster's. */
 export interface HealthFacts {
-  /** Why reports are refused now, the store apart; undefined while they are taken. */
+  /** Why reports are refused now, for reasons other than the store; undefined while they are accepted. */
   readonly refusal: string | undefined;
   readonly store: StoreFacts;
   readonly clock: ClockFacts;
@@ -16,33 +16,33 @@ export interface HealthFacts {
   readonly ruleProblems: readonly string[];
   /** Problems of all brokers with the notifications of alerts. */
   readonly deliveryProblems?: readonly DeliveryFacts[] | undefined;
-  /** Names in the headers of HTTP requests that were refused lately. */
+  /** The `Host` and `Origin` values of recently refused HTTP requests. */
   readonly refusedNames?: readonly RefusedNameFacts[] | undefined;
   readonly collisions?: CollisionFacts | undefined;
   /** Hosts whose new series any broker has recently rejected. */
   readonly limitedHosts?: readonly LimitedHostFacts[] | undefined;
   readonly config?: ConfigFacts | undefined;
-  /** Shorter retentions that wait for the end of their grace period: what is shortened, and how much that deletes when. */
+  /** Retention reductions that are in their grace period, each with what is reduced, and how much will be deleted and when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;
   /** Alerts that fire, without silenced ones. */
   readonly alerts?: readonly AlertFacts[] | undefined;
   readonly certificates: readonly CertificateFacts[];
-  /** Undefined for a broker that is alone. */
+  /** Undefined for a standalone broker. */
   readonly cluster: ClusterFacts | undefined;
   /** Milliseconds since the Unix epoch. */
   readonly nowMs: number;
 }
 
-/** The hosts that this broker should hear from, and does not. */
+/** The hosts that are expected to report, and have stopped. */
 export interface SilenceFacts {
-  /** Hosts that fell silent together, the most first. */
+  /** Groups of hosts that stopped reporting together, the largest group first. */
   readonly outages: readonly {
     readonly sinceMs: number;
     readonly hosts: readonly string[];
-    /** What they have in common, as `rack=r12`; empty when there is nothing. */
+    /** What the hosts have in common, such as `rack=r12`; empty if nothing. */
     readonly common: string;
   }[];
-  /** Since when nearly no host has reported, so that this broker may be cut off; undefined while hosts do. */
+  /** Since when almost no host has reported, which suggests that this broker is cut off; undefined while hosts report. */
   readonly unheardSinceMs: number | undefined;
   /** The ids under which several machines report. */
   readonly mixed?: readonly string[];
@@ -50,11 +50,11 @@ export interface SilenceFacts {
 
 /** What an operator should know of the broker's configuration. */
 export interface ConfigFacts {
-  /** Why it cannot use the newest version, or its changed file. */
+  /** Why the broker cannot use the newest configuration version, or its changed configuration file. */
   readonly problems: readonly string[];
   /** Changed keys that take effect at the next start. */
   readonly restartKeys: readonly string[];
-  /** Values of its flags, variables and file that have no effect, because `monctl config` has set another. */
+  /** Values from flags, environment variables or the file that have no effect, because `monctl config` overrides them. */
   readonly overridden: readonly Readonly<Record<"key" | "value" | "source" | "inForce", string>>[];
   /** A version that is rolled back unless it is confirmed. */
   readonly unconfirmed: { readonly version: number; readonly leftMs: number } | undefined;
@@ -70,7 +70,7 @@ export interface DeliveryFacts {
   readonly ongoing: boolean;
 }
 
-/** A name under which the broker refuses HTTP requests. */
+/** A `Host` or `Origin` value for which the broker has refused HTTP requests. */
 export interface RefusedNameFacts {
   readonly header: "Host" | "Origin";
   /** The header's value, shortened and in printable ASCII. */
@@ -80,10 +80,10 @@ export interface RefusedNameFacts {
 
 /** An alert that fires. */
 export interface AlertFacts {
-  /** The rule's. */
+  /** The name of the rule. */
   readonly name: string;
   readonly severity: Severity;
-  /** For people; may be empty. */
+  /** A readable summary; may be empty. */
   readonly summary: string;
   /** The host that it is about; may be empty. */
   readonly instance: string;
@@ -92,9 +92,9 @@ export interface AlertFacts {
   readonly isAboutBroker: boolean;
 }
 
-/** How the store of the broker is. */
+/** The health of the broker's store. */
 export interface StoreFacts {
-  /** Why it stores nothing now; undefined while it does. */
+  /** Why the store does not accept writes; undefined while it does. */
   readonly unavailable?: string | undefined;
   /** What was lost or cannot be read. */
   readonly damage: readonly string[];
@@ -102,15 +102,15 @@ export interface StoreFacts {
   readonly warnings?: readonly string[] | undefined;
 }
 
-/** What is wrong with the clock of the broker; undefined where nothing is. */
+/** What is wrong with the broker's clock. A field is undefined if there is no such problem. */
 export interface ClockFacts {
-  /** By the clocks of the other brokers, or the store's: reports are refused meanwhile. */
+  /** The clock differs from those of the other brokers or the store. Reports are refused meanwhile. */
   readonly offset: string | undefined;
-  /** By the time that was known before, and by what hosts report. */
+  /** The clock contradicts the last known time, or the timestamps that hosts report. */
   readonly doubt: string | undefined;
 }
 
-/** A certificate that the broker shows. */
+/** A certificate that the broker presents or trusts. */
 export interface CertificateFacts {
   /** The key of the configuration that names its file. */
   readonly key: string;
@@ -119,12 +119,12 @@ export interface CertificateFacts {
   readonly endsAtMs: number;
 }
 
-/** How the cluster is, as one of its brokers sees it. */
+/** The health of the cluster, as one of its brokers sees it. */
 export interface ClusterFacts {
-  /** The broker that sees it so. */
+  /** The broker whose view this is. */
   readonly nodeId: string;
   readonly scope: StoreScope;
-  /** Whether the log that the brokers agree by can be used here. */
+  /** Whether this broker can use the Raft log. */
   readonly isLogUsable: boolean;
   /** The leader; undefined while none is known. */
   readonly leaderId: string | undefined;
@@ -135,42 +135,45 @@ export interface ClusterFacts {
   readonly idleSettings: readonly IdleSetting[];
   /** How many copies reports have; undefined where brokers share a store. */
   readonly copies: CopyCount | undefined;
-  /** The share of reports, from 0 to 1, that too few brokers answer to store. */
+  /** The share of reports, from 0 to 1, that are refused because too few of their owners respond. */
   readonly refusedShare: number;
   /** A change of the ring for which data is being handed over. */
   readonly change: ChangeFacts | undefined;
 }
 
-/** How a member is. */
+/** The health of a member. */
 export interface MemberFacts {
   readonly nodeId: string;
   readonly state: MemberState;
   readonly version: string;
   /** Where `monctl` reaches it. */
   readonly agentAddress: string;
-  /** How long ago it answered last; undefined for the broker itself, and for one that has left and holds no data. */
+  /** The time since its last response; undefined for this broker, and for a member that has left and holds no data. */
   readonly silentMs: number | undefined;
   /** Whether it stores what it is sent. */
   readonly takesReports: boolean;
 }
 
-/** A change of the ring that is not done. */
+/** A ring change in progress. */
 export interface ChangeFacts {
-  /** What it is for, as `add mon-4`. */
+  /** A description of the change, such as `add mon-4`. */
   readonly wish: string;
   /** How long it has been under way. */
   readonly ageMs: number;
   /** Members that have yet to do their part. */
   readonly waitsFor: readonly string[];
-  /** Whether these have yet to finish writes under the old ring, which takes seconds, and not to copy, which may take hours. */
+  /**
+   * Whether those members are still finishing writes under the old ring, which takes seconds. Otherwise they are copying data,
+   * which may take hours.
+   */
   readonly isDraining: boolean;
-  /** Members that hold what is to be copied and do not answer. */
+  /** Unreachable members that hold data that has to be copied. */
   readonly absent: readonly string[];
 }
 
 /** Samples that had the same series and timestamp as others. */
 export interface CollisionFacts {
-  /** Since the broker started. */
+  /** The number of collisions since the broker started. */
   readonly count: number;
   readonly last: Collision;
 }
@@ -184,7 +187,7 @@ export interface LimitedHostFacts {
   readonly metric: string;
   /** Its label with the most new values; empty when no label has several. */
   readonly label: string;
-  /** The number of values that this label has at least. */
+  /** A lower bound on the number of values of this label. */
   readonly values: number;
   /** The host's metric with the most stored series; empty when that is not known. */
   readonly largestMetric: string;

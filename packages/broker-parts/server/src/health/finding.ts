@@ -2,16 +2,16 @@
 export const severities = [
   /** Reports are refused, or data is missing. */
   "critical",
-  /** All is stored and answered, but one more failure may change that. */
+  /** Reports are stored and queries are answered, but one more failure may change that. */
   "warning",
-  /** Nothing is wrong yet, or not for long. */
+  /** Nothing is wrong yet, or the problem is temporary. */
   "notice",
 ] as const;
 
 /** See {@link severities}. */
 export type Severity = (typeof severities)[number];
 
-/** What a finding may be about. Programs go by these: none changes its meaning. */
+/** The kinds of findings. Programs depend on these names, so their meanings never change. */
 export const findingKinds = [
   "reports_refused",
   "store_unavailable",
@@ -57,11 +57,11 @@ export interface Finding {
   readonly severity: Severity;
   /** What is wrong: `broker mon-3 is down`. */
   readonly summary: string;
-  /** What that means for reports, queries or the cluster; empty when the summary says it. */
+  /** The consequence for reports, queries or the cluster; empty if the summary already states it. */
   readonly meaning: string;
-  /** What to do about it; empty when it ends by itself. */
+  /** What to do about it; empty if it resolves by itself. */
   readonly remedy: string;
-  /** Brokers that it is about, by id; empty when it is about the one that is asked. */
+  /** The ids of the brokers that it is about; empty if it is about the broker that reports it. */
   readonly brokerIds: readonly string[];
 }
 

@@ -5,7 +5,7 @@ import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFac
 import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { hostFindings } from "./host-findings.ts";
 
-/** Findings of one kind that are listed; further ones are counted. */
+/** Maximum number of findings of one kind. Further ones are only counted. */
 const sameKindMax = 3;
 /** Enough for one finding about each kind of receiver. */
 const deliveryFindingsMax = 8;
@@ -47,7 +47,7 @@ function storeFindings(
     kind: "store_unavailable",
     severity: "critical",
     summary: unavailable ?? "",
-    meaning: hasOthers ? "other brokers store what this one takes in" : "reports are refused",
+    meaning: hasOthers ? "other brokers store the reports that this one receives" : "reports are refused",
     remedy: remedyFor(unavailable ?? ""),
     brokerIds: [],
   };
@@ -63,7 +63,7 @@ function remedyFor(unavailable: string): string {
   if (/\bOOM\b/.test(unavailable)) return `raise maxmemory, or ${keepLess}`;
   if (/ENOSPC|no space left|disk is full/i.test(unavailable))
     return `free some space or enlarge the disk; to need less afterwards, ${keepLess}`;
-  return "this ends by itself when the cause is gone";
+  return "the store recovers by itself once the cause is fixed";
 }
 
 function retentionFindings({ pendingRetentions = [] }: HealthFacts): Finding[] {
@@ -140,7 +140,12 @@ function configFindings({ problems, restartKeys, overridden, unconfirmed }: Conf
       `${key} is ${value} in ${source}, and monctl config has set ${inForce}`,
   );
   return [
-    ...few("config_unusable", "warning", problems, "correct it: the broker goes on with what it had"),
+    ...few(
+      "config_unusable",
+      "warning",
+      problems,
+      "correct it: the broker keeps using its previous configuration",
+    ),
     ...few("config_unconfirmed", "notice", [waiting ?? []].flat(), "to keep it run monctl config confirm"),
     ...few("restart_needed", "notice", [restart].flat(), "restart this broker"),
     ...few("setting_ignored", "notice", ignored, "remove it there, or run monctl config unset"),
@@ -183,7 +188,10 @@ function refusalFindings({ refusal, clock }: HealthFacts): Finding[] {
   ];
 }
 
-/** A finding from 30 days before the end on, or a quarter of the lifetime if that is less, as programs renew short-lived ones. */
+/**
+ * Reports a certificate from 30 days before it expires, or in the last quarter of its lifetime if that is shorter, because
+ * short-lived certificates are renewed automatically.
+ */
 function certificateFinding(
   { key, beginsAtMs, endsAtMs }: CertificateFacts,
   nowMs: number,
@@ -199,12 +207,12 @@ function certificateFinding(
       ? `the certificate of ${key} has expired`
       : `the certificate of ${key} expires in ${lengthOfTime(leftMs)}`,
     meaning: isOver ? "callers refuse to connect" : "callers refuse to connect from then on",
-    remedy: "put a new one in its place: it is used within seconds",
+    remedy: "replace the file: the new certificate is used within seconds",
     brokerIds: [],
   };
 }
 
-/** One finding for each text, and one for those beyond {@link sameKindMax}. */
+/** Creates one finding per text. Above {@link sameKindMax}, the last finding counts the rest. */
 function few(
   kind: FindingKind,
   severity: Finding["severity"],

@@ -1,9 +1,9 @@
 import type { SilenceFacts } from "./facts.ts";
 import type { Finding } from "./finding.ts";
 
-/** Events that are told one by one; the hosts of further ones are counted. */
+/** Maximum number of findings about outages. The hosts of further outages are summarized in the last one. */
 const outagesMax = 3;
-/** Hosts that are named. */
+/** Maximum number of hosts named in a finding. */
 const namesMax = 4;
 const day = 86_400_000;
 
@@ -25,9 +25,9 @@ function mixedFinding(hostId: string): Finding {
 }
 
 function silenceFindings({ outages, unheardSinceMs }: SilenceFacts, nowMs: number): readonly Finding[] {
-  const told = outages.length > outagesMax ? outages.slice(0, outagesMax - 1) : outages;
-  const others = outages.slice(told.length);
-  const silent = told.map(({ hosts, sinceMs, common }) => {
+  const shown = outages.length > outagesMax ? outages.slice(0, outagesMax - 1) : outages;
+  const others = outages.slice(shown.length);
+  const silent = shown.map(({ hosts, sinceMs, common }) => {
     const shared = common === "" ? "" : ` (all ${common})`;
     return `${counted(hosts.length, "host")} silent since ${timeText(sinceMs, nowMs)}${shared}: ${listed(hosts)}`;
   });
@@ -63,7 +63,7 @@ function listed(names: readonly string[]): string {
   return more > 0 ? `${names.slice(0, namesMax).join(", ")} and ${more} more` : names.join(", ");
 }
 
-/** `09:12 UTC`, with the date after a day. */
+/** Formats a time as `09:12 UTC`, with the date if it is more than a day ago. */
 export function timeText(atMs: number, nowMs: number): string {
   const text = new Date(atMs).toISOString();
   return `${nowMs - atMs < day ? "" : `${text.slice(0, 10)} `}${text.slice(11, 16)} UTC`;

@@ -13,13 +13,13 @@ export interface MetadataCluster {
 
 /** Checks that a call comes from the broker that it names. */
 export interface MemberGate {
-  /** @throws {ConnectError} PERMISSION_DENIED when it does not */
+  /** @throws {ConnectError} PERMISSION_DENIED if the caller is not that member */
   assertMember(context: HandlerContext, nodeId: string): void;
 }
 
 const timeoutMs = 2_000;
 const pageEntriesMax = 1_000;
-/** Enough for a full table. */
+/** Maximum number of pages per pull, which is enough for a full table. */
 const pagesMax = 200;
 
 /** Copies the descriptions of metrics from the other members, so that every broker has all of them. */
@@ -27,7 +27,7 @@ export class MetadataPeers {
   readonly #brokerId: string;
   readonly #cluster: MetadataCluster;
   readonly #table: MetadataTable;
-  /** Begins this broker's cursors: the versions of its table start again after a restart. */
+  /** A random prefix for this broker's cursors. It invalidates them on a restart, when the table's versions start over. */
   readonly #cursorPrefix = `${randomUUID()} `;
   /** Where this broker left off with each member. */
   readonly #cursors = new Map<string, string>();
@@ -44,7 +44,7 @@ export class MetadataPeers {
       nodeId === this.#brokerId || state === "left" ? [] : nodeId,
     );
     for (const id of this.#cursors.keys()) if (!ids.includes(id)) this.#cursors.delete(id);
-    // A member that is away is asked again next time, and one of an older version has no descriptions.
+    // An unreachable member is asked again next time, and a member of an older version has no descriptions.
     await Promise.allSettled(ids.map((id) => this.#pullFrom(id, signal)));
   }
 

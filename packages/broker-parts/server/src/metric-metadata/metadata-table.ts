@@ -17,7 +17,7 @@ const refreshMs = 3_600_000;
 const supersededMs = 3 * refreshMs;
 const lengthsMax = { name: 1_024, help: 2_048, unit: 64 } as const;
 const perMetricMax = 10;
-/** What an entry takes in addition to its strings. */
+/** Estimated size of an entry in addition to its strings. */
 const entryOverhead = 100;
 
 /** The descriptions of metrics. When the table is full, it evicts those that were refreshed longest ago. */
@@ -25,7 +25,7 @@ export class MetadataTable {
   readonly #sizeMax: number;
   /** The descriptions of each metric, the most recently seen first. */
   readonly #byName = new Map<string, readonly MetadataEntry[]>();
-  /** In the order of their versions. */
+  /** All entries, ordered by version. */
   readonly #entries = new Set<MetadataEntry>();
   #size = 0;
   #version = 0;
@@ -45,7 +45,7 @@ export class MetadataTable {
     return this.#byName;
   }
 
-  /** Adds or refreshes a description. Long strings are cut, and a description that says nothing is ignored. */
+  /** Adds or refreshes a description. Long strings are truncated, and a description without type, help or unit is ignored. */
   add(sent: SentMetadata, seenMs: number): void {
     const { name } = sent;
     const type = metricTypes.find((known) => known === sent.type) ?? "unknown";

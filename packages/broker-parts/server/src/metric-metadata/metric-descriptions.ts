@@ -7,10 +7,10 @@ import { loadMetadata, saveMetadata } from "./metadata-file.ts";
 import { type MemberGate, type MetadataCluster, MetadataPeers } from "./metadata-peers.ts";
 import { MetadataTable, type SentMetadata } from "./metadata-table.ts";
 
-/** What {@link MetricDescriptions} works with. */
+/** Dependencies of {@link MetricDescriptions}. */
 export interface MetricDescriptionsDeps {
   readonly brokerId: string;
-  /** Undefined for a broker that is alone. */
+  /** Undefined for a standalone broker. */
   readonly cluster: MetadataCluster | undefined;
   /** Undefined for a broker that keeps no files. */
   readonly file: string | undefined;
@@ -40,7 +40,7 @@ export class MetricDescriptions {
     this.#peers = deps.cluster && new MetadataPeers(deps.brokerId, deps.cluster, this.#table);
   }
 
-  /** Takes descriptions from other protocols than mon's own. */
+  /** Receives descriptions from protocols other than mon's own. */
   readonly describe: DescribeMetrics = (metadata) => this.#add(metadata, () => Kind.unspecified);
 
   /** `mon.v1.MetadataService`. */
@@ -64,7 +64,7 @@ export class MetricDescriptions {
     this.#peers?.routes(router, gate);
   }
 
-  /** Reads the file and begins the upkeep. A damaged file does not keep the broker from starting. */
+  /** Reads the file and starts the periodic upkeep. A damaged file does not prevent the broker from starting. */
   async start(): Promise<void> {
     const { file, now, logger } = this.#deps;
     try {
@@ -81,7 +81,10 @@ export class MetricDescriptions {
     await this.#save();
   }
 
-  /** @param kindOf - the kind that the protocol gives the samples of a type, which a translated name depends on */
+  /**
+   * @param kindOf - maps a metric type to the kind that the protocol gives its samples. The translated name depends on that
+   *   kind
+   */
   #add(metadata: readonly SentMetadata[], kindOf: (type: string) => Kind): void {
     const nowMs = this.#deps.now();
     for (const { name, type, help, unit } of metadata)

@@ -3,9 +3,9 @@ const minuteMs = 60_000;
 const minutesMax = 43_200;
 /** Identifies the format. */
 const magic = new TextEncoder().encode("monavl01");
-/** The magic, and the end of the recorded time as a double. */
+/** The size of the header: the magic bytes, and the end of the recorded time as a double. */
 const headBytes = magic.length + 8;
-/** A minute: recorded milliseconds, and available ones among them, 16 bits each. */
+/** The size of a minute's slot: the recorded milliseconds, and how many of them were available, 16 bits each. */
 const minuteBytes = 4;
 
 /** A part of {@link AvailabilityRecord.bytes}. */
@@ -14,13 +14,13 @@ export interface ByteRange {
   readonly end: number;
 }
 
-/** The availability of something over the past 30 days, by the minute. Always 169 KiB, in memory and on disk. */
+/** A ring buffer of availability over the past 30 days, with one slot per minute. It is always 169 KiB, in memory and on disk. */
 export class AvailabilityRecord {
   /** The whole record, to be stored as it is. */
   readonly bytes: Uint8Array = new Uint8Array(headBytes + minutesMax * minuteBytes);
   readonly #view: DataView = new DataView(this.bytes.buffer);
 
-  /** @param kept - stored {@link bytes}; begins a new record if they have another format */
+  /** @param kept - previously stored {@link bytes}. If they are in another format, a new record is started */
   constructor(kept?: Uint8Array) {
     const isRecord = kept?.length === this.bytes.length && magic.every((byte, i) => kept[i] === byte);
     this.bytes.set(isRecord ? kept : magic);
@@ -35,7 +35,7 @@ export class AvailabilityRecord {
   note(fromMs: number, toMs: number, isAvailable: boolean): void {
     const last = minuteOf(this.notedMs);
     const now = minuteOf(toMs);
-    // Minutes are overwritten after 30 days.
+    // Slots are reused after 30 days, so those of the new minutes are cleared.
     const begun = Math.min(Math.max(now - last, 0), minutesMax);
     for (let minute = now - begun + 1; minute <= now; minute++)
       this.#view.setUint32(placeOf(minute), 0, true);

@@ -5,9 +5,9 @@ import { addGauges, type Logger, makeDirectory, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { AvailabilityRecord } from "./availability-record.ts";
 
-/** What {@link Availability} works with. */
+/** Dependencies of {@link Availability}. */
 export interface AvailabilityDeps {
-  /** The file that keeps it over restarts; undefined for a broker without a data directory. */
+  /** The file that persists the record; undefined for a broker without a data directory. */
   readonly file: string | undefined;
   /** Whether reports are accepted now. */
   readonly isAvailable: () => boolean;
@@ -18,12 +18,15 @@ export interface AvailabilityDeps {
   readonly logger: Pick<Logger, "warn">;
 }
 
-/** How often it is checked, in milliseconds. */
+/** How often availability is checked, in milliseconds. */
 const periodMs = 1_000;
-/** The longest normal time between two checks, in milliseconds. After more the process was stalled, and accepted no reports. */
+/**
+ * The longest normal time between two checks, in milliseconds. A longer gap means that the process stalled and accepted no
+ * reports.
+ */
 const stallMsMax = 4_000;
-/** Checks until the record is written. A broker that is killed counts as stopped since the last write. */
-const looksPerWrite = 5;
+/** The record is written once in this many checks. A broker that is killed counts as stopped since the last write. */
+const checksPerWrite = 5;
 
 const hourMs = 3_600_000;
 /** The periods, up to now, for which availability is reported. */
@@ -38,15 +41,15 @@ export type AvailabilityShares = Readonly<Record<keyof typeof windows, number>>;
 /** The share of time in which reports were accepted, over the past hour, day and 30 days, restarts included. */
 export class Availability {
   readonly #deps: AvailabilityDeps;
-  readonly #looking: Recurring = new Recurring(async () => {
+  readonly #checking: Recurring = new Recurring(async () => {
     this.look();
-    if (this.#looks++ % looksPerWrite === 0 && this.#file !== undefined) await this.#write(this.#file);
+    if (this.#checks++ % checksPerWrite === 0 && this.#file !== undefined) await this.#write(this.#file);
   }, periodMs);
   #record = new AvailabilityRecord();
   #file: FileHandle | undefined;
-  /** Undefined before the start. */
-  #lookedMs: number | undefined;
-  #looks = 0;
+  /** The time of the last check, on the monotonic clock; undefined before the start. */
+  #checkedMs: number | undefined;
+  #checks = 0;
   #writtenMs = 0;
   #canWrite = true;
 
@@ -68,13 +71,13 @@ export class Availability {
     }
     const { notedMs } = this.#record;
     if (endsWithBroker && notedMs > 0) this.#record.note(notedMs, now(), false);
-    this.#lookedMs = monotonicNow();
-    this.#looking.wake();
+    this.#checkedMs = monotonicNow();
+    this.#checking.wake();
   }
 
   /** Idempotent. */
   async stop(): Promise<void> {
-    await this.#looking.stop();
+    await this.#checking.stop();
     const file = this.#file;
     if (file === undefined) return;
     await this.#write(file);
@@ -88,7 +91,7 @@ export class Availability {
     );
   }
 
-  /** From 0 to 1, up to now; undefined while nothing is known. */
+  /** Returns the availability in each window up to now, from 0 to 1; undefined while nothing is recorded. */
   shares(): AvailabilityShares | undefined {
     this.look();
     const nowMs = this.#deps.now();
@@ -99,17 +102,17 @@ export class Availability {
 
   /** Records the time since the last check. Does nothing before the start. */
   look(): void {
-    if (this.#lookedMs === undefined) return;
+    if (this.#checkedMs === undefined) return;
     const { isAvailable, endsWithBroker, now, monotonicNow } = this.#deps;
     const nowMs = now();
-    const passedMs = monotonicNow() - this.#lookedMs;
-    this.#lookedMs += passedMs;
-    const stoodStill = passedMs > stallMsMax;
-    if (endsWithBroker || !stoodStill)
-      this.#record.note(nowMs - passedMs, nowMs, !stoodStill && isAvailable());
+    const passedMs = monotonicNow() - this.#checkedMs;
+    this.#checkedMs += passedMs;
+    const hasStalled = passedMs > stallMsMax;
+    if (endsWithBroker || !hasStalled)
+      this.#record.note(nowMs - passedMs, nowMs, !hasStalled && isAvailable());
   }
 
-  /** What a failed write had is part of the next one. */
+  /** Writes the changed ranges. If this fails, the next write includes them. */
   async #write(file: FileHandle): Promise<void> {
     const { bytes, notedMs } = this.#record;
     try {
@@ -118,7 +121,7 @@ export class Availability {
       this.#writtenMs = notedMs;
       this.#canWrite = true;
     } catch (error) {
-      if (this.#canWrite) this.#deps.logger.warn({ err: error }, "could not write down the availability");
+      if (this.#canWrite) this.#deps.logger.warn({ err: error }, "could not write the availability file");
       this.#canWrite = false;
     }
   }

@@ -3,7 +3,7 @@ import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { Availability, type AvailabilityDeps } from "./availability.ts";
 
-/** What {@link BrokerAvailability} works with. */
+/** Dependencies of {@link BrokerAvailability}. */
 export interface BrokerAvailabilityDeps extends Pick<AvailabilityDeps, "now" | "monotonicNow"> {
   /** The path of a file with this name; undefined for a broker without a data directory. */
   readonly fileOf: (name: string) => string | undefined;
@@ -56,12 +56,12 @@ export class BrokerAvailability {
     this.own.addTo(
       registry,
       "mon_availability_ratio",
-      "The share of time in which this broker took reports; it took none while it did not run.",
+      "The share of time in which this broker accepted reports. Downtime counts as unavailable.",
     );
     this.cluster?.addTo(
       registry,
       "mon_cluster_availability_ratio",
-      "The share of time in which any broker of the cluster took reports, of that in which this one ran.",
+      "The share of time in which any broker of the cluster accepted reports, measured while this broker was running.",
     );
   }
 }

@@ -3,7 +3,7 @@ import { statfs } from "node:fs/promises";
 import { addCounter, addDurationHistograms, RollingLatency } from "@mon/runtime";
 import { Gauge, type Registry } from "prom-client";
 
-/** Sources of sync durations, by log. */
+/** The diagnostics channels that publish sync durations, for each log. */
 const channels = { reports: "mon:level-store:sync", cluster: "mon:raft-level:sync" } as const;
 /** The unit in which Linux counts what a process reads from disks and writes to them, in bytes. */
 const blockBytes = 512;
@@ -30,10 +30,10 @@ export class DiskMetrics {
     addDurationHistograms(
       registry,
       "mon_disk_sync_duration_seconds",
-      "How long the disk took to make durable what a log was given: that of reports, or that of the cluster.",
+      "Duration of disk syncs, by log: the journal of reports, or the Raft log of the cluster.",
       () => this.#syncs.map(({ log, latency }) => [{ log }, latency] as const),
     );
-    // Other systems use other units.
+    // These counters exist only on Linux, because other systems count in other units.
     if (process.platform === "linux") {
       addCounter(registry, "mon_disk_read_bytes_total", "Bytes read from disks, not from caches.", () => {
         return process.resourceUsage().fsRead * blockBytes;
@@ -58,7 +58,11 @@ export class DiskMetrics {
           else this.set(read(found) * found.bsize);
         },
       });
-    space("mon_disk_free_bytes", "Bytes that are left where the data directory is.", ({ bavail }) => bavail);
+    space(
+      "mon_disk_free_bytes",
+      "Free bytes on the file system of the data directory.",
+      ({ bavail }) => bavail,
+    );
     space("mon_disk_size_bytes", "The size of the file system that the data directory is on.", (disk) => {
       return disk.blocks;
     });

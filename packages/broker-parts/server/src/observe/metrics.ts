@@ -52,13 +52,13 @@ export function createMetrics(sources: MetricSources): Registry {
   addCounter(
     registry,
     "mon_intake_reports_repeated_total",
-    "Reports answered without a write.",
+    "Duplicate reports that were acknowledged without a write.",
     () => counters.reportsRepeated,
   );
   addCounter(
     registry,
     "mon_intake_reports_refused_total",
-    "Reports refused for now.",
+    "Reports refused temporarily; senders retry them.",
     () => counters.reportsRefused,
   );
   addCounter(
@@ -71,7 +71,7 @@ export function createMetrics(sources: MetricSources): Registry {
     registry,
     {
       name: "mon_intake_rejections_total",
-      help: "Samples and reports rejected for good.",
+      help: "Samples and reports rejected permanently.",
       labelNames: ["reason"],
     },
     () => Array.from(counters.rejections, ([value, count]) => [{ reason: value }, count] as const),
@@ -109,7 +109,7 @@ export function createMetrics(sources: MetricSources): Registry {
     "From a batch's arrival to its outcome; can be added up over brokers.",
     () => [[{}, telemetry.ackLatency]],
   );
-  addGauge(registry, "mon_ready", "Whether reports are taken, as /readyz says.", async () =>
+  addGauge(registry, "mon_ready", "Whether the broker accepts reports, as /readyz shows.", async () =>
     (await lifecycle.health()).isReady ? 1 : 0,
   );
   telemetry.queries.addTo(registry);
@@ -127,7 +127,7 @@ export function createMetrics(sources: MetricSources): Registry {
         .certificates()
         .map(({ key, endsAtMs }) => [{ certificate: key }, (endsAtMs - sources.now()) / 1_000] as const),
   );
-  // Statistics of a store cost time linear in its hosts, so all gauges of a scrape share them.
+  // Computing a store's statistics takes O(hosts), so all gauges of a scrape share one call.
   let asked: Promise<StoreStats> | undefined;
   const stats = (): Promise<StoreStats> => {
     asked ??= store.stats().finally(() => {
@@ -147,13 +147,17 @@ export function createMetrics(sources: MetricSources): Registry {
   stored("mon_store_bytes", "Bytes that the store takes.", (stats) => stats.bytes);
   stored(
     "mon_store_conflicts",
-    "Instants at which fragments disagreed, since the start.",
+    "Timestamps at which a series had conflicting values, since the start.",
     (stats) => stats.conflicts,
   );
-  stored("mon_store_damages", "Damages that the store knows of.", (stats) => stats.damage.length);
+  stored(
+    "mon_store_damages",
+    "Number of known cases of damage in the store.",
+    (stats) => stats.damage.length,
+  );
   stored(
     "mon_store_warnings",
-    "What about the store's set-up puts data at risk.",
+    "Number of warnings about store settings that put data at risk.",
     (stats) => stats.warnings?.length ?? 0,
   );
   stored("mon_store_segments", "Segment files of the embedded store.", (stats) => stats.segments?.count ?? 0);

@@ -12,8 +12,8 @@ interface Traffic {
 const outgoing = "outgoing";
 
 /**
- * Bytes of all TCP connections of the process, by local port. Node reports each connection, and its socket counts the bytes, so traffic
- * costs nothing extra.
+ * Counts the bytes of all TCP connections of the process, by local port. Node announces each connection, and its socket already
+ * counts the bytes, so this adds no cost per packet.
  *
  * @see https://nodejs.org/api/diagnostics_channel.html#tcp-socket
  */

@@ -2,32 +2,32 @@ import { createCounters, type IntakeCounters } from "@mon/intake";
 import { addCounters } from "@mon/runtime";
 import type { Registry } from "prom-client";
 
-/** What has come by a protocol other than mon's own. */
+/** Counts what was received over one protocol other than mon's own. */
 export class ProtocolActivity {
-  /** Of what was submitted to the intake. */
+  /** The counters for what was submitted to the intake. */
   readonly counters: IntakeCounters = createCounters();
-  readonly #turnedAway = new Map<string, number>();
+  readonly #rejectedEarly = new Map<string, number>();
 
-  /** Counts what was turned away before. */
+  /** Counts what was rejected before it reached the intake. */
   readonly rejected = (reason: string, count: number): void => {
-    this.#turnedAway.set(reason, (this.#turnedAway.get(reason) ?? 0) + count);
+    this.#rejectedEarly.set(reason, (this.#rejectedEarly.get(reason) ?? 0) + count);
   };
 
-  /** All that was not stored, by reason. */
+  /** The counts of everything that was not stored, by reason. */
   get rejections(): ReadonlyMap<string, number> {
     const { rejections, reportsRefused } = this.counters;
     const all = new Map<string, number>([["unavailable", reportsRefused]]);
-    for (const [reason, count] of [...this.#turnedAway, ...rejections])
+    for (const [reason, count] of [...this.#rejectedEarly, ...rejections])
       all.set(reason, (all.get(reason) ?? 0) + count);
     return all;
   }
 }
 
 /**
- * Adds what came by each protocol, and what of it was not stored.
+ * Registers the metrics for stored and rejected samples by protocol.
  *
- * @param all - what has come by mon's own protocol and by `others`
- * @param uncounted - protocols that `all` leaves out
+ * @param all - the combined counters of mon's own protocol and of `others`
+ * @param uncounted - protocols that are not included in `all`
  */
 export function addProtocolMetrics(
   registry: Registry,

@@ -6,7 +6,7 @@ import type { Registry } from "prom-client";
 
 type Queries = ServiceImpl<typeof QueryService>;
 
-/** The codes of the failures that Prometheus's API answers with; any other is internal. */
+/** The gRPC codes for the error statuses of Prometheus's API. Any other status counts as internal. */
 const codesByStatus: Readonly<Record<number, Code>> = {
   400: Code.InvalidArgument,
   422: Code.FailedPrecondition,
@@ -53,7 +53,10 @@ export class QueryMetrics {
     return { findChanges: this.#unary("FindChanges", service.findChanges) };
   }
 
-  /** Wraps HTTP routes, and measures their queries. The method of each is its path, and has series from its first query on. */
+  /**
+   * Wraps HTTP routes, and measures their queries. A route's `method` label is its path, and its series appear with its first
+   * query.
+   */
   measuredRoutes(routes: Routes): Routes {
     return Object.fromEntries(
       Object.entries(routes).map(([name, route]) => [name, this.#route(name.split(" ")[1]!, route)]),

@@ -2,8 +2,8 @@ import type { Fragment } from "@mon/store";
 import { Histogram, type Registry } from "prom-client";
 
 /**
- * How far the clocks of senders are ahead of this broker's, judged by reports from the future. It checks one report a flush, which costs
- * next to nothing.
+ * A histogram of report ages, in which negative ages reveal senders whose clocks are ahead of this broker's. It samples one
+ * report per flush, so its cost is negligible.
  */
 export class ReportAges {
   readonly #histogram = new Histogram({

@@ -57,7 +57,7 @@ export class Telemetry {
     const nowMs = this.#clock.now();
     this.reportRate.read(this.#counters.reports, nowMs);
     this.sampleRate.read(this.#counters.samples, nowMs);
-    // The histogram counts the sampling interval itself.
+    // The measured delay includes the sampling interval of 10 ms, which is subtracted.
     this.eventLoopDelayP99Ms = Math.max(0, this.#loopDelay.percentile(99) / 1e6 - 10);
     if (++this.#ticks % 60 === 0) this.#loopDelay.reset();
   }

@@ -38,7 +38,7 @@ import type { TlsFiles } from "./server-tls.ts";
 
 type Handlers<Service extends DescService> = Partial<ServiceImpl<Service>>;
 
-/** What answers calls. */
+/** The handlers of the services on the client-facing ports. */
 export interface CallerServices {
   readonly monitor: MonitorHandlers;
   readonly query: Handlers<typeof QueryService>;
@@ -55,7 +55,7 @@ export interface CallerServices {
   readonly alerts: Handlers<typeof AlertService>;
   readonly boards?: Handlers<typeof BoardService>;
   readonly admin: Handlers<typeof AdminService>;
-  /** Operators' calls that only the gRPC port answers: they stream, or their messages are large. */
+  /** Admin calls that only the gRPC port serves, because they stream or have large messages. */
   readonly adminByGrpc: Handlers<typeof AdminService>;
   readonly enroll: Handlers<typeof EnrollService>;
   readonly imports?: Handlers<typeof ImportService>;
@@ -72,10 +72,10 @@ export interface CallerLimits extends SocketLimits {
   readonly connectionBytesInFlightMax: number;
 }
 
-/** What the ports for callers are made of. */
+/** Dependencies of {@link CallerPorts}. */
 export interface CallerPortsDeps {
   readonly services: CallerServices;
-  /** Plain requests over HTTP. */
+  /** The HTTP routes that are not RPCs. */
   readonly routes: Routes;
   readonly page: Page;
   readonly access: AccessControl;
@@ -83,7 +83,7 @@ export interface CallerPortsDeps {
   readonly hostNames: readonly string[];
   readonly refusedName?: HttpServerDeps["refusedName"];
   readonly limits: CallerLimits;
-  /** Samples that a message may have now. */
+  /** Returns the current limit of samples per message. */
   readonly samplesMax: () => number;
   readonly lifecycle: Lifecycle;
   readonly tls: TlsFiles | undefined;
@@ -91,11 +91,11 @@ export interface CallerPortsDeps {
   readonly logger: Logger;
 }
 
-/** The numbers of the ports; to {@link CallerPorts.listen}, 0 is any free one. */
+/** The port numbers. For {@link CallerPorts.listen}, 0 selects any free port. */
 export interface CallerPortNumbers {
   readonly grpcPort: number;
   readonly httpPort: number;
-  /** Ports that take OpenTelemetry's metrics and nothing else; undefined for one that is closed. */
+  /** Ports that accept only OpenTelemetry's metrics; undefined for one that is disabled. */
   readonly otlpGrpcPort?: number | undefined;
   readonly otlpHttpPort?: number | undefined;
 }
@@ -104,7 +104,10 @@ const otlpRoute = "POST /v1/metrics";
 const reportPath = `/${MonitorService.typeName}/${MonitorService.method.report.name}`;
 const pushPath = `/${MonitorService.typeName}/${MonitorService.method.push.name}`;
 
-/** `Report` and `Push` with their wire twins as input: the same path, the same bytes, reports left undecoded. */
+/**
+ * `Report` and `Push` with their wire twins as input. A wire twin is a message type with the same encoding that leaves the
+ * reports as undecoded bytes.
+ */
 const twinOfReport: DescMethodBiDiStreaming<
   typeof ReportBatchSchema,
   typeof MonitorService.method.report.output
@@ -117,7 +120,7 @@ const twinOfPush: DescMethodUnary<typeof PushBatchSchema, typeof MonitorService.
   input: PushBatchSchema,
 };
 
-/** Services that both ports have, and that gRPC health knows by name. */
+/** The services that both ports serve, and that gRPC health checks know by name. */
 const services = [
   AccessService,
   MonitorService,
@@ -133,7 +136,7 @@ const services = [
   UsageService,
   ChangeService,
 ];
-/** Those whose messages are small: over HTTP a body has its own limit for them. */
+/** Services with small messages. On the HTTP port they are limited by `httpBodyBytesMax`. */
 const smallServices = [
   AccessService,
   UsageService,
@@ -147,12 +150,12 @@ const smallServices = [
   BoardService,
   AdminService,
 ];
-/** Backups are compressed already. */
+/** Disables response compression, for example for backups, which are compressed already. */
 const uncompressed = { compressMinBytes: 0xffff_ffff };
 
 /**
- * The ports that agents, programs, people and browsers call: gRPC, and HTTP with the web page. Two optional ones take only OTLP,
- * with the same certificates, tokens and limits.
+ * The client-facing ports of a broker: gRPC, and HTTP with the console. Two optional ports accept only OTLP, with the same
+ * certificates, tokens and limits.
  */
 export class CallerPorts {
   readonly #grpc: GrpcServer;
@@ -231,12 +234,17 @@ export class CallerPorts {
     this.#servers = [this.#grpc, this.#http, this.#otlpGrpc, this.#otlpHttp];
   }
 
-  /** Connections to the gRPC ports that are open. */
+  /** The number of open connections to the gRPC ports. */
   get connections(): number {
     return this.#grpc.connections + this.#otlpGrpc.connections;
   }
 
-  /** @returns the ports. @throws what `listen` says, EADDRINUSE and its like; {@link close} closes what is open then */
+  /**
+   * Opens the ports.
+   *
+   * @returns the bound port numbers
+   * @throws the error of `listen`, such as EADDRINUSE. Call {@link close} then, to close the ports that were opened
+   */
   async listen(
     address: string,
     { grpcPort, httpPort, otlpGrpcPort, otlpHttpPort }: CallerPortNumbers,
@@ -249,7 +257,7 @@ export class CallerPorts {
     };
   }
 
-  /** Shows other certificates from the next connection on. */
+  /** Replaces the certificates for new connections. */
   renewTls(tls: TlsFiles): void {
     for (const server of this.#servers) server.renewTls(tls);
   }
@@ -264,13 +272,13 @@ export class CallerPorts {
     for (const server of this.#servers) server.setLimits(limits);
   }
 
-  /** Takes requests by further names from now on: those of proxies and services. */
+  /** Replaces the additional host names under which requests are accepted, such as those of proxies and services. */
   setHostNames(names: readonly string[]): void {
     this.#http.setHostNames(names);
     this.#otlpHttp.setHostNames(names);
   }
 
-  /** Takes no more connections; resolves when those there are have ended. */
+  /** Stops accepting connections, and resolves when the existing ones have closed. */
   async close(): Promise<void> {
     await Promise.all(this.#servers.map((server) => server.close()));
   }
@@ -296,7 +304,7 @@ function httpLimits(limits: CallerLimits): RpcLimits {
   return { ...rpcLimits(limits), serviceBytesMax: Object.fromEntries(small) };
 }
 
-/** What both ports answer. */
+/** Adds the services that both ports serve. */
 function addServices(
   router: ConnectRouter,
   {
@@ -328,7 +336,7 @@ function addServices(
   if (boards !== undefined) router.service(BoardService, boards);
 }
 
-/** What the gRPC port answers. */
+/** Adds all services of the gRPC port. */
 function addGrpcServices(router: ConnectRouter, { services: given, lifecycle }: CallerPortsDeps): void {
   addServices(router, given);
   router.service(AdminService, { ...given.admin, ...given.adminByGrpc }, uncompressed);

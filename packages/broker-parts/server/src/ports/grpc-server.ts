@@ -54,7 +54,7 @@ export class GrpcServer {
   /** Uses other limits from the next connection on. */
   setLimits({ streamsPerConnectionMax, connectionsMax, connectionsPerAddressMax }: SocketLimits): void {
     this.#server.updateSettings({ maxConcurrentStreams: streamsPerConnectionMax });
-    // Missing in Node's types, but every server has it.
+    // `maxConnections` is missing from Node's types, but every server has it.
     Object.assign(this.#server, { maxConnections: connectionsMax });
     this.#guard.setConnectionsPerAddressMax(connectionsPerAddressMax);
   }

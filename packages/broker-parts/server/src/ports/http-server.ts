@@ -23,9 +23,9 @@ import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls
 export interface HttpServerDeps {
   readonly rpc: RpcHandler;
   readonly page: Pick<Page, "serve">;
-  /** Plain requests. */
+  /** The routes that are not RPCs. */
   readonly routes: Routes;
-  /** Checks who makes a plain request, and whether it may call the route. */
+  /** Authenticates a request, and checks whether it may call the route. */
   readonly admit: (operation: string, request: IncomingMessage) => Caller;
   /** Names that a `Host` header may have, in addition to addresses, `localhost` and the names of the certificate. */
   readonly hostNames: readonly string[];
@@ -43,10 +43,13 @@ const securityHeaders: Readonly<Record<string, string>> = {
   "cross-origin-resource-policy": "same-origin",
 };
 
-/** How to allow a refused name. */
-const wayIn = "names of proxies and services go into listen.hostNames";
+/** The hint in the response to a refused name. */
+const hostNamesHint = "names of proxies and services go into listen.hostNames";
 
-/** How long idle connections stay open when the server closes, in milliseconds: the answer to a request then ends its connection. */
+/**
+ * How long idle connections stay open when the server closes, in milliseconds. A request that arrives meanwhile gets a response
+ * that closes its connection.
+ */
 const noticeMs = 1_000;
 
 type ConnectionLimits = Readonly<Record<"connectionsMax" | "connectionsPerAddressMax", number>>;
@@ -73,7 +76,7 @@ export class HttpServer {
       connectionsCheckingInterval: 5_000,
       keepAliveTimeout: 10_000,
       maxHeaderSize: 8_192,
-      // A request without a Host is answered below.
+      // `#respond` handles requests without a Host itself.
       requireHostHeader: false,
     };
     const listener = guardRequests<IncomingMessage, ServerResponse>(
@@ -115,14 +118,14 @@ export class HttpServer {
     this.#names.setCertificate(tls.cert);
   }
 
-  /** Replaces the further names under which requests are accepted, those of proxies and services. */
+  /** Replaces the additional host names under which requests are accepted, such as those of proxies and services. */
   setHostNames(names: readonly string[]): void {
     this.#names.setFurther(names);
   }
 
   /**
-   * Accepts no more connections; resolves when the others are closed. A caller that keeps its connection busy gets `connection:
-   * close` with an answer, so that no request is lost on a closing connection.
+   * Stops accepting connections, and resolves when the existing ones have closed. A client that keeps its connection busy gets
+   * `connection: close` with a response, so that no request is lost on a closing connection.
    */
   async close(): Promise<void> {
     this.#deps.rpc.stop();
@@ -169,13 +172,13 @@ export class HttpServer {
       refuse(
         response,
         421,
-        `expected a Host that is an address or a name of this broker, got ${host}; ${wayIn}`,
+        `expected a Host that is an address or a name of this broker, got ${host}; ${hostNamesHint}`,
       );
       return;
     }
     if (origin !== undefined && !this.#names.allowsOrigin(origin, host)) {
       refusedName?.("Origin", origin, pathOf(request));
-      refuse(response, 403, `expected an Origin that is this broker's, got ${origin}; ${wayIn}`);
+      refuse(response, 403, `expected an Origin that is this broker's, got ${origin}; ${hostNamesHint}`);
       return;
     }
     const path = pathOf(request);
@@ -188,7 +191,7 @@ export class HttpServer {
       const caller = admit(found.operation, request);
       const { refusal } = caller;
       if (refusal !== undefined) {
-        turnAway(response, refusal);
+        denyAccess(response, refusal);
         return;
       }
       await found.route(request, response, { caller, key: found.key });
@@ -204,8 +207,8 @@ export class HttpServer {
   }
 }
 
-/** Answers a refused caller. */
-function turnAway(response: ServerResponse, { code, reason, retryDelayMs }: AccessRefusal): void {
+/** Sends the response for a caller that is denied access. */
+function denyAccess(response: ServerResponse, { code, reason, retryDelayMs }: AccessRefusal): void {
   if (code === "UNAUTHENTICATED") response.setHeader("www-authenticate", "Bearer");
   if (retryDelayMs !== undefined) response.setHeader("retry-after", Math.ceil(retryDelayMs / 1_000));
   refuse(response, statuses[code], reason);

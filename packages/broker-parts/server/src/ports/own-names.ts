@@ -18,12 +18,12 @@ export class OwnNames {
     this.#machine = new Set(["localhost", ...machine].map((name) => name.toLowerCase()));
   }
 
-  /** Replaces the further names, of a proxy or a service; `*.` matches one label. */
+  /** Replaces the additional names, such as those of a proxy or a service. `*.` matches one label. */
   setFurther(names: readonly string[]): void {
     this.#further = names.map((name) => name.toLowerCase());
   }
 
-  /** Replaces the names of the certificate, the first in `pem`: callers over TLS have verified them. */
+  /** Accepts the names in the first certificate of `pem`. They are safe because TLS clients have verified them. */
   setCertificate(pem: Buffer): void {
     this.#certificate = new X509Certificate(pem);
   }
@@ -40,8 +40,8 @@ export class OwnNames {
   }
 
   /**
-   * Whether an `Origin` header is that of the broker's own page. Behind a proxy that changes the `Host`, the origin must be one of the
-   * further names.
+   * Whether an `Origin` header is that of the broker's own console. Behind a proxy that rewrites the `Host`, the origin must be
+   * one of the additional names.
    */
   allowsOrigin(origin: string, host: string | undefined): boolean {
     if (!URL.canParse(origin)) return false;

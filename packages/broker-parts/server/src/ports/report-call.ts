@@ -6,14 +6,18 @@ import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
 import { decodeReportBatch, encodeReportResponse, type ReportBatch } from "../services/report-batch.ts";
 import { ReportStream, type ReportStreamDeps, type ReportTransport } from "../services/report-stream.ts";
 
-/** What a report call works with besides its request and response. */
+/** Dependencies of {@link ReportCall}. */
 export interface ReportCallDeps extends Omit<ReportStreamDeps, "signal"> {
-  /** Asked with each message. @throws {ConnectError} when the caller may not go on */
+  /**
+   * Called for each message.
+   *
+   * @throws {ConnectError} if the caller has lost access
+   */
   readonly assertAllowed: () => void;
   readonly messageBytesMax: number;
-  /** Objects that decoding a message may make; asked for each. */
+  /** Returns the maximum number of objects that decoding a message may create. It is called for each message. */
   readonly messageElementsMax: () => number;
-  /** Where memory for messages comes from, and goes when all of a message is stored. */
+  /** The buffer pool for messages. A buffer is returned to it once its whole message is stored. */
   readonly buffers: MessageBuffers;
   readonly progress: MessageProgress;
   /** Called with the error that ends the call. */
@@ -21,9 +25,9 @@ export interface ReportCallDeps extends Omit<ReportStreamDeps, "signal"> {
 }
 
 /**
- * A {@link ReportStream} over plain gRPC, as agents send it: without the message object, promise and write that each layer
- * of Connect adds to a batch, which is most of what a batch of one report costs. Answers that are ready together leave
- * together.
+ * The fast path for a {@link ReportStream} over plain gRPC, which is what agents use. It bypasses Connect, each of whose layers
+ * adds a message object, a promise and a write per batch; for a batch of one report that is most of the cost. Responses that
+ * are ready at the same time are sent in one write.
  */
 export class ReportCall implements ReportTransport {
   readonly #request: Http2ServerRequest;
@@ -32,7 +36,7 @@ export class ReportCall implements ReportTransport {
   readonly #frames: GrpcFrames;
   readonly #closed = new AbortController();
   readonly #stream: ReportStream;
-  /** Messages that have come while the stream had no room. */
+  /** Messages that arrived while the stream could not accept more. */
   readonly #backlog: Uint8Array[] = [];
   readonly #takeMessage = (message: Uint8Array): void => {
     this.#deps.progress.messageArrived();
@@ -52,7 +56,7 @@ export class ReportCall implements ReportTransport {
     this.#stream = new ReportStream({ ...deps, signal: this.#closed.signal }, this);
   }
 
-  /** Resolves when the call is over; rejects with the error that the caller got as an internal one. */
+  /** Resolves when the call is over. It rejects with the original error if the caller was sent an internal error. */
   run(): Promise<void> {
     const request = this.#request;
     const response = this.#response;
@@ -75,7 +79,7 @@ export class ReportCall implements ReportTransport {
   }
 
   answer(batch: ReportBatch, outcome: Outcome): void {
-    // The store may still be at work on what was refused because it took too long.
+    // The buffer is not reused after a refusal, because the store may still be reading it for a write that timed out.
     if (batch.message !== undefined && outcome.refusals.length === 0) this.#deps.buffers.give(batch.message);
     if (this.#isOver) return;
     this.#answers.push(grpcFrame(encodeReportResponse(batch.sequence, outcome)));
@@ -125,7 +129,7 @@ export class ReportCall implements ReportTransport {
 
   #takeBatches(): void {
     const backlog = this.#backlog;
-    // A caller that does not read its answers is not read either.
+    // If the caller does not read its responses, its requests are not read either.
     while (backlog.length > 0 && this.#isWritable && this.#stream.hasRoom) {
       this.#deps.assertAllowed();
       this.#stream.take(decodeReportBatch(backlog.shift()!, this.#deps.messageElementsMax()));
@@ -154,7 +158,7 @@ export class ReportCall implements ReportTransport {
   }
 }
 
-/** What a caller gets of an error: those that are not meant for it stay here. */
+/** Returns the error to send to the caller. Unexpected errors are replaced by a generic one. */
 function publicError(error: unknown): ConnectError {
   return error instanceof ConnectError ? error : new ConnectError("internal error", Code.Internal);
 }

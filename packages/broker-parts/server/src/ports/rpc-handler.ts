@@ -33,9 +33,12 @@ import type { Telemetry } from "../observe/telemetry.ts";
 export interface RpcOptions {
   /** Services whose messages are decoded in full. */
   readonly routes: (router: ConnectRouter) => void;
-  /** Calls whose messages are decoded as their wire twins, with reports left as bytes: binary ones, and JSON with a decoder. */
+  /**
+   * Calls whose messages are decoded as wire twins, which have the same encoding but leave reports as bytes. These handle
+   * binary requests, and JSON requests for which `twinDecoders` has a decoder.
+   */
   readonly twinRoutes: (router: ConnectRouter) => void;
-  /** By path: converts JSON to the wire twin. */
+  /** Decoders from JSON to the wire twin, by the path of the call. */
   readonly twinDecoders?: Readonly<Record<string, JsonDecoder>>;
   /** Serves calls without Connect. @returns undefined for a call that Connect has to serve */
   readonly shortCut?: (
@@ -49,13 +52,13 @@ export interface RpcOptions {
   readonly admit: (operation: string, request: NodeRequest) => Caller;
   /** The largest message, in bytes after decompression. */
   readonly messageBytesMax: number;
-  /** The same for services whose messages are smaller, by name. */
+  /** Lower size limits for particular services, by service name. */
   readonly serviceBytesMax?: Readonly<Record<string, number>>;
   /** The limits of services whose messages are larger, by name. They replace all other limits on messages. */
   readonly bulkServices?: Readonly<Record<string, BulkLimits>> | undefined;
   /** The most objects that decoding a batch may create, mostly reports. Called for each. Default 16,384, as for other messages. */
   readonly messageElementsMax?: () => number;
-  /** Bytes of one connection that may be under way. */
+  /** Maximum bytes in flight per connection. */
   readonly connectionBytesMax: number;
   /** Aborted when all calls must end. */
   readonly closed: AbortSignal;
@@ -68,9 +71,9 @@ export type RpcLimits = Pick<RpcOptions, "messageBytesMax" | "serviceBytesMax" |
 
 /** How often calls are checked for messages that stall, in milliseconds. */
 const sweepIntervalMs = 5_000;
-/** How long a request may go on after its answer, in milliseconds. */
+/** How long a request stream may stay open after its response is complete, in milliseconds. */
 const requestGraceMs = 1_000;
-/** The largest answer, in bytes. */
+/** The largest response, in bytes. */
 const answerBytesMax = 67_108_864;
 /** The most objects that decoding a message other than a batch may create. The longest list is that of 10,000 hosts in a query. */
 const elementsMaxDefault = 16_384;
@@ -95,7 +98,7 @@ export class RpcHandler {
     this.#twins = handlersByPath(options, options.twinRoutes, options);
   }
 
-  /** Uses other limits from the next call on; those of a connection from the next connection on. */
+  /** Applies new limits to new calls. The limit per connection applies to new connections. */
   setLimits(limits: RpcLimits): void {
     const options = { ...this.#options, ...limits };
     this.#options = options;
@@ -111,7 +114,7 @@ export class RpcHandler {
     clearInterval(this.#sweep);
   }
 
-  /** For errors before a request is a call. */
+  /** The logger, for errors that occur before a request reaches this handler. */
   get logger(): Logger {
     return this.#options.logger;
   }
@@ -121,7 +124,11 @@ export class RpcHandler {
     return callPath.test(path);
   }
 
-  /** Answers a call. @throws errors outside of the services, mostly that the caller has gone */
+  /**
+   * Serves a call.
+   *
+   * @throws errors that arise outside the services, mostly because the caller has disconnected
+   */
   async handle(request: NodeRequest, response: NodeResponse): Promise<void> {
     if ("stream" in request) request.stream.once("wantTrailers", () => endRequest(request));
     const path = pathOf(request);
@@ -146,7 +153,7 @@ export class RpcHandler {
     if ("stream" in request && "stream" in response && caller.refusal === undefined) {
       const taken = this.#options.shortCut?.(path, request, response, connection, progress);
       if (taken !== undefined) {
-        await taken.catch((error: unknown) => hidden(this.#options, path, error));
+        await taken.catch((error: unknown) => maskedError(this.#options, path, error));
         return;
       }
     }
@@ -172,9 +179,9 @@ export class RpcHandler {
 }
 
 /**
- * Closes the stream of a request that goes on after its answer is complete, which could stay open for ever. The caller gets a moment to
- * read the answer, as some clients treat a reset stream as failed. Bytes that arrive meanwhile are discarded, because unread ones
- * would use up the flow-control window of the connection.
+ * Closes a stream whose request is still open after the response is complete, because it could stay open forever. The caller
+ * gets a moment to read the response, as some clients treat a reset stream as failed. Bytes that arrive meanwhile are
+ * discarded, because unread ones would use up the flow-control window of the connection.
  *
  * @see RFC 9113, §8.1
  */
@@ -203,7 +210,7 @@ function handlersByPath(
     requestGate: ({ signal, values }) => {
       const { caller } = values.get(connectionKey);
       signal.addEventListener("abort", () => ended(options, caller, signal.reason), { once: true });
-      // Before its message is read.
+      // Access is checked before the request message is read.
       caller?.assertAllowed();
     },
     interceptors: [
@@ -214,15 +221,16 @@ function handlersByPath(
         if (!request.stream) connection.messageArrived();
         try {
           const response = await next(
-            request.stream ? { ...request, message: noting(request.message, connection) } : request,
+            request.stream ? { ...request, message: trackedMessages(request.message, connection) } : request,
           );
           if (!response.stream) return response;
-          // The one response to a stream of requests reports work that is done, such as a restore of tokens that has closed the port.
+          // The single response of a client-streaming call reports finished work, so access is not checked again. The work may
+          // itself have revoked the caller's access, as a restore of tokens can.
           const isOutcome = request.method.methodKind === "client_streaming";
           const allowed = isOutcome ? response.message : whileAllowed(connection.caller, response.message);
-          return { ...response, message: hidingErrors(options, request.method.name, allowed) };
+          return { ...response, message: maskingErrors(options, request.method.name, allowed) };
         } catch (error) {
-          throw hidden(options, request.method.name, error);
+          throw maskedError(options, request.method.name, error);
         }
       },
     ],
@@ -241,8 +249,8 @@ function handlersByPath(
 }
 
 /**
- * Records the outcome of a call. Connect aborts the signal of a call with the error that it sends. Interceptors are no place for this,
- * as they do not see errors in the bytes of a unary call.
+ * Records the outcome of a call. Connect aborts a call's signal with the error that it sends. An interceptor cannot do this,
+ * because it does not see decoding errors of unary calls.
  */
 function ended({ telemetry }: RpcOptions, caller: Caller | undefined, reason: unknown): void {
   caller?.ended(reason instanceof ConnectError ? codeName(reason) : "ok");
@@ -258,8 +266,8 @@ export function countCallError(telemetry: Telemetry, error: ConnectError): void 
   telemetry.countCallError(codeName(error));
 }
 
-/** Passes messages on, notes each for {@link MessageProgress}, and ends when the caller may not go on. */
-async function* noting<T>(messages: AsyncIterable<T>, connection: Connection): AsyncGenerator<T> {
+/** Forwards request messages and records each for {@link MessageProgress}. Throws if the caller loses access. */
+async function* trackedMessages<T>(messages: AsyncIterable<T>, connection: Connection): AsyncGenerator<T> {
   for await (const message of messages) {
     connection.messageArrived();
     connection.caller?.assertAllowed();
@@ -267,7 +275,7 @@ async function* noting<T>(messages: AsyncIterable<T>, connection: Connection): A
   }
 }
 
-/** Passes answers on, and ends when the caller may not go on. */
+/** Forwards response messages. Throws if the caller loses access. */
 async function* whileAllowed<T>(caller: Caller | undefined, answers: AsyncIterable<T>): AsyncGenerator<T> {
   for await (const answer of answers) {
     caller?.assertAllowed();
@@ -275,8 +283,8 @@ async function* whileAllowed<T>(caller: Caller | undefined, answers: AsyncIterab
   }
 }
 
-/** Passes messages on, and treats an error as {@link hidden} does. */
-async function* hidingErrors<T>(
+/** Passes messages on, and treats an error as {@link maskedError} does. */
+async function* maskingErrors<T>(
   options: RpcOptions,
   method: string,
   messages: AsyncIterable<T>,
@@ -284,12 +292,12 @@ async function* hidingErrors<T>(
   try {
     yield* messages;
   } catch (error) {
-    throw hidden(options, method, error);
+    throw maskedError(options, method, error);
   }
 }
 
 /** Logs an unexpected error, and hides it from the caller. */
-function hidden({ logger }: RpcOptions, method: string, error: unknown): ConnectError {
+function maskedError({ logger }: RpcOptions, method: string, error: unknown): ConnectError {
   if (error instanceof ConnectError) return error;
   logger.error({ method, err: error }, "a call failed unexpectedly");
   return new ConnectError("internal error", Code.Internal);

@@ -1,6 +1,6 @@
 import type { SecureContextOptions, Server, TlsOptions } from "node:tls";
 
-/** The certificates of the ports for callers, in PEM. */
+/** The certificates of the client-facing ports, in PEM. */
 export interface TlsFiles {
   readonly cert: Buffer;
   readonly key: Buffer;

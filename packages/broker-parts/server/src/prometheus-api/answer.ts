@@ -10,11 +10,11 @@ export interface ApiRequest {
   readonly endpoint: Endpoint;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** What stands for `{key}` in the path. */
+  /** The value of `{key}` in the path. */
   readonly key: string;
 }
 
-/** These endpoints do not wait for queries. Grafana tests a data source with one of them. */
+/** These endpoints read no data, so they bypass the concurrency limit of queries. Grafana tests a data source with one of them. */
 const readsNothing: ReadonlySet<Endpoint> = new Set(["buildInfo", "formatQuery", "parseQuery"]);
 
 /** The default reason of `abort()`. Creating one, with its stack trace, for each request is expensive. */
@@ -45,7 +45,8 @@ export async function answer(
     );
   } catch (error) {
     const refusal = ApiError.from(error, timeoutMs);
-    // What was begun cannot be taken back: the connection ends, and the caller sees that the answer is cut.
+    // Once headers are sent, no error response is possible. Rethrowing closes the connection, so the caller sees a truncated
+    // body.
     if (refusal === undefined || response.headersSent) throw error;
     sendError(response, refusal);
   } finally {
@@ -60,7 +61,7 @@ export function sendError(response: ServerResponse, { type, status, message }: A
   response.end(JSON.stringify({ status: "error", errorType: type, error: message }));
 }
 
-/** Resolves when a response takes more, or is closed. */
+/** Resolves when a response can be written to again, or is closed. */
 function drained(response: ServerResponse): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {

@@ -19,7 +19,7 @@ const typesByCode: Readonly<Partial<Record<Code, ApiErrorType>>> = {
   [Code.Canceled]: "canceled",
 };
 
-/** An error as Prometheus's API answers it. */
+/** An error in the format of Prometheus's API. */
 export class ApiError extends Error {
   override readonly name = "ApiError";
   readonly type: ApiErrorType;
@@ -33,7 +33,7 @@ export class ApiError extends Error {
     return statuses[this.type];
   }
 
-  /** What an error of a query is for its caller; undefined for one that is the broker's own fault. */
+  /** Converts a query's error to the error for its caller. Returns undefined for an internal error. */
   static from(error: unknown, timeoutMs: number): ApiError | undefined {
     if (error instanceof ApiError) return error;
     if (error instanceof ConnectError) {

@@ -2,26 +2,26 @@ import type { MetricDescriptions } from "../metric-metadata/metric-descriptions.
 import type { QueryDeps } from "../services/query-deps.ts";
 import type { ResultCache } from "./result-cache.ts";
 
-/** What requests of Prometheus's query API are answered from. */
+/** Dependencies of the routes of Prometheus's query API. */
 export interface PrometheusRoutesDeps
   extends Pick<
     QueryDeps,
     "source" | "limiter" | "samplesMax" | "timeoutMs" | "clock" | "clockProblem" | "draining"
   > {
-  /** The broker's, as semver. */
+  /** The broker's version, as semver. */
   readonly version: string;
   /** The longest time for which samples are kept; `status/tsdb` shows it. */
   readonly longestRetentionMs?: () => number;
-  /** Default: one of its own, whose hit rate is in no metrics. */
+  /** The result cache. By default the routes create a private one, which exports no metrics. */
   readonly results?: ResultCache;
   /** Without it, `metadata` has only the kinds of the stored metrics. */
   readonly descriptions?: Pick<MetricDescriptions, "read">;
 }
 
-/** The same with all defaults. */
+/** {@link PrometheusRoutesDeps} with the defaults filled in. */
 export type EndpointDeps = PrometheusRoutesDeps & Required<Pick<PrometheusRoutesDeps, "results">>;
 
-/** What can be asked for. */
+/** The names of the endpoints. */
 export type Endpoint =
   | "buildInfo"
   | "explain"

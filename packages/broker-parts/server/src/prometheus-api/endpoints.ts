@@ -22,7 +22,7 @@ import { parseTree } from "./parse-tree.ts";
 import { resultText } from "./result-text.ts";
 import { parseSelectors } from "./series-selection.ts";
 
-/** What an endpoint found. */
+/** The result of an endpoint. */
 export interface Answer {
   /** JSON, in pieces where it may be long. */
   readonly data: string | Iterable<Uint8Array>;
@@ -33,17 +33,17 @@ export interface Answer {
 interface Call {
   readonly deps: EndpointDeps;
   readonly parameters: Parameters;
-  /** What stands for `{key}` in the path. */
+  /** The value of `{key}` in the path. */
   readonly key: string;
   readonly signal: AbortSignal;
-  /** Gets what may be missing of the answer, for people. */
+  /** Collects readable reasons why the response may be incomplete. */
   readonly missing: Set<string>;
 }
 
-/** Values that a range query may have for each series, as in Prometheus. */
+/** Maximum number of points per series in a range query, as in Prometheus. */
 const valuesPerSeriesMax = 11_000;
 
-/** Series that are listed before other work gets a turn. */
+/** The number of series listed before yielding to the event loop. */
 const seriesPerTurn = 1_000;
 
 /** The longest list of `status/tsdb`, as in Prometheus. */
@@ -148,7 +148,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     return { data: JSON.stringify(parseTree(parse(parameters.text("query")), isVector)) };
   },
 
-  /** Not in Prometheus. Takes the parameters of `query`, or with a step those of `query_range`. */
+  /** This endpoint is not in Prometheus. It takes the parameters of `query`, or those of `query_range` if there is a step. */
   async explain({ deps, parameters, signal, missing }) {
     const timeMs = parameters.time("time", deps.clock.now());
     const range =
@@ -197,7 +197,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
   },
 
   async buildInfo({ deps: { version } }) {
-    // Grafana goes by the version for what it may ask: it is that of the Prometheus whose API this is.
+    // Grafana chooses its features by this version, so it is a Prometheus version and not mon's.
     const info = {
       version: "2.42.0",
       revision: `mon ${version}`,
@@ -283,7 +283,7 @@ function listAnswer(values: ReadonlySet<string>, { parameters }: Call): Answer {
   };
 }
 
-/** What the `match[]` parameters choose; everything without any. */
+/** Returns the store selectors for the `match[]` parameters. Without any, all series are selected. */
 function selectorsOf({ parameters, signal }: Call) {
   const range = {
     startMs: parameters.time("start", 0),
@@ -326,7 +326,11 @@ async function visitHosts(call: Call, visit: (host: HostSeries) => boolean, labe
   for (const reason of view.missing) call.missing.add(reason);
 }
 
-/** The metrics chosen. @param name - only this one, unless it is empty */
+/**
+ * Yields the selected metrics.
+ *
+ * @param name - restricts them to one metric, unless it is empty
+ */
 async function* eachMetric(call: Call, name = "") {
   const named: Matcher[] = name === "" ? [] : [{ label: "__name__", type: "=", value: name }];
   const view = call.deps.source.view();

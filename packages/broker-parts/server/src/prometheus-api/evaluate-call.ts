@@ -23,7 +23,7 @@ import { callError, progressMs, settlesWithin } from "./long-call.ts";
 type Response = MessageInitShape<typeof EvaluateResponseSchema>;
 type Result = QueryNotes & { readonly series: readonly SeriesValues[] };
 
-/** Values after which a message is sent. A series counts as some more, for its labels. */
+/** A message is sent once it has this many values. The labels of each series count as `valuesPerLabels` values. */
 const valuesPerMessage = 2_000;
 const valuesPerLabels = 10;
 

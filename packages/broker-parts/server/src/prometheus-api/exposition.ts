@@ -2,7 +2,7 @@
 import { isLabelName } from "@mon/promql";
 
 /**
- * What becomes of names that the classic syntax does not allow.
+ * How to write names that the classic syntax does not allow.
  *
  * @see https://prometheus.io/docs/instrumenting/escaping_schemes/
  */

@@ -22,19 +22,19 @@ import { type Position, SeriesMerger, type StoredBatch, type UnmergedSeries } fr
 import { SharedInstances } from "./shared-instances.ts";
 import { findSplitSeries, hasInstanceLabels } from "./split-series.ts";
 
-/** Series that are handed on at once: the query lets others run in between. */
+/** Maximum number of series per batch. The query yields to the event loop between batches. */
 const seriesAtOnce = 1_000;
-/** Series that an estimate names, and hosts that it reads. */
+/** The number of example series in an estimate, and the number of hosts that it samples. */
 const examplesMax = 10;
 const probesMax = 3;
-/** A batch with either is large enough. */
+/** Small batches are combined until they reach either of these sizes. */
 const gatheredMin = { series: 250, samples: 20_000 } as const;
 /**
- * A selection up to this size, at most 16 MB of samples, is read whole before it is merged. For a larger one, a look at the index costs
- * little in comparison.
+ * A selection up to this size, at most 16 MB of samples, is read completely before it is merged. For a larger one the index is
+ * consulted to find the series that need merging, which costs little in comparison.
  */
 const readAheadMax = { series: 20_000, samples: 1_000_000 } as const;
-/** Samples that are read ahead before other work gets a turn. */
+/** The number of samples read ahead before yielding to the event loop. */
 const samplesPerTurn = 200_000;
 
 /**
@@ -47,7 +47,7 @@ export class HostSeriesSource implements SeriesSource {
   readonly #breathe: () => Promise<void>;
   readonly #missing: Set<string>;
 
-  /** @param missing - gets what may be missing of what was read, for people */
+  /** @param missing - collects readable reasons why the data may be incomplete */
   constructor(view: QueryView, breathe: () => Promise<void>, missing: Set<string>) {
     this.#view = view;
     this.#breathe = breathe;
@@ -131,7 +131,11 @@ export class HostSeriesSource implements SeriesSource {
     yield* merger.finish();
   }
 
-  /** The series as they are stored. @param shared - gets each of them */
+  /**
+   * Yields the series as they are stored, without merging.
+   *
+   * @param shared - each series is added to it
+   */
   async *#stored(
     request: SelectRequest,
     shared: SharedInstances,
@@ -152,7 +156,10 @@ export class HostSeriesSource implements SeriesSource {
     }
   }
 
-  /** Newest values are kept ready; only series that went on after the instant asked for are read. */
+  /**
+   * Selects the last sample of each series from the store's latest values. Samples are read only for series whose latest value
+   * is newer than `untilMs`.
+   */
   async *#selectLast(
     matchers: readonly Matcher[],
     { afterMs, untilMs, signal }: SelectRequest,
@@ -254,7 +261,7 @@ async function* gathered(
   if (all.length > 0) yield all;
 }
 
-/** The value of a sample: of a NaN all bits, since Prometheus's stale marker is one. */
+/** Returns a sample's value as an array. A NaN keeps its exact bits, because Prometheus's stale marker is a NaN. */
 function lastValueOf({ value, nan }: LatestSample): Float64Array {
   return nan === undefined ? arrayOf(value) : new Float64Array(Uint32Array.of(nan.low, nan.high).buffer);
 }
@@ -266,7 +273,7 @@ function arrayOf(value: number): Float64Array {
   return array;
 }
 
-/** Stores have both ends in a range; times are whole milliseconds. */
+/** Converts a left-open range to a store's range, which is inclusive at both ends and in whole milliseconds. */
 function rangeOf(afterMs: number, untilMs: number): TimeRange {
   return { startMs: Math.floor(afterMs) + 1, endMs: Math.floor(untilMs) };
 }

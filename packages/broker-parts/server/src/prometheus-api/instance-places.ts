@@ -1,9 +1,10 @@
 import { noInstance, ruleHostPrefix, type Series } from "@mon/store";
 
 /**
- * Tells in one pass over the index which stored series may repeat the labels of another. The first place at which a value of `instance`
- * is seen is its home: a host, with the value either as its id or as a stored label. Series at home differ from each other. Rules store
- * series about all hosts, so their ids are never a home.
+ * Determines, in one pass over the index, which stored series may have the same PromQL labels as another. A value of `instance`
+ * comes from a place: a host's id, or a stored label of a particular host. The first place where a value is seen is its home.
+ * Series whose value is at home are distinct from each other, so only the rest need comparing. Rules store series about all
+ * hosts, so their ids are never a home.
  */
 export class InstancePlaces {
   readonly #homes = new Map<string, string>();
@@ -11,7 +12,10 @@ export class InstancePlaces {
   #lastLabel: string | undefined;
   #wasAtHome = false;
 
-  /** O(labels), without a look-up when the series before had the same host and instance. */
+  /**
+   * Whether a series comes from the home of its `instance` value. O(labels), with no map lookup if the previous series had the
+   * same host and instance.
+   */
   isAtHome(hostId: string, { labels }: Pick<Series, "labels">): boolean {
     let label: string | undefined;
     for (let i = 0; i < labels.length && label === undefined; i++)

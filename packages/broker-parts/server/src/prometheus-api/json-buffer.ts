@@ -1,7 +1,7 @@
 import { formatNumber } from "@mon/promql";
 
 const initialBytes = 4_096;
-/** No number is longer: a sign, `0.00000` and 17 digits. */
+/** Maximum length of a formatted number: a sign, `0.00000` and 17 digits. */
 const numberBytesMax = 25;
 /** Below this, a number with three decimals has at most 15 digits. No two such decimals are the same double. */
 const shortNumberMax = 1e12;

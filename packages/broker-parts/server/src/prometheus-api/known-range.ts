@@ -16,10 +16,10 @@ import type { KnownResult, ResultCache } from "./result-cache.ts";
 
 type MatrixResult = Extract<QueryResult, { readonly type: "matrix" }>;
 
-/** What a range query is answered from. */
+/** The data source and the cache of a range query. */
 export interface RangeSource {
   readonly source: SeriesSource;
-  /** When its samples change; undefined where that is not known. */
+  /** The log of changes to the source's samples; undefined if there is none, which disables caching. */
   readonly changes: ChangeLog | undefined;
   /** Whether anything may be missing in what was read. */
   readonly isPartial: () => boolean;
@@ -27,9 +27,9 @@ export interface RangeSource {
 }
 
 /**
- * Evaluates a range query, but for the instants that a query before has evaluated, and whose samples have not changed since.
+ * Evaluates a range query, reusing the cached steps of an earlier query whose samples have not changed since.
  *
- * @throws as `queryRange`
+ * @throws as `queryRange` does
  */
 export async function queryKnownRange(
   { source, changes, isPartial, results }: RangeSource,
@@ -46,9 +46,9 @@ export async function queryKnownRange(
   const key = `${stepMs} ${startMs % stepMs} ${format(expression)}`;
   const known = results.get(key);
   const count = Math.floor((range.endMs - startMs) / stepMs) + 1;
-  const knownCount = known === undefined ? 0 : knownInstants(known, changes, { ...range, reachMs, count });
+  const knownCount = known === undefined ? 0 : cachedSteps(known, changes, { ...range, reachMs, count });
   results.count(count, knownCount);
-  const reused = known === undefined ? [] : stretchOf(known.series, startMs, knownCount, stepMs);
+  const reused = known === undefined ? [] : sliceOf(known.series, startMs, knownCount, stepMs);
   const nextMs = startMs + knownCount * stepMs;
   const isKnown = knownCount === count;
   const rest: MatrixResult = isKnown
@@ -58,7 +58,7 @@ export async function queryKnownRange(
   const isPlain = rest.warnings.length === 0 && rest.infos.length === 0 && !isPartial();
   if (isPlain && !isKnown) {
     const endMs = startMs + (count - 1) * stepMs;
-    // What was known holds since then at least; what was read now, since before it was read.
+    // `change` was taken before the read, so both the reused and the new steps are valid as of that change.
     results.set(key, { startMs, endMs, series, changes, change });
   }
   return { ...rest, series };
@@ -66,8 +66,8 @@ export async function queryKnownRange(
 
 const noNotes: QueryNotes = { warnings: [], infos: [], samplesUsed: 0 };
 
-/** How many instants of a range are known, from its first on. */
-function knownInstants(
+/** Returns how many leading steps of a range can be taken from the cached result. */
+function cachedSteps(
   { startMs: knownStartMs, endMs: knownEndMs, changes: knownChanges, change }: KnownResult,
   changes: ChangeLog,
   { startMs, stepMs, reachMs, count }: QueryRange & { readonly reachMs: number; readonly count: number },
@@ -78,8 +78,8 @@ function knownInstants(
   return Math.max(0, Math.min(count, Math.floor((untilMs - startMs) / stepMs) + 1));
 }
 
-/** What series have at so many instants; those without a value there are left out. */
-function stretchOf(
+/** Returns the part of each series in `count` steps from `startMs`. Series without a value there are left out. */
+function sliceOf(
   series: readonly SeriesValues[],
   startMs: number,
   count: number,
@@ -94,14 +94,14 @@ function stretchOf(
     let to = timestampsMs.length;
     while (to > from && timestampsMs[to - 1]! > endMs) to--;
     if (from === to) continue;
-    // Series share their instants, whose texts are made once.
+    // Series that shared a timestamp array keep sharing it, so that it is formatted only once.
     if (last?.all !== timestampsMs) last = { all: timestampsMs, part: timestampsMs.slice(from, to) };
     found.push({ labels, timestampsMs: last.part, values: values.slice(from, to) });
   }
   return found;
 }
 
-/** Series of two stretches that follow one another, in order of their labels. */
+/** Concatenates the series of two consecutive ranges, and returns them sorted by labels. */
 function joined(first: readonly SeriesValues[], second: readonly SeriesValues[]): SeriesValues[] {
   if (second.length === 0) return [...first];
   const all = new Map<string, SeriesValues>(first.map((one) => [one.labels.key, one]));

@@ -1,4 +1,4 @@
-/** What the streaming calls that read series have in common. */
+/** Helpers for the long-running streaming calls that read series. */
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ApiError, type ApiErrorType } from "./api-error.ts";
 

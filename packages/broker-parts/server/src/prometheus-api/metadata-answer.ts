@@ -15,7 +15,7 @@ type Descriptions = ReadonlyMap<string, readonly Omit<MetricMetadata, "name">[]>
 
 const typeOfKind: Readonly<Record<number, MetricType>> = { [Kind.gauge]: "gauge", [Kind.counter]: "counter" };
 
-/** The data of the answer, as JSON. A stored metric that no sender has described is listed with the kind of its samples. */
+/** Returns the response's `data` as JSON. A stored metric that no sender has described is listed with the kind of its samples. */
 export function metadataText(
   described: Descriptions,
   stored: readonly MetricEntry[],

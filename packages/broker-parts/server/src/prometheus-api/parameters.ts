@@ -3,7 +3,7 @@ import { parseDuration } from "@mon/promql";
 import { mediaTypeOf, readBody } from "@mon/rpc";
 import { ApiError } from "./api-error.ts";
 
-/** The largest form: queries have far less. */
+/** Maximum size of a form body. Real queries are far smaller. */
 const bodyBytesMax = 262_144;
 
 /** Later and earlier times are clamped to the range of `Date`. No sample lies outside of it. */
@@ -14,7 +14,7 @@ const boundaryTimes: ReadonlyMap<string, number> = new Map([
   ["292277025-08-18T07:12:54.999999999Z", timeMsMax],
 ]);
 
-/** The parameters of a request, in its address or in the form that is its body. */
+/** The parameters of a request, from its URL and its form body. */
 export class Parameters {
   readonly #values: URLSearchParams;
 
@@ -28,7 +28,7 @@ export class Parameters {
     if (request.method !== "POST" && request.method !== "PUT") return new Parameters(values);
     const body = await readBody(request, bodyBytesMax);
     if (body === undefined) throw new ApiError("bad_data", `the body is larger than ${bodyBytesMax} bytes`);
-    // vmalert posts nothing, whatever type it names, and has all in the address.
+    // vmalert sends a POST with an empty body of any content type, and puts all parameters in the URL.
     if (body.length === 0) return new Parameters(values);
     const type = mediaTypeOf(request.headers);
     if (type !== "application/x-www-form-urlencoded") {
@@ -49,7 +49,11 @@ export class Parameters {
     return this.#values.getAll(name);
   }
 
-  /** An instant in milliseconds since the Unix epoch: seconds, or RFC 3339. @throws {ApiError} */
+  /**
+   * Parses a time given in Unix seconds or RFC 3339, and returns Unix milliseconds.
+   *
+   * @throws {ApiError}
+   */
   time(name: string, otherwiseMs?: number): number {
     const text = this.text(name);
     if (text === "" && otherwiseMs !== undefined) return otherwiseMs;
@@ -61,7 +65,11 @@ export class Parameters {
     );
   }
 
-  /** Milliseconds: seconds, or `1h30m`. @throws {ApiError} */
+  /**
+   * Parses a duration given in seconds or like `1h30m`, and returns milliseconds.
+   *
+   * @throws {ApiError}
+   */
   duration(name: string, otherwiseMs?: number): number {
     const text = this.text(name);
     if (text === "" && otherwiseMs !== undefined) return otherwiseMs;
@@ -94,7 +102,11 @@ export class Parameters {
     throw new ApiError("bad_data", `invalid parameter "${name}": expected a whole number, got "${text}"`);
   }
 
-  /** The most results wanted; 0 or nothing for all. @throws {ApiError} */
+  /**
+   * Returns the parameter `limit`, or infinity if it is 0 or absent.
+   *
+   * @throws {ApiError}
+   */
   limit(): number {
     const text = this.text("limit");
     if (!/^\d*$/.test(text)) {

@@ -3,7 +3,11 @@ import type { Expression, LabelMatcher, Matching, TimeShift } from "@mon/promql"
 /** A syntax tree as Prometheus's `parse_query` answers it. */
 export type ParseTree = Readonly<Record<string, unknown>>;
 
-/** @param isVector - whether both sides of an operator are vectors, so that their series are matched */
+/**
+ * Converts an expression to its tree.
+ *
+ * @param isVector - whether an operand is an instant vector. Vector matching applies only if both operands are
+ */
 export function parseTree(expression: Expression, isVector: (expression: Expression) => boolean): ParseTree {
   const tree = (part: Expression): ParseTree => parseTree(part, isVector);
   switch (expression.kind) {

@@ -6,7 +6,7 @@ import { openSeries, type StoredSeries } from "./stored-series.ts";
 export interface ReadAccess extends Pick<QueryDeps, "limiter" | "samplesMax" | "timeoutMs" | "draining"> {
   /** Opens what is stored now. `missing` names what could not be read so far. */
   open(): Promise<StoredSeries>;
-  /** What an error is for the caller; undefined for one that is the broker's own fault. */
+  /** Converts an error to the error for the caller. Returns undefined for an internal error. */
   refusalOf(error: unknown): ApiError | undefined;
 }
 

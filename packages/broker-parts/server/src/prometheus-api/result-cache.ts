@@ -3,28 +3,28 @@ import type { ChangeLog } from "@mon/store";
 import { LRUCache } from "lru-cache";
 import { Counter, Gauge, type Registry } from "prom-client";
 
-/** What a range query has given. */
+/** The cached result of a range query. */
 export interface KnownResult {
-  /** The first instant evaluated, and the last. */
+  /** The timestamps of the first and the last evaluated step. */
   readonly startMs: number;
   readonly endMs: number;
   readonly series: readonly SeriesValues[];
-  /** What the samples were read from, and the number of its last change by then. */
+  /** The change log of the data source, and the number of its last change at the time of the read. */
   readonly changes: ChangeLog;
   readonly change: number;
 }
 
-/** Bytes of a series besides its values, about. */
+/** Estimated size of a series without its values, in bytes. */
 const seriesBytes = 512;
 
 /**
- * Results of range queries, so that the next one evaluates only the instants that it has besides, or whose samples have changed. Evicts
- * the least recently used results above the byte limit.
+ * Caches the results of range queries, so that a later query evaluates only the steps that are new or whose samples have
+ * changed. Evicts the least recently used results above the byte limit.
  */
 export class ResultCache {
   #bytesMax: number;
   #results: LRUCache<string, KnownResult>;
-  /** Instants that queries had, and how many of these were known. */
+  /** The total number of steps in cacheable queries, and how many of them were cache hits. */
   #instants = 0;
   #known = 0;
 
@@ -46,7 +46,7 @@ export class ResultCache {
     this.#results.set(key, result);
   }
 
-  /** Sets another bound, and drops what is beyond it. */
+  /** Changes the byte limit, and evicts results that exceed it. */
   resize(bytesMax: number): void {
     if (bytesMax === this.#bytesMax) return;
     const entries = this.#results.dump();
@@ -55,7 +55,7 @@ export class ResultCache {
     this.#results.load(entries);
   }
 
-  /** Counts what a query had. */
+  /** Counts the steps of a query, and how many of them were cache hits. */
   count(instants: number, known: number): void {
     this.#instants += instants;
     this.#known += known;
@@ -69,7 +69,7 @@ export class ResultCache {
     ];
     new Counter({
       name: "mon_query_cache_instants_total",
-      help: "Instants of range queries of the Prometheus API that could have been known.",
+      help: "Steps of cacheable range queries of the Prometheus API.",
       registers: [registry],
       collect() {
         this.reset();
@@ -78,7 +78,7 @@ export class ResultCache {
     });
     new Counter({
       name: "mon_query_cache_hits_total",
-      help: "Those of them that were, from an earlier query.",
+      help: "Steps of range queries that were served from the result cache.",
       registers: [registry],
       collect() {
         this.reset();
@@ -87,7 +87,7 @@ export class ResultCache {
     });
     new Gauge({
       name: "mon_query_cache_bytes",
-      help: "Memory that results of earlier queries take, estimated.",
+      help: "Estimated memory used by the result cache, in bytes.",
       registers: [registry],
       collect() {
         this.set(bytes());

@@ -1,12 +1,12 @@
 import { mergeSeries, overlap, PromqlError, type SeriesSamples } from "@mon/promql";
 
-/** Where series are read. Selectors are read in turn and stores give hosts in order, so positions only increase. */
+/** The position of a read. Selectors are read in turn and stores return hosts in order, so positions only increase. */
 export interface Position {
   readonly selector: number;
   readonly hostId: string;
 }
 
-/** Series as they are stored: others may have the same labels. */
+/** A batch of series as they are stored. Other stored series may have the same labels. */
 export interface StoredBatch {
   /** Undefined when the series are of several hosts, or out of order. */
   readonly position: Position | undefined;
@@ -17,7 +17,10 @@ export interface StoredBatch {
 export interface SplitSeries {
   /** Their values of `instance`. */
   readonly instances: ReadonlySet<string>;
-  /** The position of the last piece, by the key of the labels. Without it, all series of those instances are held to the end. */
+  /**
+   * The position of each series' last piece, by the key of its labels. Without this map, all series of those instances are held
+   * until the read ends.
+   */
   readonly ends?: ReadonlyMap<string, Position>;
 }
 
@@ -27,10 +30,13 @@ export interface UnmergedSeries extends Required<SplitSeries> {
   readonly hostIds: ReadonlySet<string>;
 }
 
-/** Samples that may wait for other pieces of their series: 128 MB. */
+/** Maximum number of samples held while waiting for other pieces of their series, which is 128 MB. */
 const heldSamplesMax = 8_000_000;
 
-/** Holds the pieces of split series until the last one has been read, and passes all other series on. */
+/**
+ * Merges split series. One PromQL series is split if its pieces are stored under several hosts. The merger holds such pieces
+ * until the last one has been read, and passes all other series through.
+ */
 export class SeriesMerger {
   readonly #split: SplitSeries;
   readonly #held = new Map<string, { readonly pieces: SeriesSamples[]; readonly positions: Position[] }>();
@@ -48,7 +54,7 @@ export class SeriesMerger {
     this.#ahead = [...(split.ends ?? [])].sort(([, a], [, b]) => comparePositions(b, a));
   }
 
-  /** The series that were left out. */
+  /** The series that could not be merged and were left out. */
   get unmerged(): UnmergedSeries {
     return this.#unmerged;
   }

@@ -4,10 +4,14 @@ import type { QueryView } from "@mon/query";
 import { compileMatchers, type HostSeries, type Matcher, type Series, type SeriesSelector } from "@mon/store";
 import { ApiError } from "./api-error.ts";
 
-/** Series that are listed before other work gets a turn. */
+/** The number of series listed before yielding to the event loop. */
 const seriesPerTurn = 20_000;
 
-/** Parses the values of `match[]`. @throws {ApiError} for one that is no selector */
+/**
+ * Parses the values of `match[]`.
+ *
+ * @throws {ApiError} for a value that is not a selector
+ */
 export function parseSelectors(texts: readonly string[]): (readonly Matcher[])[] {
   return texts.map((text) => {
     try {

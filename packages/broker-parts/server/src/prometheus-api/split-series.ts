@@ -4,7 +4,7 @@ import type { HostSeries, SeriesSelector } from "@mon/store";
 import type { Position, SplitSeries } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
 
-/** Series that are looked at before other work gets a turn. */
+/** The number of series examined before yielding to the event loop. */
 const seriesPerTurn = 10_000;
 
 /** Finds the series that are stored in several pieces, from the index alone. The second pass is skipped when the first finds nothing. */

@@ -2,16 +2,16 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { SeriesSource } from "@mon/promql";
 import type { QuerySource } from "@mon/query";
 
-/** The series that are stored, for one reader. */
+/** One reader's view of the stored series. */
 export interface StoredSeries {
   readonly source: SeriesSource;
-  /** What could not be read so far, for people. */
+  /** Returns readable descriptions of the data that could not be read so far. */
   readonly missing: () => readonly string[];
 }
 
-/** What is stored, as PromQL reads it. */
+/** Opens a view of the stored series as PromQL sees them. */
 export async function openSeries(from: QuerySource): Promise<StoredSeries> {
-  // As with routes, a broker starts faster without the engine.
+  // The engine is loaded on first use, so that a broker starts faster.
   const { HostSeriesSource } = await import("./engine.ts");
   const view = from.view();
   const missing = new Set<string>();

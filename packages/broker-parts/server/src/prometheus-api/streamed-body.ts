@@ -3,7 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { constants, createGzip, type Gzip } from "node:zlib";
 import type { ApiError } from "./api-error.ts";
 
-/** How long a client may take to read the last words of a response that has failed. */
+/** How long a client may take to read the final error message of a failed response. */
 const abortMsMax = 5_000;
 
 /** The body of a long response, with back-pressure, compressed if the client accepts gzip. The first write sends the headers. */
@@ -40,7 +40,7 @@ export class StreamedBody {
     if (!this.closed.aborted) (this.#gzip ?? this.#response).end();
   }
 
-  /** Sends a last text, and closes the connection so that the client sees that the body is incomplete. */
+  /** Sends a final message, and closes the connection so that the client sees that the body is incomplete. */
   async abort(text: string): Promise<void> {
     const close = (): void => this.#response.socket?.destroySoon();
     if (this.closed.aborted) return;
@@ -68,7 +68,7 @@ export class StreamedBody {
   }
 }
 
-/** Sends an error as plain text, as the endpoints do whose answers are not Prometheus's JSON. */
+/** Sends an error as plain text, for endpoints that do not respond with Prometheus's JSON. */
 export function refuseAsText(response: ServerResponse, { type, status, message }: ApiError): void {
   if (type === "unavailable") response.setHeader("retry-after", 1);
   response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });

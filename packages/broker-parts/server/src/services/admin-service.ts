@@ -14,25 +14,25 @@ import type { BrokerAvailability } from "../observe/broker-availability.ts";
 import type { Telemetry } from "../observe/telemetry.ts";
 import { ownIdsRequest } from "./own-ids.ts";
 
-/** The store, as operators see it. It may come to be another one. */
+/** The store as the status shows it. The store may be replaced while the broker runs. */
 export interface StoreStatus {
   readonly store: MetricStore;
-  /** Where it is. */
+  /** The store's location. */
   readonly location: string;
-  /** The servers that it is on; none where it is on this machine. */
+  /** Lists the store's servers; empty for an embedded store. */
   servers(): Promise<MessageInitShape<typeof StoreServerSchema>[]>;
   /** Servers that must have a report before it is acknowledged. */
   readonly copies: number;
-  /** What an operator should see to. */
+  /** Problems that an operator should fix. */
   readonly warnings: readonly string[];
-  /** How long data is kept that no rule names. */
+  /** The default retention, for data that no retention rule matches. */
   readonly retentionMs: number;
 }
 
-/** What the service works with. */
+/** Dependencies of {@link createAdminService}. */
 export interface AdminDeps {
   readonly identity: BrokerIdentity;
-  /** The cluster that the broker is in; empty when it is alone. */
+  /** Returns the id of the broker's cluster, or "" for a standalone broker. */
   readonly clusterId: () => string;
   readonly lifecycle: Lifecycle;
   /** Alerts of the whole cluster that fire, without silenced ones. */
@@ -44,7 +44,7 @@ export interface AdminDeps {
   /** The collisions that were noticed when samples arrived. */
   readonly collisions?: { readonly count: number };
   readonly budget: ByteBudget;
-  /** What bounds its memory, added up. */
+  /** The sum of the broker's memory limits, in bytes. */
   readonly memoryBoundsBytes: number;
   readonly telemetry: Telemetry;
   readonly availability: BrokerAvailability;
@@ -64,7 +64,10 @@ const severities = {
   critical: FindingSeverity.CRITICAL,
 } as const;
 
-/** `mon.v1.AdminService`, without backups: port 7480 does not have those, since their streams may take hours. */
+/**
+ * Creates `mon.v1.AdminService.Status`. Backups are served separately and not on the HTTP port, since their streams may take
+ * hours.
+ */
 export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof AdminService>, "status"> {
   return {
     async status() {
@@ -130,7 +133,7 @@ function intakeStatus({ intake, budget, telemetry }: AdminDeps) {
 async function storeStatus({ stored, collisions }: AdminDeps) {
   const { store, location, copies, retentionMs } = stored;
   const stats = await store.stats();
-  // The status has to answer when the store does not.
+  // The status must be available even if the store is not.
   const own = stats.unavailable === undefined ? await store.hosts(ownIdsRequest).catch(() => []) : [];
   return {
     kind: store.kind,
@@ -140,7 +143,7 @@ async function storeStatus({ stored, collisions }: AdminDeps) {
     seriesOverLimit: BigInt(stats.seriesOverLimit),
     bytes: BigInt(stats.bytes),
     retentionMs: BigInt(retentionMs),
-    // Writes and reads each notice some of the same conflicts.
+    // Writes and reads detect some of the same conflicts, so the larger count is used rather than the sum.
     conflicts: BigInt(Math.max(stats.conflicts, collisions?.count ?? 0)),
     damage: [...stats.damage],
     location,

@@ -28,18 +28,18 @@ export class Admission {
   async enter(bytes: number, signal: AbortSignal): Promise<string | undefined> {
     if (!this.#connection.tryAcquire(bytes)) {
       if (!(await hasRoom(this.#connection, bytes, signal)))
-        return "this connection has too many bytes under way";
+        return "this connection has too many bytes in flight";
     }
     if (!this.#broker.tryAcquire(bytes)) {
       if (!(await hasRoom(this.#broker, bytes, signal))) {
         this.#connection.release(bytes);
-        return "the broker has too many bytes under way";
+        return "the broker has too many bytes in flight";
       }
     }
     return undefined;
   }
 
-  /** Frees the room of a batch. */
+  /** Releases the bytes of a batch in both budgets. */
   leave(bytes: number): void {
     this.#broker.release(bytes);
     this.#connection.release(bytes);

@@ -1,4 +1,8 @@
-/** The warnings and completeness of an answer. @param ofStore - what may be missing in the data that was read */
+/**
+ * Returns whether a response is partial, and why.
+ *
+ * @param ofStore - the reasons why the data that was read may be incomplete
+ */
 export function completeness(
   { clockProblem }: { readonly clockProblem: () => string | undefined },
   ofStore: Iterable<string>,

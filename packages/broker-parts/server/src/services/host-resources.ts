@@ -18,7 +18,7 @@ export interface HostResources {
   cpu?: number;
   memory?: number;
   disk?: number;
-  /** Of the fullest file system. */
+  /** The mount point of the fullest file system. */
   mountPoint?: string;
   network?: number;
   load?: number;
@@ -35,7 +35,7 @@ export interface HostResourcesRequest {
   readonly withNetwork?: boolean;
 }
 
-/** Gets the host's id, which PromQL does not show otherwise. */
+/** A temporary label that carries the host id through PromQL, which does not expose it otherwise. */
 const hostLabel = "mon_host_id";
 const mountPointLabels = ["mountpoint", "system_filesystem_mountpoint"];
 /** A mean is taken of this many evaluations. */
@@ -129,7 +129,7 @@ class HostsSource implements SeriesSource {
     return request.lastOnly ? this.#selectLast(request) : this.#selectRange(request);
   }
 
-  /** A silent host keeps its last values: the time to look back is counted from its last report. */
+  /** Selects the last samples. The lookback is counted from each host's last report, so a silent host keeps its last values. */
   async *#selectLast({ matchers, afterMs, untilMs, signal }: SelectRequest): AsyncGenerator<SeriesSamples[]> {
     this.#gauges ??= this.#readGauges(signal);
     const name = matchers.find(({ label }) => label === "__name__")?.value ?? "";

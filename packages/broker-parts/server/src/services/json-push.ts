@@ -21,13 +21,11 @@ export interface JsonPush extends Omit<PushBatch, "reports"> {
 
 /** How JSON is decoded. */
 export interface JsonPushOptions {
-  /** Decoding stops after one sample more. */
+  /** Maximum number of samples. Decoding stops at the first sample above it. */
   readonly samplesMax: number;
-  /** Values that may be skipped, where the contract has none or fewer. */
+  /** Maximum number of JSON values that may be skipped because they do not fit the schema. */
   readonly elementsMax: number;
-  /**
-   * Whether the sender omits zeros and empty texts, as Protobuf's JSON encoders do. For others a missing value is a fault.
-   */
+  /** Whether the sender omits zeros and empty strings, as Protobuf's JSON encoders do. Otherwise a missing value is an error. */
   readonly omitsDefaults: boolean;
   /** Awaited every few milliseconds, so that other work can run. */
   readonly nextTurn: () => Promise<unknown>;
@@ -49,22 +47,22 @@ const labelFields = fieldsOf(LabelSchema);
 /** Placeholder for a sample with a fault. */
 const emptySample: PlainSample = { name: "", value: 0 };
 
-/** Labels of a sample that are decoded. No rule allows as many. */
+/** Maximum number of labels decoded per sample. No intake rule allows this many. */
 const labelsMax = 1_000;
 
-/** Work in one turn of the event loop, a few milliseconds. Reading a character is 1. */
+/** The work done per turn of the event loop, which takes a few milliseconds. Reading one character counts as 1. */
 const workPerTurn = 32_768;
 /** The work of checking and storing a sample. */
 const workPerSample = 32;
 
 /** Thrown to stop decoding a batch that has too many samples. */
-const enough = new Error("the batch has too many samples");
+const tooManySamples = new Error("the batch has too many samples");
 
 /**
- * Decodes a `mon.v1.PushRequest` in JSON. A bad value rejects its sample, a bad host or time its report. Malformed JSON and unknown
- * fields reject the batch.
+ * Decodes a `mon.v1.PushRequest` in JSON. An invalid value rejects its sample, and an invalid host or time rejects its report.
+ * Malformed JSON and unknown fields reject the batch.
  *
- * @throws {MessageError} that names the place
+ * @throws {MessageError} with the position of the error
  */
 export async function pushFromJson(bytes: Uint8Array, options: JsonPushOptions): Promise<JsonPush> {
   return await new PushReader(bytes, options).read();
@@ -98,8 +96,8 @@ class PushReader {
       }
       this.#json.end();
     } catch (error) {
-      // The intake rejects the batch by what was decoded so far.
-      if (error !== enough) throw error;
+      // The part decoded so far already exceeds the limit, so the intake will reject the batch.
+      if (error !== tooManySamples) throw error;
     }
     return {
       $typeName: PushBatchSchema.typeName,
@@ -110,8 +108,8 @@ class PushReader {
   }
 
   async #report(): Promise<void> {
-    // The intake rejects so many reports without reading them.
-    if (this.#reports.length > this.#options.samplesMax) throw enough;
+    // The intake rejects a batch with this many reports without reading them.
+    if (this.#reports.length > this.#options.samplesMax) throw tooManySamples;
     const samples: PlainSample[] = [];
     const faults = new Map<number, Fault>();
     const report: Writable<PlainReport> = { hostId: "", timestampMs: 0, samples, faults };
@@ -138,12 +136,17 @@ class PushReader {
     this.#reports.push(report);
   }
 
-  /** Decodes a sample. @param before - those of the same report @returns the placeholder for one with a fault */
+  /**
+   * Decodes a sample.
+   *
+   * @param before - the earlier samples of the same report
+   * @returns the sample, or the placeholder if it is invalid
+   */
   #sample(before: readonly PlainSample[], faults: Map<number, Fault>): PlainSample {
     const sampleIndex = before.length;
     if (++this.#samples > this.#options.samplesMax) {
       this.#reports.push({ hostId: "", timestampMs: 0, samples: [...before, emptySample] });
-      throw enough;
+      throw tooManySamples;
     }
     const path = `samples[${sampleIndex}]`;
     let name = "";
@@ -206,10 +209,10 @@ class PushReader {
   }
 
   /**
-   * Iterates over the fields of an object; the caller reads their values. Null means that a field is absent, except for `value`.
+   * Iterates over the fields of an object; the caller reads their values. A null field counts as absent, except for `value`.
    *
-   * @param complain - called if it is not an object
-   * @returns the name of each field, as the contract has it
+   * @param complain - called if the value is not an object
+   * @returns the Protobuf name of each field
    */
   *#members(fields: Fields, complain: Complain): Generator<string, void, void> {
     const json = this.#json;
@@ -254,14 +257,14 @@ class PushReader {
   }
 }
 
-/** An object while it is read. */
+/** Makes an object's fields mutable while it is being decoded. */
 type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 /** The fields of a message in JSON. */
 interface Fields {
-  /** For messages. */
+  /** The list of field names, for error messages. */
   readonly jsonNames: string;
-  /** The name in the contract, by each name that JSON may use. */
+  /** Maps each name that JSON may use to the field's Protobuf name. */
   readonly names: ReadonlyMap<string, string>;
 }
 

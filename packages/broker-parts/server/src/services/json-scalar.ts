@@ -1,9 +1,9 @@
 import type { DescEnum } from "@bufbuild/protobuf";
 import { type Instant, instantFromRfc3339, type JsonReader, shownText } from "@mon/proto/check";
 
-/** A type of JSON values that are a single word or text. */
+/** A parser for one type of scalar JSON value. */
 export interface Scalar<T> {
-  /** The expected form, for messages. */
+  /** A description of the expected form, for error messages. */
   readonly expected: string;
   /**
    * @param isQuoted - whether it was written in quotes
@@ -14,7 +14,7 @@ export interface Scalar<T> {
 }
 
 /**
- * Reads the next value, also if it has another type.
+ * Reads the next value. It is consumed even if it has the wrong type.
  *
  * @param complain - called with a message if the value has another type
  * @throws {MessageError} for malformed JSON
@@ -42,7 +42,7 @@ export function readScalar<T>(
   }
 }
 
-/** Text in quotes. */
+/** A JSON string. */
 export const text: Scalar<string> = {
   expected: "text in quotes",
   parse: (written, isQuoted) => (isQuoted ? written : undefined),

@@ -7,7 +7,10 @@ import type { HostLatest, LatestSample } from "@mon/store";
 /** Samples that are converted in one turn of the event loop, a few milliseconds. */
 const samplesPerTurn = 1_000;
 
-/** Makes an answer with latest values. There may be hundreds of thousands, so they are converted in several turns. */
+/**
+ * Builds the response of `QueryLatest`. It may have hundreds of thousands of values, so this yields to the event loop
+ * regularly.
+ */
 export async function latestAnswer(
   hosts: readonly HostLatest[],
   rest: Omit<MessageInitShape<typeof QueryLatestResponseSchema>, "hosts" | "$typeName">,

@@ -2,14 +2,14 @@ import { LRUCache } from "lru-cache";
 
 /** Hosts whose last heartbeat is kept; the oldest is dropped first. */
 const hostsMax = 100_000;
-/** How long what a heartbeat said of its sender holds: the sender may have moved to another broker since. */
+/** How long a heartbeat's facts about its sender stay valid. They expire because the sender may have moved to another broker. */
 const validMs = 120_000;
 
-/** What a heartbeat says of its sender. */
+/** What a sender reports about itself in a heartbeat. */
 export interface SenderFacts {
-  /** How far its clock is ahead of the broker's; undefined where it does not say. */
+  /** How far the sender's clock is ahead of the broker's; undefined if it did not send its time. */
   readonly clockOffsetMs: number | undefined;
-  /** Since its start. */
+  /** The number of reports that the sender has dropped since it started. */
   readonly reportsDropped: number;
 }
 
@@ -19,15 +19,16 @@ interface Heartbeat {
 }
 
 /**
- * When hosts last sent a heartbeat or registered, by this broker's clock. Only in memory: storing each would cost a sync for what is
- * worthless half a minute later, and after a restart connected agents send the next one within their interval.
+ * Tracks when hosts last sent a heartbeat or registered, by this broker's clock. This is kept only in memory: storing each
+ * heartbeat would cost a sync for data that is obsolete half a minute later, and after a restart connected agents send the next
+ * one within their interval.
  */
 export class Liveness {
   /** Limited by `maxSize`, because `max` would allocate the memory for all hosts at the start. */
   readonly #heartbeats = new LRUCache<string, Heartbeat>({ maxSize: hostsMax, sizeCalculation: () => 1 });
   readonly #onBeat: (hostId: string, nowMs: number) => void;
 
-  /** @param onBeat - called with each; must not throw */
+  /** @param onBeat - called for each heartbeat and registration; must not throw */
   constructor(onBeat: (hostId: string, nowMs: number) => void = () => {}) {
     this.#onBeat = onBeat;
   }
@@ -38,12 +39,12 @@ export class Liveness {
     this.#onBeat(hostId, nowMs);
   }
 
-  /** In milliseconds since the Unix epoch; 0 when none came. */
+  /** Returns the time of a host's last heartbeat in milliseconds since the Unix epoch, or 0 if there was none. */
   lastHeartbeatMs(hostId: string): number {
     return this.#heartbeats.peek(hostId)?.atMs ?? 0;
   }
 
-  /** What the last heartbeats said, of hosts that sent one of late. O(hosts). */
+  /** Yields the facts from the last heartbeat of each host that sent one recently. O(hosts). */
   *senders(nowMs: number): Generator<readonly [hostId: string, sender: SenderFacts]> {
     for (const [hostId, { atMs, sender }] of [...this.#heartbeats].reverse())
       if (sender !== undefined && nowMs - atMs < validMs) yield [hostId, sender];

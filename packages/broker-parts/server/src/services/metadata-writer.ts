@@ -3,18 +3,18 @@ import { Backoff } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import { type MetricStore, StoreError } from "@mon/store";
 
-/** What a host says about itself when it registers. */
+/** The metadata that a host sends when it registers. */
 type Metadata = Readonly<Record<string, string>>;
 
-/** What the writer works with. */
+/** Dependencies of {@link MetadataWriter}. */
 export interface MetadataWriterDeps {
   readonly store: Pick<MetricStore, "setMetadata">;
   readonly logger: Logger;
-  /** Hosts whose metadata may wait, 10,000 by default; beyond, more is refused. */
+  /** Maximum number of hosts with pending metadata; by default 10,000. Metadata of further hosts is refused. */
   readonly hostsMax?: number;
 }
 
-/** Writes under way at a time: they share the flushes of a store that commits in groups. */
+/** Maximum number of concurrent writes. In a store with group commit they share a flush. */
 const writesMax = 8;
 /** The delay before a failed write is tried again. It doubles up to the second value. */
 const retryMsMin = 250;
@@ -27,16 +27,16 @@ interface Waiting {
 }
 
 /**
- * Writes the metadata of hosts in the background. Waiting metadata of one host is merged, the newer value wins, and failed writes are
- * tried again. What waits when the broker crashes is lost, and hosts send it again when they connect.
+ * Writes the metadata of hosts in the background. Pending metadata of one host is merged, with the newer value winning, and
+ * failed writes are retried. Pending metadata is lost in a crash, but hosts send it again when they reconnect.
  */
 export class MetadataWriter {
   readonly #deps: MetadataWriterDeps;
   readonly #hostsMax: number;
   readonly #waiting = new Map<string, Waiting>();
   readonly #stopped = new AbortController();
-  /** Hosts with a write under way. There is one at a time, or an older one could overwrite a newer. */
-  readonly #underWay = new Set<string>();
+  /** Hosts with a write in flight. Each has at most one, so that an older write cannot overwrite a newer one. */
+  readonly #inFlight = new Set<string>();
   readonly #backoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
   #isPausing = false;
   #idle: (() => void)[] = [];
@@ -46,15 +46,16 @@ export class MetadataWriter {
     this.#hostsMax = deps.hostsMax ?? 10_000;
   }
 
-  /** Hosts whose metadata waits. */
+  /** The number of hosts whose metadata is queued or being written. */
   get pending(): number {
-    return this.#waiting.size + this.#underWay.size;
+    return this.#waiting.size + this.#inFlight.size;
   }
 
   /**
-   * Adds metadata to be written.
+   * Queues metadata to be written.
    *
-   * @returns a promise that resolves when it is stored, and never rejects; undefined when there is no room
+   * @returns a promise that resolves when it is stored, and never rejects; undefined if the queue is full or the writer has
+   *   stopped
    */
   take(hostId: string, metadata: Metadata): Promise<void> | undefined {
     const waiting = this.#waiting.get(hostId);
@@ -72,20 +73,20 @@ export class MetadataWriter {
   /** Accepts no more; resolves when everything is written, or the store is unavailable. */
   async stop(): Promise<void> {
     this.#stopped.abort();
-    if (this.#underWay.size > 0 || (this.#waiting.size > 0 && !this.#isPausing))
+    if (this.#inFlight.size > 0 || (this.#waiting.size > 0 && !this.#isPausing))
       await new Promise<void>((resolve) => this.#idle.push(resolve));
   }
 
   #pump(): void {
     for (const [hostId, waiting] of this.#waiting) {
-      if (this.#underWay.size >= writesMax || this.#isPausing) break;
-      if (this.#underWay.has(hostId)) continue;
+      if (this.#inFlight.size >= writesMax || this.#isPausing) break;
+      if (this.#inFlight.has(hostId)) continue;
       this.#waiting.delete(hostId);
-      this.#underWay.add(hostId);
+      this.#inFlight.add(hostId);
       void this.#write(hostId, waiting);
     }
     const hasStopped = this.#isPausing && this.#stopped.signal.aborted;
-    if (this.#underWay.size === 0 && (this.#waiting.size === 0 || hasStopped))
+    if (this.#inFlight.size === 0 && (this.#waiting.size === 0 || hasStopped))
       for (const resolve of this.#idle.splice(0)) resolve();
   }
 
@@ -98,11 +99,11 @@ export class MetadataWriter {
     } catch (error) {
       if (error instanceof StoreError && error.code === "STORE_UNAVAILABLE") this.#putBack(hostId, waiting);
       else {
-        logger.error({ err: error, hostId }, "could not store what a host says of itself");
+        logger.error({ err: error, hostId }, "could not store a host's metadata");
         waiting.written.resolve();
       }
     }
-    this.#underWay.delete(hostId);
+    this.#inFlight.delete(hostId);
     this.#pump();
   }
 

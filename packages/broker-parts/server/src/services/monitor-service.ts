@@ -38,13 +38,13 @@ import type { MetadataWriter } from "./metadata-writer.ts";
 import { answerReports } from "./report-answers.ts";
 import { mayQueue } from "./report-batch.ts";
 
-/** What the service works with. */
+/** Dependencies of {@link MonitorHandlers}. */
 export interface MonitorDeps {
   readonly identity: BrokerIdentity;
   readonly intake: Intake;
   /** The rules for batches of scraped samples. By default they are checked like any other batch. */
   readonly scrapeProtocol?: ProtocolIntake | undefined;
-  /** A judge for the times of reports from an address and, if the program sent it, a machine. */
+  /** Returns the {@link TimeJudge} for reports from a sender, given its address and, if it sent one, its machine's boot id. */
   readonly judgeOf?: ((address: string, bootId: string | undefined) => TimeJudge) | undefined;
   readonly budget: ByteBudget;
   readonly metadataWriter: MetadataWriter;
@@ -63,7 +63,7 @@ export interface MonitorDeps {
   /** Called when a host registers, before its first heartbeat counts. */
   readonly registered?: ((hostId: string, agentVersion: string) => void) | undefined;
   readonly messageBytesMax: number;
-  /** The current limit of samples a message. */
+  /** Returns the current limit of samples per message. */
   readonly samplesMax: () => number;
 }
 
@@ -73,10 +73,13 @@ type SentBatch = Pick<PushBatch, "reports" | "durability"> | JsonPush;
 /** How long a registration waits for the store, in milliseconds. */
 const registerMsMax = 200;
 
-/** Entries of a registration's metadata, and bytes of each. */
+/** Maximum number of entries in a registration's metadata, and maximum bytes per entry. */
 const metadataLimits = { entries: 32, bytes: 1_024 } as const;
 
-/** `mon.v1.MonitorService`. Batches come as the wire twins, whose reports are bytes. */
+/**
+ * The handlers of `mon.v1.MonitorService`. Batches arrive as wire twins: messages with the same encoding whose reports are left
+ * as bytes.
+ */
 export class MonitorHandlers {
   readonly #deps: MonitorDeps;
   readonly #buffers = new MessageBuffers();
@@ -85,7 +88,7 @@ export class MonitorHandlers {
     this.#deps = deps;
   }
 
-  /** Handlers of the calls whose messages need no twin. */
+  /** The handlers of the calls whose messages are fully decoded. */
   get typed(): Pick<ServiceImpl<typeof MonitorService>, "register" | "heartbeat"> {
     return {
       register: (request, context) => this.#register(request, context),
@@ -95,7 +98,8 @@ export class MonitorHandlers {
 
   /** Decodes a batch in JSON. @throws {MessageError} */
   async pushFromJson(bytes: Uint8Array, elementsMax: number, header: Headers): Promise<JsonPush> {
-    // Connect and gRPC clients send the JSON of Protobuf, which omits zeros. For others, such as scripts, a missing value is a fault.
+    // Connect and gRPC clients send Protobuf's JSON, which omits zeros. For others, such as scripts, a missing value is an
+    // error.
     const isGenerated =
       header.has("connect-protocol-version") ||
       header.get("content-type")?.startsWith("application/json") !== true;
@@ -163,7 +167,7 @@ export class MonitorHandlers {
   async #push(batch: SentBatch, context: HandlerContext) {
     const { reports } = batch;
     const { budget, telemetry, draining, brokerAddresses } = this.#deps;
-    // A broker of a cluster forwards what still arrives. A single one cannot.
+    // While draining, a cluster member forwards the reports that still arrive. A standalone broker cannot, so it refuses them.
     if (draining.aborted && (brokerAddresses?.().length ?? 1) <= 1) throw stopping();
     const arrivedAt = performance.now();
     const { budget: connectionBudget, caller } = context.values.get(connectionKey);
@@ -215,7 +219,7 @@ export class MonitorHandlers {
     const metadata = { ...request.metadata, ...own };
     const written = metadataWriter.take(request.hostId, metadata);
     if (written === undefined)
-      throw new ConnectError("too much metadata waits for the store: register again later", Code.Unavailable);
+      throw new ConnectError("the queue of host metadata is full: register again later", Code.Unavailable);
     // Waits a moment, so that a query right after the registration finds the metadata, but never long for a slow store.
     await Promise.race([written, delay(registerMsMax, undefined, { ref: false })]);
     this.#deps.registered?.(request.hostId, request.agentVersion);

@@ -1,4 +1,7 @@
 import { type HostsRequest, ruleHostPrefix } from "@mon/store";
 
-/** Asks a store for the ids under which brokers store the series of rules, and their own metrics. These are no hosts. There are up to 16 for each hour. */
+/**
+ * A store request for the ids under which brokers store rule results and their own metrics. These ids are not real hosts. There
+ * are up to 16 for each hour.
+ */
 export const ownIdsRequest: HostsRequest = { prefix: ruleHostPrefix, limit: 10_000 };

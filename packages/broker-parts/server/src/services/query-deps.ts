@@ -3,11 +3,11 @@ import type { QuerySource } from "@mon/query";
 import type { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
 import type { Liveness } from "./liveness.ts";
 
-/** What queries of all kinds are answered from. */
+/** Dependencies shared by all kinds of queries. */
 export interface QueryDeps {
   readonly source: QuerySource;
   readonly liveness: Liveness;
-  /** Includes heartbeats that other brokers received. */
+  /** The host watch, which also knows the heartbeats that other brokers received. */
   readonly watch: {
     activityOf(
       hostIds: readonly string[],

@@ -8,13 +8,13 @@ import { createQueryService } from "./query-service.ts";
 const hostId = "rehearsal";
 
 /**
- * Answers a query at start-up. V8 compiles each function at its first call, and a query calls hundreds: without this, the first query
- * would block the event loop for too long.
+ * Runs a warm-up query at start-up. V8 compiles each function at its first call, and a query calls hundreds, so the first real
+ * query would otherwise block the event loop for too long.
  *
  * It queries a small store in memory, as the real source may be on other machines.
  *
- * @param deps - those of the real service; its source is not used
- * @param ownStore - the store, if it is on this machine: it is queried too, for a host that it does not have
+ * @param deps - the dependencies of the real service; its source is not used
+ * @param ownStore - the store, if it is on this machine. It is warmed up too, by reading a host that it does not have
  */
 export async function rehearseQuery(
   deps: QueryDeps,

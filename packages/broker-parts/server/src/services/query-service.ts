@@ -21,7 +21,7 @@ import type { QueryDeps } from "./query-deps.ts";
 /** Bytes that are encoded at a time: about 2,000 values, which takes a millisecond. */
 const batchBytesMax = 32 * 1024;
 
-/** Concurrent calls that watch reports: each filters the reports of all hosts. */
+/** Maximum number of concurrent `Watch` calls. Each one filters the reports of all hosts. */
 const watchesMax = 256;
 
 const resourceHostsMax = 1_000;
@@ -188,7 +188,7 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
         return;
       }
       yield create(QueryRangeResponseSchema, { series: next.value.map(seriesValuesMessage) });
-      // JSON takes five times as long, so each slice gets a turn of its own.
+      // Encoding as JSON takes five times as long as Protobuf, so this yields to the event loop after each slice.
       await nextTurn();
     }
   } catch (error) {

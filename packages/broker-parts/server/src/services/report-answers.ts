@@ -5,7 +5,7 @@ import { outcomeMessage } from "@mon/rpc";
 import type { ReportBatch } from "./report-batch.ts";
 import { ReportStream, type ReportStreamDeps, type ReportTransport } from "./report-stream.ts";
 
-/** A {@link ReportStream} between iterables of messages, as Connect has them: yields the answer to each batch. */
+/** Adapts a {@link ReportStream} to Connect's async iterables, and yields the response to each batch. */
 export async function* answerReports(
   batches: AsyncIterable<ReportBatch>,
   deps: ReportStreamDeps,
@@ -20,7 +20,7 @@ class IterableTransport implements ReportTransport {
   readonly #signal: AbortSignal;
   readonly #answers: ReportResponse[] = [];
   #end: { readonly error: unknown } | undefined;
-  /** Wakes the side that waits: the reader for room, the answerer for an answer. */
+  /** These wake `read` when the stream can accept more, and `answers` when a response is ready. */
   #wakeReader: (() => void) | undefined;
   #wakeAnswerer: (() => void) | undefined;
 
@@ -35,7 +35,7 @@ class IterableTransport implements ReportTransport {
     deps.signal.addEventListener("abort", wakeBoth, { once: true });
   }
 
-  /** Never rejects: what ends the reading is thrown by {@link answers}. */
+  /** Feeds the batches to the stream. It never rejects: a read error is thrown by {@link answers} instead. */
   async read(batches: AsyncIterable<ReportBatch>): Promise<void> {
     try {
       for await (const batch of batches) {

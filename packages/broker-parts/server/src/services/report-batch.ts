@@ -5,7 +5,7 @@ import { checkBinary } from "@mon/proto/check";
 import { ReportBatchSchema } from "@mon/proto/wire";
 import { durabilityMessage, outcomeMessage, refusalOf } from "@mon/rpc";
 
-/** A numbered batch, its reports as bytes. */
+/** A batch with its sequence number. The reports are still encoded. */
 export interface ReportBatch {
   readonly sequence: number;
   readonly reports: readonly Uint8Array[];
@@ -13,7 +13,7 @@ export interface ReportBatch {
   readonly durability: number;
   /** Whether the samples were scraped from Prometheus exporters. */
   readonly scraped?: boolean;
-  /** The bytes that the reports are views of, when their memory may be used again once all of them are stored. */
+  /** The message that the reports are views of. It is set if its memory may be reused once all reports are stored. */
   readonly message?: Uint8Array;
 }
 
@@ -24,10 +24,10 @@ const durabilityTag = 0x18;
 const scrapedTag = 0x20;
 
 /**
- * Decodes a `ReportRequest` and leaves its reports as views of `bytes`. Unusual encodings go to protobuf-es.
+ * Decodes a `ReportRequest` and leaves its reports as views of `bytes`. Unusual encodings fall back to protobuf-es.
  *
- * @param elementsMax - reports above all; see {@link checkBinary}
- * @throws {ConnectError} INVALID_ARGUMENT when the bytes are no message, RESOURCE_EXHAUSTED for too many elements
+ * @param elementsMax - the maximum number of elements, which are mostly reports; see {@link checkBinary}
+ * @throws {ConnectError} INVALID_ARGUMENT if the bytes are not a valid message, RESOURCE_EXHAUSTED for too many elements
  */
 export function decodeReportBatch(bytes: Uint8Array, elementsMax: number): ReportBatch {
   const { buffer: memory, byteOffset: memoryStart } = bytes;
@@ -82,7 +82,7 @@ function decodeAny(bytes: Uint8Array, elementsMax: number): ReportBatch {
 
 const scratch = new Uint8Array(64);
 
-/** Encodes a `ReportResponse`; an outcome without rejections and refusals without making messages of it. */
+/** Encodes a `ReportResponse`. An outcome without rejections or refusals is written directly, without creating message objects. */
 export function encodeReportResponse(sequence: number, outcome: Outcome): Uint8Array {
   const { rejections, refusals } = outcome;
   if (rejections.length > 0 || refusals.length > 0) {
@@ -91,7 +91,7 @@ export function encodeReportResponse(sequence: number, outcome: Outcome): Uint8A
       create(ReportResponseSchema, { sequence, outcome: outcomeMessage(outcome) }),
     );
   }
-  // The outcome is written first, further back, because its length comes before it.
+  // The outcome's length precedes it, so the outcome is first written at offset 20 and then moved into place.
   const { reportsStored, samplesStored, durability, copies } = outcome;
   let end = putField(0x08, reportsStored, 20);
   end = putField(0x10, samplesStored, end);
@@ -104,7 +104,11 @@ export function encodeReportResponse(sequence: number, outcome: Outcome): Uint8A
   return scratch.slice(0, start + 2 + end - 20);
 }
 
-/** Writes a varint field; nothing for 0. @returns where it ends */
+/**
+ * Writes a varint field, unless the value is 0.
+ *
+ * @returns the end offset
+ */
 function putField(tag: number, value: number, at: number): number {
   if (value === 0) return at;
   scratch[at] = tag;

@@ -3,22 +3,22 @@ import { stopping } from "@mon/rpc";
 import { type Admission, refusedOutcome } from "./admission.ts";
 import { mayQueue, type ReportBatch } from "./report-batch.ts";
 
-/** Batches of a stream whose answers have not been sent yet; beyond it the stream is not read (R8). */
+/** Maximum number of a stream's batches without a sent response. At the limit the stream is not read (R8). */
 const unansweredMax = 256;
 
-/** What a report stream works with. */
+/** Dependencies of {@link ReportStream}. */
 export interface ReportStreamDeps {
   readonly intake: Pick<Intake, "submit">;
-  /** Takes batches of scraped samples. By default `intake` does. */
+  /** The intake for batches of scraped samples; by default `intake`. */
   readonly scrapeIntake?: Pick<Intake, "submit"> | undefined;
   readonly admission: Admission;
   /** Asked for the host of each report; absent when the caller may report for all. */
   readonly mayReportFor?: ((hostId: string) => boolean) | undefined;
   /** Called with each batch's time from arrival to outcome, in milliseconds. */
   readonly acked: (durationMs: number) => void;
-  /** Called with the size of each batch that found no room. */
+  /** Called with the number of reports in each batch that admission refused. */
   readonly refused: (reports: number) => void;
-  /** Aborted when the broker stops: what was read is still answered, nothing more is read. */
+  /** Aborted when the broker stops. Batches that were already read still get a response, and no more are read. */
   readonly draining: AbortSignal;
   /** Aborted when the call is over. */
   readonly signal: AbortSignal;
@@ -28,20 +28,24 @@ export interface ReportStreamDeps {
 export interface ReportTransport {
   /** Sends the outcome of a batch, and calls {@link ReportStream.sent} once it has. */
   answer(batch: ReportBatch, outcome: Outcome): void;
-  /** There is room in the byte budgets again: reading may go on, if {@link ReportStream.hasRoom}. */
+  /** Called when the byte budgets have capacity again. Reading may continue if {@link ReportStream.hasRoom} is true. */
   resume(): void;
-  /** Ends the call: all answers are sent. Called once at most. @param error - undefined when all went well */
+  /**
+   * Ends the call after all responses are sent. It is called at most once.
+   *
+   * @param error - undefined on success
+   */
   finish(error: unknown): void;
 }
 
 /**
- * One `Report` call, whichever protocol carries it: takes its batches while there is room, in the byte budgets and in the
- * window of unanswered batches, and answers each with its outcome, in the order in which outcomes come.
+ * The flow control of one `Report` call, independent of its transport. It accepts batches while the byte budgets and the window
+ * of unanswered batches allow, and responds to each with its outcome, in order of completion.
  */
 export class ReportStream {
   readonly #deps: ReportStreamDeps;
   readonly #transport: ReportTransport;
-  /** Batches taken whose answers have not been sent. */
+  /** The number of accepted batches whose responses have not been sent. */
   #unanswered = 0;
   #isAwaitingBytes = false;
   #hasEnded = false;
@@ -65,14 +69,14 @@ export class ReportStream {
     return !this.#isAwaitingBytes && this.#failure === undefined && this.#unanswered < unansweredMax;
   }
 
-  /** What ends the call once everything is answered; undefined while nothing has failed. */
+  /** The error that will end the call once all responses are sent; undefined while nothing has failed. */
   get failure(): unknown {
     return this.#failure;
   }
 
   /** Takes a batch; call it only while {@link hasRoom}. @throws {ConnectError} UNAVAILABLE when the broker stops */
   take(batch: ReportBatch): void {
-    // Read too late: it gets no outcome, so the call must not end as if it had.
+    // This batch arrived too late to get an outcome, so the call must end with an error.
     if (this.#deps.draining.aborted) throw stopping();
     const arrivedAt = performance.now();
     let bytes = 0;
@@ -82,13 +86,13 @@ export class ReportStream {
     else void this.#awaitBytes(batch, bytes, arrivedAt);
   }
 
-  /** The transport has sent so many answers. */
+  /** Records that the transport has sent this many responses. */
   sent(answers: number): void {
     this.#unanswered -= answers;
     this.#finishWhenAnswered();
   }
 
-  /** The caller sends no more batches. */
+  /** Records that the caller will send no more batches. */
   end(): void {
     this.#hasEnded = true;
     this.#finishWhenAnswered();
@@ -133,7 +137,7 @@ export class ReportStream {
     }
   }
 
-  /** Ends the call once everything taken is answered, when there is a reason to. */
+  /** Ends the call if all responses are sent, and the caller has finished, the stream has failed or the broker is stopping. */
   #finishWhenAnswered(): void {
     if (this.#isFinished || this.#unanswered > 0) return;
     const { draining, signal } = this.#deps;

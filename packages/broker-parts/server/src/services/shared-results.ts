@@ -2,7 +2,7 @@
 const reuse = { msMin: 1_000, factor: 20 } as const;
 /** After that, and up to this age, callers get the old result at once while a new one is computed. */
 const staleMsMax = 60_000;
-/** Results that took less are not worth being stale, in milliseconds. */
+/** A result that took less than this many milliseconds is never served stale. Callers wait for a new one. */
 const slowMs = 100;
 const keysMax = 4;
 

@@ -6,18 +6,18 @@ import type { LimitedHostFacts } from "../health/facts.ts";
 
 type Cause = Pick<LimitedHostFacts, "metric" | "label" | "values" | "largestMetric">;
 
-/** What {@link LimitCauses} works with. */
+/** Dependencies of {@link LimitCauses}. */
 export interface LimitCausesDeps {
   readonly log: Pick<LimitedSeriesLog, "recent">;
   readonly source: QuerySource;
   readonly monotonicNow: () => number;
 }
 
-/** The hosts that are explained. */
+/** Maximum number of hosts for which a cause is reported. */
 export const limitedHostsMax = 5;
-/** A host's index may be large, so it is looked at this often at most. */
+/** Minimum interval between reads of a host's index, which may be large. */
 const refreshMs = 30_000;
-/** After this long, the status does without the index. */
+/** How long the status waits for the index. After that the cause is derived from the rejected series alone. */
 const waitMsMax = 1_000;
 
 /** Finds the metric and the label that have taken a host to its series limit. */
@@ -63,7 +63,10 @@ export class LimitCauses {
   }
 }
 
-/** The label that grew is the one with the most rejected values that the metric did not have before; of equal ones, that with more values. */
+/**
+ * Finds the label that grew: the one with the most rejected values that the metric did not have before. On a tie, the label
+ * with more values in total wins.
+ */
 function causeOf({ metric, examples }: LimitedSeries, stored: readonly Series[]): Cause {
   const values = new Map<string, Set<string>>();
   const seriesOfMetric = new Map<string, number>();

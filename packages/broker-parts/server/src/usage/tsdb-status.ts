@@ -15,7 +15,7 @@ import { largestOf } from "./largest.ts";
 
 /** Which series to count. */
 export interface CountRequest {
-  /** None selects all series. */
+  /** An empty list selects all series. */
   readonly selectors: readonly (readonly Matcher[])[];
   readonly range: TimeRange | undefined;
   readonly nowMs: number;
@@ -68,7 +68,10 @@ export async function countSeries(
   return tally;
 }
 
-/** Rules repeat their series under new ids every hour. Those of the current hour stand for all. */
+/**
+ * Whether an id is a rule id of an earlier hour. Rules repeat their series under new ids every hour, so only the current hour
+ * is counted.
+ */
 function isPastHourOfRules(hostId: string, nowMs: number): boolean {
   const baseId = baseRuleHostId(hostId);
   return baseId !== undefined && hostId !== baseId && hostId < hourlyRuleHostId(baseId, nowMs - handOverMs);

@@ -17,7 +17,7 @@ export interface UsageStores {
 }
 
 const limits = { default: 10, max: 10_000, reasons: 20 } as const;
-/** Series that are added up before other work gets a turn. */
+/** The number of series added up before yielding to the event loop. */
 const seriesPerTurn = 5_000;
 
 /** Answers `UsageService.GetUsage`. */
@@ -70,7 +70,7 @@ export async function getUsage(
   }
 }
 
-/** Merges lists that are in order of host id, and yields what they have of each host. */
+/** Merges lists that are sorted by host id, and yields the entries of all lists for each host. */
 async function* byHost(lists: readonly AsyncIterable<HostUsage>[]): AsyncGenerator<HostUsage[]> {
   const cursors = lists.map((list) => ({
     iterator: list[Symbol.asyncIterator](),
@@ -89,7 +89,7 @@ async function* byHost(lists: readonly AsyncIterable<HostUsage>[]): AsyncGenerat
       yield used.map(({ head }) => head!);
     }
   } finally {
-    // A list may still be waiting for its store, and ends when that answers.
+    // This does not await the iterators, because one may still be waiting for its store. It ends when the store responds.
     for (const { iterator } of cursors) iterator.return?.().catch(() => {});
   }
 }

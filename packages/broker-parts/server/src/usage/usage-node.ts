@@ -8,16 +8,16 @@ import { LimitCauses, type LimitCausesDeps, limitedHostsMax } from "./limit-caus
 import type { UsageStores } from "./usage-call.ts";
 import { addUsagePeerService, type OwnUsage, type UsageCluster, UsagePeers } from "./usage-peers.ts";
 
-/** What {@link UsageNode} works with. */
+/** Dependencies of {@link UsageNode}. */
 export interface UsageNodeDeps extends Omit<LimitCausesDeps, "source"> {
   readonly queries: QueryDeps;
   /** This broker's own store. */
   readonly store: Pick<MetricStore, "series" | "read" | "usage">;
-  /** Undefined for a broker that is alone. */
+  /** Undefined for a standalone broker. */
   readonly cluster: UsageCluster | undefined;
 }
 
-/** Tells which series take the space of the whole cluster, and which have taken a host to its limit. */
+/** Reports which series use the cluster's storage, and which have pushed a host to its series limit. */
 export class UsageNode {
   readonly #queries: QueryDeps;
   readonly #own: OwnUsage;

@@ -21,15 +21,15 @@ export interface UsageCluster {
   peer(nodeId: string): { client(service: typeof UsagePeerService): Client<typeof UsagePeerService> };
 }
 
-/** What a broker answers other members with. */
+/** The local data with which a broker answers other members. */
 export interface OwnUsage {
   usage(selector: UsageSelector): AsyncIterable<HostUsage>;
   limitedHosts(): Promise<readonly LimitedHostFacts[]>;
 }
 
-/** A message has so many series, or so many characters in their labels. */
+/** Maximum number of series per message, and maximum total length of their labels. */
 const messageMax = { series: 2_000, length: 200_000 } as const;
-/** The status has to answer although a member does not. */
+/** The timeout is short because the status must be available even if a member does not respond. */
 const limitedTimeoutMs = 1_500;
 
 /** Asks the other members about their stores, and about the series that they have rejected. */
@@ -55,7 +55,7 @@ export class UsagePeers {
       : [];
   }
 
-  /** Never rejects. A member that is away, or of an older release, has none. */
+  /** Lists the limited hosts of the other members. Never rejects: unreachable members and older releases are skipped. */
   async limitedHosts(): Promise<LimitedHostFacts[]> {
     const { nodeId } = this.#cluster;
     const answers = await Promise.allSettled(

@@ -26,10 +26,10 @@ interface Row {
   bytes: number;
 }
 
-/** Rules continue their series under new ids every hour. */
+/** All rule series are grouped under this name, because rules move to new ids every hour. */
 const rulesHost = "(rules)";
 
-/** What is known of a label's value, as bits. */
+/** Bit flags for when a label value was seen. */
 const seen = { stored: 1, today: 2, yesterday: 4 } as const;
 
 /** Adds up the usage of series by metric, label and host. It holds one entry for each distinct label value. */
@@ -41,7 +41,7 @@ export class UsageReport {
   readonly #ofRules = new Map<string, Figures>();
 
   /**
-   * Adds what several stores have of one host.
+   * Adds the usage of one host, as reported by each store that has it.
    *
    * @param copiesMax - how many stores have each sample
    */
@@ -54,7 +54,7 @@ export class UsageReport {
     }
   }
 
-  /** Ends the report. */
+  /** Returns the rankings. Call it once, after all hosts are added. */
   finish(order: UsageOrder, limit: number): MessageInitShape<typeof GetUsageResponseSchema> {
     for (const figures of this.#ofRules.values()) this.#add(rulesHost, figures);
     const sizeOf = (row: Row): number =>
@@ -108,7 +108,10 @@ export class UsageReport {
   }
 }
 
-/** Brokers own a host's hours in turn. The rate is that of the broker which has seen most of the recent time. */
+/**
+ * Combines the stores' figures for each series of a host. Different brokers own a host's different hours, so the rate is taken
+ * from the broker that holds most of the recent time.
+ */
 function joined(copies: readonly HostUsage[], divisor: number): Iterable<Figures> {
   const all = copies
     .toSorted((a, b) => b.recentMs - a.recentMs)
