@@ -12,7 +12,7 @@ import type { View } from "./view.ts";
 
 const minuteMs = 60_000;
 
-/** What the rules of some files would have raised on a broker's data. */
+/** Replays the rules of some files over a broker's stored data, and returns the alerts that they would have fired. */
 export async function replayView(
   context: Context,
   files: readonly string[],

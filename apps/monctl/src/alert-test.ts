@@ -8,7 +8,7 @@ import { printable } from "./text.ts";
 import { formatDuration } from "./time.ts";
 import type { View } from "./view.ts";
 
-/** A test and what did not hold. */
+/** A rule test and its failed assertions. */
 interface TestResult {
   readonly file: string;
   readonly line: number;
@@ -54,7 +54,7 @@ function namePattern(patterns: readonly string[]): RegExp {
 async function filesOf(patterns: readonly string[], testFile: string): Promise<string[]> {
   const files: string[] = [];
   for (const pattern of patterns) {
-    // The directory is no part of the pattern: its name may contain characters such as `[`.
+    // The directory is passed as `cwd`, not in the pattern, because its name may contain glob characters such as `[`.
     const cwd = path.dirname(testFile);
     const found: string[] = [];
     for await (const match of glob(pattern, { cwd })) found.push(path.resolve(cwd, match));

@@ -1,12 +1,12 @@
 import type { Availability } from "@mon/proto";
 
-/** How available something was, for people. Never more than it was: 99.9996 % is not 100 %. */
+/** Formats availability percentages. They are rounded down, so that 99.9996 % is not shown as 100 %. */
 export function availabilityText({ hourPercent, dayPercent, monthPercent }: Availability): string {
   const percent = (value: number): string => `${Math.floor(value * 1_000) / 1_000} %`;
   return `${percent(hourPercent)} of the past hour, ${percent(dayPercent)} of the day, ${percent(monthPercent)} of 30 days`;
 }
 
-/** The same for programs; undefined when the broker did not say. */
+/** Returns the availability percentages for `--json`; undefined if the broker did not report them. */
 export function availabilityDocument(
   availability: Availability | undefined,
 ): Omit<Availability, "$typeName"> | undefined {

@@ -6,17 +6,18 @@ import { syncDirectory } from "@mon/base/node";
 import { BackupError } from "@mon/store/backup";
 import { MonctlError } from "./errors.ts";
 
-/** What a read of a backup takes from its file at a time. */
+/** The size of the chunks in which a backup file is read. */
 const pieceBytes = 131_072;
-/** A larger file is not a configuration file. */
+/** A file above this size is assumed not to be a configuration file. */
 const configurationBytesMax = 4_194_304;
 
 /**
- * Makes a file of pieces, all or nothing: they go into a file beside it, which is synced and then takes its name, and
- * is removed when anything goes wrong. Only its owner may read it.
+ * Writes a file atomically: the chunks go to a temporary file in the same directory, which is synced and then renamed. On any
+ * error the temporary file is removed. Only its owner may read the file.
  *
- * @param consume - called with the pieces as they are written; the file stands when it resolves
- * @throws {MonctlError} MONCTL_CONFLICT when it is a configuration file, MONCTL_FAILURE when it cannot be written, else what `pieces` and `consume` throw
+ * @param consume - receives the chunks as they are written; the file is renamed only after it resolves
+ * @throws {MonctlError} MONCTL_CONFLICT if `file` is a configuration file, MONCTL_FAILURE if it cannot be written. Errors of
+ *   `pieces` and `consume` are rethrown.
  */
 export async function writeWhole<T>(
   file: string,
@@ -24,7 +25,7 @@ export async function writeWhole<T>(
   consume: (written: AsyncIterable<Uint8Array>) => Promise<T>,
 ): Promise<T> {
   await assertNoConfiguration(file);
-  // Not by process: in a container each has the same number, and one that was killed leaves its file behind.
+  // The name is random, not the pid: in a container every run has the same pid, and a killed run leaves its file behind.
   const partial = `${file}.${randomUUID()}.partial`;
   const handle = await open(partial, "wx", 0o600).catch((cause: unknown) => {
     throw cannotWrite(file, cause);
@@ -40,7 +41,7 @@ export async function writeWhole<T>(
   }
 }
 
-/** Backups are binary or JSON. A small text with a line `key:` or `KEY=` is taken for settings, whatever its name. */
+/** Refuses to overwrite a configuration file: a small text file that is named like one, or has a line `key:` or `KEY=`. */
 async function assertNoConfiguration(file: string): Promise<void> {
   const found = await stat(file).catch(() => undefined);
   if (found?.isFile() !== true || found.size > configurationBytesMax) return;
@@ -70,7 +71,7 @@ async function writeAndSync<T>(
     const result = await consume(
       (async function* () {
         for await (const piece of pieces) {
-          // Goes on where the piece before ended.
+          // On a file handle, `writeFile` continues at the current position.
           await guarded(handle.writeFile(piece));
           yield piece;
         }
@@ -83,7 +84,7 @@ async function writeAndSync<T>(
   }
 }
 
-/** @throws {MonctlError} MONCTL_CONFLICT when something has that name already */
+/** @throws {MonctlError} MONCTL_CONFLICT if the path already exists */
 export async function assertAbsent(file: string): Promise<void> {
   const found = await stat(file).catch(() => undefined);
   if (found === undefined) return;
@@ -101,7 +102,7 @@ export async function sizeOf(file: string): Promise<number> {
   return found.size;
 }
 
-/** The bytes of a file, piece by piece. @throws {MonctlError} MONCTL_NOT_FOUND, MONCTL_FAILURE */
+/** Reads a file in chunks. @throws {MonctlError} MONCTL_NOT_FOUND, MONCTL_FAILURE */
 export async function* readPieces(file: string): AsyncGenerator<Uint8Array> {
   try {
     yield* createReadStream(file, { highWaterMark: pieceBytes });
@@ -110,7 +111,7 @@ export async function* readPieces(file: string): AsyncGenerator<Uint8Array> {
   }
 }
 
-/** Puts what is wrong with a backup into an error of this program; anything else passes as it is. */
+/** Converts a `BackupError` to a {@link MonctlError} that names the file. Any other error is returned unchanged. */
 export function backupError(error: unknown, file: string): unknown {
   if (!(error instanceof BackupError)) return error;
   return new MonctlError("MONCTL_FAILURE", `${file}: ${error.message}`, {

@@ -7,7 +7,7 @@ import { formatInstant } from "./time.ts";
 import { formatBytes } from "./units.ts";
 import type { View } from "./view.ts";
 
-/** Shows what a backup holds. */
+/** Builds the view that summarises the content of a backup. */
 export function backupView(file: string, summary: BackupSummary): View {
   const { bytes, partitions, partitionsDamaged, fragments, hosts, startMs, endMs, sha256, damage } = summary;
   const { documents, ...header } = summary.header;
@@ -55,7 +55,7 @@ export function backupView(file: string, summary: BackupSummary): View {
   });
 }
 
-/** Shows what a restore did, or would do. */
+/** Builds the view of the result of a restore, or of its dry run. */
 export function restoreView(file: string, dryRun: boolean, answer: RestoreResponse): View {
   const { fragmentsPastRetention, hostsPastRetention, partitionsDamaged } = answer;
   const oldest = Number(answer.keepFromMs);

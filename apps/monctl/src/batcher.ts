@@ -1,13 +1,13 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { type Report, ReportSchema } from "@mon/proto";
 
-/** A report and where it came from. */
+/** A report and its position in the input, such as `line 3`. */
 export interface PlacedReport {
   place: string;
   report: Report;
 }
 
-/** What a batch may hold at most; a single report beyond it still makes a batch, which the broker refuses by name. */
+/** The limits of a batch. A single report that exceeds them is sent alone, so that the broker's error identifies it. */
 export const batchLimits: { readonly reports: number; readonly samples: number; readonly bytes: number } =
   Object.freeze({
     reports: 500,
@@ -15,13 +15,13 @@ export const batchLimits: { readonly reports: number; readonly samples: number; 
     bytes: 3_500_000,
   });
 
-/** Cuts reports into batches within {@link batchLimits}, in order. Holds one batch. */
+/** Groups reports, in order, into batches within {@link batchLimits}. It buffers one batch at a time. */
 export class Batcher {
   #batch: PlacedReport[] = [];
   #samples = 0;
   #bytes = 0;
 
-  /** Takes a report in; hands back the batch that was full without it, if so. */
+  /** Adds a report. If it does not fit into the current batch, returns that batch and starts a new one with the report. */
   add(placed: PlacedReport): PlacedReport[] | undefined {
     const samples = placed.report.samples.length;
     // The tag and the length of a report in its batch take at most six bytes.
@@ -37,7 +37,7 @@ export class Batcher {
     return before;
   }
 
-  /** Returns what was collected, which may be nothing, and starts an empty batch. */
+  /** Returns the current batch, which may be empty, and starts a new one. */
   take(): PlacedReport[] {
     const batch = this.#batch;
     this.#batch = [];

@@ -1,25 +1,25 @@
 import { join, resolve } from "node:path";
 import type { NewFile } from "./pem-files.ts";
 
-/** What the configuration of a secured broker says. */
+/** The values from which the configuration file of a secured broker is generated. */
 export interface SecuredBroker {
   readonly nodeId: string;
-  /** Names and addresses by which it is reached; the first is the one that it advertises. */
+  /** The broker's DNS names and addresses. It advertises the first one. */
   readonly hosts: readonly string[];
-  /** Where its ports listen. */
+  /** The address on which its ports listen. */
   readonly listen: string;
   /** The directory of its files. */
   readonly directory: string;
   /** Peer ports of the cluster to join; empty for the first broker. */
   readonly join: readonly string[];
-  /** Whether it has the authority's key, and the token of the first admin. */
+  /** Whether the broker bootstraps the cluster. Only that broker has the CA key and the first admin token. */
   readonly isFirst: boolean;
 }
 
-/** Names by which a broker reaches itself, which its certificate has too. */
+/** The loopback names, which are added to every broker certificate. */
 export const ownHosts: readonly string[] = ["localhost", "127.0.0.1", "::1"];
 
-/** The configuration of a secured broker, in YAML. */
+/** Generates the `broker.yaml` of a secured broker. */
 export function brokerFile({
   nodeId,
   hosts,

@@ -20,11 +20,11 @@ const matchTypes: Readonly<Record<Matcher["type"], MatchType>> = {
   "!~": MatchType.NOT_REGEXP,
 };
 
-/** Reads series from a broker, for queries that monctl evaluates itself. It holds all series of a selector. */
+/** Reads series from a broker, for queries that monctl evaluates itself. It buffers all series of a selector in memory. */
 export class BrokerSource implements SeriesSource {
   readonly #broker: Broker;
   readonly #context: Context;
-  /** What the answers said of themselves, together. */
+  /** The combined summaries of all responses so far. */
   summary: QuerySummary = create(QuerySummarySchema);
 
   constructor(broker: Broker, context: Context) {

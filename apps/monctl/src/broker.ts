@@ -37,27 +37,27 @@ export interface Broker {
   readonly imports: Client<typeof ImportService>;
   readonly scaling: Client<typeof ScalingService>;
   readonly alerts: Client<typeof AlertService>;
-  /** Options for a call with one answer: its deadline, and the end of the program. */
+  /** The options for a unary call: its timeout, and the signal that aborts it when the program stops. */
   readonly call: CallOptions;
-  /** Closes the connection and whatever is open on it. */
+  /** Closes the connection and all its streams. */
   close(): void;
 }
 
-/** What {@link openBroker} works with. */
+/** The dependencies of {@link openBroker}. */
 interface BrokerDeps {
   /** Aborts when the program has to stop. */
   stop: AbortSignal;
-  /** Takes a line of the trace of requests. */
+  /** Writes one line of `--trace` output. */
   trace: (line: string) => void;
-  /** Milliseconds of a clock. */
+  /** Returns the current time in milliseconds. */
   now: () => number;
 }
 
 /**
  * Connects to a broker with gRPC over HTTP/2.
  *
- * @throws {MonctlError} MONCTL_UNREACHABLE when no connection stands within the timeout, MONCTL_USAGE when a file that is
- *   named cannot be read
+ * @throws {MonctlError} MONCTL_UNREACHABLE if it cannot connect within the timeout, MONCTL_USAGE if a certificate, key or token
+ *   file cannot be read
  */
 export async function openBroker(settings: Settings, deps: BrokerDeps): Promise<Broker> {
   return await connectBroker(
@@ -68,7 +68,7 @@ export async function openBroker(settings: Settings, deps: BrokerDeps): Promise<
 }
 
 /**
- * As {@link openBroker}, with what it would read from files.
+ * Like {@link openBroker}, but takes the credentials as arguments instead of reading them from files.
  *
  * @throws {MonctlError} MONCTL_UNREACHABLE
  */
@@ -106,7 +106,7 @@ export async function connectBroker(
   };
 }
 
-/** Has each call show a token. */
+/** Returns an interceptor that adds a bearer token to each call. */
 function bearing(token: string): Interceptor {
   return (next) => (request) => {
     request.header.set("authorization", `Bearer ${token}`);
@@ -129,14 +129,14 @@ async function readToken({ token, tokenFile }: Settings): Promise<string | undef
   throw new MonctlError("MONCTL_USAGE", `${from} has no valid token`);
 }
 
-/** More pages than this are a broker that goes in circles. */
+/** A listing with more pages than this is assumed to be an endless loop. */
 const pagesMax = 10_000;
 
 /**
- * Goes through all pages of a listing.
+ * Iterates over all pages of a listing.
  *
- * @param fetch - fetches the page at a token, the first at ""
- * @throws {MonctlError} MONCTL_FAILURE when the broker hands out the same token again or more than 10,000 pages
+ * @param fetch - fetches the page for a page token; the token of the first page is ""
+ * @throws {MonctlError} MONCTL_FAILURE if the broker repeats a page token or returns more than 10,000 pages
  */
 export async function* eachPage<Page extends { nextPageToken: string }>(
   fetch: (pageToken: string) => Promise<Page>,
@@ -153,8 +153,8 @@ export async function* eachPage<Page extends { nextPageToken: string }>(
 }
 
 /**
- * Reads a streamed answer and fails when the broker is silent for too long. Time that the caller takes between two
- * messages does not count, so a pager may stand still.
+ * Reads a server stream, and fails if the broker sends no message for `timeoutMs`. Time that the caller spends between two
+ * messages does not count, so output to a paused pager such as `less` does not time out.
  *
  * @throws {MonctlError} MONCTL_TIMEOUT
  */
@@ -186,7 +186,7 @@ export async function* eachMessageWithin<Message>(
 }
 
 /**
- * Sends a stream of messages and fails when the broker takes none, or does not answer after the last, for too long.
+ * Sends a client stream. It fails if the broker takes longer than `timeoutMs` to accept a message, or to respond after the last.
  *
  * @throws {MonctlError} MONCTL_TIMEOUT
  */
@@ -223,13 +223,13 @@ export async function sendWithin<Message, Answer>(
   }
 }
 
-/** The most suggestions that an unknown host gets. */
+/** Maximum number of similar hosts that are suggested for an unknown one. */
 const suggestionsMax = 3;
 
 /**
- * Checks that a broker knows the named hosts; meant for answers that came back without them.
+ * Checks that the broker knows the given hosts. Callers use it to explain an empty result.
  *
- * @throws {MonctlError} MONCTL_NOT_FOUND for the first that it does not
+ * @throws {MonctlError} MONCTL_NOT_FOUND for the first unknown host
  */
 export async function assertKnownHosts(broker: Broker, hosts: Iterable<string>): Promise<void> {
   for (const prefix of hosts) {

@@ -9,15 +9,15 @@ import { formatDuration, formatInstant } from "./time.ts";
 import { formatValue, unitFromName } from "./units.ts";
 import type { View } from "./view.ts";
 
-/** The words of `changes --by`. */
+/** The values of `changes --by`. */
 export const changeGroupings = ["host", "metric"] as const;
 
 export type ChangeGrouping = (typeof changeGroupings)[number];
 
-/** The most characters of a sparkline. */
+/** Maximum width of a sparkline, in characters. */
 const trendWidthMax = 20;
 
-/** Builds what `changes` shows. The document has both rankings; the other forms have the one that was chosen. */
+/** Builds the view of `changes`. The JSON document has both rankings; the other formats have only the one that `by` selects. */
 export function changesView(response: FindChangesResponse, by: ChangeGrouping): View {
   const groups = response[`${by}s`];
   const groupDocument = (group: ChangeGroup) => {
@@ -123,14 +123,14 @@ function columnsOf(by: ChangeGrouping): Column[] {
   ];
 }
 
-/** A row for each series. Only the first row of a group names it. */
+/** Returns a row for each series. Only the first row of a group has the group's name and score. */
 function tableRows(
   response: FindChangesResponse,
   groups: readonly ChangeGroup[],
   by: ChangeGrouping,
 ): string[][] {
   const startMs = Number(response.startMs);
-  // One width for all rows keeps the bars in line, and the fewest points decide it, so that only real gaps are blank.
+  // All sparklines have the same width, so that their bars line up. The shortest series sets it, so that only real gaps are blank.
   const width = Math.min(
     trendWidthMax,
     ...groups.flatMap((group) => seriesOf(response, group).map(({ points }) => points.length - 2)),
@@ -157,7 +157,7 @@ function tableRows(
   );
 }
 
-/** Names a series without what its group has already named. */
+/** Formats a series without the host or metric name that its group already shows. */
 function nameOf({ host, metric, labels }: ChangedSeries, by: ChangeGrouping): string {
   if (by === "host") return formatSeries(metric, labels);
   return labels.length === 0 ? printable(host) : `${printable(host)} ${formatSeries("", labels)}`;
@@ -174,7 +174,7 @@ function trendOf(response: FindChangesResponse, series: ChangedSeries, width: nu
     width - 1,
     Math.max(1, Math.round((width * (startMs - fromMs)) / (endMs - fromMs))),
   );
-  // Each point is placed by its share of its own period, so that the bar is exactly at the window's start.
+  // Points are scaled within their own period, baseline or window, so that the bar is exactly at the window's start.
   const timesMs = pointTimesMs(series);
   const baselinePoints = timesMs.filter((timeMs) => timeMs < startMs).length;
   const places = timesMs.map((_, index) =>
@@ -187,7 +187,7 @@ function trendOf(response: FindChangesResponse, series: ChangedSeries, width: nu
   return `${line.slice(0, baselineWidth)}│${line.slice(baselineWidth)}`;
 }
 
-/** The onset is only as exact as the points, so whole minutes are enough beyond the first. */
+/** Formats the onset of a change. It is only as precise as the points, so from one minute on it is rounded to minutes. */
 function formatOnset(onsetMs: number): string {
   const unitMs = Math.abs(onsetMs) < 60_000 ? 1_000 : 60_000;
   const sizeMs = Math.round(Math.abs(onsetMs) / unitMs) * unitMs;

@@ -1,6 +1,6 @@
 import type { Command, Option } from "commander";
 
-/** The shells that completions exist for. */
+/** The supported shells. */
 export const shells: readonly string[] = ["bash", "zsh", "fish"];
 
 interface Flag {
@@ -14,11 +14,11 @@ interface Node {
   name: string;
   summary: string;
   flags: readonly Flag[];
-  /** Names of the commands below it. */
+  /** The names of its subcommands. */
   subcommands: readonly string[];
 }
 
-/** Writes a script that completes commands, options and their fixed values, made from the tree of commands itself. */
+/** Generates, from the command tree, a shell script that completes commands, options and their fixed values. */
 export function completionScript(program: Command, shell: string): string {
   const shared = flagsOf(program.options);
   const nodes = program.commands.map((command) => ({
@@ -97,7 +97,7 @@ function fishFlag({ long, description, takesValue, choices }: Flag): string {
   return `-l ${long.slice(2)}${value} -d ${shellQuote(description)}`;
 }
 
-/** One case for each command, and one for none yet. */
+/** Generates a `case` branch for each command, and one for a line without a command. */
 function wordCases(
   nodes: readonly Node[],
   shared: readonly Flag[],
@@ -110,7 +110,7 @@ function wordCases(
   return [none, ...some].join("\n");
 }
 
-/** One case for each option with fixed values. */
+/** Generates a `case` branch for each option that has fixed values. */
 function choiceCases(
   nodes: readonly Node[],
   shared: readonly Flag[],

@@ -19,7 +19,7 @@ interface Change {
   readonly isUnset?: boolean;
 }
 
-/** Keys with their values. */
+/** Builds the view of `config get`: keys with their values and sources. */
 export function keysView({ version, brokerId, confirmByMs, keys }: GetConfigResponse, nowMs: number): View {
   const rows = keys.map(({ key, value, source, isClusterKey, needsRestart }) => ({
     key,
@@ -40,7 +40,7 @@ export function keysView({ version, brokerId, confirmByMs, keys }: GetConfigResp
   };
 }
 
-/** What became of a change. */
+/** Builds the view of the result of a configuration change. */
 export function outcomeView(outcome: ConfigOutcome, nowMs: number): View {
   const { version, brokers, rollback, confirmByMs, pendingRetentions } = outcome;
   const { version: number, changes } = version!;
@@ -74,7 +74,7 @@ export function outcomeView(outcome: ConfigOutcome, nowMs: number): View {
   };
 }
 
-/** The versions. */
+/** Builds the view of `config history`. */
 export function historyView(versions: readonly ConfigVersion[], nowMs: number): View {
   const rows = versions.map(versionDocument);
   return {
@@ -97,7 +97,7 @@ export function historyView(versions: readonly ConfigVersion[], nowMs: number): 
   };
 }
 
-/** One version in full. */
+/** Builds the view of `config show`: one version in full. */
 export function versionView(version: ConfigVersion): View {
   const document = versionDocument(version);
   const settings = Object.entries(version.settings).map(([key, value]) => `  ${key}: ${value}`);
@@ -120,7 +120,7 @@ export function versionView(version: ConfigVersion): View {
   };
 }
 
-/** The difference between two versions. */
+/** Builds the view of `config diff`: the difference between two versions. */
 export function changesView(from: number, to: number, changes: readonly Change[]): View {
   const rows = changes.map(changeDocument);
   return {
@@ -135,7 +135,7 @@ export function changesView(from: number, to: number, changes: readonly Change[]
   };
 }
 
-/** Where the brokers' own values differ. */
+/** Builds the view of `config diff --nodes`: the keys whose local values differ between brokers, or from the cluster's. */
 export function disagreementsView({ brokers, disagreements }: GetConfigStatusResponse): View {
   const rows = disagreements.flatMap(({ key, clusterValue = null, brokers: values }) =>
     values.map(({ brokerId, value, source }) => ({ key, brokerId, value, source, clusterValue })),
@@ -158,7 +158,7 @@ export function disagreementsView({ brokers, disagreements }: GetConfigStatusRes
   };
 }
 
-/** The version of each broker. */
+/** Builds the view of `config status`: the version that each broker has applied. */
 export function statusView(
   { version, confirmByMs, brokers, disagreements }: GetConfigStatusResponse,
   nowMs: number,
@@ -192,7 +192,7 @@ export function statusView(
   };
 }
 
-/** Names the brokers that do not answer. */
+/** Returns a note that names the brokers that did not respond, if there are any. */
 export function absentNotes(brokers: readonly BrokerConfigStatus[]): string[] {
   const absent = brokers
     .filter(({ hasResponded }) => !hasResponded)
@@ -202,7 +202,7 @@ export function absentNotes(brokers: readonly BrokerConfigStatus[]): string[] {
     : [`no answer from ${absent.join(", ")}: brokers catch up when they are back`];
 }
 
-/** A table of texts that came from a broker. */
+/** Builds a table of strings that came from a broker, with control characters escaped. */
 export function tableOf(titles: readonly string[], rows: readonly (readonly string[])[]): View["table"] {
   return ({ headers, style }) =>
     formatTable(

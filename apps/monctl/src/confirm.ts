@@ -1,10 +1,9 @@
 import type { Context } from "./context.ts";
 
 /**
- * Asks a question on a terminal. Without a terminal, as in a script, it is the warning alone, and the command goes on as the
- * script has told it.
+ * Prints a warning and asks for confirmation. Without a terminal, as in a script, it only prints the warning and returns true.
  *
- * @returns false when the answer is not yes
+ * @returns false if the user does not answer yes
  */
 export async function confirmed(context: Context, warning: string, question: string): Promise<boolean> {
   const { output, isInteractive, stdin } = context;

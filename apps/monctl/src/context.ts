@@ -6,7 +6,7 @@ import type { Format, Settings } from "./settings.ts";
 import { parseDuration } from "./time.ts";
 import { renderView, type View } from "./view.ts";
 
-/** What a command works with. */
+/** The settings, input, output and connections that every command receives. */
 export interface Context {
   readonly settings: Settings;
   readonly output: Output;
@@ -16,28 +16,27 @@ export interface Context {
   readonly terminal: boolean;
   /** Whether questions can be asked: standard input and standard error are terminals. */
   readonly isInteractive: boolean;
-  /** Milliseconds since the epoch. */
+  /** Returns the current time in milliseconds since the Unix epoch. */
   now(): number;
-  /** Aborts at Ctrl-C and at SIGTERM. */
+  /** Aborts on Ctrl-C and on SIGTERM. */
   readonly stop: AbortSignal;
-  /** What is piped in. */
   readonly stdin: AsyncIterable<Uint8Array>;
-  /** The connection, opened at the first call and closed by the program. */
+  /** Returns the shared connection to the broker. The first call opens it, and it is closed when the command ends. */
   broker(): Promise<Broker>;
-  /** A connection to another broker of the cluster, by `host:port` of its gRPC port. Close it after use. */
+  /** Opens a connection to another broker of the cluster, given the `host:port` of its gRPC port. The caller must close it. */
   brokerAt(address: string): Promise<Broker>;
 }
 
-/** A command's own work, after options are resolved. Resolves with the exit code. */
+/** Runs a command after its options have been resolved, and returns the exit code. */
 export type Action = (context: Context) => Promise<number>;
 
-/** Called by the command that was chosen. */
+/** The command that matches the command line calls this to register its output formats and its action. */
 export type Choose = (formats: readonly Format[], action: Action) => void;
 
-/** The formats of every command but those that add CSV. */
+/** The output formats that most commands support. Some add CSV. */
 export const commonFormats: readonly Format[] = ["table", "json", "jsonl"];
 
-/** Shows an answer once. */
+/** Fetches a view, and prints it and its notes. */
 export async function showOnce(context: Context, fetch: () => Promise<View>): Promise<number> {
   const view = await fetch();
   await context.output.write(renderView(view, context.settings, createStyle(context.settings.color)));
@@ -46,11 +45,11 @@ export async function showOnce(context: Context, fetch: () => Promise<View>): Pr
 }
 
 /**
- * Shows an answer again and again until the program is stopped: repainted on a terminal, otherwise one JSON line each
- * time unless a format was asked for. A failure after the first answer is shown in its place, and the next try follows.
+ * Fetches and prints a view repeatedly until the program is stopped. On a terminal it redraws the screen; otherwise it prints one
+ * JSON line each time, unless a format was chosen. After the first success, errors are printed and polling continues.
  *
  * @param watch - the value of `--watch`
- * @throws whatever the first fetch throws
+ * @throws the error of the first fetch
  */
 export async function showRepeatedly(
   context: Context,

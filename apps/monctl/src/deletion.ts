@@ -24,19 +24,19 @@ export interface DeleteTarget {
   readonly endMs?: bigint;
 }
 
-/** What matched, and what became of it. */
+/** The result of a delete or its dry run. */
 export interface DeleteOutcome {
   readonly preview: DeletePreview;
   readonly dryRun: boolean;
-  /** Undefined when no delete was carried out. */
+  /** The brokers that have yet to apply the delete; undefined if no delete was carried out. */
   readonly pendingBrokerIds: readonly string[] | undefined;
 }
 
 /**
- * Shows what matches, asks, and deletes it.
+ * Previews the samples that match, asks for confirmation, and deletes them.
  *
- * @param before - runs once the delete is confirmed
- * @throws {MonctlError} MONCTL_CONFLICT when the answer is not yes; MONCTL_USAGE without a terminal and without `--yes`
+ * @param before - runs after the confirmation and before the delete
+ * @throws {MonctlError} MONCTL_CONFLICT if the user declines; MONCTL_USAGE without a terminal and without `--yes`
  */
 export async function deleteSamples(
   context: Context,

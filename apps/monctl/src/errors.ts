@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 
-/** What went wrong, for programs; each code has one exit code, see {@link exitCodes}. */
+/** The machine-readable error codes. {@link exitCodes} maps each to an exit code. */
 type MonctlErrorCode =
   | "MONCTL_FAILURE"
   | "MONCTL_USAGE"
@@ -11,7 +11,7 @@ type MonctlErrorCode =
   | "MONCTL_TIMEOUT"
   | "MONCTL_NOT_LEADER";
 
-/** The exit code of the process for each error; 0 is success. They never change meaning. */
+/** The exit code for each error; 0 is success. Scripts rely on these, so their meaning must never change. */
 const exitCodes: Readonly<Record<MonctlErrorCode, number>> = Object.freeze({
   MONCTL_FAILURE: 1,
   MONCTL_USAGE: 2,
@@ -30,14 +30,14 @@ interface MonctlErrorOptions {
   facts?: Readonly<Record<string, string | number>>;
 }
 
-/** What a command fails with. `message` says what happened, `hint` what to do about it. */
+/** The error of a command. `message` says what happened, and `hint` what to do about it. */
 export class MonctlError extends Error {
   override readonly name: string = "MonctlError";
   readonly code: MonctlErrorCode;
   readonly hint: string | undefined;
   /** Lines that follow the message, such as one for each problem. */
   readonly details: readonly string[];
-  /** Further facts for programs, by name. */
+  /** Additional fields for the JSON form of the error. */
   readonly facts: Readonly<Record<string, string | number>>;
 
   constructor(code: MonctlErrorCode, message: string, options: MonctlErrorOptions = {}) {
@@ -48,7 +48,6 @@ export class MonctlError extends Error {
     this.facts = options.facts ?? {};
   }
 
-  /** The process exits with this. */
   get exitCode(): number {
     return exitCodes[this.code];
   }
@@ -59,7 +58,7 @@ export class MonctlError extends Error {
     return { error: { code: this.code, message, hint: this.hint ?? null, ...this.facts } };
   }
 
-  /** Normalises whatever was thrown; a {@link MonctlError} is handed back as it is. */
+  /** Converts any thrown value to a {@link MonctlError}. One that already is such an error is returned unchanged. */
   static from(reason: unknown): MonctlError {
     if (reason instanceof MonctlError) return reason;
     if (reason instanceof ConnectError) {
@@ -70,7 +69,7 @@ export class MonctlError extends Error {
   }
 }
 
-/** The error for the problems of files. Each problem is printed on its own line. */
+/** Creates a usage error that lists the problems of input files, one on each line. */
 export function problemsError(lines: readonly string[], cause?: unknown): MonctlError {
   return lines.length === 1
     ? new MonctlError("MONCTL_USAGE", lines[0]!, { cause })
@@ -90,7 +89,7 @@ const codes: ReadonlyMap<Code, { code: MonctlErrorCode; hint?: string }> = new M
     Code.Unavailable,
     { code: "MONCTL_UNREACHABLE", hint: "the broker, or its store, may be starting or stopping; try again" },
   ],
-  // A call that this program cancels itself is not reported; what is left is a connection that went away.
+  // Calls that monctl cancels itself are never reported, so this code means that the connection was lost.
   [Code.Canceled, { code: "MONCTL_UNREACHABLE", hint: "try again" }],
   [Code.Aborted, { code: "MONCTL_CONFLICT" }],
   [Code.AlreadyExists, { code: "MONCTL_CONFLICT" }],
@@ -105,7 +104,7 @@ const codes: ReadonlyMap<Code, { code: MonctlErrorCode; hint?: string }> = new M
   ],
 ]);
 
-/** How a broker's message begins when it runs but the cluster does not answer. */
+/** The prefix of a broker's error when the broker is running but its cluster has no leader or quorum. */
 const raftCode = /^RAFT_[A-Z_]+: /;
 
 function fromConnectError(error: ConnectError): MonctlError {

@@ -21,7 +21,7 @@ export interface Evaluation {
   readonly warnings: readonly string[];
 }
 
-/** Has the broker evaluate a query that gives a scalar or an instant vector. For a broker that is too old, evaluates it here. */
+/** Evaluates a query that returns a scalar or an instant vector. It runs in the broker, or locally if the broker is too old. */
 export async function evaluate(context: Context, query: string, times: Times): Promise<Evaluation> {
   const broker = await context.broker();
   try {
@@ -32,7 +32,10 @@ export async function evaluate(context: Context, query: string, times: Times): P
   }
 }
 
-/** A secured broker allows no role to make a call that it does not know. If the role is really wrong, reading samples fails too. */
+/**
+ * Whether the broker may lack the method. A secured broker returns PermissionDenied for an unknown method. If the role is really
+ * wrong, the fallback fails with the same code when it reads samples.
+ */
 function isUnknownCall({ code }: ConnectError): boolean {
   return code === Code.Unimplemented || code === Code.PermissionDenied;
 }

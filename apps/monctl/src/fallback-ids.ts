@@ -2,16 +2,16 @@ import { MatchType } from "@mon/proto";
 import { noInstance } from "@mon/store";
 import { type Broker, eachPage } from "./broker.ts";
 
-/** The most hosts that a request may name. */
+/** Maximum number of hosts in one request. */
 const hostsPerRequest = 10_000;
-/** Matches the series that have no label which names a host. */
+/** Matches series that have no label that identifies a host. */
 const unnamed = [
   { label: "instance", value: noInstance },
   ...["host_name", "host_id", "host"].map((label) => ({ label, value: "" })),
 ];
 const named = [{ label: "instance", type: MatchType.NOT_EQUAL, value: noInstance }];
 
-/** Finds the ids that are no hosts: series that name no host are stored under their job's name, or under their sender's. */
+/** Returns the fallback ids among `ids`: names of jobs or senders, under which series without a host are stored. */
 export async function fallbackIdsOf(broker: Broker, ids: readonly string[]): Promise<Set<string>> {
   const found = new Set<string>();
   for (let start = 0; start < ids.length; start += hostsPerRequest) {

@@ -10,9 +10,10 @@ const sendingMs = 600_000;
 const namedHostsMax = 5;
 
 /**
- * Names the hosts that the first token of an open broker cuts off, and asks on a terminal. It does nothing for any other token.
+ * Asks for confirmation before the first token is created, and names the hosts that the broker will refuse from then on. It does
+ * nothing if the broker already requires authentication.
  *
- * @throws {MonctlError} MONCTL_CONFLICT when the answer is no
+ * @throws {MonctlError} MONCTL_CONFLICT if the user declines
  */
 export async function confirmFirstToken(context: Context, broker: Broker): Promise<void> {
   if (!(await isOpen(broker))) return;

@@ -1,15 +1,15 @@
 import { Option } from "commander";
 
-/** The section of examples that ends a command's help. */
+/** Formats the examples at the end of a command's help. */
 export function examples(...lines: string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ ${line}`).join("\n")}\n`;
 }
 
-/** How an instant may be written. */
+/** The help text that lists the accepted time formats. */
 export const instantHelp =
   'now-1h, 03:00, yesterday, 2026-11-23 or "2026-11-23 17:26" (local time), RFC 3339';
 
-/** `--watch[=interval]`. The program turns a bare `--watch` into the default interval, so no argument is swallowed. */
+/** Creates `--watch[=interval]`. A bare `--watch` is expanded before parsing, so that it does not consume the next argument. */
 export function watchOption(): Option {
   return new Option(
     "--watch [interval]",
@@ -20,7 +20,7 @@ export function watchOption(): Option {
 /** The interval of a bare `--watch`. */
 export const watchDefault = "2s";
 
-/** Gathers an option that may be given several times. */
+/** Collects the values of a repeatable option. */
 export function gather(value: string, before: readonly string[] | undefined): string[] {
   return [...(before ?? []), value];
 }

@@ -14,7 +14,7 @@ export function isResourceName(name: string): name is ResourceName {
   return resourceNames.some((known) => known === name);
 }
 
-/** The current use of the hosts' resources, by host id, and what may be missing from it. */
+/** Fetches the current resource usage of hosts, by host id, and the reasons why the result may be incomplete. */
 export async function fetchResources(
   broker: Broker,
   ids: readonly string[],
@@ -38,7 +38,7 @@ export async function fetchResources(
   return { byHost, missing: [...missing] };
 }
 
-/** The cells of a table's row, in the order of {@link resourceNames}. */
+/** Formats a host's resource usage as table cells, in the order of {@link resourceNames}. */
 export function resourceCells(host: HostResources | undefined): string[] {
   return resourceNames.map((name) => {
     const value = host?.[name];

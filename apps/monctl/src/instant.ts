@@ -2,7 +2,7 @@ import { parseDuration } from "@mon/base";
 import { instantFromRfc3339 } from "@mon/proto/check";
 import { MonctlError } from "./errors.ts";
 
-/** Gets a note on how an ambiguous instant was read. */
+/** Receives a note on how an ambiguous time was interpreted. */
 export type Note = (message: string) => void;
 
 /** The ends of an interval, as they were typed. */
@@ -14,7 +14,7 @@ export interface IntervalFlags {
 const dayMs = 86_400_000;
 const minuteMs = 60_000;
 
-/** What an integer since the epoch counts, by its number of digits: present instants have 10, 13, 16 or 19. */
+/** The unit of a Unix timestamp in nanoseconds, by its number of digits. Present-day timestamps have 10, 13, 16 or 19. */
 const epochUnitNs: ReadonlyMap<number, bigint> = new Map([
   [10, 1_000_000_000n],
   [13, 1_000_000n],
@@ -22,34 +22,34 @@ const epochUnitNs: ReadonlyMap<number, bigint> = new Map([
   [19, 1n],
 ]);
 
-/** A date and an hour without anything between them: 2026122403 is some second of 2034, too. */
+/** Matches YYYYMMDDHH. A string such as 2026122403 is ambiguous, because it is also a Unix timestamp in 2034. */
 const compactHour = /^20\d{2}(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])(?:[01]\d|2[0-3])$/;
 
-/** A day, a time of it, and how far that is from UTC. */
+/** Matches a day with an optional time and UTC offset. */
 const dated =
   /^(?:(?<word>today|yesterday)|(?<date>\d{4}-\d{2}-\d{2}))(?:[T ](?<hour>\d{1,2})(?<rest>:\d{2}(?::\d{2}(?:\.\d+)?)?)(?: ?(?<zone>Z|UTC|[+-]\d{2}(?::?\d{2})?))?)?$/i;
 
 const timeOfDay = /^(?<hour>\d{1,2}):(?<minute>\d{2})(?::(?<second>\d{2}))?$/;
 
-/** Which day a time of day is on: it is the latest such time up to a timestamp, or the first one after it. */
+/** Decides the day of a bare time of day: it is the latest such time up to `atMs`, or the first one after it. */
 interface Anchor {
   readonly side: "until" | "after";
   readonly atMs: number;
 }
 
 /**
- * Reads an instant as people type it, in milliseconds since the Unix epoch:
+ * Parses a time from the command line into milliseconds since the Unix epoch. It accepts:
  *
  * - `now`, and durations back from now: `now-1h`, `1h`, `-15m`, `2h ago`; `now+5m` and `+5m` are ahead;
  * - a time of day, `03:00`, which is the most recent such time;
  * - a day, which stands for its start, or a time of it: `yesterday`, `2026-12-24`, `"2026-12-24 03:00"`;
  * - RFC 3339, and `+0200`;
- * - an integer since the epoch in seconds, milliseconds, microseconds or nanoseconds: its number of digits tells.
+ * - a Unix timestamp in seconds, milliseconds, microseconds or nanoseconds, depending on its number of digits.
  *
- * A time is local unless it says how far it is from UTC. What could mean two instants is refused.
+ * A time without a UTC offset is local. Ambiguous input is rejected.
  *
- * @param field - what messages call it, for example `--start`
- * @throws {MonctlError} MONCTL_USAGE when it is none of these
+ * @param field - the name to use in messages, for example `--start`
+ * @throws {MonctlError} MONCTL_USAGE if the string has none of these forms
  */
 export function parseInstant(text: string, nowMs: number, field: string, note: Note): number {
   return parseAnchored(text, nowMs, field, note, { side: "until", atMs: nowMs });
@@ -88,7 +88,7 @@ function parseAnchored(text: string, nowMs: number, field: string, note: Note, a
   });
 }
 
-/** Whether an instant is written as a day, without a time. */
+/** Whether a string is a day without a time. */
 export function isDay(text: string): boolean {
   const groups = dated.exec(text)?.groups;
   return groups !== undefined && groups.hour === undefined;
@@ -121,10 +121,10 @@ function fromCalendar(
   if (groups === undefined) return undefined;
   const { word, date = dayOf(word!, nowMs), hour = "00", rest = ":00", zone } = groups;
   const shown = `${date}T${hour.padStart(2, "0")}${rest.length === 3 ? `${rest}:00` : rest}`;
-  // A day of here with a time of elsewhere is nothing that anyone means.
+  // `today` and `yesterday` are local days, so they cannot be combined with a UTC offset.
   if (zone !== undefined)
     return word === undefined ? fromRfc3339(shown + zone.replace(/UTC/i, "Z")) : undefined;
-  // What a clock shows is counted as if it showed UTC.
+  // Interpret the wall-clock time as UTC first, and then apply the local offset.
   const shownMs = fromRfc3339(`${shown}Z`);
   if (shownMs === undefined) return undefined;
   const instants = localInstants(shownMs);
@@ -135,7 +135,7 @@ function fromCalendar(
       { hint: `say how far it is from UTC, for example "${date} ${hour}${rest}+01:00"` },
     );
   }
-  // A day whose midnight is left out starts when the clocks go forward.
+  // If a daylight saving change skips midnight, the day starts when the clocks go forward.
   const instantMs = instants[0] ?? shownMs - localOffsetMs(shownMs - dayMs);
   note(`${field} "${text}" is in local time: ${formatLocal(instantMs)}`);
   return instantMs;
@@ -151,7 +151,7 @@ function withDay(text: string, { side, atMs }: Anchor): string {
   return Number.isNaN(day.getTime()) ? text : `${day.toISOString().slice(0, 10)} ${text}`;
 }
 
-/** The date here of a word for a day. */
+/** Returns the local date of `today` or `yesterday`. */
 function dayOf(word: string, nowMs: number): string {
   const shownMs = nowMs + localOffsetMs(nowMs);
   return isoTime(word.toLowerCase() === "yesterday" ? shownMs - dayMs : shownMs).slice(0, 10);
@@ -162,12 +162,12 @@ function fromRfc3339(text: string): number | undefined {
     const { seconds, nanos } = instantFromRfc3339(text);
     return Number(seconds) * 1_000 + Math.floor(nanos / 1_000_000);
   } catch {
-    // No such day, or no such time of it: the caller says so with all that was written.
+    // The date or time is invalid. The caller reports that, and quotes the whole input.
     return undefined;
   }
 }
 
-/** The instants at which clocks here show a time: none when they skip it, two when they go back over it. */
+/** Returns the instants for a local wall-clock time: none if a daylight saving change skips it, and two if one repeats it. */
 function localInstants(shownMs: number): number[] {
   const offsets = new Set([shownMs - dayMs, shownMs + dayMs].map(localOffsetMs));
   return [...offsets]
@@ -176,7 +176,7 @@ function localInstants(shownMs: number): number[] {
     .sort((a, b) => a - b);
 }
 
-/** How far clocks here are ahead of UTC. */
+/** Returns the local UTC offset at an instant. */
 function localOffsetMs(instantMs: number): number {
   return -new Date(instantMs).getTimezoneOffset() * minuteMs;
 }

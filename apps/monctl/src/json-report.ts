@@ -3,12 +3,12 @@ import { TimestampSchema } from "@bufbuild/protobuf/wkt";
 import { type Report, ReportSchema, type Sample, SampleSchema } from "@mon/proto";
 import { instantFromRfc3339 } from "@mon/proto/check";
 
-/** A report that was read, or why a part of the input could not be. */
+/** A parsed report or a parse error, with its position in the input. */
 export type ReadReport = { place: string; report: Report } | { place: string; message: string };
 
 /**
- * Reads a report in protobuf's JSON form. A sample that cannot be read is reported with its position, and the others stay; a sample
- * without a value is none with 0.
+ * Parses a report in protobuf's JSON form. An invalid sample is reported with its position, and the other samples are kept. A
+ * sample without a value is invalid, although protobuf would default it to 0.
  */
 export function* reportFromJson(value: JsonValue, place: string): Generator<ReadReport> {
   let report: Report;
@@ -18,7 +18,7 @@ export function* reportFromJson(value: JsonValue, place: string): Generator<Read
     yield { place, message: errorMessage(error) };
     return;
   }
-  // Whatever else it is has been refused.
+  // `withoutSamples` has checked that the value is an object, and that `samples` is a list if present.
   const samples = (value as { samples?: JsonValue[] | null }).samples ?? [];
   for (const [index, sample] of samples.entries()) {
     try {
@@ -43,7 +43,7 @@ function withoutSamples(value: JsonValue): Report {
 
 function sampleFrom(value: JsonValue): Sample {
   if (isObject(value) && (value.value ?? null) === null) {
-    // JavaScript writes null for NaN.
+    // `JSON.stringify` writes NaN as null.
     throw new TypeError(`value: expected a number, got ${value.value === null ? "null" : "none"}`);
   }
   return fromJson(SampleSchema, value);

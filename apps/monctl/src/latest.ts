@@ -11,7 +11,7 @@ import { formatAge } from "./time.ts";
 import { formatValue, unitFromName } from "./units.ts";
 import type { View } from "./view.ts";
 
-/** The most last values that are shown: they are laid out in memory. */
+/** Maximum number of values in a result, which is formatted in memory. */
 const valuesMax = 1_000_000;
 
 /**
@@ -40,7 +40,7 @@ export async function fetchLatest(context: Context, choice: SeriesChoice, hosts:
   return latestView(rows, partial, missing, context.now());
 }
 
-/** Builds what `query --latest` shows. */
+/** Builds the view of `query --latest`. */
 export function latestView(
   rows: readonly SampleRow[],
   partial: boolean,

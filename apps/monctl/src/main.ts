@@ -10,12 +10,12 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   });
 }
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  // The reader of a pipe has had enough, as `head` does.
+  // EPIPE means that the reader closed the pipe early, as `head` does.
   if (error.code === "EPIPE") process.exit(0);
   process.stderr.write(`monctl: could not write the output: ${error.message}\n`);
   process.exit(1);
 });
-// A backup goes on when the reader of its progress is gone.
+// Ignore errors on stderr, so that a backup continues if the reader of its progress exits.
 process.stderr.on("error", () => {});
 
 process.exitCode = await run({

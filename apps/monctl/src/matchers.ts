@@ -1,9 +1,9 @@
 import { MatchType } from "@mon/proto";
 import { type MatchOperator, parseSelector } from "./selector.ts";
 
-/** The part of a request that says which series are meant. */
+/** The fields of a request that select series. */
 export interface SeriesChoice {
-  /** Empty for any. */
+  /** The metric name; empty to match any. */
   name: string;
   matchers: { label: string; type: MatchType; value: string }[];
 }
@@ -16,9 +16,9 @@ const types: Readonly<Record<MatchOperator, MatchType>> = {
 };
 
 /**
- * Turns a selector into what a request carries; none means every series.
+ * Parses a selector into the fields of a request. An undefined selector matches every series.
  *
- * @throws {MonctlError} MONCTL_USAGE when it is no selector
+ * @throws {MonctlError} MONCTL_USAGE if the selector is invalid
  */
 export function matchersFromSelector(text: string | undefined): SeriesChoice {
   if (text === undefined) return { name: "", matchers: [] };

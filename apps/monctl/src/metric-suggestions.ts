@@ -7,7 +7,7 @@ import { printable } from "./text.ts";
 import type { View } from "./view.ts";
 
 const suggestionsMax = 3;
-/** A shorter name is a part of too many others. */
+/** Minimum length of a name for a substring search. A shorter one would match too many metrics. */
 const partLengthMin = 3;
 
 /** Returns the names of the metrics that selectors ask for. */
@@ -25,7 +25,7 @@ export function selectedMetrics(selectors: readonly (string | undefined)[]): str
   });
 }
 
-/** Returns a note for each of the names that the broker does not have, if it has similar ones. It is meant for an empty result. */
+/** Returns a "did you mean" note for each unknown metric that has similar names. Callers use it to explain an empty result. */
 export async function metricSuggestions(context: Context, names: readonly string[]): Promise<string[]> {
   if (names.length === 0) return [];
   const known = await knownMetrics(context);
@@ -48,13 +48,13 @@ async function knownMetrics(context: Context): Promise<string[]> {
   try {
     return (await broker.query.listMetrics({}, broker.call)).metrics.map(({ name }) => name);
   } catch (error) {
-    // The command itself has succeeded, and must not fail for a hint.
+    // The command itself has succeeded, and must not fail because of a hint.
     if (error instanceof ConnectError) return [];
     throw error;
   }
 }
 
-/** Finds names with a few other letters, or else the shortest names that contain this one, as `http_requests_total` does `requests`. */
+/** Finds names within a small edit distance, or else the shortest that contain this one: `http_requests_total` for `requests`. */
 function similarNames(name: string, known: readonly string[]): string[] {
   const closest = closestNames(name, known, suggestionsMax);
   if (closest.length > 0 || name.length < partLengthMin) return closest;

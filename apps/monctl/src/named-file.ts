@@ -3,16 +3,16 @@ import { EncodingError, pemOf, textOf } from "@mon/config-file/text";
 import { MonctlError } from "./errors.ts";
 
 /**
- * Reads a text that an option names.
+ * Reads a text file that an option names.
  *
- * @param field - what errors call it, for example `--token-file`
+ * @param field - the name to use in errors, for example `--token-file`
  * @throws {MonctlError} MONCTL_USAGE when it cannot be read, or is not UTF-8
  */
 export async function readTextFile(field: string, file: string): Promise<string> {
   return decoded(field, await readBytes(field, file), textOf);
 }
 
-/** Reads certificates or a key in PEM that an option names. @throws as {@link readTextFile} */
+/** Reads a PEM file of certificates or a key. It throws the same errors as {@link readTextFile}. */
 export async function readPemFile(field: string, file: string): Promise<Buffer> {
   return decoded(field, await readBytes(field, file), pemOf);
 }

@@ -2,27 +2,27 @@ import { once } from "node:events";
 import type { Writable } from "node:stream";
 import { styleText } from "node:util";
 
-/** Parts of a text that are set apart where colours are on. */
+/** Highlights a string if colours are enabled. */
 export type Style = (kind: "good" | "bad" | "dim" | "strong", text: string) => string;
 
-/** Sets text apart with ANSI colours, or leaves it as it is. */
+/** Creates a style that applies ANSI colours, or one that changes nothing. */
 export function createStyle(color: boolean): Style {
   if (!color) return (_kind, text) => text;
   const formats = { good: "green", bad: "red", dim: "dim", strong: "bold" } as const;
   return (kind, text) => styleText(formats[kind], text, { validateStream: false });
 }
 
-/** How often progress is shown, in milliseconds: in place on a terminal, by a line elsewhere. */
+/** How often progress is shown: redrawn in place on a terminal, and otherwise as a new line. */
 const paintIntervalMs = 100;
 const lineIntervalMs = 10_000;
 
 const clearLine = "\r\u001b[K";
 
-/** Where a command writes: data to standard output, messages for people to standard error. */
+/** Writes a command's data to standard output, and its messages to standard error. */
 export class Output {
   readonly #stdout: Writable;
   readonly #stderr: Writable & { isTTY?: boolean };
-  /** When progress was shown last; not yet when undefined. */
+  /** When progress was last shown; undefined before the first call. */
   #progressAtMs: number | undefined;
   #isPainted = false;
 
@@ -31,12 +31,12 @@ export class Output {
     this.#stderr = stderr;
   }
 
-  /** Writes data; resolves when more may come, so that a slow reader slows the command and nothing piles up. */
+  /** Writes data and waits for the stream to drain, so that a slow reader applies backpressure. */
   async write(data: string | Uint8Array): Promise<void> {
     if (!this.#stdout.write(data)) await once(this.#stdout, "drain");
   }
 
-  /** Writes a message for people, one line. */
+  /** Writes a one-line message to standard error. */
   note(message: string): void {
     this.#clearPainted();
     this.#stderr.write(`monctl: ${message}\n`);
@@ -47,7 +47,7 @@ export class Output {
     return this.#stderr.isTTY ?? false;
   }
 
-  /** Says how far a command is: in place on a terminal, elsewhere by a line every ten seconds. */
+  /** Shows progress: in place on a terminal, and otherwise as a line every ten seconds. */
   progress(message: string, nowMs: number): void {
     const isTerminal = this.paintsProgress;
     this.#progressAtMs ??= isTerminal ? Number.NEGATIVE_INFINITY : nowMs;
@@ -61,13 +61,13 @@ export class Output {
     this.#isPainted = true;
   }
 
-  /** Takes away progress that stands on a terminal. */
+  /** Erases the progress line from the terminal. */
   endProgress(): void {
     this.#clearPainted();
     this.#progressAtMs = undefined;
   }
 
-  /** Writes a line of the trace of requests. */
+  /** Writes one line of `--trace` output. */
   trace(line: string): void {
     this.#clearPainted();
     this.#stderr.write(`${line}\n`);

@@ -2,36 +2,36 @@ import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { MonctlError } from "./errors.ts";
 
-/** A file that holds a secret, for its owner alone; and one that everybody may read. */
+/** The file modes for secrets, which only their owner may read, and for public files. */
 const secretMode = 0o600;
 const publicMode = 0o644;
 
-/** What goes into a file. */
+/** A file to be written. */
 export interface NewFile {
   readonly name: string;
   readonly text: string | Uint8Array;
   readonly isSecret: boolean;
 }
 
-/** What {@link writeFiles} has done, by the names of the files. */
+/** The result of {@link writeFiles}, as file names. */
 export interface WrittenFiles {
   readonly written: readonly string[];
-  /** Existing files that differ and were not replaced. The new content of each is among the written, with {@link newSuffix}. */
+  /** Existing files that differ and were not replaced. Their new content was written to a file with {@link newSuffix}. */
   readonly kept: readonly string[];
 }
 
-/** Ends the name of a file that has what would have replaced a configuration file. */
+/** The suffix under which new content is written when an existing configuration file is kept. */
 export const newSuffix = ".new";
 
 /** The names of certificates, keys and tokens. Any other file may hold an operator's settings. */
 const replaceable = /\.(pem|key|crt|cer|p12|pfx|token|new)$/;
 
 /**
- * Writes files into a directory, which is made when it is not there, for its owner alone.
+ * Writes files into a directory. If the directory is missing, it is created with access for its owner only.
  *
- * @param mayReplace - whether existing certificates, keys and tokens are replaced, each as a whole; other existing files are kept.
- * Without it nothing is written when a file exists.
- * @throws {MonctlError} MONCTL_CONFLICT for a file that is there, MONCTL_FAILURE when it cannot be written
+ * @param mayReplace - if true, existing certificates, keys and tokens are replaced atomically, and other existing files are kept.
+ * If false, nothing is written if any of the files exists.
+ * @throws {MonctlError} MONCTL_CONFLICT if a file exists, MONCTL_FAILURE if one cannot be written
  */
 export async function writeFiles(
   directory: string,
@@ -61,7 +61,7 @@ export async function writeFiles(
   }
 }
 
-/** @throws {MonctlError} MONCTL_CONFLICT for a file that is there */
+/** @throws {MonctlError} MONCTL_CONFLICT if any of the files exists */
 export async function assertAbsent(
   directory: string,
   files: readonly Pick<NewFile, "name">[],
@@ -85,12 +85,12 @@ async function assertNone(path: string): Promise<void> {
   });
 }
 
-/** Readers get the old file or the new one, whole. */
+/** Replaces a file atomically. */
 async function writeWhole(path: string, { text, isSecret }: NewFile): Promise<void> {
   const next = `${path}.next`;
   const file = await open(next, "w", isSecret ? secretMode : publicMode);
   try {
-    // The mode of a file that was left there is not changed by opening it.
+    // `open` does not change the mode of a leftover temporary file.
     await file.chmod(isSecret ? secretMode : publicMode);
     await file.writeFile(text);
     await file.sync();

@@ -35,8 +35,8 @@ Exit codes:
 /**
  * Builds the tree of commands.
  *
- * @param choose - called when the command line has chosen a command, with the formats it has and its work
- * @param write - takes the text of `--help` and `--version`
+ * @param choose - called by the command that matches the command line, with its output formats and its action
+ * @param write - receives the output of `--help` and `--version`
  */
 export function createProgram(version: string, choose: Choose, write: (text: string) => void): Command {
   const program = new Command("monctl")
@@ -102,8 +102,8 @@ export function createProgram(version: string, choose: Choose, write: (text: str
  * Parses a command line; the chosen command calls `choose`.
  *
  * @param args - without the program's name
- * @returns false when it was `--help` or `--version`, which are written already
- * @throws {MonctlError} MONCTL_USAGE, with a suggestion where something is close
+ * @returns false for `--help` or `--version`, whose output has already been written
+ * @throws {MonctlError} MONCTL_USAGE, with a suggestion if a similar command or option exists
  */
 export function parseArguments(program: Command, args: readonly string[]): boolean {
   try {
@@ -126,7 +126,7 @@ export function wantsJson(args: readonly string[]): boolean {
   );
 }
 
-/** Commander would take the argument after an optional value for that value: `--watch web-` lists every host. */
+/** Gives a bare `--watch` its default value. Otherwise Commander would parse the `web-` in `--watch web-` as the interval. */
 function expandWatch(args: readonly string[]): string[] {
   const end = args.indexOf("--");
   return args.map((arg, index) =>

@@ -80,7 +80,7 @@ function metricsIn(expression: Expression): string[] {
   }
 }
 
-/** Checks the query here first, so that a mistake in it has the same message whichever broker is asked. */
+/** Validates a query locally and then evaluates it, so that a mistake has the same message with every broker version. */
 async function checkedEvaluation(context: Context, query: string, times: Times): Promise<Evaluation> {
   try {
     const type = typeOf(parsed(query, times));
@@ -116,7 +116,7 @@ function overRange({ series, summary }: Evaluation, range: Range, points: boolea
   return rangeView(collected, summary, range, points);
 }
 
-/** Writes a line for each value, in the form that a selector's values have. */
+/** Writes a line for each value, in the same format as the samples of a plain selector. */
 async function writeLines({ settings, output }: Context, { series, summary }: Evaluation): Promise<void> {
   const csv = settings.format === "csv";
   if (csv && settings.headers) await output.write(sampleCsvHeader);
@@ -140,13 +140,13 @@ function isCounting(query: string): boolean {
   );
 }
 
-/** A result's labels as monctl shows a series: the host apart. */
+/** Splits a result's labels into the host, the metric name and the remaining labels. */
 function seriesOf(labels: Labels): { host: string; name: string; labels: Label[]; kind: Kind } {
   const others = [...labels].filter(([name]) => name !== "__name__" && name !== "instance");
   return {
     host: labels.get("instance"),
     name: labels.get("__name__"),
-    // Formatting and JSON take nothing else of a label.
+    // The cast is safe, because formatting and JSON use only a label's name and value.
     labels: others.map(([name, value]) => ({ name, value }) as Label),
     kind: Kind.UNSPECIFIED,
   };

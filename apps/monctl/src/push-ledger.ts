@@ -5,7 +5,7 @@ import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";
 import type { View } from "./view.ts";
 
-/** Something that will never pass, with its place in what was given. */
+/** A sample or report that was rejected permanently, with its position in the input. */
 interface LedgerRejection {
   place: string;
   host: string;
@@ -15,10 +15,10 @@ interface LedgerRejection {
   message: string;
 }
 
-/** The most rejections that are listed; more are counted. */
+/** Maximum number of rejections that are listed. Further ones are only counted. */
 const rejectionsListedMax = 1_000;
 
-/** Adds up what became of all batches of a push. */
+/** Accumulates the outcomes of all batches of a push. */
 export class PushLedger {
   #reportsStored = 0;
   #samplesStored = 0;
@@ -52,13 +52,13 @@ export class PushLedger {
     this.#retryDelayMs = Math.max(this.#retryDelayMs, outcome.retryDelayMs);
   }
 
-  /** Takes in a rejection, also one of what never went out because it could not be read. */
+  /** Records a rejection, either by the broker or of input that could not be parsed. */
   addRejection(rejection: LedgerRejection): void {
     this.#rejected++;
     if (this.#rejections.length < rejectionsListedMax) this.#rejections.push(rejection);
   }
 
-  /** Samples that are stored so far. */
+  /** The number of samples stored so far. */
   get samplesStored(): number {
     return this.#samplesStored;
   }
@@ -68,12 +68,12 @@ export class PushLedger {
     return this.#durability === Durability.QUEUED ? "queued" : "stored";
   }
 
-  /** Whether all that was given is stored, or queued. */
+  /** Whether all input has been stored or queued. */
   get complete(): boolean {
     return this.#rejected === 0 && this.#refused === 0;
   }
 
-  /** What `push` shows. */
+  /** Builds the view of `push`. */
   view(): View {
     const document = {
       reportsStored: this.#reportsStored,
@@ -98,7 +98,7 @@ export class PushLedger {
   #sentence(): string {
     if (this.#durability === undefined) return "stored nothing\n";
     const stored = `${this.taken} ${plural(this.#samplesStored, "sample")} of ${plural(this.#reportsStored, "report")}`;
-    // How many copies of the queue there are is not how many there will be of the reports.
+    // Omit the number of copies, because it counts the copies of the queue and not those of the stored reports.
     if (this.taken === "queued") return `${stored}: on their way to the store\n`;
     return `${stored}: ${enumWord(Durability, this.#durability)}, ${plural(this.#copies!, "copy", "copies")}\n`;
   }

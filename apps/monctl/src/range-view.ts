@@ -11,10 +11,10 @@ import { formatDuration, formatInstant } from "./time.ts";
 import { formatValue, unitFromName } from "./units.ts";
 import type { View } from "./view.ts";
 
-/** The most characters of a sparkline. */
+/** Maximum width of a sparkline, in characters. */
 const trendWidthMax = 30;
 
-/** Builds what a range query shows: a line a series with its trend, or with `points` a line a value. */
+/** Builds the view of a range query: one line with a sparkline for each series or, with `points`, one line for each value. */
 export function rangeView(
   series: readonly CollectedSeries[],
   summary: QuerySummary,
@@ -35,7 +35,7 @@ export function rangeView(
   };
 }
 
-/** Says what is missing from an answer, how old it may be, or that it is empty. */
+/** Returns notes that say whether a response is empty, partial or stale. */
 export function summaryNotes(summary: QuerySummary): string[] {
   const notes = summary.series === 0 ? ["no series matches"] : [];
   if (summary.partial)
@@ -44,7 +44,7 @@ export function summaryNotes(summary: QuerySummary): string[] {
   return notes;
 }
 
-/** A summary in JSON. */
+/** Converts a query summary for JSON output. */
 export function summaryDocument(summary: QuerySummary): Record<string, unknown> {
   return {
     seriesCount: summary.series,
@@ -72,7 +72,7 @@ const pointColumns: readonly Column[] = [
   { title: "VALUE", align: "right" },
 ];
 
-/** The trends of all series share the span of the values that came, so that what is above each other was at once. */
+/** Returns a row for each series. All sparklines share one time axis, so that simultaneous values line up vertically. */
 function trendRows(series: readonly CollectedSeries[], range: Range): string[][] {
   let startMs = Number.POSITIVE_INFINITY;
   let endMs = Number.NEGATIVE_INFINITY;

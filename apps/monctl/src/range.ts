@@ -12,7 +12,7 @@ export interface RangeFlags {
   maxAge?: string;
 }
 
-/** The words of `--agg`. */
+/** The values of `--agg`. */
 type AggregationName = "avg" | "min" | "max" | "sum" | "count" | "last" | "first" | "rate" | "increase";
 
 const aggregations: Readonly<Record<AggregationName, Aggregation>> = {
@@ -27,36 +27,36 @@ const aggregations: Readonly<Record<AggregationName, Aggregation>> = {
   increase: Aggregation.INCREASE,
 };
 
-/** The words of `--agg`, in the order of the help. */
+/** The values of `--agg`, in the order of the help. */
 export const aggregationNames: readonly string[] = Object.keys(aggregations);
 
-/** A range of time and what becomes of the samples in it. */
+/** The resolved time range, step and aggregation of a query. */
 export interface Range {
   startMs: number;
   endMs: number;
-  /** 0 for the samples as stored. */
+  /** The step; 0 for raw samples. */
   stepMs: number;
   aggregation: Aggregation;
-  /** The word of `--agg`, if one was given. */
+  /** The value of `--agg`, if one was given. */
   aggregationName: AggregationName | undefined;
-  /** How old the answer may be; 0 for the newest. */
+  /** Maximum staleness of the response; 0 requires the newest data. */
   ageMsMax: number;
 }
 
 const rangeMsDefault = 3_600_000;
 
-/** The greatest age that a request can name, in milliseconds. */
+/** The largest `--max-age` that fits into the request's 32-bit field. */
 const ageMsLimit = 0xffff_ffff;
 
-/** The most values of one series that a broker gives with a step. */
+/** Maximum number of steps per series that a broker accepts. */
 const stepsMax = 11_000;
 
 /**
- * Resolves the options of a range query. Defaults: the past hour up to now; the samples as stored; with `--agg`, a
- * step of its own choice (`auto`); the newest there is.
+ * Resolves the options of a range query. By default it returns the raw samples of the past hour, and allows no staleness. With
+ * `--agg`, the default step is `auto`.
  *
- * @param note - gets a note on how a local time was read
- * @throws {MonctlError} MONCTL_USAGE, naming the option and what it was
+ * @param note - receives a note on how a local time was interpreted
+ * @throws {MonctlError} MONCTL_USAGE, naming the option and its value
  */
 export function resolveRange(flags: RangeFlags, nowMs: number, note: Note): Range {
   const { startMs = nowMs - rangeMsDefault, endMs = nowMs } = parseInterval(flags, nowMs, note);
@@ -73,7 +73,7 @@ export function resolveRange(flags: RangeFlags, nowMs: number, note: Note): Rang
 }
 
 /**
- * Resolves `--start` and `--end` for a request that covers all time unless it has them.
+ * Resolves `--start` and `--end` for a request that covers all time by default.
  *
  * @throws {MonctlError} MONCTL_USAGE
  */

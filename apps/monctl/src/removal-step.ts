@@ -8,16 +8,16 @@ import {
   PeerHealth,
 } from "@mon/proto";
 
-/** The cluster's state of a broker that is being removed. */
+/** The state of the cluster, and of the broker that is being removed. */
 export interface RemovalSituation {
   readonly nodeId: string;
   readonly member: ClusterMember;
   readonly members: ListMembersResponse;
   readonly ring: GetRingResponse;
   readonly raft: GetRaftStatusResponse;
-  /** Whether it is taken for dead. */
+  /** Whether the broker is considered dead. */
   readonly isDead: boolean;
-  /** Whether it only gives up its share, to join again with another disk. */
+  /** Whether the broker only gives up its share, and will rejoin with a new disk. */
   readonly mayReturn: boolean;
 }
 
@@ -62,7 +62,7 @@ export function nextRemovalStep(situation: RemovalSituation): RemovalStep {
   }
 }
 
-/** What is lost with a dead broker, for people; undefined when others have all of its reports. */
+/** Describes the data that removing a dead broker may lose; undefined if other brokers have all of its reports. */
 export function lossOf({ nodeId, members, ring, member }: RemovalSituation): string | undefined {
   if (members.isStoreShared || member.state === MemberState.JOINING) return undefined;
   if (member.state === MemberState.LEFT || (member.state === MemberState.LEAVING && !isOnRing(nodeId, ring)))
@@ -77,12 +77,15 @@ export function lossOf({ nodeId, members, ring, member }: RemovalSituation): str
   return `${names} is down, too: reports that only ${nodeId} and ${names} have are lost if ${names} does not come back`;
 }
 
-/** Whether a member has not answered the asked broker for long. At most a third of the members have the health `down`. */
+/**
+ * Whether a member has not responded to the queried broker for a long time. It uses `silentMs` if available, because at most a
+ * third of the members are given the health `down`.
+ */
 export function isDead({ health, silentMs }: ClusterMember): boolean {
   return silentMs === undefined ? health === PeerHealth.DOWN : isLongSilence(Number(silentMs));
 }
 
-/** Whether a member answers the broker that is asked, or is that broker. */
+/** Whether a member responds to the queried broker, or is that broker. */
 export function isAlive({ health }: ClusterMember): boolean {
   return health === PeerHealth.ALIVE || health === PeerHealth.UNSPECIFIED;
 }
@@ -99,7 +102,7 @@ function deadOthers(nodeId: string, { members }: ListMembersResponse): ClusterMe
   );
 }
 
-/** Whether the broker has a share of the ring in force, or is about to get one. */
+/** Whether the broker has a share of the current ring, or is about to get one. */
 function isOnRing(nodeId: string, { ring, pending, waiting }: GetRingResponse): boolean {
   const members = [...(ring?.members ?? []), ...(pending?.members ?? [])];
   return members.some((member) => member.nodeId === nodeId) || waiting.includes(`add ${nodeId}`);

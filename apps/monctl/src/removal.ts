@@ -8,31 +8,31 @@ import { enumWord } from "./json.ts";
 import { isAlive, isDead, lossOf, nextRemovalStep, type RemovalSituation } from "./removal-step.ts";
 import { printable } from "./text.ts";
 
-/** How a removal is done. */
+/** The options of a removal. */
 export interface RemovalOptions {
-  /** Whether to wait until the broker is no member any more; else the command ends where it would begin to wait. */
+  /** Whether to wait until the broker is no longer a member. If false, the command returns at the first step that has to wait. */
   readonly wait: boolean;
-  /** Whether to lose without a question what only the broker has. */
+  /** Whether to skip the confirmation when the broker has the only copy of some data. */
   readonly yes: boolean;
-  /** Whether it only gives its share up, to join again with another disk. */
+  /** Whether the broker only gives up its share, and will rejoin with a new disk. */
   readonly mayReturn?: boolean;
 }
 
-/** How a removal ended, or stands. */
+/** The result of a removal, which may be unfinished. */
 export interface Removal {
   /** `removed`, `replaced` when it has already joined with its new disk, or the state of the member. */
   readonly state: string;
-  /** Whether the broker answered while it had a share: its process may still run. */
+  /** Whether the broker responded while it had a share, in which case its process may still be running. */
   readonly wasAlive: boolean;
 }
 
-/** What a removal works with. */
+/** The dependencies of {@link runRemoval}. */
 export interface RemovalDeps {
-  /** A broker other than the one that is removed, where there is one. */
+  /** The broker to send requests to. If possible, it is not the one being removed. */
   readonly broker: Pick<Broker, "call"> & {
     readonly admin: Pick<Broker["admin"], "listMembers" | "getRing" | "getRaftStatus" | "leave" | "remove">;
   };
-  /** Whether a member answers this program. */
+  /** Returns whether monctl can connect to a member. */
   readonly answers: (member: ClusterMember) => Promise<boolean>;
   /** Asks the operator whether reports may be lost. */
   readonly confirm: (loss: string) => Promise<boolean>;
@@ -42,10 +42,10 @@ export interface RemovalDeps {
   readonly pause: (delayMs: number) => Promise<void>;
 }
 
-/** How often the cluster is asked, in milliseconds, and how often in a row it may fail to answer: its leader may be the one that goes. */
+/** The poll interval, and how many consecutive failures are tolerated. Calls fail for a while if the leader is being removed. */
 const pollMs = 500;
 const failuresMax = 60;
-/** How often in a row one that has left may not answer this program before it is taken for dead: for ten seconds. */
+/** A member that has left is considered dead after this many consecutive failed connections, which take ten seconds. */
 const silencesMax = 20;
 
 /** Runs {@link runRemoval} for a command. */
@@ -79,8 +79,8 @@ export async function removeBroker(
 }
 
 /**
- * Removes a broker from its cluster, from whatever state it is in. A running one hands over its leadership, its share and its vote; a
- * dead one is taken off the ring, and the others copy its data from each other. A removal that was begun before is continued.
+ * Removes a broker from its cluster, in any state. A running broker hands over its leadership, its share and its vote. A dead one
+ * is removed from the ring, and the others copy its data from each other. An interrupted removal is resumed.
  *
  * @throws {MonctlError} MONCTL_NOT_FOUND for a broker that never was a member, MONCTL_CONFLICT when the cluster or the user refuses
  */
@@ -107,7 +107,7 @@ export async function runRemoval(
       return { state: "removed", wasAlive };
     }
     first ??= member;
-    // A broker that was waiting with a new disk has taken the place.
+    // A new incarnation means that the broker has already rejoined with a new disk.
     if (member.facts?.incarnation !== first.facts?.incarnation)
       return { state: mayReturn ? "replaced" : "removed", wasAlive: false };
     const state = enumWord(MemberState, member.state);
@@ -158,7 +158,7 @@ export async function runRemoval(
   }
 }
 
-/** @param retries - how often the broker may fail to answer before that is an error */
+/** Fetches the members, the ring and the Raft status. @param retries - how many retryable failures to tolerate */
 async function readCluster(
   { broker: { admin, call }, pause }: RemovalDeps,
   retries: number,
@@ -180,7 +180,7 @@ function isRetryable(reason: unknown): boolean {
   );
 }
 
-/** Whether a broker answers this program. */
+/** Returns whether monctl can connect to a member. */
 async function answersHere(context: Context, { facts }: ClusterMember): Promise<boolean> {
   try {
     (await context.brokerAt(facts?.agentAddress ?? "")).close();
@@ -190,7 +190,7 @@ async function answersHere(context: Context, { facts }: ClusterMember): Promise<
   }
 }
 
-/** A broker to ask that is not the one to go, where there is another: a removed one learns nothing more. */
+/** Connects to a broker other than the one being removed, if possible, because a removed broker gets no more updates. */
 async function brokerBeside(
   context: Context,
   nodeId: string,

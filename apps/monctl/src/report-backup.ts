@@ -6,7 +6,7 @@ import { type Broker, eachMessageWithin, sendWithin } from "./broker.ts";
 import type { Context } from "./context.ts";
 import { formatBytes } from "./units.ts";
 
-/** Writes the reports in a broker's store to a file, which is replaced. @throws {MonctlError} and then the file is as it was */
+/** Backs up a broker's reports to a file, replacing any existing one. @throws {MonctlError} and leaves the file unchanged */
 export async function saveReports(context: Context, broker: Broker, file: string): Promise<BackupSummary> {
   const { settings, output, stop } = context;
   const pieces = async function* (): AsyncGenerator<Uint8Array> {
@@ -21,19 +21,19 @@ export async function saveReports(context: Context, broker: Broker, file: string
   return await checked(context, file, () => writeWhole(file, pieces(), verifyBackup));
 }
 
-/** Reads a backup to its end. @throws {MonctlError} naming the byte when it is none, or has changed */
+/** Verifies a whole backup file. @throws {MonctlError} with the byte offset if it is not a backup, or is corrupt */
 export async function checkReports(context: Context, file: string): Promise<BackupSummary> {
   const size = await sizeOf(file);
   return await checked(context, file, () => verifyBackup(withProgress(context, "checked", file, size)));
 }
 
-/** Adds what a backup holds to the store of the broker, or of the cluster's brokers. @throws {MonctlError} */
+/** Restores a backup into the broker's store, or into those of its cluster. @throws {MonctlError} */
 export async function restoreReports(
   context: Context,
   file: string,
   options: { readonly dryRun: boolean; readonly withTokens?: boolean },
 ): Promise<RestoreResponse> {
-  // A damaged file is noticed before anything of it is stored.
+  // Verify the file first, so that nothing is stored from a corrupt one.
   await checkReports(context, file);
   const size = await sizeOf(file);
   const broker = await context.broker();
@@ -46,7 +46,7 @@ export async function restoreReports(
   ).finally(() => output.endProgress());
 }
 
-/** Runs work on a backup, and names the file in its errors. */
+/** Runs an operation on a backup, and adds the file name to its errors. */
 async function checked<T>({ output }: Context, file: string, run: () => Promise<T>): Promise<T> {
   try {
     return await run();

@@ -9,13 +9,13 @@ const documentBytesMax = 64 * 1024 * 1024;
 const lineEnd = 0x0a;
 
 /**
- * Reads reports in protobuf's JSON form: NDJSON with one a line, or one document that is a report, an array of them or
- * `{"reports": […]}`. Which it is shows in the first line: NDJSON when that parses. NDJSON is taken line by line, so
- * any length is fine; a document may have 64 MiB.
+ * Reads reports in protobuf's JSON form. The input is either NDJSON, or one document that is a report, an array of reports or
+ * `{"reports": […]}`. It is NDJSON if its first line is valid JSON. NDJSON is streamed and may have any length, while a document
+ * is limited to 64 MiB.
  *
- * What cannot be read is handed over with its place and the reason, and the rest follows.
+ * For an invalid line or sample it yields the position and the reason, and continues.
  *
- * @throws {MonctlError} MONCTL_FAILURE when the input is no JSON at all, no UTF-8 from its start, or too large
+ * @throws {MonctlError} MONCTL_FAILURE if the input is not JSON at all, does not start as UTF-8, or is too large
  */
 export async function* readReports(input: AsyncIterable<Uint8Array>): AsyncGenerator<ReadReport> {
   const lines = readLines(input);
@@ -71,12 +71,12 @@ function parseJson(text: string): JsonValue | undefined {
   try {
     return JSON.parse(text) as JsonValue;
   } catch {
-    // Not JSON by itself: the caller says what that means at this place.
+    // The caller decides whether this is an invalid line or the start of a multi-line document.
     return undefined;
   }
 }
 
-/** The lines without their ends. No character of UTF-8 has the byte of a line's end in it. */
+/** Splits bytes into lines. That is safe before decoding, because no multi-byte UTF-8 character contains the byte of LF. */
 async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let begun: Uint8Array[] = [];
   let size = 0;
@@ -95,7 +95,7 @@ async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   if (size > 0) yield Buffer.concat(begun);
 }
 
-/** A document as text, from its first line on. */
+/** Joins the first line and all remaining lines into one string. */
 async function restOf(first: Uint8Array, lines: AsyncGenerator<Uint8Array>): Promise<string> {
   const parts = [first];
   let size = first.length;

@@ -2,12 +2,12 @@ import type { PendingRetention } from "@mon/proto";
 import { jsonInteger } from "./json.ts";
 import { printable } from "./text.ts";
 
-/** What a shorter retention changes, how much it deletes and when, in one line. */
+/** Describes a pending shorter retention in one line: the change, how much data it deletes, and when. */
 export function retentionText({ summary, consequence }: PendingRetention): string {
   return printable(`${summary}: ${consequence}`);
 }
 
-/** A shorter retention for `--json`. */
+/** Converts a pending shorter retention for `--json`. */
 export function retentionDocument(pending: PendingRetention): Record<string, unknown> {
   const { brokerId, summary, effectiveAtMs, bytes, share = null } = pending;
   return {

@@ -7,7 +7,7 @@ import { createProgram, parseArguments, wantsJson } from "./program.ts";
 import { type Format, type GlobalFlags, resolveSettings } from "./settings.ts";
 import { printable } from "./text.ts";
 
-/** What the program works with. */
+/** The process environment of the program, which tests replace. */
 interface RunDeps {
   version: string;
   /** The command line without the program's name. */
@@ -16,13 +16,13 @@ interface RunDeps {
   stdin: AsyncIterable<Uint8Array> & { isTTY?: boolean };
   stdout: Writable & { isTTY?: boolean };
   stderr: Writable & { isTTY?: boolean };
-  /** Aborts at Ctrl-C. */
+  /** Aborts on Ctrl-C. */
   stop: AbortSignal;
-  /** Milliseconds since the epoch. */
+  /** Returns the current time in milliseconds since the Unix epoch. */
   now: () => number;
 }
 
-/** What a shell shows for a program that was interrupted. */
+/** The conventional exit code after SIGINT. */
 const interruptedExitCode = 130;
 
 /**

@@ -4,7 +4,7 @@ import { enumWord, jsonNumber } from "./json.ts";
 import { formatSeries } from "./selector.ts";
 import { formatInstant } from "./time.ts";
 
-/** One value of one series, as an answer or a live tail brings it. */
+/** One sample of a query result or a live tail, with its series. */
 export interface SampleRow {
   host: string;
   name: string;
@@ -12,11 +12,11 @@ export interface SampleRow {
   kind: Kind;
   timeMs: number;
   value: number;
-  /** Whether the value is a count, whatever unit the name has. */
+  /** Whether the value is a count, so that the unit in the metric's name does not apply. */
   isCount?: boolean;
 }
 
-/** A value in JSON; exact. */
+/** Converts a sample for JSON output, without rounding. */
 export function sampleDocument(row: SampleRow): Record<string, unknown> {
   return {
     host: row.host,
@@ -29,16 +29,16 @@ export function sampleDocument(row: SampleRow): Record<string, unknown> {
   };
 }
 
-/** The titles of {@link sampleCsv}. */
+/** The header line for {@link sampleCsv}. */
 export const sampleCsvHeader: string = csvLine(["host", "series", "time", "time_ms", "value"]);
 
-/** A value as a line of CSV; exact. */
+/** Formats a sample as a line of CSV, without rounding. */
 export function sampleCsv(row: SampleRow): string {
   const series = formatSeries(row.name, row.labels);
   return csvLine([row.host, series, formatInstant(row.timeMs), row.timeMs, row.value]);
 }
 
-/** Labels in JSON, by name. */
+/** Converts labels to an object for JSON output. */
 export function labelsDocument(labels: readonly Label[]): Record<string, string> {
   return Object.fromEntries(labels.map(({ name, value }) => [name, value]));
 }

@@ -8,7 +8,7 @@ import {
 } from "@mon/hostmgr/scaling";
 import { MonctlError } from "./errors.ts";
 
-/** Load of the first brokers from an instant on. Undefined values are not reported. */
+/** The load on each initial broker from `afterMs` on. An undefined signal stays at its target, or for `ackP95Ms` is absent. */
 export interface LoadPhase {
   readonly afterMs: number;
   readonly cpu: number | undefined;
@@ -17,21 +17,21 @@ export interface LoadPhase {
   readonly ackP95Ms: number | undefined;
 }
 
-/** What is simulated. */
+/** The input of a simulation. */
 interface Simulation {
-  /** Brokers that there are first. */
+  /** The initial number of brokers. */
   readonly brokers: number;
-  /** In order of time, the first from the beginning on. */
+  /** The load phases in chronological order. The first one applies from the start. */
   readonly phases: readonly LoadPhase[];
   readonly forMs: number;
   /** Keys of the brokers' configuration, `path=value`. */
   readonly set: readonly string[];
 }
 
-/** Decisions that one run may take. */
+/** Maximum number of decisions in one simulation. */
 const decisionsMax = 100_000;
 
-/** Repeats decisions in virtual time. @returns those that differ from the one before @throws {MonctlError} MONCTL_USAGE */
+/** Runs the autoscaler in virtual time, and returns each decision that differs from the previous one. @throws {MonctlError} */
 export function simulate({ brokers: first, phases, forMs, set }: Simulation): ScalingDecision[] {
   const { scaling, cluster } = configOf(set);
   const scaler = new Autoscaler(scalingOptionsOf(scaling));
@@ -41,7 +41,7 @@ export function simulate({ brokers: first, phases, forMs, set }: Simulation): Sc
   }
   const steps: ScalingDecision[] = [];
   const changes: ScalingChange[] = [];
-  /** When each began; the first ones long ago. */
+  /** The time at which each broker became active. The initial brokers have always been active. */
   const brokers = Array.from({ length: first }, () => Number.MIN_SAFE_INTEGER);
   for (let nowMs = 0; nowMs <= forMs; nowMs += scaling.everyMs) {
     const phase = phases.findLast(({ afterMs }) => afterMs <= nowMs) ?? phases[0]!;

@@ -7,8 +7,8 @@ import { readTextFile } from "./named-file.ts";
 import type { NewFile } from "./pem-files.ts";
 
 /**
- * What a sealed file begins with: what it is, and its version. After it come the salt, the nonce, the content, and the tag that proves
- * that nothing of it was changed, not even this line.
+ * The magic line and format version of an encrypted archive. The salt, the nonce, the ciphertext and the authentication tag follow
+ * it. The tag also covers this line.
  */
 const head = Buffer.from("mon sealed files 1\n");
 const saltBytes = 16;
@@ -16,21 +16,21 @@ const nonceBytes = 12;
 const tagBytes = 16;
 const cipher = "aes-256-gcm";
 const keyBytes = 32;
-/** 128 MiB and some tenths of a second for each guess at a passphrase. */
+/** With these scrypt parameters, each guess at a passphrase costs 128 MiB and some tenths of a second. */
 const cost: ScryptOptions = { N: 2 ** 17, r: 8, p: 1, maxmem: 256 * 1_024 * 1_024 };
 
 const passphraseLengthMin = 12;
 const fileBytesMax = 1_048_576;
 const filesMax = 256;
 
-/** A file as it stands in the sealed content, in JSON. */
+/** One file in the JSON plaintext of an archive. */
 interface SealedFile {
   readonly name: string;
   readonly isSecret: boolean;
   readonly base64: string;
 }
 
-/** Reads a passphrase, or a key in text. @throws {MonctlError} MONCTL_USAGE when there is none, or it is too short */
+/** Reads a passphrase from a file. @throws {MonctlError} MONCTL_USAGE if the file is unreadable or the passphrase too short */
 export async function readPassphrase(file: string): Promise<string> {
   const passphrase = (await readTextFile("--passphrase-file", file)).trim();
   if (passphrase.length >= passphraseLengthMin) return passphrase;
@@ -74,7 +74,7 @@ export async function sealFiles(files: readonly NewFile[], passphrase: string): 
   ]);
 }
 
-/** Reads what {@link sealFiles} wrote. @throws {RangeError} when it is none, was changed, or the passphrase is another */
+/** Decrypts the output of {@link sealFiles}. @throws {RangeError} for another format, corruption, or a wrong passphrase */
 export async function openSealedFiles(sealed: Uint8Array, passphrase: string): Promise<NewFile[]> {
   const bytes = Buffer.from(sealed);
   const openBytes = head.length + saltBytes + nonceBytes;

@@ -1,7 +1,7 @@
 import { MonctlError } from "./errors.ts";
 import { quote } from "./text.ts";
 
-/** How a matcher compares, as Prometheus writes it. */
+/** The operators of a Prometheus label matcher. */
 export type MatchOperator = "=" | "!=" | "=~" | "!~";
 
 /** A condition on one label. */
@@ -11,7 +11,7 @@ interface SelectorMatcher {
   value: string;
 }
 
-/** Which series are meant: a metric's name, empty for any, and conditions that must all hold. */
+/** A series selector: a metric name, which is empty to match any, and matchers that must all hold. */
 export interface Selector {
   name: string;
   matchers: SelectorMatcher[];
@@ -63,7 +63,7 @@ export function formatSeries(name: string, labels: readonly LabelPair[]): string
   });
 }
 
-/** Writes a series of a host as the selector that picks it and no other. */
+/** Formats a series as a selector that includes its host. */
 export function formatHostSeries(host: string, name: string, labels: readonly LabelPair[]): string {
   return formatSeries(name, [...labels, { name: "__host__", value: host }]);
 }
@@ -71,7 +71,7 @@ export function formatHostSeries(host: string, name: string, labels: readonly La
 /**
  * Reads `name=value` or `name{label="value"}=value`, a sample as `push` takes it.
  *
- * @throws {MonctlError} MONCTL_USAGE when it is no series with a number
+ * @throws {MonctlError} MONCTL_USAGE if the string is not a series followed by a number
  */
 export function parseAssignment(text: string): { name: string; labels: LabelPair[]; value: number } {
   const reader = new SelectorReader(text, `a sample looks like ${exampleAssignment}`);
@@ -102,7 +102,7 @@ class SelectorReader {
   readonly #hint: string;
   #at = 0;
 
-  /** @param hint - goes with every error */
+  /** @param hint - the default hint of every error */
   constructor(text: string, hint: string) {
     this.#text = text;
     this.#hint = hint;

@@ -2,22 +2,22 @@ import type { Kind, Label, QueryRangeResponse, SeriesValues } from "@mon/proto";
 import { MonctlError } from "./errors.ts";
 import { formatSeries } from "./selector.ts";
 
-/** All values of one series in an answer. */
+/** All values of one series in a response. */
 export interface CollectedSeries {
   host: string;
   name: string;
   labels: readonly Label[];
   kind: Kind;
-  /** Rising, in milliseconds since the epoch. */
+  /** The timestamps in ascending order. */
   timesMs: number[];
   values: number[];
-  /** Whether the values are counts, whatever unit the name has. */
+  /** Whether the values are counts, so that the unit in the metric's name does not apply. */
   isCount?: boolean;
 }
 
 /**
- * Puts the series of a streamed answer back together, whose values come in slices of time.
- * At most `pointsMax` values are held; one more is an error, never a shortened answer.
+ * Reassembles the series of a streamed response, which delivers their values in time slices. Above `pointsMax` values it throws,
+ * instead of truncating the result.
  */
 export class SeriesCollector {
   readonly #series = new Map<string, CollectedSeries>();
@@ -28,12 +28,12 @@ export class SeriesCollector {
     this.#pointsMax = pointsMax;
   }
 
-  /** Takes a part of the answer in. */
+  /** Adds one message of the response. */
   add(message: QueryRangeResponse): void {
     for (const part of message.series) this.#append(part);
   }
 
-  /** The series in the order in which they first came. */
+  /** The series in the order of their first appearance. */
   get series(): CollectedSeries[] {
     return [...this.#series.values()];
   }
@@ -63,7 +63,7 @@ export class SeriesCollector {
   }
 }
 
-/** Goes through the values of a part of a series, with their instants in milliseconds since the epoch. */
+/** Calls `visit` with the timestamp and the value of each point in a part of a series. */
 export function eachPoint(part: SeriesValues, visit: (timeMs: number, value: number) => void): void {
   const baseMs = Number(part.baseMs);
   for (const [index, value] of part.values.entries()) visit(baseMs + part.offsetsMs[index]!, value);

@@ -3,16 +3,16 @@ import { isIP } from "node:net";
 import { connect, type DetailedPeerCertificate } from "node:tls";
 import { MonctlError } from "./errors.ts";
 
-/** More certificates than this in a chain are one that goes in circles. */
+/** Maximum length of a certificate chain, which guards against cycles. */
 const chainMax = 8;
 
 /**
- * Asks a server for the authority that has signed its certificate, and takes it only if it is the one that was meant. The server
- * itself is to be checked against it then, on another connection.
+ * Fetches the CA certificate from a server's TLS chain, and accepts it only if it has the expected fingerprint. This does not
+ * authenticate the server: the caller must verify it against that CA on a new connection.
  *
- * @param fingerprint - SHA-256 of the authority's certificate, hexadecimal
- * @returns PEM
- * @throws {MonctlError} MONCTL_UNREACHABLE, or MONCTL_UNAUTHORISED when the server shows no such authority
+ * @param fingerprint - SHA-256 of the CA certificate, in hexadecimal
+ * @returns the CA certificate as PEM
+ * @throws {MonctlError} MONCTL_UNREACHABLE, or MONCTL_UNAUTHORISED if the chain has no such certificate
  */
 export async function authorityOf(url: URL, fingerprint: string, timeoutMs: number): Promise<string> {
   const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
@@ -27,7 +27,7 @@ export async function authorityOf(url: URL, fingerprint: string, timeoutMs: numb
       ...(isIP(host) === 0 && { servername: host }),
       ALPNProtocols: ["h2"],
       minVersion: "TLSv1.3",
-      // Nothing is sent on this connection. What it shows counts by its hash alone.
+      // Skipping verification is safe here: nothing is sent on this connection, and the CA is trusted only by its fingerprint.
       rejectUnauthorized: false,
     });
     socket.setTimeout(timeoutMs, () => fail(`no TLS connection within ${timeoutMs}ms`));

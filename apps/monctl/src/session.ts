@@ -9,20 +9,20 @@ import {
 import type { GrpcTransportOptions } from "@connectrpc/connect-node";
 import { MonctlError } from "./errors.ts";
 
-/** A silent broker is noticed after both (R31). */
+/** An unresponsive broker is detected within the ping interval plus the ping timeout (R31). */
 const pingIntervalMs = 20_000;
 const pingTimeoutMs = 10_000;
 
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
 
 /**
- * The one HTTP/2 connection of the program. It counts as open once the other side has sent its settings, so that
- * something that accepts connections but speaks another protocol is told apart from a broker. A connection that was
- * lost is opened again at the next request; concurrent requests share the attempt.
+ * Manages the HTTP/2 connection to one broker. The connection counts as open once the peer has sent its SETTINGS frame, which
+ * distinguishes a broker from a server that speaks another protocol. A lost connection is reopened by the next request, and
+ * concurrent requests share the attempt.
  */
 export class BrokerSession implements SessionManager {
   readonly authority: string;
-  /** What requests name. Node's own is without the brackets of an IPv6 address. */
+  /** The `:authority` header of requests. Node's default omits the brackets of an IPv6 address. */
   readonly #host: string;
   readonly #timeoutMs: number;
   readonly #tls: SecureClientSessionOptions;
@@ -30,8 +30,8 @@ export class BrokerSession implements SessionManager {
 
   /**
    * @param authority - `http://host:port` or `https://host:port`
-   * @param timeoutMs - bound of opening the connection
-   * @param tls - the authority of the broker's certificate, by default those that the system trusts; and the caller's own certificate
+   * @param timeoutMs - the connection timeout
+   * @param tls - the CA of the broker's certificate, by default the system's CAs, and the client certificate, if any
    */
   constructor(authority: string, timeoutMs: number, tls: SecureClientSessionOptions) {
     this.authority = authority;
@@ -62,10 +62,10 @@ export class BrokerSession implements SessionManager {
     );
   }
 
-  /** Nothing to do: pings go out at their interval whatever is read. */
+  /** Does nothing, because pings are sent at a fixed interval regardless of traffic. */
   notifyResponseByteRead(): void {}
 
-  /** Closes the connection and what is open on it. Safe to call twice. */
+  /** Closes the connection and all its streams. It is safe to call twice. */
   close(): void {
     this.#opening?.then(
       (session) => session.destroy(),
@@ -125,7 +125,7 @@ function ping(session: ClientHttp2Session): void {
   if (!sent) clearTimeout(timer);
 }
 
-/** What OpenSSL calls a certificate whose signer is not trusted. */
+/** OpenSSL's error codes for a certificate whose issuer is not trusted. */
 const untrusted: ReadonlySet<unknown> = new Set([
   "DEPTH_ZERO_SELF_SIGNED_CERT",
   "SELF_SIGNED_CERT_IN_CHAIN",

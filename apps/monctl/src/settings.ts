@@ -22,44 +22,44 @@ export interface GlobalFlags {
   color?: boolean;
 }
 
-/** What applies after flags, environment and defaults, in this order. */
+/** The resolved global settings. Flags override environment variables, which override the defaults. */
 export interface Settings {
   /** Base address of a broker's gRPC port, without a trailing slash. */
   brokerUrl: string;
-  /** PEM file of the authority that signs for brokers; undefined for those that the system trusts. */
+  /** PEM file of the CA that signed the brokers' certificates; undefined to use the system's CAs. */
   caFile: string | undefined;
   /** PEM files of the caller's own certificate and its key: both or neither. */
   certFile: string | undefined;
   keyFile: string | undefined;
-  /** What lets the caller in: a token, or a file that holds one; at most one of them. */
+  /** The access token, or a file that holds it. At most one of the two is set. */
   token: string | undefined;
   tokenFile: string | undefined;
-  /** Bound of connecting, of a call, and of the silence between two messages of an answer. */
+  /** The timeout for connecting, for a unary call, and between two messages of a stream. */
   timeoutMs: number;
   format: Format;
-  /** Whether the format was asked for, or is the default. */
+  /** Whether the user chose the format explicitly. */
   formatChosen: boolean;
   headers: boolean;
-  /** Ids only. */
+  /** Whether to print only ids. */
   quiet: boolean;
-  /** ANSI colours. */
+  /** Whether to use ANSI colours. */
   color: boolean;
-  /** Requests on standard error. */
+  /** Whether to print requests and responses to standard error. */
   trace: boolean;
 }
 
-/** Values without a flag or variable. */
+/** The values that apply when neither a flag nor a variable is set. */
 export const defaults: { readonly broker: string; readonly timeout: string } = Object.freeze({
   broker: "http://127.0.0.1:7400",
   timeout: "10s",
 });
 
 /**
- * Resolves flags over `MON_BROKER`, `MON_CA`, `MON_CERT`, `MON_KEY`, `MON_TOKEN`, `MON_TOKEN_FILE`, `MON_TIMEOUT` and `NO_COLOR` over {@link defaults}. With an authority, an
- * address without a scheme is `https://`, and one with `http://` is refused.
+ * Resolves the settings from flags, then environment variables (`MON_*` and `NO_COLOR`), then {@link defaults}. If a CA is given,
+ * an address without a scheme means `https://`, and one with `http://` is rejected.
  *
  * @param terminal - whether standard output is a terminal; colours need one
- * @throws {MonctlError} MONCTL_USAGE, naming the flag or variable and what it was
+ * @throws {MonctlError} MONCTL_USAGE, naming the flag or variable and its value
  */
 export function resolveSettings(
   flags: GlobalFlags,
@@ -92,7 +92,7 @@ export function resolveSettings(
   };
 }
 
-/** A file that was named wins over the environment: no flag takes a token itself, as all may see those of a process. */
+/** `--token-file` overrides the environment. No flag takes the token itself, because all users can see a process's arguments. */
 function tokenFrom(
   flags: GlobalFlags,
   env: Readonly<Record<string, string | undefined>>,
@@ -136,7 +136,7 @@ function parseBrokerUrl(text: string, field: string, hasAuthority: boolean): str
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
-/** The longest delay that a timer of Node takes, in milliseconds. */
+/** The longest delay that Node's timers support. */
 const timerMsMax = 2_147_483_647;
 
 function parseTimeout(text: string, field: string): number {

@@ -1,15 +1,15 @@
 const bars = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
 
-/** What a sparkline is drawn from: instants in milliseconds, rising, and as many values. */
+/** The points of a sparkline: ascending timestamps in milliseconds, and one value for each. */
 interface SparklineInput {
   timesMs: readonly number[];
   values: readonly number[];
 }
 
 /**
- * Draws values over a range of time as one line of block characters. Each character is the mean of its share of the
- * range; a share without a finite value is a space, so gaps show. The lowest mean is `▁`, the highest `█`; equal
- * means are `▄`. O(values).
+ * Draws values over a time range as one line of block characters. Each character is the mean of one time bin. A bin without a
+ * finite value is a space, so that gaps are visible. The lowest mean is `▁` and the highest `█`; if all means are equal, they are
+ * `▄`. O(values).
  *
  * @param width - characters, at least 1
  */
@@ -23,7 +23,7 @@ export function sparkline(input: SparklineInput, startMs: number, endMs: number,
 
 function bar(mean: number, low: number, high: number): string {
   if (high === low) return bars[3]!;
-  // Halved first, so that the distance of two huge values does not overflow.
+  // Halve the values first, so that the difference of two huge values does not overflow.
   const share = (mean / 2 - low / 2) / (high / 2 - low / 2);
   return bars[Math.min(bars.length - 1, Math.floor(share * bars.length))]!;
 }

@@ -3,15 +3,15 @@ import { displayWidth } from "./text.ts";
 /** A column of a table. */
 export interface Column {
   title: string;
-  /** Numbers stand on the right; default left. */
+  /** The default is left. Numeric columns use right. */
   align?: "left" | "right";
 }
 
 /**
- * Lays rows out under their titles, two spaces between columns, no trailing spaces, a newline after each line; nothing for no rows.
- * Cells are taken as they are: see {@link printable} for text from elsewhere. O(cells).
+ * Formats rows as a table, with two spaces between columns and no trailing spaces. Returns "" if there are no rows. Cells are not
+ * escaped, so pass untrusted strings through {@link printable} first. O(cells).
  *
- * @param rows - as many cells each as there are columns
+ * @param rows - each row has one cell for each column
  * @param options - `headers: false` leaves the titles out; `styleHeader` changes the title line after it is laid out
  */
 export function formatTable(

@@ -1,6 +1,6 @@
 /**
- * Makes text from elsewhere safe for a terminal: control characters, which could move the cursor or recolour the
- * screen, become visible escapes (`\u001b`). O(length).
+ * Makes an untrusted string safe for a terminal: control characters, which could move the cursor or recolour the screen, become
+ * visible escapes (`\u001b`). O(length).
  */
 export function printable(text: string): string {
   return text.replace(controls, escapeUnit);
@@ -15,7 +15,7 @@ export function quote(text: string): string {
 }
 
 /**
- * Columns that text takes in a terminal: two for East Asian wide characters and emoji, none for combining marks.
+ * Returns the width of a string in terminal columns: two for East Asian wide characters and emoji, none for combining marks.
  * Ambiguous characters count as one. O(length).
  */
 export function displayWidth(text: string): number {

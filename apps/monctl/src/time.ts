@@ -2,10 +2,10 @@ import { parseDuration as durationFrom } from "@mon/base";
 import { MonctlError } from "./errors.ts";
 
 /**
- * Reads a length of time such as `500ms`, `10s`, `1h30m` or `7d`, in milliseconds, rounded to a whole one.
+ * Parses a duration such as `500ms`, `10s`, `1h30m` or `7d` into whole milliseconds.
  *
- * @param field - what the error calls it, for example `--step`
- * @throws {MonctlError} MONCTL_USAGE when it is no duration, or none above 0
+ * @param field - the name to use in the error, for example `--step`
+ * @throws {MonctlError} MONCTL_USAGE if the string is not a positive duration
  */
 export function parseDuration(text: string, field: string): number {
   const durationMs = durationFrom(text) ?? 0;
@@ -15,7 +15,7 @@ export function parseDuration(text: string, field: string): number {
   });
 }
 
-/** Writes a length of time with its two largest units: `45ms`, `3.2s`, `4m 5s`, `2d 3h`. */
+/** Formats a duration with its two largest units: `45ms`, `3.2s`, `4m 5s`, `2d 3h`. */
 export function formatDuration(durationMs: number): string {
   if (durationMs < 1_000) return `${Math.round(durationMs)}ms`;
   if (durationMs < 10_000) return `${Math.floor(durationMs / 100) / 10}s`;
@@ -26,14 +26,14 @@ export function formatDuration(durationMs: number): string {
   return pair(seconds, 86_400, "d", 3_600, "h");
 }
 
-/** Writes how long ago an instant was: `5s ago`, `in 3m 0s`, `never` for 0. */
+/** Formats a timestamp relative to now: `5s ago`, `in 3m`, or `never` for 0. */
 export function formatAge(instantMs: number, nowMs: number): string {
   if (instantMs === 0) return "never";
   if (instantMs > nowMs) return `in ${formatDuration(instantMs - nowMs)}`;
   return `${formatDuration(nowMs - instantMs)} ago`;
 }
 
-/** Writes an instant as RFC 3339 in UTC with milliseconds; instants that no date can hold stay numbers. */
+/** Formats a timestamp as RFC 3339 in UTC with milliseconds. One outside the range of `Date` is printed as a number. */
 export function formatInstant(instantMs: number): string {
   const date = new Date(instantMs);
   return Number.isNaN(date.getTime()) ? String(instantMs) : date.toISOString();

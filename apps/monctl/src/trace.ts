@@ -2,14 +2,14 @@ import { type DescMessage, type MessageShape, toJson } from "@bufbuild/protobuf"
 import type { Interceptor, StreamResponse, UnaryResponse } from "@connectrpc/connect";
 import { printable } from "./text.ts";
 
-/** The longest message that a trace shows whole, in characters of JSON. */
+/** Traced messages are truncated to this many characters of JSON. */
 const messageCharsMax = 2_000;
 
 /**
  * Writes each call and each message of it as a line: `> service/method request`, `< response`, `= outcome, duration`.
  *
- * @param write - takes a line without its end
- * @param now - milliseconds of a clock
+ * @param write - receives each line, without a newline
+ * @param now - returns the current time in milliseconds
  */
 export function traceInterceptor(write: (line: string) => void, now: () => number): Interceptor {
   return (next) => async (request) => {
@@ -48,7 +48,7 @@ async function* traceStream(
   }
 }
 
-/** Leaves of tokens what names them. */
+/** Redacts the secret part of tokens, and keeps their ids. */
 function withoutSecrets(text: string): string {
   return text.replace(/\b(mon(?:join)?_[0-9a-f]{16}_)[A-Za-z0-9_-]{43}/g, "$1…");
 }

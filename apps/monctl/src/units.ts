@@ -27,14 +27,14 @@ const suffixes: readonly (readonly [string, Unit])[] = [
   ["_joules", "joules"],
 ];
 
-/** Reads the unit off a metric's name, as Prometheus ends names: `_seconds`, `_bytes`, `_bytes_total`, `_ratio`. Buckets are counts. */
+/** Infers a metric's unit from the Prometheus suffix of its name, such as `_seconds` or `_bytes_total`. `_bucket` has no unit. */
 export function unitFromName(name: string): Unit {
   const base = name.replace(/_(?:total|sum)$/, "");
   return suffixes.find(([suffix]) => base.endsWith(suffix))?.[1] ?? "none";
 }
 
 /**
- * Writes a value for people, with four significant digits: `12.3%`, `1.5 GiB`, `3.2 ms`, `1.234k`.
+ * Formats a value with its unit and four significant digits: `12.3%`, `1.5 GiB`, `3.2 ms`, `12.34k`.
  *
  * @param perSecond - the value is a rate: `/s` is added
  */

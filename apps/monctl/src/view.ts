@@ -1,23 +1,23 @@
 import type { Style } from "./output.ts";
 import type { Settings } from "./settings.ts";
 
-/** One answer in every form in which it can be shown. */
+/** The result of a command, in every output format. */
 export interface View {
-  /** For `--json`. */
+  /** The document that `--json` prints. */
   document: unknown;
-  /** For `--output jsonl`, a line each. */
+  /** The rows that `--output jsonl` prints, one on each line. */
   rows: readonly unknown[];
-  /** For `-q`, a line each. */
+  /** The ids that `-q` prints, one on each line. */
   ids: readonly string[];
-  /** For people. */
+  /** Renders the default, human-readable output. */
   table(options: { headers: boolean; style: Style }): string;
-  /** For `--output csv`, where a command has it. */
+  /** Renders `--output csv`, if the command supports it. */
   csv?(headers: boolean): string;
-  /** For standard error: what is missing from the answer, or that it is empty. */
+  /** Messages for standard error, for example that the result is partial or empty. */
   notes: readonly string[];
 }
 
-/** Renders a view as the settings ask; the text ends with a newline unless it is empty. */
+/** Renders a view in the chosen format. The output ends with a newline unless it is empty. */
 export function renderView(view: View, settings: Settings, style: Style): string {
   if (settings.quiet) return view.ids.map((id) => `${id}\n`).join("");
   if (settings.format === "json") return `${prettyJson(view.document)}\n`;
@@ -26,7 +26,7 @@ export function renderView(view: View, settings: Settings, style: Style): string
   return view.table({ headers: settings.headers, style });
 }
 
-/** Indents by two, but keeps a pair of plain values, as points are, on one line. No string holds a raw line end. */
+/** Pretty-prints JSON, but keeps pairs such as `[timestamp, value]` on one line. Strings have no raw newline, so none match. */
 function prettyJson(document: unknown): string {
   return JSON.stringify(document, undefined, 2).replace(
     /\[\n +([^[\]{}\n]+),\n +([^[\]{}\n]+)\n +\]/g,

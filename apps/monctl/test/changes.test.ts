@@ -3,7 +3,7 @@ import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { runToEnd } from "./support/run.ts";
 
 const minuteMs = 60_000;
-/** The window is the hour before this. */
+/** The end of the one-hour window that the tests examine. */
 const now = Math.floor(Date.now() / minuteMs) * minuteMs;
 const startMs = now - 60 * minuteMs;
 

@@ -88,7 +88,7 @@ describe("ring", () => {
     expect(plan.members.map(({ broker: id }: { broker: string }) => id)).toEqual(["b1", "b2", "b3"]);
     const [b1, , b3] = plan.members;
     expect([b1.after, b3.before, b3.from]).toEqual([0, 0, expect.arrayContaining(["b2"])]);
-    // A ring of two has both copies on all: a third with two thirds of the points gets most of the keys.
+    // With two copies on a ring of two brokers, each broker has every key, so the new broker gains all of them.
     expect(b3.gains).toBeCloseTo(1, 5);
     expect((await run("ring", "plan", "--add", "b3")).stdout).toMatch(
       /^[\d.]+% of the keys would get another holder\n/,

@@ -10,7 +10,7 @@ import { type Deployed, deployments, startDeployment } from "./support/deploymen
 import type { Finished } from "./support/monctl.ts";
 import { runToEnd, start } from "./support/run.ts";
 
-/** A start of the broker, on a machine that is busy with other tests. */
+/** Allows for starting a broker on a busy machine. */
 const timeout = 300_000;
 
 let broker: Deployed;
@@ -57,7 +57,7 @@ describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
     });
     const lasting = await run("maintain", "web-1", "--for", "2h", "--reason", "new disks");
     expect(lasting.stdout).toMatch(/^web-1: in maintenance until 2/);
-    // It is judged within a second.
+    // The broker evaluates the host's state within a second.
     const stdout = await vi.waitFor(async () => {
       const shown = await run("show", "web-1");
       expect(shown.stdout).toMatch(/^web-1 is registered, for .*: nothing is known of its health\n/);
@@ -124,7 +124,7 @@ describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
       ...["hosts", "watch", "db-", "--state", "healthy", "--json"],
       ...["--broker", broker.address],
     ]);
-    // Whatever is told after the watch begins; before that, it is told again with the next host.
+    // The watch sees only changes after it has started, so keep adding hosts until it prints one.
     let sent = 0;
     const sending = setInterval(() => {
       const hostId = `db-${sent++}`;

@@ -28,7 +28,7 @@ let folder: string;
 let prometheus: string;
 let victoria: string;
 let snapshot: string;
-/** The last scrape of the node_exporter, and an instant after its series have ended, in seconds. */
+/** The time of the last scrape of the node_exporter, and a time after its series have ended, in seconds. */
 let times: { readonly scraped: number; readonly ended: number };
 
 /** The result of an instant query, by labels. */

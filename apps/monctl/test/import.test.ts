@@ -120,10 +120,10 @@ describe("files", () => {
   });
 });
 
-/** A server with a sample every ten minutes from `firstMs` on. It has an export, or else remote read with samples. */
+/** Starts a source with a sample every ten minutes from `firstMs` on. It serves either an export or sampled remote read. */
 class Source implements Disposable {
   readonly requests: { readonly startMs: number; readonly authorization: string | undefined }[] = [];
-  /** Returns true when it has answered in place of the server. */
+  /** Intercepts a request, and returns true if it has sent the response itself. */
   intercept: (startMs: number, endMs: number, response: ServerResponse) => boolean = () => false;
   readonly #server = createServer((request, response) => void this.#answer(request, response));
   readonly #name: string;

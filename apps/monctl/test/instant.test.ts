@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { parseInstant, parseInterval } from "../src/instant.ts";
 import { property } from "./support/seed.ts";
 
-/** 18:26 in Berlin, where these tests are. */
+/** 18:26 in Berlin, the time zone of these tests. */
 const now = Date.UTC(2026, 10, 23, 17, 26);
 const hour = 3_600_000;
 const notes: string[] = [];

@@ -34,7 +34,7 @@ beforeAll(async () => {
   broker = await startBroker();
   await using store = await storeWithHours(1);
   await writeFile(backupFile, await backupOf(store));
-  // Fills the compile cache once, so that the programs that run side by side need not.
+  // Fill the compile cache once, so that the concurrent programs do not each have to compile.
   await monctl(["--version"]);
 });
 afterAll(async () => {
@@ -49,14 +49,14 @@ const startSilent = (): Promise<TestBroker> =>
   startBroker({
     admin: {
       status: async (_request, { signal }) => {
-        // Ends as the deadline does, which comes to the server as well: it must not look like an answer.
+        // The server sees the deadline too. Reject then, so that the call never looks successful.
         await new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
         return {};
       },
     },
   });
 
-/** A start of Node takes long on a machine that is busy with other tests. */
+/** Allows for starting Node on a busy machine. */
 const timeout = 30_000;
 
 describe.concurrent("the program", { timeout }, () => {
@@ -163,7 +163,7 @@ describe.concurrent("the program", { timeout }, () => {
     child.stdout.once("data", () => child.stdout.destroy());
     let errors = "";
     child.stderr.setEncoding("utf8").on("data", (text: string) => (errors += text));
-    // The broker falls silent after the data set, so the end of the pipe may go unnoticed: then Ctrl-C ends it.
+    // The broker sends nothing after the data set, so monctl may not notice the closed pipe. SIGINT ends it in that case.
     child.stdout.once("close", () => child.kill("SIGINT"));
     expect(await exited).toBe(0);
     expect(errors).not.toContain("EPIPE");

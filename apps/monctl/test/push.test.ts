@@ -65,7 +65,7 @@ describe("a file of reports", () => {
       { place: "line 1, samples[3]", message: expect.stringContaining("value") },
       { place: "line 1", report: { samples: [{ name: "b", value: 0 }] } },
     ]);
-    // With nothing left there is nothing to report.
+    // If a report's only sample is invalid, the reader yields the error and no empty report.
     expect(await read(`{"hostId":"h","samples":[${samples[0]}]}`)).toHaveLength(1);
   });
 

@@ -9,12 +9,12 @@ import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { monctl } from "./support/monctl.ts";
 import { runToEnd } from "./support/run.ts";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
 
 const authority = new TestAuthority();
 let source: BrokerProcess;
-/** Over TLS. */
+/** A broker that uses TLS. */
 let target: BrokerProcess;
 let ca: string;
 let file: string;
@@ -123,7 +123,7 @@ describe("with real brokers", { timeout }, () => {
       const result = JSON.parse(stdout);
       const wanted = { dryRun: flags[0] === "--dry-run", keysRemoved: 0, hostsFound: 0 };
       expect([code, result]).toEqual([0, expect.objectContaining(wanted)]);
-      // Five of the host, and five of the broker's own once it has stored what it found out about that host.
+      // The host has five keys. The broker adds five of its own once it has stored the host's health.
       expect([5, 10]).toContain(result.keys);
     }
     const status = await monctl(["status", "--json", ...at]);
@@ -162,7 +162,7 @@ it("lists no job as a host, and finds hosts by the labels of their series", { ti
   expect(await listed("--label", "region=eu")).toBe("x-eu\n");
 });
 
-// It closes the ports of both brokers, so it is the last test.
+// This test must be the last, because it makes both brokers require a token.
 it("asks before the first token cuts off senders, and restores tokens only on request", {
   timeout,
 }, async () => {

@@ -4,17 +4,17 @@ import { describe, expect, it } from "vitest";
 import { startBroker, type TestBroker } from "./support/broker.ts";
 import { runToEnd } from "./support/run.ts";
 
-/** What a cluster says of `b3` while it is removed: one entry for each look, and the last from then on. */
+/** One state of `b3` during its removal, as the cluster reports it. A test lists them in order, and the last one persists. */
 interface Look {
-  /** Absent when it is no member. */
+  /** Undefined if `b3` is not a member. */
   readonly state?: MemberState;
   readonly isDead?: boolean;
-  /** Whether a ring without it is pending. */
+  /** Whether a ring without `b3` is pending. */
   readonly isPending?: boolean;
   readonly isUncleared?: boolean;
 }
 
-/** A cluster of three with stores of their own in which a request has `b3` go on to the next state, as does time. */
+/** Starts a fake cluster of three with separate stores. A request, or a poll during a slow step, moves `b3` to its next state. */
 async function cluster(looks: readonly Look[], { copies = 2, removed = false } = {}): Promise<TestBroker> {
   let at = 0;
   const look = (): Look => looks[Math.min(at, looks.length - 1)]!;
@@ -50,7 +50,7 @@ async function cluster(looks: readonly Look[], { copies = 2, removed = false } =
           ...(isPending && { pending: { members: [{ nodeId: "b1" }, { nodeId: "b2" }] }, uncopied: ["b1"] }),
           uncleared: isUncleared ? ["b3"] : [],
         };
-        // What takes time is done at the next look.
+        // A step that takes time is complete at the next poll.
         if (isPending || state === MemberState.LEAVING || isUncleared) at++;
         return answer;
       },
@@ -138,7 +138,7 @@ describe("cluster remove", () => {
               health: PeerHealth.SUSPECT,
               silentMs: 60_000n,
             },
-            // As a broker of an earlier release reports it.
+            // Brokers of earlier releases report this state.
             { facts: { nodeId: "b3" }, state: MemberState.LEFT, health: PeerHealth.ALIVE },
           ],
         }),

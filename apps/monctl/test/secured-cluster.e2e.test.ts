@@ -6,15 +6,15 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { runToEnd as monctl } from "./support/run.ts";
 
-/** Several starts of Node, on a machine that is busy with other tests. */
+/** Allows for starting several Node processes on a busy machine. */
 const timeout = 300_000;
-/** How long a cluster may take to get somewhere, on a busy machine. */
+/** How long the cluster may take to reach a state on a busy machine. */
 const waiting = { timeout: 60_000, interval: 200 };
 const inMemory = ["--peer-port", "0", "--set", "store.kind=memory"];
 
 let directory: string;
 let first: BrokerProcess;
-/** What an admin's shell has. */
+/** The environment variables of an admin's shell. */
 let admin: Record<string, string>;
 
 beforeAll(async () => {
@@ -138,13 +138,13 @@ describe("a cluster that was made secure", { timeout }, () => {
       async () => expect((await monctl(["cluster", "-q"], { env: admin })).stdout).toBe("mon-1\nmon-2\n"),
       waiting,
     );
-    // With it the first one finds its cluster again when its data directory is lost.
+    // The peers file lets the first broker find its cluster again if its data directory is lost.
     await vi.waitFor(async () => {
       const peers = JSON.parse(await readFile(join(directory, "mon-1", "peers.json"), "utf8"));
       expect(Object.keys(peers)).toEqual(["mon-1", "mon-2"]);
     }, waiting);
 
-    // The second has no ca.key: it names the one that has, and gets a certificate from there for a machine that asks it.
+    // The second broker has no ca.key. It names the broker that has one, and forwards certificate requests to it.
     const atSecond = { ...admin, MON_BROKER: `https://${second.address}` };
     const third = await monctl(["token", "join", "mon-3"], { env: atSecond });
     const command = third.stdout.split("\n")[0]!.split(" ");
@@ -155,7 +155,7 @@ describe("a cluster that was made secure", { timeout }, () => {
     });
     expect(await readFile(join(directory, "mon-3", "broker.pem"), "utf8")).toMatch(/^-----BEGIN CERT/);
 
-    // A removed broker's certificate is refused, and one that is made for its successor begins after the removal.
+    // A removed broker's certificate is refused, so its successor needs one whose validity starts after the removal.
     const removedAtMs = Date.now();
     expect(await monctl(["cluster", "remove", "mon-2"], { env: admin })).toMatchObject({
       code: 0,

@@ -56,7 +56,7 @@ export function addDeliveries(alert: Command, choose: Choose): void {
         const limit = parseLimit(options.limit);
         const fetch = async (): Promise<View> => {
           const { alerts, call } = await context.broker();
-          // One more than the limit shows whether any are left out.
+          // Request one more than the limit, to detect whether the list is truncated.
           const request = { labels, receiver, failedOnly, limit: limit && limit + 1 };
           const { deliveries, missingBrokerIds } = await alerts.listDeliveries(request, call);
           return deliveriesView(deliveries, limit || deliveries.length, missingBrokerIds);

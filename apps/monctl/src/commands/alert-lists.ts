@@ -50,13 +50,13 @@ export function addAlertLists(alert: Command, choose: Choose): void {
     );
 }
 
-/** All groups of rules that the brokers have. */
+/** Fetches the rule groups of all brokers. */
 export async function fetchGroups(context: Context): Promise<ListRuleGroupsResponse> {
   const { alerts, call } = await context.broker();
   return await alerts.listRuleGroups({}, call);
 }
 
-/** What an answer lacks, and what is wrong with rules. */
+/** Returns notes on the brokers that did not respond, and on problems with rules. */
 export function notesOf({
   missingBrokerIds,
   problems,

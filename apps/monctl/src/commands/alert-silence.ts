@@ -76,7 +76,7 @@ export function addSilence(alert: Command, choose: Choose): void {
     );
 }
 
-/** A container may have no name for its user. */
+/** Returns the current user's name, or "" if the user has none, as may be the case in a container. */
 function userName(): string {
   try {
     return userInfo().username;

@@ -12,7 +12,7 @@ interface TestOptions {
   readonly run?: string[];
 }
 
-/** Adds `alert` and what is below it. */
+/** Adds `alert` and its subcommands. */
 export function addAlert(program: Command, choose: Choose): void {
   const alert = program
     .command("alert")
@@ -59,7 +59,7 @@ function addTest(alert: Command, choose: Choose): void {
     )
     .action((files: string[], { since, until = "now", run = [] }: TestOptions) =>
       choose(commonFormats, async (context) => {
-        // The engine takes longer to load than all other commands.
+        // The rule engine is imported on demand, because it takes longer to load than all other commands.
         if (since !== undefined) {
           const { replayView } = await import("../alert-replay.ts");
           return await showOnce(context, () => replayView(context, files, since, until));

@@ -16,7 +16,7 @@ import { printable } from "../text.ts";
 import { formatBytes } from "../units.ts";
 import type { View } from "../view.ts";
 
-/** Names in the directory of a whole backup. Those of reports have the broker's id in them where each has a store of its own. */
+/** The file names in a full backup. If each broker has its own store, there is one file `reports-<id>.backup` for each. */
 const stateName = "cluster.backup";
 const filesName = "files.backup";
 const reportsName = /^reports(-.+)?\.backup$/;
@@ -81,10 +81,10 @@ async function backUpState(context: Context, file: string, { force, files }: Bac
   return await showOnce(context, async () => stateView(await saveState(await context.broker(), file)));
 }
 
-/** Writes what the brokers agree on to a file, which is replaced. */
+/** Writes the cluster's replicated state to a file, replacing any existing one. */
 async function saveState({ admin, call }: Broker, file: string): Promise<SavedState> {
   const { backup } = await admin.backupCluster({}, call);
-  // What is counted here is in states of all versions.
+  // Accept any state version, because all versions have the fields that are read here.
   const { clusterId, members, tokens } = decodeStateBackup(backup, Number.POSITIVE_INFINITY).state;
   await writeBytes(file, backup);
   return { file, clusterId, members: members.size, tokens: tokens.size };
@@ -114,7 +114,7 @@ function stateView(saved: SavedState): View {
   };
 }
 
-/** A part of a whole backup, and what saving or restoring it is. Resolves with a summary. */
+/** One file of a full backup. `run` saves or restores it, and resolves with a summary. */
 interface Part {
   readonly what: string;
   readonly file: string;
@@ -122,7 +122,7 @@ interface Part {
 }
 
 interface PartResult extends Omit<Part, "run"> {
-  /** Null when it failed. */
+  /** The summary, or null if the part failed. */
   readonly result: string | null;
   readonly error: string | null;
 }
@@ -131,7 +131,7 @@ async function backUpAll(context: Context, directory: string, options: BackupOpt
   const { files, passphraseFile, force = false } = options;
   if ((files === undefined) !== (passphraseFile === undefined))
     throw new MonctlError("MONCTL_USAGE", "--files and --passphrase-file go together");
-  // Asked for before anything is written.
+  // Read the passphrase first, so that an invalid one fails before anything is written.
   const passphrase = passphraseFile === undefined ? "" : await readPassphrase(passphraseFile);
   const broker = await context.broker();
   const { members, isStoreShared } = await broker.admin.listMembers({ stale: true }, broker.call);
@@ -165,7 +165,7 @@ async function backUpAll(context: Context, directory: string, options: BackupOpt
   return await runParts(context, directory, parts);
 }
 
-/** One that has left may have something still that is others'; a newcomer has nothing yet. */
+/** Whether a member may have data. A joining member has none yet, but one that has left may still have data to hand over. */
 function mayHold({ state }: ClusterMember): boolean {
   return state !== MemberState.JOINING;
 }
@@ -188,7 +188,7 @@ function reportsPart(
   return { what, file, run };
 }
 
-/** Connects to a member, unless it is the one that is asked already. */
+/** Calls `use` with a connection to a member. It reuses the main connection if that already leads to the member. */
 async function withBroker<Result>(
   context: Context,
   { facts, health }: ClusterMember,
@@ -226,7 +226,7 @@ async function restoreAll(context: Context, directory: string, dryRun: boolean):
   return await runParts(context, directory, parts);
 }
 
-/** Does one part after another, whatever becomes of those before. @returns the exit code: 1 when one failed */
+/** Runs the parts in order, and continues after a failure. @returns the exit code: 1 if any part failed */
 async function runParts(context: Context, directory: string, parts: readonly Part[]): Promise<number> {
   const { output, stop } = context;
   const results: PartResult[] = [];

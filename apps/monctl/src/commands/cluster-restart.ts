@@ -8,16 +8,16 @@ import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
 import type { View } from "../view.ts";
 
-/** The brokers that need a restart, in the order for it. */
+/** The brokers that need a restart, in the order in which to restart them. */
 interface RestartPlan {
   readonly all: readonly BrokerConfigStatus[];
   readonly waiting: readonly BrokerConfigStatus[];
-  /** Why none should be restarted now; undefined when the first may be. */
+  /** Why no broker should be restarted now; undefined if it is safe to restart the first one. */
   readonly obstacle: string | undefined;
 }
 
 const pollMs = 1_000;
-/** How long `--next` waits for the cluster to be whole: ten minutes. */
+/** `--next` waits up to ten minutes for the cluster to become healthy. */
 const pollsMax = 600;
 
 /** Adds `cluster restart-needed`. */
@@ -105,7 +105,7 @@ async function nextView(context: Context): Promise<View> {
   });
 }
 
-/** The broker that is asked may be the one that was just restarted. */
+/** Treats an unreachable broker as a reason to keep waiting, because the queried broker may be the one that just restarted. */
 function whileAway(reason: unknown): RestartPlan {
   const isAway =
     MonctlError.from(reason).code === "MONCTL_UNREACHABLE" ||

@@ -208,7 +208,7 @@ function memberDocument({ facts, state, sinceMs, health }: ClusterMember, leader
     broker,
     state: enumWord(MemberState, state),
     sinceMs: jsonInteger(sinceMs),
-    /** How the asked broker judges it; nothing of itself. */
+    /** The member's health as the queried broker sees it; null for that broker itself. */
     health: health === PeerHealth.UNSPECIFIED ? null : enumWord(PeerHealth, health),
     isLeader: broker === leaderId && broker !== "",
     version: facts?.version ?? "",

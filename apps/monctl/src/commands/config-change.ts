@@ -16,7 +16,7 @@ interface ChangeFlags {
   dryRun?: boolean;
 }
 
-/** Sends a change. @param seen - the configuration that it is made against */
+/** Sends a configuration change. @param seen - the configuration on which the change is based */
 type Send = (
   broker: Broker,
   options: MessageInitShape<typeof ConfigChangeOptionsSchema>,
@@ -132,7 +132,7 @@ export function addConfigChanges(config: Command, choose: Choose): void {
     );
 }
 
-/** @throws {MonctlError} MONCTL_USAGE when the text is no number of a version */
+/** @throws {MonctlError} MONCTL_USAGE if the string is not a version number */
 export function parseVersion(text: string): number {
   if (/^\d{1,9}$/.test(text)) return Number(text);
   throw new MonctlError("MONCTL_USAGE", `expected the number of a version, got "${text}"`, {
@@ -154,12 +154,12 @@ async function change(context: Context, flags: ChangeFlags, send: Send): Promise
   return outcome?.rollback === undefined && outcome?.brokers.every(isWell(outcome)) ? 0 : 1;
 }
 
-/** A broker that does not answer catches up later; one that answers has to have the version. */
+/** A change succeeds if every broker that responded has the new version. The others catch up later. */
 function isWell({ version }: ConfigOutcome): (broker: ConfigOutcome["brokers"][number]) => boolean {
   return (broker) => !broker.hasResponded || broker.version >= (version?.version ?? 0);
 }
 
-/** Refusals have a line for each problem, or for each key of a difference. */
+/** Rethrows an error with its message split into lines: a rejected change has one for each problem or conflicting key. */
 function withLines(reason: unknown): never {
   const error = MonctlError.from(reason);
   const lines = error.message.split("\n").map((line) => line.trim());
@@ -173,7 +173,7 @@ function settingsFrom(assignments: readonly string[]): Record<string, string> {
   const settings = new Map<string, string>();
   for (const [index, assignment] of assignments.entries()) {
     const at = assignment.indexOf("=");
-    // The text is not shown: it may be a secret that was meant as a value.
+    // The error does not quote the argument, because it may be a secret that was meant as a value.
     if (at < 1)
       throw new MonctlError(
         "MONCTL_USAGE",

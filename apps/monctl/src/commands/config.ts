@@ -123,7 +123,7 @@ async function getKeys(context: Context, names: readonly string[], isAll: boolea
   return keysView({ ...answer, keys }, context.now());
 }
 
-/** The newest first. */
+/** Fetches the versions of the configuration, newest first. */
 async function versionsOf(context: Context): Promise<readonly ConfigVersion[]> {
   const { admin, call } = await context.broker();
   return (await admin.listConfigVersions({}, call)).versions;

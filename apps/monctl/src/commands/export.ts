@@ -34,7 +34,7 @@ interface ExportOptions {
 /** What has been exported so far. */
 interface Totals {
   samples: number;
-  /** Before compression. */
+  /** The size before compression. */
   bytes: number;
   missing: readonly string[];
 }
@@ -104,7 +104,7 @@ function formatOfFile(file: string): FormatName {
   return /\.(?:om|openmetrics|prom|txt)(?:\.gz)?$/i.test(file) ? "openmetrics" : "jsonl";
 }
 
-/** `monctl export all.csv` is an easy mistake, and the message of the PromQL parser would not help. */
+/** Catches `monctl export all.csv`, an easy mistake for which the PromQL parser's error would not help. */
 function assertNoFileNames(selectors: readonly string[]): void {
   const name = selectors.find((text) =>
     /^[^{"]*\.(?:jsonl?|ndjson|csv|om|openmetrics|prom|txt|gz)$/i.test(text),
@@ -117,7 +117,7 @@ function assertNoFileNames(selectors: readonly string[]): void {
 
 async function writeFile(file: string, chunks: AsyncIterable<Uint8Array>, force: boolean): Promise<void> {
   const existing = await stat(file).catch(() => undefined);
-  // The finished file is renamed, which would replace a device or a pipe.
+  // The output is renamed into place, which would replace a device or a pipe.
   if (existing?.isFile() === false)
     throw new MonctlError("MONCTL_USAGE", `${file} is not a regular file`, {
       hint: "name a file, or leave out --file to write to standard output",
@@ -163,7 +163,7 @@ async function* fetchChunks(
     totals.missing = summary?.missing ?? [];
     isComplete = summary !== undefined;
     if (chunk.length > 0) yield chunk;
-    // Progress would be painted into samples that go to the terminal.
+    // Show no progress while samples are printed to the terminal, because the two would be mixed.
     if (file !== undefined || !context.terminal)
       output.progress(`exported ${Math.floor(100 * progress)}%: ${totalsText(totals)}`, context.now());
   }

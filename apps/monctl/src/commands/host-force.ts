@@ -7,7 +7,7 @@ import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import type { View } from "../view.ts";
 
-/** Adds `hosts force`: calls hosts down that brokers hold back. */
+/** Adds `hosts force`, which overrides the mass-failure guard so that failing hosts are marked down. */
 export function addHostForce(hosts: Command, choose: Choose): void {
   hosts
     .command("force")

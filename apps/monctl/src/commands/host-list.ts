@@ -27,7 +27,7 @@ import { formatAge } from "../time.ts";
 import type { View } from "../view.ts";
 import { stateOf, stateOption } from "./host-state-option.ts";
 
-/** What hosts can be sorted by. */
+/** The values of `--sort`, apart from resources. */
 type ListOrder = "state" | "id" | "seen" | "series" | "agent";
 
 interface ListOptions {
@@ -39,16 +39,16 @@ interface ListOptions {
   watch?: string;
 }
 
-/** A host with its data, its state, or both. */
+/** A host that has stored data, a health state, or both. */
 interface ListedHost {
   readonly key: string;
   readonly stored: Host | undefined;
   readonly watched: WatchedHost | undefined;
-  /** Read only when the hosts are sorted by one of them. */
+  /** The host's resource usage, which is fetched only when the list is sorted by a resource. */
   readonly resources?: HostResources | undefined;
 }
 
-/** Adds `hosts list`, which `hosts` alone runs, too. */
+/** Adds `hosts list`, the default subcommand of `hosts`. */
 export function addHostList(hosts: Command, choose: Choose): void {
   hosts
     .command("list", { isDefault: true })
@@ -91,10 +91,10 @@ export function addHostList(hosts: Command, choose: Choose): void {
     );
 }
 
-/** The most hosts that are listed: they are sorted in memory. */
+/** Maximum number of hosts in a listing, which is sorted in memory. */
 const hostsMax = 1_000_000;
 const pageSize = 10_000;
-/** Of a search for watched hosts. */
+/** The page size for `FindHosts`. */
 const watchedPageSize = 1_000;
 
 async function fetchHosts(context: Context, prefix: string, options: ListOptions): Promise<View> {
@@ -110,7 +110,7 @@ async function fetchHosts(context: Context, prefix: string, options: ListOptions
   for (const host of watched) {
     const { key, state } = host;
     const data = hosts.get(key)?.stored;
-    // What a scan found is no host yet, and listed only on request.
+    // Hosts that a scan has only discovered are listed only if `--state` selects them.
     if (data !== undefined || states.size > 0 || !onlyFound.has(state))
       hosts.set(key, { key, stored: data, watched: host });
   }
@@ -149,7 +149,7 @@ function hasLabels({ watched }: ListedHost, labels: readonly string[]): boolean 
   );
 }
 
-/** A fallback id never has a known health. */
+/** Whether an id may be a fallback id (see {@link fallbackIdsOf}) and not a host. Such an id never has a known health. */
 function mayBeNoHost({ watched }: ListedHost): boolean {
   return (
     watched === undefined ||
@@ -184,7 +184,7 @@ async function storedHosts(broker: Broker, prefix: string): Promise<{ hosts: Hos
   return { hosts, total };
 }
 
-/** The hosts whose states are known; none for a broker from before there were states. */
+/** Fetches the hosts that have a health state. An older broker that lacks `FindHosts` has none. */
 async function watchedHosts(broker: Broker, text: string): Promise<readonly WatchedHost[]> {
   const hosts: WatchedHost[] = [];
   const request = { text, order: HostOrder.STATE, pageSize: watchedPageSize };
@@ -289,7 +289,7 @@ function hostDocument(
     lastHeartbeatMs: jsonInteger(stored?.lastHeartbeatMs ?? watched?.lastHeartbeatMs ?? 0n),
     series: stored?.series ?? 0,
     metadata: stored?.metadata ?? {},
-    /** Null for a host that is not watched, as the two below. */
+    /** `state`, `sinceMs` and `reason` are null for a host that is not watched. */
     state: watched === undefined ? null : enumWord(HostState, watched.state),
     sinceMs: watched === undefined ? null : jsonInteger(watched.sinceMs),
     reason: watched?.lastTransition?.reason ?? null,

@@ -67,7 +67,7 @@ export function addHostAdd(hosts: Command, choose: Choose): void {
     );
 }
 
-/** Adds `hosts remove`: takes back that a host was registered. */
+/** Adds `hosts remove`: unregisters a host. */
 export function addHostRemove(hosts: Command, choose: Choose): void {
   hosts
     .command("remove")
@@ -100,7 +100,7 @@ export function addHostRemove(hosts: Command, choose: Choose): void {
     );
 }
 
-/** A host that has ended is no longer watched, and has data all the same. */
+/** Unregisters a host and deletes its data. A host that has ended is no longer watched, but may still have data. */
 async function removeWithData(context: Context, key: string, flags: DeleteFlags): Promise<View> {
   const broker = await context.broker();
   const outcome = await deleteSamples(context, { hosts: [key] }, flags, async ({ series, missing }) => {
@@ -123,7 +123,7 @@ async function removeWithData(context: Context, key: string, flags: DeleteFlags)
   };
 }
 
-/** Adds `hosts maintain`: a time without alarms for a host. */
+/** Adds `hosts maintain`: starts or ends a maintenance window, in which a host raises no alerts. */
 export function addHostMaintain(hosts: Command, choose: Choose): void {
   hosts
     .command("maintain")

@@ -18,10 +18,10 @@ interface ScanOptions {
   detach?: boolean;
 }
 
-/** How often the broker is asked how far it is. */
+/** How often the broker is polled for progress. */
 const pollMs = 500;
 
-/** Adds `hosts scan`: looks for agents. */
+/** Adds `hosts scan`: scans address ranges for agents. */
 export function addHostScan(hosts: Command, choose: Choose): void {
   hosts
     .command("scan")
@@ -59,7 +59,7 @@ export function addHostScan(hosts: Command, choose: Choose): void {
     );
 }
 
-/** Adds `hosts scans`: those that are under way, and the last ones. */
+/** Adds `hosts scans`: lists running and recent scans, or cancels one. */
 export function addHostScans(hosts: Command, choose: Choose): void {
   hosts
     .command("scans")
@@ -77,7 +77,7 @@ export function addHostScans(hosts: Command, choose: Choose): void {
     );
 }
 
-/** Shows how far a scan is, until it is over. */
+/** Shows the progress of a scan until it ends, and returns its final status. */
 async function followed(context: Context, first: HostScan): Promise<HostScan> {
   const { output, stop, now } = context;
   let scan = first;
@@ -178,7 +178,7 @@ function scanDocument(scan: HostScan) {
   };
 }
 
-/** A whole number of a flag; 0 when it is not given. */
+/** Parses a flag's value as a positive integer. Returns 0 if the flag is absent. */
 function countOf(flag: string, text: string | undefined, max: number): number {
   if (text === undefined) return 0;
   const count = Number(text);

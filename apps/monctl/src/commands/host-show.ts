@@ -21,10 +21,10 @@ import { formatNumber } from "../units.ts";
 import type { View } from "../view.ts";
 import { transitionDocument } from "./host-watch.ts";
 
-/** Changes of its state that are shown to people; JSON has all of them. */
+/** Maximum number of state transitions in the table. JSON output has all of them. */
 const transitionsMax = 10;
 
-/** Adds `hosts show`: how one host is, and why. */
+/** Adds `hosts show`: the state, checks and history of one host. */
 export function addHostShow(hosts: Command, choose: Choose): void {
   hosts
     .command("show")
@@ -179,7 +179,7 @@ function hostDocument(host: WatchedHost) {
 function checkDocument({ checkId, status, lastStatus, lastAtMs, lastDurationMs, output }: HostCheck) {
   return {
     check: checkId,
-    /** Null until enough results agree. */
+    /** The check's confirmed status; null until enough results agree. */
     status: statusWord(status),
     lastStatus: statusWord(lastStatus),
     lastAtMs: jsonInteger(lastAtMs),

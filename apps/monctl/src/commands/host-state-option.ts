@@ -3,20 +3,20 @@ import { Option } from "commander";
 import { MonctlError } from "../errors.ts";
 import { gather } from "../help.ts";
 
-/** The words for how a host can be. */
+/** The values of `--state`. */
 const stateWords: readonly string[] = Object.keys(HostState)
   .filter((name) => !/^(\d+|UNSPECIFIED)$/.test(name))
   .map((name) => name.toLowerCase());
 
-/** `--state`, which may be repeated. */
+/** Creates the repeatable option `--state`. */
 export function stateOption(description: string): Option {
   return new Option("--state <state>", description).choices(stateWords).argParser(gather);
 }
 
-/** @throws {MonctlError} MONCTL_USAGE for any other word */
+/** Parses a value of `--state`. @throws {MonctlError} MONCTL_USAGE for an unknown state */
 export function stateOf(word: string): HostState {
   if (!stateWords.includes(word))
     throw new MonctlError("MONCTL_USAGE", `expected --state to be ${stateWords.join(", ")}, got "${word}"`);
-  // A word is a name of the enum in small letters.
+  // The valid values are the enum's names in lower case.
   return HostState[word.toUpperCase() as keyof typeof HostState];
 }

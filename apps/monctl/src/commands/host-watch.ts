@@ -63,12 +63,12 @@ function line(key: string, transition: HostTransition, { settings }: Context): s
   return `${formatInstant(Number(atMs))}  ${printable(key)}  ${style(kind, change)}  ${why}`;
 }
 
-/** A change of a host's state in JSON. */
+/** Converts a host's state transition for JSON output. */
 export function transitionDocument(transition: HostTransition): Record<string, unknown> {
   const { seq, from, to, reason, evidence, atMs } = transition;
   return {
     atMs: jsonInteger(atMs),
-    /** Null for a host that was not known. */
+    /** The previous state; null for a new host. */
     from: from === HostState.UNSPECIFIED ? null : enumWord(HostState, from),
     to: enumWord(HostState, to),
     reason,

@@ -8,7 +8,7 @@ import { addHostScan, addHostScans } from "./host-scan.ts";
 import { addHostShow } from "./host-show.ts";
 import { addHostWatch } from "./host-watch.ts";
 
-/** Adds `hosts` and what is below it: the hosts that have data, and those that brokers watch. */
+/** Adds `hosts` and its subcommands. They cover both hosts that have stored data and hosts that brokers watch. */
 export function addHosts(program: Command, choose: Choose): void {
   const hosts = program
     .command("hosts")

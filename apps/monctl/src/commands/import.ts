@@ -24,7 +24,7 @@ interface ImportOptions extends FileOptions, Partial<AccessOptions> {
   restart?: boolean;
 }
 
-/** What differs between files and a server. */
+/** The parts of an import job that depend on whether the source is a server or files. */
 type SourceJob = Pick<ImportJob, "identity" | "open">;
 
 const allSeries = '{__name__=~".+"}';

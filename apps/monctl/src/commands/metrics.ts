@@ -10,7 +10,7 @@ import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import type { View } from "../view.ts";
 
-/** Adds `metrics`: what hosts measure. */
+/** Adds `metrics`: lists the stored metrics. */
 export function addMetrics(program: Command, choose: Choose): void {
   program
     .command("metrics")
@@ -46,7 +46,6 @@ async function fetchMetrics(context: Context, selector: string | undefined, host
   return await withSuggestions(context, selectedMetrics([selector]), metricsView(answer));
 }
 
-/** Builds what `metrics` shows. */
 function metricsView(answer: ListMetricsResponse): View {
   const rows = answer.metrics.map((metric) => ({
     name: metric.name,

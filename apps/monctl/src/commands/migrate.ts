@@ -19,7 +19,7 @@ interface StartOptions {
   detach?: boolean;
 }
 
-/** How often the broker is asked how far it is. */
+/** How often the broker is polled for progress. */
 const pollMs = 500;
 
 /** Adds `migrate`, `migrate status` and `migrate cancel`. */
@@ -142,7 +142,7 @@ function addCancel(migrate: Command, choose: Choose): void {
     );
 }
 
-/** Shows how far a move is, until it has ended. */
+/** Shows the progress of a migration until it ends, and returns its final status. */
 async function followed(context: Context, first: MigrationStatus): Promise<MigrationStatus> {
   const { output, stop, now } = context;
   let status = first;
@@ -237,7 +237,7 @@ const multiples: Readonly<Record<string, number>> = {
   Gi: 2 ** 30,
 };
 
-/** Bytes in a second: `20MB/s`, `5MiB`, `500000`. @throws {MonctlError} MONCTL_USAGE */
+/** Parses a rate such as `20MB/s`, `5MiB` or `500000` into bytes per second. @throws {MonctlError} MONCTL_USAGE */
 function parseRate(text: string): number {
   const [, digits, prefix = ""] = /^(\d+(?:\.\d+)?)\s?([kMG]|[KMG]i)?B?(?:\/s)?$/.exec(text) ?? [];
   const bytes = Math.round(Number(digits) * multiples[prefix]!);

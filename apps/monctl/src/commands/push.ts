@@ -132,10 +132,10 @@ function reportsGiven(context: Context, samples: string[], options: PushOptions)
 }
 
 /**
- * Builds the report that the samples on a command line make.
+ * Builds a report from the samples on the command line.
  *
- * @param note - gets a note on how a local time was read
- * @throws {MonctlError} MONCTL_USAGE, naming what cannot be read
+ * @param note - receives a note on how a local time was interpreted
+ * @throws {MonctlError} MONCTL_USAGE, naming the invalid argument
  */
 export function reportFromSamples(
   samples: readonly string[],

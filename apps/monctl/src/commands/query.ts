@@ -15,7 +15,7 @@ import { parseSelector } from "../selector.ts";
 import { eachPoint, SeriesCollector } from "../series-collector.ts";
 import type { View } from "../view.ts";
 
-/** Adds `query`: values over a range of time, or the last ones. */
+/** Adds `query`: shows samples in a time range or the latest ones, or evaluates PromQL. */
 export function addQuery(program: Command, choose: Choose): void {
   program
     .command("query")
@@ -75,7 +75,7 @@ export function addQuery(program: Command, choose: Choose): void {
     );
 }
 
-/** Whether a text chooses series, or was meant to: anything else in PromQL has an operator, a bracket or a modifier. */
+/** Whether a query is a plain selector, even a malformed one. Any other PromQL has an operator, a bracket or a modifier. */
 function isSelector(text: string): boolean {
   try {
     parseSelector(text);
@@ -100,7 +100,7 @@ async function query(context: Context, selector: string, options: QueryOptions):
   return await show(await collect(answer, range, options.points ?? false));
 }
 
-/** Hands over the parts of an answer and returns its summary. */
+/** Yields the messages of a range response, and returns its summary. */
 type RangeAnswer = AsyncGenerator<QueryRangeResponse, QuerySummary>;
 
 async function* readRange(
@@ -144,7 +144,7 @@ async function collect(answer: RangeAnswer, range: Range, points: boolean): Prom
   }
 }
 
-/** Writes values as they come and holds none: in order of host, and within a host in slices of time. */
+/** Writes samples as they arrive, without buffering. They are ordered by host, and within a host by time slice. */
 async function stream(context: Context, answer: RangeAnswer, names: readonly string[]): Promise<number> {
   const { settings, output } = context;
   const csv = settings.format === "csv";

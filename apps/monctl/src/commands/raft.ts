@@ -10,7 +10,7 @@ import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import type { View } from "../view.ts";
 
-/** How often members are compared again while they have not applied the same entries, and how long after. */
+/** `verify` retries this many times, with this delay, while the members have applied different log indexes. */
 const attemptsMax = 10;
 const attemptDelayMs = 300;
 
@@ -67,14 +67,14 @@ export function addRaft(program: Command, choose: Choose): void {
     .action(() => choose(commonFormats, verify));
 }
 
-/** A member's Raft status, or why there is none. */
+/** A member's Raft status, or the error with which the request failed. */
 interface Asked {
   readonly broker: string;
   readonly status: GetRaftStatusResponse | undefined;
   readonly failure: string | undefined;
 }
 
-/** Asks every member that has not left. */
+/** Fetches the Raft status of every member that has not left. */
 async function askAll(context: Context): Promise<Asked[]> {
   const { admin, call } = await context.broker();
   const { members } = await admin.listMembers({ stale: true }, call);
@@ -93,7 +93,7 @@ async function ask(context: Context, { facts }: ListMembersResponse["members"][n
       opened.close();
     }
   } catch (reason) {
-    // The answer also names the brokers that do not answer.
+    // The output also lists brokers that do not respond, with their error.
     return { broker, status: undefined, failure: MonctlError.from(reason).message };
   }
 }
@@ -104,7 +104,7 @@ async function verify(context: Context): Promise<number> {
     const asked = await askAll(context);
     const different = differenceOf(asked) ?? "";
     const isLast = attempt === attemptsMax;
-    // One that is there twice in a row is none of an entry that was just being applied.
+    // A difference must show twice in a row, because one poll may catch a broker in the middle of applying an entry.
     if (different !== "" && (different === differed || isLast)) {
       throw new MonctlError("MONCTL_FAILURE", `these brokers have different states: ${different}`, {
         hint: "the leader rebuilds brokers that differ; see their logs",
@@ -130,7 +130,7 @@ function assertAllAnswered(asked: readonly Asked[]): void {
   throw new MonctlError("MONCTL_UNREACHABLE", `these brokers did not answer: ${names}`);
 }
 
-/** Who has another state after the same entries, if anybody. */
+/** Describes two brokers whose state hashes differ at the same applied index; undefined if there are none. */
 function differenceOf(asked: readonly Asked[]): string | undefined {
   const byPosition = new Map<bigint, { broker: string; hash: string }>();
   for (const { broker, status } of asked) {

@@ -57,7 +57,7 @@ async function fetchPlan(context: Context, { add = [], remove = [] }: PlanOption
   if (members.size === 0)
     throw new MonctlError("MONCTL_USAGE", "the plan removes all members: at least one must remain");
   const preview = previewRing(ringOf(before), ringOf({ ...before, members: [...members.values()] }));
-  // The shares are useful without the bytes, which an earlier release cannot estimate.
+  // Older brokers cannot estimate the size, and the plan is still useful without it.
   const size = await admin.estimateCopySize({}, call).catch(() => undefined);
   return planView(
     preview,
@@ -65,7 +65,7 @@ async function fetchPlan(context: Context, { add = [], remove = [] }: PlanOption
   );
 }
 
-/** The ring as the cluster's own code has it. */
+/** Converts a ring from its protobuf form to the type that the cluster's ring code uses. */
 export function clusterRing(ring: RingState | undefined): ClusterRing {
   const {
     vnodes = 1,
@@ -81,7 +81,7 @@ export function clusterRing(ring: RingState | undefined): ClusterRing {
   };
 }
 
-/** What a change of the ring moves. @param bytes - the estimate of all that is transferred */
+/** Builds the view of the data that a ring change moves. @param bytes - the estimated total size of the transfer */
 export function planView({ shares, moved, copies, flows }: RingPreview, bytes?: number): View {
   const rows = shares.map(({ nodeId, before, after }) => {
     const flow = flows.find(({ to }) => to === nodeId);

@@ -16,7 +16,7 @@ interface SetOptions {
   yes?: boolean;
 }
 
-/** What is to change of the ring. */
+/** The requested changes to the ring. */
 interface Settings {
   readonly copies: number | undefined;
   readonly members: readonly { readonly nodeId: string; readonly weight?: number; readonly zone?: string }[];
@@ -70,7 +70,7 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
   return { ...view, notes: [outcome] };
 }
 
-/** @throws {MonctlError} for a value that no ring takes */
+/** Parses the options of `ring set`. @throws {MonctlError} MONCTL_USAGE for an invalid value */
 function settingsFrom({ copies, weight = [], zone = [] }: SetOptions): Settings {
   if (copies === undefined && weight.length + zone.length === 0)
     throw new MonctlError("MONCTL_USAGE", "missing what to change: --copies, --weight or --zone");
@@ -98,7 +98,7 @@ function pairOf(option: string, text: string): [string, string] {
   throw new MonctlError("MONCTL_USAGE", `expected ${option} of <broker>=<value>, got "${text}"`);
 }
 
-/** The ring with these settings. @throws {MonctlError} MONCTL_NOT_FOUND for a broker that has no share */
+/** Returns the ring with the changes applied. @throws {MonctlError} MONCTL_NOT_FOUND for a broker that is not in the ring */
 function ringWith(before: ClusterRing, { copies, members }: Settings, isStoreShared: boolean): ClusterRing {
   const changed = new Map(before.members.map((member) => [member.id, member]));
   for (const { nodeId, ...settings } of members) {

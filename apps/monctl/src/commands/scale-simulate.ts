@@ -54,7 +54,7 @@ export function addSimulate(scale: Command, choose: Choose): void {
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
           const phases = options.file === undefined ? [phaseOf(options)] : await phasesIn(options.file);
-          // What it is made of takes longer to load than all other commands.
+          // The simulation is imported on demand, because it takes longer to load than all other commands.
           const { simulate } = await import("../scaling-simulation.ts");
           const brokers = numberOf(options.brokers, "--brokers", 1, 1_000);
           const forMs = parseDuration(options.for, "--for");
@@ -90,7 +90,7 @@ async function phasesIn(file: string): Promise<LoadPhase[]> {
 }
 
 function phaseIn(item: unknown, where: string): LoadPhase {
-  // Whatever it is, it has fields or none.
+  // `Object` turns any JSON value, even null, into something that can be destructured.
   const { after = "0s", ...signals } = Object(item) as Readonly<Record<string, unknown>>;
   const known = ["cpu", "memory", "connections", "ackP95Ms"];
   for (const [name, value] of Object.entries(signals)) {

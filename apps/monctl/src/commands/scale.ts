@@ -19,7 +19,7 @@ import { formatNumber, formatValue } from "../units.ts";
 import type { View } from "../view.ts";
 import { addSimulate } from "./scale-simulate.ts";
 
-/** What `scale pause` takes. */
+/** The values of the argument of `scale pause`. */
 const pauses = { in: ScalingPause.IN, out: ScalingPause.OUT, all: ScalingPause.ALL } as const;
 
 /** Adds `scale status`, `set`, `pause`, `resume`, `history` and `simulate`. */

@@ -27,7 +27,7 @@ import { formatDuration, formatInstant } from "../time.ts";
 import { formatBytes, formatNumber } from "../units.ts";
 import type { View } from "../view.ts";
 
-/** Adds `status`: how a broker is. A degraded broker is an answer too, so it exits 0 unless `--check` asks for more. */
+/** Adds `status`: the health of a broker. It exits with 0 even for a degraded broker, unless `--check` is given. */
 export function addStatus(program: Command, choose: Choose): void {
   program
     .command("status")
@@ -65,7 +65,6 @@ export function addStatus(program: Command, choose: Choose): void {
 /** The exit code of `status --check` when something is wrong. */
 const troubleExitCode = 9;
 
-/** Builds what `status` shows. */
 function statusView(status: StatusResponse): View {
   const document = statusDocument(status);
   return {
@@ -77,14 +76,14 @@ function statusView(status: StatusResponse): View {
   };
 }
 
-/** Says in one sentence how a broker is: what is wrong, or with nothing wrong what it does. */
+/** Summarises a broker's health in one sentence: its problems, or its load if it has none. */
 function healthSentence(status: StatusResponse): string {
   const { intake, store } = status;
   const isRefusing = status.refusesReports && status.state === BrokerState.DEGRADED;
   const does = isRefusing ? "refuses reports" : `is ${enumWord(BrokerState, status.state)}`;
   const doing = `Broker ${printable(status.brokerId)} ${does}`;
   const findings = findingsOf(status);
-  // It may begin with the name of a host, which stays as it is.
+  // An alert's summary may begin with a host name, so it is not capitalised.
   if (findings[0] !== undefined && isAlert(findings[0])) return `${summaryOf(findings)}. ${doing}.`;
   if (findings.length > 0) return `${doing}: ${summaryOf(findings)}.`;
   if (intake === undefined || store === undefined) return `${doing}.`;
@@ -166,7 +165,7 @@ function statusRows(status: StatusResponse): string[][] {
     rows.push(
       ["process", "pid", String(process.pid)],
       ["process", "memory", `${bytes(process.residentBytes)}, heap ${bytes(process.heapBytes)}`],
-      // A broker that does not say has 0.
+      // The value is 0 if the broker does not report it.
       ...(process.memoryBoundsBytes === 0n
         ? []
         : [

@@ -20,11 +20,11 @@ import { parseDuration } from "../time.ts";
 import type { View } from "../view.ts";
 
 const day = 86_400_000;
-/** Validity of an authority, and by default of what it signs, in milliseconds. */
+/** The validity of a CA, and the default validity of the certificates that it signs. */
 const authorityMs = 3_650 * day;
 const certificateMs = 365 * day;
 
-/** The gRPC port of a broker, unless it was given another one. */
+/** The default gRPC port of a broker. */
 const agentPort = 7_400;
 
 const forceHelp = "replace existing certificates, keys and tokens; a configuration file is kept";
@@ -181,7 +181,7 @@ async function enroll(
   const { privateKey, publicKey } = createKeyPair();
   const proof = provePossession(privateKey, `mon enroll\n${options.token}`);
   const names = ["ca.pem", "broker.pem", "broker.key", "broker.yaml"].map((name) => ({ name }));
-  // Before the token is used up.
+  // Check for existing files before the single-use token is spent.
   if (options.force !== true) await assertAbsent(directory, names);
   const broker = await connectBroker(settings, { tls: { ca } }, { stop, now, trace: () => {} });
   try {
@@ -263,7 +263,7 @@ function brokerOf({ nodeId = hostname(), host = [hostname()], out = nodeId }: Br
   return { nodeId, hosts: host, directory: out };
 }
 
-/** A new key and its certificate, with the authority's behind it, as `<name>.pem` and `<name>.key`. */
+/** Creates a key and its certificate as `<file>.key` and `<file>.pem`. The CA's certificate is appended to the latter. */
 function certified(
   authority: Authority,
   file: string,
@@ -283,7 +283,7 @@ function certified(
   ];
 }
 
-/** Runs what throws for wrong arguments. */
+/** Runs a function, and converts its `RangeError` to a usage error. */
 function checked<Result>(run: () => Result): Result {
   try {
     return run();
@@ -310,7 +310,7 @@ function filesView(directory: string, { written, kept }: WrittenFiles, commands:
   };
 }
 
-/** A word as a shell reads it. */
+/** Quotes a string for a POSIX shell, if necessary. */
 function shellWord(text: string): string {
   return /^[A-Za-z0-9_./:=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -128,7 +128,7 @@ function addJoin(token: Command, choose: Choose): void {
         showOnce(context, async () => {
           const { admin, call } = await context.broker();
           const made = await admin.createJoinToken({ nodeId, ttlMs: ttlOf(options.ttl) }, call);
-          // An older broker does not name the one that signs, which is that broker itself.
+          // An older broker does not name the signer, because it always signs the certificate itself.
           const signer = made.agentAddress || new URL(context.settings.brokerUrl).host;
           const server = options.server ?? signer;
           const fingerprint = new X509Certificate(made.authority).fingerprint256
@@ -150,7 +150,7 @@ function tokenDocument({ id, role, hostPattern, expiresAtMs, createdAtMs, note }
     role: enumWord(AccessRole, role),
     hosts: hostPattern,
     createdAtMs: jsonInteger(createdAtMs),
-    /** Null for one without end. */
+    /** Null for a token that never expires. */
     expiresAtMs: expiresAtMs === 0n ? null : jsonInteger(expiresAtMs),
     note,
   };

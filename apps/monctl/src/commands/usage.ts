@@ -25,7 +25,7 @@ const limitMax = 10_000;
 /** Counting may take longer than other calls. The broker ends it after `query.timeoutMs`. */
 const timeoutMsMin = 120_000;
 
-/** Adds `usage`: which series take the space. */
+/** Adds `usage`: shows which series use the most storage. */
 export function addUsage(program: Command, choose: Choose): void {
   program
     .command("usage")

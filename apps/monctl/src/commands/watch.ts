@@ -16,7 +16,7 @@ interface WatchOptions {
   count?: string;
 }
 
-/** Adds `watch`: a live tail of what is stored. */
+/** Adds `watch`: a live tail of samples as they are stored. */
 export function addWatch(program: Command, choose: Choose): void {
   program
     .command("watch")
@@ -54,7 +54,7 @@ async function watch(context: Context, choice: SeriesChoice, options: WatchOptio
   });
 }
 
-/** Prints samples until there are `count`; resolves with how many it printed. */
+/** Prints up to `count` samples, and returns how many it printed. */
 async function tail(
   context: Context,
   broker: Broker,

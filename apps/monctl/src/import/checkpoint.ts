@@ -7,13 +7,13 @@ import type { TimeRange } from "./series-filters.ts";
 import type { Step } from "./source.ts";
 import { emptyTotals, type MetricCount } from "./totals.ts";
 
-/** How far an import has come. The totals are those of all its steps, and have no rejections. */
+/** The progress of an import. Its totals cover all completed steps, and never include rejections. */
 export interface Checkpoint extends Step {
   /** The range as it was resolved at the first start, so that `--start 30d` means the same when the import resumes. */
   readonly range: TimeRange;
 }
 
-/** The file. */
+/** The JSON format of the checkpoint file. */
 interface SavedCheckpoint extends Omit<Checkpoint, "totals"> {
   readonly version: typeof version;
   readonly samples: number;
@@ -32,7 +32,7 @@ export class CheckpointFile {
   readonly #path: string | undefined;
   #state: "absent" | "present" | "failed" = "absent";
 
-  /** @param identity - all that decides what is imported where; undefined for an import that cannot resume */
+  /** @param identity - the source, target and options, whose hash names the file; undefined if the import cannot resume */
   constructor(context: Pick<Context, "output" | "env">, identity: unknown) {
     const { XDG_STATE_HOME, HOME } = context.env;
     const folder = join(XDG_STATE_HOME || join(HOME || homedir(), ".local", "state"), "monctl");
@@ -87,7 +87,7 @@ export class CheckpointFile {
   }
 
   async remove(): Promise<void> {
-    // A file that stays behind only makes the next run skip what is stored already.
+    // Errors are ignored: a leftover file only makes the next run skip samples that are already stored.
     if (this.#path !== undefined) await rm(this.#path, { force: true }).catch(() => {});
     this.#state = "absent";
   }

@@ -6,30 +6,30 @@ import { isBrokerUnavailable, withRetries } from "./retries.ts";
 import type { TimeRange } from "./series-filters.ts";
 import { spanOf, type Totals } from "./totals.ts";
 
-/** The samples of a metric in the source and in mon. */
+/** The sample counts of one metric in the source and in mon. */
 interface ComparedMetric {
   readonly metric: string;
   readonly source: number;
   readonly mon: number;
 }
 
-/** The samples that queries count in the source and in mon. */
+/** The total sample counts in the source and in mon. */
 export interface Comparison {
   readonly source: number;
   readonly mon: number;
-  /** The metrics of which mon has fewer. It may have more, if it has also received them in another way. */
+  /** The metrics of which mon has fewer samples. Having more is not an error, because mon may also get them from elsewhere. */
   readonly missing: readonly ComparedMetric[];
 }
 
-/** About so many samples are counted by one call. */
+/** The approximate number of samples that one call counts. */
 const callSamples = 20_000_000;
-/** A range that takes the broker too long is halved, down to this length. */
+/** If the broker times out on a range or finds it too large, the range is halved, down to this length. */
 const rangeMsMin = 60_000;
 /** The broker ends a call after its own timeout for queries, which is at most this long. */
 const timeoutMs = 600_000;
 
 /**
- * Has the broker count the samples of each imported metric, and compares them with those that the source has sent.
+ * Asks the broker to count the samples of each imported metric, and compares the counts with those read from the source.
  *
  * @returns undefined if the caller may not query
  */
@@ -59,7 +59,7 @@ export async function compareCounts(
   };
 }
 
-/** The samples in the imported range, by the name under which their metric is stored. */
+/** Counts the stored samples in the imported range, by stored metric name. */
 async function countStored(
   context: Context,
   selector: Selector,
@@ -97,7 +97,7 @@ async function countStored(
   return counts;
 }
 
-/** A selector with the metric's name as a matcher. It takes any name if the broker has translated some. */
+/** Returns the selector with its metric name as a matcher. If the broker has renamed any metric, it matches every name. */
 function storedSeries({ name, matchers }: Selector, { renamed }: Totals): Selector {
   const isKept = renamed.size === 0;
   const ofName =

@@ -11,12 +11,15 @@ import {
 import { SampleGatherer, type SampleValue, type SeriesIdentity } from "./sample-gatherer.ts";
 import { atLine, textLines } from "./text-lines.ts";
 
-/** What `monctl export` cannot express in OpenMetrics: a stale marker with its series and time, or the bits of the NaNs that follow. */
+/**
+ * Matches the comments in which `monctl export` writes what OpenMetrics cannot express: a stale marker with its series and
+ * timestamp, or the bits of the NaNs that follow.
+ */
 const exportNote = /^# HELP mon_(stale|nan)_\d+ (.*)$/s;
 
 /**
- * Reads Prometheus's text format or OpenMetrics, in which every sample has a timestamp. The one has milliseconds and the other seconds,
- * which their magnitude tells apart. Files may have been joined, so `# EOF` ends nothing.
+ * Reads Prometheus's text format or OpenMetrics. Every sample must have a timestamp, whose magnitude shows whether it is in
+ * milliseconds (Prometheus) or seconds (OpenMetrics). `# EOF` is ignored, because files may have been concatenated.
  *
  * @throws {MalformedInput} that names the line
  */
@@ -42,7 +45,7 @@ export function isSampleLine(line: string): boolean {
 
 class ExpositionParser {
   readonly samples = new SampleGatherer();
-  /** Reads the comments only. */
+  /** Parses only the metadata comments, such as `# HELP` and `# TYPE`. */
   readonly #comments = new TextFormat(true);
   #nan: SampleValue = Number.NaN;
 
@@ -93,7 +96,7 @@ class ExpositionParser {
   }
 }
 
-/** Reverses the escaping `values`, in which Prometheus and mon write names that the classic syntax does not allow. */
+/** Reverses the `values` escaping scheme, in which Prometheus and mon write names that the classic syntax does not allow. */
 function unescapeName(name: string): string {
   if (!name.startsWith("U__")) return name;
   return name

@@ -21,10 +21,10 @@ export interface FileOptions extends CsvOptions {
 type ReadFile = () => AsyncIterable<SeriesSamples>;
 
 const lineBytesMax = 268_435_456;
-/** The samples after which an import can resume. */
+/** The number of samples between two checkpoints. */
 const stepSamples = 8_000_000;
 
-/** Reads files one after another. A position is the number of samples before it. */
+/** Reads files one after another. A position in this source is the number of samples read so far. */
 export class FileSource implements ImportSource {
   readonly name: string;
   readonly selector: undefined;
@@ -42,7 +42,7 @@ export class FileSource implements ImportSource {
     this.#range = range;
   }
 
-  /** Finds out the format of each file. @throws {MonctlError} MONCTL_USAGE, which names the file */
+  /** Detects the format of each file. @throws {MonctlError} MONCTL_USAGE, which names the file */
   static async open(
     context: Context,
     files: readonly InputFile[],
@@ -66,7 +66,7 @@ export class FileSource implements ImportSource {
   }
 
   async *steps(position: number, take: TakeStep): AsyncGenerator<Step, void, void> {
-    // An import that resumes has had no survey.
+    // A resumed import skips the survey, so the samples must be counted here for the progress display.
     if (this.#samples === undefined) for await (const _ of this.#reporting());
     const all = this.#series();
     let read = 0;
@@ -96,7 +96,7 @@ export class FileSource implements ImportSource {
     return Math.min(1, (this.#position + samples) / (this.#samples || 1));
   }
 
-  /** Yields all series, shows how many samples they have, and remembers their number. */
+  /** Yields all series while it shows a running count of their samples, and records the total. */
   async *#reporting(): AsyncGenerator<SeriesSamples, void, void> {
     const { output, now } = this.#context;
     let samples = 0;
@@ -139,7 +139,7 @@ async function readerOf(context: Context, file: InputFile, options: FileOptions)
   );
 }
 
-/** Tells the format by the beginning of a file, and by its name where that could be either. */
+/** Detects the format from the first bytes of a file and from its extension. */
 function formatOf(name: string, head: string): FileFormat {
   if (/^\s*(\[\s*\{|\{\s*"[^"]*"\s*:|$)/.test(head) || /\.(json|jsonl|ndjson)(\.gz|\.zst)?$/i.test(name))
     return "jsonl";

@@ -7,7 +7,7 @@ import type { TimeRange } from "./series-filters.ts";
 import type { Survey } from "./source.ts";
 import { type Rejected, spanOf, type Totals } from "./totals.ts";
 
-/** What an import has done. */
+/** The result of an import. */
 export interface ImportResult {
   readonly source: string;
   readonly totals: Totals;
@@ -16,7 +16,7 @@ export interface ImportResult {
 }
 
 const missingShownMax = 10;
-/** The margin of the `--start` that is suggested, because the retention moves on while the user types. */
+/** The safety margin of the suggested `--start`, because the retention cutoff advances while the user types. */
 const marginMs = 3_600_000;
 
 /** Whether every sample of the source is in mon. */
@@ -24,7 +24,7 @@ export function isComplete({ totals, comparison }: ImportResult): boolean {
   return totals.rejected.size === 0 && (comparison?.missing.length ?? 0) === 0;
 }
 
-/** Says what the broker would reject, and what to set. */
+/** Returns warnings about the samples that the broker would reject, with the remedy for each reason. */
 export function surveyWarnings({ totals, isEstimate }: Survey, accepted: TimeRange, nowMs: number): string[] {
   return Array.from(totals.rejected.values(), ({ reason, samples, oldestMs, example }) => {
     const amount = `${isEstimate ? "about " : ""}${plural(samples, "sample")}`;
@@ -38,7 +38,7 @@ export function surveyWarnings({ totals, isEstimate }: Survey, accepted: TimeRan
   });
 }
 
-/** What `--dry-run` shows. */
+/** Builds the view of `--dry-run`. */
 export function surveyView(
   source: string,
   { totals, isEstimate }: Survey,

@@ -12,10 +12,10 @@ import { MonctlError } from "../errors.ts";
 
 /** A file that can be read more than once. */
 export interface InputFile {
-  /** For people. */
+  /** The name to show in messages. */
   readonly name: string;
   readonly path: string;
-  /** Its size and the time of its last change; undefined for a copy of a stream. */
+  /** The file's size and modification time; undefined for a temporary copy of a stream. */
   readonly version: string | undefined;
 }
 
@@ -31,7 +31,7 @@ const signatures = {
  * Opens a file by its name on the command line. Standard input (`-`) and pipes are copied to a temporary file, because an import reads
  * all of its input before it stores any.
  *
- * @param cleanUp - gets the removal of the copy
+ * @param cleanUp - the stack on which the removal of the copy is registered
  * @throws {MonctlError} MONCTL_USAGE
  */
 export async function openInput(
@@ -64,7 +64,7 @@ export async function openInput(
 /**
  * The content of a file as UTF-8. Compression and UTF-16 are recognised by the first bytes.
  *
- * @param encoding - of a file without a byte order mark, if it is not UTF-8
+ * @param encoding - the encoding of a file without a byte order mark, if it is not UTF-8
  * @throws {MalformedInput}
  */
 export async function* contentOf(
@@ -102,7 +102,7 @@ async function* decompressed({ path }: InputFile, signal: AbortSignal): AsyncGen
   }
 }
 
-/** @returns undefined for UTF-8 */
+/** Chooses a decoder from the first bytes of a file. @returns undefined for UTF-8 */
 function decoderFor(head: Buffer, encoding: string | undefined): TextDecoder | undefined {
   if (beginsWith(head, signatures.zip) || beginsWith(head, signatures.xls))
     throw new MalformedInput(
@@ -111,7 +111,7 @@ function decoderFor(head: Buffer, encoding: string | undefined): TextDecoder | u
   if (head[0] === 0xff && head[1] === 0xfe) return new TextDecoder("utf-16le");
   if (head[0] === 0xfe && head[1] === 0xff) return new TextDecoder("utf-16be");
   if (encoding !== undefined && head[0] !== 0xef) return new TextDecoder(encoding);
-  // Every format begins with ASCII, or has it soon. In UTF-16 every other byte of that is zero.
+  // All supported formats start with ASCII characters, and in UTF-16 every other byte of those is zero.
   if (head.length >= 4 && head[0] !== 0 && head[1] === 0 && head[3] === 0) return new TextDecoder("utf-16le");
   if (head.length >= 4 && head[0] === 0 && head[1] !== 0 && head[2] === 0) return new TextDecoder("utf-16be");
   if (head.subarray(0, 1_024).includes(0))

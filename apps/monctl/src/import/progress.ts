@@ -4,12 +4,12 @@ import { formatNumber } from "../units.ts";
 
 const barWidth = 20;
 
-/** Shows how far an import is: as a bar on a terminal, and by a plain line now and then elsewhere. */
+/** Shows the progress of an import: as a bar on a terminal, and otherwise as an occasional line. */
 export class Progress implements Disposable {
   readonly #context: Pick<Context, "output" | "now">;
   readonly #began: { readonly atMs: number; readonly samples: number; readonly fraction: number };
 
-  /** The arguments say what an earlier run has imported, which does not count towards the rate. */
+  /** `samples` and `fraction` are the progress of an earlier run, which does not count towards the rate. */
   constructor(context: Pick<Context, "output" | "now">, samples: number, fraction: number) {
     this.#context = context;
     this.#began = { atMs: context.now(), samples, fraction };

@@ -6,12 +6,12 @@ import { MonctlError } from "../errors.ts";
 import { printable } from "../text.ts";
 import { formatDuration } from "../time.ts";
 
-/** Together the waits take half a minute, in which a server can restart. */
+/** The delays add up to half a minute, which is enough for a server to restart. */
 const retry = { attemptsMax: 7, msMin: 500, msMax: 16_000 } as const;
 
 /**
- * Whether a call has failed because the broker is away or busy, or because its connection was closed. A broker closes a connection that
- * has been idle while the source was read, and refuses a call that crosses that.
+ * Whether a call failed because the broker is unreachable or busy, or because it closed the connection. A broker closes a
+ * connection that was idle while the source was being read, and refuses a call that races with the close.
  */
 export function isBrokerUnavailable(error: unknown): boolean {
   const isClosed =
@@ -21,7 +21,7 @@ export function isBrokerUnavailable(error: unknown): boolean {
   return isClosed || ["MONCTL_UNREACHABLE", "MONCTL_NOT_LEADER"].includes(MonctlError.from(error).code);
 }
 
-/** Runs a step again while it fails for a reason that may pass. Every step of an import can be repeated. */
+/** Retries a step with exponential backoff while its error is retryable. Every step of an import is idempotent. */
 export async function withRetries<Result>(
   { output, stop }: Pick<Context, "output" | "stop">,
   step: () => Promise<Result>,

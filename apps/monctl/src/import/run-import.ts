@@ -15,7 +15,7 @@ import { upload } from "./upload.ts";
 
 /** An import as the command line describes it. */
 export interface ImportJob {
-  /** All that decides what is imported; undefined if the source cannot be read again, so that the import cannot resume. */
+  /** Identifies the source and its options for the checkpoint; undefined if the source cannot be reread, so it cannot resume. */
   readonly identity: unknown;
   /** Opens the source. @param resumed - the range of the run that is resumed */
   open(resumed: TimeRange | undefined): Promise<{ readonly source: ImportSource; readonly range: TimeRange }>;
@@ -80,7 +80,7 @@ async function acceptedRange(context: Context): Promise<TimeRange> {
   return { startMs: Number(oldestMs), endMs: Number(newestMs) };
 }
 
-/** Stores the source from a checkpoint on. @returns the totals, including those of the checkpoint */
+/** Imports the source, starting at a checkpoint. @returns the totals, including those of the checkpoint */
 async function copy(
   context: Context,
   source: ImportSource,
@@ -99,13 +99,13 @@ async function copy(
   for await (const step of source.steps(start.position, store)) {
     addTotals(totals, step.totals);
     progress.show(totals.stored, step.fraction);
-    // A later run begins before the first rejection, whose cause may be fixed by then.
+    // Stop saving checkpoints after a rejection, so that a later run retries those samples once the cause is fixed.
     if (totals.rejected.size === 0) await file.save({ ...step, totals, range });
   }
   return totals;
 }
 
-/** The selector for the series after they have got further labels. */
+/** Returns the selector that matches the series after `--label` has been applied to them. */
 function storedSelector({ name, matchers }: Selector, labels: readonly LabelPair[]): Selector {
   const kept = matchers.filter(({ label }) => labels.every(([added]) => added !== label));
   return {

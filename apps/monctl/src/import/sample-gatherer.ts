@@ -1,6 +1,6 @@
 import { bitsOf, type SeriesSamples } from "@mon/prometheus/formats";
 
-/** What a series is, without its samples. */
+/** The labels and metadata of a series, without its samples. */
 export type SeriesIdentity = Omit<SeriesSamples, "timestampsMs" | "values">;
 
 /** A value, or the bits of a NaN. */
@@ -10,13 +10,13 @@ interface OpenSeries {
   readonly identity: SeriesIdentity;
   readonly timestampsMs: number[];
   readonly values: number[];
-  /** By index, the bits of the NaNs that have special ones. */
+  /** The bits of NaNs with a special payload, by index in `values`. */
   nans?: Map<number, bigint>;
 }
 
 const limits = { samples: 1_000_000, series: 100_000 } as const;
 
-/** Gathers samples that come one by one into series, up to a limit. */
+/** Groups individual samples by series. The caller drains it when it is full. */
 export class SampleGatherer {
   readonly #series = new Map<string, OpenSeries>();
   #samples = 0;
@@ -28,9 +28,9 @@ export class SampleGatherer {
   /**
    * Adds a sample.
    *
-   * @param key - stands for the series
-   * @param identify - called for a key that is new
-   * @returns false if the sample before it in its series has the same timestamp and another value
+   * @param key - identifies the series
+   * @param identify - called for the first sample of a key
+   * @returns false if the previous sample of the series has the same timestamp and a different value
    */
   add(key: string, identify: () => SeriesIdentity, timestampMs: number, value: SampleValue): boolean {
     let series = this.#series.get(key);
@@ -50,7 +50,7 @@ export class SampleGatherer {
     return !isConflict;
   }
 
-  /** Yields all series, and is empty afterwards. */
+  /** Yields all series, and clears the buffer. */
   *drain(): Generator<SeriesSamples, void, void> {
     for (const { identity, timestampsMs, values: numbers, nans = [] } of this.#series.values()) {
       const values = new Float64Array(numbers);

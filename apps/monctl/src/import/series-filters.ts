@@ -18,7 +18,7 @@ export function outside(source: Source, { startMs, endMs }: TimeRange): Source {
   return keeping(source, (timestampMs) => timestampMs < startMs || timestampMs > endMs);
 }
 
-/** Gives each series further labels, which replace its own of the same names. */
+/** Adds labels to each series. They replace existing labels with the same names. */
 export async function* withLabels(source: Source, extra: readonly LabelPair[]): Source {
   const names = new Set(extra.map(([name]) => name));
   for await (const series of source)
@@ -27,7 +27,7 @@ export async function* withLabels(source: Source, extra: readonly LabelPair[]): 
       : { ...series, labels: [...series.labels.filter(([name]) => !names.has(name)), ...extra] };
 }
 
-/** Leaves out the samples whose timestamps fail a test, and series that have no others. */
+/** Keeps the samples whose timestamps pass a test, and drops series that become empty. */
 async function* keeping(source: Source, isKept: (timestampMs: number) => boolean): Source {
   for await (const series of source) {
     const { timestampsMs, values } = series;

@@ -8,7 +8,7 @@ import { SourceError } from "./source-client.ts";
 import type { ReadRange } from "./source-protocols.ts";
 import { addRejected, addTotals, emptyTotals, type Totals } from "./totals.ts";
 
-/** What a source on a server works with. */
+/** The dependencies of a {@link ServerSource}. */
 export interface ServerSourceDeps extends Pick<ImportSource, "name"> {
   readonly context: Pick<Context, "output" | "stop">;
   readonly read: ReadRange;
@@ -18,8 +18,8 @@ export interface ServerSourceDeps extends Pick<ImportSource, "name"> {
 
 const minuteMs = 60_000;
 /**
- * The time range of one request. It adapts to hold about `samples`. Below `usualMsMin` the cost of each series outweighs that of its
- * samples, so it is shorter only if the server refuses.
+ * Limits for the time range of one request, which adapts so that it holds about `samples` samples. Below `usualMsMin` the overhead
+ * per series dominates, so a range is shorter only if the server refuses a longer one.
  */
 const window = {
   samples: 4_000_000,
@@ -30,7 +30,7 @@ const window = {
 } as const;
 /** A survey reads about this many samples of a range, and extrapolates the rest. */
 const surveySamplesMax = 2_000_000;
-/** No monitoring data is older. Smaller numbers would be read as seconds. */
+/** A date in 1973. No monitoring data is older, and smaller timestamps would be interpreted as seconds. */
 const earliestMs = 1e11;
 
 /** Reads a server in windows of time, the oldest first. A position is a timestamp. */
@@ -39,7 +39,7 @@ export class ServerSource implements ImportSource {
   readonly selector: Selector;
   readonly start: number;
   readonly #deps: ServerSourceDeps;
-  /** The window that is being read, and how many samples it has if it is like the one before. */
+  /** The current window, and its number of samples as estimated from the previous one. */
   #current = { startMs: 0, endMs: 0, samples: 0 };
 
   constructor(deps: ServerSourceDeps) {
@@ -88,7 +88,7 @@ export class ServerSource implements ImportSource {
   async *#windows(range: TimeRange, take: TakeStep): AsyncGenerator<Step, void, void> {
     let lengthMs: number = window.usualMsMin;
     let samplesPerMs = 0;
-    /** The most samples of a window, once the server has refused one. */
+    /** Once the server has refused a window, this caps windows at the most samples that have succeeded since. */
     let samplesMax = Number.POSITIVE_INFINITY;
     for (let startMs = range.startMs; startMs <= range.endMs; ) {
       const endMs = Math.min(range.endMs, startMs + Math.ceil(lengthMs) - 1);
@@ -131,9 +131,10 @@ export class ServerSource implements ImportSource {
 }
 
 /**
- * Finds where the samples of a server begin within a range, by bisection: neither protocol can ask for that. Each request ends at its first sample.
+ * Finds the start of a server's data within a range. It bisects, because neither protocol can ask for the first timestamp. Each
+ * probe stops at its first sample.
  *
- * @returns a timestamp before which there are none, and within an hour of the first
+ * @returns a timestamp that is at most an hour before the first sample
  */
 export async function findStartMs(
   { context, read }: Pick<ServerSourceDeps, "context" | "read">,
@@ -162,7 +163,7 @@ function isTemporary(error: unknown): boolean {
   return error instanceof SourceError && error.isTemporary;
 }
 
-/** The totals of a whole range, from those of a fraction of it. */
+/** Extrapolates the totals of a whole range from those of a fraction of it. */
 function extrapolated(part: Totals, fraction: number): Totals {
   const scaled = (samples: number): number =>
     fraction === 1 ? samples : Number((samples / fraction).toPrecision(2));

@@ -13,10 +13,10 @@ export interface AccessOptions {
   fromCa?: string;
 }
 
-/** Shorter texts are not searched for in messages, where they would match ordinary words. */
+/** Shorter secrets are not redacted from messages, because they would match ordinary words. */
 const secretLengthMin = 4;
 
-/** Reads the address and the credentials of a server. No error repeats either. @throws {MonctlError} MONCTL_USAGE */
+/** Parses the URL and reads the credentials of a server. Errors never quote either. @throws {MonctlError} MONCTL_USAGE */
 export async function sourceAccess(options: AccessOptions, env: Context["env"]): Promise<SourceAccess> {
   const url = URL.parse(/^\w+:\/\//.test(options.from) ? options.from : `http://${options.from}`);
   if (url === null || !["http:", "https:"].includes(url.protocol))
@@ -61,7 +61,7 @@ function headerOf(text: string): [name: string, value: string] {
   throw new MonctlError("MONCTL_USAGE", 'expected --from-header to be like "X-Scope-OrgID: team-1"');
 }
 
-/** A part of a URL without its escapes. A percent sign that begins no escape stands for itself. */
+/** Percent-decodes a part of a URL. If it has an invalid escape, it is returned unchanged. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);

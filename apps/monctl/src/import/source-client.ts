@@ -4,19 +4,19 @@ import { pipeline } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { MonctlError } from "../errors.ts";
 
-/** How to reach the server that is imported. */
+/** The address and credentials of the source server. */
 export interface SourceAccess {
-  /** Without credentials. */
+  /** The URL without credentials. */
   readonly url: URL;
-  /** With the credentials. They are sent to this server only. */
+  /** The request headers, including the credentials. They are sent to this server only. */
   readonly headers: Readonly<Record<string, string>>;
-  /** The authority that signed its certificate; by default those that the system trusts. */
+  /** The CA that signed the server's certificate; undefined to use the system's CAs. */
   readonly ca: Buffer | undefined;
-  /** Texts that no message may contain, should the server repeat them. */
+  /** Strings that are redacted from error messages, in case the server echoes them. */
   readonly secrets: readonly string[];
 }
 
-/** A request to the server that has failed. */
+/** The error of a failed request to the source server. */
 export class SourceError extends MonctlError {
   /** The status of the response; undefined if the connection failed. */
   readonly status: number | undefined;
@@ -40,7 +40,7 @@ export class SourceError extends MonctlError {
     return this.status === undefined || [429, 502, 503, 504].includes(this.status);
   }
 
-  /** Whether the server may have refused the request for the amount of data. Servers do not agree on a status for that. */
+  /** Whether the server may have refused the request because it covers too much data. Servers use different statuses for that. */
   get mayBeTooLarge(): boolean {
     return this.status !== undefined && [400, 413, 422, 500].includes(this.status);
   }
@@ -52,11 +52,11 @@ export interface SourceResponse {
   readonly body: AsyncIterable<Buffer>;
 }
 
-/** How long the server may be silent. It may search for a while, and the import stops reading while the broker is busy. */
+/** The idle timeout. It is long because the server may search for a while, and reading pauses while the broker is busy. */
 const silenceMsMax = 600_000;
 const errorBytesMax = 1_000;
 
-/** The address for people: its parameters may hold secrets. */
+/** Formats a URL for messages. It omits the query, which may hold secrets. */
 export function shownUrl({ origin, pathname }: URL): string {
   return origin + pathname.replace(/\/$/, "");
 }

@@ -12,7 +12,7 @@ import { formatSelector, type Selector } from "../selector.ts";
 import { type TimeRange, within } from "./series-filters.ts";
 import { requestSource, type SourceAccess, SourceError, shownUrl } from "./source-client.ts";
 
-/** What a read is for. */
+/** The options of one read from the source server. */
 export interface ReadOptions {
   /** Whether the reader stops at the first sample. */
   readonly isProbe?: boolean;
@@ -46,8 +46,8 @@ const protocols: readonly { readonly ending: string; readonly read: Protocol }[]
 ];
 
 /**
- * Finds out how a server can be read. A URL that ends in `/export` or `/read` is that endpoint. Any other is the root of an API, below
- * which both are tried.
+ * Detects the protocol with which a server can be read. A URL that ends in `/export` or `/read` names that endpoint. Any other URL
+ * is the root of an API, and both endpoints are tried under it.
  *
  * @throws {MonctlError}
  */
@@ -68,7 +68,7 @@ export async function connectSource(query: SourceQuery, nowMs: number): Promise<
       problems.push(error);
     }
   }
-  // A proxy may deny all paths but the one that it forwards, so a denial counts only after both were tried.
+  // A proxy may deny all paths except the one that it forwards, so a denial is reported only after both were tried.
   const denied = problems.find(({ code }) => code === "MONCTL_UNAUTHORISED");
   if (denied !== undefined) throw denied;
   throw new MonctlError(
@@ -88,7 +88,7 @@ async function* namingErrors(
   try {
     yield* series;
   } catch (error) {
-    // A server that fails after it has begun to answer can only write its error into the response.
+    // A server that fails after it has sent its status can only write the error into the body, which is then malformed.
     if (error instanceof MalformedInput)
       throw new SourceError(`${shownUrl(url)}: invalid response: ${error.message}`, 500);
     if (error instanceof RangeError) throw new SourceError(`${shownUrl(url)}: ${error.message}`, 413);
@@ -104,10 +104,10 @@ async function* readExport(
 ): AsyncGenerator<SeriesSamples, void, void> {
   const url = new URL(endpoint);
   url.searchParams.set("match[]", formatSelector(selector));
-  // Whole seconds, because fractions are rounded in different ways. The caller drops what lies outside of the range.
+  // Send whole seconds, because servers round fractions differently. The caller drops samples outside the range.
   url.searchParams.set("start", String(Math.floor(startMs / 1_000)));
   url.searchParams.set("end", String(Math.floor(endMs / 1_000) + 1));
-  // Without this, VictoriaMetrics finds all blocks before it sends the first. With it, it does not remove duplicates.
+  // This makes VictoriaMetrics respond before it has found all blocks. Only probes use it, because it disables deduplication.
   if (isProbe) url.searchParams.set("reduce_mem_usage", "1");
   const { body } = await requestSource(access, url, { headers: { "accept-encoding": "gzip" }, signal });
   yield* readJsonLines(body, bytesMax);

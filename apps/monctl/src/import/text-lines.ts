@@ -3,17 +3,17 @@ import { LineSplitter, MalformedInput } from "@mon/prometheus/formats";
 
 /** A line without its ending. */
 export interface TextLine {
-  /** From 1. */
+  /** The line number, starting at 1. */
   readonly number: number;
   readonly text: string;
 }
 
-/** A wide CSV file has a title for each of thousands of series in one line. */
+/** The limit is high because the header line of a wide CSV file has a title for each of thousands of series. */
 const lineBytesMax = 16 * 1_048_576;
 
 /**
- * Cuts UTF-8 into lines, and yields those of each chunk together. Lines end with LF or CRLF. If the first chunk has no LF, they may end
- * with CR, as Excel for Mac writes them.
+ * Splits UTF-8 into lines, and yields one array of lines for each chunk. Lines end with LF or CRLF. If the first chunk has no LF,
+ * they may end with CR, as Excel for Mac writes them.
  *
  * @throws {MalformedInput} that names the line
  */
@@ -36,7 +36,7 @@ export async function* textLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<
   yield Array.from(splitter.end(), decode);
 }
 
-/** Runs the parser of a line. @throws {MalformedInput} that names the line, for this error and for a `RangeError` */
+/** Runs `parse`, and rethrows a `MalformedInput` or `RangeError` as a {@link MalformedInput} with the line number. */
 export function atLine<Result>(number: number, parse: () => Result): Result {
   try {
     return parse();

@@ -8,22 +8,22 @@ export interface Rejected {
   readonly example: string;
 }
 
-/** The samples of a metric that a query can count: stale markers and repeats are left out. */
+/** The count and time span of a metric's samples. Like a query, the count excludes stale markers and duplicates. */
 export interface MetricCount {
   samples: number;
   firstMs: number;
   lastMs: number;
 }
 
-/** What an import, or a step of it, has read, and what became of it. */
+/** The counts of samples that an import, or one step of it, has read, stored and rejected. */
 export interface Totals {
   read: number;
   stored: number;
-  /** By reason. */
+  /** The rejected samples, by reason. */
   readonly rejected: Map<string, Rejected>;
-  /** By name in the source. */
+  /** The counts by metric name in the source. */
   readonly metrics: Map<string, MetricCount>;
-  /** The names under which the broker stores metrics, where they differ. */
+  /** Maps a metric's name in the source to its stored name, if the two differ. */
   readonly renamed: Map<string, string>;
 }
 
@@ -45,7 +45,7 @@ export function addRejected({ rejected }: Totals, more: Rejected): void {
   rejected.set(more.reason, { ...known, samples: known.samples + more.samples, oldestMs });
 }
 
-/** Passes series on, and counts their samples. */
+/** Yields the series unchanged, and adds their samples to `totals`. */
 export async function* counting(
   source: AsyncIterable<SeriesSamples>,
   totals: Totals,

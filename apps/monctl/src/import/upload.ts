@@ -7,16 +7,16 @@ import { addRejected, type Totals } from "./totals.ts";
 
 type SeriesMessage = MessageInitShape<typeof ImportedSeriesSchema>;
 
-/** The more series of a host a request has, the less a sample costs the broker. It accepts twice as much. */
+/** Large batches cost the broker less per sample. These limits are half of what the broker accepts. */
 const batch = { bytesMax: 16 * 1_048_576, labelsMax: 200_000, seriesSamplesMax: 500_000 } as const;
-/** A request may wait for other imports, and for a store that is busy. */
+/** The timeout is long because a request may wait for other imports, or for a busy store. */
 const timeoutMsMin = 600_000;
 
 /** How series are sent. */
 export interface UploadOptions {
   /** Whether the broker only checks the timestamps. */
   readonly dryRun: boolean;
-  /** Gets what became of the samples. */
+  /** Accumulates the counts of stored and rejected samples. */
   readonly totals: Totals;
   /** Called after each response. */
   readonly answered?: () => void;
@@ -33,7 +33,7 @@ export async function upload(
     for await (const series of batchesOf(source)) {
       await sending;
       sending = send(context, series, options);
-      // Its failure is thrown by the next `await`.
+      // Prevent an unhandled rejection. The next `await sending` throws the error.
       sending.catch(() => {});
     }
   } finally {
@@ -61,7 +61,7 @@ async function* batchesOf(source: AsyncIterable<SeriesSamples>): AsyncGenerator<
   if (open.series.length > 0) yield open.series;
 }
 
-/** Copies samples, since readers use their columns again. */
+/** Builds the message for a slice of a series. It copies the samples, because readers reuse their buffers. */
 function messageOf(series: SeriesSamples, start: number, end: number): SeriesMessage {
   const { labels, timestampsMs, values, hostId = "", instanceIsHost = false, kind, metadata } = series;
   const bytesOf = ({ buffer, byteOffset }: Float64Array): Uint8Array =>

@@ -4,7 +4,7 @@ import { blockMs, fragmentFromSamples, Kind, MemoryStore, type MetricStore } fro
 import { type BackupSource, createBackup, restoreBackup } from "@mon/store/backup";
 import { dataStartMs } from "./broker.ts";
 
-/** A store of one host with a report of each of so many hours. */
+/** Creates a store with one host and one report for each hour. */
 export async function storeWithHours(hours: number, metric: string = "up"): Promise<MemoryStore> {
   const store = new MemoryStore();
   await store.open();
@@ -19,19 +19,19 @@ export async function storeWithHours(hours: number, metric: string = "up"): Prom
   return store;
 }
 
-/** The pieces of a store's backup, made when the data set begins. */
+/** Returns the chunks of a store's backup, dated at the start of the data set. */
 export function piecesOf(store: BackupSource): AsyncIterable<Uint8Array> {
   return createBackup(store, { createdAtMs: dataStartMs, monVersion: "0.1.0", brokerId: "b1" });
 }
 
-/** A store's backup in one piece. */
+/** Returns a store's backup as one buffer. */
 export async function backupOf(store: BackupSource): Promise<Buffer> {
   const pieces: Uint8Array[] = [];
   for await (const piece of piecesOf(store)) pieces.push(piece);
   return Buffer.concat(pieces);
 }
 
-/** `Backup` and `Restore` of a broker with this store, which keeps everything from an instant on. */
+/** Implements `Backup` and `Restore` on a store, with a fixed retention cutoff. */
 export function backupService(
   store: MetricStore,
   keepFromMs: number = 0,

@@ -39,13 +39,13 @@ type Services = {
 /** A broker that a test started. */
 export interface TestBroker extends AsyncDisposable {
   readonly url: string;
-  /** Cuts all connections, as the death of a broker does. */
+  /** Destroys all connections, as if the broker had died. */
   disconnect(): void;
   /** Requests in the order in which they came, by method. */
   readonly requests: { method: string; message: Record<string, unknown> }[];
 }
 
-/** A minute of the data set; its first value stands here. */
+/** The timestamp of the first samples in the data set. */
 export const dataStartMs: number = Date.UTC(2026, 10, 23, 17, 0, 0);
 
 /** The tiny data set: a gauge of two modes and a counter, of three hosts, every 10 s for a minute. */
@@ -123,7 +123,7 @@ export async function startBroker(replaced: Partial<Services> = {}): Promise<Tes
   };
 }
 
-/** Notes each message of a stream as it passes. */
+/** Records each message of a stream, and passes it on. */
 async function* recorded<T extends object>(messages: AsyncIterable<T>, record: (message: T) => void) {
   for await (const message of messages) {
     record(message);
@@ -215,7 +215,7 @@ const admin: Partial<ServiceImpl<typeof AdminService>> = {
   }),
 };
 
-/** A cluster of b1, which is the broker, and b2, with the same gRPC port, since it needs one that answers. */
+/** Fakes a cluster of b1, which is this broker, and b2. Both have the same gRPC address, so that calls to b2 get a response. */
 function clusterOf(address: () => string): Partial<ServiceImpl<typeof AdminService>> {
   const ring = {
     epoch: 2n,

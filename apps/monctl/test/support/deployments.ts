@@ -10,7 +10,7 @@ export type Deployed = Pick<BrokerProcess, "address" | "peerAddress" | "httpUrl"
 /** What the tests of commands run against. */
 export const deployments = ["a single broker", "a cluster"] as const;
 
-/** Starts the broker `one`. In a cluster it joins the leader `zero`, so that its changes and reads take the longer way. */
+/** Starts the broker `one`. In a cluster it follows the leader `zero`, so that its changes and reads go through the leader. */
 export async function startDeployment(
   deployment: (typeof deployments)[number],
   args: readonly string[] = [],

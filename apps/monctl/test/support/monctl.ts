@@ -5,7 +5,7 @@ import { appCommand } from "../../../../tools/harness/app-command.ts";
 
 const program = appCommand("monctl");
 
-/** What a finished program left behind. */
+/** The exit code and output of a finished program. */
 export interface Finished {
   code: number | null;
   stdout: string;
@@ -15,14 +15,14 @@ export interface Finished {
 /**
  * Starts the real program.
  *
- * @param stdout - a file for its output, which then is not to be read from the child
+ * @param stdout - a file to redirect the output to, in which case the child has no `stdout` stream
  */
 export function spawnMonctl(
   args: readonly string[],
   env: Record<string, string> = {},
   stdout: "pipe" | number = "pipe",
 ): ChildProcessByStdio<Writable, Readable, Readable> {
-  // With a file the child has no `stdout`, which the type leaves out for the tests that read it.
+  // With a file the child has no `stdout`. The type hides that, for the convenience of tests that read the stream.
   const options = {
     stdio: ["pipe", stdout, "pipe"] as ["pipe", "pipe", "pipe"],
     env: { ...program.env, ...env },

@@ -5,10 +5,10 @@ import type { Finished } from "./monctl.ts";
 
 /** A program that runs inside the test's process. */
 interface Running {
-  /** What it writes, as it writes it. */
+  /** The program's output, as it is written. */
   readonly stdout: PassThrough;
   readonly stderr: PassThrough;
-  /** Does what Ctrl-C does. */
+  /** Simulates Ctrl-C. */
   interrupt(): void;
   readonly exitCode: Promise<number>;
 }

@@ -1,4 +1,4 @@
-/** Parameters of a property test: `SEED` in the environment runs it again as it was; a failure prints its seed. */
+/** The parameters of property tests. A failure prints its seed, and setting `SEED` to it reproduces the run. */
 export const property: { seed?: number; numRuns: number } = {
   ...(process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) }),
   numRuns: 300,

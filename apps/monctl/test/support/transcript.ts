@@ -17,7 +17,7 @@ export function transcriptSteps(markdown: string): Step[] {
   );
 }
 
-/** Splits a command line into words at spaces, as a shell does; single quotes keep theirs. */
+/** Splits a command line into words at spaces, except inside single quotes, as a shell does. */
 export function wordsOf(command: string): string[] {
   return [...command.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain!);
 }

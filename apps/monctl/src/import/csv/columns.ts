@@ -6,12 +6,12 @@ import type { SeriesIdentity } from "../sample-gatherer.ts";
 import { type CsvHeader, normalTitle } from "./header.ts";
 
 /**
- * What a column holds.
+ * The role of a CSV column.
  *
  * - `series`: a metric's name, which may be followed by labels in braces.
  * - `labels`: several labels.
  * - `host`, `kind`, `nan`: the columns of these names that `monctl export` writes.
- * - `undecided`: values if its cells are numbers, and a label if they are not.
+ * - `undecided`: becomes `value` if its cells turn out to be numbers, and `label` otherwise.
  */
 export type Role =
   | "time"
@@ -39,8 +39,8 @@ const monColumns: ReadonlyMap<string, Role> = new Map([
 ]);
 
 /**
- * The roles that the titles show. A file with a column `value` is long: a row is a sample, and its other columns are labels. Any other
- * file is wide: each column of numbers is a series.
+ * Infers the roles of the columns from their titles. A file with a `value` column is in long format: each row is a sample, and the
+ * other columns are labels. Any other file is in wide format: each numeric column is a series.
  *
  * @throws {MalformedInput}
  */
@@ -79,7 +79,7 @@ export function rolesOf(
   });
 }
 
-/** Says how the columns are read, because their titles become names as they are written. */
+/** Describes the role of each column for the user, because titles become metric and label names verbatim. */
 export function describeColumns(titles: readonly string[], roles: readonly Role[]): string {
   const shownMax = 5;
   const parts = Object.entries({ time: "time", series: "metric", value: "values", label: "labels" }).flatMap(
@@ -94,15 +94,15 @@ export function describeColumns(titles: readonly string[], roles: readonly Role[
   return printable(parts.join("; "));
 }
 
-/** Makes the series of a file from the titles and the cells of a row. */
+/** Derives the name and labels of a series from the column titles and the cells of a row. */
 export class SeriesNamer {
   readonly #titles: readonly string[];
   readonly #roles: readonly Role[];
   readonly #metric: string | undefined;
-  /** The columns that tell the series of one row from those of another. */
+  /** The columns that distinguish the series of one row from those of another. */
   readonly #identifying: readonly number[];
 
-  /** @param metric - the name for series that have none */
+  /** @param metric - the name for series to which the file gives none */
   constructor(titles: readonly string[], roles: readonly Role[], metric: string | undefined) {
     this.#titles = titles;
     this.#roles = roles;
@@ -112,12 +112,12 @@ export class SeriesNamer {
     );
   }
 
-  /** A text that is equal for rows with the same series. */
+  /** Returns a key that is equal for rows with the same series. */
   keyOf(cells: readonly string[]): string {
     return JSON.stringify(this.#identifying.map((column) => cells[column] ?? ""));
   }
 
-  /** The series of a value. @throws {MalformedInput} */
+  /** Returns the series to which the value in `valueColumn` belongs. @throws {MalformedInput} */
   identify(cells: readonly string[], valueColumn: number): SeriesIdentity {
     const cellOf = (role: Role): string => cells[this.#roles.indexOf(role)] ?? "";
     const title = this.#titles[valueColumn]!.trim();
@@ -144,8 +144,8 @@ export class SeriesNamer {
   }
 
   /**
-   * The labels of a series as Grafana and monctl name it: `name{label="value"}`. Other text is the metric's name, or if that is known
-   * already a legend, which becomes the label `series`.
+   * Parses a series name as Grafana and monctl write it: `name{label="value"}`. Any other string is the metric name or, if the name
+   * is already known, a legend, which becomes the label `series`.
    */
   #named(text: string, hasName: boolean): LabelPair[] {
     if (/\{.*\}$/s.test(text)) return selectorLabels(text);
@@ -154,14 +154,17 @@ export class SeriesNamer {
   }
 }
 
-/** The series of mon's own agents have no label `instance`. A query shows the host in its place, and monctl shows either as the host. */
+/**
+ * Applies the `host` column of an export. It holds the host id for series of mon's own agents, which have no `instance` label, and
+ * may hold the `instance` label for others.
+ */
 function withHost(labels: readonly LabelPair[], host: string): SeriesIdentity {
   const hasInstance = labels.some(([name]) => name === "instance");
   if (isHostId(host)) return { labels, hostId: host, instanceIsHost: !hasInstance };
   return { labels: hasInstance || host === "" ? labels : [...labels, ["instance", host]] };
 }
 
-/** A title as the name of a label. Those that name a host do so in any case. */
+/** Converts a title to a label name. Titles that identify a host, such as `Instance`, are matched case-insensitively. */
 function labelName(title: string): string {
   return /^(host|host_name|host_id|instance|job)$/.test(normalTitle(title))
     ? normalTitle(title)

@@ -10,7 +10,7 @@ import { CsvSurvey, timeCellOf } from "./survey.ts";
 import { TimeZone } from "./time-zone.ts";
 import { type DateOrder, instantsOf } from "./timestamps.ts";
 
-/** What the user may say about CSV files. */
+/** The command-line options for CSV files. */
 export interface CsvOptions {
   metric?: string;
   timeColumn?: string;
@@ -20,12 +20,12 @@ export interface CsvOptions {
   timezone?: string;
 }
 
-/** A CSV file, and what is needed besides to read it. */
+/** A CSV file and the context for reading it. */
 export interface CsvInput {
   /** Reads the file as UTF-8 from its beginning. */
   readonly content: () => AsyncIterable<Buffer>;
   readonly nowMs: number;
-  /** Gets what was decided in a way that the user may not expect. */
+  /** Receives notes on interpretations that the user may not expect. */
   readonly note: (message: string) => void;
 }
 
@@ -39,15 +39,15 @@ interface CsvDialect {
   readonly zone: TimeZone;
 }
 
-/** The header is looked for in so many lines. */
+/** The header must be within this many lines from the start. */
 const headLinesMax = 100;
 
 /**
- * Reads a whole CSV file to find out its dialect: the delimiter, the header, what each column holds, the decimal mark, and the order of
- * day and month. Nothing is guessed: what neither the file nor an option decides is an error that names the option.
+ * Scans a whole CSV file to detect its dialect: the delimiter, the header, the column roles, the decimal mark, and the order of day
+ * and month. It never guesses: if neither the file nor an option settles a question, the error names the option to add.
  *
- * @returns a function that reads its samples
- * @throws {MalformedInput} that names the line, as that function does
+ * @returns a function that reads the file's samples
+ * @throws {MalformedInput} with the line number; the returned function does the same
  */
 export async function openCsv(
   { content, nowMs, note }: CsvInput,
@@ -82,7 +82,7 @@ async function headOf(content: AsyncIterable<Buffer>): Promise<TextLine[]> {
   return head;
 }
 
-/** The records below the header. Files that were joined repeat the header. */
+/** Yields the data rows. It skips repeated headers, which concatenated files have. */
 async function* rowsOf(
   content: AsyncIterable<Buffer>,
   { delimiter, lastLine, titles }: CsvHeader,

@@ -1,7 +1,7 @@
 import { MalformedInput } from "@mon/prometheus/formats";
 import { type DateOrder, dateOrders, type WrittenTime } from "./timestamps.ts";
 
-/** A cell and where it is. */
+/** A cell and its line number, for error messages. */
 interface Example {
   readonly line: number;
   readonly cell: string;
@@ -9,11 +9,11 @@ interface Example {
 
 const dayMs = 86_400_000;
 
-/** Finds the order of day, month and year in a file's dates. One such as `03/04/2026` is decided by the others. */
+/** Infers the order of day, month and year in a file. Unambiguous dates decide how one such as `03/04/2026` is read. */
 export class DateOrderEvidence {
-  /** The first date that rules an order out. */
+  /** For each order that is ruled out, the first date that ruled it out. */
   readonly #excluded = new Map<DateOrder, Example>();
-  /** The first date whose readings differ. */
+  /** A date that is ambiguous under the remaining orders, if there is one. */
   #doubt: (Example & { readonly readings: Partial<Record<DateOrder, number>> }) | undefined;
   readonly #nowMs: number;
 
@@ -25,7 +25,7 @@ export class DateOrderEvidence {
     if (typeof shownMs === "number") return;
     for (const order of dateOrders) {
       const ms = shownMs[order];
-      // With a year of two digits most dates are valid in the order ymd, too. It counts only if the date is neither decades old nor to come.
+      // With a two-digit year, most dates are also valid as ymd. That reading counts only if it lies within the past ten years.
       const isPossible =
         ms !== undefined &&
         (order !== "ymd" || (ms <= this.#nowMs + dayMs && ms > this.#nowMs - 3_650 * dayMs));
@@ -35,7 +35,7 @@ export class DateOrderEvidence {
       this.#doubt = { line, cell, readings: shownMs };
   }
 
-  /** @throws {MalformedInput} if the dates contradict each other, or leave it open */
+  /** Returns the order. @throws {MalformedInput} if the dates contradict each other or remain ambiguous */
   decide(): DateOrder {
     const possible = dateOrders.filter((order) => !this.#excluded.has(order));
     if (possible.length === 0) {
@@ -47,7 +47,7 @@ export class DateOrderEvidence {
     const doubt = this.#doubt;
     const differing = doubt === undefined ? [] : this.#differing(doubt.readings);
     if (doubt === undefined || differing.length < 2) return possible[0]!;
-    // Every locale that writes points between the numbers of a date, and the year last, writes the day first.
+    // Every locale that writes dates with dots and the year last puts the day first.
     if (/^\d+\.\s?\d+\./.test(doubt.cell) && possible[0] === "dmy") return "dmy";
     const readings = differing.map(
       (order) => `${new Date(doubt.readings[order]!).toISOString().slice(0, 10)} (--date-order ${order})`,

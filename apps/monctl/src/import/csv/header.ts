@@ -4,19 +4,19 @@ import { isNumber } from "./numbers.ts";
 import { type CsvRecord, RecordParser } from "./records.ts";
 import { parseTime } from "./timestamps.ts";
 
-/** The row of titles, and what it shows about the file. */
+/** The header row, and what was inferred from it. */
 export interface CsvHeader {
   readonly delimiter: string;
   readonly line: number;
-  /** The line of the row of units, if one follows the titles; else the same. */
+  /** The last line of the header: that of the row of units if there is one, and otherwise `line`. */
   readonly lastLine: number;
   readonly titles: readonly string[];
-  /** The column of the timestamp, or those of its date and its time of day. */
+  /** The timestamp column, or the date column and the time-of-day column. */
   readonly timeColumns: readonly number[];
 }
 
 const delimiters = [",", ";", "\t", "|"];
-/** The usual titles of a column of timestamps, the most exact first. */
+/** Common titles of a timestamp column, the most specific first. */
 const timeTitles = [
   "time(stamp)?_?ms",
   "[_@]*(timestamp_*|ts|date[ _/]?time|zeitstempel|horodatage)",
@@ -25,20 +25,20 @@ const timeTitles = [
 ].map((titles) => new RegExp(`^(${titles})( utc| ?[([].*)?$`));
 const timeOfDay = /^\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?\s*(?:[ap]m)?$/i;
 
-/** A title without the differences that mean nothing: case and outer white space. */
+/** Normalises a title for comparison: trims it and converts it to lower case. */
 export function normalTitle(title: string): string {
   return title.trim().toLowerCase();
 }
 
 /**
- * Finds the delimiter and the header in the first lines of a file. The header is a row of titles above a row with a timestamp; whatever
- * comes before it is a title or a comment.
+ * Finds the delimiter and the header in the first lines of a file. The header is a row of titles above a row with a timestamp. Any
+ * lines before it are treated as a preamble.
  *
  * @param timeTitle - the title of the column of timestamps, if the user has named it
  * @throws {MalformedInput}
  */
 export function findHeader(lines: readonly TextLine[], timeTitle: string | undefined): CsvHeader {
-  // Excel reads and Grafana writes this line.
+  // A first line `sep=;` declares the delimiter. Grafana writes it for Excel.
   const declared = /^"?sep=(.)"?/i.exec(lines[0]?.text ?? "")?.[1];
   const candidates = (declared === undefined ? delimiters : [declared]).flatMap((delimiter) => {
     const parser = new RecordParser(delimiter);
@@ -58,7 +58,7 @@ export function findHeader(lines: readonly TextLine[], timeTitle: string | undef
   );
 }
 
-/** @returns a higher rank the more a row looks like the header; undefined if it cannot be one */
+/** Ranks a row by how much it looks like the header. @returns undefined if it cannot be the header */
 function candidateOf(
   delimiter: string,
   { line, cells }: CsvRecord,
@@ -66,7 +66,7 @@ function candidateOf(
   timeTitle: string | undefined,
 ): (CsvHeader & { readonly rank: number }) | undefined {
   const titles = cells.slice(0, cells.findLastIndex((cell) => cell !== "") + 1);
-  // A row with a timestamp holds samples, or says when the file was made.
+  // A row that contains a timestamp is not the header: it holds samples, or the file's creation time.
   if (titles.length < 2 || titles.some((title) => !isNumber(title) && isTime(title))) return undefined;
   const columns = [...titles.keys()];
   const named =
@@ -81,7 +81,7 @@ function candidateOf(
     below[0]!.cells.every((cell) => !/^\W*\d\d/.test(cell) && !isNumber(cell) && !isTime(cell));
   const first = below[hasUnits ? 1 : 0]?.cells ?? [];
   const hasTime = (column: number): boolean => isTime(first[column] ?? "");
-  // Without a known title, only a date is sure to be no value, or else a number in the first column.
+  // If no title is recognised, use the first column with a date, which cannot be a value, or else a numeric first column.
   const unnamed =
     columns.find((column) => hasTime(column) && !isNumber(first[column]!)) ?? (hasTime(0) ? 0 : undefined);
   const isOnlyText = timeTitle === undefined && !titles.some(isNumber);
@@ -104,7 +104,7 @@ function isTime(cell: string): boolean {
   try {
     return parseTime(cell) !== undefined;
   } catch {
-    // It is a timestamp with a problem, which is reported with its line when the rows are read.
+    // The cell is a malformed timestamp. The error is reported with its line number when the rows are read.
     return true;
   }
 }

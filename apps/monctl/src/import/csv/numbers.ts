@@ -2,7 +2,7 @@ import { MalformedInput } from "@mon/prometheus/formats";
 
 export type DecimalMark = "point" | "comma";
 
-/** The integer part may be grouped by the other mark, in threes or as in India, or by spaces or apostrophes. */
+/** The integer part may have separators: the other mark, spaces or apostrophes. Groups have three digits, or are Indian-style. */
 const patterns: Readonly<Record<DecimalMark, RegExp>> = {
   point:
     /^[+-]?(?:(?:\d+|[1-9]\d{0,2}(?:[,\s'’]\d{3})+|[1-9]\d?(?:,\d\d)+,\d{3})(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i,
@@ -10,12 +10,12 @@ const patterns: Readonly<Record<DecimalMark, RegExp>> = {
 };
 const separators: Readonly<Record<DecimalMark, RegExp>> = { point: /[,\s'’]/g, comma: /[.\s'’]/g };
 
-/** Whether a cell says that there is no value, in the ways of spreadsheets, Grafana, R and databases. */
+/** Whether a cell marks a missing value, as spreadsheets, Grafana, R and databases write it. */
 export function isMissing(cell: string): boolean {
   return /^(?:|[-–—]|#?n\/?a|null|none|undefined|\\N)$/i.test(cell.trim());
 }
 
-/** Reads a number. @returns undefined if the cell is none with this mark */
+/** Parses a number. @returns undefined if the cell is not a number with this decimal mark */
 export function parseNumber(cell: string, mark: DecimalMark): number | undefined {
   if (/^-?\d+$/.test(cell)) return Number(cell);
   const text = cell
@@ -51,17 +51,17 @@ export function notANumber(cell: string, title: string): MalformedInput {
   );
 }
 
-/** A cell and where it is. */
+/** A cell and its line number, for error messages. */
 interface Example {
   readonly line: number;
   readonly cell: string;
 }
 
-/** Finds the decimal mark of some numbers. One such as `1,234` can be read both ways, and is decided by the others. */
+/** Infers the decimal mark of a column. Unambiguous numbers decide how one such as `1,234` is read. */
 export class DecimalEvidence {
-  /** By mark: the first number that can only be read with it. */
+  /** For each mark, the first number that is valid only with that decimal mark. */
   readonly #proofs: Partial<Record<DecimalMark, Example>> = {};
-  /** By mark: the first number that has it, either as the decimal mark or between thousands. */
+  /** For each mark, the first ambiguous number, in which it may be either the decimal mark or a thousands separator. */
   readonly #doubts: Partial<Record<DecimalMark, Example>> = {};
 
   /** @returns whether the cell is a number */
@@ -76,10 +76,10 @@ export class DecimalEvidence {
   }
 
   /**
-   * The mark that all of some columns have.
+   * Returns the decimal mark that the columns share.
    *
-   * @param delimiter - with commas between the cells, a point is the decimal mark unless a number shows otherwise
-   * @throws {MalformedInput} if the numbers contradict each other, or leave it open
+   * @param delimiter - in a comma-separated file, a point is the decimal mark unless a number proves otherwise
+   * @throws {MalformedInput} if the numbers contradict each other or remain ambiguous
    */
   static decide(columns: readonly DecimalEvidence[], delimiter: string): DecimalMark {
     const first = (pick: (column: DecimalEvidence) => Example | undefined): Example | undefined =>

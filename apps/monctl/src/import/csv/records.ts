@@ -1,11 +1,11 @@
 import { MalformedInput } from "@mon/prometheus/formats";
 import type { TextLine } from "../text-lines.ts";
 
-/** A row that has at least one cell with text. */
+/** A row that has at least one non-empty cell. */
 export interface CsvRecord {
   /** The line on which it begins. */
   readonly line: number;
-  /** Without their quotes, and without white space outside of these. */
+  /** The cells, unquoted. White space outside quotes is trimmed. */
   readonly cells: readonly string[];
 }
 

@@ -2,18 +2,18 @@ const hourMs = 3_600_000;
 const seriesMax = 100_000;
 
 /**
- * Decides which instant a time is that the clocks show twice, when daylight saving time ends. It is the next one in the direction in
- * which the rows of its series go, if the row before is at most an hour away.
+ * Resolves local times that occur twice, when daylight saving time ends. It picks the instant that continues the direction of the
+ * series' previous rows, provided that the previous row is at most an hour away.
  */
 export class RepeatedHour {
-  /** By series: the last timestamp, and the step that led to it. */
+  /** For each series, its last timestamp and the difference from the one before. */
   readonly #last = new Map<string, { timestampMs: number; stepMs: number }>();
 
   /**
    * Picks the timestamp of a row, and remembers it.
    *
-   * @param key - stands for the row's series
-   * @returns undefined if there is no instant, or the rows before do not decide between two
+   * @param key - identifies the row's series
+   * @returns undefined if `instants` is empty, or if the previous rows do not decide between two
    */
   pick(key: string, instants: readonly number[]): number | undefined {
     const last = this.#last.get(key);

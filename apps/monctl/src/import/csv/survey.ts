@@ -6,7 +6,7 @@ import { DecimalEvidence, type DecimalMark, hasUnit, isMissing, notANumber } fro
 import type { CsvRecord } from "./records.ts";
 import { type DateOrder, notATime, parseTime } from "./timestamps.ts";
 
-/** What the cells of a column have shown. */
+/** What has been learned about a column from its cells so far. */
 interface ColumnEvidence {
   readonly decimals: DecimalEvidence;
   hasNumber: boolean;
@@ -20,11 +20,11 @@ export function timeCellOf({ timeColumns: [date, clock] }: CsvHeader, cells: rea
   return clock === undefined ? text : `${text} ${cells[clock] ?? ""}`;
 }
 
-/** Looks at all rows of a file, to decide what a single cell leaves open. */
+/** Scans all rows of a file to resolve what a single cell cannot: the column roles, the decimal mark and the date order. */
 export class CsvSurvey {
   /** Whether any timestamp has no zone. */
   hasLocalTimes = false;
-  /** Rows that have no value. */
+  /** The number of rows without a value. */
   emptyRows = 0;
   readonly #header: CsvHeader;
   readonly #roles: readonly Role[];
@@ -77,7 +77,7 @@ export class CsvSurvey {
     if (!hasValue) this.emptyRows++;
   }
 
-  /** The roles without undecided ones. @throws {MalformedInput} for a column that has both numbers and other text */
+  /** Returns the roles with `undecided` resolved. @throws {MalformedInput} for a column that has both numbers and other text */
   roles(): Role[] {
     return this.#roles.map((role, column) => {
       if (role !== "undecided") return role;

@@ -4,7 +4,7 @@ const minuteMs = 60_000;
 const dayMs = 86_400_000;
 const cachedDaysMax = 4_096;
 
-/** The distance from UTC that a text such as `Z`, `UTC`, `+02:00` or `GMT-5` names, in milliseconds; undefined for any other. */
+/** Parses a UTC offset such as `Z`, `UTC`, `+02:00` or `GMT-5` into milliseconds. Returns undefined for any other string. */
 export function parseOffsetMs(text: string): number | undefined {
   const [found, sign, hours = "0", minutes = "0"] =
     /^(?=.)(?:Z|UTC|GMT)?(?:([+-])(\d\d?)(?::?([0-5]\d))?)?$/i.exec(text) ?? [];
@@ -12,12 +12,12 @@ export function parseOffsetMs(text: string): number | undefined {
   return (sign === "-" ? -1 : 1) * (60 * Number(hours) + Number(minutes)) * minuteMs;
 }
 
-/** Converts what the clocks of a time zone show into timestamps. */
+/** Converts the wall-clock times of a time zone to timestamps. */
 export class TimeZone {
   readonly name: string;
-  /** A fixed offset, or what finds the offset at an instant. */
+  /** A fixed offset, or a formatter that looks up the offset at an instant. */
   readonly #rule: number | Intl.DateTimeFormat;
-  /** By day since the Unix epoch: the offsets on the days before and after it. */
+  /** Caches, for each day since the Unix epoch, the distinct UTC offsets just before and after it. */
   readonly #offsetsMs = new Map<number, readonly number[]>();
 
   /** @param name - an offset, or a name of the IANA database; by default this machine's zone. @throws {MalformedInput} */
@@ -33,9 +33,9 @@ export class TimeZone {
   }
 
   /**
-   * The instants at which clocks show a time: none when they skip it, two when they go back over it.
+   * Returns the instants for a wall-clock time: none if a daylight saving change skips it, and two if a change repeats it.
    *
-   * @param shownMs - the time as if the clocks showed UTC
+   * @param shownMs - the wall-clock time, interpreted as UTC
    */
   instantsOf(shownMs: number): number[] {
     const day = Math.floor(shownMs / dayMs);

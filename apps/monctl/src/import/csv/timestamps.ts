@@ -5,11 +5,11 @@ import { parseOffsetMs, type TimeZone } from "./time-zone.ts";
 export const dateOrders = ["dmy", "mdy", "ymd"] as const;
 export type DateOrder = (typeof dateOrders)[number];
 
-/** A timestamp as a cell has it. */
+/** A parsed timestamp, before its time zone and date order are applied. */
 export interface WrittenTime {
-  /** What the clock showed, counted as if it showed UTC. A date such as `03/04/2026` has a reading for each order that makes it valid. */
+  /** The wall-clock time, interpreted as UTC. An ambiguous date such as `03/04/2026` has one value for each valid order. */
   readonly shownMs: number | Partial<Record<DateOrder, number>>;
-  /** How far that clock is ahead of UTC; undefined if the cell does not say. */
+  /** The UTC offset; undefined if the cell has none. */
   readonly offsetMs: number | undefined;
 }
 
@@ -26,7 +26,12 @@ const dateAndTime =
   /^(?<date>.+?)(?:(?:[T_]|,?\s+(?:at\s+)?)(?<hour>\d\d?)[:.](?<minute>\d\d)(?:[:.](?<second>\d\d)(?:[.,](?<fraction>\d+))?)?\s*(?:(?<half>[ap])\.?m\.?)?\s*(?<zone>[a-z]*(?:[+-][\d:]+)?)(?:\s+[a-z]{3,5}|\s+\(.*\))?)?$/i;
 const compact = /^((?:19|20)\d\d)(\d\d)(\d\d)(?:[T _]?(\d\d)(\d\d)(\d\d)(Z|[+-]\d{4})?)?$/;
 
-/** Reads a timestamp in any common spelling. @returns undefined if the cell is none. @throws {MalformedInput} if it has lost digits */
+/**
+ * Parses a timestamp in any common format.
+ *
+ * @returns undefined if the cell is not a timestamp
+ * @throws {MalformedInput} if it has lost digits to an exponent, or its time zone is not an offset
+ */
 export function parseTime(cell: string): WrittenTime | undefined {
   if (/^\d{13}$/.test(cell)) return { shownMs: Number(cell), offsetMs: 0 };
   const text = cell
@@ -39,12 +44,12 @@ export function parseTime(cell: string): WrittenTime | undefined {
   return fromNumber(text) ?? fromCalendar(text.replace(weekday, ""));
 }
 
-/** Only one of the two readings of a number is in a plausible range, so the decimal mark need not be known. */
+/** Parses a spreadsheet date or a Unix time. Only one decimal mark gives a plausible value, so the mark need not be known. */
 function fromNumber(text: string): WrittenTime | undefined {
   for (const number of [parseNumber(text, "point"), parseNumber(text, "comma")]) {
     if (number === undefined) continue;
     if (number >= serial.min && number < serial.max) {
-      // Sheets show few decimals of a day, which come closest to the time that was meant when they are rounded to seconds.
+      // Spreadsheets export a fraction of a day with few decimals. Rounding to seconds best recovers the intended time.
       const unitMs = /[.,]\d{9}/.test(text) ? 1 : 1_000;
       return {
         shownMs: Math.round(((number - serial.unixEpoch) * dayMs) / unitMs) * unitMs,
@@ -91,7 +96,7 @@ function fromCalendar(text: string): WrittenTime | undefined {
   };
 }
 
-/** The start of a day, or its readings. */
+/** Parses a date into the start of its day. An ambiguous date has one value for each valid order. */
 function daysOf(date: string): WrittenTime["shownMs"] | undefined {
   const parts = date
     .replace(/(\d)(?:st|nd|rd|th)\b/i, "$1")
@@ -116,7 +121,7 @@ function dayOf(year: string, month: string, day: string): number | undefined {
   return date.getUTCMonth() === index ? date.getTime() : undefined;
 }
 
-/** The instants that a cell may mean: one, unless daylight saving time changes then. @throws {MalformedInput} if it is no timestamp */
+/** Returns the instants for a cell: one, except around a daylight saving change. @throws {MalformedInput} if it is invalid */
 export function instantsOf(cell: string, order: DateOrder, zone: TimeZone): number[] {
   const written = parseTime(cell);
   if (written === undefined) throw notATime(cell);
