@@ -117,8 +117,8 @@ export function backupError(error: unknown, file: string): unknown {
   return new MonctlError("MONCTL_FAILURE", `${file}: ${error.message}`, {
     hint:
       error.code === "STORE_VERSION_UNKNOWN"
-        ? "use the monctl of a newer version"
-        : "the file is no backup, is cut short or has changed: use another",
+        ? "use a newer version of monctl"
+        : "the file is not a backup, or is truncated or corrupt: use another",
     cause: error,
     facts: { file, offset: error.offset },
   });

@@ -79,7 +79,7 @@ export function restoreView(file: string, dryRun: boolean, answer: RestoreRespon
     rows: [
       ["file", file],
       [
-        dryRun ? "would be there" : "is there",
+        dryRun ? "would be restored" : "restored",
         `${answer.fragments} reports in ${answer.partitions} partitions`,
       ],
       ["past retention", `${fragmentsPastRetention} reports before ${formatInstant(oldest)}, left out`],

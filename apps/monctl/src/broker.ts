@@ -165,7 +165,7 @@ export async function* eachMessageWithin<Message>(
   const silence = new AbortController();
   const timeout = new MonctlError(
     "MONCTL_TIMEOUT",
-    `the broker sent no further part of its answer within ${timeoutMs}ms`,
+    `the broker sent no further part of its response within ${timeoutMs}ms`,
     {
       hint: "allow more time with --timeout, or ask for less",
     },

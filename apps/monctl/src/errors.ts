@@ -82,7 +82,7 @@ const codes: ReadonlyMap<Code, { code: MonctlErrorCode; hint?: string }> = new M
   [Code.NotFound, { code: "MONCTL_NOT_FOUND" }],
   [
     Code.Unauthenticated,
-    { code: "MONCTL_UNAUTHORISED", hint: "show a token with --token-file or MON_TOKEN" },
+    { code: "MONCTL_UNAUTHORISED", hint: "provide a token with --token-file or MON_TOKEN" },
   ],
   [Code.PermissionDenied, { code: "MONCTL_UNAUTHORISED" }],
   [

@@ -62,7 +62,7 @@ async function evaluateInBroker(
       result = { series, summary: message.summary, warnings: message.warnings };
   }
   if (result !== undefined) return result;
-  throw new MonctlError("MONCTL_FAILURE", "the answer was cut off before its end", { hint: "ask again" });
+  throw new MonctlError("MONCTL_FAILURE", "the answer was cut off before its end", { hint: "try again" });
 }
 
 async function evaluateHere(

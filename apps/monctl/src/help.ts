@@ -11,10 +11,7 @@ export const instantHelp =
 
 /** Creates `--watch[=interval]`. A bare `--watch` is expanded before parsing, so that it does not consume the next argument. */
 export function watchOption(): Option {
-  return new Option(
-    "--watch [interval]",
-    `show again and again until Ctrl-C, every ${watchDefault} unless told`,
-  );
+  return new Option("--watch [interval]", `refresh until Ctrl-C, by default every ${watchDefault}`);
 }
 
 /** The interval of a bare `--watch`. */

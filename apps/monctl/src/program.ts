@@ -44,18 +44,18 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     .version(version, "-V, --version", "print the version")
     .helpOption("-h, --help", "print help")
     .option("--broker <address>", `a broker's gRPC port (env: MON_BROKER, default: ${defaults.broker})`)
-    .option("--ca <file>", "PEM file of the authority that signed the broker's certificate (env: MON_CA)")
+    .option("--ca <file>", "PEM file of the CA that signed the broker's certificate (env: MON_CA)")
     .option("--cert <file>", "PEM file of your own certificate (env: MON_CERT)")
     .option("--key <file>", "PEM file of the key of --cert (env: MON_KEY)")
     .option("--token-file <file>", "file with your token (env: MON_TOKEN_FILE, or the token in MON_TOKEN)")
     .option(
       "--timeout <duration>",
-      `longest wait for a connection or an answer (env: MON_TIMEOUT, default: ${defaults.timeout})`,
+      `timeout for a connection or a response (env: MON_TIMEOUT, default: ${defaults.timeout})`,
     )
     .option("-o, --output <format>", "table, json, jsonl, or csv for query (default: table)")
     .option("--json", "the same as --output json; errors too")
     .option("-q, --quiet", "ids only")
-    .option("--no-headers", "tables without titles")
+    .option("--no-headers", "omit the header line of tables")
     .option("--no-color", "no colours (env: NO_COLOR)")
     .option("--trace", "show requests on stderr")
     .configureHelp({ showGlobalOptions: true })

@@ -87,7 +87,7 @@ async function checkedEvaluation(context: Context, query: string, times: Times):
     if (type === "scalar" || type === "vector") return await evaluate(context, query, times);
     throw new MonctlError(
       "MONCTL_USAGE",
-      `the query gives a ${type === "string" ? "text" : "range vector"}, not values`,
+      `the query gives a ${type === "string" ? "string" : "range vector"}, not values`,
       {
         hint: "for the samples of a series write its selector, and --start",
       },

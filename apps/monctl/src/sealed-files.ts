@@ -87,7 +87,7 @@ export async function openSealedFiles(sealed: Uint8Array, passphrase: string): P
   try {
     text = Buffer.concat([opening.update(bytes.subarray(openBytes, -tagBytes)), opening.final()]);
   } catch (cause) {
-    throw new RangeError("the passphrase is another, or the file is damaged", { cause });
+    throw new RangeError("the passphrase is wrong, or the file is damaged", { cause });
   }
   const content = JSON.parse(text.toString()) as SealedFile[];
   return content.map(({ name, isSecret, base64 }) => {

@@ -131,7 +131,7 @@ class SelectorReader {
     if (digits === undefined) throw this.expected("a number");
     this.#skipSpace();
     if (this.#at < this.#text.length) {
-      const hint = "decimals follow a point, and thousands are not set apart: 1234.5";
+      const hint = "use a decimal point and no thousands separators: 1234.5";
       throw this.expected("the end of the number", this.#at, this.#text[this.#at] === "," ? hint : undefined);
     }
     return Number(digits.replace("Inf", "Infinity"));

@@ -44,7 +44,7 @@ export async function authorityOf(url: URL, fingerprint: string, timeoutMs: numb
   if (found !== undefined) return found.toString();
   throw new MonctlError(
     "MONCTL_UNAUTHORISED",
-    `${url.origin} shows another authority than that of --ca-hash: it may not be the broker that it claims to be`,
+    `${url.origin} presents a CA that does not match --ca-hash: it may not be the broker that it claims to be`,
   );
 }
 

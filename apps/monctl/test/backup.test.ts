@@ -215,7 +215,7 @@ describe("backup restore", () => {
     for (let round = 0; round < 2; round++) {
       const { code, stdout } = await runToEnd(args);
       expect(code).toBe(0);
-      expect(stdout).toContain("is there        2 reports in 2 partitions\n");
+      expect(stdout).toContain("restored        2 reports in 2 partitions\n");
       expect(stdout).toContain("past retention  1 reports before 2026-11-23T18:00:00.000Z, left out\n");
     }
     const [latest] = await target.latest(["web-1"]);

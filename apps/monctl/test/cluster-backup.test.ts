@@ -43,7 +43,7 @@ describe("the files of a backup", () => {
     await writeFile(wrong, "incorrect horse battery");
     expect(await runToEnd([...restore, wrong])).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining("the passphrase is another, or the file is damaged"),
+      stderr: expect.stringContaining("the passphrase is wrong, or the file is damaged"),
     });
     expect((await runToEnd([...restore, passphrase])).code).toBe(0);
     expect((await readdir(out)).sort()).toEqual((await readdir(etc)).sort());

@@ -43,7 +43,7 @@ describe("cluster", () => {
     expect(await run("cluster", "leave", "b2")).toEqual({ code: 0, stdout: "b2: left\n", stderr: "" });
   });
 
-  it("exits 3 for a broker that is no member", async () => {
+  it("exits 3 for a broker that is not a member", async () => {
     expect((await run("cluster", "leave", "b9")).code).toBe(3);
   });
 
@@ -72,13 +72,13 @@ describe("ring", () => {
     expect(stderr).toContain("data is being handed over to epoch 3; still to come: b2");
     expect(stderr).toContain("b2: 12 of 40 partitions, 3 MiB at 1 MiB/s, 7s left");
     expect(stderr).toContain("changes that wait: add b3");
-    expect(stderr).toContain("may hold still what is not theirs any more: b1");
+    expect(stderr).toContain("may still hold data that they no longer own: b1");
     const { pending } = JSON.parse((await run("ring", "--json")).stdout);
     expect(pending.copying[0]).toMatchObject({ broker: "b2", partitions: 12, leftMs: 7_000, isDone: false });
   });
 
   it("calls a change off", async () => {
-    expect((await run("ring", "abort")).stdout).toBe("called off; the ring that remains has epoch 4\n");
+    expect((await run("ring", "abort")).stdout).toBe("cancelled; the ring that remains has epoch 4\n");
   });
 
   it("says what a change would move, and from whom to whom", async () => {

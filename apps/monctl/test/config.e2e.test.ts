@@ -54,7 +54,7 @@ it.each(deployments)(
     const applied = await config("apply", file, "--prune", "--confirm-within", "1h");
     expect(applied.stdout).toContain("query.timeoutMs: 5s → 20s (each broker's own)");
     expect(applied.stderr).toMatch(
-      /left out.*listen.grpcPort.*needs a restart of one.*monctl config confirm/s,
+      /skipped.*listen.grpcPort.*needs a restart of one.*monctl config confirm/s,
     );
     expect((await config("confirm")).stdout).toBe("version 2 stays\n");
     expect((await config("confirm")).code).toBe(6);

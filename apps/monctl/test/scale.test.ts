@@ -36,10 +36,10 @@ describe("scale", () => {
       ["b2", "-", "-", "-", "-"],
       [""],
       ["BROKER", "WHAT", "STATE", "SINCE", "PROBLEM"],
-      ["b4", "comes", "booting", "30s ago", "-"],
+      ["b4", "add", "booting", "30s ago", "-"],
       [""],
     ]);
-    expect(stderr).toContain("b9 runs and is no member");
+    expect(stderr).toContain("b9 runs and is not a member");
     expect(JSON.parse((await run("status", "--json")).stdout)).toMatchObject({
       provider: "process",
       manual: null,
@@ -71,7 +71,7 @@ describe("scale", () => {
   it("lists what was decided and done", async () => {
     const { stdout } = await run("history");
     expect(stdout).toMatch(/2026-11-23T17:00:00\.000Z +3 +5 +4 +the load needs it; the limit/);
-    expect(stdout).toMatch(/b4 +comes +failed +no such zone\n/);
+    expect(stdout).toMatch(/b4 +add +failed +no such zone\n/);
     expect(JSON.parse((await run("history", "--json")).stdout)).toMatchObject({
       decisions: [{ current: 3, desired: 4, replicationFactor: 2, voters: 3 }],
       actions: [{ broker: "b4", failure: "no such zone" }],

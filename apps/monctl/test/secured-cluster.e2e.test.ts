@@ -123,7 +123,7 @@ describe("a cluster that was made secure", { timeout }, () => {
     const impostor = enroll!.map((word) => (/^[0-9a-f]{64}$/.test(word) ? "0".repeat(64) : word));
     expect(await monctl([...impostor.slice(1), ...here, join(directory, "x")])).toMatchObject({
       code: 4,
-      stderr: expect.stringContaining("another authority than that of --ca-hash"),
+      stderr: expect.stringContaining("a CA that does not match --ca-hash"),
     });
     const enrolled = await monctl([...enroll!.slice(1), ...here, out]);
     expect([enrolled.code, enrolled.stdout]).toEqual([0, `mon-broker --config ${out}/broker.yaml\n`]);

@@ -132,7 +132,7 @@ describe("an assignment", () => {
   });
 
   it.each([
-    ["t=21,5", 'the end of the number at column 5 of "t=21,5", got ","', "decimals follow a point"],
+    ["t=21,5", 'the end of the number at column 5 of "t=21,5", got ","', "use a decimal point"],
     ["t=21.5C", 'the end of the number at column 7 of "t=21.5C", got "C"', "a sample looks like"],
     ["t=warm", 'a number at column 3 of "t=warm", got "w"', "a sample looks like"],
   ])("whose number is wrong says where: %s", (text, message, hint) => {

@@ -36,7 +36,7 @@ export function addDeliveries(alert: Command, choose: Choose): void {
     )
     .option("--receiver <name>", `only those to one receiver: ${receiverNames}`)
     .option("--failed", "only those that failed, or reached only some recipients")
-    .option("--limit <count>", "the most notifications to list; 0 for all", "50")
+    .option("--limit <count>", "maximum number of notifications to list; 0 for all", "50")
     .addOption(watchOption())
     .addHelpText(
       "after",
@@ -70,7 +70,7 @@ export function addDeliveries(alert: Command, choose: Choose): void {
     .command("send-test")
     .summary("send a test message to each receiver")
     .description(
-      "Has a broker send the alert MonTest to its receivers, and prints their responses. Exits 1 when one refuses it, or some " +
+      "Makes a broker send the alert MonTest to its receivers, and prints their responses. Exits 1 when one refuses it, or some " +
         "recipients do. Each broker has its own receivers: in a cluster, test the others with --broker.",
     )
     .argument("[receiver]", `only this one: ${receiverNames}`)
@@ -154,7 +154,7 @@ function testView(deliveries: readonly Delivery[], isAll: boolean): View {
     rows,
     ids: deliveries.map(({ receiver }) => printable(receiver)),
     notes: isOnlyLogged
-      ? ["alerts only go to the log: add a receiver below alerts in the broker's configuration file"]
+      ? ["alerts only go to the log: add a receiver under alerts in the broker's configuration file"]
       : [],
     table: ({ headers, style }) =>
       formatTable(

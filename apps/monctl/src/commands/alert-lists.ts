@@ -13,9 +13,9 @@ import type { View } from "../view.ts";
 export function addAlertLists(alert: Command, choose: Choose): void {
   alert
     .command("ls")
-    .summary("alerts that fire or are about to")
-    .description("Lists the alerts of the whole cluster, those that fire first.")
-    .option("--firing", "only those that fire")
+    .summary("firing and pending alerts")
+    .description("Lists the alerts of the whole cluster, with firing ones first.")
+    .option("--firing", "only firing alerts")
     .addOption(watchOption())
     .addHelpText(
       "after",
@@ -33,7 +33,7 @@ export function addAlertLists(alert: Command, choose: Choose): void {
   alert
     .command("show <name>")
     .summary("the alerts of one rule, with all labels and annotations")
-    .description("Shows the alerts of the rules with a name. Exits 3 when there is no such rule.")
+    .description("Shows the alerts of the rules with the given name. Exits 3 when there is no such rule.")
     .addHelpText("after", examples("monctl alert show HostDown", "monctl alert show HostDown --json"))
     .action((name: string) =>
       choose(commonFormats, (context) =>

@@ -16,7 +16,7 @@ import { fetchGroups, notesOf } from "./alert-lists.ts";
 export function addRules(alert: Command, choose: Choose): void {
   alert
     .command("rules")
-    .summary("rules, and how they do")
+    .summary("rules and their health")
     .description("Lists the rules of the whole cluster, with the broker that evaluates each.")
     .addHelpText("after", examples("monctl alert rules", "monctl alert rules --json"))
     .action(() =>
@@ -26,8 +26,10 @@ export function addRules(alert: Command, choose: Choose): void {
     );
   alert
     .command("apply <name> <file>")
-    .summary("give the cluster a rule file")
-    .description("Gives all brokers a rule file under a name. It replaces the one that had the name.")
+    .summary("apply a rule file to the cluster")
+    .description(
+      "Applies a rule file to all brokers under a name. It replaces any earlier file of that name.",
+    )
     .addHelpText(
       "after",
       examples("monctl alert apply shop rules.yaml", "monctl alert apply shop rules.yaml --json"),
@@ -49,7 +51,7 @@ export function addRules(alert: Command, choose: Choose): void {
     .command("remove <name>")
     .summary("remove a rule file from the cluster")
     .description(
-      "Removes a rule file that was given with `alert apply`. Exits 3 when there is none of this name.",
+      "Removes a rule file that was added with `alert apply`. Exits 3 when there is none of this name.",
     )
     .addHelpText("after", examples("monctl alert remove shop", "monctl alert remove shop --json"))
     .action((name: string) =>

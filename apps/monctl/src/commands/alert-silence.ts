@@ -14,14 +14,14 @@ import type { View } from "../view.ts";
 export function addSilence(alert: Command, choose: Choose): void {
   alert
     .command("silence <matcher...>")
-    .summary("hold back notifications for a time")
+    .summary("mute notifications for a time")
     .description(
-      "Holds back the notifications of alerts whose labels match all of some conditions, such as instance=db-7 or 'instance=~db-.*'. " +
+      "Mutes the notifications of alerts whose labels match all given conditions, such as instance=db-7 or 'instance=~db-.*'. " +
         "One argument can hold several conditions separated by commas, as in PromQL. " +
         "The broker passes the silence on to its Alertmanagers.",
     )
-    .option("--for <duration>", "how long", "1h")
-    .option("--comment <text>", "why", "")
+    .option("--for <duration>", "how long the silence lasts", "1h")
+    .option("--comment <text>", "the reason for the silence", "")
     .addHelpText(
       "after",
       examples(
@@ -48,8 +48,10 @@ export function addSilence(alert: Command, choose: Choose): void {
     );
   alert
     .command("silences")
-    .summary("silences in force, to come, and of the last day")
-    .description("Lists silences, also those of the broker's Alertmanagers; the one that ends last is first.")
+    .summary("active and pending silences, and those that ended in the last day")
+    .description(
+      "Lists silences, including those of the broker's Alertmanagers; the one that ends last is first.",
+    )
     .addHelpText("after", examples("monctl alert silences", "monctl alert silences --json"))
     .action(() =>
       choose(commonFormats, (context) =>

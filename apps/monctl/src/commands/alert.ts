@@ -17,7 +17,7 @@ export function addAlert(program: Command, choose: Choose): void {
   const alert = program
     .command("alert")
     .summary("alerts and their rules")
-    .description("Alerts and their rules, which are those of Prometheus.")
+    .description("Lists and silences alerts, and manages their rules, which use Prometheus's format.")
     .addHelpText(
       "after",
       examples(
@@ -37,9 +37,9 @@ export function addAlert(program: Command, choose: Choose): void {
 function addTest(alert: Command, choose: Choose): void {
   alert
     .command("test <file...>")
-    .summary("test rules, on series in a file or on what a broker has")
+    .summary("test rules against series in a file, or against stored data")
     .description(
-      "Runs files of tests as `promtool test rules` does, without a broker. With --since the files are rule files, and the answer " +
+      "Runs test files as `promtool test rules` does, without a broker. With --since the files are rule files, and the output " +
         "says which alerts they would have raised since then on the data of a broker. Exits 1 when a test fails.",
     )
     .option(
@@ -47,8 +47,8 @@ function addTest(alert: Command, choose: Choose): void {
       "run only the tests whose name matches; can be repeated",
       (pattern: string, others: string[] = []) => [...others, pattern],
     )
-    .option("--since <time>", `evaluate rules on a broker's data from then on: ${instantHelp}`)
-    .option("--until <time>", "and up to then (default: now)")
+    .option("--since <time>", `evaluate rules on a broker's data from this time on: ${instantHelp}`)
+    .option("--until <time>", "with --since: the end of the range (default: now)")
     .addHelpText(
       "after",
       examples(

@@ -34,7 +34,7 @@ function addCreate(backup: Command, choose: Choose): void {
     .command("create")
     .summary("write a broker's store to a file")
     .description(
-      "Writes a broker's whole store to a file while the broker serves. It has all reports acknowledged before. The file " +
+      "Writes a broker's whole store to a file while the broker serves. It has all reports acknowledged before the start. The file " +
         "appears when it is complete, checked and synced. Exits 1 when the store could not be read in full; the file then " +
         "has the rest.",
     )
@@ -58,8 +58,8 @@ function addVerify(backup: Command, choose: Choose): void {
     .command("verify")
     .summary("check a backup, without a broker")
     .description(
-      "Reads a backup to its end and shows what is in it. Exits 1, and names the byte, when the file is not a backup, is " +
-        "cut short or has changed. Needs no broker.",
+      "Reads a backup to its end and shows what is in it. Exits 1, and prints the byte offset, when the file is not a backup, or is " +
+        "truncated or corrupt. Needs no broker.",
     )
     .argument("<file>", "the backup")
     .addHelpText(

@@ -38,8 +38,8 @@ export function addChanges(program: Command, choose: Choose): void {
     .option("--end <time>", "the end of the window (default: now)")
     .option("--baseline <duration>", "the length of the baseline (default: that of the window, at least 1h)")
     .addOption(new Option("--by <what>", "what to rank").choices(changeGroupings).default("host"))
-    .option("--limit <n>", "hosts or metrics to list", "10")
-    .option("--series <n>", "series to list for each", "3")
+    .option("--limit <n>", "number of hosts or metrics to list", "10")
+    .option("--series <n>", "number of series to list for each", "3")
     .addHelpText(
       "after",
       examples(

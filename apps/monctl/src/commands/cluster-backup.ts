@@ -32,18 +32,21 @@ interface BackupOptions {
 export function addClusterBackup(cluster: Command, choose: Choose): void {
   cluster
     .command("backup")
-    .summary("back up what the brokers agree on, or all there is")
+    .summary("back up the cluster's state, or with --all its data too")
     .description(
-      "Writes what the brokers agree on to a file: members, ring, tokens as hashes, settings, hosts, applied rules and silences. " +
-        "With it mon-broker --recover-cluster <file> " +
-        "starts the cluster again when all brokers are lost. With --all it writes a directory: that, the reports of each broker, or once " +
-        "where brokers share a store, and with --files the certificates and keys of this machine, encrypted. Exits 1 when " +
-        "something could not be saved, and names it; the rest is there.",
+      "Writes the cluster's replicated state to a file: members, ring, token hashes, settings, hosts, applied rules and silences. " +
+        "If all brokers are lost, mon-broker --recover-cluster <file> " +
+        "restarts the cluster from it. With --all it writes a directory with the state, the reports of each broker " +
+        "or of the shared store, and with --files the certificates and keys of this machine, encrypted. Exits 1 when " +
+        "a part could not be saved, and names it; the other parts are still saved.",
     )
     .argument("<path>", "the file, or with --all the directory")
-    .option("--all", "the reports of all brokers, too")
-    .option("--files <directory>", "with --all: also these files, as /etc/mon with the authority's key")
-    .option("--passphrase-file <file>", "what --files are encrypted with; keep it elsewhere")
+    .option("--all", "also back up the reports of all brokers")
+    .option(
+      "--files <directory>",
+      "with --all: also back up the files in this directory, such as /etc/mon with the CA key",
+    )
+    .option("--passphrase-file <file>", "file with the passphrase that encrypts --files; store it separately")
     .option("--force", "replace existing files")
     .addHelpText(
       "after",
@@ -59,10 +62,10 @@ export function addClusterBackup(cluster: Command, choose: Choose): void {
     );
   cluster
     .command("restore")
-    .summary("add the reports of a whole backup to the cluster")
+    .summary("add the reports of a full backup to the cluster")
     .description(
       "Adds the reports of all brokers in a directory of cluster backup --all to the cluster. Nothing that is stored is changed or " +
-        "removed, so it can be done again. Exits 1 when a file could not be restored, and names it.",
+        "removed, so it is safe to repeat. Exits 1 when a file could not be restored, and names it.",
     )
     .argument("<directory>", "the backup")
     .option("--dry-run", "say what would be restored, and write nothing")
@@ -130,7 +133,7 @@ interface PartResult extends Omit<Part, "run"> {
 async function backUpAll(context: Context, directory: string, options: BackupOptions): Promise<number> {
   const { files, passphraseFile, force = false } = options;
   if ((files === undefined) !== (passphraseFile === undefined))
-    throw new MonctlError("MONCTL_USAGE", "--files and --passphrase-file go together");
+    throw new MonctlError("MONCTL_USAGE", "--files and --passphrase-file must be used together");
   // Read the passphrase first, so that an invalid one fails before anything is written.
   const passphrase = passphraseFile === undefined ? "" : await readPassphrase(passphraseFile);
   const broker = await context.broker();
@@ -214,7 +217,7 @@ async function restoreAll(context: Context, directory: string, dryRun: boolean):
       const file = join(directory, name);
       const run = async (): Promise<string> => {
         const { fragments, hosts } = await restoreReports(context, file, { dryRun });
-        return `${fragments} reports of ${hosts} hosts ${dryRun ? "would be" : "are"} there`;
+        return `${fragments} reports of ${hosts} hosts ${dryRun ? "would be restored" : "restored"}`;
       };
       return { what: name, file, run };
     });

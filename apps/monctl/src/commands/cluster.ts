@@ -36,9 +36,9 @@ function addMembers(cluster: Command, choose: Choose): void {
     .command("members", { isDefault: true })
     .summary("the brokers of the cluster")
     .description(
-      "Lists the members: state, heartbeats as the asked broker sees them, version, zone, weight and addresses.",
+      "Lists the members: state, health as the queried broker sees it, version, zone, weight and addresses.",
     )
-    .option("--stale", "what the asked broker knows, also without a majority")
+    .option("--stale", "show the queried broker's local view, which needs no quorum")
     .addOption(watchOption())
     .addHelpText("after", examples("monctl cluster members", "monctl cluster members --watch=5s"))
     .action((options: { stale?: boolean; watch?: string }) =>
@@ -57,9 +57,9 @@ function addMembers(cluster: Command, choose: Choose): void {
 function addLeave(cluster: Command, choose: Choose): void {
   cluster
     .command("leave")
-    .summary("let a broker give up its data, and remain a member")
+    .summary("drain a broker's data, and keep it as a member")
     .description(
-      "Lets a broker hand over its leadership, its share of the data and its vote. The command does not wait: stop the " +
+      "Makes a broker hand over its leadership, its share of the data and its vote. The command does not wait: stop the " +
         "broker when monctl cluster shows it as left.",
     )
     .argument("<broker>", "its id")
@@ -84,7 +84,7 @@ function addRemove(cluster: Command, choose: Choose): void {
     .description(
       "Removes a broker, and waits until that is done. A running broker first hands over its data and its vote; the data of a dead one is " +
         "copied again from others. The broker cannot come back until cluster readmit. If the command is interrupted run it " +
-        "again. It asks before it gives up the only copy of reports.",
+        "again. It asks before it discards the only copy of reports.",
     )
     .argument("<broker>", "its id")
     .option("--no-wait", "do not wait; run the command again later to finish")
@@ -97,7 +97,7 @@ function addRemove(cluster: Command, choose: Choose): void {
           const { state, wasAlive } = await removeBroker(context, nodeId, wanted);
           const notes = [];
           if (state !== "removed") notes.push(`to finish, run monctl cluster remove ${nodeId} again`);
-          else if (wasAlive) notes.push(`stop ${nodeId} if it still runs: it is no member any more`);
+          else if (wasAlive) notes.push(`stop ${nodeId} if it still runs: it is not a member any more`);
           return { ...outcomeView({ broker: nodeId, state }), notes: notes.map(printable) };
         }),
       ),
@@ -122,7 +122,7 @@ function addReplace(cluster: Command, choose: Choose): void {
         showOnce(context, async () => {
           const wanted = { wait: options.wait, yes: options.yes ?? false, mayReturn: true };
           const { state } = await removeBroker(context, nodeId, wanted);
-          let note = `to go on, run monctl cluster replace ${nodeId} again`;
+          let note = `to continue, run monctl cluster replace ${nodeId} again`;
           if (state === "left") note = `stop ${nodeId} if it runs, and start it with an empty data directory`;
           if (state === "replaced") note = `${nodeId} has joined with its new disk`;
           return { ...outcomeView({ broker: nodeId, state }), notes: [printable(note)] };

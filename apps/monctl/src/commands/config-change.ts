@@ -28,17 +28,17 @@ export function addConfigChanges(config: Command, choose: Choose): void {
   const changing = (name: string): Command =>
     config
       .command(name)
-      .option("--comment <text>", "why, for the history")
+      .option("--comment <text>", "the reason for the change, recorded in the history")
       .option("--confirm-within <duration>", "roll it back unless monctl config confirm is run in this time")
       .option("--base <version>", "refuse it if another version came after this one (default: the newest)")
-      .option("--dry-run", "have all brokers validate it, and change nothing");
+      .option("--dry-run", "validate it on all brokers, and change nothing");
   /** @param prepare - checks the arguments before a broker is called */
   const run = (flags: ChangeFlags, prepare: (context: Context) => Promise<Send>): void =>
     choose(commonFormats, async (context) => change(context, flags, await prepare(context)));
   changing("set")
     .summary("change keys on all brokers")
     .description(
-      "Has every broker validate the keys, commits them as a new version, and waits until all have applied it. If one cannot, the old " +
+      "Validates the keys on every broker, commits them as a new version, and waits until all have applied it. If one cannot, the old " +
         "values are restored everywhere, and the exit code is 1. Weight and zone name their broker: cluster.zone@mon-3=east. " +
         "A shorter retention deletes data only after store.retentionGraceMs; the command says how much, and when.",
     )
@@ -57,7 +57,7 @@ export function addConfigChanges(config: Command, choose: Choose): void {
       }),
     );
   changing("unset")
-    .summary("let the brokers' own values of keys count again")
+    .summary("revert keys to each broker's local value")
     .description(
       "Removes keys from the cluster's version: each broker uses its own flag, variable, file or default again.",
     )
@@ -74,9 +74,9 @@ export function addConfigChanges(config: Command, choose: Choose): void {
   changing("apply")
     .summary("set the keys of a file on all brokers")
     .description(
-      "Sets the cluster's keys that a YAML file has. Each broker's own keys, such as ports and secrets, are not sent.",
+      "Sets the cluster-wide keys from a YAML file. Each broker's own keys, such as ports and secrets, are not sent.",
     )
-    .argument("<file>", "as for mon-broker --config")
+    .argument("<file>", "a file in the format of mon-broker --config")
     .option("--prune", "unset the keys that the file does not have")
     .addHelpText(
       "after",
@@ -97,7 +97,7 @@ export function addConfigChanges(config: Command, choose: Choose): void {
   changing("rollback")
     .summary("go back to the content of an earlier version")
     .description("Commits the content of an earlier version as a new one, in the same way as config set.")
-    .argument("<version>", "its number; 0 is the time before the first")
+    .argument("<version>", "its number; 0 is the state before the first version")
     .addHelpText("after", examples("monctl config rollback 3"))
     .action((number: string, flags: ChangeFlags) =>
       run(flags, async () => {
@@ -109,9 +109,9 @@ export function addConfigChanges(config: Command, choose: Choose): void {
     .command("confirm")
     .summary("keep a version that was made with --confirm-within")
     .description(
-      "Keeps a version that would be rolled back otherwise. Exits 6 when none waits, or it is too late.",
+      "Keeps a version that would be rolled back otherwise. Exits 6 when no version awaits confirmation, or it is too late.",
     )
-    .argument("[version]", "its number (default: the one that waits)")
+    .argument("[version]", "its number (default: the one that awaits confirmation)")
     .addHelpText("after", examples("monctl config confirm"))
     .action((number = "0") =>
       choose(commonFormats, (context) =>
@@ -199,7 +199,9 @@ async function settingsIn(file: string, { output }: Context): Promise<Record<str
       (key) => homeOf(key) === "cluster",
     );
     if (otherKeys.length > 0)
-      output.note(`left out, as each broker's own or the ring's: ${otherKeys.join(", ")}`);
+      output.note(
+        `skipped, because they are local to each broker or belong to the ring: ${otherKeys.join(", ")}`,
+      );
     return { ...settings };
   } catch (cause) {
     if (!(cause instanceof ConfigError)) throw cause;

@@ -36,7 +36,7 @@ export function addConfig(program: Command, choose: Choose): void {
     .command("get", { isDefault: true })
     .summary("keys with their values and sources")
     .description(
-      "Lists keys as the asked broker has them. Without a name it lists those that do not have their default.",
+      "Lists the keys of the queried broker. Without arguments it lists those that differ from their default.",
     )
     .argument("[keys...]", "keys, or groups such as limits")
     .option("--all", "also those that have their default")
@@ -51,7 +51,7 @@ export function addConfig(program: Command, choose: Choose): void {
     .description(
       "Shows what has changed from one version to another; by default what the newest has changed.",
     )
-    .argument("[from]", "a version; 0 is the time before the first")
+    .argument("[from]", "a version; 0 is the state before the first version")
     .argument("[to]", "a later version (default: the newest)")
     .option(
       "--nodes",

@@ -11,10 +11,10 @@ import type { View } from "../view.ts";
 export function addHostForce(hosts: Command, choose: Choose): void {
   hosts
     .command("force")
-    .summary("call hosts down though very many look so at once")
+    .summary("override the mass-failure guard, and mark failing hosts down")
     .description(
-      "A broker that finds more than 15 % of its hosts down at once doubts itself, and leaves them suspect. When you know that they are " +
-        "down, this has all brokers call them so, and for two minutes others that come to look down, too. Exits 1 when a broker does not answer.",
+      "If more than 15 % of a broker's hosts fail at once, it assumes a fault of its own and leaves them suspect. If you know that they are " +
+        "down, this command marks them down on all brokers, along with any that fail in the next two minutes. Exits 1 when a broker does not answer.",
     )
     .addHelpText("after", examples("monctl hosts force", "monctl hosts force --json | jq .hostsDown"))
     .action(() =>
@@ -37,7 +37,7 @@ function forcedView(brokers: readonly ForcedBroker[]): View {
     ids: brokers.map(({ brokerId }) => printable(brokerId)),
     notes: silent.map(
       ({ brokerId, problem }) =>
-        `${printable(brokerId)} did not answer, and may hold hosts back as before: ${printable(problem)}`,
+        `${printable(brokerId)} did not answer, so its mass-failure guard may still be active: ${printable(problem)}`,
     ),
     table: ({ headers, style }) => {
       const went = hostsDown === 1n ? "1 host has" : `${hostsDown} hosts have`;
@@ -50,7 +50,7 @@ function forcedView(brokers: readonly ForcedBroker[]): View {
         ]),
         { headers, styleHeader: (line) => style("dim", line) },
       );
-      return `${went} gone down; for two minutes, others go down as they come to look so.\n\n${table}`;
+      return `${went} gone down; any others that fail in the next two minutes go down too.\n\n${table}`;
     },
   };
 }

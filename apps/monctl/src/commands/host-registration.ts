@@ -30,9 +30,9 @@ interface MaintainOptions {
 export function addHostAdd(hosts: Command, choose: Choose): void {
   hosts
     .command("add")
-    .summary("register a host, or renew that")
+    .summary("register a host, or renew its lease")
     .description(
-      "Makes a host known that does not report, or not yet. With an address it is checked there every 30 s; without an id the agent " +
+      "Registers a host that does not report, or does not report yet. With an address it is checked there every 30 s; without an id the agent " +
         "there is asked for the id. Registering it again renews its lease.",
     )
     .argument("[host]", "its id")
@@ -71,9 +71,9 @@ export function addHostAdd(hosts: Command, choose: Choose): void {
 export function addHostRemove(hosts: Command, choose: Choose): void {
   hosts
     .command("remove")
-    .summary("take back that a host was registered")
+    .summary("unregister a host")
     .description(
-      "Takes back that a host was registered, and announces that it stops: it is not down when its reports end. One that goes on reporting, or that a file lists, stays known. What it has stored stays too, unless --with-data is given.",
+      "Unregisters a host, so that it does not count as down when its reports end. A host that keeps reporting, or that a file lists, stays known. Its data is kept, unless --with-data is given.",
     )
     .argument("<host>", "its id, or its address in brackets")
     .option("--with-data", "also delete its samples and metadata; shows them and asks first")
@@ -127,11 +127,11 @@ async function removeWithData(context: Context, key: string, flags: DeleteFlags)
 export function addHostMaintain(hosts: Command, choose: Choose): void {
   hosts
     .command("maintain")
-    .summary("say that a host is being worked on, or no longer")
+    .summary("start or end the maintenance of a host")
     .description("Starts or ends maintenance of a host: no alarms, while its checks continue.")
     .argument("<host>", "its id, or its address in brackets")
-    .option("--for <duration>", "when it ends by itself (default: with --end)")
-    .option("--reason <text>", "why, at most 200 characters")
+    .option("--for <duration>", "how long the maintenance lasts (default: until --end)")
+    .option("--reason <text>", "the reason, at most 200 characters")
     .option("--end", "end the maintenance now")
     .addHelpText(
       "after",

@@ -25,16 +25,16 @@ const pollMs = 500;
 export function addHostScan(hosts: Command, choose: Choose): void {
   hosts
     .command("scan")
-    .summary("look through addresses for agents")
+    .summary("scan addresses for agents")
     .description(
-      "Has a broker look for agents that listen (mon-agent --listen), and follows it to the end; what stops this program does not stop the scan. " +
+      "Makes a broker scan for listening agents (mon-agent --listen), and shows its progress. Stopping this command does not stop the scan. " +
         "Shows which hosts were refused, and why. Only one scan of the same ranges runs at a time. Exits 1 when it did not reach all addresses.",
     )
     .argument("<ranges...>", "such as 10.0.0.0/16, or addresses")
     .option("--exclude <range>", "addresses to skip; may be repeated", gather)
     .option("--port <port>", "where agents listen (default: 7410)")
-    .option("--rate <probes>", "probes a second at most (default: as the broker is configured)")
-    .option("--allow-large", "more than 65,536 addresses are meant")
+    .option("--rate <probes>", "maximum probes per second (default: as the broker is configured)")
+    .option("--allow-large", "allow more than 65,536 addresses")
     .option("--detach", "do not wait for the end")
     .addHelpText(
       "after",
@@ -63,9 +63,11 @@ export function addHostScan(hosts: Command, choose: Choose): void {
 export function addHostScans(hosts: Command, choose: Choose): void {
   hosts
     .command("scans")
-    .summary("scans for agents that are under way, and the last ones; call one off")
-    .description("Lists the scans of all brokers, the newest first, or ends one. What it has found stays.")
-    .option("--cancel <scan>", "end this one")
+    .summary("list running and recent scans, or cancel one")
+    .description(
+      "Lists the scans of all brokers, the newest first, or cancels one. Hosts that it has found are kept.",
+    )
+    .option("--cancel <scan>", "cancel this scan")
     .addHelpText("after", examples("monctl hosts scans", "monctl hosts scans --cancel mon-1/1f0c2a9e"))
     .action((options: { cancel?: string }) =>
       choose(commonFormats, async (context) => {
@@ -106,7 +108,7 @@ async function followed(context: Context, first: HostScan): Promise<HostScan> {
 
 function progressText({ looked, addresses, accepted, remainingMs }: HostScan): string {
   const left = remainingMs === 0n ? "" : `, ${formatDuration(Number(remainingMs))} left`;
-  return `looked at ${looked} of ${addresses} addresses, ${accepted} agents${left}`;
+  return `scanned ${looked} of ${addresses} addresses, ${accepted} agents${left}`;
 }
 
 function scanView(scan: HostScan): View {
@@ -121,7 +123,7 @@ function scanView(scan: HostScan): View {
       const how = state === ScanState.SCANNING ? "under way" : enumWord(ScanState, state);
       const sentence = `${printable(scan.scanId)} is ${how}: ${accepted} agents at ${looked} of ${addresses} addresses, in ${formatDuration(Number(tookMs))}\n`;
       const table = formatTable(
-        [{ title: "TURNED DOWN" }, { title: "WHY" }],
+        [{ title: "REJECTED" }, { title: "WHY" }],
         rejected.map(({ address, reason }) => [printable(address), printable(reason)]),
         { headers, styleHeader: (line) => style("dim", line) },
       );
@@ -141,7 +143,7 @@ function scansView(scans: readonly HostScan[], nowMs: number): View {
       formatTable(
         [
           ...["SCAN", "RANGES", "STATE", "BEGUN"].map((title) => ({ title })),
-          ...["LOOKED", "AGENTS", "TURNED DOWN"].map((title) => ({ title, align: "right" as const })),
+          ...["SCANNED", "AGENTS", "REJECTED"].map((title) => ({ title, align: "right" as const })),
         ],
         scans.map((scan) => [
           printable(scan.scanId),

@@ -28,9 +28,9 @@ const transitionsMax = 10;
 export function addHostShow(hosts: Command, choose: Choose): void {
   hosts
     .command("show")
-    .summary("how one host is, and why")
+    .summary("the state, checks and history of one host")
     .description(
-      "Shows how a host is, who knows of it, what its checks say and how its state has changed. The strip has a character for each of its last 60 checks, the newest on the right: . passed, ! warned, x failed.",
+      "Shows a host's state, how it became known, the results of its checks, and its state changes. The strip has a character for each of its last 60 checks, the newest on the right: . passed, ! warned, x failed.",
     )
     .argument("<host>", "its id, or its address in brackets")
     .addOption(watchOption())
@@ -125,7 +125,7 @@ function stripCharacter({ status }: CheckPoint): string {
 
 function checksTable(checks: readonly HostCheck[], nowMs: number, headers: boolean, style: Style): string {
   return formatTable(
-    ["CHECK", "STATUS", "LAST", "AT", "TOOK", "SAID"].map((title) => ({ title })),
+    ["CHECK", "STATUS", "LAST", "AT", "TOOK", "OUTPUT"].map((title) => ({ title })),
     checks.map(({ checkId, status, lastStatus, lastAtMs, lastDurationMs, output }) => [
       printable(checkId),
       statusWord(status) ?? "not known yet",

@@ -13,12 +13,12 @@ import { stateOf, stateOption } from "./host-state-option.ts";
 export function addHostWatch(hosts: Command, choose: Choose): void {
   hosts
     .command("watch")
-    .summary("how hosts change, as it happens")
+    .summary("follow the state changes of hosts")
     .description(
       "Shows when a host goes down, comes back or changes otherwise, and why, a line each, until Ctrl-C. Changes that it missed are noted on stderr.",
     )
     .argument("[prefix]", "only ids that start with this")
-    .addOption(stateOption("only changes to this; may be repeated"))
+    .addOption(stateOption("only changes to this state; may be repeated"))
     .addHelpText(
       "after",
       examples(

@@ -61,7 +61,7 @@ export function addImport(program: Command, choose: Choose): void {
       'a header for it, such as "X-Scope-OrgID: team-1"; may be repeated',
       gather,
     )
-    .option("--from-ca <file>", "PEM file of the authority that signed its certificate")
+    .option("--from-ca <file>", "PEM file of the CA that signed its certificate")
     .optionsGroup("Options for files:")
     .addOption(ofFiles("--format <format>", "their format, if it is not recognised").choices(fileFormats))
     .addOption(
@@ -76,7 +76,7 @@ export function addImport(program: Command, choose: Choose): void {
       ).argParser(gather),
     )
     .addOption(
-      ofFiles("--decimal <mark>", "CSV: the decimal mark, if the file leaves it open").choices([
+      ofFiles("--decimal <mark>", "CSV: the decimal mark, if the file is ambiguous").choices([
         "point",
         "comma",
       ]),
@@ -84,7 +84,7 @@ export function addImport(program: Command, choose: Choose): void {
     .addOption(
       ofFiles(
         "--date-order <order>",
-        "CSV: the order of day, month and year, if the file leaves it open",
+        "CSV: the order of day, month and year, if the file is ambiguous",
       ).choices(dateOrders),
     )
     .addOption(

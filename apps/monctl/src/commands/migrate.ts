@@ -50,7 +50,7 @@ function addStart(migrate: Command, choose: Choose): void {
     .description(
       "The broker writes to both stores, copies existing data, compares everything, and switches to the new store. Stopping " +
         "this command does not stop the move. Exits 1 when the move was cancelled or has failed. Afterwards change the " +
-        "broker's configuration as the answer says.",
+        "broker's configuration as the output shows.",
     )
     .requiredOption(
       "--to <store>",
@@ -63,7 +63,7 @@ function addStart(migrate: Command, choose: Choose): void {
         "layout of the Redis that --to names by URL (default: as the broker is configured)",
       ).choices(["packed", "plain"]),
     )
-    .option("--rate <bytes>", "most bytes copied in a second, as 20MB/s (default: no limit)")
+    .option("--rate <bytes>", "maximum copy rate, such as 20MB/s (default: no limit)")
     .option("--oldest-first", "copy the oldest data first (default: the newest)")
     .option("--detach", "do not wait for the end")
     .addHelpText(
@@ -126,7 +126,7 @@ function addStatus(migrate: Command, choose: Choose): void {
 function addCancel(migrate: Command, choose: Choose): void {
   migrate
     .command("cancel")
-    .summary("give a move up")
+    .summary("cancel a move")
     .description(
       "Cancels a move: the broker keeps its present store. The copied data stays in the other one.",
     )
@@ -197,7 +197,7 @@ function migrationView(status: MigrationStatus): View {
     ["from", printable(status.from)],
     ["to", printable(status.to)],
     ["begun", formatInstant(Number(status.startedAtMs))],
-    ...(status.switchedAtMs === 0n ? [] : [["changed over", formatInstant(Number(status.switchedAtMs))]]),
+    ...(status.switchedAtMs === 0n ? [] : [["switched", formatInstant(Number(status.switchedAtMs))]]),
     ["partitions", `${status.partitionsDone} of ${status.partitions}`],
     ["copied", `${status.fragments} reports, ${formatBytes(Number(status.bytes))}`],
     ["compared", `${status.samplesVerified} samples are in both`],

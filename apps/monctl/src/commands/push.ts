@@ -33,9 +33,9 @@ export function addPush(program: Command, choose: Choose): void {
     .argument("[samples...]", 'name=value or name{label="value"}=value')
     .option("--host <id>", "the host that the samples describe")
     .option("--label <name=value>", "a label of every sample; may be repeated", gather)
-    .addOption(new Option("--kind <kind>", "how the values behave").choices(Object.keys(kinds)))
+    .addOption(new Option("--kind <kind>", "the metric type").choices(Object.keys(kinds)))
     .option("--time <when>", `when they were measured: ${instantHelp} (default: now)`)
-    .option("--queued", "do not wait longer than until they are in the broker's queue, if it has one")
+    .option("--queued", "wait only until they are in the broker's queue, if it has one")
     .addOption(
       new Option("--file <path>", "reports as JSON or NDJSON; - for standard input").conflicts([
         "host",

@@ -31,16 +31,18 @@ export function addQuery(program: Command, choose: Choose): void {
     )
     .option("--host <id>", "only of this host; may be repeated", gather)
     .option("--start <when>", `${instantHelp} (default: now-1h)`)
-    .option("--end <when>", "the last instant, included, as --start (default: now)")
+    .option("--end <when>", "the end of the range, inclusive, in the formats of --start (default: now)")
     .option(
       "--step <duration>",
-      'distance of two values, or "auto" (default: auto with --agg, else as stored)',
+      'interval between values, or "auto" (default: auto with --agg, else as stored)',
     )
-    .addOption(new Option("--agg <how>", "what becomes of the samples of a step").choices(aggregationNames))
+    .addOption(
+      new Option("--agg <how>", "how to aggregate the samples of each step").choices(aggregationNames),
+    )
     .option("--points", "a line for each value")
     .option(
       "--max-age <duration>",
-      "let a replica of the store answer that lags behind no more (default: never)",
+      "allow reading from a store replica with at most this lag (default: no replicas)",
     )
     .addOption(
       new Option("--latest", "the last value of each series").conflicts([
@@ -128,7 +130,7 @@ async function* readRange(
   }
   if (summary === undefined) {
     throw new MonctlError("MONCTL_FAILURE", "the answer was cut off before its end", {
-      hint: "what came is incomplete; ask again",
+      hint: "the output is incomplete; try again",
     });
   }
   if (summary.series === 0) await assertKnownHosts(broker, hosts);

@@ -23,7 +23,7 @@ export function addRaft(program: Command, choose: Choose): void {
     .addHelpText("after", examples("monctl raft", "monctl raft transfer mon-2", "monctl raft verify"));
   raft
     .command("status", { isDefault: true })
-    .summary("leader, voters, and how far each log is")
+    .summary("leader, voters, and each broker's log position")
     .description("Shows role, term and log position of every broker.")
     .addOption(watchOption())
     .addHelpText("after", examples("monctl raft status", "monctl raft status --watch"))

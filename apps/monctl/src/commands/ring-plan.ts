@@ -20,7 +20,7 @@ export function addRingPlan(ring: Command, choose: Choose): void {
     .command("plan")
     .summary("what a change of the brokers would move")
     .description(
-      "Says which share of the keys would change hands, from whom to whom, and about how many bytes. Changes nothing.",
+      "Shows which share of the keys would move, between which brokers, and about how many bytes. Changes nothing.",
     )
     .option("--add <broker>", "id, or id:weight, or id:weight:zone; repeatable", gather)
     .option("--remove <broker>", "id; repeatable", gather)

@@ -29,11 +29,11 @@ export function addRingSet(ring: Command, choose: Choose): void {
     .summary("change the number of copies, and weights and zones of brokers")
     .description(
       "Changes how many copies there are of each report, and weights and zones of brokers, all at once. Shows what moves, and asks " +
-        "on a terminal before it does. Where brokers have stores of their own data is handed over then; monctl ring shows how far.",
+        "on a terminal before it does. If each broker has its own store, data is then handed over; monctl ring shows the progress.",
     )
     .option("--copies <number>", "copies of each report, from 1 to 5")
-    .option("--weight <broker=percent>", "its share against others; 100 is usual; repeatable", gather)
-    .option("--zone <broker=name>", "what it would fail together with; empty for none; repeatable", gather)
+    .option("--weight <broker=percent>", "a broker's relative share; the default is 100; repeatable", gather)
+    .option("--zone <broker=name>", "a broker's failure domain; empty for none; repeatable", gather)
     .option("--dry-run", "show what would move, and change nothing")
     .option("--yes", "do not ask")
     .addHelpText(
@@ -65,7 +65,7 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     call,
   );
   const outcome = isPending
-    ? "data is being handed over: monctl ring shows how far"
+    ? "data is being handed over: monctl ring shows the progress"
     : "the change is in force";
   return { ...view, notes: [outcome] };
 }

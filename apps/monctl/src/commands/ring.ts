@@ -29,7 +29,7 @@ export function addRing(program: Command, choose: Choose): void {
     .description(
       "Shows the ring: its members with their shares, and the next ring while data is copied for it.",
     )
-    .option("--stale", "what the asked broker knows, also without a majority")
+    .option("--stale", "show the queried broker's local view, which needs no quorum")
     .addHelpText("after", examples("monctl ring show", "monctl ring show --json | jq .epoch"))
     .action((options: { stale?: boolean }) =>
       choose(commonFormats, (context) =>
@@ -43,9 +43,9 @@ export function addRing(program: Command, choose: Choose): void {
   addRingSet(ring, choose);
   ring
     .command("abort")
-    .summary("cancel the change that data is copied for")
+    .summary("cancel the ring change in progress")
     .description(
-      "Cancels the change of the ring that data is being copied for. The ring before it remains, and waiting changes continue.",
+      "Cancels the change of the ring that data is being copied for. The current ring remains, and queued changes continue.",
     )
     .addHelpText("after", examples("monctl ring abort"))
     .action(() =>
@@ -58,7 +58,7 @@ export function addRing(program: Command, choose: Choose): void {
             rows: [{ epoch: jsonInteger(epoch) }],
             ids: [`${epoch}`],
             notes: [],
-            table: () => `called off; the ring that remains has epoch ${epoch}\n`,
+            table: () => `cancelled; the ring that remains has epoch ${epoch}\n`,
           };
         }),
       ),
@@ -79,7 +79,7 @@ function ringView(response: GetRingResponse): View {
       ...(waiting.length === 0 ? [] : [`changes that wait: ${printable(waiting.join(", "))}`]),
       ...(uncleared.length === 0
         ? []
-        : [`may hold still what is not theirs any more: ${printable(uncleared.join(", "))}`]),
+        : [`may still hold data that they no longer own: ${printable(uncleared.join(", "))}`]),
     ],
     table: ({ headers, style }) =>
       `epoch ${now.epoch}, ${now.parameters.replicationFactor} copies wanted, a host moves on every ` +
@@ -105,7 +105,7 @@ function ringView(response: GetRingResponse): View {
 function changeNotes(epoch: number | string, { undrained, uncopied, copying }: GetRingResponse): string[] {
   const head = `data is being handed over to epoch ${epoch}`;
   if (undrained.length > 0)
-    return [`${head}; these finish first what is under way: ${printable(undrained.join(", "))}`];
+    return [`${head}; waiting for writes in flight on: ${printable(undrained.join(", "))}`];
   return [`${head}; still to come: ${printable(uncopied.join(", "))}`, ...copying.map(progressNote)];
 }
 

@@ -25,22 +25,22 @@ interface SimulateOptions {
 export function addSimulate(scale: Command, choose: Choose): void {
   scale
     .command("simulate")
-    .summary("what would be decided for some load, without a broker")
+    .summary("simulate scaling decisions for a load, without a broker")
     .description(
-      "Says how many brokers a cluster would get under some load, when, and why. The load is that of each of the first brokers; " +
-        "all that there are later share it evenly, and are there at once. Signals that are not given are near their targets.",
+      "Shows how many brokers a cluster would get under a load, when, and why. The load is given for each initial broker. " +
+        "New brokers start instantly, and all brokers share the load evenly. Signals that are not given are near their targets.",
     )
-    .option("--brokers <count>", "brokers there are first", "3")
-    .option("--cpu <share>", "their processor time, as 90% or 0.9")
-    .option("--memory <share>", "their memory")
+    .option("--brokers <count>", "initial number of brokers", "3")
+    .option("--cpu <share>", "CPU usage of each, as 90% or 0.9")
+    .option("--memory <share>", "memory usage of each")
     .option("--connections <count>", "connections of agents to each")
-    .option("--ack-p95 <duration>", "how long one report in twenty waits for its acknowledgement")
+    .option("--ack-p95 <duration>", "95th percentile of the acknowledgement latency")
     .option(
       "--file <file>",
       'JSON with loads that follow each other: [{"after": "0s", "cpu": 0.9}, {"after": "20m", "cpu": 0.2}], with memory, ' +
         "connections and ackP95Ms as well",
     )
-    .option("--for <duration>", "how long", "30m")
+    .option("--for <duration>", "how much time to simulate", "30m")
     .option("--set <path=value>", "a key of the brokers' configuration; repeatable", gather)
     .addHelpText(
       "after",

@@ -79,7 +79,7 @@ export function addScale(program: Command, choose: Choose): void {
     );
   scale
     .command("pause")
-    .summary("add or remove no brokers for now")
+    .summary("pause scaling")
     .description("Pauses scaling until scale resume. Actions under way are finished.")
     .addArgument(
       new Argument("[direction]", "in: none is removed; out: none is added; all: neither")
@@ -90,7 +90,7 @@ export function addScale(program: Command, choose: Choose): void {
     .action((direction: keyof typeof pauses) => pause(choose, direction));
   scale
     .command("resume")
-    .summary("end scale pause")
+    .summary("resume scaling")
     .description("Lets the cluster add and remove brokers again.")
     .addHelpText("after", examples("monctl scale resume"))
     .action(() => pause(choose, undefined));
@@ -100,7 +100,7 @@ export function addScale(program: Command, choose: Choose): void {
     .description(
       "Lists the last new decisions, and the brokers that were added and removed; the newest first.",
     )
-    .option("--limit <count>", "at most so many of each, up to 1000", "20")
+    .option("--limit <count>", "maximum number of each, up to 1000", "20")
     .addHelpText("after", examples("monctl scale history", "monctl scale history --limit 100 --json"))
     .action((options: { limit: string }) =>
       choose(commonFormats, (context) =>
@@ -180,8 +180,8 @@ function statusView(response: GetScalingResponse, nowMs: number): View {
     rows: loads,
     ids: loads.map(({ broker }) => printable(broker)),
     notes: [
-      ...orphans.map((nodeId) => `${printable(nodeId)} runs and is no member: stop it, or look why`),
-      ...(problem === "" ? [] : [`what adds and removes brokers does not answer: ${printable(problem)}`]),
+      ...orphans.map((nodeId) => `${printable(nodeId)} runs and is not a member: stop it, or check its log`),
+      ...(problem === "" ? [] : [`the scaling provider does not respond: ${printable(problem)}`]),
     ],
     table: (options) =>
       [
@@ -194,7 +194,7 @@ function statusView(response: GetScalingResponse, nowMs: number): View {
 }
 
 function wayOf({ provider, minBrokers, maxBrokers, manual }: GetScalingResponse): string {
-  if (provider === "") return "people add and remove them (no scaling.process.directory)";
+  if (provider === "") return "they are added and removed manually (no scaling.process.directory)";
   const range = `from ${minBrokers} to ${maxBrokers}`;
   return manual === 0
     ? `${range}, as the load asks for, by ${provider}`
@@ -257,7 +257,7 @@ function actionsTable(actions: readonly ActionDocument[], options: TableOptions,
   const columns = ["BROKER", "WHAT", "STATE", "SINCE", "PROBLEM"].map((title) => ({ title }));
   const rows = actions.map(({ broker, isRemoval, state, sinceMs, failure }) => [
     printable(broker),
-    isRemoval ? "goes" : "comes",
+    isRemoval ? "remove" : "add",
     printable(state),
     formatAge(Number(sinceMs), nowMs),
     failure === null ? "-" : printable(failure),
@@ -288,7 +288,7 @@ function historyView({ decisions, actions }: ListScalingDecisionsResponse): View
         done.map(({ begunMs, broker, isRemoval, state, failure }) => [
           formatInstant(Number(begunMs)),
           printable(broker),
-          isRemoval ? "goes" : "comes",
+          isRemoval ? "remove" : "add",
           printable(state),
           failure === null ? "-" : printable(failure),
         ]),

@@ -35,7 +35,7 @@ export function addStore(program: Command, choose: Choose): void {
         "every store.redis.cleanIntervalMs. It runs slowly, to leave the servers time for other work.",
     )
     .option("--dry-run", "say what would be done, and change nothing")
-    .option("--purge-memory", "have each server give memory back to its machine afterwards")
+    .option("--purge-memory", "make each server return free memory to the operating system afterwards")
     .addHelpText(
       "after",
       examples("monctl store clean --dry-run", "monctl store clean --purge-memory --json | jq .keysRemoved"),

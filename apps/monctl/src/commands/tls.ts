@@ -41,7 +41,7 @@ const roles: Readonly<Record<string, Role>> = {
 export function addTls(program: Command, choose: Choose): void {
   const tls = program
     .command("tls")
-    .summary("certificates: make an authority, sign, join")
+    .summary("certificates: create a CA, sign, join")
     .description(
       "Makes a certificate authority, and certificates for brokers and callers. Only join needs a broker.",
     )
@@ -65,7 +65,7 @@ interface BrokerOptions {
 
 function addInit(tls: Command, choose: Choose): void {
   brokerOptions(tls.command("init"))
-    .summary("make an authority and the files of a first broker")
+    .summary("create a CA and the files of the first broker")
     .description(
       "Makes an authority, the certificate and the configuration of a first broker, and the certificate and token of an " +
         "admin; prints the command that starts it. Keep ca.key secret: anyone who has it can act as any broker or admin.",
@@ -107,8 +107,8 @@ function addIssue(tls: Command, choose: Choose): void {
       "Makes a key and signs a certificate for it: of a broker (its id), an agent (the hosts that it may report for, with * for " +
         "any characters), a reader, an admin or a scraper of metrics (any name). A broker reads new files by itself.",
     )
-    .addArgument(new Argument("<role>", "what its bearer is").choices(Object.keys(roles)))
-    .argument("<name>", "who its bearer is")
+    .addArgument(new Argument("<role>", "the role of its holder").choices(Object.keys(roles)))
+    .argument("<name>", "the name of its holder")
     .option("--host <name>", "name or address of the broker; repeatable", gather)
     .option("--ca-dir <directory>", "where ca.pem and ca.key are", ".")
     .option("--out <directory>", "where to write <role>.pem and <role>.key", ".")
@@ -156,7 +156,7 @@ function addJoin(tls: Command, choose: Choose): void {
       "Makes a key, gets a certificate for it from a broker, and writes both with a configuration. Prints the command that " +
         "starts the broker. monctl token join prints this command.",
     )
-    .requiredOption("--token <token>", "the join token; good for once")
+    .requiredOption("--token <token>", "the single-use join token")
     .requiredOption("--ca-hash <hash>", "SHA-256 of the authority's certificate, to verify the broker")
     .addHelpText(
       "after",
@@ -213,9 +213,9 @@ function addRestore(tls: Command, choose: Choose): void {
     .argument("<file>", "files.backup of the backup")
     .requiredOption(
       "--out <directory>",
-      "where to write them: where they were, as the configuration names them by path",
+      "where to write them; use their original directory, because the configuration has their paths",
     )
-    .requiredOption("--passphrase-file <file>", "what they were encrypted with")
+    .requiredOption("--passphrase-file <file>", "file with the passphrase of the backup")
     .option("--force", forceHelp)
     .addHelpText(
       "after",
@@ -249,7 +249,7 @@ function brokerOptions(command: Command): Command {
       gather,
     )
     .option("--listen <address>", "the address that its ports listen on", "0.0.0.0")
-    .option("--out <directory>", "where to write (default: a directory of the broker's id)")
+    .option("--out <directory>", "where to write (default: a directory named after the broker's id)")
     .option("--force", forceHelp);
 }
 

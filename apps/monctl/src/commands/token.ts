@@ -42,7 +42,7 @@ function addCreate(token: Command, choose: Choose): void {
     .description(
       "Makes a token and prints it. It is not shown again: the broker keeps a hash of it. Before the first token it names the hosts that will be refused from then on, and on a terminal it asks.",
     )
-    .addArgument(new Argument("<role>", "what its bearer may do").choices(Object.keys(roles)))
+    .addArgument(new Argument("<role>", "the role that it grants").choices(Object.keys(roles)))
     .option("--hosts <pattern>", "the hosts that an agent may report for, with * for any characters", "*")
     .option("--ttl <duration>", "how long it is valid (default: forever)")
     .option("--note <text>", "what it is for", "")
@@ -90,7 +90,7 @@ function addList(token: Command, choose: Choose): void {
 function addRevoke(token: Command, choose: Choose): void {
   token
     .command("revoke")
-    .summary("end a token")
+    .summary("revoke a token")
     .description("Revokes a token at once on all brokers. Its streams end with their next message.")
     .argument("<id>", "its id, as monctl token list shows it")
     .addHelpText("after", examples("monctl token revoke 0123456789abcdef"))
@@ -223,7 +223,7 @@ function joinView(
     rows: [document],
     ids: [info.id],
     notes: [
-      `run both on the machine of ${printable(nodeId)}, the first before ${end}; the token is good for once`,
+      `run both on the machine of ${printable(nodeId)}, the first before ${end}; the token can be used only once`,
     ],
     table: () => commands.map((line) => `${printable(line)}\n`).join(""),
   };

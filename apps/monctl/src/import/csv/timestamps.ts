@@ -126,7 +126,7 @@ export function instantsOf(cell: string, order: DateOrder, zone: TimeZone): numb
   const written = parseTime(cell);
   if (written === undefined) throw notATime(cell);
   const shownMs = typeof written.shownMs === "number" ? written.shownMs : written.shownMs[order];
-  if (shownMs === undefined) throw new MalformedInput(`"${cell}" is no date in the order ${order}`);
+  if (shownMs === undefined) throw new MalformedInput(`"${cell}" is not a date in the order ${order}`);
   return written.offsetMs === undefined ? zone.instantsOf(shownMs) : [shownMs - written.offsetMs];
 }
 
