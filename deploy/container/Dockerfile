@@ -7,7 +7,7 @@ RUN deploy/container/assemble.sh /image
 
 FROM node:24-bookworm-slim
 COPY --from=build /image /
-# Volumes take over the owner of their folder.
+# A new volume inherits the owner of its mount point.
 RUN install --directory --owner node --group node --mode 0700 /var/lib/mon /etc/mon
 USER 1000:1000
 ENV MON_DATA_DIR=/var/lib/mon

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Puts the built programs where the image has them: assemble.sh <root>
+# Copies the built programs into the layout of the image. Usage: assemble.sh <root>
 set -eu
 cd "$(dirname "$0")/../.."
 mkdir -p "$1/opt" "$1/usr/local/bin"

@@ -11,7 +11,7 @@ x-broker: &broker
   depends_on:
     certificates: { condition: service_completed_successfully }
     redis-cluster: { condition: service_completed_successfully }
-  # Each has its certificate in the folder of its name.
+  # Each broker has its certificate in a folder named after it.
   command: [sh, -c, "cd /etc/mon/$$HOSTNAME && exec mon-broker --node-id $$HOSTNAME"]
   environment:
     MON_LISTEN_ADDRESS: 0.0.0.0
@@ -51,7 +51,7 @@ services:
     ports: ["7420:7400", "7482:7480"]
     volumes: ["certificates:/etc/mon:ro", "mon-3:/var/lib/mon"]
 
-  # An authority, and the admin's token, at the first start; the brokers' certificates at each.
+  # Creates the CA and the admin token on the first start, and issues the brokers' certificates on every start.
   certificates:
     image: mon
     volumes: ["certificates:/etc/mon"]
@@ -68,7 +68,7 @@ services:
   redis-2: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.12 } }, volumes: ["redis-2:/data"] }
   redis-3: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.13 } }, volumes: ["redis-3:/data"] }
 
-  # Makes a cluster of the three at the first start.
+  # Forms a Redis Cluster from the three servers on the first start.
   redis-cluster:
     image: valkey/valkey:8
     depends_on: [redis-1, redis-2, redis-3]
@@ -80,7 +80,7 @@ services:
         valkey-cli -h 172.30.77.11 cluster info | grep -q cluster_slots_assigned:16384 ||
           valkey-cli --cluster create 172.30.77.11:6379 172.30.77.12:6379 172.30.77.13:6379 --cluster-yes
 
-# Members of a Redis Cluster find each other by address.
+# The servers have fixed addresses, because members of a Redis Cluster find each other by IP address.
 networks:
   default:
     ipam: { config: [{ subnet: 172.30.77.0/24 }] }

@@ -1,4 +1,4 @@
-// Ends with 0 when the broker in this container answers, with TLS or without.
+// Health check: exits with 0 if the broker in this container responds, with or without TLS.
 import http from "node:http";
 import https from "node:https";
 

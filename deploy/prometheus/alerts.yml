@@ -14,7 +14,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} takes no reports"
+          summary: "{{ $labels.instance }} does not accept reports"
           action: "`monctl status` of that broker says why."
       - alert: MonCopiesMissing
         expr: max(mon_copies_missing_ratio) > 0
@@ -34,14 +34,14 @@ groups:
         expr: increase(mon_cluster_partitions_total[1h]) > 3 or increase(mon_raft_second_leaders_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is cut off from other brokers again and again"
+          summary: "{{ $labels.instance }} is repeatedly cut off from other brokers"
           action: Look at the network between the brokers, and for machines that stand still.
       - alert: MonAcksSlow
         expr: histogram_quantile(0.99, sum by (le) (rate(mon_intake_ack_duration_seconds_bucket[5m]))) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "One report in a hundred waits {{ $value | humanizeDuration }} for its acknowledgement"
+          summary: "The 99th percentile of the acknowledgement latency is {{ $value | humanizeDuration }}"
           action: Compare `mon_disk_sync_duration_seconds` of the brokers, and their processor time.
       - alert: MonReportsRefused
         expr: rate(mon_intake_reports_refused_total[5m]) > 0
@@ -73,5 +73,5 @@ groups:
         expr: mon_certificate_remaining_seconds < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.certificate }} of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.certificate }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           action: Issue another certificate; the broker reads it without a restart.

@@ -1,37 +1,37 @@
 image:
   repository: mon # built by deploy/container
-  tag: "" # the chart's appVersion
+  tag: "" # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Brokers. To remove one, first run `monctl cluster leave mon-3`.
+# The number of brokers. To remove one, first run `monctl cluster leave mon-3`.
 replicas: 3
 
-# Lets mon add and remove brokers by load: then the chart never sets the number of replicas. After the first installation
+# Lets mon add and remove brokers by load. The chart then never sets the number of replicas. After the first installation,
 # run `kubectl scale statefulset mon --replicas=3`. Limits and targets are keys of `config.scaling`.
 autoscaling:
   enabled: false
 
-# Secret with ca.pem, ca.key and admin.token, as `monctl tls init` makes them.
+# The Secret with ca.pem, ca.key and admin.token, which `monctl tls init` creates.
 secretName: mon
 
-# Further names of the brokers in their certificates: of a load balancer or an Ingress.
+# Additional names for the brokers' certificates, such as that of a load balancer or an Ingress.
 hostNames: []
 
-# Settings of the brokers: all keys of docs/configuration.md, nested.
+# The brokers' configuration: any keys of docs/configuration.md, as nested YAML.
 config: {}
 
-# Further environment of the brokers, such as MON_STORE_REDIS_PASSWORD from a Secret.
+# Additional environment variables for the brokers, such as MON_STORE_REDIS_PASSWORD from a Secret.
 env: []
 
-# Further volumes of the brokers, and where they are mounted: for example a ConfigMap with rule files or templates.
+# Additional volumes and mounts for the brokers, for example a ConfigMap with rule files or templates.
 extraVolumes: []
 extraVolumeMounts: []
 
 persistence:
   size: 20Gi
-  storageClassName: "" # the cluster's default
-  whenScaled: Retain # of the volumes of removed brokers; Delete only with autoscaling, which copies their data first
+  storageClassName: "" # defaults to the cluster's default class
+  whenScaled: Retain # applies to the volumes of removed brokers; use Delete only with autoscaling, which copies their data first
 
 service:
   type: ClusterIP
@@ -49,7 +49,7 @@ nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 
-# An agent on each node, which reports it.
+# Runs an agent on each node, to report the node's metrics.
 agent:
   enabled: true
   secretName: mon-agent # has ca.pem, agent.pem and agent.key, as `monctl tls issue agent '*'` makes them

@@ -1,4 +1,4 @@
-# Copy to /etc/grafana/provisioning/dashboards/, and the dashboards beside this folder to the path below.
+# Copy this file to /etc/grafana/provisioning/dashboards/, and the dashboards in deploy/grafana to the path below.
 apiVersion: 1
 providers:
   - name: mon

@@ -1,4 +1,4 @@
-# Copy to /etc/grafana/provisioning/datasources/. With tokens in use, give Grafana one of the role reader.
+# Copy this file to /etc/grafana/provisioning/datasources/. If the brokers require tokens, give Grafana a reader token.
 apiVersion: 1
 datasources:
   - name: mon

@@ -1,4 +1,4 @@
-{{/* The name of the StatefulSet, and so of the pods: a release named mon has mon-0, mon-1 … */}}
+{{/* The name of the StatefulSet, which also names the pods: a release named mon has mon-0, mon-1 … */}}
 {{- define "mon.name" -}}
 {{- .Release.Name | trunc 40 | trimSuffix "-" }}
 {{- end }}
@@ -19,14 +19,14 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
-{{/* The domain of the pods, without the cluster's own, which resolvers add. */}}
+{{/* The DNS domain of the pods, without the cluster domain, which resolvers append. */}}
 {{- define "mon.domain" -}}
 {{ include "mon.name" . }}-peers.{{ .Release.Namespace }}.svc
 {{- end }}
 
 {{/*
-The same list for all brokers at every start: the first forms the cluster, all others join it. It has three brokers at
-most, so that adding more restarts none.
+The peer list, which is the same for all brokers on every start. The first broker forms the cluster, and the others join it.
+The list has at most three entries, so that adding brokers does not change it and restart the pods.
 */}}
 {{- define "mon.peers" -}}
 {{- $count := .Values.autoscaling.enabled | ternary 3 (min 3 (int .Values.replicas)) }}
@@ -44,7 +44,7 @@ capabilities:
   drop: [ALL]
 {{- end }}
 
-{{/* The settings that the pods need, and over them those of the values. */}}
+{{/* The brokers' configuration: the settings that the pods need, overridden by .Values.config. */}}
 {{- define "mon.config" -}}
 {{- $settings := fromYaml (include "mon.podConfig" .) }}
 {{- toYaml (mergeOverwrite $settings (deepCopy .Values.config)) }}
@@ -75,8 +75,8 @@ scaling:
 {{- end }}
 
 {{/*
-Helm sets what is no longer in a manifest to its default, here to 1: turning autoscaling on would stop the other brokers.
-With server-side apply (Helm 4) it leaves what another program has set since.
+Helm resets a field that is removed from a manifest to its default. For replicas that is 1, so enabling autoscaling would stop
+the other brokers. With server-side apply (Helm 4), Helm keeps the value if another program has set it since.
 */}}
 {{- define "mon.assertReplicasStay" -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "mon.name" .) }}

@@ -21,7 +21,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # It reports the node's network and processes, not the pod's.
+      # The agent must report the node's network and processes, not the pod's.
       hostNetwork: true
       hostPID: true
       dnsPolicy: ClusterFirstWithHostNet
@@ -55,7 +55,7 @@ spec:
             - { name: MON_AGENT_CA, value: /etc/mon/agent/ca.pem }
             - { name: MON_AGENT_CERT, value: /etc/mon/agent/agent.pem }
             - { name: MON_AGENT_KEY, value: /etc/mon/agent/agent.key }
-            # As its service does: less memory, and no compiler.
+            # As in the systemd unit, these settings turn off the JIT compiler and reduce memory use.
             - { name: NODE_OPTIONS, value: --jitless --max-semi-space-size=1 --v8-pool-size=0 }
             - { name: MALLOC_ARENA_MAX, value: "1" }
           resources:
@@ -64,7 +64,7 @@ spec:
             {{- include "mon.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - { name: secret, mountPath: /etc/mon/agent, readOnly: true }
-            # The sizes of the node's file systems, whose mount points are reported with /node before them.
+            # This mount lets the agent measure the node's file systems. Their mount points are reported with the prefix /node.
             - { name: node, mountPath: /node, readOnly: true, mountPropagation: HostToContainer }
       volumes:
         - name: secret

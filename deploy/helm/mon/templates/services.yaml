@@ -1,4 +1,4 @@
-# Where agents, monctl and browsers reach any broker that is ready.
+# The service through which agents, monctl and browsers reach any ready broker.
 apiVersion: v1
 kind: Service
 metadata:
@@ -18,7 +18,7 @@ spec:
     - { name: grpc, port: 7400, targetPort: grpc }
     - { name: https, port: 7480, targetPort: https }
 ---
-# The names by which brokers find each other, also before they are ready.
+# The headless service through which brokers find each other, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata:

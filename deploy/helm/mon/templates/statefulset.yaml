@@ -16,7 +16,7 @@ spec:
   replicas: {{ .Values.replicas }}
   {{- end }}
   serviceName: {{ $name }}-peers
-  # All at once: after the loss of all pods none is ready before a majority is there.
+  # Pods must start in parallel: after all of them are lost, none becomes ready until a majority is running.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -38,7 +38,7 @@ spec:
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: {{ .Values.autoscaling.enabled }}
-      # Variables of services, such as MON_PORT, would be taken for settings.
+      # The broker would mistake service link variables, such as MON_PORT, for its own settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       {{- with .Values.priorityClassName }}
@@ -75,7 +75,7 @@ spec:
               app.kubernetes.io/component: broker
         {{- end }}
       initContainers:
-        # Each start makes a certificate for this pod. Only this container sees the authority's key.
+        # Issues a certificate for this pod on every start. Only this container can read the CA key.
         - name: certificate
           image: {{ include "mon.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -122,7 +122,7 @@ spec:
             - { name: grpc, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
             - { name: https, containerPort: 7480 }
-          # A broker lives while it waits for the others, and is ready once it accepts reports.
+          # A broker counts as live while it waits for the others, and as ready once it accepts reports.
           startupProbe:
             httpGet: { path: /healthz, port: https, scheme: HTTPS }
             periodSeconds: 2
