@@ -12,7 +12,7 @@ const disks = await mkdtemp(join(tmpdir(), "kv-raft-"));
 const urls = new Map<string, string>();
 const members = new Map<string, Member>();
 
-/** Starts members that know each other and those that are running. */
+/** Starts members. Each knows the addresses of the other new members and of those already running. */
 async function start(ids: string[], bootstrap?: string[]): Promise<void> {
   const peers = new Map(urls);
   for (const id of ids) {
@@ -29,7 +29,7 @@ const connect = (baseUrl: string) => createClient(KeyValueService, createGrpcTra
 const at = (id: string) => connect(urls.get(id)!);
 const leader = async () => connect((await at("b").listMembers({})).leaderUrl);
 
-/** Repeats a call while the cluster elects a leader or changes its members. */
+/** Retries a call while the cluster elects a leader or changes its members. */
 async function retry<T>(call: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {

@@ -11,7 +11,7 @@ export class ShardedCache {
     this.#urls.set(id, url);
   }
 
-  /** Other servers take over its keys, and keep their own. */
+  /** Removes a server. Only its keys move to other servers. */
   remove(id: string): void {
     this.#ring = this.#ring.remove(id);
     this.#urls.delete(id);

@@ -11,9 +11,9 @@ import { State } from "./state.ts";
 
 export interface MemberOptions {
   readonly id: string;
-  /** Holds the log and the snapshots. */
+  /** The directory for the log and the snapshots. */
   readonly directory: string;
-  /** URLs by id of the members that this one knows at its start. It learns later ones from the log. */
+  /** The URLs of the members that are known at startup, by id. Later members are learned from the log. */
   readonly peers: ReadonlyMap<string, string>;
   /** The first members of a new cluster. Without them, the member continues from its log, or waits to be added. */
   readonly bootstrap?: readonly string[] | undefined;

@@ -4,7 +4,7 @@ import { RaftError, type RaftErrorCode, type RaftNode } from "@mon/raft";
 import { CommandSchema, type KeyValueService } from "./gen/kv/v1/kv_pb.ts";
 import type { State } from "./state.ts";
 
-/** The calls of clients. Each is safe to repeat, although a repeated put may overwrite a newer one. */
+/** Implements the client API. Every call is safe to retry, although a retried put may overwrite a newer one. */
 export function createService(
   node: RaftNode<undefined>,
   state: State,
@@ -34,7 +34,7 @@ export function createService(
           `expected an id and an http:// URL, got "${id}" and "${url}"`,
           Code.InvalidArgument,
         );
-      // The URL comes first, so that the leader can reach the new member.
+      // Replicate the URL first, so that the leader can reach the new member.
       await propose({ change: { case: "setUrl", value: request } });
       if (!(await isMember(id))) await node.addVoter(id);
       return {};
@@ -46,7 +46,7 @@ export function createService(
   };
 }
 
-/** After other errors of Raft the call had no effect, and the client should retry it. */
+/** Status codes for Raft errors. After any error that is not listed, the call had no effect and the client should retry it. */
 const codes: Partial<Record<RaftErrorCode, Code>> = {
   RAFT_OUTCOME_UNKNOWN: Code.Unknown,
   RAFT_CHANGE_REFUSED: Code.FailedPrecondition,
