@@ -1,5 +1,8 @@
 import { execFile } from "node:child_process";
+import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
@@ -14,7 +17,6 @@ import { Visitor } from "./support/visitor.ts";
 
 const adminToken = `mon_0123456789abcdef_${"x".repeat(43)}`;
 
-/** Any target will do, because Prometheus also writes `up` for a failed scrape. */
 const scrapeConfig = (address: string): string => `global: { scrape_interval: 1s }
 scrape_configs:
   - job_name: node
@@ -53,10 +55,11 @@ it("shows an agent command and a Prometheus configuration that work with TLS and
 
   await page.getByRole("radio", { name: "Prometheus" }).check();
   const remoteWrite = await page.locator("pre", { hasText: "remote_write" }).textContent();
-  await writeFile(
-    join(temp.path, "prometheus.yml"),
-    scrapeConfig(`127.0.0.1:${broker.httpPort}`) + remoteWrite,
-  );
+  // The scrape must succeed, because a target whose `up` is 0 does not become a host.
+  await using exporter = createServer((_, response) => response.end("node_load1 0.5\n"));
+  await once(exporter.listen(0, "127.0.0.1"), "listening");
+  const { port } = exporter.address() as AddressInfo;
+  await writeFile(join(temp.path, "prometheus.yml"), scrapeConfig(`127.0.0.1:${port}`) + remoteWrite);
   const { program } = await Program.start(
     join(programFolder("promtool"), "bin/prometheus"),
     ["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address=127.0.0.1:0"],
