@@ -71,6 +71,22 @@ it("shows last night from 03:00 to 04:00 within three actions, with the values o
   expect(load.get(endMs)).toBe((await valuesOfApi("node_load1", endMs, "instance")).get("db-eu-01"));
 });
 
+it("shows what changed in a typed time range within three actions", async () => {
+  const page = await site.open("#/");
+  const clockOf = (atMs: number): string => new Date(atMs).toISOString().slice(11, 16);
+  const { startMs, endMs } = site.fleet.incident;
+  const actions = await countActions(page);
+  await page.getByRole("button", { name: "Search" }).click();
+  await page
+    .getByRole("dialog")
+    .getByRole("combobox")
+    .fill(`${clockOf(startMs)}-${clockOf(endMs)}`);
+  await page.getByRole("option", { name: "What changed?" }).click();
+  await page.getByRole("region", { name: "db-eu-01" }).waitFor();
+  expect(await actions()).toBe(3);
+  expect(await page.getByRole("button", { name: "Time range" }).textContent()).toContain(clockOf(startMs));
+});
+
 it("shows what else changed within three actions, with the values of the query API", async () => {
   const page = await site.open("#/");
   const actions = await countActions(page);

@@ -108,9 +108,14 @@ function usePages(): { path: string; icon: IconName; label: string; alias: strin
   ];
 }
 
-/** Returns the commands that set the time range: the named ranges, and the search itself if it is a range such as `03:00-04:00`. */
+/**
+ * Returns two commands for each time range that matches: one shows the range, and one asks what changed in it. The ranges are the
+ * named ones, or the search itself if it is a range such as `03:00-04:00`.
+ */
 function useTimeCommands(text: string): Command[] {
   const t = useMessages(timeMessages);
+  const { pages } = useMessages(messages);
+  const { navigate } = useRoute();
   const format = useFormat();
   const { zone, setRange } = useTimeRange();
   const nowMs = usePageTools().clock.now();
@@ -126,14 +131,11 @@ function useTimeCommands(text: string): Command[] {
   return ranges.flatMap(({ label, range }): Command[] => {
     const interval = resolveRange(range, nowMs, zone);
     if (typeof interval === "string") return [];
+    const detail = format.interval(interval);
+    const findChanges = (): void => navigate("/changes", { ...range });
     return [
-      {
-        kind: "action",
-        icon: "waiting",
-        label,
-        detail: format.interval(interval),
-        run: () => setRange(range),
-      },
+      { kind: "action", icon: "waiting", label, detail, run: () => setRange(range) },
+      { kind: "view", icon: "changes", label: pages.changes, detail, run: findChanges },
     ];
   });
 }
