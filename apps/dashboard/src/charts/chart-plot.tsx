@@ -16,7 +16,6 @@ interface ChartPlotProps {
   readonly heightPx: number;
   /** The index of the line that the legend points at. */
   readonly highlighted: number | null;
-  readonly match: string | undefined;
 }
 
 /** An interval that is being selected from `anchorMs` to `headMs`. Its actions are offered once it is complete. */
@@ -32,7 +31,7 @@ const DRAG_PX_MIN = 6;
 const KEY_STEPS = 60;
 
 /** The drawing of a chart, with its tooltip and the selection of an interval by mouse, touch or keyboard. */
-export function ChartPlot({ title, model, heightPx, highlighted, match }: ChartPlotProps): VNode {
+export function ChartPlot({ title, model, heightPx, highlighted }: ChartPlotProps): VNode {
   const t = useMessages(messages);
   const helpId = useId();
   const { host, plot } = usePlot(model, heightPx);
@@ -149,7 +148,6 @@ export function ChartPlot({ title, model, heightPx, highlighted, match }: ChartP
         <SelectionMenu
           interval={selected}
           label={model.format.interval(selected)}
-          match={match}
           onClose={(returnsFocus) => {
             setSelection(null);
             if (returnsFocus) surface.current?.focus();
@@ -163,11 +161,10 @@ export function ChartPlot({ title, model, heightPx, highlighted, match }: ChartP
 interface SelectionMenuProps {
   readonly interval: Interval;
   readonly label: string;
-  readonly match: string | undefined;
   readonly onClose: (returnsFocus: boolean) => void;
 }
 
-function SelectionMenu({ interval, label, match, onClose }: SelectionMenuProps): VNode {
+function SelectionMenu({ interval, label, onClose }: SelectionMenuProps): VNode {
   const t = useMessages(messages);
   const { setRange } = useTimeRange();
   const menu = useRef<HTMLDivElement>(null);
@@ -201,7 +198,7 @@ function SelectionMenu({ interval, label, match, onClose }: SelectionMenuProps):
           isSmall
           icon="changes"
           to="/changes"
-          params={{ start, end, match }}
+          params={{ start, end }}
           onClick={() => onClose(false)}
         >
           {t.whatChanged}

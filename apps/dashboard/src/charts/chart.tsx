@@ -25,8 +25,6 @@ export interface ChartAppearance extends PlotStyle {
   readonly isBare?: boolean;
   /** Buttons beside the title. */
   readonly actions?: ComponentChildren;
-  /** The series selector to which "What changed?" is limited. */
-  readonly match?: string | undefined;
 }
 
 interface ChartProps extends ChartAppearance {
@@ -84,7 +82,6 @@ export function Chart(props: ChartProps): VNode {
             title={title}
             model={model}
             heightPx={heightPx}
-            match={props.match}
             highlighted={
               highlighted !== null && shown.includes(highlighted) ? shown.indexOf(highlighted) : null
             }

@@ -10,7 +10,7 @@ import type { Unit } from "../i18n/unit.ts";
 import { usePageTools } from "../shell/page-context.ts";
 import { ButtonLink } from "../ui/button.tsx";
 import { Loaded, PartialResult } from "../ui/states.tsx";
-import { CHARTS, type ChartName, chartQueries, combinedQuery, hostMatcher } from "./chart-queries.ts";
+import { CHARTS, type ChartName, chartQueries, combinedQuery } from "./chart-queries.ts";
 import { messages } from "./messages.ts";
 
 const POINTS_MAX = 300;
@@ -74,7 +74,6 @@ export function HostCharts({ hostIds }: { hostIds: readonly string[] }): VNode {
                 fromZero
                 {...(UNITS[name] === "ratio" && { axisMax: 1 })}
                 heightPx={150}
-                match={`{${hostMatcher(hostIds)}}`}
                 actions={
                   <ButtonLink
                     variant="quiet"
