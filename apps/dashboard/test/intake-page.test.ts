@@ -28,5 +28,7 @@ it("counts rejections by reason as the status does, and says what to do", async 
     .getByRole("table", { name: "Recent rejections by host" })
     .getByRole("link", { name: "alpha" })
     .waitFor();
+  await page.getByRole("radio", { name: "Live" }).check();
+  await page.getByRole("figure", { name: "Samples stored" }).locator("canvas").waitFor();
   expect(await accessibilityProblems(page)).toEqual([]);
 });

@@ -1,38 +1,23 @@
 import type { StatusResponse } from "@mon/proto";
 import type { VNode } from "preact";
-import { HistoryChart } from "../charts/history-chart.tsx";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { useBrokerStatus } from "../shell/broker-state.tsx";
 import { Card, Properties } from "../ui/card.tsx";
 import { Loading } from "../ui/states.tsx";
-import type { IntakePoint } from "./intake-history.ts";
+import { IntakeCharts } from "./intake-charts.tsx";
 import { messages } from "./messages.ts";
 import { RejectedHosts, Rejections } from "./rejections.tsx";
 
-/** What the broker takes in and how quickly, what it rejects, and the state of its process. */
+/** The broker's ingestion rate and latency, its rejections, and the state of its process. */
 export function Intake(): VNode {
-  const t = useMessages(messages);
   const { status, history } = useBrokerStatus();
   if (status === null) return <Loading />;
-  const latencies = [
-    { name: "p50", value: (point: IntakePoint) => point.ackP50Ms },
-    { name: "p99", value: (point: IntakePoint) => point.ackP99Ms },
-  ];
   return (
     <>
       <Rejections counts={status.intake?.rejections ?? []} history={history} />
       <RejectedHosts />
-      <div class="ui-grid">
-        <HistoryChart
-          title={t.stored}
-          unit="per second"
-          points={history}
-          lines={[{ name: t.stored, value: (point) => point.samplesPerSecond }]}
-        />
-        <HistoryChart title={t.latency} unit="milliseconds" points={history} lines={latencies} />
-      </div>
-      <p class="muted">{t.chartsHelp}</p>
+      <IntakeCharts history={history} />
       <div class="ui-grid">
         <Totals status={status} />
         <Process status={status} />
