@@ -12,7 +12,7 @@ import { useTimeRange } from "../time/use-time-range.ts";
 import { Button } from "../ui/button.tsx";
 import { unitOfRule } from "./alert-row.ts";
 import { messages } from "./messages.ts";
-import { surroundingsOf } from "./period.ts";
+import { endOf, surroundingsOf } from "./period.ts";
 
 /** The value that an alert's rule watches, with its thresholds and the times in which the alert was pending and firing. */
 export function AlertChart({ found, alert }: { found: GetAlertResponse; alert: Alert }): VNode {
@@ -47,15 +47,14 @@ export function AlertChart({ found, alert }: { found: GetAlertResponse; alert: A
   const thresholds = found.thresholds.flatMap(({ operator, value }) =>
     value === undefined ? [] : [{ value, label: `${operator} ${format.value(value, unit)}` }],
   );
-  const bands = found.periods.flatMap(({ activeAtMs, firedAtMs, endMs }): Band[] => [
-    {
-      startMs: Number(activeAtMs),
-      endMs: Number(firedAtMs || endMs),
-      tone: "warning",
-      label: t.states.pending,
-    },
-    { startMs: Number(firedAtMs || endMs), endMs: Number(endMs), tone: "bad", label: t.states.firing },
-  ]);
+  const bands = found.periods.flatMap((period): Band[] => {
+    const endMs = endOf(period, clock.now());
+    const firedAtMs = Number(period.firedAtMs) || endMs;
+    return [
+      { startMs: Number(period.activeAtMs), endMs: firedAtMs, tone: "warning", label: t.states.pending },
+      { startMs: firedAtMs, endMs, tone: "bad", label: t.states.firing },
+    ];
+  });
   return (
     <Chart
       title={t.page.chart}

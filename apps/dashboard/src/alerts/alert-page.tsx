@@ -31,6 +31,9 @@ import { RuleHealth, useRulePage } from "./rule-status.tsx";
 import { useSilenceDialog } from "./silence-dialog.tsx";
 import { CLOCK_SLACK_MS, EndSilenceButton } from "./silence-list.tsx";
 
+/** A longer expression is collapsed. The built-in rules for disks and CPUs would otherwise fill the page. */
+const EXPRESSION_LENGTH_MAX = 400;
+
 /** The page at `#/alerts/<fingerprint>?at=`, to which notifications link. @param atMs - a time in the period to show; 0 for the latest */
 export function AlertPage({ fingerprint, atMs }: { fingerprint: string; atMs: bigint }): VNode {
   const t = useMessages(messages);
@@ -234,7 +237,16 @@ function RuleCard({ group, periods }: GetAlertResponse): VNode | null {
       }
     >
       <div class="ui-stack alert-expression">
-        <CodeBlock text={rule.query} />
+        {rule.query.length <= EXPRESSION_LENGTH_MAX ? (
+          <CodeBlock text={rule.query} />
+        ) : (
+          <details>
+            <summary>
+              {t.replay.expression}: <code>{ends(rule.query)}</code>
+            </summary>
+            <CodeBlock text={rule.query} />
+          </details>
+        )}
         <Properties
           items={[
             [t.rules.group, <Link {...rulePage(group, rule)}>{group.name}</Link>],
@@ -247,4 +259,9 @@ function RuleCard({ group, periods }: GetAlertResponse): VNode | null {
       </div>
     </Card>
   );
+}
+
+/** Returns the start of a long expression and its end, which usually has the threshold. */
+function ends(expression: string): string {
+  return `${expression.slice(0, 48)} … ${expression.slice(-16)}`;
 }

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { Time } from "../time/time.tsx";
+import { useNow } from "../time/use-now.ts";
 import { Status } from "../ui/badge.tsx";
 import { Card } from "../ui/card.tsx";
 import { Link } from "../ui/link.tsx";
@@ -11,12 +12,14 @@ import { alertPage } from "./alert-row.ts";
 import { AlertStatus } from "./alert-status.tsx";
 import { roundedMs } from "./alert-table.tsx";
 import { messages } from "./messages.ts";
+import { endOf } from "./period.ts";
 import { useShowMore } from "./show-more.tsx";
 
 /** The times at which an alert was active, the newest first. Each links to the alert's page for that time. */
 export function AlertPeriods({ alert, periods }: { alert: Alert; periods: readonly AlertPeriod[] }): VNode {
   const t = useMessages(messages);
   const format = useFormat();
+  const nowMs = useNow(5_000);
   const [shown, more] = useShowMore([...periods].reverse(), 6);
   const startOf = ({ firedAtMs, activeAtMs }: AlertPeriod): number => Number(firedAtMs || activeAtMs);
   const start = (period: AlertPeriod): VNode => (
@@ -53,7 +56,7 @@ export function AlertPeriods({ alert, periods }: { alert: Alert; periods: readon
             id: "duration",
             title: t.duration,
             isNumeric: true,
-            cell: (period) => format.duration(roundedMs(Number(period.endMs) - startOf(period))),
+            cell: (period) => format.duration(roundedMs(endOf(period, nowMs) - startOf(period))),
           },
         ]}
       />

@@ -24,7 +24,7 @@ export interface AlertRow {
   readonly unit: Unit;
   /** The start of its latest period, which identifies that period. */
   readonly activeAtMs: number;
-  /** Since when it fired in that period, or has been pending. */
+  /** When it began to fire in that period, or became pending if it did not fire. */
   readonly sinceMs: number;
   /** Undefined while it is active, and if it ended after the time range. */
   readonly endMs: number | undefined;

@@ -90,7 +90,7 @@ const en = {
     test: "Test",
     repeated: (count: number, last: string): string => `${count} times, until ${last}`,
     sentBy: (id: string): string => `Sent by broker ${id}`,
-    noRecord: (receivers: string): string => `No delivery to ${receivers} is recorded`,
+    noRecord: (receivers: string): string => `No recorded delivery to: ${receivers}`,
     why: {
       pending: "The alert is pending. Notifications are sent once it fires.",
       neverFired: "The alert ended while it was pending, so nothing was sent.",

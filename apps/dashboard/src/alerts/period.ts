@@ -1,3 +1,4 @@
+import type { AlertPeriod } from "@mon/proto";
 import type { Interval } from "../time/time-range.ts";
 
 /** The times of an alert, as the API has them. */
@@ -20,6 +21,11 @@ export function surroundingsOf({ activeAtMs, resolvedAtMs }: Times, nowMs: numbe
 export function onsetOf({ activeAtMs, resolvedAtMs }: Times, nowMs: number): Interval {
   const startMs = Number(activeAtMs) - 10 * MINUTE_MS;
   return { startMs, endMs: Math.min(Number(resolvedAtMs) || nowMs, startMs + 60 * MINUTE_MS) };
+}
+
+/** Returns the end of a period. The broker ends an open period at the rule's last evaluation, which may be a minute ago. */
+export function endOf({ open, endMs }: AlertPeriod, nowMs: number): number {
+  return open ? Math.max(nowMs, Number(endMs)) : Number(endMs);
 }
 
 const UNITS_MS = { w: 604_800_000, d: 86_400_000, h: 3_600_000, m: MINUTE_MS, s: 1_000, ms: 1 } as const;
