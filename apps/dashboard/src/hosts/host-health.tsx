@@ -21,6 +21,7 @@ const RESULTS = [
 /** The changes of a host's state in the past week, the latest first. */
 export function StateHistory({ transitions }: { transitions: readonly HostTransition[] }): VNode {
   const t = useMessages(messages);
+  const format = useFormat();
   const columns: Column<HostTransition>[] = [
     {
       id: "time",
@@ -40,7 +41,7 @@ export function StateHistory({ transitions }: { transitions: readonly HostTransi
       cell: ({ reason, evidence }) => (
         <>
           {reasonText(t, reason)}
-          <small class="hosts-note">{evidence}</small>
+          <small class="hosts-note">{format.withLocalTimes(evidence)}</small>
         </>
       ),
     },

@@ -81,6 +81,14 @@ export class Format {
     return `${year}-${two(month)}-${two(day)} ${this.time(atMs, true)}`;
   }
 
+  /** Rewrites the RFC 3339 timestamps in a text of the broker, which are in UTC, in the page's zone. */
+  withLocalTimes(text: string): string {
+    return text.replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (found) => {
+      const atMs = Date.parse(found);
+      return Number.isNaN(atMs) ? found : this.dateTime(atMs, true);
+    });
+  }
+
   /** `Dec 27 03:00 – 04:00`; with seconds if it is shorter than ten minutes. */
   interval({ startMs, endMs }: Interval): string {
     const hasSeconds = endMs - startMs < 600_000;
