@@ -46,6 +46,9 @@ export interface PlotModel extends PlotStyle {
 
 /** The divisions of an axis in bytes are powers of two. */
 const BINARY_INCREMENTS = Array.from({ length: 70 }, (_, power) => 2 ** (power - 10));
+const PADDING_RIGHT_PX = 20;
+/** The approximate width of a character on an axis. */
+const CHARACTER_PX = 6.2;
 const TONE_COLOURS = { neutral: "--accent", warning: "--warning", bad: "--bad" } as const;
 
 /**
@@ -83,11 +86,13 @@ export function plotOptions(
   width: number,
   height: number,
 ): uPlot.Options {
-  const { lines, unit = "none", isStepped, format, zone } = model.current;
+  const { lines, unit = "none", isStepped, bands = [], format, zone } = model.current;
   const sheet = getComputedStyle(document.body);
   const colour = (name: string): string => sheet.getPropertyValue(name).trim();
   const axis = { stroke: colour("--muted"), font: `11px ${sheet.fontFamily}`, ticks: { show: false } };
-  const isAlone = lines.filter(({ comparedWith }) => comparedWith === undefined).length === 1;
+  // Only a single line is filled, and not over bands, whose colours the fill would change.
+  const isFilled =
+    bands.length === 0 && lines.filter(({ comparedWith }) => comparedWith === undefined).length === 1;
 
   const drawBands = (plot: uPlot): void => {
     const { ctx, bbox } = plot;
@@ -122,7 +127,7 @@ export function plotOptions(
     height,
     ms: 1,
     tzDate: (atMs) => uPlot.tzDate(new Date(atMs), zone),
-    padding: [10, 16, 0, 0],
+    padding: [10, PADDING_RIGHT_PX, 0, 0],
     legend: { show: false },
     focus: { alpha: 0.2 },
     // All charts share their cursor. Selecting is not left to uPlot, which supports neither touch nor the keyboard.
@@ -143,13 +148,18 @@ export function plotOptions(
         size: 26,
         space: 64,
         grid: { show: false },
-        values: (_plot, ticks, _axis, _space, distanceMs) =>
-          ticks.map((tick) => format.tick(tick, distanceMs)),
+        values: (plot, ticks, _axis, _space, distanceMs) =>
+          ticks.map((tick) => {
+            const label = format.tick(tick, distanceMs);
+            const roomPx = plot.bbox.width / uPlot.pxRatio - plot.valToPos(tick, "x") + PADDING_RIGHT_PX;
+            // A label is centred on its tick, so the last one may not fit.
+            return (label.length * CHARACTER_PX) / 2 > roomPx ? "" : label;
+          }),
       },
       {
         ...axis,
         size: (_, labels) =>
-          Math.max(48, 16 + 6.2 * Math.max(0, ...(labels ?? []).map(({ length }) => length))),
+          Math.max(48, 16 + CHARACTER_PX * Math.max(0, ...(labels ?? []).map(({ length }) => length))),
         gap: 6,
         space: 30,
         grid: { stroke: colour("--grid"), width: 1 },
@@ -167,7 +177,7 @@ export function plotOptions(
           dash: style.dash.map((length) => length * uPlot.pxRatio),
           points: { show: false, size: 4, fill: stroke, filter: isolatedPoints },
           ...(isStepped && { paths: uPlot.paths.stepped!({ align: 1 }) }),
-          ...(isAlone && comparedWith === undefined && { fill: colour(`--fill-${style.colour}`) }),
+          ...(isFilled && comparedWith === undefined && { fill: colour(`--fill-${style.colour}`) }),
         };
       }),
     ],

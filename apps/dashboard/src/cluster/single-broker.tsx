@@ -2,9 +2,12 @@ import type { StatusResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
+import { meanSampleRate } from "../intake/intake-history.ts";
+import { useBrokerStatus } from "../shell/broker-state.tsx";
 import { Card, Properties } from "../ui/card.tsx";
 import { CodeBlock } from "../ui/code-block.tsx";
 import { Link } from "../ui/link.tsx";
+import { Prose } from "../ui/prose.tsx";
 import { messages } from "./messages.ts";
 import { useCopySize } from "./use-copy-size.ts";
 
@@ -15,13 +18,12 @@ const JOIN_COMMAND =
 export function SingleBroker({ status }: { status: StatusResponse }): VNode {
   const t = useMessages(messages);
   const format = useFormat();
+  const { history } = useBrokerStatus();
   const copyBytes = useCopySize(0n).data;
   const { store, process, availability } = status;
   const bytes = (count = 0n): string => format.value(Number(count), "bytes");
   const storeLink = <Link to="/settings/storage">{`${store?.kind ?? "–"} · ${bytes(store?.bytes)}`}</Link>;
-  const intakeLink = (
-    <Link to="/settings/intake">{format.value(status.intake?.samplesPerSecond, "per second")}</Link>
-  );
+  const intakeLink = <Link to="/settings/intake">{format.value(meanSampleRate(history), "per second")}</Link>;
   return (
     <>
       <Card title={t.thisBroker} description={t.alone}>
@@ -45,7 +47,9 @@ export function SingleBroker({ status }: { status: StatusResponse }): VNode {
         <div class="ui-stack">
           <p>{t.formFirst}</p>
           <CodeBlock text="--bootstrap" />
-          <p>{t.formOthers}</p>
+          <p>
+            <Prose text={t.formOthers} />
+          </p>
           <CodeBlock text={JOIN_COMMAND} />
         </div>
       </Card>

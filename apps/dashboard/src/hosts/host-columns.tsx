@@ -118,7 +118,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       id: "since",
       title: t.since,
       sorts: "descending",
-      width: "104px",
+      width: "120px",
       shownFrom: "wide",
       cell: either(({ sinceMs }) => <span class="muted">{format.dateTime(sinceMs)}</span>),
     },
@@ -141,7 +141,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       title: t.lastSeen,
       sorts: "ascending",
       isNumeric: true,
-      width: "120px",
+      width: "144px",
       shownFrom: "wide",
       cell: either(({ key }) => {
         const atMs = usage?.byHost.get(key)?.lastSeenMs;

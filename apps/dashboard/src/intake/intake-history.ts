@@ -8,14 +8,17 @@ export interface IntakePoint {
   readonly ackP99Ms: number | null;
   /** Rejections since the broker started, by reason. */
   readonly rejections: ReadonlyMap<number, number>;
-  /** Milliseconds since the broker started: less than before means that it was restarted. */
+  /** The broker's uptime. A decrease means that it has restarted. */
   readonly uptimeMs: number;
 }
 
-/** Looks that are kept: an hour at one every two seconds. The oldest go first. */
+/** The number of readings that are kept: one hour at one every two seconds. */
 export const POINTS_MAX = 1_800;
 
-/** One look at a broker's intake. Latencies are null while nothing was measured. */
+/** The status is read every two seconds, so these cover a minute. */
+const RATE_READINGS = 30;
+
+/** Converts a status to a reading. The latencies are null if nothing has been measured. */
 export function pointFromStatus(status: StatusResponse): IntakePoint {
   const intake = status.intake;
   const latency = intake?.ackLatency;
@@ -30,7 +33,7 @@ export function pointFromStatus(status: StatusResponse): IntakePoint {
   };
 }
 
-/** The history with one more look, without the oldest when it is full. A look that is not newer replaces the last. */
+/** Appends a reading, and drops the oldest if the history is full. A reading that is not newer replaces the last one. */
 export function withPoint<Point extends { readonly timeMs: number }>(
   history: readonly Point[],
   point: Point,
@@ -41,8 +44,7 @@ export function withPoint<Point extends { readonly timeMs: number }>(
 }
 
 /**
- * How often each reason was counted over the past `spanMs`, without reasons that were not. Counters that began again
- * with a restart count from zero.
+ * Returns the number of rejections in the past `spanMs` by reason, without zeros. It allows for counter resets.
  */
 export function recentRejections(history: readonly IntakePoint[], spanMs: number): Map<number, number> {
   const last = history.at(-1);
@@ -58,4 +60,13 @@ export function recentRejections(history: readonly IntakePoint[], spanMs: number
     }
   }
   return recent;
+}
+
+/**
+ * Returns the mean number of samples per second over the past minute. The broker's own rate covers a few seconds, so it is zero
+ * between the reports of hosts that report together.
+ */
+export function meanSampleRate(history: readonly IntakePoint[]): number {
+  const rates = history.slice(-RATE_READINGS).map(({ samplesPerSecond }) => samplesPerSecond);
+  return rates.reduce((sum, each) => sum + each, 0) / rates.length;
 }

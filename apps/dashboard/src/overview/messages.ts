@@ -21,6 +21,9 @@ const en = {
   noData: "No data",
   noDataDetail: (hosts: number): string => `${counted(hosts, "host")} known, and no report arrives now.`,
   noRules: "Alert rules have not run yet.",
+  pastRange: (range: string): string =>
+    `CPU, memory, disk and load are averages over ${range}. Problems and host states are current.`,
+  hostStates: "Host states",
   allWell: "All well",
   onlyNotices: "Nothing urgent",
   problems: (count: number): string =>
@@ -100,6 +103,8 @@ export const messages: Catalogue<OverviewMessages> = {
     noData: "没有数据",
     noDataDetail: (hosts) => `已知 ${n(hosts)} 台主机，但目前没有收到任何上报。`,
     noRules: "告警规则尚未执行。",
+    pastRange: (range) => `CPU、内存、磁盘和负载是 ${range} 的平均值；问题和主机状态是当前的。`,
+    hostStates: "主机状态",
     allWell: "一切正常",
     onlyNotices: "没有紧急问题",
     problems: (count) => `${n(count)} 个问题需要处理`,

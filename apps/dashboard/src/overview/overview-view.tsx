@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import { useFleet, useFleetUsage } from "../hosts/use-fleet.ts";
 import { AddHost } from "../settings/add-host/add-host.tsx";
+import { useTimeRange } from "../time/use-time-range.ts";
 import { ButtonLink } from "../ui/button.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
 import { Loaded } from "../ui/states.tsx";
@@ -14,7 +15,8 @@ import { useWording } from "./use-wording.ts";
 
 /** The view at `#/`. */
 export function OverviewView(): VNode {
-  const { t, hostText } = useWording();
+  const { t, hostText, format } = useWording();
+  const time = useTimeRange();
   const hosts = useFleet();
   const usage = useFleetUsage(hosts.data !== undefined);
   // The commands stay when the first host arrives, because they may hold a token that is shown only once.
@@ -24,6 +26,7 @@ export function OverviewView(): VNode {
     <>
       <PageHeader
         title={t.overview}
+        description={usage.data?.isMean && t.pastRange(format.interval(time.interval()))}
         actions={
           hosts.data?.fleet.total !== 0 && (
             <ButtonLink icon="changes" to="/changes">

@@ -79,7 +79,7 @@ export function timelineEvents(
     const keys = [...new Set(members.map(({ key }) => key))];
     return {
       ...period,
-      lane: hostText.hosts,
+      lane: t.hostStates,
       tone: state === "down" ? "bad" : "warning",
       title: t.hostsWere(keys.length, hostText.states[state]),
       detail: names(keys),

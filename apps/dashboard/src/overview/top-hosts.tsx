@@ -4,7 +4,6 @@ import type { Query } from "../api/use-query.ts";
 import { currentValue, type Fleet, type FleetUsage } from "../hosts/fleet.ts";
 import { sorted } from "../hosts/host-selection.ts";
 import { pathOf } from "../shell/route.ts";
-import { useTimeRange } from "../time/use-time-range.ts";
 import { Card } from "../ui/card.tsx";
 import { Link } from "../ui/link.tsx";
 import { Meter } from "../ui/meter.tsx";
@@ -16,13 +15,11 @@ const TOP_COUNT = 5;
 
 /** The five hosts with the highest use of each resource. */
 export function TopHosts({ fleet, usage }: { fleet: Fleet; usage: Query<FleetUsage> }): VNode {
-  const { t, hostText, format } = useWording();
-  const time = useTimeRange();
+  const { t, hostText } = useWording();
   return (
     <>
       <PartialResult warnings={usage.data?.missing ?? []} />
-      {usage.data?.isMean && <p class="muted">{hostText.means(format.interval(time.interval()))}</p>}
-      <div class="ui-grid overview-tops">
+      <div class="overview-tops">
         {TOP_RESOURCES.map((resource) => (
           <Card
             key={resource}

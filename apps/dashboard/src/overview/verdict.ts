@@ -1,9 +1,10 @@
 import { BrokerState } from "@mon/proto";
+import { meanSampleRate } from "../intake/intake-history.ts";
 import type { StatusView } from "../shell/use-status.ts";
 import type { HealthLevel } from "../ui/health-level.ts";
 import type { Problem, ProblemInputs, Wording } from "./problems.ts";
 
-/** How things stand, in a few words and the figures behind them. */
+/** The overall health in a few words, with the figures that support it. */
 export interface Verdict {
   readonly level: HealthLevel;
   readonly title: string;
@@ -16,9 +17,6 @@ export interface VerdictInputs
   readonly problems: readonly Problem[];
   readonly haveRulesRun: boolean;
 }
-
-/** The status is read every two seconds, so these cover a minute. */
-const RATE_READINGS = 30;
 
 /** Says "All well" only when the broker responds, hosts report, rules have run, and nothing is wrong. */
 export function verdictOf(inputs: VerdictInputs, wording: Wording): Verdict {
@@ -47,9 +45,7 @@ export function verdictOf(inputs: VerdictInputs, wording: Wording): Verdict {
 
 function figures({ status, history, fleet, alerts }: VerdictInputs, { t, format }: Wording): string {
   const ackLatency = status?.intake?.ackLatency;
-  // The broker's rate covers a few seconds, so it is zero between the reports of hosts that report together.
-  const rates = history.slice(-RATE_READINGS).map(({ samplesPerSecond }) => samplesPerSecond);
-  const rate = rates.reduce((sum, each) => sum + each, 0) / rates.length;
+  const rate = meanSampleRate(history);
   return [
     fleet && t.healthy(fleet.hosts.filter(({ state }) => state === "healthy").length, fleet.total),
     t.firing(alerts.length),

@@ -12,6 +12,7 @@ import { Card } from "../../ui/card.tsx";
 import { CodeBlock } from "../../ui/code-block.tsx";
 import { TextField } from "../../ui/fields.tsx";
 import { Link } from "../../ui/link.tsx";
+import { Prose } from "../../ui/prose.tsx";
 import { Loaded, Loading, Notice } from "../../ui/states.tsx";
 import { Segmented } from "../../ui/tabs.tsx";
 import { CreateTokenDialog } from "../tokens/create-token-dialog.tsx";
@@ -68,7 +69,7 @@ function Setup({ endpoints, needsToken }: { endpoints: GetEndpointsResponse; nee
       {!target.isProxy &&
         (endpoints.isLoopback ? (
           <Notice tone="warning" title={t.loopback}>
-            {t.loopbackDetail}
+            <Prose text={t.loopbackDetail} />
           </Notice>
         ) : (
           <div class="add-host-address">
@@ -88,7 +89,9 @@ function Setup({ endpoints, needsToken }: { endpoints: GetEndpointsResponse; nee
           <CodeBlock text={authorityCommand(target)} />
         </>
       )}
-      <p>{t.steps[sender]}</p>
+      <p>
+        <Prose text={t.steps[sender]} />
+      </p>
       <CodeBlock text={setupOf(sender, target, needsToken ? (token ?? TOKEN_PLACEHOLDER) : null)} />
       {endpoints.hasTls && !target.isProxy && target.authority === "" && (
         <p class="muted">{t.systemAuthority}</p>

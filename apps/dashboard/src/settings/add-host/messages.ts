@@ -7,9 +7,10 @@ const en = {
   sender: "Sender",
   senders: { agent: "mon-agent", prometheus: "Prometheus", collector: "OpenTelemetry", curl: "curl" },
   steps: {
-    agent: "Run this on the host. The command mon-agent is in the packages @mon/agent and @mon/broker.",
-    prometheus: "Add this to prometheus.yml, and reload Prometheus. Its targets appear as hosts.",
-    collector: "Save this as config.yaml on the host, and run otelcol-contrib --config config.yaml.",
+    agent: "Run this on the host. The command `mon-agent` is in the packages `@mon/agent` and `@mon/broker`.",
+    prometheus:
+      "Add this to `prometheus.yml`, and reload Prometheus. Each target appears as a host once it is scraped successfully.",
+    collector: "Save this as `config.yaml` on the host, and run `otelcol-contrib --config config.yaml`.",
     curl: "Run this to send one sample for the host web-1.",
   },
   saveAuthority: {
@@ -21,7 +22,7 @@ const en = {
   systemAuthority: "The broker uses TLS, so the host must trust the authority that signed its certificate.",
   loopback: "This works only on the broker's own machine",
   loopbackDetail:
-    "The broker listens on loopback only. For other machines, set up TLS with monctl tls init, or on a trusted network restart it with --listen 0.0.0.0 --insecure.",
+    "The broker listens on loopback only. For other machines, set up TLS with `monctl tls init`, or on a trusted network restart it with `--listen 0.0.0.0 --insecure`.",
   address: "Address of the broker",
   addressHelp: (known: string): string =>
     `The name or IP address by which the host reaches the broker. The broker knows itself as ${known || "–"}; add other names to listen.hostNames.`,
@@ -49,9 +50,9 @@ export const messages: Catalogue<typeof en> = {
     sender: "发送端",
     senders: en.senders,
     steps: {
-      agent: "在主机上运行以下命令。mon-agent 包含在 @mon/agent 和 @mon/broker 软件包中。",
-      prometheus: "将以下内容添加到 prometheus.yml 并重新加载 Prometheus，其采集目标会显示为主机。",
-      collector: "在主机上将以下内容保存为 config.yaml，然后运行 otelcol-contrib --config config.yaml。",
+      agent: "在主机上运行以下命令。`mon-agent` 包含在 `@mon/agent` 和 `@mon/broker` 软件包中。",
+      prometheus: "将以下内容添加到 `prometheus.yml` 并重新加载 Prometheus，采集成功的目标会显示为主机。",
+      collector: "在主机上将以下内容保存为 `config.yaml`，然后运行 `otelcol-contrib --config config.yaml`。",
       curl: "运行以下命令，为主机 web-1 发送一个样本。",
     },
     saveAuthority: {
@@ -63,7 +64,7 @@ export const messages: Catalogue<typeof en> = {
     systemAuthority: "Broker 已启用 TLS，主机必须信任签发其证书的 CA。",
     loopback: "仅适用于 Broker 所在的机器",
     loopbackDetail:
-      "Broker 只监听回环地址。如需接入其他机器，请用 monctl tls init 配置 TLS，或在可信网络中使用 --listen 0.0.0.0 --insecure 重启。",
+      "Broker 只监听回环地址。如需接入其他机器，请用 `monctl tls init` 配置 TLS，或在可信网络中使用 `--listen 0.0.0.0 --insecure` 重启。",
     address: "Broker 地址",
     addressHelp: (known) =>
       `主机访问 Broker 所用的域名或 IP 地址。Broker 已知的地址：${known || "–"}；其他域名需加入 listen.hostNames。`,

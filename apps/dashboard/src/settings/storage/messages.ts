@@ -10,6 +10,7 @@ const en = {
   retention: "Retention",
   changeRetention: "Change retention",
   series: "Series",
+  hostSeries: "Series of hosts",
   hosts: "Hosts",
   kind: "Kind",
   durabilities: {
@@ -60,6 +61,7 @@ export const messages: Catalogue<typeof en> = {
     retention: "保留时长",
     changeRetention: "修改保留时长",
     series: "序列",
+    hostSeries: "主机的序列",
     hosts: "主机",
     kind: "类型",
     durabilities: {

@@ -37,7 +37,7 @@ export function StoreSummary({
       items.push([t.memory(name), space(bytesMax, bytes < bytesMax ? bytesMax - bytes : 0n)]);
   items.push(
     [t.retention, format.duration(Number(store.retentionMs))],
-    [t.series, format.count(store.series)],
+    [t.hostSeries, format.count(store.series)],
     [t.hosts, format.count(store.hosts)],
     [t.kind, [store.kind, t.durabilities[store.durability]].filter(Boolean).join(" · ")],
   );

@@ -20,7 +20,8 @@ const en = {
   listHelp:
     "The broker stores only a hash of each token. “Last used” is what this broker has seen since its start.",
   open: "This broker needs no token",
-  openDetail: "Anyone who can reach its ports can read and change everything. The first token closes them.",
+  openDetail:
+    "Anyone who can reach its ports can read and change everything. Once you create a token, every caller needs one.",
   none: "No tokens",
   noneDetail: "Only certificates and the token in access.adminToken are accepted.",
   token: "Token",
@@ -49,7 +50,7 @@ const en = {
   cutOff: (count: number, isLowerBound: boolean): string =>
     `${isLowerBound ? "At least " : ""}${count === 1 ? "1 host is" : `${count} hosts are`} sending and will be refused`,
   cutOffDetail: (names: string): string =>
-    `${names}. Create an agent token next and give it to each sender. Data that is sent in between may be lost.`,
+    `Create an agent token next and give it to each sender. Data that is sent in between may be lost. Affected: ${names}`,
   noSenders: "No host has reported in the last 10 minutes, so no sender is cut off.",
   sendersUnknown: "The hosts that are sending could not be listed. All of them will be refused.",
   createdTitle: "Token created",
@@ -121,7 +122,8 @@ export const messages: Catalogue<typeof en> = {
     firstEffect:
       "第一个令牌必须是管理员令牌。此后所有 Agent、Prometheus、Grafana 和 monctl 都需要令牌，即使吊销全部令牌也是如此。此标签页会自动使用新令牌登录。",
     cutOff: (count, isLowerBound) => `${isLowerBound ? "至少 " : ""}${count} 台正在上报的主机将被拒绝`,
-    cutOffDetail: (names) => `${names}。请随后创建采集端令牌并配置到各发送端，在此期间发送的数据可能丢失。`,
+    cutOffDetail: (names) =>
+      `请随后创建采集端令牌并配置到各发送端，在此期间发送的数据可能丢失。受影响的主机：${names}`,
     noSenders: "最近 10 分钟没有主机上报，不会中断任何发送端。",
     sendersUnknown: "无法列出正在上报的主机，它们都将被拒绝。",
     createdTitle: "令牌已创建",
