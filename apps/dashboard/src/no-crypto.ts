@@ -2,7 +2,7 @@ function unavailable(): never {
   throw new Error("cryptography is not available in the browser");
 }
 
-/** Stand for `node:crypto` where the page is built: it takes from other packages only what does without. */
+/** These replace `node:crypto` in the bundle. Other packages import it, but the page calls none of their functions that use it. */
 export {
   unavailable as createHash,
   unavailable as createHmac,

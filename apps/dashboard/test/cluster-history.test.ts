@@ -3,7 +3,7 @@ import { GetRaftStatusResponseSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
 import { type ClusterPoint, pointFromRaft } from "../src/cluster/cluster-history.ts";
 
-/** Looks a second apart. */
+/** Readings that are one second apart. */
 function historyOf(looks: readonly (readonly [term: bigint, committed: bigint])[]): ClusterPoint[] {
   const points: ClusterPoint[] = [];
   for (const [at, [term, committed]] of looks.entries()) {
@@ -14,7 +14,7 @@ function historyOf(looks: readonly (readonly [term: bigint, committed: bigint])[
 }
 
 describe("the history of Raft", () => {
-  it("counts the terms that began since the first look, and knows when the last one did", () => {
+  it("counts the terms that began since the first reading, and records when the last one began", () => {
     const points = historyOf([
       [7n, 0n],
       [7n, 0n],
@@ -34,7 +34,7 @@ describe("the history of Raft", () => {
     expect(rates).toEqual([null, 4, null]);
   });
 
-  it("takes a broker whose log cannot be used for none that began at term 0 again", () => {
+  it("does not count elections when a broker with an unusable log reports term 0", () => {
     expect(
       historyOf([
         [7n, 1n],

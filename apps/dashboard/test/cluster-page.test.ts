@@ -16,9 +16,9 @@ const region = (page: Page, name: string): Locator => page.getByRole("region", {
 const member = (page: Page, nodeId: string): Locator =>
   region(page, "Members").locator("tr", { has: page.locator("th", { hasText: nodeId }) });
 
-it("says that a single broker is alone", async () => {
+it("says that a single broker is standalone", async () => {
   const page = await site.open("#/cluster");
-  await page.getByText("This broker is alone.").waitFor();
+  await page.getByText("This broker is standalone").waitFor();
   await region(page, "This broker").getByText(site.broker.nodeId, { exact: true }).waitFor();
   await region(page, "Form a cluster").getByText("--bootstrap").waitFor();
 });
@@ -53,7 +53,7 @@ describe("a cluster of three brokers", () => {
     await rm(scaled, { recursive: true, force: true });
   });
 
-  it("is shown with the shares, the parts in Raft and the heartbeats that the brokers tell", async () => {
+  it("is shown with the shares, Raft roles and heartbeats that the brokers report", async () => {
     const [first] = brokers;
     const { ring } = await first!.admin.getRing({});
     const { leaderId } = await first!.admin.listMembers({});
@@ -69,7 +69,7 @@ describe("a cluster of three brokers", () => {
       const cell = (index: number) =>
         expect.poll(() => member(page, nodeId).locator("td").nth(index).textContent(), { message: nodeId });
       await cell(3).toBe(nodeId === leaderId ? "Leader" : "Voter");
-      await cell(1).toMatch(nodeId === leaderId ? /answers here/ : /ago$/);
+      await cell(1).toMatch(nodeId === leaderId ? /this broker/ : /ago$/);
     }
     const behind = (): Promise<(string | null)[]> =>
       page
@@ -79,7 +79,7 @@ describe("a cluster of three brokers", () => {
     await page.getByText("No data is being handed over.").waitFor();
   });
 
-  it("says whose a key is, and there its reports are", async () => {
+  it("names the owners of a key, which are the brokers that store its reports", async () => {
     const hosts = async (): Promise<number[]> => {
       const answers = await Promise.all(brokers.map(({ admin }) => admin.status({})));
       return answers.map(({ store }) => Number(store?.hosts));
@@ -127,16 +127,18 @@ describe("a cluster of three brokers", () => {
     await scaling.pauseScaling({ pause: ScalingPause.ALL });
     const page = await site.visitor.open(origin, "#/cluster");
     const card = region(page, "Scaling");
-    await card.getByText("3 brokers, set manually, by process. Paused: none is added or removed.").waitFor();
+    await card
+      .getByText("3 brokers, set manually, by process. Paused: no broker is added or removed.")
+      .waitFor();
     for (const { atMs, proposals } of told) {
       const time = page.locator(`time[datetime="${new Date(Number(atMs)).toISOString()}"]`);
       const row = await card.locator("tr", { has: time }).textContent();
-      expect(row?.match(/aimed at|not known/g)).toHaveLength(proposals.length);
+      expect(row?.match(/, target |: unknown/g)).toHaveLength(proposals.length);
     }
     await card.locator("tr", { hasText: "The number was set manually." }).first().waitFor();
-    expect(await figureOf(page.getByRole("figure", { name: "Brokers wanted" }).locator("data").first())).toBe(
-      3,
-    );
+    expect(
+      await figureOf(page.getByRole("figure", { name: "Desired brokers" }).locator("data").first()),
+    ).toBe(3);
   });
 
   it("fits windows from 390 to 1440 px wide, light and dark", async () => {
@@ -162,7 +164,7 @@ describe("a cluster of three brokers", () => {
 });
 
 describe("a cluster in which data is handed over", () => {
-  it("says to whom, how much of it has come, how fast, how long it takes still, and what waits", async () => {
+  it("shows the receiver, the progress, the rate, the time left and the queued changes", async () => {
     await using leader = new StandInBroker(PAGE_DIR, handingOverRoutes);
     const page = await site.visitor.open(await leader.start(), "#/cluster");
     const handOver = region(page, "Hand-over");
@@ -176,7 +178,7 @@ describe("a cluster in which data is handed over", () => {
       "1\u00a0MiB/s",
       "29\u00a0s",
     ]);
-    expect(await handOver.getByText("Waits for this: remove mon-2.").count()).toBe(1);
+    expect(await handOver.getByText("Queued: remove mon-2.").count()).toBe(1);
     expect(await member(page, "mon-4").locator("td").nth(2).textContent(), "no share yet").toBe("–");
   });
 

@@ -22,7 +22,7 @@ afterAll(async () => {
   await broker?.[Symbol.asyncDispose]();
 });
 
-// What the broker refuses, browsers report as errors.
+// Browsers log refused requests as errors.
 afterEach(async () =>
   expect((await visitor.leave()).filter((text) => !/status of 40\d/.test(text))).toEqual([]),
 );
@@ -62,7 +62,7 @@ it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_0
   await click(page, "Cancel");
 
   await page.getByLabel("Comment").fill("<b>more</b> labels");
-  await page.getByLabel("Roll back by itself").selectOption("15");
+  await page.getByLabel("Roll back automatically").selectOption("15");
   await apply(page);
   await shows(page, "[role=status]", "Version 1 is in force on 1/1 brokers.");
   await shows(
@@ -103,7 +103,7 @@ it("shows a refusal, and does not overwrite a change that came meanwhile", { tim
   await shows(page, "[role=status]", "limits.messageBytesMax: 1MiB → 2MiB");
 });
 
-// Last, since the first token closes the broker to callers without one.
+// This test comes last, because the broker requires tokens once the first one exists.
 it("asks a reader for an admin's token", { timeout: 120_000 }, async () => {
   const admin = await broker.admin.createToken({ role: AccessRole.ADMIN });
   const headers = { authorization: `Bearer ${admin.token}` };

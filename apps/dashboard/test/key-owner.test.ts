@@ -6,8 +6,8 @@ const members = ["n1", "n2", "n3"].map((id) => ({ id }));
 const ring = createRing({ members, parameters: { replicationFactor: 2 } });
 const nowMs = 1_700_000_001_234;
 
-describe("who owns a key", () => {
-  it("is who the ring says, for as long as the host stays there", () => {
+describe("the owner of a key", () => {
+  it("follows the ring until the bucket ends", () => {
     const found = keyOwner(ring, "web-1", nowMs)!;
     expect(found.owners).toEqual(ring.ownersOf("web-1", nowMs));
     expect(found.position).toBe(ring.position(found.key));
@@ -17,12 +17,12 @@ describe("who owns a key", () => {
     expect(found.untilMs - nowMs).toBeLessThanOrEqual(3_600_000);
   });
 
-  it("is another for each instant where a host moves on with each", () => {
+  it("changes with every timestamp if buckets are that short", () => {
     const restless = createRing({ members, parameters: { shardBucketMs: 1 } });
     expect(keyOwner(restless, "web-1", nowMs)).toMatchObject({ key: `web-1:${nowMs}`, untilMs: nowMs + 1 });
   });
 
-  it("is undefined on an empty ring, and for text that is no host id", () => {
+  it("is undefined on an empty ring, and for an invalid host id", () => {
     expect(keyOwner(createRing(), "web-1", nowMs)?.owners).toEqual([]);
     expect(keyOwner(ring, "no good", nowMs)).toBeNull();
   });

@@ -43,7 +43,7 @@ describe("the table of members", () => {
   it("judges a member by its state and its heartbeats, whichever is worse", () => {
     expect(rows.map(({ level }) => level)).toEqual(["good", "good", "warning", "bad"]);
     expect(rows.map(({ heartbeat }) => heartbeat)).toEqual([
-      "answers here",
+      "this broker",
       "300\u00a0ms ago",
       "suspect, silent for 4\u00a0s",
       "silent for 1\u00a0min 30\u00a0s",

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { Poller, type PollerDeps } from "../src/api/poller.ts";
 
-/** A tab whose time and visibility the test moves by hand. */
+/** A tab whose clock and visibility the test controls. */
 class Tab implements PollerDeps {
   hidden = false;
   #timers = new Map<number, { task: () => void; atMs: number }>();
@@ -40,7 +40,7 @@ class Tab implements PollerDeps {
   }
 }
 
-/** Lets promises that are already settled call back. */
+/** Runs the callbacks of settled promises. */
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 async function started(task: (signal: AbortSignal) => Promise<void>): Promise<{ tab: Tab; poller: Poller }> {
@@ -52,7 +52,7 @@ async function started(task: (signal: AbortSignal) => Promise<void>): Promise<{ 
 }
 
 describe("a poller", () => {
-  it("asks at once and then at its interval", async () => {
+  it("polls at once and then at its interval", async () => {
     let asked = 0;
     const { tab } = await started(async () => void asked++);
     expect(asked).toBe(1);
@@ -62,7 +62,7 @@ describe("a poller", () => {
     expect(asked).toBe(2);
   });
 
-  it("asks one question at a time", async () => {
+  it("makes one request at a time", async () => {
     let asked = 0;
     const { promise, resolve } = Promise.withResolvers<void>();
     const { tab } = await started(() => {
@@ -78,7 +78,7 @@ describe("a poller", () => {
     expect(asked).toBe(2);
   });
 
-  it("goes on after a failure", async () => {
+  it("continues after a failure", async () => {
     let asked = 0;
     const { tab } = await started(async () => {
       asked++;
@@ -88,7 +88,7 @@ describe("a poller", () => {
     expect(asked).toBe(2);
   });
 
-  it("rests while the tab is hidden and asks as soon as it is shown", async () => {
+  it("pauses while the tab is hidden, and polls as soon as it is shown", async () => {
     let asked = 0;
     const { tab } = await started(async () => void asked++);
     tab.show(false);
@@ -98,7 +98,7 @@ describe("a poller", () => {
     expect(asked).toBe(2);
   });
 
-  it("aborts the question under way when it stops, and asks no more", async () => {
+  it("aborts the pending request when it stops, and makes no more", async () => {
     let asked = 0;
     let aborted = false;
     const { tab, poller } = await started((signal) => {

@@ -70,7 +70,7 @@ it("shows a reader no control that they cannot use, in any view", { timeout: 300
     ["/alerts/rules/shop/shop/Hot", "Pending period"],
     ["/alerts/silences", "planned work", /^End/],
     ["/alerts/deliveries", "Receiver", /test/i],
-    ["/cluster", "This broker is alone"],
+    ["/cluster", "This broker is standalone"],
     ["/settings/storage", "Largest metrics", /^Create token/],
     ["/settings/add-host", "Ask an admin for one", /^Create agent token/],
     ["/settings/intake", "Nothing was rejected"],

@@ -24,11 +24,11 @@ function stateOf(hash = "crc32-fmix32"): RingState {
 }
 
 describe("the ring of a broker", () => {
-  it("is built here as it is there", () => {
+  it("is rebuilt identically in the page", () => {
     expect(ringFromState(stateOf())?.fingerprint).toBe(ring.fingerprint);
   });
 
-  it("is not drawn when the broker comes to other shares", () => {
+  it("is not drawn when the broker reports other shares", () => {
     const state = stateOf();
     state.members[0]!.share += 0.001;
     expect(ringFromState(state)).toBeNull();

@@ -135,14 +135,14 @@ it("says that its data is stale while the broker is gone, and recovers by itself
   await page.getByText("Stale data.").waitFor({ state: "detached" });
 }, 40_000);
 
-describe("a broker that asks for a token", () => {
-  it("is asked for when the page is opened, and then shows the data", async () => {
+describe("a broker that requires a token", () => {
+  it("makes the page ask for it, and then shows the data", async () => {
     const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
     await using guarded = await BrokerProcess.start({ args: ["--set", `access.adminToken=${token}`] });
     const page = await site.visitor.open(guarded.httpUrl, "#/");
     await page.getByText("The broker asks for a token").waitFor();
     await page.getByPlaceholder("mon_…").fill(token);
-    // What the broker refuses, browsers report as errors.
+    // Browsers log refused requests as errors.
     expect(site.visitor.complaints.filter((text) => !text.includes("401"))).toEqual([]);
     site.visitor.complaints = [];
     await page.getByRole("button", { name: "Sign in" }).click();

@@ -21,11 +21,11 @@ describe("the unit of a metric", () => {
     expect(unitOfMetric("system_cpu_load_average_1m")).toBe("none");
   });
 
-  it("looks past _total", () => {
+  it("ignores _total", () => {
     expect(unitOfMetric("process_cpu_seconds_total")).toBe("seconds");
   });
 
-  it("is a second when the values are rates", () => {
+  it("is per second when the values are rates", () => {
     expect(unitOfMetric("system_network_io_bytes_total", true)).toBe("bytes/s");
     expect(unitOfMetric("system_cpu_time_seconds_total", true)).toBe("seconds/s");
     expect(unitOfMetric("energy_joules_total", true)).toBe("watts");
@@ -33,7 +33,7 @@ describe("the unit of a metric", () => {
   });
 });
 
-describe("a value as people read it", () => {
+describe("a formatted value", () => {
   const cases: [value: number, unit: Unit, text: string][] = [
     [0.1234, "ratio", "12.3 %"],
     [0, "ratio", "0.0 %"],

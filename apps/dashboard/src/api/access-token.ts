@@ -1,31 +1,25 @@
-/** Where a browser keeps it: until the tab is closed, and out of reach of other origins. */
-type Keeper = Pick<Storage, "getItem" | "setItem" | "removeItem">;
+type TokenStorage = Pick<Storage, "getItem" | "setItem" | "removeItem">;
 
-const key = "mon.token";
+const KEY = "mon.token";
 
-/** The token that the page shows to the broker. */
+/** The token that the page sends to the broker. It is kept in session storage, so it lasts until the tab is closed. */
 export class AccessToken {
-  readonly #keeper: () => Keeper;
+  readonly #storage: () => TokenStorage;
 
-  /** @param keeper - asked each time, for a browser that keeps nothing throws there */
-  constructor(keeper: () => Keeper) {
-    this.#keeper = keeper;
+  /** @param storage - a function, because merely accessing the storage throws if the browser has disabled it */
+  constructor(storage: () => TokenStorage) {
+    this.#storage = storage;
   }
 
-  /** Null when there is none. */
+  /** The token, or null if there is none. */
   get text(): string | null {
-    try {
-      return this.#keeper().getItem(key);
-    } catch {
-      // A browser that keeps nothing has kept none.
-      return null;
-    }
+    return this.canKeep ? this.#storage().getItem(KEY) : null;
   }
 
-  /** Whether the browser lets this page store anything. */
+  /** Whether the browser lets this page use the storage. */
   get canKeep(): boolean {
     try {
-      this.#keeper().getItem(key);
+      this.#storage().getItem(KEY);
       return true;
     } catch {
       return false;
@@ -33,13 +27,13 @@ export class AccessToken {
   }
 
   forget(): void {
-    if (this.canKeep) this.#keeper().removeItem(key);
+    if (this.canKeep) this.#storage().removeItem(KEY);
   }
 
-  /** @returns whether it is kept */
+  /** @returns whether the token was stored */
   keep(text: string): boolean {
     try {
-      this.#keeper().setItem(key, text.trim());
+      this.#storage().setItem(KEY, text.trim());
       return true;
     } catch {
       return false;

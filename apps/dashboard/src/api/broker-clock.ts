@@ -1,6 +1,5 @@
 /**
- * Tells the time as the broker has it, from its answers: browsers on other machines may be minutes off, and ages and
- * ranges are about the broker's time.
+ * Estimates the broker's time from its responses. Ages and time ranges use it, because the browser's clock may be minutes off.
  */
 export class BrokerClock {
   readonly #now: () => number;
@@ -11,7 +10,7 @@ export class BrokerClock {
     this.#now = now;
   }
 
-  /** Takes the broker's time from an answer that has just come. */
+  /** Records the broker's time from a response that has just arrived. */
   set(brokerMs: number): void {
     this.#skewMs = brokerMs - this.#now();
   }

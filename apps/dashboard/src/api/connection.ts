@@ -1,8 +1,8 @@
 import type { Transport } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-web";
 import type { AccessToken } from "./access-token.ts";
-import { bearing } from "./bearing.ts";
 import { RequestScheduler } from "./request-scheduler.ts";
+import { tokenInterceptor } from "./token-interceptor.ts";
 
 /** The default deadline of a call. */
 const CALL_TIMEOUT_MS = 10_000;
@@ -27,7 +27,7 @@ export function createConnection(baseUrl: string, token: AccessToken): Connectio
     baseUrl,
     useBinaryFormat: true,
     defaultTimeoutMs: CALL_TIMEOUT_MS,
-    interceptors: [bearing(token)],
+    interceptors: [tokenInterceptor(token)],
   });
   return {
     baseUrl,

@@ -1,4 +1,4 @@
-/** Time and visibility, as a page has them. */
+/** The timers and the visibility of a page. */
 export interface PollerDeps {
   setTimeout(task: () => void, delayMs: number): unknown;
   clearTimeout(timer: unknown): void;
@@ -8,27 +8,25 @@ export interface PollerDeps {
   onVisibilityChange(changed: () => void): () => void;
 }
 
-/** What is asked again and again. */
 export interface PollerOptions {
-  /** One question. It handles its own failures; `signal` aborts when the poller stops. */
+  /** Makes one request. It handles its own failures; `signal` aborts when the poller stops. */
   readonly task: (signal: AbortSignal) => Promise<void>;
-  /** From the end of a question to the next one, in milliseconds. */
+  /** The time from the end of one request to the start of the next. */
   readonly intervalMs: () => number;
 }
 
 /**
- * Asks repeatedly, one request at a time, and pauses while the page is hidden; as soon as it is visible, it
- * asks at once.
+ * Repeats a request, one at a time. It pauses while the page is hidden, and polls as soon as the page is visible again.
  *
- *     stopped → asking ⇄ waiting
- *                  ↘ resting (hidden) ↗
+ *     stopped → polling ⇄ waiting
+ *                  ↘ paused (hidden) ↗
  */
 export class Poller {
   readonly #options: PollerOptions;
   readonly #deps: PollerDeps;
   readonly #abort = new AbortController();
   #timer: unknown;
-  #asking = false;
+  #isPolling = false;
   #unsubscribe: (() => void) | undefined;
 
   constructor(options: PollerOptions, deps: PollerDeps) {
@@ -36,35 +34,36 @@ export class Poller {
     this.#deps = deps;
   }
 
-  /** Asks at once, and from then on until {@link stop}. */
+  /** Polls at once, and then repeatedly until {@link stop}. */
   start(): void {
     this.#unsubscribe = this.#deps.onVisibilityChange(() => {
-      if (!this.#deps.isHidden()) this.#ask();
+      if (!this.#deps.isHidden()) this.#poll();
     });
-    this.#ask();
+    this.#poll();
   }
 
-  /** Ends it, aborting the question under way. A stopped poller does not start again. */
+  /** Stops polling and aborts the pending request. A stopped poller cannot be restarted. */
   stop(): void {
     this.#unsubscribe?.();
     this.#deps.clearTimeout(this.#timer);
     this.#abort.abort();
   }
 
-  #ask(): void {
+  #poll(): void {
     this.#deps.clearTimeout(this.#timer);
     const { signal } = this.#abort;
-    if (this.#asking || signal.aborted || this.#deps.isHidden()) return;
-    this.#asking = true;
+    if (this.#isPolling || signal.aborted || this.#deps.isHidden()) return;
+    this.#isPolling = true;
     const again = (): void => {
-      this.#asking = false;
-      if (!signal.aborted) this.#timer = this.#deps.setTimeout(() => this.#ask(), this.#options.intervalMs());
+      this.#isPolling = false;
+      if (!signal.aborted)
+        this.#timer = this.#deps.setTimeout(() => this.#poll(), this.#options.intervalMs());
     };
     this.#options.task(signal).then(again, again);
   }
 }
 
-/** Time and visibility of this browser tab. */
+/** The timers and the visibility of this browser tab. */
 export const browserDeps: PollerDeps = {
   setTimeout: (task, delayMs) => window.setTimeout(task, delayMs),
   clearTimeout: (timer) => window.clearTimeout(timer as number | undefined),

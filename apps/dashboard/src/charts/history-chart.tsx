@@ -3,7 +3,7 @@ import { useMemo } from "preact/hooks";
 import { Chart, type ChartAppearance } from "./chart.tsx";
 import type { ChartData } from "./chart-data.ts";
 
-/** One reading of something that changes. */
+/** One reading of a value. */
 interface HistoryPoint {
   readonly timeMs: number;
 }
@@ -20,10 +20,10 @@ interface HistoryChartProps<Point> extends ChartAppearance {
 
 /** The time axis spans at least this, so that the first seconds are not stretched. */
 const SPAN_MS_MIN = 60_000;
-/** Between readings that are further apart than this, the page was hidden. */
+/** If two readings are further apart than this, the page was hidden, and the line has a gap. */
 const GAP_MS = 10_000;
 
-/** A figure of the broker over time, from the readings that the page has taken. */
+/** A chart of a broker's status over time, from the readings that the page has taken. */
 export function HistoryChart<Point extends HistoryPoint>({
   points,
   lines,

@@ -1,19 +1,19 @@
 import type { GetRaftStatusResponse } from "@mon/proto";
 
-/** One reading of Raft. */
+/** One reading of the Raft status. */
 export interface ClusterPoint {
   readonly timeMs: number;
   readonly term: number;
   readonly committed: number;
-  /** Terms that have begun since the first look. */
+  /** The number of terms that have begun since the first reading. */
   readonly elections: number;
-  /** When the last one was found to have begun, by the broker's clock; null when none has. */
+  /** When the last new term was observed, by the broker's clock; null if there was none. */
   readonly electedAtMs: number | null;
-  /** Entries committed in a second since the look before; null where there is none, or the broker was restarted. */
+  /** The commit rate since the previous reading; null for the first reading and after a restart. */
   readonly commitsPerSecond: number | null;
 }
 
-/** One look at Raft. @param before - the look before; undefined for the first */
+/** Converts a Raft status to a reading. @param before - the previous reading; undefined for the first */
 export function pointFromRaft(
   { term, committed }: GetRaftStatusResponse,
   timeMs: number,
@@ -21,7 +21,7 @@ export function pointFromRaft(
 ): ClusterPoint {
   const now = { timeMs, term: Number(term), committed: Number(committed) };
   if (before === undefined) return { ...now, elections: 0, electedAtMs: null, commitsPerSecond: null };
-  // While its log cannot be used a broker reports 0 for everything.
+  // A broker whose log is unusable reports 0 for everything.
   const terms = Math.max(0, now.term - before.term);
   const seconds = (timeMs - before.timeMs) / 1_000;
   const commits = now.committed - before.committed;

@@ -7,7 +7,7 @@ import { Meter } from "../ui/meter.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { messages } from "./messages.ts";
 
-/** What is being handed over, how far it is, and what waits. */
+/** The progress of the current hand-over, and the ring changes that are queued. */
 export function HandOver({ ring }: { ring: GetRingResponse }): VNode {
   const t = useMessages(messages);
   const format = useFormat();

@@ -1,25 +1,25 @@
 import { bucketStart, type HashRing, shardKey } from "@mon/hashring";
 import { isHostId } from "../hosts/host-id.ts";
 
-/** Whose a host's reports of one time are. */
+/** The owners of a host's reports at one time. */
 export interface KeyOwner {
   /** `hostId:bucketStart`, which is placed on the ring. */
   readonly key: string;
   /** From 0 to 2³² − 1. */
   readonly position: number;
-  /** The brokers that store it, the owner first; empty when the ring is. */
+  /** The brokers that store the reports, the owner first; empty if the ring is empty. */
   readonly owners: readonly string[];
-  /** When it goes to the next ones, in milliseconds since the Unix epoch. */
+  /** When the next bucket begins, in milliseconds since the Unix epoch. */
   readonly untilMs: number;
   /** The brokers that store the next bucket. */
   readonly next: readonly string[];
 }
 
 /**
- * Whose a host's reports are, worked out as brokers do.
+ * Computes the owners of a host's reports in the same way as brokers do.
  *
  * @param timestampMs - whole milliseconds since the Unix epoch
- * @returns null for what is no host id
+ * @returns null if the host id is invalid
  */
 export function keyOwner(ring: HashRing, hostId: string, timestampMs: number): KeyOwner | null {
   if (!isHostId(hostId)) return null;

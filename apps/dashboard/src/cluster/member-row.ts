@@ -20,21 +20,21 @@ export interface ClusterAnswer {
 /** A broker of the cluster, as the table shows it. */
 export interface MemberRow {
   readonly nodeId: string;
-  /** Whether it is the one that answers. */
+  /** Whether it is the responding broker. */
   readonly isSelf: boolean;
   readonly state: string;
   readonly level: HealthLevel;
-  /** When it came to be in that state, in milliseconds since the Unix epoch. */
+  /** When it entered that state, in milliseconds since the Unix epoch. */
   readonly sinceMs: number;
   /** Its last heartbeat, in words. */
   readonly heartbeat: string;
   /** Its share of all keys, from 0 to 1; null when it has none. */
   readonly share: number | null;
-  /** Its part in Raft. */
+  /** Its role in Raft. */
   readonly part: "leads" | "votes" | "learns" | "–";
-  /** Entries of the log that it is not known to have; null where the broker that answers does not know. */
+  /** By how many log entries it lags; null if the responding broker does not know. */
   readonly behind: number | null;
-  /** How the leader sends to it; empty when it is not the leader that answers. */
+  /** The state of its log replication; empty unless the responding broker is the leader. */
   readonly sending: string;
   readonly zone: string;
   readonly weight: number;
@@ -93,7 +93,7 @@ function partOf(
   return learners.includes(nodeId) ? "learns" : "–";
 }
 
-/** The leader knows of all; every broker knows how far it has itself applied what is committed. */
+/** The leader knows the lag of every follower. Other brokers know only how many committed entries they have yet to apply. */
 function behindOf(
   isSelf: boolean,
   match: bigint | undefined,

@@ -13,7 +13,7 @@ interface RaftFactsProps {
   readonly last: ClusterPoint | undefined;
 }
 
-/** How the responding broker takes part in Raft. */
+/** The Raft status of the responding broker. */
 export function RaftFacts({ raft, leaderId, last }: RaftFactsProps): VNode {
   const t = useMessages(messages);
   const format = useFormat();

@@ -9,16 +9,16 @@ export interface Circle {
 
 /** Positions on the ring are the integers from 0 to one less than this. */
 const KEY_SPACE = 2 ** 32;
-/** A piece of a circle that is drawn at once: the half of one or more would be ambiguous. */
+/** Longer arcs are drawn in pieces, because an SVG arc of half a circle or more is ambiguous. */
 const PIECE_MAX = KEY_SPACE / 4;
 
-/** Where a position lies in the picture: 0 at the top, and on clockwise. */
+/** Returns the coordinates of a position. Position 0 is at the top, and positions increase clockwise. */
 export function pointAt(position: number, { x, y, radius }: Circle): readonly [x: number, y: number] {
   const angle = (position / KEY_SPACE) * 2 * Math.PI;
   return [x + radius * Math.sin(angle), y - radius * Math.cos(angle)];
 }
 
-/** For each first owner the path of an SVG that draws its arcs, in no order. O(arcs). */
+/** Returns, for each broker, an SVG path of the arcs of which it is the first owner. O(arcs). */
 export function pathsOf(arcs: readonly Arc[], circle: Circle): Map<string, string> {
   const paths = new Map<string, string[]>();
   for (const { start, end, owners } of arcs) {

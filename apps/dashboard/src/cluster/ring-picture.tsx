@@ -14,7 +14,7 @@ interface RingPictureProps {
   readonly ring: HashRing | null;
   /** The number of each member's colour. */
   readonly colours: ReadonlyMap<string, number>;
-  /** Where a key lies that is asked for; null for none. */
+  /** The position of the key that the user has looked up; null for none. */
   readonly position: number | null;
 }
 
@@ -23,7 +23,7 @@ const CIRCLE = { x: CENTRE, y: CENTRE, radius: 128 };
 const NEEDLE_TIP = { ...CIRCLE, radius: 150 };
 const NEEDLE_END = { ...CIRCLE, radius: 104 };
 
-/** The ring with an arc for each stretch of keys, in the colour of its owner, and the shares. */
+/** The ring with an arc for each range of keys in the colour of its owner, and a list of the shares. */
 export function RingPicture({ state, ring, colours, position }: RingPictureProps): VNode {
   const t = useMessages(messages);
   const format = useFormat();

@@ -4,7 +4,7 @@ import { createRing, type HashRing, type MemberOptions, plan } from "@mon/hashri
 export interface RingPlan {
   readonly kind: "add" | "remove";
   readonly nodeId: string;
-  /** The share that gets a holder which did not hold it. */
+  /** The share that gets at least one new owner. */
   readonly share: number;
   /** The share that each broker receives. */
   readonly received: ReadonlyMap<string, number>;

@@ -1,12 +1,12 @@
 import { createRing, type HashRing } from "@mon/hashring";
 import type { RingState } from "@mon/proto";
 
-/** How far a share that is computed here may be from the broker's: nothing but rounding. */
+/** A share that is computed here may differ from the broker's only by rounding. */
 const SHARE_TOLERANCE = 1e-12;
 
 /**
- * The ring that a broker says is in force, with which keys can be placed here. Null when this page cannot build it, or
- * comes to other shares than the broker: it would then name the wrong owners.
+ * Rebuilds the broker's ring, so that the page can place keys. Returns null if that fails or gives other shares than the broker's,
+ * because the page would then name the wrong owners.
  */
 export function ringFromState({ members, parameters }: RingState): HashRing | null {
   if (parameters === undefined) return null;

@@ -7,14 +7,14 @@ type Names = Readonly<Record<string, string>>;
 
 const UNITS: Readonly<Record<string, Unit>> = { cpu: "ratio", memory: "ratio", ackP95Ms: "milliseconds" };
 
-/** Why a decision came out as it did, as a sentence. */
+/** Returns the reasons for a decision as a sentence. */
 export function whyOf({ wanted, desired, reasons }: ScalingDecision, t: ClusterMessages): string {
   const names: Names = t.reasons;
   const clauses = reasons.map((reason) => names[reason] ?? reason);
   return t.sentence(wanted === desired ? clauses : [t.askedFor(wanted), ...clauses]);
 }
 
-/** The value of a signal, its target, and how many brokers that takes. */
+/** The value of a signal, its target, and the number of brokers that it requires. */
 export function signalText(
   { signal, value, target, missing, brokers }: ScalingProposal,
   t: ClusterMessages,

@@ -15,7 +15,7 @@ import { signalText, whyOf } from "./scaling-decision.ts";
 
 const DECISIONS_MAX = 100;
 
-/** The wanted number of brokers with its reasons, and brokers that are added or removed; nothing where the cluster does not scale by itself. */
+/** The desired number of brokers, its reasons, and the running actions. It shows nothing if autoscaling is off. */
 export function Scaling(): VNode | null {
   const t = useMessages(messages);
   const format = useFormat();

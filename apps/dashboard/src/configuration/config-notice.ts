@@ -1,7 +1,7 @@
 import type { ConfigChange, ConfigOutcome } from "@mon/proto";
 import type { ConfigMessages } from "./messages.ts";
 
-/** What came of a request about the configuration, for people. */
+/** The result of a configuration request, as text for the user. */
 export interface ConfigNotice {
   readonly level: "good" | "warning" | "bad";
   readonly title: string;

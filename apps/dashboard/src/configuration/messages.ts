@@ -2,7 +2,7 @@ import type { Catalogue } from "../i18n/language.ts";
 
 const en = {
   keys: "Keys",
-  ownKeys: (brokerId: string): string => `Also the keys of ${brokerId} alone`,
+  ownKeys: (brokerId: string): string => `Include the local keys of ${brokerId}`,
   search: "Search keys",
   searchHint: "Key, value or source",
   noMatch: "No key matches.",
@@ -24,7 +24,7 @@ const en = {
   rollBack: "Roll back",
   rollBackTo: (version: number): string => `Roll back to version ${version}`,
   comment: "Comment",
-  selfRollback: "Roll back by itself",
+  selfRollback: "Roll back automatically",
   never: "Never",
   unlessConfirmed: (duration: string): string => `Unless confirmed in ${duration}`,
   overtaken: (version: number): string =>
@@ -41,7 +41,7 @@ const en = {
     `Version ${version} is in force on ${applied}/${all} brokers.`,
   failed: (version: number, rollback: number): string =>
     `Version ${version} failed; version ${rollback} restored the old values.`,
-  silent: (brokerId: string): string => `${brokerId} did not answer; it catches up when it is back`,
+  silent: (brokerId: string): string => `${brokerId} did not respond; it catches up when it is back`,
   restartOf: (brokerId: string, keys: string): string => `${brokerId} needs a restart for ${keys}`,
   pending: (version: number, duration: string): string =>
     `Version ${version} is rolled back in ${duration}, unless you confirm it.`,
@@ -52,7 +52,7 @@ const en = {
   version: "Version",
   state: "State",
   states: {
-    silent: "Does not answer",
+    silent: "Not responding",
     problem: "Has a problem",
     behind: "Catching up",
     restart: "Needs a restart",
@@ -65,7 +65,7 @@ const en = {
   history: "History",
   versionOf: (version: number): string => `Version ${version}`,
   by: (author: string): string => `by ${author}`,
-  initial: "flags, variables and files alone",
+  initial: "only flags, environment variables and files",
 };
 
 export type ConfigMessages = typeof en;

@@ -88,7 +88,7 @@ export function isTroubled({ state, maintenance }: FleetHost): boolean {
   return maintenance === undefined && (state === "down" || state === "suspect" || state === "degraded");
 }
 
-/** Whether a host has only old samples, so that the broker has no opinion of its health. */
+/** Whether a host has only old samples, so that the broker does not know its health. */
 export function hasOnlyOldData(
   { key, state, maintenance }: FleetHost,
   usage: FleetUsage | undefined,

@@ -1,4 +1,4 @@
-/** What a value is measured in, read from the end of a metric's name. */
+/** The unit of a value. */
 export type Unit =
   | "none"
   | "ratio"
@@ -31,9 +31,9 @@ const SUFFIXES: readonly (readonly [suffix: string, unit: Unit])[] = [
 ];
 
 /**
- * The unit of a metric's values: `_bytes` → bytes, `_ratio` → a part of one, and so on; `_total` is looked past.
+ * Returns the unit that the suffix of a metric's name implies, such as `_bytes` or `_ratio`. A final `_total` is ignored.
  *
- * @param rate - whether the values are increases a second, as those of a counter are shown
+ * @param rate - whether the values are rates per second
  */
 export function unitOfMetric(name: string, rate = false): Unit {
   const stem = name.endsWith("_total") ? name.slice(0, -"_total".length) : name;
@@ -63,12 +63,12 @@ const SYMBOLS: Partial<Record<Unit, string>> = {
 
 function stepped(magnitude: number, base: number, symbols: readonly string[]): Scale {
   let step = 0;
-  // 999.5 and more would print as "1,000": it belongs to the next symbol.
+  // 999.5 and more would print as "1,000", so it gets the next prefix.
   while (step < symbols.length - 1 && magnitude >= base ** (step + 1) * (1 - 0.5 / base)) step++;
   return { factor: base ** step, symbol: symbols[step]! };
 }
 
-/** How values of about `magnitude` are written: what they are divided by, and what stands behind them. */
+/** Returns the divisor and the symbol for values of about `magnitude`. */
 function scaleOf(magnitude: number, unit: Unit): Scale {
   switch (unit) {
     case "ratio":
@@ -113,7 +113,7 @@ function secondsScale(magnitude: number): Scale {
   return { factor: 86_400, symbol: "d" };
 }
 
-/** Between a number and its unit. */
+/** Separates a number from its unit. */
 const NBSP = "\u00a0";
 
 function joined(digits: string, symbol: string): string {
@@ -121,11 +121,11 @@ function joined(digits: string, symbol: string): string {
 }
 
 /**
- * Three significant digits, never an exponent, thousands grouped: 0.0123, 1.20, 12.3, 123, 1,234. Zeros at the end stay,
- * so that a figure that changes keeps its width.
+ * Formats a number with three significant digits and no exponent: 0.0123, 1.20, 12.3, 123, 1,234. Trailing zeros stay, so that a
+ * changing value keeps its width.
  */
 function threeDigits(value: number): string {
-  // Rounded first: 0.9999 prints as 1.00, not as 1.000.
+  // Rounding comes first, so that 0.9999 prints as 1.00 and not as 1.000.
   const magnitude = Math.abs(Number(value.toPrecision(3)));
   if (magnitude === 0) return "0";
   const decimals = Math.min(6, Math.max(0, 2 - Math.floor(Math.log10(magnitude) + 1e-9)));
@@ -133,8 +133,8 @@ function threeDigits(value: number): string {
 }
 
 /**
- * A value as people read it, with its unit: `12.3 %`, `1.5 GiB`, `48 ms`, `3.2 k/s`. Three significant digits, except
- * that parts of one keep one decimal, so that a column of them lines up. What is not a number is a dash.
+ * Formats a value with its unit: `12.3 %`, `1.50 GiB`, `48 ms`, `3.20 k/s`. Percentages have one decimal, so that they line up in a
+ * column. A missing value or NaN is a dash.
  */
 export function formatValue(value: number | null | undefined, unit: Unit): string {
   if (value === null || value === undefined || Number.isNaN(value)) return "–";
@@ -147,7 +147,7 @@ export function formatValue(value: number | null | undefined, unit: Unit): strin
   return joined(whole ? scaled.toLocaleString("en") : threeDigits(scaled), symbol);
 }
 
-/** Labels for the ticks of an axis: one scale for all of them, and just the decimals that tell them apart. */
+/** Formats the ticks of an axis with a common scale, and with the fewest decimals that distinguish them. */
 export function formatTicks(ticks: readonly number[], unit: Unit): string[] {
   const largest = ticks.reduce((max, tick) => Math.max(max, Math.abs(tick)), 0);
   const { factor, symbol } = scaleOf(largest, unit);
@@ -171,12 +171,12 @@ export function isBinary(unit: Unit): boolean {
   return unit === "bytes" || unit === "bytes/s";
 }
 
-/** A whole number, shortened from ten thousand on: 9,999, 12.3 k, 4.56 M. */
+/** Formats an integer, abbreviated from 10,000 on: 9,999, 12.3 k, 4.56 M. */
 export function formatCount(value: number): string {
   return value < 10_000 ? Math.round(value).toLocaleString("en") : formatValue(value, "none");
 }
 
-/** A duration in milliseconds as its two largest parts: `340 ms`, `12 s`, `4 min 10 s`, `3 d 4 h`. */
+/** Formats a duration with its two largest units: `340 ms`, `12 s`, `4 min 10 s`, `3 d 4 h`. */
 export function formatDuration(durationMs: number): string {
   if (durationMs < 1_000) return formatValue(durationMs, "milliseconds");
   const seconds = Math.floor(durationMs / 1_000);

@@ -22,7 +22,7 @@ const en: Advices = {
   },
   [Reason.TIMESTAMP_TOO_OLD]: {
     title: "Timestamp too old",
-    remedy: "It is past raw retention. Check the sender's clock, or lengthen the retention.",
+    remedy: "It is older than the retention. Check the sender's clock, or lengthen the retention.",
   },
   [Reason.TIMESTAMP_TOO_NEW]: {
     title: "Timestamp too far ahead",
@@ -32,7 +32,7 @@ const en: Advices = {
   [Reason.TOO_MANY_SAMPLES]: { title: "Too many samples", remedy: "Send at most 10,000 samples in a batch." },
   [Reason.MALFORMED]: {
     title: "Malformed message",
-    remedy: "The bytes are no valid batch. Check the sender's encoding and version.",
+    remedy: "The message is not a valid batch. Check the sender's encoding and version.",
   },
   [Reason.NAME_INVALID]: {
     title: "Metric name invalid",
@@ -48,7 +48,7 @@ const en: Advices = {
     title: "Label value invalid",
     remedy: "Send valid UTF-8 of at most 2,048 bytes.",
   },
-  [Reason.LABEL_DUPLICATE]: { title: "Label twice", remedy: "Use each label name once on a sample." },
+  [Reason.LABEL_DUPLICATE]: { title: "Duplicate label", remedy: "Use each label name once on a sample." },
   [Reason.VALUE_NAN]: {
     title: "Value is NaN",
     remedy: "Leave the sample out when there is nothing to report.",
@@ -62,8 +62,8 @@ const en: Advices = {
     remedy: "It is outside the range that a rule sets for its metric. Check the sensor or the rule.",
   },
   [Reason.DUPLICATE_SERIES]: {
-    title: "Series twice in a report",
-    remedy: "Tell the samples apart by a label, or send one of them.",
+    title: "Duplicate series in a report",
+    remedy: "Distinguish the samples by a label, or send one of them.",
   },
   [Reason.SERIES_LIMIT]: {
     title: "Too many series",
@@ -72,11 +72,11 @@ const en: Advices = {
   [Reason.KIND_INVALID]: { title: "Kind unknown", remedy: "Use KIND_GAUGE or KIND_COUNTER." },
   [Reason.HOST_NOT_ALLOWED]: {
     title: "Host not allowed",
-    remedy: "Use a token or certificate whose pattern the host fits.",
+    remedy: "Use a token or certificate whose host pattern matches this host.",
   },
   [Reason.FIELD_INVALID]: {
-    title: "Field of another type",
-    remedy: "The message names the field. Send it as the contract says, and times as RFC 3339.",
+    title: "Field has the wrong type",
+    remedy: "The message names the field. Send it with the type that the API defines, and times as RFC 3339.",
   },
 };
 

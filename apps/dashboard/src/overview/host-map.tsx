@@ -98,7 +98,7 @@ export function HostMap({ fleet, usage }: { fleet: Fleet; usage: FleetUsage | un
   );
 }
 
-/** Of too many groups, those with unhealthy hosts stay apart first, and the rest become one. */
+/** If there are too many groups, those with unhealthy hosts are kept first, and the rest are merged. */
 function mapGroups({ hosts }: Fleet, label: string, { t, hostText }: Wording): MapGroup[] {
   if (label === "") return [{ title: hostText.hosts, search: "", hosts }];
   const all = grouped(hosts, label).map(({ value, hosts: members }) => ({

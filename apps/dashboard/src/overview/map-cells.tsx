@@ -70,7 +70,7 @@ export function MapCells({ title, hosts, usage, shading, pitchPx, hintId }: MapC
         aria-describedby={hintId}
         onPointerMove={point}
         onPointerDown={point}
-        // A finger leaves before its click arrives.
+        // With touch, `pointerleave` fires before the click, so only a mouse clears the choice.
         onPointerLeave={({ pointerType }) => pointerType === "mouse" && setIndex(-1)}
         onFocus={({ currentTarget }) => currentTarget.matches(":focus-visible") && setIndex(0)}
         onBlur={() => setIndex(-1)}

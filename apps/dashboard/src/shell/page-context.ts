@@ -14,10 +14,10 @@ export interface PageTools {
   readonly theme: Theme;
 }
 
-/** Hands the tools to the parts of the page. */
+/** Provides the tools to all components. */
 export const PageContext: Context<PageTools | null> = createContext<PageTools | null>(null);
 
-/** Returns the tools; only inside {@link PageContext}. */
+/** Returns the tools. It must be called below {@link PageContext}. */
 export function usePageTools(): PageTools {
   const tools = useContext(PageContext);
   if (tools === null) throw new Error("usePageTools needs a PageContext around it");

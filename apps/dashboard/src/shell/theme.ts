@@ -6,12 +6,12 @@ export type Theme = "light" | "dark";
 /** A theme that is chosen: `auto` follows the system. */
 export type ThemeChoice = Theme | "auto";
 
-/** The choice after this one: the system's, light, dark, and round again. */
+/** Returns the next choice in the cycle of system, light and dark. */
 export function nextChoice(choice: ThemeChoice): ThemeChoice {
   return choice === "auto" ? "light" : choice === "light" ? "dark" : "auto";
 }
 
-/** The chosen theme, the one that is shown, and a way to choose; remembered by the browser. */
+/** Returns the chosen theme, the theme that is shown, and a setter. The browser remembers the choice. */
 export function useTheme(): { choice: ThemeChoice; theme: Theme; choose: (choice: ThemeChoice) => void } {
   const [choice, choose] = usePreference<ThemeChoice>("mon.theme", ["light", "dark"], "auto");
   const [systemDark, setSystemDark] = useState(() => matchMedia("(prefers-color-scheme: dark)").matches);
@@ -22,7 +22,7 @@ export function useTheme(): { choice: ThemeChoice; theme: Theme; choose: (choice
     return () => query.removeEventListener("change", changed);
   }, []);
   const theme: Theme = choice === "auto" ? (systemDark ? "dark" : "light") : choice;
-  // Before children render: charts read their colours from the style sheet while they are built.
+  // This must happen before the children render, because charts read their colours from the style sheet when they are created.
   document.documentElement.dataset.theme = theme;
   return { choice, theme, choose };
 }

@@ -11,7 +11,7 @@ export const STATUS_INTERVAL_MS = 2_000;
 /** Without a response for this long, what the page shows is out of date. */
 const OUTDATED_MS = 5_000;
 
-/** The codes with which a broker refuses the page; the last one after many wrong tokens. */
+/** The codes with which a broker refuses a token. The last one follows many wrong tokens. */
 const refusals: ReadonlySet<Code> = new Set([
   Code.Unauthenticated,
   Code.PermissionDenied,

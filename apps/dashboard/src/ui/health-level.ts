@@ -1,2 +1,2 @@
-/** How things stand, best first. */
+/** The levels of health, the best first. */
 export type HealthLevel = "good" | "waiting" | "warning" | "bad";

@@ -45,10 +45,10 @@ const PATHS = {
     "M2 4.5h6.5M12 4.5h2M2 11.5h2M7.5 11.5H14M10.2 2.8a1.7 1.7 0 100 3.4 1.7 1.7 0 000-3.4M5.8 9.8a1.7 1.7 0 100 3.4 1.7 1.7 0 000-3.4",
 } as const;
 
-/** Names of the pictograms. */
+/** The names of the icons. */
 export type IconName = keyof typeof PATHS;
 
-/** A pictogram in the colour of the text. It says nothing by itself: a word always stands beside it. */
+/** An icon in the colour of the text. Screen readers skip it, so it always needs a label beside it. */
 export function Icon({ name }: { name: IconName }): VNode {
   return (
     <svg class="icon" viewBox="0 0 16 16" aria-hidden="true">

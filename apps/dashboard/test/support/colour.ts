@@ -1,7 +1,7 @@
-/** Red, green and blue, each from 0 to 1, linear in light. */
+/** Red, green and blue, each linear and from 0 to 1. */
 export type LinearColour = readonly [red: number, green: number, blue: number];
 
-/** Kinds of colour blindness, complete. */
+/** The kinds of dichromacy. */
 export type Deficiency = "protanopia" | "deuteranopia" | "tritanopia";
 
 /** Machado, Oliveira and Fernandes 2009, severity 1.0. */

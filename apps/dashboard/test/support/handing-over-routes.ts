@@ -13,7 +13,7 @@ import {
 const now = { epoch: 4n, ...ringOf(["mon-1", "mon-2", "mon-3"]) };
 const pending = { epoch: 5n, ...ringOf(["mon-1", "mon-2", "mon-3", "mon-4"]) };
 
-/** What the leader of a cluster answers to which a fourth broker comes: its share is being copied. */
+/** The responses of a cluster's leader while data is being copied to a fourth broker. */
 export function handingOverRoutes(router: ConnectRouter): void {
   router.service(AdminService, {
     status: () => ({

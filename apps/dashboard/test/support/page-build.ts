@@ -15,8 +15,8 @@ export function buildPage(): Promise<void> {
 }
 
 /**
- * Builds the page from its source to where the broker takes it from, `dist`. What is there stays: names of assets carry
- * a hash of their content, and the index is put in its place at once, so a build that runs beside this one does no harm.
+ * Builds the page into `dist`, from which the broker serves it. Concurrent builds are safe: existing files stay, the names of assets
+ * contain a hash of their content, and the index is replaced atomically.
  */
 async function buildIntoDist(): Promise<void> {
   const fresh = await mkdtemp(join(tmpdir(), "mon-page-"));

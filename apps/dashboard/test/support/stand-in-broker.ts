@@ -7,13 +7,13 @@ import { AccessService } from "@mon/proto";
 
 const types: Record<string, string> = { js: "text/javascript", css: "text/css", svg: "image/svg+xml" };
 
-/** A server that answers the page as a broker would in a state that a healthy one does not get into, or not for long. */
+/** A fake broker, for states that are hard to cause in a real one or do not last. */
 export class StandInBroker {
   readonly #server: Server;
 
   /**
    * @param pageDir - the built page
-   * @param routes - what it answers
+   * @param routes - the services that it implements
    * @param promqlAnswer - its response to each range query in PromQL
    */
   constructor(pageDir: string, routes: (router: ConnectRouter) => void, promqlAnswer?: object) {

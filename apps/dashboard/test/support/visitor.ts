@@ -13,10 +13,10 @@ const disabledFeatures = [
   ...["LensOverlay", "PaintHolding", "ThirdPartyStoragePartitioning"],
 ];
 
-/** Looks at pages with Debian's Chromium, without a window and without a word to anybody outside, and notes what they complain of. */
+/** Opens pages in a headless Chromium whose own network traffic is disabled, and collects their errors. */
 export class Visitor {
   readonly #browser: Browser;
-  /** Broken rules of the page's security policy, exceptions, questions to others than its broker; reading them empties it. */
+  /** Violations of the content security policy, exceptions, and requests to other origins. {@link leave} clears the list. */
   complaints: string[] = [];
 
   private constructor(browser: Browser) {
@@ -41,7 +41,7 @@ export class Visitor {
     return new Visitor(browser);
   }
 
-  /** Opens the page of a broker. @param hash - its state, with the `#` */
+  /** Opens the page of a broker. @param hash - the route, with the `#` */
   async open(origin: string, hash = "", options: BrowserContextOptions = {}): Promise<Page> {
     const context = await this.#browser.newContext({
       viewport: { width: 1440, height: 900 },
@@ -54,13 +54,13 @@ export class Visitor {
     page.setDefaultTimeout(60_000);
     page.on("pageerror", (error) => this.complaints.push(error.message));
     page.on("console", (message) => {
-      // A broker that is down on purpose is no complaint of the page.
+      // Network errors are expected when a test stops the broker.
       if (message.type() === "error" && !message.text().includes("net::ERR_"))
         this.complaints.push(message.text());
     });
     page.on("request", (request) => {
       if (new URL(request.url()).origin !== new URL(origin).origin)
-        this.complaints.push(`asked ${request.url()}`);
+        this.complaints.push(`requested ${request.url()}`);
     });
     await page.goto(`${origin}/${hash}`);
     return page;
@@ -71,12 +71,12 @@ export class Visitor {
     this.complaints = this.complaints.filter((text) => !pattern.test(text));
   }
 
-  /** Closes all pages. @returns what they complained of */
+  /** Closes all pages. @returns their complaints */
   async leave(): Promise<string[]> {
     for (const context of this.#browser.contexts()) await context.close();
-    const said = this.complaints;
+    const complaints = this.complaints;
     this.complaints = [];
-    return said;
+    return complaints;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -3,10 +3,10 @@ import { AdminService } from "@mon/proto";
 import type { AccessToken } from "./access-token.ts";
 
 /**
- * Shows the token with each question while there is one. A broker that has refused it is asked only how it is, until it answers:
- * every other question would be refused too, and noted in its audit.
+ * Adds the token to each request. After the broker has refused it, only status requests are sent until one succeeds, because
+ * every other request would also be refused and written to the audit log.
  */
-export function bearing(token: Pick<AccessToken, "text">): Interceptor {
+export function tokenInterceptor(token: Pick<AccessToken, "text">): Interceptor {
   let refusal: { readonly text: string | null; readonly error: ConnectError } | undefined;
   return (next) => async (request) => {
     const { text } = token;
