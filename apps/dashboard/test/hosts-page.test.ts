@@ -6,6 +6,7 @@ import { Kind, ScanState } from "@mon/proto";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { Format } from "../src/i18n/format.ts";
 import { FLEET_HOSTS, HOSTILE_TEXTS } from "./support/fleet.ts";
 import { accessibilityProblems, chartValues, overflowPx, routeOf } from "./support/inspection.ts";
 import { rankingOfApi, rankingOfRows } from "./support/resources.ts";
@@ -117,8 +118,9 @@ it("shows a host's alerts, checks, state history and rejected samples", async ()
     .getByRole("img", { name: /^0 of the last \d+ runs failed/ })
     .waitFor();
   const { transitions } = await hosts.getHost({ key: "db-eu-02" });
+  const format = new Format("en", "UTC", Date.now);
   expect(await region("State history").locator("small").allTextContents()).toEqual(
-    transitions.toReversed().map(({ evidence }) => evidence),
+    transitions.toReversed().map(({ evidence }) => format.withLocalTimes(evidence)),
   );
   await region("State history").getByText("Healthy").waitFor();
   const rejected = region("Rejected samples").getByRole("row", { name: "Metric name invalid" });
