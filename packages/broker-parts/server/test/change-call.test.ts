@@ -2,9 +2,9 @@ import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code } from "@connectrpc/connect";
 import { queryInstant } from "@mon/promql";
 import { ChangeKind, FindChangesRequestSchema, FindChangesResponseSchema } from "@mon/proto";
-import { StoreSource } from "@mon/query";
+import { type QueryView, StoreSource } from "@mon/query";
 import { ConcurrencyLimiter } from "@mon/rpc";
-import { fragmentFromSamples, Kind, MemoryStore, type Sample } from "@mon/store";
+import { fragmentFromSamples, Kind, MemoryStore, type Sample, selectSamples } from "@mon/store";
 import { assert, beforeAll, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { type ChangeDeps, findChanges } from "../src/changes/change-call.ts";
@@ -132,6 +132,26 @@ describe("FindChanges", { timeout: 60_000 }, () => {
     expect(response.seriesExamined * 60).toBeGreaterThan(6_000);
     expect(response.seriesExamined * 60).toBeLessThanOrEqual(10_000);
     expect(await ask({}, { samplesMax: 10_000 })).toEqual(response);
+  });
+
+  it("lists all series only once, and then only those of the hosts that share an instance", async () => {
+    const numbers = new Float64Array(1_000_001);
+    const series = { name: "filler", labels: [], kind: Kind.gauge };
+    const listed: unknown[] = [];
+    const view: QueryView = {
+      ...source.view(),
+      series(selector) {
+        listed.push(selector.hostIds ?? "all");
+        return store.series(selector);
+      },
+      // The first series makes the selection too large to be merged in memory.
+      async *select(selector) {
+        yield { hostId: "0", runs: [{ series, timestampsMs: numbers, values: numbers }], missing: [] };
+        yield* selectSamples(source.view(), selector);
+      },
+    };
+    expect((await ask({}, { source: { view: () => view } })).seriesExamined).toBe(seriesCount + 1);
+    expect(listed).toEqual(["all", ["node-1", "node-2"]]);
   });
 
   it("says what is missing", async () => {

@@ -97,7 +97,7 @@ async function compare(
   const counters = new Map<string, boolean>();
   let samples = 0;
   let work = 0;
-  reading: for await (const batch of source.select(read)) {
+  reading: for await (const batch of source.select(read, survey.shared)) {
     for (const series of batch) {
       samples += series.values.length;
       if (samples > samplesMax) break reading;

@@ -11,12 +11,15 @@ import {
   type TimeRange,
 } from "@mon/store";
 import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
+import { SharedInstances } from "../prometheus-api/shared-instances.ts";
 
 /** What the index knows of the selected series. */
 export interface Survey {
   readonly seriesCount: number;
   /** The number of series of each value of `instance`. */
   readonly instances: ReadonlyMap<string, number>;
+  /** The values of `instance` whose series may be stored in several pieces. With them, the read need not list the series again. */
+  readonly shared: SharedInstances;
   /** The kind of each metric's samples. */
   readonly kinds: ReadonlyMap<string, Kind>;
   /** Some series, evenly spread over all. */
@@ -46,6 +49,7 @@ const seriesMax = 1_000_000;
 /** Lists the selected series from the index. O(series). */
 export async function surveyOf(view: QueryView, selection: SeriesSelection, scope: Scope): Promise<Survey> {
   const instances = new Map<string, number>();
+  const shared = new SharedInstances();
   const kinds = new Map<string, Kind>();
   let probes: Probe[] = [];
   let seriesCount = 0;
@@ -54,6 +58,7 @@ export async function surveyOf(view: QueryView, selection: SeriesSelection, scop
     for (const series of all) {
       const instance = instanceOf(hostId, series);
       instances.set(instance, (instances.get(instance) ?? 0) + 1);
+      shared.add(hostId, series);
       if (!kinds.get(series.name)) kinds.set(series.name, series.kind);
       if (seriesCount++ % stride !== 0) continue;
       probes.push({ hostId, series });
@@ -62,7 +67,7 @@ export async function surveyOf(view: QueryView, selection: SeriesSelection, scop
       stride *= 2;
     }
   }
-  return { seriesCount, instances, kinds, probes };
+  return { seriesCount, instances, shared, kinds, probes };
 }
 
 /** Estimates how many of the series can be read within a limit of samples. It is their number if all can. */

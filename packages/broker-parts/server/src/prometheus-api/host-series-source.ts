@@ -18,9 +18,15 @@ import {
   seriesKey,
   type TimeRange,
 } from "@mon/store";
-import { type Position, SeriesMerger, type StoredBatch, type UnmergedSeries } from "./series-merger.ts";
+import {
+  type Position,
+  SeriesMerger,
+  type SplitSeries,
+  type StoredBatch,
+  type UnmergedSeries,
+} from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
-import { findSplitSeries, hasInstanceLabels } from "./split-series.ts";
+import { findSharedInstances, findSplitSeries, hasInstanceLabels } from "./split-series.ts";
 
 /** Maximum number of series per batch. The query yields to the event loop between batches. */
 const seriesAtOnce = 1_000;
@@ -54,8 +60,9 @@ export class HostSeriesSource implements SeriesSource {
     this.#missing = missing;
   }
 
-  select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
-    return gathered(this.#merged(request));
+  /** @param known - the shared instances of the selection, from a caller that has already listed its series */
+  select(request: SelectRequest, known?: SharedInstances): AsyncGenerator<readonly SeriesSamples[]> {
+    return gathered(this.#merged(request, known));
   }
 
   /** Series are counted in the index; samples are estimated from those of one metric of a few hosts. */
@@ -87,7 +94,10 @@ export class HostSeriesSource implements SeriesSource {
     return { series, samples: Math.round(series * mean), examples };
   }
 
-  async *#merged(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+  async *#merged(
+    request: SelectRequest,
+    known: SharedInstances | undefined,
+  ): AsyncGenerator<readonly SeriesSamples[]> {
     const shared = new SharedInstances();
     const ahead: StoredBatch[] = [];
     const size = { series: 0, samples: 0 };
@@ -106,18 +116,27 @@ export class HostSeriesSource implements SeriesSource {
         await this.#breathe();
       }
       if (size.series <= readAheadMax.series && size.samples <= readAheadMax.samples) continue;
-      const selectors = hostMatchers(request.matchers).map((matchers) => this.#selectorOf(matchers, request));
-      // Series that all take their `instance` from their host's id differ from each other.
-      const maySplit = shared.hasLabels || (await hasInstanceLabels(this.#view, selectors));
-      merger = new SeriesMerger(
-        maySplit ? await findSplitSeries(this.#view, selectors, this.#breathe) : { instances: new Set() },
-      );
+      merger = new SeriesMerger(await this.#splitSeries(request, known, shared.hasLabels));
       yield* mergedBy(merger, ahead.splice(0));
     }
     merger ??= new SeriesMerger({ instances: shared.values });
     yield* mergedBy(merger, ahead);
     yield* merger.finish();
     if (merger.unmerged.ends.size > 0) yield* this.#unreduced(request, merger.unmerged);
+  }
+
+  /** @param hasLabels - whether a series that was already read has a stored `instance` label */
+  async #splitSeries(
+    request: SelectRequest,
+    known: SharedInstances | undefined,
+    hasLabels: boolean,
+  ): Promise<SplitSeries> {
+    const selectors = hostMatchers(request.matchers).map((matchers) => this.#selectorOf(matchers, request));
+    // Series that all take their `instance` from their host's id differ from each other.
+    if (known === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
+      return { instances: new Set() };
+    const shared = known ?? (await findSharedInstances(this.#view, selectors, this.#breathe));
+    return await findSplitSeries(this.#view, selectors, shared, this.#breathe);
   }
 
   /** Reads some series again, with all their samples. */

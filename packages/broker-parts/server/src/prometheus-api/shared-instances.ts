@@ -7,6 +7,8 @@ import { noInstance, type Series } from "@mon/store";
 export class SharedInstances {
   /** The values as PromQL shows them: empty for series without the label. */
   readonly values: Set<string> = new Set();
+  /** The hosts that have series with one of those values. */
+  readonly hostIds: Set<string> = new Set();
   /** Whether any series so far had a stored `instance` label. */
   hasLabels = false;
   /** The first place of each value. */
@@ -22,11 +24,15 @@ export class SharedInstances {
     this.#lastHostId = hostId;
     this.#lastLabel = label;
     this.hasLabels ||= label !== undefined;
-    const value = label === noInstance ? "" : (label ?? hostId);
+    const instance = label ?? hostId;
+    const value = instance === noInstance ? "" : instance;
     // Only one host can have a value as its id.
     const place = label === undefined ? "" : hostId;
     const first = this.#places.get(value);
     if (first === undefined) this.#places.set(value, place);
-    else if (first !== place) this.values.add(value);
+    else if (first !== place) {
+      this.values.add(value);
+      this.hostIds.add(hostId).add(first === "" ? instance : first);
+    }
   }
 }

@@ -7,21 +7,33 @@ import { SharedInstances } from "./shared-instances.ts";
 /** The number of series examined before yielding to the event loop. */
 const seriesPerTurn = 10_000;
 
-/** Finds the series that are stored in several pieces, from the index alone. The second pass is skipped when the first finds nothing. */
-export async function findSplitSeries(
+/** Finds the shared instances among the selected series, from the index alone. */
+export async function findSharedInstances(
   view: Pick<QueryView, "series">,
   selectors: readonly SeriesSelector[],
   breathe: () => Promise<void>,
-): Promise<SplitSeries> {
+): Promise<SharedInstances> {
   const shared = new SharedInstances();
   for await (const { hostId, series } of listed(view, selectors, breathe))
     for (const one of series) shared.add(hostId, one);
+  return shared;
+}
+
+/** Finds the series that are stored in several pieces, from the index alone. It lists only the hosts that share an instance. */
+export async function findSplitSeries(
+  view: Pick<QueryView, "series">,
+  selectors: readonly SeriesSelector[],
+  shared: SharedInstances,
+  breathe: () => Promise<void>,
+): Promise<SplitSeries> {
   const instances = shared.values;
   if (instances.size === 0) return { instances };
 
+  const hostIds = [...shared.hostIds].sort();
+  const narrowed = selectors.map((selector) => ({ ...selector, hostIds }));
   const seen = new Set<string>();
   const ends = new Map<string, Position>();
-  for await (const { hostId, series, position } of listed(view, selectors, breathe)) {
+  for await (const { hostId, series, position } of listed(view, narrowed, breathe)) {
     for (const one of series) {
       const labels = hostLabels(hostId, one);
       if (!instances.has(labels.get("instance"))) continue;
