@@ -171,6 +171,18 @@ describe("the ranking", () => {
     ]);
   });
 
+  it("puts a host that stopped above many on which a few series did", () => {
+    const comparison = new Comparison(periods, 5);
+    const stopping: Shape = (minute) => (minute <= 12 ? 3 : undefined);
+    for (let host = 0; host < 10; host++) {
+      for (let id = 0; id < 4; id++) {
+        const shape = host === 9 || id === 0 ? stopping : step(3, 3);
+        comparison.add(seriesOf(shape, { instance: `h${host}`, id: `${id}` }), false);
+      }
+    }
+    expect(comparison.hosts.top(1)[0]!.name).toBe("h9");
+  });
+
   it("keeps the best of more hosts than it holds series for", () => {
     const comparison = new Comparison(periods, 5);
     for (let i = 0; i < 2_500; i++)

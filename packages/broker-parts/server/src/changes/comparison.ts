@@ -5,10 +5,10 @@ import { type Periods, Profile } from "./profile.ts";
 import { type ChangedSeries, Ranking } from "./ranking.ts";
 
 /**
- * A change that twelve hosts share weighs 0.69 for each of them, and one that a thousand share 0.35. What many hosts show alike is
+ * A change that twelve hosts share weighs 0.61 for each of them, and one that a thousand share 0.25. What many hosts show alike is
  * more often a symptom than a cause, and without this weight those hosts would push all others off the list.
  */
-const hostRarityExponent = 0.15;
+const hostRarityExponent = 0.2;
 
 /** Compares a window with its baseline, series by series, and ranks hosts and metrics. It does no I/O and keeps no samples. */
 export class Comparison {

@@ -29,12 +29,18 @@ export interface RankingOptions {
   readonly rarityExponent: number;
 }
 
+/** The highest score of the series that are the same evidence, and their number. */
+interface Evidence {
+  readonly score: number;
+  readonly count: number;
+}
+
 interface Group {
   readonly name: string;
   examined: number;
   changed: number;
-  /** The strongest evidence, and the highest score of each. */
-  evidence: Map<string, number> | undefined;
+  /** The strongest evidence. */
+  evidence: Map<string, Evidence> | undefined;
   listed: { readonly evidence: string; readonly series: ChangedSeries }[];
 }
 
@@ -116,11 +122,11 @@ export class Ranking {
   /** @param all - the groups among which the rarity of evidence is judged */
   #ranked(groups: readonly Group[], all: readonly Group[]): { group: Group; score: number }[] {
     const totals = new Map<string, number>();
-    for (const { evidence } of all)
-      for (const [key, score] of evidence!) totals.set(key, (totals.get(key) ?? 0) + score);
-    const scoreOf = ({ evidence }: Group): number => {
+    for (const group of all)
+      for (const [key, score] of evidenceScores(group)) totals.set(key, (totals.get(key) ?? 0) + score);
+    const scoreOf = (group: Group): number => {
       // Groups that share the evidence count by their scores, so that many faint changes do not devalue a strong one.
-      const [best = 0, ...others] = [...evidence!]
+      const [best = 0, ...others] = evidenceScores(group)
         .map(([key, score]) => score * (totals.get(key)! / score) ** -this.#options.rarityExponent)
         .sort((a, b) => b - a);
       const support = 1 - others.reduce((product, score) => product * (1 - score), 1);
@@ -132,10 +138,21 @@ export class Ranking {
   }
 }
 
-function keepStrongest(evidence: Map<string, number>, key: string, score: number): void {
-  evidence.set(key, Math.max(score, evidence.get(key) ?? 0));
+/** Evidence from most of a group's series has its own key, so that a host that stops is rare even where containers stop all the time. */
+function evidenceScores({ evidence, examined }: Group): [key: string, score: number][] {
+  return Array.from(evidence!, ([key, { score, count }]) => [
+    `${2 * count > examined ? "most" : "some"} ${key}`,
+    score,
+  ]);
+}
+
+function keepStrongest(evidence: Map<string, Evidence>, key: string, score: number): void {
+  const known = evidence.get(key) ?? { score, count: 0 };
+  evidence.set(key, { score: Math.max(score, known.score), count: known.count + 1 });
   if (evidence.size <= evidenceMax) return;
-  const [weakest] = [...evidence].reduce((least, entry) => (entry[1] <= least[1] ? entry : least));
+  const [weakest] = [...evidence].reduce((least, entry) =>
+    entry[1].score <= least[1].score ? entry : least,
+  );
   evidence.delete(weakest);
 }
 
