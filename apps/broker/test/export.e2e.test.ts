@@ -244,6 +244,21 @@ describe.each(setups.slice(0, isFull ? undefined : 2))(
         expect(usage.metrics).toContainEqual(expect.objectContaining({ name: "jobs_total", bytes: 4 * 8 }));
     });
 
+    it("finds what changed, and examines each series once", async () => {
+      const reports = Array.from({ length: 80 }, (_, index) => {
+        const [hostId, minutesAgo] = [`queue-${index % 2}`, 2 * (index >> 1)];
+        const value = hostId === "queue-1" && minutesAgo < 20 ? 9 : 3;
+        return reportOf(hostId, nowMs - minutesAgo * 60_000, [{ name: "backlog", value }]);
+      });
+      await cluster.broker("a").monitor.push({ reports });
+      const window = ["--start", `${nowMs - 19 * 60_000}`, "--end", `${nowMs}`];
+      expect(JSON.parse(await monctl(reader, "changes", "backlog", ...window, "--json"))).toMatchObject({
+        hosts: [{ name: "queue-1", series: [{ before: 3, during: 9 }] }],
+        seriesExamined: 2,
+        partial: false,
+      });
+    });
+
     it("names the metric and the label that took a host to its limit", async () => {
       const paths = Array.from({ length: 10 }, (_, i) => `/page/${i}`);
       for (let version = 0; version < 5; version++) {
