@@ -92,7 +92,7 @@ function notesOf({
     notes.push(
       `only a sample of ${seriesExamined} of about ${seriesTotal} series was examined: give a selector or a shorter window`,
     );
-  else if (seriesExamined === 0) notes.push("no series matches");
+  else if (seriesExamined === 0) notes.push("no series matches in the window or the baseline");
   if (2 * seriesSparse > seriesExamined)
     notes.push(`${seriesSparse} series have too few samples to compare: give a longer window or --baseline`);
   return notes;
