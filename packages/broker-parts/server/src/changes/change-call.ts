@@ -13,7 +13,7 @@ import { type Descriptions, isCounter } from "./counters.ts";
 import type { Periods } from "./profile.ts";
 import { affordableSeries, sampledView, surveyOf } from "./survey.ts";
 
-/** What "What changed?" is answered from. */
+/** The dependencies of {@link findChanges}. */
 export interface ChangeDeps
   extends Pick<
     QueryDeps,
@@ -24,10 +24,11 @@ export interface ChangeDeps
 
 const groupLimit = { default: 20, max: 100 } as const;
 const seriesLimit = { default: 5, max: 20 } as const;
-/** The shortest default baseline. It has 12 samples of a series with an interval of five minutes. */
+/** The shortest default baseline. It holds 12 samples of a series that is scraped every five minutes. */
 const baselineMsMin = 3_600_000;
-/** Samples that are examined before other work gets a turn, in a few milliseconds. A series counts as some more. */
+/** The number of samples that are examined before yielding to the event loop. They take a few milliseconds. */
 const workPerTurn = 500_000;
+/** The fixed cost of examining a series, expressed in samples. */
 const workPerSeries = 1_000;
 const reasonsMax = 20;
 

@@ -13,10 +13,10 @@ const kinds: Readonly<Record<ChangedSeries["kind"], ChangeKind>> = {
   stopped: ChangeKind.STOPPED,
 };
 
-/** The sample intervals in the range of a `rate`. It needs two samples, also when one is late. */
+/** The range of a generated `rate` expression, in sample intervals. It must contain two samples even if one is late. */
 const intervalsPerRate = 2.5;
 
-/** Returns the lists and counts of a response. @param limit - the number of hosts and of metrics */
+/** Returns the lists and counts of a response. @param limit - the maximum length of each ranking */
 export function rankedResponse({ hosts, metrics, counts }: Comparison, limit: number): ChangesResponse {
   const [topHosts, topMetrics] = [hosts.top(limit), metrics.top(limit)];
   const listed = [...new Set([...topHosts, ...topMetrics].flatMap(({ series }) => series))].sort(
@@ -60,7 +60,7 @@ function seriesMessage(series: ChangedSeries): MessageInitShape<typeof ChangedSe
   };
 }
 
-/** Writes the name before the braces unless PromQL would read it as something else, as it would `a.b` or `inf`. */
+/** Formats a selector. A name that PromQL would misread before the braces, such as `a.b` or `inf`, becomes a `__name__` matcher. */
 function selectorOf(labels: Labels): string {
   const name = labels.get("__name__");
   const selector = `${name}${labels.nameless}`;

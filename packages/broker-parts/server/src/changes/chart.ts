@@ -11,7 +11,7 @@ export interface Chart {
   readonly intervalMs: number;
 }
 
-/** Makes the chart of the series that a profile holds now. Cells are joined until only real gaps are empty. */
+/** Builds the chart of the loaded series. Cells are merged to match its sample interval, so that only real gaps are empty. */
 export function chartOf(profile: Profile): Chart {
   const { cells, values, firstsMs, lastsMs, length, windowCell, cellCount } = profile;
   // The quantile is high enough for a series whose interval changed, and low enough to ignore a gap or two.

@@ -5,8 +5,8 @@ import { type Periods, Profile } from "./profile.ts";
 import { type ChangedSeries, Ranking } from "./ranking.ts";
 
 /**
- * A change that twelve hosts share weighs 0.61 for each of them, and one that a thousand share 0.25. What many hosts show alike is
- * more often a symptom than a cause, and without this weight those hosts would push all others off the list.
+ * A change that n hosts share is weighted by n ** -exponent: 0.61 for twelve hosts, and 0.25 for a thousand. A change on many hosts
+ * is more often a symptom than a cause, and without this weight those hosts would push all others off the list.
  */
 const hostRarityExponent = 0.2;
 
@@ -23,7 +23,7 @@ export class Comparison {
   readonly #profile: Profile;
   readonly #detector: Detector;
 
-  /** @param seriesMax - the series that each host and each metric lists */
+  /** @param seriesMax - the maximum number of series listed for each host and each metric */
   constructor(periods: Periods, seriesMax: number) {
     this.#profile = new Profile(periods);
     this.#detector = new Detector(this.#profile);

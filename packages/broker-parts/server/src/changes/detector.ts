@@ -15,7 +15,7 @@ export interface Change {
 const scoreMin = 0.2;
 /** The scores of series that appear, stop, or pause for the whole window. All are common, and rank below a clear shift. */
 const scores = { appeared: 0.5, stopped: 0.6, paused: 0.45 } as const;
-/** A silence counts from this many of the baseline's longest intervals on, and from a minute on. */
+/** A gap is reported only if it is longer than both `intervals` times the baseline's longest sample interval, and `ms`. */
 const silenceMin = { intervals: 3, ms: 60_000 } as const;
 
 /** Decides whether a series changed: in its level, or by appearing or stopping. It is pure, and reuses its buffers. */
@@ -28,7 +28,7 @@ export class Detector {
     this.#shifts = new LevelShiftFinder(profile);
   }
 
-  /** Examines the series that the profile holds now. It is `sparse` if it has too few samples for a comparison. */
+  /** Examines the series that is loaded in the profile. Returns `sparse` if it has too few samples for a comparison. */
   examine(): Change | "unchanged" | "sparse" {
     const shift = this.#shifts.find();
     const presence = this.#appearance() ?? this.#silence();
@@ -39,13 +39,13 @@ export class Detector {
 
   #appearance(): Change | undefined {
     const { length, baselineLength, firstsMs } = this.#profile;
-    // A single sample may be of a series whose interval is longer than the baseline.
+    // A single sample may belong to a series whose interval is longer than the baseline.
     if (baselineLength > 0 || length < 2) return undefined;
     const during = this.#shifts.windowLevel;
     return { kind: "appeared", score: scores.appeared, before: undefined, during, sinceMs: firstsMs[0]! };
   }
 
-  /** Finds the longest time without samples in the window. Like a shift, it may start in the second half of the baseline. */
+  /** Finds the gap in the window that has the highest score. Like a shift, it may start in the second half of the baseline. */
   #silence(): Change | undefined {
     const { length, baselineLength, firstsMs, lastsMs, periods } = this.#profile;
     const { baselineStartMs, startMs, endMs } = periods;

@@ -5,10 +5,10 @@
  * cycle or a trend, and it misses an incident that fills only a part of the window or began shortly before it. Instead:
  *
  * 1. The expected value starts at the baseline's median and follows the series, but no faster than a daily cycle or the baseline's
- *    own trend would move. What it cannot follow is the residual.
+ *    own trend would move. The residual is the difference between the series and the expected value.
  * 2. The noise is the spread of the baseline's residuals. It is estimated with medians, so outliers do not inflate it.
- * 3. A CUSUM (Page 1954) finds the run of points whose residuals add up to most, upwards and downwards.
- * 4. The run counts as far as it exceeds both the noise and the excursions that the baseline had too. A short run must exceed more.
+ * 3. A CUSUM (Page 1954) finds the run of points with the largest sum of residuals, once upwards and once downwards.
+ * 4. The run must exceed both the noise and the baseline's own excursions. The shorter the run, the larger the required margin.
  *
  * The score is the product of the confidence, the relative size of the shift, and its duration.
  */
@@ -34,17 +34,17 @@ const driftPerHour = 0.3;
 const noiseShareMin = 0.025;
 /** The standard deviation of a normal distribution, in median absolute deviations. */
 const deviationsPerMad = 1.4826;
-/** In units of noise: a residual adds to a run by what it has above `slack`, and by no more than at `cap`. */
+/** In units of noise. Each residual is clamped to ±`cap` and reduced by `slack` before it is added to the sum. */
 const cusum = { slack: 2, cap: 6 } as const;
 /** A run of n points must exceed `long + single / n` units of noise. */
 const threshold = { long: 2.5, single: 8 } as const;
-/** An excursion that is less than this many times as high as those of the baseline is not new. */
+/** A run is reported only if it is more than this many times as high as the excursions in the baseline. */
 const precedentFactor = 1.5;
 
 /** Holds the buffers of the search, so that a series without a change allocates nothing. */
 export class LevelShiftFinder {
   readonly #profile: Profile;
-  /** The profile's entries that have a value, and those values. */
+  /** The indexes of the profile's entries that are not NaN. `#values` holds their values. */
   readonly #entries = new Int32Array(cellsMax);
   readonly #values = new Float64Array(cellsMax);
   readonly #residuals = new Float64Array(cellsMax);
@@ -56,12 +56,12 @@ export class LevelShiftFinder {
     this.#profile = profile;
   }
 
-  /** Examines the series that the profile holds now. O(cells). */
+  /** Examines the series that is loaded in the profile. O(cells). */
   find(): LevelShift | "unchanged" | "sparse" {
     this.#gather();
     if (this.#baselineLength < baselinePointsMin || this.#length === this.#baselineLength) return "sparse";
     const level = this.#median(0, this.#baselineLength);
-    // Most series are dismissed here, each time with a larger lower bound of the noise.
+    // Most series return at one of the next two checks, which use cheap lower bounds of the noise.
     const farthest = this.#farthestFrom(level);
     let noise = this.#noiseFloor(level);
     if (farthest <= threshold.long * noise) return "unchanged";
@@ -69,19 +69,19 @@ export class LevelShiftFinder {
     if (farthest <= threshold.long * noise) return "unchanged";
 
     this.#follow(level);
-    // A gauge that was always zero has no scale but that of its change.
+    // A gauge that was always zero has no noise, so the size of its change sets the scale.
     noise = Math.max(noise, this.#noiseOfResiduals()) || noiseShareMin * farthest;
     const rise = this.#shift(1, level, noise);
     const fall = this.#shift(-1, level, noise);
     return ((rise?.score ?? 0) >= (fall?.score ?? 0) ? rise : fall) ?? "unchanged";
   }
 
-  /** The baseline's median, of the series that was examined last. */
+  /** The baseline's median of the most recently examined series. */
   get level(): number | undefined {
     return this.#baselineLength === 0 ? undefined : this.#median(0, this.#baselineLength);
   }
 
-  /** The window's median, of the series that was examined last. */
+  /** The window's median of the most recently examined series. */
   get windowLevel(): number | undefined {
     return this.#length === this.#baselineLength
       ? undefined
@@ -117,7 +117,7 @@ export class LevelShiftFinder {
     return this.#profile.lastsMs[this.#entries[point]!]!;
   }
 
-  /** A counter is at least as noisy as a Poisson process, so a few more of a rare event are no change. */
+  /** Returns the minimum noise. For a counter it is that of a Poisson process, so a few more rare events are not a change. */
   #noiseFloor(level: number): number {
     const floor = noiseShareMin * Math.abs(level);
     if (!this.#profile.isRate) return floor;
@@ -178,7 +178,7 @@ export class LevelShiftFinder {
       const gain =
         Math.max(-cusum.cap, Math.min(cusum.cap, (sign * this.#residuals[i]!) / noise)) - cusum.slack;
       sum += gain;
-      // An excursion that ended within the baseline is a precedent, and no part of the run.
+      // An excursion that ended within the baseline is not part of the run. `#shift` compares the run with it.
       if (sum <= 0 || (gain < -cusum.slack / 2 && i <= this.#baselineLength)) {
         sum = 0;
         start = i + 1;
@@ -202,7 +202,7 @@ export class LevelShiftFinder {
     if (run === undefined) return undefined;
     const { start, end } = run;
     const length = end - start;
-    // The precedent is the height that the baseline reached in half as many points.
+    // The precedent is the height that the baseline reached in at least half as many points as the run has.
     const earlier = Math.min(start, this.#baselineLength);
     const rank = Math.max(earlier - Math.ceil(length / 2), earlier >> 1);
     const precedent = Math.max(0, valueAtRank(this.#signedResiduals(sign, 0, earlier), earlier, rank));
@@ -223,13 +223,13 @@ export class LevelShiftFinder {
       score: confidence * Math.sqrt(size) * duration,
       before,
       during,
-      // A rate is that of the time since the sample before.
+      // A rate covers the time since the previous sample.
       sinceMs: isRate ? lastsMs[entry - 1]! : firstsMs[entry]!,
     };
   }
 }
 
-/** Weighs a number of points: one has 0.4, three have 0.67, and many have nearly 1. */
+/** Maps a number of points to a weight: 0.4 for one, 0.67 for three, and nearly 1 for many. */
 function saturated(points: number): number {
   return points / (points + 1.5);
 }

@@ -4,11 +4,11 @@ import type { SeriesSamples } from "@mon/promql";
 export interface Periods {
   readonly baselineStartMs: number;
   readonly startMs: number;
-  /** Included. */
+  /** The end of the window, inclusive. */
   readonly endMs: number;
 }
 
-/** The most cells that a profile has. */
+/** The maximum number of cells in a profile. */
 export const cellsMax = 60;
 
 /**
@@ -27,7 +27,7 @@ export class Profile {
   isRate = false;
   /** The number of cells that have samples. The following arrays have one entry for each, in order of time. */
   length = 0;
-  /** How many of them are in the baseline. */
+  /** The number of those cells that are in the baseline. */
   baselineLength = 0;
   readonly cells: Int32Array = new Int32Array(cellsMax);
   /** NaN where a counter has samples but no rate: at its first sample, and at a reset. */
@@ -47,7 +47,7 @@ export class Profile {
     this.cellCount = this.windowCell + Math.ceil((endMs - startMs + 1) / this.stepMs);
   }
 
-  /** Replaces the content. Values that are not finite, such as stale markers, are ignored. O(samples), without allocation. */
+  /** Loads a series. Values that are not finite, such as stale markers, are ignored. O(samples), without allocation. */
   load({ timestampsMs, values }: Pick<SeriesSamples, "timestampsMs" | "values">, isRate: boolean): void {
     const { baselineStartMs, endMs } = this.periods;
     this.isRate = isRate;
@@ -73,7 +73,7 @@ export class Profile {
           weight++;
         } else if (previous >= 0) {
           // The interval of a reset is left out. Counting it from zero, as `rate` does, would show each restart as a dip.
-          // So is the next one if the counter is still at zero, which is what a second restart looks like.
+          // The next interval is left out too if the counter is still zero, because that may be a second restart.
           const increase = value - values[previous]!;
           if (increase >= 0 && !(isAfterReset && value === 0)) {
             sum += increase;

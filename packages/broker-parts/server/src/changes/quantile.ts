@@ -1,5 +1,5 @@
 /**
- * Returns the value that has `rank` smaller ones among the first `length`, and reorders those (Hoare's selection). O(length) on
+ * Returns the value that sorting the first `length` values would put at index `rank`, and reorders them (quickselect). O(length) on
  * average. Sorting a typed array takes several times as long for the few dozen values that are ranked here.
  */
 export function valueAtRank(values: Float64Array, length: number, rank: number): number {

@@ -15,21 +15,21 @@ export interface RankedGroup {
   readonly score: number;
   readonly changed: number;
   readonly examined: number;
-  /** The highest score first. */
+  /** Sorted by score, descending. */
   readonly series: readonly ChangedSeries[];
 }
 
 /** How a {@link Ranking} groups and weighs. */
 export interface RankingOptions {
-  /** The series that a group lists. */
+  /** The maximum number of series that a group lists. */
   readonly seriesMax: number;
-  /** Names the evidence that a series is for its group. Series with the same evidence count once, with their highest score. */
+  /** Returns the evidence key of a series, such as its metric name. Series with the same key count once, with their highest score. */
   readonly evidenceOf: (change: Change, labels: Labels) => string;
-  /** Evidence that n groups share is weighted with n to the power of minus this. */
+  /** Evidence that n groups share is weighted by n ** -rarityExponent. */
   readonly rarityExponent: number;
 }
 
-/** The highest score of the series that are the same evidence, and their number. */
+/** The highest score of the series that have the same evidence key, and their number. */
 interface Evidence {
   readonly score: number;
   readonly count: number;
@@ -39,25 +39,26 @@ interface Group {
   readonly name: string;
   examined: number;
   changed: number;
-  /** The strongest evidence. */
+  /** The evidence with the highest scores, by key. It is undefined until a series of the group has changed. */
   evidence: Map<string, Evidence> | undefined;
   listed: { readonly evidence: string; readonly series: ChangedSeries }[];
 }
 
-/** The pieces of evidence that the score of a group is made of. */
+/** The maximum number of evidence keys that contribute to the score of a group. */
 const evidenceMax = 6;
-/** The share of a group's score that depends on further evidence than the strongest. */
+/** The share of a group's score that depends on evidence other than the strongest. */
 const supportShare = 0.3;
-/** While a group has other evidence to show, it lists no more series than this for the same. */
+/** When a group's list is full, series beyond this number for one evidence key are dropped first. */
 const listedPerEvidence = 2;
-/** Groups that hold series. Above this, the lower half drop theirs and keep only their counts and scores. */
+/** The maximum number of groups that keep listed series. Above it, the lower-ranked half keep only their counts and scores. */
 const holdersMax = 1_000;
 
 /**
  * Ranks hosts or metrics by the changes of their series.
  *
- * The score of a group is that of its strongest evidence, raised by further evidence. For a host, that is its different metrics, so
- * a host gains nothing from having thousands of series of one. Memory is O(groups), plus the series of a bounded number of groups.
+ * The score of a group is that of its strongest evidence, raised by further evidence. For a host, each metric is one piece of
+ * evidence, so thousands of series of one metric do not raise its score. Memory is O(groups), plus the series of a bounded number
+ * of groups.
  */
 export class Ranking {
   readonly #options: RankingOptions;
@@ -156,7 +157,7 @@ function keepStrongest(evidence: Map<string, Evidence>, key: string, score: numb
   evidence.delete(weakest);
 }
 
-/** Returns the index of the last series that repeats the evidence of better ones too often, or else of the last of all. */
+/** Returns the index of the series to drop: the last one whose evidence key is listed too often, or else the last one. */
 function leastUseful(evidence: readonly string[]): number {
   const repeated = evidence.findLastIndex(
     (key) => evidence.filter((other) => other === key).length > listedPerEvidence,

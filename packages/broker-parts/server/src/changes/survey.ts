@@ -22,7 +22,7 @@ export interface Survey {
   readonly shared: SharedInstances;
   /** The kind of each metric's samples. */
   readonly kinds: ReadonlyMap<string, Kind>;
-  /** Some series, evenly spread over all. */
+  /** A few evenly spaced series, which are read to estimate the number of samples per series. */
   readonly probes: readonly Probe[];
 }
 
@@ -37,13 +37,13 @@ interface Scope {
   readonly signal: AbortSignal;
 }
 
-/** A survey keeps between half this number of probes and all of it. */
+/** The maximum number of probes. Beyond it, every second probe is dropped. */
 const probesMax = 32;
-/** The share of the sample limit that a sample is planned for. The rest is for the error of the estimate. */
+/** The share of `samplesMax` that the sampled series are planned to use. The rest allows for the error of the estimate. */
 const plannedShare = 0.8;
-/** Series that are hashed before other work gets a turn. */
+/** The number of series that are hashed before yielding to the event loop. */
 const hashesPerTurn = 2_000;
-/** As for a PromQL selector. */
+/** The maximum number of series to examine. A PromQL selector has the same limit. */
 const seriesMax = 1_000_000;
 
 /** Lists the selected series from the index. O(series). */
@@ -70,7 +70,7 @@ export async function surveyOf(view: QueryView, selection: SeriesSelection, scop
   return { seriesCount, instances, shared, kinds, probes };
 }
 
-/** Estimates how many of the series can be read within a limit of samples. It is their number if all can. */
+/** Estimates how many of the series can be read within `samplesMax`. Returns the survey's `seriesCount` if all can. */
 export async function affordableSeries(
   view: QueryView,
   { seriesCount, probes }: Survey,
@@ -78,7 +78,7 @@ export async function affordableSeries(
   scope: Scope,
 ): Promise<number> {
   const rangeMs = scope.range.endMs - scope.range.startMs + 1;
-  // Nothing needs to be read if even a sample a second would fit.
+  // The probes need not be read if even one sample per second would fit.
   if ((seriesCount * rangeMs) / 1_000 <= samplesMax) return Math.min(seriesCount, seriesMax);
   const reduction = { keep: "ends", endMs: 0, stepMs: 0, rangeMs } as const;
   let samples = 0;
@@ -101,7 +101,7 @@ export function sampledView(view: QueryView, { instances }: Survey, count: numbe
   const quota = evenQuota([...instances.values()], count);
   const isSampled = (hostId: string, series: Series): boolean =>
     hashToUnit(hostLabels(hostId, series).key) * (instances.get(instanceOf(hostId, series)) ?? 1) < quota;
-  // Without `select`, hosts are read one by one, and only the series that are listed.
+  // This view omits `select`, so that readers list the series of each host first and read only those.
   return {
     async *series(selector) {
       let hashed = 0;
@@ -123,7 +123,7 @@ export function sampledView(view: QueryView, { instances }: Survey, count: numbe
   };
 }
 
-/** Returns the quota at which the sizes, each cut to it, add up to `total`. */
+/** Returns the quota at which the sizes, each capped at the quota, add up to `total`. */
 function evenQuota(sizes: readonly number[], total: number): number {
   let left = total;
   for (const [index, size] of Float64Array.from(sizes).sort().entries()) {
