@@ -3,9 +3,9 @@ import { z } from "zod";
 
 /** A chart on a board. */
 export interface BoardChart {
-  /** May be empty. */
+  /** The title, which may be empty. */
   readonly title: string;
-  /** PromQL. */
+  /** A PromQL expression. */
   readonly query: string;
 }
 
@@ -21,7 +21,7 @@ export interface BoardContent {
 export interface Board extends BoardContent {
   /** Changes with every update. No two versions of any boards share one, even if a board is deleted and created again. */
   readonly revision: number;
-  /** In milliseconds since the Unix epoch. */
+  /** The time of the last change, in milliseconds since the Unix epoch. */
   readonly updatedAtMs: number;
 }
 
@@ -32,7 +32,7 @@ export const boardLimits = {
   nameCharacters: 80,
   titleCharacters: 200,
   queryCharacters: 4_000,
-  /** Of all charts of one board, as JSON. */
+  /** The maximum size of all charts of one board, encoded as JSON. */
   chartsBytes: 32_768,
 } as const;
 

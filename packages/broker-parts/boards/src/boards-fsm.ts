@@ -16,7 +16,7 @@ export type BoardsOutcome = { readonly ok: true } | { readonly ok: false; readon
 /** The boards of a cluster, as a state machine for `@mon/raft`. */
 export class BoardsFsm implements FSM<BoardsOutcome> {
   #state = noBoards;
-  /** Cached, because Raft asks for it regularly and boards rarely change. */
+  /** The hash of the state. It is cached, because Raft asks for it regularly and boards rarely change. */
   #hash: string | undefined;
 
   get state(): BoardsState {
