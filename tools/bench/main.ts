@@ -3,6 +3,7 @@ import process from "node:process";
 
 const benchmarks: Readonly<Record<string, { readonly script: string; readonly about: string }>> = {
   alerts: { script: "./alerts/main.ts", about: "the same rules in mon and in vmalert" },
+  changes: { script: "./changes/main.ts", about: '"What changed?" beside a read of the same samples' },
   cluster: { script: "./cluster/main.ts", about: "forwarding, migration and slow peers in a cluster" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
   console: { script: "../../apps/dashboard/bench/main.ts", about: "the console with 10,000 hosts" },
