@@ -22,7 +22,7 @@ await main(async () => {
 });
 
 function start(command, args) {
-  // npm changes into the package's folder; a path given on the command line is relative to where the user stood.
+  // npm changes into the package's folder, but paths on the command line are relative to the user's directory.
   if (apps.includes(command)) return startApp(command, args, { cwd: process.env.INIT_CWD ?? process.cwd() });
   const env = toolEnvironment();
   if (command.endsWith(".ts")) {

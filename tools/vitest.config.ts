@@ -1,4 +1,4 @@
 import { defineTests } from "./harness/define-tests.ts";
 
-// Most of the time goes by in other processes, or in waiting for them.
+// These tests spend most of their time waiting for other processes.
 export default defineTests({ maxWorkers: 2 });

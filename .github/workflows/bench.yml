@@ -10,9 +10,8 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # Base and head take turns on one runner, for the packages that the pull request affects.
-  # A case fails when it is slower by more than its noise bound: three standard
-  # deviations of the paired ratios, and at least a tenth (tools/bench/verdict.ts).
+  # Runs the benchmarks of the affected packages on base and head alternately, on one runner. A case fails when it is slower by
+  # more than its noise bound: three standard deviations of the paired ratios, and at least 10% (tools/bench/verdict.ts).
   compare:
     runs-on: ubuntu-latest
     timeout-minutes: 180

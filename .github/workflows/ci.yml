@@ -15,7 +15,7 @@ env:
   CI: "true"
 
 jobs:
-  # What a contributor runs: everything, on the Node that the lockfile pins.
+  # Runs all checks as a contributor does, on the Node version that the lockfile pins.
   all:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -27,7 +27,7 @@ jobs:
           cache: npm
       - run: bash .ci/run
 
-  # Built once on 24; the tests of sources and the built packages run on every Node that is supported.
+  # Builds the packages once, on Node 24. The next job tests the sources and these builds on every supported Node version.
   build:
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -68,7 +68,7 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           name: dist
-      # Each installs the programs that its tests need, such as Redis and Chromium.
+      # Each suite installs the programs that its tests need, such as Redis and Chromium.
       - run: npm test
       - run: npm run test:e2e
       - name: the packages built on 24 install, load and type-check

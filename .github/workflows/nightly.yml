@@ -8,12 +8,13 @@ permissions:
   contents: read
 
 jobs:
-  # Long property runs, faults under load, comparisons with other programs: too long for each change.
+  # Runs what is too slow for each change: long property tests, fault injection under load, and comparisons with other
+  # programs.
   full:
     runs-on: ubuntu-latest
     timeout-minutes: 360
     steps:
-      # The test of rolling upgrades runs a released commit, and is skipped without it.
+      # The rolling upgrade test runs a released commit, and is skipped without the full history.
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0

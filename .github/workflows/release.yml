@@ -13,7 +13,7 @@ on:
 
 permissions:
   contents: write
-  # npm knows this workflow as the trusted publisher of each package, and takes its identity instead of a token.
+  # This workflow is the trusted publisher of each package, so npm accepts its OIDC identity instead of a token.
   id-token: write
 
 concurrency: release
@@ -27,7 +27,8 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      # Trusted publishing takes npm 11.5.1 or newer, which comes with Node 24. No registry-url: it would have npm look for a token.
+      # Trusted publishing needs npm 11.5.1 or newer, which comes with Node 24. Do not set registry-url: npm would then look
+      # for a token.
       - uses: actions/setup-node@v7
         with:
           node-version: 24

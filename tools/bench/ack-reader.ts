@@ -9,15 +9,15 @@ const durabilityTag = 0x18;
 const copiesTag = 0x20;
 
 /**
- * Takes answers out of what arrives on a gRPC stream, however it is cut. The fields hold the answer that {@link read}
- * found last.
+ * Decodes the acknowledgements on a gRPC stream, regardless of chunk boundaries. The fields hold the one that {@link read}
+ * decoded last.
  */
 export class AckReader {
-  /** 0 in an answer of no bytes. */
+  /** The batch's sequence number, or 0 for an empty response. */
   sequence = 0;
   reportsStored = 0;
   samplesStored = 0;
-  /** As `mon.v1.Durability` numbers it. */
+  /** A `mon.v1.Durability` value. */
   durability = 0;
   /** Whether something was rejected or refused. */
   hasFaults = false;
@@ -26,7 +26,11 @@ export class AckReader {
   #position = 0;
   readonly #frames = new FrameReader({ messageBytesMax: 4 << 20 });
 
-  /** Calls `use` for each answer that the chunk completes. @throws {Error} when the bytes are no answer */
+  /**
+   * Calls `use` for each response that the chunk completes.
+   *
+   * @throws {Error} if a response is malformed
+   */
   read(chunk: Uint8Array, use: () => void): void {
     this.#frames.read(chunk, (message) => {
       this.#readResponse(message);
@@ -70,7 +74,7 @@ export class AckReader {
           this.#varint(end);
           break;
         default:
-          // Everything else that an outcome has tells of what was not stored.
+          // Every other field of an outcome describes data that was not stored.
           this.hasFaults = true;
           this.#position = end;
       }

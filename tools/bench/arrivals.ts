@@ -1,6 +1,7 @@
 /**
- * Arrivals at a fixed rate, whatever becomes of those before: arrival k is due at `startMs + k / perSecond`. A latency
- * that counts from there includes the wait behind a server that stalled, which one that counts from the sending omits.
+ * A schedule of arrivals at a fixed rate, independent of responses: arrival k is due k / perSecond seconds after the start.
+ * Latency measured from the due time includes the wait behind a stalled server, which latency measured from the send time
+ * omits.
  *
  * @see Tene, "How NOT to Measure Latency", on coordinated omission
  */
@@ -26,11 +27,11 @@ export class Arrivals {
     return this.#startMs + arrival * this.#intervalMs;
   }
 
-  /** How many are due at or before an instant. */
+  /** Returns how many arrivals are due at or before a time. */
   dueBy(nowMs: number): number {
     if (nowMs < this.#startMs) return 0;
     let due = Math.floor((nowMs - this.#startMs) / this.#intervalMs);
-    // The division may be a rounding error off what dueAt says.
+    // Corrects for rounding errors, so that the result agrees with `dueAt`.
     while (this.dueAt(due) <= nowMs) due++;
     while (due > 0 && this.dueAt(due - 1) > nowMs) due--;
     return Math.min(due, this.count);

@@ -8,8 +8,8 @@ const sequenceTag = 0x08;
 const reportsTag = 0x12;
 
 /**
- * A gRPC frame with one `mon.v1.ReportRequest`, encoded once. Before each sending {@link renew} exchanges hosts, times
- * and values in place, which costs a small part of what encoding does and the same whatever server it goes to.
+ * A gRPC frame with one `mon.v1.ReportRequest`, encoded once. Before each send, {@link renew} overwrites hosts, timestamps and
+ * values in place. This is much cheaper than encoding, and costs the same for every server.
  */
 export class BatchFrame implements Batch {
   /** What to send. */
@@ -23,7 +23,7 @@ export class BatchFrame implements Batch {
   readonly #stride: number;
   #row: number;
 
-  /** @param sequence - never changed, so it must be the only one on its stream */
+  /** @param sequence - the batch's fixed sequence number, which must be unique on its stream */
   constructor(template: ReportTemplate, reports: number, sequence: number) {
     const length = varint(template.bytes.length);
     const field = Buffer.concat([Uint8Array.of(reportsTag), length, template.bytes]);

@@ -12,13 +12,13 @@ const stopTimeoutMs = 15_000;
 const running = new Set<Child>();
 let isStopping = false;
 
-/** Stops all children and starts no more: callers that wait for one get an error and clean up. */
+/** Stops all children and prevents new ones. Callers that wait for a child get an error and clean up. */
 export function stopChildren(): void {
   isStopping = true;
   for (const child of running) child.process.kill("SIGTERM");
 }
 
-/** A process of the benchmark's own: a script on the repository's Node, from its sources. */
+/** A child process of the benchmark, which runs a script from its sources on the repository's Node. */
 export class Child implements AsyncDisposable {
   readonly process: ChildProcess;
   readonly #name: string;
@@ -43,7 +43,7 @@ export class Child implements AsyncDisposable {
     this.process = child;
     this.#name = name;
     this.#exited = exited;
-    // A caller that waits for the process gets the error; there may be none now.
+    // Prevents an unhandled rejection. Callers that wait for the process still get the error.
     exited.catch(() => {}).finally(() => running.delete(this));
     running.add(this);
   }
@@ -71,7 +71,7 @@ export class Child implements AsyncDisposable {
     }
   }
 
-  /** Asks the process to go, and makes it after fifteen seconds. */
+  /** Sends SIGTERM, and SIGKILL after fifteen seconds. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.process.kill("SIGTERM");
     const timeout = setTimeout(() => this.process.kill("SIGKILL"), stopTimeoutMs);
@@ -80,7 +80,7 @@ export class Child implements AsyncDisposable {
   }
 }
 
-/** Without settings that are meant for a broker of the user's. */
+/** Returns the environment without the `MON_` settings that the user may have set for their own broker. */
 function environment(): NodeJS.ProcessEnv {
   const own = Object.entries(toolEnvironment()).filter(
     ([name]) => !name.startsWith("MON_") || name.startsWith("MON_TOOLS_"),

@@ -6,10 +6,10 @@ import type { Lanes, Slot } from "./lane.ts";
 import { Meter } from "./meter.ts";
 import { openLanes } from "./open-lanes.ts";
 
-/** How long answers may be awaited once nothing more is sent. */
+/** How long to wait for outstanding responses after the last batch was sent. */
 export const drainTimeoutMs = 15_000;
 
-/** Keeps every window full: each answer sends the next batch. Finds what a server can take. */
+/** Measures a server's maximum throughput. Each response triggers the next batch, so that all windows stay full. */
 export async function runClosedLoop(
   job: LoadJob,
   template: ReportTemplate,
@@ -26,7 +26,7 @@ export async function runClosedLoop(
   return { ...result, reportsTaken: loop.meter.reports };
 }
 
-/** As {@link runClosedLoop}, for a number of batches and no longer. */
+/** Like {@link runClosedLoop}, but sends a fixed number of batches. */
 export async function runFixed(
   job: LoadJob,
   template: ReportTemplate,
@@ -40,7 +40,7 @@ export async function runFixed(
   return { ...loop.meter.end(), reportsTaken: loop.meter.reports };
 }
 
-/** The clock that reports are dated by: the machine's, or one that goes on by a step from pass to pass. */
+/** Returns the clock for report timestamps: the real time, or one that advances by a step with each pass over the hosts. */
 function clockOf({ history }: LoadJob): () => number {
   if (history === undefined) return Date.now;
   let nextMs = history.startMs;
@@ -80,7 +80,7 @@ class ClosedLoop {
     }
   }
 
-  /** Sends no more and awaits the answers. */
+  /** Stops sending, and waits for the outstanding responses. */
   async drain(): Promise<void> {
     this.#left = 0;
     if (this.#inFlight === 0) return;

@@ -17,7 +17,7 @@ import { readManifest } from "../checks/workspace.ts";
 import { ensureSystemPackages, root } from "../setup.mjs";
 import { compareRates, median } from "./verdict.ts";
 
-/** Of `bench/results.json`: `area/case` → its rate and more. */
+/** The contents of `bench/results.json`, by `area/case`. */
 type Results = Readonly<Record<string, { readonly opsPerSecond?: number }>>;
 
 const { values } = parseArgs({
@@ -55,7 +55,7 @@ function compareTrees(): boolean {
           runBench(side === "base" ? base : root, folder),
         )) {
           const key = `${folder} ${name}`;
-          // A base may be from before the case had a rate.
+          // The base commit may predate the rate of this case.
           if (opsPerSecond === undefined && side === "base") continue;
           if (opsPerSecond === undefined) throw new Error(`${key}: missing opsPerSecond`);
           if (!rates.has(key)) rates.set(key, { base: [], head: [] });

@@ -2,7 +2,7 @@ import { encodeSamples, Kind, type Label } from "@mon/store";
 import { tag } from "@mon/store/driver";
 import { createRandom } from "./random.ts";
 
-/** How the values of a metric look: that decides how well a store can compress them. */
+/** The distribution of a metric's values, which determines how well a store can compress them. */
 type Shape = "ratio" | "percent" | "bytes" | "count" | "seconds" | "total";
 
 interface Metric {
@@ -88,42 +88,42 @@ const wide: readonly Metric[] = compact.flatMap((metric) =>
   ["0", "1", "2", "3", "4"].map((instance) => ({ ...metric, labels: { instance, ...metric.labels } })),
 );
 
-/** Names of what there are templates of: the corpora, and one with many samples a report, to fill a store with. */
+/** The names of the templates: the corpora, and `wide`, which has many samples per report to fill a store quickly. */
 export type TemplateName = CorpusName | "wide";
 
 const metricsOf: Readonly<Record<TemplateName, readonly Metric[]>> = { compact, agent, wide };
 
-/** Digits of a host's number: ids have one length, so that they can be exchanged in place. */
+/** The digits of a host's number. All ids have the same length, so that they can be overwritten in place. */
 export const hostDigits = 4;
-/** Hosts that there are ids for. */
+/** The number of distinct host ids. */
 export const hostsMax = 10 ** hostDigits;
 const hostPrefix = "web-";
 
-/** Sets of values; a prime, so that their turn never falls in step with that of the hosts. */
+/** The number of value sets. It is prime, so that the cycle of values never aligns with the cycle of hosts. */
 export const valueRows = 1_021;
 
 const seed = 20_260_101;
 
-/** One encoded `mon.v1.Report`, where its changing parts stand, and what they may be changed to. */
+/** One encoded `mon.v1.Report`, with the offsets of its variable parts and the values to write there. */
 export interface ReportTemplate {
   readonly name: TemplateName;
   readonly bytes: Uint8Array;
   readonly samples: number;
   /** The samples' series, in their order. */
   readonly series: readonly { readonly name: string; readonly labels: readonly Label[] }[];
-  /** What a host's id begins with; its digits follow. */
+  /** The part of a host id before its digits. */
   readonly hostPrefix: string;
-  /** Where the {@link hostDigits} digits of the host stand. */
+  /** The offset of the host's {@link hostDigits} digits. */
   readonly hostOffset: number;
-  /** Where `timestamp_ms` stands: eight bytes, little-endian. */
+  /** The offset of `timestamp_ms`: eight bytes, little-endian. */
   readonly timestampOffset: number;
-  /** Where the values stand: eight bytes each, little-endian. */
+  /** The offsets of the values: eight bytes each, little-endian. */
   readonly valueOffsets: readonly number[];
-  /** {@link valueRows} rows of values, in the order of `valueOffsets`; none is 0, which the encoding leaves out. */
+  /** {@link valueRows} rows of values, in the order of `valueOffsets`. None is 0, because the encoding omits a zero value. */
   readonly values: Float64Array;
 }
 
-/** Encodes a corpus: canonical (rule R2), so that a broker may store the bytes of the samples as they come. */
+/** Encodes a corpus in canonical form (R2), so that a broker can store the sample bytes without re-encoding them. */
 export function createReportTemplate(name: TemplateName): ReportTemplate {
   const metrics = metricsOf[name];
   const values = valueTable(metrics);
@@ -156,7 +156,7 @@ function labelsOf(labels: Readonly<Record<string, string>> = {}): Label[] {
   return Object.entries(labels).map(([name, value]) => ({ name, value }));
 }
 
-/** Walks samples that begin with a name and a value and are shorter than 128 bytes, or 16,384. */
+/** Finds the offset of each sample's value. Samples must start with a name and a value, and be shorter than 16,384 bytes. */
 function valueOffsets(bytes: Uint8Array, start: number): number[] {
   const offsets: number[] = [];
   for (let position = start; position < bytes.length; ) {

@@ -5,14 +5,14 @@ export interface CpuProfile {
     readonly callFrame: {
       readonly functionName: string;
       readonly url: string;
-      /** From 0. */
+      /** Zero-based. */
       readonly lineNumber: number;
     };
   }[];
   readonly startTime: number;
-  /** The node that was running at each sampling. */
+  /** The id of the running node in each sample. */
   readonly samples: readonly number[];
-  /** Time since the sampling before. */
+  /** The time between each sample and the previous one. */
   readonly timeDeltas: readonly number[];
 }
 
@@ -24,7 +24,7 @@ export interface SelfTime {
   readonly us: number;
 }
 
-/** Self time by function between two instants, most first. The time in which nothing ran is left out. */
+/** Returns each function's self time within a time range, highest first. Idle time is excluded. */
 export function selfTimes(profile: CpuProfile, startUs: number, endUs: number): SelfTime[] {
   const frames = new Map(profile.nodes.map(({ id, callFrame }) => [id, callFrame]));
   const times = new Map<string, { packageName: string; functionName: string; us: number }>();
@@ -43,7 +43,7 @@ export function selfTimes(profile: CpuProfile, startUs: number, endUs: number): 
   return [...times.values()].sort((a, b) => b.us - a.us);
 }
 
-/** Sums self times up by package, most first. */
+/** Sums self times by package, highest first. */
 export function byPackage(
   times: readonly SelfTime[],
 ): { readonly packageName: string; readonly us: number }[] {
@@ -52,7 +52,7 @@ export function byPackage(
   return [...sums].map(([packageName, us]) => ({ packageName, us })).sort((a, b) => b.us - a.us);
 }
 
-/** The package that a file belongs to; what has no file is V8's: garbage collection, and code behind JavaScript. */
+/** Returns the package of a source file. Frames without a file belong to V8: garbage collection and native code. */
 export function packageOf(url: string): string {
   if (url === "") return "(V8 and native code)";
   if (url.startsWith("node:")) return "node";

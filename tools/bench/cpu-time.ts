@@ -4,8 +4,8 @@ import fs from "node:fs";
 const ticksPerSecond = 100;
 
 /**
- * Processor time that a process has used, user and system, in seconds, to 10 ms: of all its threads, those that have
- * ended included.
+ * Returns the user and system CPU time of a process in seconds, with a resolution of 10 ms. It includes all threads, also
+ * those that have exited.
  *
  * @throws when the process is gone, or the system has no `/proc`
  */

@@ -1,6 +1,6 @@
 import type { Spread } from "./results.ts";
 
-/** A median, and between what values it stands, in a format of its own. */
+/** Formats a median and its range as `median [min–max]`. */
 export function ranged({ median, min, max }: Spread, format: (value: number) => string): string {
   if (min === max) return format(median);
   return `${format(median)} [${format(min)}–${format(max)}]`;

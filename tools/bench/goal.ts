@@ -1,7 +1,7 @@
-/** A figure that was aimed at. */
+/** A performance target and the measured value. */
 export interface Goal {
   readonly what: string;
-  /** `≥ 0.60` */
+  /** The target, such as `≥ 0.60`. */
   readonly aim: string;
   readonly found: string;
   readonly isMet: boolean;

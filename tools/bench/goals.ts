@@ -1,7 +1,7 @@
 import { atLeast, atMost, type Goal } from "./goal.ts";
 import { type BenchResults, type CaseResult, type CaseSummary, summarize } from "./results.ts";
 
-/** The goals of which a run has the figures. */
+/** Returns the goals for which a run has measurements. */
 export function goalsOf({ cases, corpus, loop }: BenchResults): Goal[] {
   const of = (name: string): CaseResult | undefined =>
     cases.find((one) => one.case.batchSize === 100 && one.case.target.name === name);

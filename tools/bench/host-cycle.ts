@@ -1,23 +1,26 @@
 import { hostsMax } from "./corpus.ts";
 
 /**
- * Whose turn it is to report, and at what time: host after host, and a later instant in each pass, so that no host
- * reports twice for one instant. Instants are those of the clock, or one millisecond after the pass before.
+ * Cycles through the hosts, with a later timestamp in each pass, so that no host reports twice for one timestamp. The
+ * timestamp is the clock's time, but at least one millisecond after that of the previous pass.
  */
 export class HostCycle {
   /** The number of the host that reports. */
   host = -1;
-  /** The instant it reports for, an unsigned 64-bit integer in two halves. */
+  /** The report's timestamp, as the two halves of an unsigned 64-bit integer. */
   timestampLow = 0;
   timestampHigh = 0;
 
-  /** Numbers of those that report, in their order. */
+  /** The numbers of the reporting hosts, in order. */
   readonly #hosts: readonly number[];
   #at = -1;
   readonly #now: () => number;
   #timestampMs = 0;
 
-  /** @param hosts - how many, or the numbers of certain ones @param now - milliseconds since the Unix epoch */
+  /**
+   * @param hosts - a count, or a list of host numbers
+   * @param now - returns milliseconds since the Unix epoch
+   */
   constructor(hosts: number | readonly number[], now: () => number) {
     const count = typeof hosts === "number" ? hosts : hosts.length;
     if (!(Number.isInteger(count) && count >= 1 && count <= hostsMax)) {

@@ -2,21 +2,21 @@ import { hostDigits, type ReportTemplate, valueRows } from "./corpus.ts";
 import type { HostCycle } from "./host-cycle.ts";
 import type { Batch } from "./lane.ts";
 
-/** Milliseconds since the Unix epoch have so many digits from 2001 to 2286. */
+/** The number of digits of a Unix timestamp in milliseconds, from 2001 to 2286. */
 const timestampDigits = 13;
 const zero = 0x30;
 
-/** One report with one row of values, as lines. */
+/** One report with one row of values, in the Influx line protocol. */
 interface InfluxReport {
   readonly bytes: Uint8Array;
-  /** Where the digits of the host stand, and those of the time, line by line. */
+  /** The offsets of the host number and the timestamp in each line. */
   readonly hostOffsets: readonly number[];
   readonly timestampOffsets: readonly number[];
 }
 
 /**
- * A corpus as Influx lines: the same series and, bit for bit, the same values. Samples of a report that have the same
- * labels share a line, each a field under its metric's name, and the host is a tag: the fewest lines that can be.
+ * A corpus in the Influx line protocol, with the same series and bit-identical values. To minimise the number of lines,
+ * samples with the same labels share one, each as a field named after its metric. The host is a tag.
  */
 export class InfluxTemplate {
   readonly reports: readonly InfluxReport[];
@@ -58,12 +58,12 @@ function makeReport(
   return { bytes, hostOffsets, timestampOffsets };
 }
 
-/** Commas, equals signs and spaces end what stands before them, unless they are escaped. */
+/** Escapes commas, equals signs and spaces, which are delimiters in the line protocol. */
 function escapeText(text: string): string {
   return text.replace(/[,= ]/g, "\\$&");
 }
 
-/** The lines of a batch. They are copied from a template and exchanged in place, so that hardly anything is formatted. */
+/** The lines of a batch. They are copied from a template and patched in place, which avoids almost all formatting. */
 export class InfluxBatch implements Batch {
   readonly reports: number;
   readonly #template: InfluxTemplate;
@@ -72,7 +72,7 @@ export class InfluxBatch implements Batch {
   #length = 0;
   #row: number;
 
-  /** @param number - of the batch, so that no two begin with the same values */
+  /** @param number - the batch's number, which selects its first row of values */
   constructor(template: InfluxTemplate, reports: number, number: number) {
     this.reports = reports;
     this.#template = template;
@@ -80,7 +80,7 @@ export class InfluxBatch implements Batch {
     this.#row = (number * 97) % valueRows;
   }
 
-  /** What to send: a view, of another length after each renewal. */
+  /** The bytes to send. The view's length changes with each {@link renew}. */
   get bytes(): Buffer {
     return this.#bytes.subarray(0, this.#length);
   }

@@ -5,7 +5,7 @@ import type { LoadJob } from "./job.ts";
 import type { Lane, Lanes, Settled, Slot } from "./lane.ts";
 
 const writePath = "/write?precision=ms";
-/** What a server answers that has taken all lines. */
+/** The HTTP status of a successful write. */
 const noContent = 204;
 
 interface InfluxSlot extends Slot {
@@ -63,7 +63,7 @@ export class InfluxLanes implements Lanes {
     if (streams !== 1 || window !== 1)
       throw new RangeError(`a connection carries one request at a time, not ${streams} × ${window}`);
     const { promise, reject } = Promise.withResolvers<never>();
-    // A caller that waits for the load gets the error; there may be none now.
+    // Prevents an unhandled rejection. Callers that wait for the load still get the error.
     promise.catch(() => {});
     this.failure = promise;
     const lines = new InfluxTemplate(template);

@@ -1,29 +1,29 @@
 import type { TemplateName } from "./corpus.ts";
 
 /**
- * What a server answers to a batch. To one on a gRPC stream: an outcome that must say that all of it is stored on stable
- * storage, or in another process, the batch's number alone, or an empty message, in the order of the batches. To Influx lines in a request:
- * HTTP's 204.
+ * How a server acknowledges a batch. On a gRPC stream, `outcome` must confirm that everything was synced to disk, and
+ * `outcome-process` that it reached another process. `sequence` is only the batch's number, and `empty` is an empty message,
+ * in the order of the batches. `no-content` is HTTP 204 for a request of Influx lines.
  */
 export type AckForm = "outcome" | "outcome-process" | "sequence" | "empty" | "no-content";
 
-/** How batches are spread. */
+/** The concurrency of a load. */
 export interface Shape {
   readonly connections: number;
   /** Streams on each connection. */
   readonly streams: number;
-  /** Batches on each stream that may be without an answer. */
+  /** The maximum number of unacknowledged batches on each stream. */
   readonly window: number;
 }
 
-/** Sends as fast as answers come, with full windows. */
+/** A closed-loop load: it keeps all windows full, and sends as fast as responses arrive. */
 export interface ClosedLoad {
   readonly kind: "closed";
   readonly warmMs: number;
   readonly measureMs: number;
 }
 
-/** Sends at a fixed rate, whatever the answers. */
+/** An open-loop load: it sends at a fixed rate, regardless of responses. */
 export interface OpenLoad {
   readonly kind: "open";
   readonly batchesPerSecond: number;
@@ -31,7 +31,7 @@ export interface OpenLoad {
   readonly measureMs: number;
 }
 
-/** Sends a number of batches as a closed loop does. */
+/** A closed-loop load of a fixed number of batches. */
 export interface FixedLoad {
   readonly kind: "fixed";
   readonly batches: number;
@@ -40,7 +40,7 @@ export interface FixedLoad {
 /** One load on one server. */
 export interface LoadJob {
   readonly port: number;
-  /** Its processor time is taken along. */
+  /** The server's process, whose CPU time is measured. */
   readonly serverPid: number;
   readonly ack: AckForm;
   readonly corpus: TemplateName;
@@ -50,38 +50,41 @@ export interface LoadJob {
   readonly reports: number;
   readonly shape: Shape;
   readonly load: ClosedLoad | OpenLoad | FixedLoad;
-  /** Instants that a closed or fixed load reports for, instead of the machine's time: a step from pass to pass. */
+  /**
+   * Timestamps for a closed or fixed load to use instead of the real time. They advance by `stepMs` with each pass over the
+   * hosts.
+   */
   readonly history?: { readonly startMs: number; readonly stepMs: number };
 }
 
-/** From when a batch was due to its answer, in milliseconds. */
+/** Latencies from the time that a batch was due to its response, in milliseconds. */
 export interface LatencySummary {
   readonly count: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly maxMs: number;
-  /** How late the client itself sent: part of the latencies, and none of the server's doing. */
+  /** How late the client sent its batches. This is included in the latencies, but is not caused by the server. */
   readonly sendDelayP99Ms: number;
 }
 
-/** What came of a load, over the measured part of it. */
+/** The result of the measured part of a load. */
 export interface LoadResult {
-  /** Reports that were answered as they should. */
+  /** The reports that were acknowledged correctly. */
   readonly reports: number;
-  /** Reports that were not. */
+  /** The reports that were not acknowledged correctly. */
   readonly reportsFailed: number;
   readonly seconds: number;
   readonly serverCpuSeconds: number;
   readonly clientCpuSeconds: number;
-  /** When it began and ended, on the machine's monotonic clock, in microseconds. */
+  /** The start and end on the machine's monotonic clock, in microseconds. */
   readonly startUs: number;
   readonly endUs: number;
-  /** Of an open load. */
+  /** Set only for an open-loop load. */
   readonly latency?: LatencySummary;
 }
 
-/** What came of a load, its measured part and the whole. */
+/** The result of a load, with a total that includes the warm-up. */
 export interface LoadOutcome extends LoadResult {
-  /** Reports that were answered as they should, from the first to the last. */
+  /** The reports that were acknowledged correctly during the whole load. */
   readonly reportsTaken: number;
 }

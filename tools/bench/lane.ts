@@ -1,36 +1,38 @@
 import type { HostCycle } from "./host-cycle.ts";
 
-/** Reports in the bytes that a server takes them in, ready to be sent again and again. */
+/** Reports that are encoded in a server's wire format, in a buffer that is reused for each send. */
 export interface Batch {
   readonly reports: number;
-  /** Turns the reports into the next ones. Not before the server has answered: until then Node may be writing them. */
+  /**
+   * Overwrites the reports with the next ones. Call it only after the response, because Node may still be sending the buffer.
+   */
   renew(cycle: HostCycle): void;
 }
 
-/** A batch and the lane it goes by. */
+/** A batch and the lane that sends it. */
 export interface Slot {
   readonly lane: Lane;
   readonly batch: Batch;
-  /** When its batch was due, in milliseconds; an open load's to note. */
+  /** The time at which the batch was due, in milliseconds. Only an open-loop load sets it. */
   dueAtMs: number;
 }
 
-/** Told of each answer: whether all of the batch was taken. */
+/** Called for each response, with whether the whole batch was accepted. */
 export type Settled = (slot: Slot, isTaken: boolean) => void;
 
-/** One way to a server, with its batches ready. */
+/** One stream or connection to a server, with its preallocated batches. */
 export interface Lane {
   readonly slots: readonly Slot[];
-  /** What is sent until {@link uncork} goes out together, where the protocol allows it. */
+  /** Buffers all sends until {@link uncork}, if the protocol allows it. */
   cork(): void;
   uncork(): void;
-  /** Sends a slot's batch as it is. The slot must have been settled since it was last sent. */
+  /** Sends a slot's batch unchanged. The slot's previous send must have been answered. */
   send(slot: Slot): void;
 }
 
 /** The lanes of a load, over all its connections. Disposing of them ends the connections. */
 export interface Lanes extends AsyncDisposable {
   readonly lanes: readonly Lane[];
-  /** Rejects when the server ends a connection, or answers nonsense; never resolves. */
+  /** Rejects if the server closes a connection or sends an invalid response. It never resolves. */
   readonly failure: Promise<never>;
 }

@@ -1,6 +1,6 @@
 /**
- * Runs the benchmark of each library, and checks that it leaves rates that can be compared. With `--quick` each takes a second or
- * two, and the rates mean little. Ends with `N passed, M failed`.
+ * Runs the benchmark of each library, and checks that it writes valid rates. With `--quick` each takes a second or two, and
+ * the rates are unreliable. The last line is `N passed, M failed`.
  */
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";

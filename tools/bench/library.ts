@@ -6,7 +6,7 @@ import { median } from "./verdict.ts";
 
 /** One measured operation. */
 export interface BenchCase {
-  /** As `area/case`. */
+  /** The name, in the form `area/case`. */
   readonly name: string;
   /** What is counted, in the plural. */
   readonly unit: string;
@@ -15,10 +15,10 @@ export interface BenchCase {
 }
 
 /**
- * Times the cases, prints their rates, and writes them to `results.json`. The cases take turns, so that a busy moment of the
- * machine hits all of them, and each counts by its median round. The command line takes `--quick`, and a pattern of names.
+ * Times the cases, prints their rates, and writes them to `results.json`. The cases are interleaved, so that machine noise
+ * affects all alike, and the median round of each is reported. The command line accepts `--quick` and a pattern of names.
  *
- * @param script - `import.meta.url` of the benchmark, beside which the results go
+ * @param script - the benchmark's `import.meta.url`; the results are written next to it
  */
 export async function runBenchmark(script: string, all: readonly BenchCase[]): Promise<void> {
   const { values, positionals } = parseArgs({

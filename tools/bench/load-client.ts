@@ -1,4 +1,4 @@
-/** The process that loads a server: takes one {@link LoadJob} after another from its parent and answers with results. */
+/** The load generator process. It runs each {@link LoadJob} that its parent sends, and responds with the result. */
 import process from "node:process";
 import { runClosedLoop, runFixed } from "./closed-loop.ts";
 import { createReportTemplate } from "./corpus.ts";
@@ -26,5 +26,5 @@ process.on("message", (job: LoadJob) => {
     (error: unknown) => process.send?.({ error: error instanceof Error ? error.message : String(error) }),
   );
 });
-// The preload that follows the parent unrefs the channel; here waiting for a job keeps the process alive.
+// `follow-parent.mjs` unrefs the IPC channel, but this process must stay alive while it waits for a job.
 process.channel?.ref();

@@ -6,11 +6,15 @@ type Answer = { readonly result: LoadOutcome } | { readonly error: string };
 
 const script = fileURLToPath(new URL("./load-client.ts", import.meta.url));
 
-/** The client, in a process of its own. */
+/** Controls the load generator, which runs in its own process. */
 export class LoadProcess implements AsyncDisposable {
   readonly #child = new Child("the load client", script);
 
-  /** Runs a job; one at a time. @throws what went wrong in the client, or that it ended */
+  /**
+   * Runs a job. Calls must not overlap.
+   *
+   * @throws if the job fails or the process exits
+   */
   async run(job: LoadJob): Promise<LoadOutcome> {
     const answered = this.#child.message<Answer>();
     this.#child.process.send(job);

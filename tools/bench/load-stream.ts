@@ -10,7 +10,7 @@ interface StreamSlot extends Slot {
 }
 
 const reportPath = "/mon.v1.MonitorService/Report";
-/** What outcomes must say, as `mon.v1.Durability` numbers it: FSYNC, or PROCESS. */
+/** The `mon.v1.Durability` value that each form of acknowledgement requires: FSYNC or PROCESS. */
 const durabilities: Readonly<Partial<Record<AckForm, number>>> = { outcome: 4, "outcome-process": 3 };
 const closeTimeoutMs = 5_000;
 
@@ -19,13 +19,13 @@ class LoadStream implements Lane {
   readonly slots: readonly StreamSlot[];
   readonly #stream: ClientHttp2Stream;
   readonly #ack: AckForm;
-  /** What outcomes must say; undefined when there are none. */
+  /** The required durability, or undefined if the server sends no outcomes. */
   readonly #durability: number | undefined;
   readonly #samplesPerReport: number;
   readonly #reader = new AckReader();
   readonly #settled: Settled;
   readonly #failed: (reason: Error) => void;
-  /** Slots without an answer, oldest first; kept where answers have no number. */
+  /** The unacknowledged slots, oldest first. This is used only when responses have no sequence number. */
   readonly #sent: StreamSlot[] = [];
   #isEnding = false;
 
@@ -86,7 +86,7 @@ class LoadStream implements Lane {
     this.#stream.write(slot.batch.bytes);
   }
 
-  /** Ends the call; resolves when the server has, or after five seconds. */
+  /** Ends the call, and waits up to five seconds for the server to close it. */
   async end(): Promise<void> {
     if (this.#stream.closed) return;
     this.#isEnding = true;
@@ -136,7 +136,7 @@ export class LoadStreams implements Lanes {
 
   constructor(job: LoadJob, template: ReportTemplate, settled: Settled) {
     const { promise, reject } = Promise.withResolvers<never>();
-    // A caller that waits for the load gets the error; there may be none now.
+    // Prevents an unhandled rejection. Callers that wait for the load still get the error.
     promise.catch(() => {});
     this.failure = promise;
     this.#sessions = Array.from({ length: job.shape.connections }, () =>

@@ -1,6 +1,6 @@
 import type { SelfTime } from "./cpu-profile.ts";
 
-/** What took much of a loop's time between two ticks. Instants as the process's own `performance.now` has them. */
+/** An event loop turn that used much CPU time. The times are from the watched process's `performance.now`. */
 export interface LongTurn {
   readonly startMs: number;
   readonly endMs: number;
@@ -8,10 +8,10 @@ export interface LongTurn {
   readonly cpuMs: number;
 }
 
-/** More processor time than this between two ticks makes a long turn, in milliseconds. */
+/** A turn is long if it uses more CPU time than this, in milliseconds. */
 export const longTurnMs = 10;
 
-/** Long turns that are kept of a stretch of time: those that took most. */
+/** The number of longest turns that are kept for each period. */
 const longTurnsMax = 5;
 
 /** A garbage collection that held up the thread. */
@@ -24,7 +24,7 @@ export interface Collection {
 /** What a long turn was spent on. */
 export interface TurnCause {
   readonly collections: readonly Collection[];
-  /** By samples of the stack, most first. */
+  /** The functions that ran, by sampled self time, highest first. */
   readonly functions: readonly SelfTime[];
 }
 
@@ -33,7 +33,7 @@ export function longest<Turn extends LongTurn>(turns: readonly Turn[]): Turn[] {
   return turns.toSorted((a, b) => b.cpuMs - a.cpuMs).slice(0, longTurnsMax);
 }
 
-/** Those collections that ran within a turn. */
+/** Returns the garbage collections that overlap a turn. */
 export function collectionsIn(turn: LongTurn, collections: readonly Collection[]): Collection[] {
   return collections.filter(
     ({ startMs, durationMs }) => startMs < turn.endMs && startMs + durationMs > turn.startMs,

@@ -1,6 +1,6 @@
 /**
- * Preloaded into a process whose event loop is watched: each {@link LoopQuestion} from the parent ends a stretch of time. It
- * is answered with a {@link LoopDelayReading}, and the next begins; or with the causes of turns since the first, and none does.
+ * Preloaded into a process to measure its event loop delay. A {@link LoopQuestion} from the parent ends the current period, is
+ * answered with a {@link LoopDelayReading}, and starts the next. One that lists turns gets their causes instead.
  */
 import process from "node:process";
 import { isMainThread } from "node:worker_threads";
@@ -8,7 +8,7 @@ import { LoopDelay } from "./loop-delay.ts";
 import type { LoopQuestion } from "./loop-delay-probe.ts";
 import { StackSamples } from "./stack-samples.ts";
 
-// Worker threads get the same preloads; theirs are not the loops in question.
+// Worker threads get the same preloads, but only the main thread's loop is measured.
 if (isMainThread) {
   let delay: LoopDelay | undefined;
   let samples: StackSamples | undefined;
@@ -23,12 +23,12 @@ if (isMainThread) {
       delay = new LoopDelay(performance.now(), cpuMs());
       setInterval(() => delay?.tick(performance.now(), cpuMs()), 1).unref();
     }
-    // The stretch may end within a stall, of which no tick has told.
+    // An extra tick records a stall that is still in progress at the end of the period.
     delay.tick(performance.now(), cpuMs());
     process.send?.(delay.read());
     delay = new LoopDelay(performance.now(), cpuMs());
   });
-  // Listening keeps the process from ending by itself; the channel to the parent must not.
+  // The message listener makes the IPC channel keep the process alive, which it must not.
   process.channel?.unref();
 }
 

@@ -2,10 +2,10 @@ import type { Child } from "./child.ts";
 import type { LongTurn, TurnCause } from "./long-turn.ts";
 import type { LoopDelayReading } from "./loop-delay.ts";
 
-/** What a process is asked that is watched: how late its loop was, or what turns were spent on. */
+/** A request to a watched process, either for its event loop delay or for the causes of the given turns. */
 export interface LoopQuestion {
   readonly turns?: readonly LongTurn[];
-  /** Whether causes are not needed: no stack is sampled, which takes memory. */
+  /** Disables stack sampling, which uses memory, when causes are not needed. */
   readonly isWithoutCauses?: boolean;
 }
 
@@ -17,14 +17,18 @@ export class LoopDelayProbe {
     this.#child = child;
   }
 
-  /** Ends a stretch of time and begins the next; one at a time. @returns the delay over the one that ended */
+  /**
+   * Ends the current period and starts the next. Calls must not overlap.
+   *
+   * @returns the delay during the period that ended
+   */
   async next(question: Pick<LoopQuestion, "isWithoutCauses"> = {}): Promise<LoopDelayReading> {
     return await this.#ask<LoopDelayReading>(question);
   }
 
   /**
-   * What turns were spent on, in their order. The child's stack is sampled from the first {@link next} to here, and again from
-   * the next one on. To gather the samples takes the child a moment, so nothing is measured meanwhile.
+   * Returns the cause of each turn. The child samples its stack from the first {@link next} until this call, and again from
+   * the following one. Collecting the samples blocks the child briefly, so do not call this during a measurement.
    */
   async causesOf(turns: readonly LongTurn[]): Promise<TurnCause[]> {
     return await this.#ask<TurnCause[]>({ turns });

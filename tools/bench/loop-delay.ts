@@ -4,30 +4,30 @@ import { type LongTurn, longest, longTurnMs } from "./long-turn.ts";
 /** A delay longer than this is a stall, in milliseconds: nothing on a broker's main loop may run longer. */
 export const stallMs = 20;
 
-/** How late a loop was over a stretch of time. */
+/** The delay of an event loop over a period. */
 export interface LoopDelayReading {
-  /** Instants at which something was due. */
+  /** The number of deadlines that were measured, one per millisecond. */
   readonly count: number;
   readonly p999Ms: number;
   readonly maxMs: number;
   /** Times that the loop was late by more than {@link stallMs}. */
   readonly stalls: number;
-  /** The most processor time that the loop's thread spent between two ticks: a delay without its waits for a core. */
+  /** The most CPU time that the loop's thread used between two ticks. Unlike a delay, it excludes waiting for a core. */
   readonly cpuMaxMs: number;
   /** The longest turns, longest first. */
   readonly longTurns: readonly LongTurn[];
 }
 
 const intervalMs = 1;
-/** Longer delays count as this long: a minute. */
+/** Longer delays are capped at one minute. */
 const delayUsMax = 60_000_000;
 
 /**
- * How late an event loop gets to what is due. Something is due every millisecond, whatever became of what was due before:
- * a loop that stands still for 100 ms is late for a hundred instants, by 100 ms, 99 ms and so on. That is what a
- * heartbeat would meet that comes at any time, where a histogram of the gaps between ticks holds a stall once.
+ * Measures event loop delay without coordinated omission. A deadline falls on every millisecond, so a stall of 100 ms records
+ * a hundred delays: 100 ms, 99 ms and so on. This is the delay that a heartbeat arriving at a random time would see. A
+ * histogram of the gaps between ticks would count the stall only once.
  *
- * The caller ticks, about every millisecond; it is late by up to one when nothing delays it.
+ * The caller ticks about every millisecond, so even an idle loop shows delays of up to 1 ms.
  */
 export class LoopDelay {
   readonly #histogram = createHistogram({ lowest: 1, highest: delayUsMax, figures: 3 });
@@ -38,7 +38,7 @@ export class LoopDelay {
   #cpuMs: number;
   #cpuMaxMs = 0;
 
-  /** Begins. @param nowMs, cpuMs - as those of {@link tick} */
+  /** Starts measuring. The arguments are the same as those of {@link tick}. */
   constructor(nowMs: number, cpuMs: number) {
     this.#dueMs = nowMs + intervalMs;
     this.#tickedMs = nowMs;

@@ -9,11 +9,11 @@ import { type Packing, PackingLog, packEveryMs } from "./packing-log.ts";
 import { type QueryTally, RangeQueries } from "./range-queries.ts";
 import { type RunningBroker, startBroker } from "./server.ts";
 
-/** A stretch of time over which the delay of the broker's main loop was taken. */
+/** A period in which the delay of the broker's event loop was measured. */
 export interface LoopWindow {
   readonly delay: LoopDelayReading;
   readonly seconds: number;
-  /** Whether the broker was packing as it began. */
+  /** Whether the broker was packing at the start of the window. */
   readonly isPacking: boolean;
   /** Absent when there were no queries. */
   readonly queries: QueryTally | undefined;
@@ -24,24 +24,24 @@ export interface ExplainedTurn extends LongTurn, TurnCause {
   readonly window: LoopWindow;
 }
 
-/** Windows without and with queries in turn, and what became of the reports meanwhile. */
+/** Alternating windows without and with queries, and the latency of reports during them. */
 export interface LoopPhase {
   readonly windows: readonly LoopWindow[];
-  /** The longest of all windows, longest first. */
+  /** The longest turns of all windows, longest first. */
   readonly longTurns: readonly ExplainedTurn[];
-  /** From when a batch was due to its outcome, queries or not. */
+  /** The latency of reports in all windows, from the time that a batch was due to its outcome. */
   readonly latency: LatencySummary;
   readonly reportsFailed: number;
 }
 
-/** What was seen of the main loop of a broker that holds a week. */
+/** The event loop measurements of a broker that stores a week of data. */
 export interface LoopVisit {
   readonly hosts: number;
   readonly series: number;
   readonly samples: number;
   readonly loadSeconds: number;
   readonly reportsPerSecond: number;
-  /** While the broker packs the week, for as long as that takes, and when it has. */
+  /** The phase while the broker packs the week, and the phase afterwards. */
   readonly phases: readonly [LoopPhase, LoopPhase];
   readonly packing: Packing;
 }
@@ -60,24 +60,24 @@ export interface LoopOptions {
 
 const day = 86_400_000;
 const rangeMs = 7 * day;
-/** Distance of a host's reports in the week, in milliseconds. */
+/** The interval between a host's reports in the stored week, in milliseconds. */
 const stepMs = 15_000;
-/** How long the broker keeps samples: longer than the range, so that its first day does not end before its last. */
+/** The broker's retention. It is longer than the range, so that the first day does not expire during the run. */
 const retention = "8d";
 
-/** Reports come for so long before the first window, and windows end so long before the broker may pack again. */
+/** Reports start this long before the first window, and the windows end this long before the broker may pack again. */
 const marginMs = 3_000;
 const packTimeoutMs = 900_000;
 
-/** Divides the reports that a host has in a week. */
+/** The batch size for loading the week. It must divide the number of reports that a host has in a week. */
 const loadBatchReports = 40;
 const batchReports = 100;
 const batchesPerSecond = 50;
 
 /**
- * Lets a broker take a week of some hosts, and watches the delay of its main loop in pairs of windows: without queries,
- * and with queries over all of the week, one after another. It does so from the next time
- * that the broker may begin to pack, and once more when it has packed all of the week. Reports come at a moderate rate all along.
+ * Loads a week of data into a broker, and measures its event loop delay in pairs of windows: one without queries, and one with
+ * consecutive queries over the whole week. It measures once from the next start of packing, and again when the week is packed.
+ * Reports arrive at a moderate rate throughout.
  *
  * @throws {Error} when a report of the week is not stored, or the week is not packed within a quarter of an hour
  */
@@ -114,7 +114,7 @@ export async function watchLoop(options: LoopOptions): Promise<LoopVisit> {
   };
 }
 
-/** Watches a broker from an instant on; reports come from now on. */
+/** Starts sending reports now, and measures the pairs of windows from `startMs`. */
 async function watchPairs({
   broker,
   client,
@@ -145,7 +145,7 @@ async function watchPairs({
     shape: { connections: 2, streams: 4, window: 64 },
     load: { kind: "open", batchesPerSecond, warmMs, measureMs: 2 * windowMs * pairs },
   });
-  // The wait for the load throws it; until then windows are measured.
+  // Prevents an unhandled rejection until the promise is awaited below.
   reported.catch(() => {});
   await sleep(warmMs);
   const windows: LoopWindow[] = [];

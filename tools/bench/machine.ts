@@ -6,25 +6,25 @@ import process from "node:process";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
-/** What a figure is worth nothing without. */
+/** The conditions of a measurement, which are published with its results. */
 export interface Machine {
   readonly processor: string;
   readonly cores: number;
   readonly memoryBytes: number;
   readonly system: string;
   readonly node: string;
-  /** Of the folder for temporary files, where the broker's data is. */
+  /** The file system of the temporary directory, which holds the broker's data. */
   readonly fileSystem: string;
   /** Names and versions of what the broker is compared with. */
   readonly libraries: readonly string[];
   readonly date: string;
-  /** Abbreviated; with `+` when files differ from it. */
+  /** The abbreviated commit, followed by `+` if there are uncommitted changes. */
   readonly commit: string;
-  /** Processes that ran or wanted to, over the minute before. */
+  /** The one-minute load average. */
   readonly load: number;
 }
 
-/** By the magic number that statfs(2) gives. */
+/** File system names, by the magic number from statfs(2). */
 const fileSystems: Readonly<Record<number, string>> = {
   61267: "ext4",
   16914836: "tmpfs",
@@ -53,14 +53,14 @@ export function describeMachine(others: readonly string[] = []): Machine {
   };
 }
 
-/** A machine in a sentence, for the head of a page. */
+/** Describes a machine in one sentence, for the top of a page. */
 export function machineLine(machine: Machine): string {
   const { processor, cores, memoryBytes, system, node, fileSystem, date, commit } = machine;
   const memory = `${Math.round(memoryBytes / 2 ** 30)} GiB`;
   return `${date}, commit ${commit}: ${processor}, ${cores} cores, ${memory}, ${system}, data on ${fileSystem}, Node ${node}.`;
 }
 
-/** Why figures that are taken now would be worth less, for people. */
+/** Returns warnings about conditions that make measurements unreliable. */
 export function machineDoubts({ load, fileSystem }: Machine): string[] {
   const doubts: string[] = [];
   if (load > 0.5)

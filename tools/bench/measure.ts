@@ -12,7 +12,7 @@ export type BatchSize = (typeof batchSizes)[number];
 /** Hosts that report in turn. */
 export const hosts = 1_000;
 
-/** Loads that are tried in search of the one that gets most out of a server; the last one floods it. */
+/** The shapes of load that are tried to find a server's highest throughput. The last one overloads it. */
 export const shapes: Readonly<Record<BatchSize, readonly Shape[]>> = {
   100: [
     { connections: 1, streams: 1, window: 16 },
@@ -26,14 +26,14 @@ export const shapes: Readonly<Record<BatchSize, readonly Shape[]>> = {
   ],
 };
 
-/** As {@link shapes}, for a server that takes one batch at a time on a connection. */
+/** Like {@link shapes}, for a server that handles one batch at a time on each connection. */
 const requestShapes: readonly Shape[] = [
   { connections: 2, streams: 1, window: 1 },
   { connections: 4, streams: 1, window: 1 },
   { connections: 8, streams: 1, window: 1 },
 ];
 
-/** For a fixed rate: room enough that batches wait in the server, and not in the client, for a while. */
+/** The shapes for a fixed rate. Their windows are large, so that batches queue in the server and not in the client. */
 const openShapes: Readonly<Record<BatchSize, Shape>> = {
   100: { connections: 2, streams: 4, window: 64 },
   1: { connections: 2, streams: 4, window: 256 },
@@ -41,11 +41,11 @@ const openShapes: Readonly<Record<BatchSize, Shape>> = {
 const openRequestShape: Shape = { connections: 16, streams: 1, window: 1 };
 
 const settleCheckMs = 200;
-/** After five seconds a server is measured as it is. */
+/** The benchmark waits at most five seconds for a server to become idle. */
 const settleChecksMax = 25;
 const settledCpuSeconds = 0.02;
 
-/** What is asked of one server with one size of batch. */
+/** One server with one batch size. */
 export interface Case {
   readonly name: string;
   readonly target: Target;
@@ -59,13 +59,13 @@ export interface Durations {
   readonly measureMs: number;
 }
 
-/** One visit to a server: as fast as it can, then at half of that. */
+/** One measurement of a server: at its maximum rate, and then at half of that. */
 export interface Visit {
   readonly full: LoadResult;
   readonly half: LoadResult;
 }
 
-/** Tries each shape on a fresh server, and says which got most. */
+/** Tries each shape on a fresh server, and returns the one with the highest throughput. */
 export async function findShape(one: Case, { warmMs, measureMs }: Durations): Promise<Shape> {
   await using server = await one.target.start();
   await using client = new LoadProcess();
@@ -99,7 +99,11 @@ function takesRequests({ target }: Case): boolean {
   return target.ack === "no-content";
 }
 
-/** Has a server count what it holds, where its answers do not say. @throws when it holds more or less than it took */
+/**
+ * Counts the stored samples of a server whose responses do not confirm them.
+ *
+ * @throws if the count differs from what was acknowledged
+ */
 async function assertHeld(one: Case, server: RunningServer, reports: number): Promise<void> {
   const samples = reports * createReportTemplate(one.corpus).samples;
   const held = await server.countSamples?.();
@@ -107,7 +111,7 @@ async function assertHeld(one: Case, server: RunningServer, reports: number): Pr
   throw new Error(`${one.name}: only ${held} of ${samples} acknowledged samples are stored`);
 }
 
-/** Waits until a server has caught up with itself, compactions and all: a fifth of a second of hardly any work. */
+/** Waits until a server has finished background work such as compaction, which shows as 200 ms of almost no CPU usage. */
 async function settle({ pid }: RunningServer): Promise<void> {
   for (let checks = 0; checks < settleChecksMax; checks++) {
     const before = cpuSeconds(pid);
@@ -116,7 +120,7 @@ async function settle({ pid }: RunningServer): Promise<void> {
   }
 }
 
-/** Reports answered a second. */
+/** Returns the acknowledged reports per second. */
 export function rateOf({ reports, seconds }: LoadResult): number {
   return reports / seconds;
 }

@@ -5,7 +5,7 @@ import { type CorpusName, hostsMax } from "./corpus.ts";
 import { LoadProcess } from "./load-process.ts";
 import { startBroker } from "./server.ts";
 
-/** Memory of a broker by its own account, in bytes. Nothing is collected for the occasion. */
+/** The memory usage that a broker reports, in bytes. No garbage collection is forced. */
 export interface Memory {
   readonly residentBytes: number;
   readonly heapBytes: number;
@@ -19,7 +19,7 @@ export interface MemoryVisit {
   readonly filled: Memory;
 }
 
-/** How often each host reports before memory is looked at. */
+/** How often each host reports before memory is measured. */
 const reportsPerHost = 3;
 const batchReports = 100;
 

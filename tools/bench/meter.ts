@@ -10,7 +10,7 @@ interface Reading {
   readonly clientCpuSeconds: number;
 }
 
-/** Counts answered reports, and relates them to the time and processor time between two instants. */
+/** Counts acknowledged reports, and measures the wall-clock and CPU time over the same period. */
 export class Meter {
   readonly #serverPid: number;
   #reports = 0;
@@ -22,7 +22,7 @@ export class Meter {
     this.#before = this.#read();
   }
 
-  /** Reports that were answered as they should, measured or not. */
+  /** All correctly acknowledged reports, including those outside the measured period. */
   get reports(): number {
     return this.#reports;
   }
@@ -32,12 +32,12 @@ export class Meter {
     else this.#reportsFailed += reports;
   }
 
-  /** Begins the measured part: what was counted before is left out. */
+  /** Starts the measured period. Earlier counts are excluded from the result. */
   begin(): void {
     this.#before = this.#read();
   }
 
-  /** What came since {@link begin}. */
+  /** Returns the result since {@link begin}. */
   end(): LoadResult {
     const before = this.#before;
     const after = this.#read();

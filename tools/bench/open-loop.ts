@@ -9,12 +9,12 @@ import { Meter } from "./meter.ts";
 import { openLanes } from "./open-lanes.ts";
 import { percentile } from "./percentile.ts";
 
-/** Timers are a millisecond coarse and fire late: closer than this to the next arrival the loop polls. */
+/** Timers have a resolution of 1 ms and fire late, so the loop polls when the next arrival is closer than this. */
 const pollMs = 2;
 
 /**
- * Sends at a fixed rate and measures each batch from when it was due. When every slot is taken, batches wait in the
- * schedule and their clocks run.
+ * Sends at a fixed rate, and measures the latency of each batch from the time that it was due. If all slots are in use, the
+ * wait for a free one counts as latency.
  *
  * @throws {Error} when the last answer comes more than 15 s after the last batch was due
  */
@@ -37,7 +37,7 @@ export async function runOpenLoop(
 class OpenLoop {
   readonly lanes: Lanes;
   readonly meter: Meter;
-  /** Those of the warm-up too, which the meter leaves out. */
+  /** All acknowledged reports, including those of the warm-up, which the meter excludes. */
   reportsTaken = 0;
   readonly #finished = Promise.withResolvers<void>();
   readonly #cycle: HostCycle;
@@ -45,7 +45,7 @@ class OpenLoop {
   readonly #arrivals: Arrivals;
   /** The first arrival that is measured. */
   readonly #first: number;
-  /** By measured arrival, in milliseconds: latency in the order of answers, delay of sending in the order of sending. */
+  /** In milliseconds, for the measured arrivals: the latencies in response order, and the send delays in send order. */
   readonly #latencies: Float64Array;
   readonly #sendDelays: Float64Array;
   readonly #measuredFromMs: number;
@@ -58,7 +58,7 @@ class OpenLoop {
     this.#cycle = new HostCycle(job.hosts, Date.now);
     this.meter = new Meter(job);
     this.lanes = openLanes(job, template, (slot, isTaken) => this.#settled(slot, isTaken));
-    // Lane by lane in turn, and later whichever was answered longest ago.
+    // The slots start interleaved by lane. Later they are reused in the order of their responses.
     this.#free = Array.from({ length: job.shape.window }).flatMap((_, index) =>
       this.lanes.lanes.map((lane) => lane.slots[index]!),
     );

@@ -4,19 +4,19 @@ import { type CorpusName, corpusNames } from "./corpus.ts";
 /** What a run of the benchmark does. */
 export interface BenchOptions {
   readonly corpus: CorpusName;
-  /** Cases, `batch-100/broker` and the like, that take part. */
+  /** Selects the cases to run by name, such as `batch-100/broker`. */
   readonly only: RegExp;
   /** How long each measurement takes, in seconds. */
   readonly seconds: number;
-  /** How long a server is under load before it is measured, in seconds: a cold broker takes one to reach its rate. */
+  /** The warm-up time in seconds. A cold broker needs about a second to reach its full rate. */
   readonly warmSeconds: number;
-  /** How long each shape of load is tried, in search of the one that gets most, in seconds. */
+  /** How long each shape of load is tried in the search for the highest throughput, in seconds. */
   readonly trialSeconds: number;
   readonly rounds: number;
-  /** Hosts that the case `loop` has a week of data of. */
+  /** The number of hosts with a week of data in the case `loop`. */
   readonly weekHosts: number;
   readonly profile: boolean;
-  /** Where the figures go as JSON. */
+  /** The file to which the results are written as JSON. */
   readonly json: string | undefined;
   /** Whether the result goes to `docs/benchmarks/end-to-end.md`. */
   readonly write: boolean;
@@ -57,7 +57,7 @@ examples:
   npm run bench -- --rounds 9 --json bench.json --write    for the record
   npm run bench -- --profile --only batch-100/ --seconds 10`;
 
-/** A mistake on the command line: its message is all that the user needs. */
+/** A command-line error, which is printed without a stack trace. */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }

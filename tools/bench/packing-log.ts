@@ -8,11 +8,11 @@ export interface Packing {
   readonly bytesBefore: number;
   readonly bytesAfter: number;
   readonly seconds: number;
-  /** Why it did not, in the broker's words; absent when it did. */
+  /** The broker's error message, if packing failed. */
   readonly problem?: string;
 }
 
-/** How often a broker begins to pack, counted from when it serves, in milliseconds. It never packs twice at once. */
+/** The interval at which a broker starts packing, counted from its start, in milliseconds. Rounds never overlap. */
 export const packEveryMs = 60_000;
 
 /** What a broker logs of a round that packed something, and of one that failed. */
@@ -20,37 +20,41 @@ const packedMessage = "packed closed blocks";
 const notPackedMessage = "could not pack closed blocks";
 
 /**
- * Hears from a broker's log how packing goes. A round that packs something is logged as it ends; it began at the first
- * minute after the one before. Times in milliseconds, as `performance.now` gives them.
+ * Tracks packing from a broker's log. A round that packs something is logged only when it ends, so its start is taken to be
+ * the first interval boundary after the previous round. Times are `performance.now` values.
  */
 export class PackingLog {
   #servingMs = Number.POSITIVE_INFINITY;
-  /** When the round began that is under way, or when the next one does. */
+  /** The start time of the current round, or of the next one. */
   #beginsMs = Number.POSITIVE_INFINITY;
   #loadedMs = Number.POSITIVE_INFINITY;
   #sum: Packing = { rounds: 0, blocks: 0, bytesBefore: 0, bytesAfter: 0, seconds: 0 };
   readonly #packed = Promise.withResolvers<Packing>();
   #isPacked = false;
 
-  /** The broker serves. */
+  /** Records that the broker has started serving. */
   serving(nowMs: number): void {
     this.#servingMs = nowMs;
     this.#beginsMs = nowMs + packEveryMs;
   }
 
-  /** All is loaded. @returns resolves with all rounds, when one that began after this ends, or one fails */
+  /**
+   * Records that all data is loaded.
+   *
+   * @returns the totals of all rounds, once a round that began after this has ended or any has failed
+   */
   loaded(nowMs: number): Promise<Packing> {
     this.#loadedMs = nowMs;
     return this.#packed.promise;
   }
 
-  /** The first instant from one on at which the broker may begin to pack. */
+  /** Returns the first time at or after `fromMs` at which the broker may start packing. */
   nextMs(fromMs: number): number {
     const passed = Math.max(1, Math.ceil((fromMs - this.#servingMs) / packEveryMs));
     return this.#servingMs + passed * packEveryMs;
   }
 
-  /** Whether a round is under way, and that which packs the last of what was loaded has not ended. */
+  /** Returns whether a round is in progress. It is false once all loaded data has been packed. */
   isPacking(nowMs: number): boolean {
     return !this.#isPacked && nowMs >= this.#beginsMs;
   }

@@ -1,5 +1,5 @@
 /**
- * The smallest value that at least a share of all values do not exceed (nearest rank).
+ * Returns a percentile by the nearest-rank method.
  *
  * @param sorted - ascending
  * @param share - above 0 and at most 1

@@ -9,15 +9,15 @@ import { cpuUsPerReport } from "./results.ts";
 import { type RunningServer, startBroker } from "./server.ts";
 import { markdownTable } from "./table.ts";
 
-/** Functions that are listed. */
+/** The number of functions that are listed. */
 const functionsShown = 30;
 
-/** Profiles the broker while it takes what it can, and says as Markdown where its main thread spends its time. */
+/** Profiles the broker at maximum load, and returns Markdown tables of where its main thread spends its time. */
 export async function profileBroker(one: Case, durations: Durations): Promise<string> {
   const directory = await mkdtemp(path.join(os.tmpdir(), "mon-profile-"));
   try {
     const broker = await startBroker({ nodeFlags: ["--cpu-prof", "--cpu-prof-dir", directory] });
-    // The profile is written as the broker goes.
+    // The broker writes the profile when it exits.
     const result = await loadUntilStopped(one, broker, durations);
     const [file] = (await readdir(directory)).filter((name) => name.endsWith(".cpuprofile"));
     if (file === undefined) throw new Error(`the broker left no profile in ${directory}`);

@@ -3,19 +3,19 @@ import { createGrpcTransport, Http2SessionManager } from "@connectrpc/connect-no
 import { Aggregation, QueryService } from "@mon/proto";
 import { createReportTemplate, hostDigits } from "./corpus.ts";
 
-/** What became of queries. */
+/** The counters of a run of queries. */
 export interface QueryTally {
   readonly finished: number;
-  /** Refused, out of time or partial. */
+  /** The queries that were refused, timed out or returned a partial result. */
   readonly failed: number;
-  /** By the answers that came to an end. */
+  /** The samples that the finished queries read. */
   readonly samplesRead: number;
 }
 
 const hour = 3_600_000;
 const minute = 60_000;
 
-/** The questions that are asked in turn, each of a host's turn. */
+/** The queries, which are sent in rotation. Each rotation uses the next host. */
 export const questions = [
   "all series of a host, means of 15 minutes",
   "one metric of every host, means of an hour",
@@ -32,7 +32,7 @@ export class RangeQueries implements Disposable {
   readonly #endMs: number;
   #asked = 0;
 
-  /** @param range - that every query covers, in milliseconds since the Unix epoch */
+  /** @param range - the time range of every query, in milliseconds since the Unix epoch */
   constructor(port: number, hosts: number, range: { readonly startMs: number; readonly endMs: number }) {
     const baseUrl = `http://127.0.0.1:${port}`;
     this.#session = new Http2SessionManager(baseUrl);
@@ -50,7 +50,7 @@ export class RangeQueries implements Disposable {
     this.#endMs = range.endMs;
   }
 
-  /** Asks until time is up; the query under way then is cut off and not counted. */
+  /** Sends queries for the given time. The one in flight at the end is cancelled and not counted. */
   async run(durationMs: number): Promise<QueryTally> {
     const timeUp = AbortSignal.timeout(durationMs);
     const tally = { finished: 0, failed: 0, samplesRead: 0 };
@@ -71,7 +71,10 @@ export class RangeQueries implements Disposable {
     this.#session.abort();
   }
 
-  /** @returns samples that were read for it @throws when the answer is an error, or may miss something */
+  /**
+   * @returns the number of samples that the query read
+   * @throws if the query fails or its result is partial
+   */
   async #ask(number: number, signal: AbortSignal): Promise<number> {
     const turn = Math.floor(number / questions.length);
     const answers = this.#client.queryRange(

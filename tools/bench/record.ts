@@ -1,7 +1,7 @@
 /**
- * Records real readings of this machine for the benchmarks of chunks: the agent reports here every second as it would
- * to a broker, and what Prometheus's node_exporter would read besides is added under the same instants. Meanwhile
- * children of this process let the machine idle, compile, copy files and talk over TCP, in turn.
+ * Records real metrics of this machine for the chunk benchmarks. The agent reports to this process every second, and metrics
+ * that node_exporter would collect are added with the same timestamps. Meanwhile, child processes make the machine alternately
+ * idle, compile, copy files and exchange TCP traffic.
  *
  *     node --conditions=@mon/source tools/bench/record.ts --out packages/store/bench/fixtures/host.json.zst
  */
@@ -29,7 +29,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const here = fileURLToPath(import.meta.url);
 const hostId = "recorded";
 
-/** What the machine does, for how large a share of the time. */
+/** The workload phases, each with its share of the recording time. */
 const phases: readonly (readonly [share: number, works: readonly string[]])[] = [
   [0.12, []],
   [0.16, ["compile"]],
@@ -44,7 +44,7 @@ const phases: readonly (readonly [share: number, works: readonly string[]])[] = 
 interface Reading {
   readonly name: string;
   readonly labels: readonly { readonly name: string; readonly value: string }[];
-  /** 1 gauge, 2 counter. */
+  /** 1 for a gauge, and 2 for a counter. */
   readonly kind: number;
   readonly value: number;
 }
@@ -75,7 +75,7 @@ function* meminfo(): Generator<Reading> {
   }
 }
 
-/** The counters that node_exporter takes of these files by default. */
+/** The counters that node_exporter reads from the netstat files by default. */
 const netstatFields =
   /^(.*_(InErrors|InErrs)|Ip_Forwarding|Ip(6|Ext)_(InOctets|OutOctets)|Icmp6?_(InMsgs|OutMsgs)|TcpExt_(Listen.*|Syncookies.*|TCPSynRetrans|TCPTimeouts|TCPOFOQueue|TCPRcvQDrop)|Tcp_(ActiveOpens|InSegs|OutSegs|OutRsts|PassiveOpens|RetransSegs|CurrEstab)|Udp6?_(InDatagrams|OutDatagrams|NoPorts|RcvbufErrors|SndbufErrors))$/;
 
@@ -154,7 +154,7 @@ const eventLoopDelay = monitorEventLoopDelay({ resolution: 10 });
 eventLoopDelay.enable();
 let utilization = performance.eventLoopUtilization();
 
-/** What prom-client reports of a Node process: this one. */
+/** The metrics that prom-client would report for this process. */
 function* nodeProcess(): Generator<Reading> {
   const cpu = process.cpuUsage();
   const memory = process.memoryUsage();
@@ -184,12 +184,12 @@ function* nodeProcess(): Generator<Reading> {
 
 const sources = [meminfo, netstat, vmstat, stat, pressure, sockstat, softnet, softirqs, nodeProcess];
 
-/** A series as the recording has it: null where it had no sample. */
+/** A recorded series. A value is null where the series had no sample. */
 interface RecordedSeries {
   readonly name: string;
   readonly labels: readonly { readonly name: string; readonly value: string }[];
   readonly kind: number;
-  /** Who read it. */
+  /** The program that collected the series. */
   readonly by: "agent" | "recorder";
   readonly values: (number | null)[];
 }
@@ -226,7 +226,7 @@ function save(): void {
   writeFileSync(flags.out, zstdCompressSync(json, { params }));
 }
 
-/** What a child of this process does until it is ended. */
+/** Runs a workload in a child process until that is killed. */
 async function work(kind: string): Promise<void> {
   if (kind === "compile") {
     const packages = [
@@ -313,7 +313,7 @@ async function record(): Promise<void> {
   for (const [share, works] of phases) {
     const enter = (): void => {
       for (const worker of workers) worker.kill();
-      // Of low priority, so that the agent's second stays one.
+      // The workers have a low priority, so that the agent keeps its one-second interval.
       workers = works.map((kind) =>
         spawn("nice", [process.execPath, ...node, here, "--work", kind], { stdio: "inherit" }),
       );

@@ -1,4 +1,7 @@
-/** `npm run bench`: reports from end to end, the broker beside bare servers. `--help` shows the options. */
+/**
+ * `npm run bench` measures the intake of reports from end to end, in the broker and in bare servers. `--help` shows the
+ * options.
+ */
 import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
@@ -22,7 +25,7 @@ import { describeVictoriaMetrics, findVictoriaMetrics } from "./victoria-metrics
 
 const resultFile = path.join(root, "docs", "benchmarks", "end-to-end.md");
 
-/** Of the case loop: a query over a week takes a while. */
+/** The minimum window length in the case `loop`, because a query over a week takes a while. */
 const windowSecondsMin = 5;
 
 let isStopped = false;
@@ -56,7 +59,7 @@ try {
 
 async function run(options: BenchOptions): Promise<void> {
   const selection = select(options);
-  // Before anything is measured.
+  // Check for the required programs before anything is measured.
   const hasVictoria = selection.cases.some(({ target }) => target.name === "victoria-metrics");
   if (hasVictoria && !options.profile) findVictoriaMetrics();
   if (selection.cases.some(({ target }) => target.name.startsWith("redis-")))

@@ -9,7 +9,7 @@ import { median } from "./verdict.ts";
 /** What a run measured of one case, round by round. */
 export interface CaseResult {
   readonly case: Case;
-  /** The load that got most. */
+  /** The shape of load with the highest throughput. */
   readonly shape: Shape;
   readonly visits: Visit[];
 }
@@ -25,7 +25,7 @@ export interface BenchResults {
   readonly loop: LoopVisit | undefined;
 }
 
-/** A figure of several rounds. */
+/** The median and range of a value over several rounds. */
 export interface Spread {
   readonly median: number;
   readonly min: number;
@@ -37,27 +37,27 @@ export interface CaseSummary {
   readonly reportsPerSecond: Spread;
   readonly samplesPerSecond: number;
   readonly serverCpuUsPerReport: Spread;
-  /** Cores that each side kept busy at the maximum. */
+  /** The number of cores that each side kept busy at the maximum rate. */
   readonly serverCores: number;
   readonly clientCores: number;
   readonly p50Ms: Spread;
   readonly p99Ms: Spread;
   readonly sendDelayP99Ms: number;
   readonly reportsFailed: number;
-  /** Against the bare Connect server: medians of the rounds' ratios. Absent when it did not take part. */
+  /** The median ratios to the bare Connect server, or undefined if that was not measured. */
   readonly ratios: { readonly rate: number; readonly cpu: number } | undefined;
-  /** Samples a second against VictoriaMetrics, likewise. */
+  /** The median ratio of the rate to that of VictoriaMetrics. */
   readonly rateToVictoria: number | undefined;
-  /** Reports a second against the usual stack on Redis, likewise. */
+  /** The median ratio of the rate to that of the ioredis baseline. */
   readonly rateToIoredis: number | undefined;
 }
 
 /**
- * Sums a case up.
+ * Summarises the rounds of a case.
  *
  * @param baseline - the same rounds of the bare Connect server with the same batches
- * @param victoria - those of VictoriaMetrics
- * @param ioredis - those of the usual stack on Redis
+ * @param victoria - the same rounds of VictoriaMetrics
+ * @param ioredis - the same rounds of the ioredis baseline
  */
 export function summarize(
   { visits }: CaseResult,
@@ -91,7 +91,7 @@ export function summarize(
   };
 }
 
-/** Processor time of the server, in microseconds. */
+/** Returns the server's CPU time per report, in microseconds. */
 export function cpuUsPerReport({ serverCpuSeconds, reports }: LoadResult): number {
   return (serverCpuSeconds * 1e6) / reports;
 }

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { parseArgs } from "node:util";
 
-/** What a bench of several sections is to do. */
+/** The options of a benchmark that has several sections. */
 export interface SectionOptions<Section extends string> {
   readonly wanted: ReadonlySet<Section>;
   readonly quick: boolean;

@@ -17,13 +17,13 @@ import { countSamples, findVictoriaMetrics } from "./victoria-metrics.ts";
 export interface RunningServer extends AsyncDisposable {
   readonly pid: number;
   readonly port: number;
-  /** Counts the samples that it holds: of a server whose answers do not say what became of them. */
+  /** Counts the stored samples. Only servers whose responses do not confirm storage have this method. */
   countSamples?(): Promise<number>;
 }
 
-/** The broker, with what the benchmark sees of it besides its port. */
+/** A running broker. */
 export interface RunningBroker extends RunningServer {
-  /** Present when it was started with one. */
+  /** Set if the broker was started with `hasLoopDelay`. */
   readonly loopDelay: LoopDelayProbe | undefined;
   /** Rejects when the broker ends; never resolves. */
   ended(): Promise<never>;
@@ -33,34 +33,34 @@ export interface RunningBroker extends RunningServer {
 export interface BrokerStart {
   readonly nodeFlags?: readonly string[];
   readonly args?: readonly string[];
-  /** Where it keeps its data, for a broker that is started again; by default a new directory that is removed with it. */
+  /** The data directory of a broker that will be restarted. By default, a temporary one is removed on disposal. */
   readonly dataDir?: string;
   /** Whether the delay of its event loop can be read. */
   readonly hasLoopDelay?: boolean;
-  /** Told of each line of its log, from the first on. */
+  /** Called with every line of the broker's log. */
   readonly logged?: (line: LogLine) => void;
 }
 
-/** A line of a broker's log: what every line has, and facts. */
+/** A parsed log line: its message and its other fields. */
 export interface LogLine {
   readonly msg: string;
   readonly [fact: string]: unknown;
 }
 
-/** The broker on Redis, and what one would write instead of it. */
+/** The broker on Redis, and the ioredis baseline that it is compared with. */
 type RedisTargetName = "redis-broker" | "redis-ioredis";
 
-/** What the broker is compared with, and the broker. */
+/** A server to measure: the broker or one of its baselines. */
 export interface Target {
   readonly name: "broker" | "connect" | "grpc-js" | "raw-http2" | "victoria-metrics" | RedisTargetName;
   readonly title: string;
   readonly ack: AckForm;
-  /** Sizes of batches that it is measured with; absent for all. */
+  /** The batch sizes with which it is measured. The default is all of them. */
   readonly batchSizes?: readonly BatchSize[];
   start(): Promise<RunningServer>;
 }
 
-/** In the order in which a round visits them. */
+/** The targets, in the order in which each round measures them. */
 export const targets: readonly Target[] = [
   { name: "broker", title: "mon broker, LevelDB, fsync", ack: "outcome", start: () => startBroker() },
   {
@@ -112,7 +112,7 @@ export const targets: readonly Target[] = [
   },
 ];
 
-/** Starts a server beside a Redis of its own, which keeps nothing and goes with it. */
+/** Starts a server with its own Redis, which has no persistence and stops with the server. */
 async function withRedis(
   start: (deployment: RedisDeployment) => Promise<RunningServer>,
 ): Promise<RunningServer> {
@@ -182,7 +182,7 @@ async function withDataDirectory<Server extends object>(
   return { ...server, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
-/** Waits for the line of the broker's log that says where it listens. Reads on after it, so that the log never blocks. */
+/** Returns the gRPC port from the broker's `serving` line. It keeps reading afterwards, so that the log never blocks. */
 function grpcPortOf(child: Child, logged: (line: LogLine) => void): Promise<number> {
   const { promise, resolve } = Promise.withResolvers<number>();
   const output = child.process.stdout;

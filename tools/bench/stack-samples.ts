@@ -4,11 +4,11 @@ import process from "node:process";
 import { type CpuProfile, selfTimes } from "./cpu-profile.ts";
 import { type Collection, collectionsIn, type LongTurn, type TurnCause } from "./long-turn.ts";
 
-/** A sample every millisecond costs the thread about a hundredth of its time. */
+/** Sampling every millisecond costs the thread about 1% of its time. */
 const intervalUs = 1_000;
-/** Functions that are told of a turn. */
+/** The number of functions that are reported for each turn. */
 const functionsMax = 5;
-/** Shorter collections do not make a turn long, in milliseconds. */
+/** Garbage collections shorter than this are ignored, in milliseconds. */
 const collectionMsMin = 1;
 
 const kinds: ReadonlyMap<number, string> = new Map([
@@ -18,7 +18,7 @@ const kinds: ReadonlyMap<number, string> = new Map([
   [constants.NODE_PERFORMANCE_GC_WEAKCB, "weak callbacks"],
 ]);
 
-/** Samples the stack of this thread and takes note of its collections, until it is asked what turns were spent on. */
+/** Samples this thread's stack and records its garbage collections, until `end` attributes them to turns. */
 export class StackSamples {
   readonly #session = new Session();
   readonly #collections: Collection[] = [];
@@ -46,14 +46,14 @@ export class StackSamples {
     this.#take(this.#observer.takeRecords());
     this.#observer.disconnect();
     let profile: CpuProfile | undefined;
-    // The session is this thread's own, which answers before it returns.
+    // An inspector session on the same thread calls back synchronously.
     this.#session.post("Profiler.stop", (error, answer) => {
       if (error === null) profile = answer.profile as CpuProfile;
     });
     this.#session.disconnect();
     if (profile === undefined) throw new Error("the profile is missing");
     const sampled = profile;
-    // A profile has the machine's monotonic clock.
+    // The profile's times are on the machine's monotonic clock, so the turns' times are converted.
     const originUs = Number(process.hrtime.bigint()) / 1_000 - performance.now() * 1_000;
     const toUs = (ms: number): number => originUs + ms * 1_000;
     return turns.map((turn) => ({
@@ -63,7 +63,7 @@ export class StackSamples {
   }
 }
 
-/** Node's own types leave `detail` out. */
+/** Narrows the entry's type, because Node's declarations omit `detail`. */
 function isOfCollector(
   entry: PerformanceEntry,
 ): entry is PerformanceEntry & { readonly detail: { readonly kind: number } } {

@@ -11,7 +11,7 @@ import { type BenchResults, type CaseResult, type CaseSummary, spread, summarize
 
 const MiB = 1_048_576;
 
-/** The result as Markdown, for terminals and for the record. */
+/** Renders the results as Markdown, for the terminal and the docs. */
 export function renderResults(results: BenchResults): string {
   const { machine, corpus, seconds, rounds } = results;
   const sections = batchSizes.map((batchSize) => {
@@ -223,7 +223,7 @@ function describePacking({ packing }: LoopVisit): string {
   return `Packing took ${seconds.toFixed(0)} s in ${rounds === 1 ? "one round" : `${rounds} rounds`} for ${whole(blocks)} blocks, ${mebibytes(bytesBefore)} before and ${mebibytes(bytesAfter)} after.`;
 }
 
-/** A table whose columns line up; all but the first hold figures. */
+/** Renders a Markdown table with aligned columns. All but the first are right-aligned. */
 export function markdownTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = head.map((title, column) =>
     Math.max(4, title.length, ...rows.map((row) => row[column]?.length ?? 0)),

@@ -1,4 +1,4 @@
-/** What a comparison of two series of runs says. */
+/** The result of comparing two series of runs. */
 export interface Verdict {
   /** Median over the rounds of head's rate over base's; above 1 is faster. */
   readonly ratio: number;
@@ -7,7 +7,7 @@ export interface Verdict {
   readonly outcome: "slower" | "faster" | "same";
 }
 
-/** No difference below this is believed, however quiet the machine seemed. */
+/** The minimum noise bound. Smaller differences are ignored, even on a quiet machine. */
 export const boundMin = 0.1;
 
 /** Three standard deviations; the factor turns a median absolute deviation into one, for a normal distribution. */
@@ -30,7 +30,7 @@ export function compareRates(base: readonly number[], head: readonly number[]): 
       `expected at least 3 pairs of rounds, got ${base.length} of base and ${head.length} of head`,
     );
   }
-  // One that is missing is none either: results come from files.
+  // This also catches undefined rates, which are possible because the results are read from files.
   const bad = [...base, ...head].filter((rate) => !(rate > 0 && Number.isFinite(rate)));
   if (bad.length > 0) throw new RangeError(`expected positive rates, got ${bad[0]}`);
   const ratios = base.map((rate, round) => (head[round] ?? Number.NaN) / rate);

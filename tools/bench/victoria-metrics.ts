@@ -5,12 +5,12 @@ import process from "node:process";
 import { findProgram, SetupError } from "../setup.mjs";
 
 const command = "victoria-metrics";
-/** Beyond what samples may be dated ahead by. */
+/** Queries are evaluated this far in the future, to include samples whose timestamps are ahead of the clock. */
 const hourSeconds = 3_600;
 
 /**
- * Where VictoriaMetrics is: on PATH, or beside the vmagent that `npm test` has unpacked. It is not installed along the way: Debian's
- * package starts it as a service of the machine.
+ * Finds VictoriaMetrics on PATH, or next to the vmagent that `npm test` has unpacked. It is not installed automatically,
+ * because Debian's package would start it as a system service.
  *
  * @throws {SetupError} one line that says what to install, when it is in neither place
  */
@@ -30,7 +30,7 @@ function unpacked(): string | undefined {
   return vmagent && path.join(path.dirname(vmagent), command);
 }
 
-/** Its name and version, as Debian counts: the program itself does not know. */
+/** Returns the name and version from Debian's package data, because the program does not know its own version. */
 export function describeVictoriaMetrics(): string {
   try {
     const query =
@@ -43,10 +43,10 @@ export function describeVictoriaMetrics(): string {
   }
 }
 
-/** Counts the samples that a VictoriaMetrics holds and finds by a query, all series and the last day. */
+/** Counts the samples of all series that VictoriaMetrics has stored for the last day. */
 export async function countSamples(port: number): Promise<number> {
   const base = `http://127.0.0.1:${port}`;
-  // The newest samples are not to be found before.
+  // The newest samples are not searchable until they are flushed.
   await text(`${base}/internal/force_flush`);
   const url = new URL("/api/v1/query", base);
   url.searchParams.set("query", `sum(count_over_time({__name__!=""}[1d]))`);

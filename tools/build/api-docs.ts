@@ -1,4 +1,4 @@
-/** `npm run docs:api`: writes the reference of the libraries to `dist/api`. A broken link in a doc comment fails it. */
+/** `npm run docs:api` writes the API reference of the libraries to `dist/api`. It fails on a broken link in a doc comment. */
 import fs from "node:fs";
 import path from "node:path";
 import { Application, Converter, OptionDefaults, ReflectionKind } from "typedoc";

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import path from "node:path";
 import { type Manifest, readManifest } from "../checks/workspace.ts";
 
-/** A part of a bill of materials, as CycloneDX has it. */
+/** A component in a CycloneDX bill of materials. */
 interface Component {
   readonly type: "application" | "library";
   readonly name: string;
@@ -12,9 +12,9 @@ interface Component {
 }
 
 /**
- * A bill of materials in CycloneDX 1.6: a program, and the packages from `node_modules` that are bundled in it.
+ * Returns a CycloneDX 1.6 bill of materials for a program and the packages from `node_modules` that are bundled in it.
  *
- * @param modules - the folder `node_modules`
+ * @param modules - the path of the `node_modules` folder
  */
 export function billOfMaterials(program: Manifest, names: Iterable<string>, modules: string): object {
   const packages = [...names]

@@ -1,21 +1,21 @@
-/** What every bundle of a program is made with, in packages and in tests. */
+/** The esbuild settings that all program bundles share, both in packages and in tests. */
 import { isBuiltin } from "node:module";
 import path from "node:path";
 import type { Plugin } from "esbuild";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
-/** What is CommonJS asks for Node's own modules, and for files beside it, by these names. */
+/** A banner that defines `require`, `__filename` and `__dirname` for CommonJS code in an ESM bundle. */
 export const commonJsNames = `import{createRequire as __createRequire}from"node:module";const require=__createRequire(import.meta.url),__filename=import.meta.filename,__dirname=import.meta.dirname;`;
 
 /**
- * Takes Node's own modules by `require`. An `import` reads every export, and so loads what Node loads on first use: web streams,
- * web cryptography, test tools.
+ * Loads Node's built-in modules with `require`. An `import` reads every export, which triggers the loading of parts that Node
+ * otherwise loads lazily, such as web streams, Web Crypto and the test tools.
  */
 export const requiredBuiltins: Plugin = {
   name: "required-builtins",
   setup(build) {
-    // A module for each importer: one that chunks share would become a file of its own.
+    // Each importer gets its own wrapper module, because one that chunks share would become a separate output file.
     build.onResolve({ filter: /^[a-z0-9:_/]+$/ }, ({ path: name, importer, kind }) =>
       kind === "import-statement" && isBuiltin(name)
         ? { path: `${path.relative(root, importer)}?${name}.cjs`, namespace: "builtin", pluginData: name }

@@ -15,7 +15,7 @@ const shared = {
 } satisfies Options;
 
 /**
- * The tsup configuration that every package shares: ESM, declarations and source maps, one output a subpath.
+ * Returns the tsup configuration that all packages share: ESM, declarations and source maps, with one output per subpath.
  *
  * @param entry - source files, one for each subpath in the package's `exports`
  */
@@ -31,8 +31,8 @@ export function definePackage(entry: string[] = ["src/index.ts"]): ReturnType<ty
 }
 
 /**
- * Lets the native compiler write the declarations, so that tsup only bundles them. From sources tsup would check the package
- * and all that it imports with TypeScript 6, which repeats `typecheck` at several times its cost.
+ * Emits the declarations with the native compiler, so that tsup only bundles them. Given sources, tsup would type-check the
+ * package and all its imports with TypeScript 6, which repeats `typecheck` at several times the cost.
  *
  * @returns the declaration file of each entry, by the name of its output
  */
@@ -41,7 +41,7 @@ function emitDeclarations(entry: readonly string[]): Record<string, string> {
   process.once("exit", () => fs.rmSync(outDir, { recursive: true, force: true }));
   // tsup bundles this file into a package's configuration, and keeps only `import.meta.url` pointing here.
   const modules = fileURLToPath(new URL("../../node_modules", import.meta.url));
-  // With isolated declarations each file is enough for its own, and reading its imports would take most of the time.
+  // With isolated declarations the compiler need not resolve imports, which would take most of the time.
   const infersTypes = fs.readFileSync("tsconfig.json", "utf8").includes('"isolatedDeclarations": false');
   const project = {
     extends: path.resolve("tsconfig.json"),

@@ -1,11 +1,15 @@
-/** The page that brokers serve. Plain JavaScript, as setup.mjs. */
+/** Builds the console that brokers serve. Like setup.mjs, this file is plain JavaScript. */
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { startChild } from "../harness/children.mjs";
 import { resolveNode, root, SetupError, toolEnvironment } from "../setup.mjs";
 
-/** Builds the page when its sources are not those of the last build. @throws {SetupError} when that fails */
+/**
+ * Builds the console if its sources have changed since the last build.
+ *
+ * @throws {SetupError} if the build fails
+ */
 export async function buildPage() {
   const app = path.join(root, "apps", "dashboard");
   const stampFile = path.join(app, "dist", ".sources");
@@ -29,7 +33,7 @@ export async function buildPage() {
   fs.writeFileSync(stampFile, hash);
 }
 
-/** One hash over the paths and bytes of the files, leaving out what is built or only tests. */
+/** Returns one hash of the paths and contents of the files, excluding build output and tests. */
 function hashOf(places) {
   const hash = createHash("sha256");
   const leftOut = new Set(["dist", "test", "node_modules", ".reports"]);

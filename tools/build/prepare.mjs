@@ -1,8 +1,9 @@
 /**
- * npm runs this to make the package of this repository, as for `npm install --global git+…`: it builds what the package has.
+ * Builds `@mon/mon` when npm packs this repository, as it does for `npm install --global git+…`.
  *
- * npm 11 passes `--global` on to the installation that it makes in its temporary clone, and so replaces the package's folder, which
- * it has made, by a link to the clone. It would unpack the package through that link, and delete the clone. So the folder is put back.
+ * npm 11 passes `--global` on to the installation in its temporary clone, which replaces the package's target folder with a
+ * link to the clone. npm would then unpack the package through that link and delete the clone. This script therefore restores
+ * the folder.
  */
 import fs from "node:fs";
 import path from "node:path";

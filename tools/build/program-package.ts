@@ -8,35 +8,35 @@ import { commonJsNames, requiredBuiltins } from "./bundling.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
-/** What a package of programs is made of. Paths are relative to the repository. */
+/** The contents of a package of programs. Paths are relative to the repository. */
 export interface ProgramPackage {
-  /** The app whose name, version and description the package has. */
+  /** The app that supplies the package's name, version and description. */
   readonly app: string;
-  /** The commands that it installs, each with the source file of its program. */
+  /** The commands that the package installs, each with its source file. */
   readonly commands: Readonly<Record<string, string>>;
-  /** Commands that share little with the others: each is one file. */
+  /** Commands that share little code with the others. Each is bundled into a single file. */
   readonly standalone?: Readonly<Record<string, string>>;
-  /** Other names of a command. */
+  /** Maps each alias to the command that it runs. */
   readonly aliases?: Readonly<Record<string, string>>;
-  /** Further programs that these start, by the name of their file. */
+  /** Programs that the commands start as child processes, by output file name. */
   readonly helpers?: Readonly<Record<string, string>>;
-  /** Source files of worker threads; each is found beside the program by its name. */
+  /** Source files of worker threads. A program finds each worker by name in its own folder. */
   readonly workers?: readonly string[];
-  /** Built apps whose files the programs serve: they stay at `<app>/dist`. */
+  /** Built web apps that the programs serve. They are copied to `<app>/dist`. */
   readonly pages?: readonly string[];
-  /** Folders that go along as they are, by their name in the package. */
+  /** Folders that are copied unchanged, by their name in the package. */
   readonly folders?: Readonly<Record<string, string>>;
 }
 
 /**
- * Writes a package that needs no other: everything that its programs import is bundled, and nothing runs when it is installed.
+ * Writes a self-contained package: all imports of its programs are bundled, and it has no install scripts.
  *
  *     package.json  README.md  LICENSE  THIRD-PARTY-LICENSES  sbom.cdx.json
  *     bin/            one file a command, which checks Node's version
  *     programs/dist/  the programs; what they import only when they need it stays apart
  *     <page>/dist/    where programs look for it in a checkout, too
  *
- * @param folder - the app that the package is built in; its README goes along
+ * @param folder - the app in which the package is built; its README is included
  */
 export async function buildProgramPackage(folder: string, parts: ProgramPackage): Promise<void> {
   const {
@@ -54,7 +54,7 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
 
   const used = await bundle({ entryPoints: { ...commands, ...helpers }, outdir: programs, splitting: true });
   for (const file of await bundle({ entryPoints: { ...standalone }, outdir: programs })) used.add(file);
-  // Apart from the programs: sharing files with them, they would break everything into small pieces.
+  // Workers are bundled separately, because sharing chunks with the programs would split everything into small files.
   for (const file of await bundle({ entryPoints: [...workers], outdir: programs })) used.add(file);
 
   await mkdir(path.join(out, "bin"));
@@ -66,7 +66,7 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
   for (const page of pages) {
     await cp(path.join(root, page, "dist"), path.join(out, path.basename(page), "dist"), {
       recursive: true,
-      // Its build leaves notes for the next one.
+      // Dotfiles hold build state, such as the hash of the sources.
       filter: (file) => !path.basename(file).startsWith("."),
     });
     for (const name of Object.keys(readManifest(path.join(root, page)).dependencies ?? {})) used.add(name);
@@ -89,7 +89,7 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
   await writeFile(path.join(out, "sbom.cdx.json"), `${JSON.stringify(bill, null, 2)}\n`);
 }
 
-/** @returns the packages from `node_modules` of which there is something in the bundle */
+/** @returns the packages from `node_modules` that contribute code to the bundle */
 async function bundle(options: BuildOptions): Promise<Set<string>> {
   const { metafile } = await build({
     ...options,
@@ -101,9 +101,9 @@ async function bundle(options: BuildOptions): Promise<Set<string>> {
     format: "esm",
     conditions: ["@mon/source"],
     minify: true,
-    // Errors and logs name classes and functions.
+    // Errors and logs contain the names of classes and functions.
     keepNames: true,
-    // Node prints the line that an error comes from.
+    // Lines stay short, because Node prints the source line of an uncaught error.
     lineLimit: 200,
     legalComments: "none",
     banner: { js: commonJsNames },
@@ -132,7 +132,7 @@ function manifestFor(app: string, bin: Readonly<Record<string, string>>): object
   };
 }
 
-/** The licences of the packages, and of what they contain. */
+/** Concatenates the licence files of the packages, including those of vendored code. */
 async function licencesOf(packages: ReadonlySet<string>): Promise<string> {
   const texts: string[] = [];
   for (const name of [...packages].sort()) {

@@ -1,4 +1,4 @@
-/** The `prepack` of every published package: a tarball without its build could be installed, and not imported. */
+/** The `prepack` script of every published package. It prevents a tarball without a build, which would install but not load. */
 import { existsSync } from "node:fs";
 
 if (!existsSync("dist")) {

@@ -6,20 +6,20 @@ import { promisify } from "node:util";
 import { readManifest } from "../checks/workspace.ts";
 import { resolveNode, root } from "../setup.mjs";
 
-/** Finds the program through links to it, wherever the folder is. */
+/** Returns a shell wrapper that finds the program relative to itself, also when it is called through a symbolic link. */
 const command = (name: string): string => `#!/bin/sh
 here=$(dirname "$(readlink -f "$0")")
 exec "$here/../lib/node" "$here/../lib/mon/bin/${name}.cjs" "$@"
 `;
 
 /**
- * Leaves a folder with all programs and the Node that runs them, for machines of this platform without Node:
+ * Creates a folder with all programs and a Node runtime, for machines of this platform that have no Node:
  *
  *     bin/mon  bin/mon-broker  bin/mon-agent  bin/monctl
  *     lib/node  lib/NODE-LICENSE  lib/mon/
  *
- * @param out - where the folder goes
- * @returns its name
+ * @param out - the parent directory
+ * @returns the name of the folder
  */
 export async function assembleStandalone(out: string): Promise<string> {
   const built = path.join(root, "apps/mon/dist");
@@ -51,7 +51,7 @@ async function removeOtherPlatforms(prebuilds: string): Promise<void> {
   }
 }
 
-/** Adds the Node that runs this to a bill of materials. */
+/** Adds the running Node version to a bill of materials. */
 async function addNode(file: string): Promise<void> {
   const bill = JSON.parse(await readFile(file, "utf8"));
   const version = process.versions.node;
@@ -59,7 +59,11 @@ async function addNode(file: string): Promise<void> {
   await writeFile(file, `${JSON.stringify(bill, null, 2)}\n`);
 }
 
-/** Packs that folder. @returns the name of its `.tar.gz`, which has its checksum beside it */
+/**
+ * Packs the standalone folder and writes a checksum file next to it.
+ *
+ * @returns the name of the `.tar.gz` file
+ */
 export async function packStandalone(out: string): Promise<string> {
   const name = await assembleStandalone(out);
   const file = `${name}.tar.gz`;

@@ -6,7 +6,7 @@ import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { packageFolders } from "./workspaces.mjs";
 
-/** A package as `npm pack` leaves it. */
+/** A tarball as `npm pack --json` describes it. */
 export interface Tarball {
   readonly name: string;
   readonly filename: string;
@@ -15,15 +15,19 @@ export interface Tarball {
   readonly entryCount: number;
 }
 
-/** Where the packages of programs are once they are built. */
+/** The build folders of the program packages. */
 export const programPackages: readonly string[] = ["apps/mon/dist", "apps/agent/dist"];
 
-/** The folders of the libraries, from the repository's folder. */
+/** Returns the folders of the libraries, relative to the repository. */
 export function libraryFolders(): string[] {
   return packageFolders(root);
 }
 
-/** Builds all that is packed. @returns whether that succeeded; the tools have printed why not */
+/**
+ * Builds every package that is packed.
+ *
+ * @returns whether the build succeeded; the tools print their own errors
+ */
 export async function buildPackages(): Promise<boolean> {
   const names = libraryFolders().map((folder) => readManifest(path.join(root, folder)).name);
   const projects = [...names, "@mon/mon", "@mon/agent"].join(",");
@@ -32,15 +36,19 @@ export async function buildPackages(): Promise<boolean> {
   return code === 0;
 }
 
-/** Leaves the tarball of every library and program in a folder. @throws when one is not built */
+/**
+ * Packs every library and program into a folder.
+ *
+ * @throws if a package is not built
+ */
 export function packPackages(out: string): Promise<Tarball[]> {
   return packFolders([...libraryFolders(), ...programPackages], out);
 }
 
-/** Leaves the tarballs of some built packages in a folder, and lists them in the same order. */
+/** Packs the given built packages into a folder, and returns the tarballs in the same order. */
 export async function packFolders(packages: readonly string[], out: string): Promise<Tarball[]> {
   const folders = packages.map((folder) => `./${folder}`);
-  // The repository's .npmrc turns scripts off, for the sake of dependencies; here `prepack` says what is not built.
+  // The repository's .npmrc disables scripts because of dependencies. Here `prepack` must run to detect a missing build.
   const options = ["--json", "--silent", "--no-ignore-scripts", "--pack-destination", path.resolve(out)];
   const { stdout } = await promisify(execFile)("npm", ["pack", ...options, ...folders], {
     cwd: root,

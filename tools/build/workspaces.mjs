@@ -2,11 +2,11 @@ import fs from "node:fs";
 import path from "node:path";
 
 /**
- * Lists the workspaces of a checkout, as the `workspaces` of its root manifest name them. Plain JavaScript, because
- * `npm test` needs it before anything is installed.
+ * Lists the workspaces that the root manifest of a checkout declares. This is plain JavaScript, because `npm test` needs it
+ * before anything is installed.
  *
  * @param {string} root - the folder of the checkout, which may be that of an older commit
- * @returns {string[]} their folders, from `root` and with `/`
+ * @returns {string[]} their folders, relative to `root` and separated by `/`
  */
 export function workspaceFolders(root) {
   const { workspaces } = JSON.parse(fs.readFileSync(path.join(root, "package.json"), "utf8"));

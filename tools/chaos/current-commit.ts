@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { root } from "../setup.mjs";
 
-/** The commit that is checked out, with a plus when some sources differ from it. */
+/** Returns the checked-out commit, followed by `+` if the given sources have uncommitted changes. */
 export function currentCommit(sources: readonly string[]): string {
   const git = (...args: string[]): string =>
     execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();

@@ -1,9 +1,9 @@
 import { type DeploymentKind, type RedisDeployment, startDeployment } from "../harness/redis/deployment.ts";
 
-/** After how long a silent server is taken for dead. */
+/** How long a server may be unresponsive before it is considered down. */
 const downAfterMs = 1_000;
 
-/** One deployment at a time, used by a round after the other of the same kind. */
+/** Runs one Redis deployment at a time. Consecutive rounds of the same kind reuse it. */
 export class Deployments {
   readonly #running = new Map<DeploymentKind, RedisDeployment>();
 

@@ -49,7 +49,7 @@ export interface Judge<Result> {
 
 /** A system under test. */
 export interface Target<Result> extends Judge<Result> {
-  /** Each runs one round with a seed. */
+  /** Each case runs one round with the given seed. */
   readonly cases: readonly ((seed: number) => Promise<Result>)[];
   describe(result: Result, verdict: string): string;
   /** Stops what the rounds have started. It is called at the end, also of a run that is interrupted. */
@@ -79,7 +79,7 @@ export async function runRounds<Result>(plan: RunPlan, target: Target<Result>): 
   return results;
 }
 
-/** The counts that the total of every run begins with. */
+/** The counts that the totals of all runs have in common. */
 export interface RoundCounts {
   /** The rounds that had enough load. */
   readonly rounds: number;

@@ -1,6 +1,10 @@
 import { SetupError } from "../setup.mjs";
 
-/** The value of an option that is a whole number. @throws {SetupError} it is none, or out of range */
+/**
+ * Parses an integer option.
+ *
+ * @throws {SetupError} if it is not an integer in the range
+ */
 export function integerOption(name: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (Number.isSafeInteger(value) && value >= min && value <= max) return value;

@@ -1,5 +1,5 @@
 /**
- * `npm run chaos`: real processes killed, paused and cut off.
+ * `npm run chaos` kills, pauses and partitions real processes.
  *
  *     npm run chaos                         all of it
  *     npm run chaos -- raft --rounds 50     clusters on @mon/raft; --help says what can be chosen
@@ -15,7 +15,7 @@ import { runRaftChaos } from "./raft/main.ts";
 import { runRedisChaos } from "./redis/main.ts";
 
 const targets: Readonly<Record<string, readonly string[]>> = { level: ["@mon/broker:chaos"] };
-/** Those that take arguments. @returns the exit code */
+/** The runs that accept arguments. Each returns its exit code. */
 const runs: Readonly<Record<string, (args: readonly string[]) => Promise<number>>> = {
   cluster: runClusterChaos,
   raft: runRaftChaos,

@@ -5,15 +5,15 @@ import { currentCommit } from "./current-commit.ts";
 
 /** Rounds of one command, on one commit. */
 export interface DatedRun {
-  /** With a plus when the sources differed from it. */
+  /** The commit, followed by `+` if the sources had uncommitted changes. */
   readonly commit: string;
   readonly date: string;
 }
 
 /**
- * Adds a run to those that were written down in docs/benchmarks, and writes the page of all of them. The files need not exist.
+ * Appends a run to its JSON file in docs/benchmarks, and regenerates the Markdown page. Missing files are created.
  *
- * @param sources - folders whose changes make it another commit's run
+ * @param sources - the folders in which uncommitted changes add a `+` to the commit
  */
 export function appendRun<Run extends DatedRun>(
   name: string,
@@ -22,27 +22,27 @@ export function appendRun<Run extends DatedRun>(
   pageOf: (runs: readonly Run[]) => string,
 ): void {
   const file = path.join(root, "docs", "benchmarks", `${name}.json`);
-  // The file is written here only.
+  // The cast is safe, because only this function writes the file.
   const before = fs.existsSync(file)
     ? (JSON.parse(fs.readFileSync(file, "utf8")) as { runs: Run[] }).runs
     : [];
   const date = new Date().toISOString().slice(0, 10);
-  // A run without its date and commit is a run with them.
+  // The compiler cannot tell that adding the date and commit back yields a `Run`.
   const runs = [...before, { commit: currentCommit(sources), date, ...run } as unknown as Run];
   fs.writeFileSync(file, `${JSON.stringify({ runs }, undefined, 2)}\n`);
   fs.writeFileSync(file.replace(/json$/, "md"), pageOf(runs));
 }
 
-/** A table of Markdown whose first column is text, and the others are numbers. */
+/** Renders a Markdown table whose first column is text and whose other columns are numbers. */
 export function tableOf(head: readonly string[], rows: readonly (readonly unknown[])[]): string {
   const line = (cells: readonly unknown[]): string => `| ${cells.join(" | ")} |\n`;
   return line(head) + line(head.map((_, i) => (i === 0 ? "---" : "---:"))) + rows.map(line).join("");
 }
 
-/** Characters that are written down of what was wrong in a round. */
+/** The maximum recorded length of a failure's description. */
 const reasonLengthMax = 400;
 
-/** What was wrong in each round that failed, with its seed. */
+/** Returns the seed and the failure of each failed round. */
 export function reasonsOf<Result extends { readonly seed: number }>(
   results: readonly Result[],
   failureOf: (result: Result) => string | undefined,
@@ -53,7 +53,7 @@ export function reasonsOf<Result extends { readonly seed: number }>(
   });
 }
 
-/** The rounds that failed in runs, for people. */
+/** Renders the Markdown section that lists the failed rounds. */
 export function failuresOf(
   runs: readonly (DatedRun & {
     readonly scenarios: Readonly<Record<string, { readonly reasons: readonly string[] }>>;

@@ -1,10 +1,14 @@
 import path from "node:path";
 import type { Workspace } from "./workspace.ts";
 
-/** What each node of a graph leads to. */
+/** The successors of each node. */
 type Graph = ReadonlyMap<string, readonly string[]>;
 
-/** Packages that import each other, types included. @returns one line for each circle */
+/**
+ * Finds import cycles between packages, including type-only imports.
+ *
+ * @returns one line for each cycle
+ */
 export function packageCycles(workspaces: readonly Workspace[]): string[] {
   const names = new Set(workspaces.map(({ manifest }) => manifest.name));
   return cyclesIn(
@@ -17,7 +21,11 @@ export function packageCycles(workspaces: readonly Workspace[]): string[] {
   );
 }
 
-/** Files that import each other, types included: neither can be read without the other. @returns one line for each circle */
+/**
+ * Finds import cycles between files, including type-only imports.
+ *
+ * @returns one line for each cycle
+ */
 export function fileCycles(workspaces: readonly Workspace[]): string[] {
   return workspaces.flatMap(({ sources }) =>
     cyclesIn(
@@ -37,7 +45,7 @@ function packageOf(specifier: string): string {
   return specifier.split("/").slice(0, 2).join("/");
 }
 
-/** The first way back to itself from each node that has one, each circle once. */
+/** Finds cycles by depth-first search, and lists each once. */
 function cyclesIn(graph: Graph): string[] {
   const cycles: string[] = [];
   const done = new Set<string>();

@@ -1,11 +1,10 @@
 import ts from "typescript";
 
 /**
- * The values that modules promise by their declarations: what can be imported without `type`, and so must be there when the
- * program runs.
+ * Lists the values that modules declare: the exports that can be imported without `type`, and so must exist at run time.
  *
- * @param file - a module that has `export * as … from "module"` for each of them
- * @returns by module, the names of its values
+ * @param file - a module with a line `export * as … from "module"` for each module to examine
+ * @returns the names of the values, by module
  */
 export function declaredValues(file: string): ReadonlyMap<string, readonly string[]> {
   const { NodeNext } = ts.ModuleKind;
@@ -20,7 +19,7 @@ export function declaredValues(file: string): ReadonlyMap<string, readonly strin
     .getSourceFile(file)!
     .statements.filter(ts.isExportDeclaration)
     .map(({ exportClause, moduleSpecifier }): [string, string[]] => {
-      // The type of a whole module has its values only.
+      // The type of a module namespace has a property for each value, and none for types.
       const values = checker.getTypeAtLocation((exportClause as ts.NamespaceExport).name).getProperties();
       return [(moduleSpecifier as ts.StringLiteral).text, values.map(({ name }) => name)];
     });

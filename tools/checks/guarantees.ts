@@ -1,11 +1,11 @@
-/** An id of `docs/guarantees.md`: a promise, a degraded mode or a rule. */
+/** Matches an id from `docs/guarantees.md`: a promise, a degraded mode or a rule. */
 const idPattern = /\b[PDR]\d{1,2}\b/g;
 
-/** One statement of the page, and the line below it that links its tests. */
+/** Matches one statement on the page, and the following line that links to its tests. */
 const itemPattern =
   /^- \*\*(?<id>[PDR]\d{1,2})\*\* (?<statement>.+(?:\n {2}(?!Tests: ).+)*)(?:\n {2}Tests: .*)?$/gm;
 
-/** The ids that titles of tests name, each with the files that have such a test, in the order of `titles`. */
+/** Maps each id that occurs in a test title to the files with such a test, in the order of `titles`. */
 export function testedIds(titles: ReadonlyMap<string, Iterable<string>>): Map<string, string[]> {
   const files = new Map<string, string[]>();
   for (const [file, titlesOfFile] of titles) {
@@ -15,12 +15,14 @@ export function testedIds(titles: ReadonlyMap<string, Iterable<string>>): Map<st
   return files;
 }
 
-/** The ids of the page, in its order. */
+/** Returns the ids on the page, in order. */
 export function statedIds(page: string): string[] {
   return [...page.matchAll(itemPattern)].map(({ groups }) => groups!.id!);
 }
 
-/** The page with links to the tests of each promise and degraded mode. Rules are many, and `git grep` finds their tests. */
+/**
+ * Adds links to the tests of each promise and degraded mode. Rules get none: there are many, and `git grep` finds their tests.
+ */
 export function linkTests(page: string, files: ReadonlyMap<string, readonly string[]>): string {
   return page.replace(itemPattern, (_, id: string, statement: string) => {
     if (id.startsWith("R")) return `- **${id}** ${statement}`;
@@ -29,7 +31,7 @@ export function linkTests(page: string, files: ReadonlyMap<string, readonly stri
   });
 }
 
-/** `packages/raft/test/core/reads.test.ts` as `raft/core/reads`. */
+/** Shortens `packages/raft/test/core/reads.test.ts` to `raft/core/reads`. */
 function shortName(file: string): string {
   return file
     .replace(/^(packages|apps)\/(broker-parts\/|support\/)?/, "")

@@ -1,11 +1,13 @@
 import { parseSync, Visitor } from "oxc-parser";
 
-/** Vitest's waits that give up after a second unless they are told otherwise; `expect.poll` has a bound for all tests. */
+/**
+ * Vitest's waits that time out after one second by default. `expect.poll` is not listed, because its timeout is set globally.
+ */
 const waits: ReadonlySet<string> = new Set(["waitFor", "waitUntil"]);
 
 /**
- * The lines on which a test waits by `vi.waitFor` or `vi.waitUntil` without saying how long: a second, which a busy machine
- * may take for anything.
+ * Returns the lines that call `vi.waitFor` or `vi.waitUntil` without a timeout. The default of one second is too short on a
+ * busy machine.
  */
 export function hastyWaits(path: string, text: string): number[] {
   // Most files have no wait, and need not be parsed.

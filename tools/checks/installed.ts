@@ -3,7 +3,7 @@ import path from "node:path";
 import { readManifest } from "./workspace.ts";
 
 /**
- * Lists what a package of a project brings with it: its dependencies, directly or through others, without peers and optional ones.
+ * Lists the direct and transitive dependencies of an installed package, excluding peer and optional dependencies.
  *
  * @param project - the folder in which the package is installed
  * @returns sorted names; one that is installed in two versions appears twice

@@ -3,12 +3,12 @@ import type { ModuleImport, SourceFile } from "./source-file.ts";
 import type { Workspace } from "./workspace.ts";
 
 /**
- * - `core`: algorithms and contracts; no I/O, clock or randomness, which come in by hand.
- * - `host`: core; its I/O goes through interfaces it declares.
- * - `runtime`: core, and what every process or port needs: logs, metrics, files, calls.
- * - `io`: core, runtime, the interfaces that host packages declare, and one driver.
- * - `service`: a running part of a broker, made of the layers above; what it needs of another service it declares.
- * - `app`: wires the others; imported by no one.
+ * - `core`: algorithms and contracts. I/O, clock and randomness are injected.
+ * - `host`: imports core, and does I/O through interfaces that it declares.
+ * - `runtime`: imports core, and provides what every process or server needs: logs, metrics, files and RPC.
+ * - `io`: imports core, runtime, the interfaces that host packages declare, and one driver.
+ * - `service`: a running part of a broker. It imports the layers above, and declares interfaces for other services.
+ * - `app`: wires the others together. Nothing imports it.
  */
 export type Layer = "core" | "host" | "runtime" | "io" | "service" | "app";
 
@@ -38,7 +38,7 @@ const purePackages: ReadonlySet<string> = new Set([
   "zod",
 ]);
 
-/** The libraries that packages of runtime, io and service have to themselves: one driver for each of io. */
+/** The other third-party packages that each runtime, io or service package may import. An io package has one driver. */
 const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/client": ["@connectrpc/connect", "@connectrpc/connect-node"],
   "@mon/hostmgr-node": ["@kubernetes/client-node"],
@@ -59,12 +59,12 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/server": ["@connectrpc/connect", "@connectrpc/connect-node", "lru-cache", "prom-client"],
 };
 
-/** Packages of the io layer that others of it share, and who these are: those with the same driver. */
+/** The io packages that other io packages may import, each with its permitted importers, which use the same driver. */
 const shared: Readonly<Record<string, readonly string[]>> = {
   "@mon/level-directory": ["@mon/level-store", "@mon/raft-level"],
 };
 
-/** What core may take from Node: pure functions of their arguments. */
+/** The built-ins that core may import. All are pure functions. */
 const pureBuiltins: Readonly<Record<string, readonly string[]>> = {
   "node:assert": ["default", "ok", "strict"],
   "node:assert/strict": ["default", "ok"],
@@ -85,7 +85,7 @@ const pureBuiltins: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** An edge of the project graph, from the one that depends. */
+/** An edge of the project graph: `source` depends on `target`. */
 export interface Edge {
   readonly source: string;
   readonly target: string;
@@ -101,17 +101,17 @@ export function layerOf({ manifest }: Workspace): Layer | undefined {
   return named.length === 1 && layer !== undefined && layers.includes(layer) ? (layer as Layer) : undefined;
 }
 
-/** Raft exports a clock for its callers to pass in, because it has no dependency that could. Its own code does not use it. */
+/** Raft exports a system clock for its callers, because it has no dependency that provides one. Its own code does not use it. */
 const exportedClock = "packages/raft/src/node/system-clock.ts";
 
 /** `@mon/base` is core, but this subpath of it, with the folder of the same name, belongs to the layer runtime. */
 const baseOnNode = { specifier: "@mon/base/node", files: /^packages\/support\/base\/src\/node(\.ts$|\/)/ };
 
 /**
- * Checks what every file imports, and what core touches without importing it.
+ * Checks the imports of every file, and the use of globals such as `Date.now` in the pure layers.
  *
  * @param rootDevDependencies - packages that any test or configuration may import
- * @returns one line for each violation, empty when all is well
+ * @returns one line for each violation
  */
 export function importViolations(
   workspaces: readonly Workspace[],
@@ -158,8 +158,8 @@ export function importViolations(
 }
 
 /**
- * Checks the project graph that nx works by: its edges against the layers, and that it has every edge that the
- * sources have, because an nx that sees no edges would call too little affected.
+ * Checks nx's project graph. Its edges must respect the layers, and it must have an edge for every import between packages, or
+ * `nx affected` would miss projects.
  */
 export function edgeViolations(workspaces: readonly Workspace[], edges: readonly Edge[]): string[] {
   const byName = new Map(workspaces.map((workspace) => [workspace.manifest.name, workspace]));
@@ -168,7 +168,7 @@ export function edgeViolations(workspaces: readonly Workspace[], edges: readonly
     const from = byName.get(source);
     const to = byName.get(target);
     if (from === undefined || to === undefined) return [];
-    // An app's tests may start another app; nx must know, to run them when it changes.
+    // An app's tests may start another app. nx needs that edge to run them when the other app changes.
     const isTestOnly = layerOf(from) === "app" && from.manifest.devDependencies?.[target] !== undefined;
     return isAllowed(from, to) || isTestOnly ? [] : [`${source} → ${target}: ${reason(from, to)}`];
   });
@@ -243,7 +243,7 @@ function layerViolations(
   return [`${file.path}: imports ${specifier}: ${layer} may import ${may}`];
 }
 
-/** A suite that is exported for others to run comes with its test runner, which is an optional peer. */
+/** An exported conformance suite may import its test runner, which is an optional peer dependency. */
 function isConformanceSuite({ folder, manifest }: Workspace, file: SourceFile, name: string): boolean {
   const place = path.posix.relative(`${folder}/src`, file.path);
   return (
@@ -253,7 +253,7 @@ function isConformanceSuite({ folder, manifest }: Workspace, file: SourceFile, n
   );
 }
 
-/** A file reaches others of its workspace by path, and everything else by name. */
+/** Checks that a file imports files of its own workspace by path, and everything else by package name. */
 function placeViolations({ folder }: Workspace, file: SourceFile, { specifier }: ModuleImport): string[] {
   if (specifier === "(computed)")
     return file.path.startsWith(`${folder}/src/`) ? [`${file.path}: imports a computed name`] : [];

@@ -15,9 +15,9 @@ interface LockedPackage {
 const exactVersion = /^\d+\.\d+\.\d+(-.+)?$/;
 
 /**
- * Checks that any registry can serve the lockfile, that what it serves is verified, and that it works on every platform.
+ * Checks that the lockfile works with any registry and on every platform, and has an integrity hash for each package.
  *
- * @returns one line for each violation, empty when all is well
+ * @returns one line for each violation
  */
 export function lockfileViolations({ lockfileVersion, packages }: Lockfile): string[] {
   return [

@@ -2,20 +2,25 @@ import path from "node:path";
 import type { Manifest, Workspace } from "./workspace.ts";
 
 const scripts = ["test", "typecheck"];
-/** nx runs these scripts as commands. Through npm and an executor of nx each would cost two more processes, and almost a second. */
+/**
+ * nx runs these scripts as plain commands. Going through npm and an nx executor would add two processes and almost a second
+ * each.
+ */
 const directScripts = ["build", "test"];
 const dependencyGroups = ["dependencies", "optionalDependencies", "devDependencies"] as const;
 type DependencyGroup = (typeof dependencyGroups)[number];
 
 /**
- * Returns the range by which other workspaces depend on one of this version. It starts at that version, the lowest that they are
- * tested with, and admits later ones, because what one release exports, later ones export too.
+ * Returns the range with which other workspaces depend on a sibling of this version. It starts at that version, the lowest
+ * that they are tested with, and admits later ones, because releases never remove exports.
  */
 export function siblingRange(version: string): string {
   return `>=${version} <${Number.parseInt(version, 10) + 1}.0.0`;
 }
 
-/** Returns a copy of a manifest, or of its entry in the lockfile, with the {@link siblingRange} of these versions, by name. */
+/**
+ * Returns a copy of a manifest, or of its lockfile entry, with each dependency in `versions` set to its {@link siblingRange}.
+ */
 export function withSiblingRanges<T extends Pick<Manifest, DependencyGroup>>(
   manifest: T,
   versions: ReadonlyMap<string, string>,
@@ -31,9 +36,9 @@ export function withSiblingRanges<T extends Pick<Manifest, DependencyGroup>>(
 }
 
 /**
- * Checks that the manifests say the same things in the same way.
+ * Checks that all manifests follow the same conventions.
  *
- * @returns one line for each violation, empty when all is well
+ * @returns one line for each violation
  */
 export function manifestViolations(workspaces: readonly Workspace[]): string[] {
   const siblings = new Map(workspaces.map(({ manifest }) => [manifest.name, manifest.version]));
@@ -98,7 +103,7 @@ function packageViolations(folder: string, manifest: Manifest): string[] {
   ].flat();
 }
 
-/** The order matters: the first condition that holds is taken. */
+/** Also checks the order of the conditions, because Node uses the first one that matches. */
 function exportViolations(subpath: string, target: Readonly<Record<string, string>>): string[] {
   const stem = subpath === "." ? "index" : subpath.slice(2);
   const wanted = {

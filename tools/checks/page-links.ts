@@ -1,13 +1,13 @@
 import path from "node:path";
 
-/** The links of a page to other files and headings, as they are written. */
+/** Returns the targets of a page's relative links. */
 function linksOf(page: string): string[] {
   return [...withoutCode(page).matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, target]) => target!)
     .filter((target) => !/^[a-z]+:/.test(target));
 }
 
-/** The anchors of a page's headings, as GitHub makes them. */
+/** Returns the anchors of a page's headings, as GitHub generates them. */
 function anchorsOf(page: string): Set<string> {
   const headings = withoutCode(page).matchAll(/^#+ (.+)$/gm);
   return new Set(
@@ -22,7 +22,7 @@ function anchorsOf(page: string): Set<string> {
 }
 
 /**
- * The links that lead nowhere: to a file that is not there, or to a heading that its page does not have.
+ * Returns the links to files or headings that do not exist.
  *
  * @param pages - pages by path
  * @param exists - whether there is a file or folder at a path

@@ -3,20 +3,20 @@ import { parseSync } from "oxc-parser";
 /** One `import`, `export … from` or `import()` of a module, type-only ones included. */
 export interface ModuleImport {
   readonly specifier: string;
-  /** Imported names; `*` stands for the whole module, nothing for an import of its side effects. */
+  /** The imported names. `*` stands for the whole module, and the list is empty for a side-effect import. */
   readonly names: readonly string[];
 }
 
 /** What the checks need to know of one TypeScript file. */
 export interface SourceFile {
-  /** Path from the repository's folder, with `/`. */
+  /** The path relative to the repository, separated by `/`. */
   readonly path: string;
   readonly imports: readonly ModuleImport[];
   /** Uses of clock, timers, randomness and I/O that are in scope without an import, such as `Date.now`. */
   readonly ambient: readonly string[];
 }
 
-/** Globals that reach a clock, a timer, randomness or the outside world in any use. */
+/** Globals whose every use accesses a clock, a timer, randomness or I/O. */
 const ambientGlobals: ReadonlySet<string> = new Set([
   "BroadcastChannel",
   "EventSource",
@@ -33,7 +33,7 @@ const ambientGlobals: ReadonlySet<string> = new Set([
   "setTimeout",
 ]);
 
-/** Members that do, of globals that are otherwise pure. */
+/** Impure members of globals that are otherwise pure. */
 const ambientMembers: ReadonlySet<string> = new Set(["AbortSignal.timeout", "Date.now", "Math.random"]);
 
 /** An ESTree node as the parser gives it: a kind, and fields that may hold further nodes. */
@@ -45,8 +45,8 @@ interface Node {
 /**
  * Parses one file.
  *
- * A global counts as shadowed in the whole file when anything in the file declares its name: precise enough for files
- * that are one noun, and no scope analysis.
+ * There is no scope analysis: a global counts as shadowed in the whole file if its name is declared anywhere in it. This is
+ * precise enough for small files.
  *
  * @throws {Error} when the file has a syntax error
  */
@@ -77,7 +77,7 @@ export function parseSource(path: string, text: string): SourceFile {
     imports,
     // Building the syntax tree takes several times as long as listing the imports, and only pure layers need it.
     get ambient() {
-      // The parser's own node types are closed unions; a walk over all of them is easier on the open shape.
+      // The parser's node types are a closed union, and a generic traversal is easier with the open `Node` type.
       return ambientUses(parsed.program as unknown as Node);
     },
   };
@@ -137,7 +137,7 @@ function visit(node: Node, declared: Set<string>, used: Use[]): void {
       visitField(node.value, declared, used);
       return;
   }
-  // Types are erased. What wraps an expression in one is not.
+  // Skips type-only nodes. TypeScript nodes that wrap an expression, such as `as`, are still visited.
   if (node.type.startsWith("TS") && node.expression === undefined) return;
   for (const field of Object.values(node)) visitField(field, declared, used);
 }
@@ -146,7 +146,7 @@ function visitField(field: unknown, declared: Set<string>, used: Use[]): void {
   for (const child of Array.isArray(field) ? field : [field]) if (isNode(child)) visit(child, declared, used);
 }
 
-/** Takes in every name that a binding pattern declares. */
+/** Adds every name that a binding pattern declares to `declared`. */
 function declare(pattern: unknown, declared: Set<string>): void {
   if (!isNode(pattern)) return;
   switch (pattern.type) {

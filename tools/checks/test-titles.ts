@@ -1,10 +1,10 @@
 import { parseSync, Visitor } from "oxc-parser";
 
-/** What vitest is told the name of a test by. */
+/** The Vitest functions that declare a test. */
 const namers: ReadonlySet<string> = new Set(["it", "test"]);
 
 /**
- * The titles of the tests that a file has, as they stand in the source, also of `it.each(…)(title, …)` and the like.
+ * Returns the titles of a file's tests as written in the source, including forms such as `it.each(…)(title, …)`.
  *
  * @throws {Error} when the file has a syntax error
  */
@@ -21,9 +21,9 @@ export function testTitles(path: string, text: string): Set<string> {
   return titles;
 }
 
-/** The name that a chain of calls and members begins with. */
+/** Returns the identifier at the start of a chain of calls and member accesses. */
 function rootOf(node: object): string {
-  // The parser's node types are a closed union; a walk down a chain is easier on the open shape.
+  // The parser's node types are a closed union, and following the chain is easier with an open type.
   const { type, name, object, callee } = node as Readonly<Record<string, unknown>>;
   if (type === "Identifier") return String(name);
   const next = object ?? callee;

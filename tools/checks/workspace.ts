@@ -29,16 +29,16 @@ export interface Manifest {
 
 /** One package or app of the repository. */
 export interface Workspace {
-  /** Path from the repository's folder, with `/`. */
+  /** The path relative to the repository, separated by `/`. */
   readonly folder: string;
   readonly manifest: Manifest;
-  /** What ships: the files below `src`. */
+  /** The files that are published: those below `src`. */
   readonly sources: readonly SourceFile[];
-  /** What does not: tests, benchmarks, configuration. */
+  /** All other files: tests, benchmarks and configuration. */
   readonly others: readonly SourceFile[];
 }
 
-/** Besides those that begin with a dot: tests make and remove them at any time. */
+/** Folders that are not read. Dot folders are skipped too, because running tests create and remove them. */
 const skipped: ReadonlySet<string> = new Set(["node_modules", "dist", "fixtures", "gen"]);
 
 /** Reads every package and app below `root`. */
@@ -57,7 +57,7 @@ export function readWorkspaces(root: string): Workspace[] {
     });
 }
 
-/** Parsing all files takes seconds, and many checks need only their paths. */
+/** Parses a file lazily. Parsing all files takes seconds, and many checks need only their paths. */
 function parsedOnUse(root: string, file: string): SourceFile {
   let parsed: SourceFile | undefined;
   const parse = (): SourceFile => {

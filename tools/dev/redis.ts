@@ -1,5 +1,5 @@
 /**
- * `npm run redis -- standalone|sentinel|cluster`: a local Redis of real processes until Ctrl-C; nothing is kept.
+ * `npm run redis -- standalone|sentinel|cluster` runs a local Redis until Ctrl-C, and then deletes its data.
  */
 import { parseArgs } from "node:util";
 import { onStopSignal } from "../harness/children.mjs";

@@ -1,6 +1,6 @@
 /**
- * Runs before each npm script, and says in one line what is needed where the script cannot work: on Windows, whose shell
- * has no `exec`, and on a Node that cannot parse it. Ubuntu 22.04 comes with Node 12, so this is written for that.
+ * Runs before each npm script, and prints what is needed if the script cannot work: on Windows, whose shell has no `exec`, or
+ * on a Node that is too old. This file must run on Node 12, which Ubuntu 22.04 ships.
  *
  * The scripts use `exec` so that a signal to npm reaches them, and not only the shell in between.
  */

@@ -1,6 +1,6 @@
 /**
- * `npm start`: sets up what is missing, builds the page, and runs the command `mon` from its sources: a broker, with an agent
- * that reports this machine. Arguments after `--` go to the broker.
+ * `npm start` installs what is missing, builds the console, and runs `mon` from its sources: a broker, and an agent that
+ * monitors this machine. Arguments after `--` go to the broker.
  */
 
 import { buildPage } from "../build/page.mjs";

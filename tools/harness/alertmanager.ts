@@ -8,7 +8,7 @@ import { TempDirectory } from "./temp-directory.ts";
 const folder = programFolder("alertmanager");
 const program = join(folder, "bin/prometheus-alertmanager");
 
-/** Whether the set-up has unpacked it. */
+/** Whether the set-up has installed Alertmanager. */
 export const hasAlertmanager: boolean = existsSync(program);
 
 export interface RunningAlertmanager extends AsyncDisposable {
@@ -24,7 +24,7 @@ export async function startAlertmanager(
   const file = join(path, "alertmanager.yml");
   await writeFile(file, JSON.stringify(config));
   const args = [`--config.file=${file}`, `--storage.path=${path}`, "--cluster.listen-address="];
-  // It finds its templates below the folder that it runs in.
+  // Alertmanager looks for its templates below its working directory.
   const { port } = stack.use(
     await startNeighbour((free) => [program, ...args, `--web.listen-address=127.0.0.1:${free}`], {
       cwd: folder,

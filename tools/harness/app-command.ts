@@ -20,7 +20,9 @@ export const bundlesVariable = "TEST_BUNDLES";
 export interface AppCommand {
   /** The arguments of Node; the app's own follow them. */
   readonly args: readonly string[];
-  /** Leaves out the variables of the person who tests, because those that begin with MON_ are settings of the apps. */
+  /**
+   * The environment. It does not inherit the developer's variables, because apps read those that begin with MON_ as settings.
+   */
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -32,8 +34,8 @@ export interface AppCommandOptions {
 }
 
 /**
- * Returns how to run an app: from the bundle of this test run if that has the app and all its preloads, else from the sources, which
- * takes three times the processor time to start.
+ * Returns the command that runs an app. It uses this test run's bundle if that contains the app and all its preloads.
+ * Otherwise it uses the sources, which take three times the CPU time to start.
  */
 export function appCommand(name: AppName, { preload = [], sources }: AppCommandOptions = {}): AppCommand {
   const bundles: Partial<Record<AppName, Bundle>> = JSON.parse(process.env[bundlesVariable] ?? "{}");

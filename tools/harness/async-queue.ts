@@ -1,4 +1,4 @@
-/** What is pushed comes out of the iteration, in order, until the queue is ended. */
+/** An async iterable that yields the pushed items in order, until `end` is called. */
 export class AsyncQueue<T> implements AsyncIterable<T> {
   readonly #items: T[] = [];
   #ended = false;

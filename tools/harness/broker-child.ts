@@ -7,11 +7,11 @@ const root = path.resolve(import.meta.dirname, "../..");
 
 /** How the process of a broker is run. */
 export interface BrokerChildOptions extends AppCommandOptions {
-  /** Variables of its environment, besides those that every app has. */
+  /** Additional environment variables. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Gives it a channel to this process: it takes messages, and stops when this process dies. */
+  /** Opens an IPC channel, so that the broker can receive messages and stops when this process dies. */
   readonly isSupervised?: boolean;
-  /** Takes each line of its log, which is then not kept in `stdout` once it serves. For long runs. */
+  /** Receives each log line. Lines after `serving` are then not kept in `stdout`, which saves memory in long runs. */
   readonly log?: (line: string) => void;
 }
 
@@ -21,7 +21,7 @@ export interface Exit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** What the broker logs when it serves. */
+/** The fields of the broker's `serving` log line. */
 export interface ServingLine {
   /** The node id. */
   readonly name: string;
@@ -30,9 +30,9 @@ export interface ServingLine {
   readonly peerPort?: number;
 }
 
-/** The process of a broker and its output, whether it comes to serve or not. */
+/** A broker process and its output, whether or not it starts successfully. */
 export class BrokerChild {
-  /** Rejects when the process ends first, with what it wrote. */
+  /** Resolves when the broker serves. Rejects with its output if the process exits first. */
   readonly serving: Promise<ServingLine>;
   readonly exited: Promise<Exit>;
   readonly process: ChildProcess;
@@ -74,11 +74,11 @@ export class BrokerChild {
         );
       }, reject);
     });
-    // Some callers expect it not to serve.
+    // Some callers expect the start to fail, so the rejection must not count as unhandled.
     this.serving.catch(() => {});
   }
 
-  /** Resolves when the broker has written a line of its log with this message. */
+  /** Resolves when the broker has logged this message. */
   logged(message: string): Promise<void> {
     if (this.stdout.includes(`"msg":${JSON.stringify(message)}`)) return Promise.resolve();
     return new Promise((resolve) => this.#awaited.set(message, resolve));

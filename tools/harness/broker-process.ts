@@ -19,11 +19,11 @@ import { until } from "./until.ts";
 
 /** How a broker process is started. */
 export interface BrokerProcessOptions extends BrokerChildOptions {
-  /** Kept when the process is disposed; absent for a directory that goes with it. */
+  /** A data directory that outlives the broker. By default, a temporary one is removed on disposal. */
   readonly dataDir?: string;
   /** Arguments besides the data directory. Without `--grpc-port` and `--http-port` the system picks the ports. */
   readonly args?: readonly string[];
-  /** Who signs the certificate of the ports; absent for ports without TLS. */
+  /** The CA that signs the broker's certificate. Without it, the ports do not use TLS. */
   readonly authority?: TestAuthority;
   /** The token that the clients of this object send. */
   readonly token?: string;
@@ -35,7 +35,7 @@ export class BrokerProcess implements AsyncDisposable {
   readonly dataDir: string;
   readonly grpcPort: number;
   readonly httpPort: number;
-  /** Of a broker in a cluster. */
+  /** Set only for a broker in a cluster. */
   readonly peerPort: number | undefined;
   readonly transport: Transport;
   readonly monitor: Client<typeof MonitorService>;
@@ -78,7 +78,11 @@ export class BrokerProcess implements AsyncDisposable {
     this.health = createClient(Health, this.transport);
   }
 
-  /** Resolves when the broker serves. @throws when it ends before, with what it wrote */
+  /**
+   * Resolves when the broker serves.
+   *
+   * @throws with the broker's output if it exits first
+   */
   static async start(options: BrokerProcessOptions = {}): Promise<BrokerProcess> {
     return await BrokerProcess.#startIn(await TempDirectory.create(), options);
   }
@@ -141,18 +145,18 @@ export class BrokerProcess implements AsyncDisposable {
     return this.#child.exited;
   }
 
-  /** The most memory that the process ever held, in bytes. */
+  /** The peak resident memory of the process, in bytes. */
   get residentBytesMax(): number {
     const status = readFileSync(`/proc/${this.pid}/status`, "utf8");
     return Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)![1]) * 1_024;
   }
 
-  /** Resolves when the broker has written a line of its log with this message. */
+  /** Resolves when the broker has logged this message. */
   logged(message: string): Promise<void> {
     return this.#child.logged(message);
   }
 
-  /** Whether it takes reports now. A broker that has ended or is paused does not. */
+  /** Returns whether `/readyz` succeeds. It is false for a broker that has exited or is paused. */
   async isReady(): Promise<boolean> {
     return await fetch(`${this.httpUrl}/readyz`, { signal: AbortSignal.timeout(2_000) }).then(
       ({ ok }) => ok,
@@ -227,7 +231,11 @@ export async function runBroker(args: readonly string[]): Promise<Exit & { stdou
   return { ...exit, stdout: child.stdout, stderr: child.stderr };
 }
 
-/** Runs the broker until its log has a text, whether it serves or not, and ends it. @returns the log */
+/**
+ * Runs a broker until its log contains `text`, whether or not it serves, and then kills it.
+ *
+ * @returns the log
+ */
 export async function logUntil(text: string, args: readonly string[]): Promise<string> {
   const child = new BrokerChild(args);
   try {

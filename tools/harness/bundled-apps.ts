@@ -11,14 +11,14 @@ import { type AppName, type Bundle, bundlesVariable } from "./app-command.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
-/** A global set-up of Vitest; it returns what undoes it. */
+/** A Vitest global set-up, which returns its teardown. */
 export type SetUp = () => Promise<() => Promise<void>>;
 
 /**
  * Returns a global set-up of Vitest that bundles apps, which `appCommand` then runs.
  *
- * @param apps - for each app, the URLs of the modules that tests preload into it. They share the bundle's modules, so they can
- *   change them.
+ * @param apps - for each app, the URLs of the modules that tests preload into it. They share module instances with the app, so
+ *   they can patch them.
  */
 export function bundled(apps: Readonly<Partial<Record<AppName, readonly URL[]>>>): SetUp {
   return async () => {
@@ -33,7 +33,7 @@ export function bundled(apps: Readonly<Partial<Record<AppName, readonly URL[]>>>
 }
 
 async function bundle(name: string, preloads: readonly URL[]): Promise<Bundle> {
-  // Beside `src`: an app finds others by where it is.
+  // The bundle goes next to `src`, because an app finds the other apps relative to its own location.
   const directory = await mkdtemp(path.join(root, "apps", name, ".program-"));
   const workerPatterns = packageFolders(root).map((folder) => `${folder}/src/*-worker.ts`);
   const workers = name === "broker" ? globSync(workerPatterns, { cwd: root }) : [];
@@ -43,9 +43,9 @@ async function bundle(name: string, preloads: readonly URL[]): Promise<Bundle> {
     outdir: directory,
     entryNames: "[name]",
     bundle: true,
-    // What an app imports only when it needs it stays apart.
+    // Lazily imported modules stay in separate chunks.
     splitting: true,
-    // Names stay, for the sake of stack traces.
+    // Identifiers are not minified, so that stack traces stay readable.
     minifyWhitespace: true,
     lineLimit: 200,
     platform: "node",
@@ -59,7 +59,7 @@ async function bundle(name: string, preloads: readonly URL[]): Promise<Bundle> {
   });
   const main = path.join(directory, "main.js");
   const compileCache = path.join(directory, "compiled");
-  // Fills the cache, which a process that is killed does not write.
+  // Fills the compile cache now, because a process that is killed never writes it.
   await promisify(execFile)(process.execPath, [main, "--help"], {
     env: { NODE_COMPILE_CACHE: compileCache },
   });

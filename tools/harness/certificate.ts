@@ -6,10 +6,10 @@ export interface TestCertificate {
   readonly key: string;
 }
 
-/** A day, in milliseconds: how long a certificate holds. */
+/** The validity of a certificate: one day. */
 const validityMs = 86_400_000;
 
-/** An authority for tests of TLS, which signs certificates of 127.0.0.1 and localhost. */
+/** A certificate authority for TLS tests. */
 export class TestAuthority {
   /** The authority's private key, in PEM. */
   readonly key: string;
@@ -28,9 +28,9 @@ export class TestAuthority {
   }
 
   /**
-   * Makes a certificate, of this machine's loopback unless other hosts are named.
+   * Issues a certificate, by default for localhost and 127.0.0.1.
    *
-   * @param uri - what it names besides, as `spiffe://mon/broker/a`
+   * @param uri - an additional URI name, such as `spiffe://mon/broker/a`
    */
   issue(uri?: string, hosts: readonly string[] = ["localhost", "127.0.0.1"]): TestCertificate {
     const { publicKey, privateKey } = createKeyPair();

@@ -1,10 +1,10 @@
-/** Child processes whose lives are tied to the script that started them. Plain JavaScript, as setup.mjs. */
+/** Starts child processes that end with their parent script. Like setup.mjs, this file is plain JavaScript. */
 import { spawn } from "node:child_process";
 import os from "node:os";
 import path from "node:path";
 import { resolveNode, root, toolEnvironment } from "../setup.mjs";
 
-/** npm forwards a Ctrl-C that the terminal has already delivered; a repeat this soon is the same one. */
+/** A second signal within this time is ignored, because npm forwards a Ctrl-C that the terminal has already delivered. */
 const repeatMs = 300;
 
 /**

@@ -1,4 +1,4 @@
-/** All items of an iteration. */
+/** Collects the items of an async iterable into an array. */
 export async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const all: Item[] = [];
   for await (const item of items) all.push(item);

@@ -15,8 +15,8 @@ const suite = process.env.TEST_SUITE;
 const testTimeout = process.env.MON_TEST === "full" ? 3_600_000 : 300_000;
 
 /**
- * Sources that Node loads itself. It strips their types once for all projects, by its compile cache, and calls between native modules are
- * faster than those between modules that Vite has transformed. Node 22 cannot parse `await using`, and no Node can parse the page's JSX.
+ * Sources that Node loads natively, bypassing Vite. Its compile cache strips their types once for all projects, and calls
+ * between native modules are faster. This needs Node 24 for `await using`, and excludes the console because of its JSX.
  */
 const nativeSources =
   Number.parseInt(process.versions.node, 10) >= 24
@@ -24,31 +24,31 @@ const nativeSources =
     : [];
 
 /**
- * The Vitest configuration that every package shares: siblings resolve to their sources, so no build comes first, and
- * the run leaves a report in JSON beside what it prints.
+ * Returns the Vitest configuration that all packages share. Sibling packages resolve to their sources, so no build is needed,
+ * and each run also writes a JSON report.
  *
- * @param test - what this package needs otherwise
+ * @param test - the package's overrides
  */
 export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
   const resolve = { conditions: ["@mon/source", ...defaultServerConditions] };
   return defineConfig({
     ssr: { resolve },
-    // What a global set-up imports is resolved by this environment of Vitest's own.
+    // Vitest resolves the imports of a global set-up in this internal environment.
     environments: { __vitest__: { resolve } },
     test: {
       include: [suite === "e2e" ? endToEndFiles : "test/**/*.test.ts"],
       exclude: suite === "unit" ? [...defaultExclude, endToEndFiles] : defaultExclude,
-      // A test that runs Vitest itself names its files.
+      // Clears the suite for tests that run Vitest themselves, because they select their own files.
       env: { TEST_SUITE: "" },
       environment: "node",
       setupFiles: [path.join(import.meta.dirname, "equal-bytes.ts")],
-      // Files share what they import: loading it again for each took as long as the tests.
+      // Test files share imported modules, because reloading them for each file took as long as the tests.
       isolate: false,
       server: { deps: { external: nativeSources } },
-      // Ends a test that hangs. Nothing is to be read out of how long one takes: a busy machine needs several times as long.
+      // The timeout only stops hung tests. It is no performance check, because a busy machine is several times slower.
       testTimeout,
       hookTimeout: testTimeout,
-      // A wait ends when what it waits for is there. Its default of 1 s is nothing on a busy machine.
+      // The default of 1 s is too short on a busy machine. A poll still returns as soon as its condition holds.
       expect: { poll: { timeout: 30_000 } },
       reporters: ["default", reportsTo(reportFile), progressTo(".reports/progress.txt")],
       ...test,

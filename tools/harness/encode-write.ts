@@ -1,4 +1,4 @@
-/** A series as a test sends it: labels as they come, and samples. */
+/** A series that a test sends. Its labels are encoded in the given order. */
 export interface SentSeries {
   readonly labels: Readonly<Record<string, string>>;
   readonly samples: readonly (readonly [timestampMs: number, value: number])[];

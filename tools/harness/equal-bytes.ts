@@ -1,6 +1,6 @@
 /**
- * A set-up file of Vitest, which compares typed arrays element by element: seconds for a megabyte. Those with the same bytes
- * are equal at once; all others Vitest judges as usual.
+ * A Vitest set-up file that speeds up comparisons of typed arrays. Vitest compares them element by element, which takes
+ * seconds per megabyte. Arrays with identical bytes now pass at once, and all others fall back to Vitest's comparison.
  */
 import { expect } from "vitest";
 
@@ -14,7 +14,7 @@ function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
   return byteLength === 0 ? Buffer.alloc(0) : Buffer.from(buffer, byteOffset, byteLength);
 }
 
-// This file runs again for each test file of a worker, and the testers stay.
+// This file runs again for each test file in a worker, but the tester must be added only once.
 const added = Symbol.for("mon.equal-bytes");
 if (!(added in globalThis)) {
   Object.assign(globalThis, { [added]: true });

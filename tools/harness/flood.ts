@@ -1,4 +1,4 @@
-/** What became of the reports of a flood. */
+/** How many reports of a flood were stored and refused. */
 export interface Flooded {
   stored: number;
   refused: number;
@@ -7,10 +7,10 @@ export interface Flooded {
 const senders = 100;
 
 /**
- * Reports without end, many reports at a time, until the signal aborts.
+ * Sends reports from many concurrent senders until the signal aborts.
  *
- * @param report - sends some reports of a value; each value is sent once
- * @param total - counts them meanwhile
+ * @param report - sends reports with the given value; each value is used once
+ * @param total - is updated after each response
  */
 export async function flood(
   report: (

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 
-/** Below the ports that systems use for outgoing connections, so that a killed process finds its own free again. */
+/** A range below the ephemeral ports, so that no outgoing connection takes a port while its process restarts. */
 const ports = { from: 20_000, count: 12_000 };
 
 /** A port of 127.0.0.1 that is free now. */

@@ -24,10 +24,10 @@ interface PodEvent {
   readonly object: Pod;
 }
 
-/** What runs in pods. */
+/** Starts and stops the processes of pods. */
 export interface Kubelet {
   start(pod: string): void;
-  /** Asks it to end; the pod is gone once this resolves. */
+  /** Stops the pod. It is deleted once this resolves. */
   stop(pod: string): Promise<void>;
 }
 
@@ -83,26 +83,26 @@ const resources = {
 } as const;
 
 /**
- * The part of Kubernetes' API server that scaling a StatefulSet takes, with the controller behind it: TLS by an authority of its own,
- * tokens, versions that are compared, watches, and faults on request.
+ * A fake Kubernetes API server and StatefulSet controller, with just enough to scale a StatefulSet. It has TLS with its own
+ * CA, tokens, resource version checks, watches and fault injection.
  */
 export class KubernetesApi implements AsyncDisposable {
-  /** What was asked and answered, as `GET /pods/mon-3 404`. */
+  /** The requests and their response statuses, such as `GET /pods/mon-3 404`. */
   readonly log: string[] = [];
-  /** The root of a pod's files: those of its service account are where pods have them. */
+  /** The root of a simulated pod file system, with the service account's files at their usual path. */
   readonly podFolder: string;
-  /** The token that is taken. */
+  /** The token that the server accepts. */
   token = "first";
-  /** Answers a request in place of the server, or has it say nothing, when it gives something. */
+  /** Injects faults. It returns an error response, "silence" for no response, or undefined to serve the request normally. */
   interfere: (request: string) => Fault | "silence" | undefined = () => undefined;
   readonly #server: https.Server;
   readonly #kubelet: Kubelet;
   readonly #pods = new Map<string, Pod>();
-  /** Pods that are asked to end. */
+  /** Pods that are terminating. */
   readonly #ending = new Set<string>();
   readonly #watches = new Set<ServerResponse>();
   #events: PodEvent[] = [];
-  /** The newest version that is forgotten. */
+  /** The newest resource version whose events were discarded. */
   #forgotten = 0;
   #version = 100;
   #scaleVersion = 100;
@@ -120,7 +120,7 @@ export class KubernetesApi implements AsyncDisposable {
 
   /**
    * @param replicas - of the StatefulSet `mon` in the namespace `monitoring`
-   * @param kubelet - without one, pods are names
+   * @param kubelet - runs the pods; by default they have no processes
    */
   static async start(replicas: number, kubelet: Kubelet = emptyPods): Promise<KubernetesApi> {
     const authority = new TestAuthority();
@@ -139,12 +139,12 @@ export class KubernetesApi implements AsyncDisposable {
     return api;
   }
 
-  /** The token of the service account, as a pod has it. */
+  /** The path of the service account's token. */
   get tokenFile(): string {
     return path.join(this.podFolder, "var/run/secrets/kubernetes.io/serviceaccount/token");
   }
 
-  /** A configuration of `kubectl` for this server, as KUBECONFIG names it. */
+  /** The path of a kubeconfig file for this server. */
   get configFile(): string {
     return path.join(this.podFolder, "config");
   }
@@ -172,7 +172,7 @@ export class KubernetesApi implements AsyncDisposable {
     this.#control();
   }
 
-  /** Forgets all events, and ends the watches that would go on from them. */
+  /** Discards all events, and ends the open watches with 410 Expired. */
   forget(): void {
     this.#forgotten = this.#version;
     this.#events = [];
@@ -186,7 +186,7 @@ export class KubernetesApi implements AsyncDisposable {
     await rm(this.podFolder, { recursive: true });
   }
 
-  /** Makes the pods that are missing, and has those end that are too many. */
+  /** Creates missing pods and terminates surplus ones. */
   #control(): void {
     for (let ordinal = 0; ordinal < this.#replicas; ordinal++) {
       const name = `mon-${ordinal}`;
@@ -204,7 +204,7 @@ export class KubernetesApi implements AsyncDisposable {
     await this.#kubelet.stop(name);
     this.#ending.delete(name);
     this.#tell("DELETED", name);
-    // It may be wanted again by now.
+    // The set may have been scaled up again meanwhile.
     this.#control();
   }
 
@@ -251,7 +251,7 @@ export class KubernetesApi implements AsyncDisposable {
       answer(200, this.#scale());
       return;
     }
-    // A patch may leave the version out; an update that does holds for any.
+    // A request without a resource version is applied unconditionally.
     const version = body.metadata?.resourceVersion;
     if (version !== undefined && version !== String(this.#scaleVersion)) {
       answer(409, status(409, "Conflict", "the object has been modified"));
@@ -309,7 +309,7 @@ export class KubernetesApi implements AsyncDisposable {
       kind: "Scale",
       apiVersion: "autoscaling/v1",
       metadata: { name: "mon", namespace, resourceVersion: String(this.#scaleVersion) },
-      // As there, zero is left out.
+      // Kubernetes omits a replica count of zero.
       spec: this.#replicas === 0 ? {} : { replicas: this.#replicas },
       status: { replicas: this.#pods.size, selector: "app=mon" },
     };

@@ -3,12 +3,12 @@ interface Timer {
   readonly callback: () => void;
 }
 
-/** What a turn of the event loop counts at most, however long it took. */
+/** The most time that one turn of the event loop adds, however long it really took. */
 const turnMsMax = 5;
 
 /**
- * A clock for tests with real sockets and files. Its time passes only as the event loop turns, a few milliseconds each: on a
- * machine that is busy with other things it goes slower, and what has arrived is read before anything times out.
+ * A clock for tests with real sockets and files. It advances by at most a few milliseconds per turn of the event loop. On a
+ * busy machine it therefore slows down, and data that has arrived is read before any timeout fires.
  */
 export class LoopClock {
   readonly #speed: number;
@@ -17,13 +17,13 @@ export class LoopClock {
   #lastMs = 0;
   #turns: NodeJS.Timeout | undefined;
 
-  /** @param speed - how many times as fast as the machine's clock it goes at most */
+  /** @param speed - the maximum speed relative to real time */
   constructor(speed = 1) {
     this.#speed = speed;
     this.#nowMs = Date.now();
   }
 
-  /** Stands still while no timer is set. */
+  /** The time does not advance while no timer is set. */
   now(): number {
     return this.#nowMs;
   }
@@ -49,7 +49,7 @@ export class LoopClock {
     this.#lastMs = realMs;
     const due = [...this.#timers].filter(({ atMs }) => atMs <= this.#nowMs).sort((a, b) => a.atMs - b.atMs);
     for (const timer of due) {
-      // Those before it may have cancelled it.
+      // An earlier callback may have cancelled this timer.
       if (this.#timers.delete(timer)) timer.callback();
     }
     if (this.#timers.size > 0) return;

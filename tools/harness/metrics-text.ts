@@ -10,7 +10,11 @@ const valueLine =
 const commentLine =
   /^# (?:HELP [a-zA-Z_:][a-zA-Z0-9_:]* \S.*|TYPE [a-zA-Z_:][a-zA-Z0-9_:]* (?:counter|gauge|histogram|summary|untyped))$/;
 
-/** Reads Prometheus's text format. @throws when a line is none of it */
+/**
+ * Parses Prometheus's text format.
+ *
+ * @throws if a line is invalid
+ */
 export function parseMetrics(text: string): ExposedValue[] {
   const values: ExposedValue[] = [];
   for (const line of text.split("\n")) {

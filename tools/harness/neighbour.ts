@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { freePort } from "./free-port.ts";
 
-/** Another program's server on the loopback address. */
+/** A third-party server on the loopback address. */
 export interface Neighbour extends AsyncDisposable {
   readonly pid: number;
   readonly port: number;
@@ -12,7 +12,7 @@ export interface Neighbour extends AsyncDisposable {
 
 const startTimeoutMs = 120_000;
 
-/** Starts a program that cannot choose a port itself on a free one, and waits until it listens. */
+/** Starts a program on a free port, and waits until it listens. This is for programs that cannot pick a port themselves. */
 export async function startNeighbour(
   commandOf: (port: number) => readonly [string, ...string[]],
   options: Pick<SpawnOptions, "cwd" | "env"> = {},

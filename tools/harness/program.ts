@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 
-/** A program of others that talks to a broker. */
+/** A third-party program that talks to a broker. */
 export class Program implements AsyncDisposable {
   readonly #child: ChildProcess;
 
@@ -13,8 +13,8 @@ export class Program implements AsyncDisposable {
   /**
    * Starts a program, and resolves when it has written a line that matches.
    *
-   * @returns what the first group of the pattern found
-   * @throws when it ends before, with what it wrote
+   * @returns the first capture group of the pattern
+   * @throws with the program's output if it exits first
    */
   static async start(
     file: string,
@@ -33,7 +33,7 @@ export class Program implements AsyncDisposable {
     throw new Error(`${file} ended before it was ready:\n${log.join("\n")}`);
   }
 
-  /** Asks it to stop, and waits until it has sent what it held. */
+  /** Sends SIGTERM, and waits until the program has flushed its data and exited. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const ended = once(this.#child, "exit");

@@ -1,4 +1,4 @@
-/** Runs promtool, which checks metrics and alert rules, and sets it up first: `node tools/harness/promtool.mjs check metrics < FILE`. */
+/** Installs promtool if necessary and runs it: `node tools/harness/promtool.mjs check metrics < FILE`. */
 import { spawnSync } from "node:child_process";
 import { ensureProgram, main } from "../setup.mjs";
 

@@ -11,11 +11,11 @@ import { Code } from "@connectrpc/connect";
 export interface RawAnswer {
   /** HTTP status; 0 when no headers came. */
   readonly status: number;
-  /** By gRPC trailer, or by Connect's JSON; undefined when the call was cut without either. */
+  /** The code from the gRPC trailer or Connect's JSON, or undefined if the response had neither. */
   readonly code: Code | undefined;
   readonly message: string;
   readonly body: Buffer;
-  /** What HTTP/2 says of how it ended. */
+  /** The HTTP/2 error code with which the stream closed. */
   readonly resetCode: number | undefined;
 }
 
@@ -29,7 +29,7 @@ export class RawConnection implements AsyncDisposable {
 
   static async open(url: string): Promise<RawConnection> {
     const session = connect(url, { maxSendHeaderBlockLength: 2 ** 24 });
-    // What ends a connection shows in the calls on it.
+    // A connection error also fails the calls on it, where tests observe it.
     session.on("error", () => {});
     await once(session, "connect");
     return new RawConnection(session);
@@ -46,7 +46,7 @@ export class RawConnection implements AsyncDisposable {
     });
   }
 
-  /** Makes a call of one body. */
+  /** Sends one request body and reads the response. */
   post(
     path: string,
     contentType: string,
@@ -75,7 +75,7 @@ export async function answerOf(stream: ClientHttp2Stream): Promise<RawAnswer> {
     trailers = received;
   });
   stream.on("data", (piece: Buffer) => pieces.push(piece));
-  // A call that is cut has no code; that is the answer.
+  // A reset stream is a valid result, and is reported without a code.
   stream.on("error", () => {});
   await new Promise((resolve) => stream.once("close", resolve));
   const body = Buffer.concat(pieces);
@@ -83,7 +83,7 @@ export async function answerOf(stream: ClientHttp2Stream): Promise<RawAnswer> {
   return { status, ...errorIn({ ...headers, ...trailers }, body), body, resetCode: stream.rstCode };
 }
 
-/** Finds a call's code and message where its protocol has them. */
+/** Extracts the code and message from a gRPC, gRPC-Web or Connect response. */
 function errorIn(
   headers: Readonly<Record<string, unknown>>,
   body: Buffer,

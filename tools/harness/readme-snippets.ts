@@ -9,7 +9,7 @@ export interface ReadmeSnippet {
   /** The line of the README on which it begins, from 1. */
   readonly line: number;
   readonly code: string;
-  /** What it prints by the README: the ```` ```text ```` block after it, else what follows each `console.log(…); // `. */
+  /** The expected output: the ```` ```text ```` block after the snippet, or else the comment after each `console.log(…);`. */
   readonly prints: readonly string[];
 }
 
@@ -40,7 +40,7 @@ function linesOf(text: string): string[] {
 }
 
 /**
- * Runs a snippet as a program of the package, on the packages' sources, and gives the lines that it prints.
+ * Runs a snippet in the package's folder against the sources, and returns the lines that it prints.
  *
  * @throws when it fails, with what it wrote to standard error
  */
@@ -58,19 +58,23 @@ export async function runSnippet(packageRoot: string, code: string): Promise<str
   return linesOf(stdout);
 }
 
-/** Type-checks snippets by the package's own compiler options. @returns what the compiler says, empty when all is well */
+/**
+ * Type-checks snippets with the package's compiler options.
+ *
+ * @returns the compiler's errors, or an empty string
+ */
 export async function snippetTypeErrors(
   packageRoot: string,
   snippets: readonly ReadmeSnippet[],
 ): Promise<string> {
-  // Below the package, so that its imports resolve, and where nothing else looks.
+  // The folder is inside the package, so that imports resolve, and in `.reports`, which other tools ignore.
   await mkdir(path.join(packageRoot, ".reports"), { recursive: true });
   const folder = await mkdtemp(path.join(packageRoot, ".reports", "readme-"));
   try {
     for (const { line, code } of snippets) await writeFile(path.join(folder, `line-${line}.ts`), code);
     const config = {
       extends: path.join(packageRoot, "tsconfig.json"),
-      // Programs may use all that Node has.
+      // Snippets may use every language feature that Node supports.
       compilerOptions: { noUnusedLocals: false, lib: ["esnext"] },
       include: [folder],
     };

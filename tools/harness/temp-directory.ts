@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** A directory of its own, gone with all that is in it when disposed. */
+/** A temporary directory that is removed with its contents on disposal. */
 export class TempDirectory implements AsyncDisposable {
   readonly path: string;
 

@@ -2,17 +2,21 @@ import { once } from "node:events";
 import http from "node:http";
 import type { AddressInfo } from "node:net";
 
-/** Agents at addresses of loopback, all on one port that the system picks. */
+/** Fake agents on loopback addresses. All use the same port, which the system picks. */
 export interface TestAgents extends AsyncDisposable {
   readonly port: number;
-  /** Connections that were ever accepted. */
+  /** The total number of accepted connections. */
   readonly accepted: number;
 }
 
-/** What an agent at an address says; a string is sent as it is, undefined hangs. */
+/** Returns the response of the agent at an address. A string is sent verbatim, and undefined means no response. */
 export type AgentAnswer = (address: string) => object | string | undefined;
 
-/** Starts agents. @param answer - an agent of no cluster whose host id is the address, without */
+/**
+ * Starts fake agents.
+ *
+ * @param answer - by default, each agent has no cluster and derives its host id from its address
+ */
 export async function agentsAt(
   addresses: readonly string[],
   answer: AgentAnswer = agentOf,
@@ -44,7 +48,7 @@ export async function agentsAt(
   };
 }
 
-/** What an agent of this release says at an address. */
+/** Returns the `/identify` response of a current agent at an address. */
 export function agentOf(address: string): object {
   return {
     agent: "mon-agent",

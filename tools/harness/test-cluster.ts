@@ -14,19 +14,19 @@ type MemberParts = Parameters<ClusterNode["start"]>[0];
 /** How a member of a {@link TestCluster} is made. */
 export interface TestMemberOptions {
   readonly args?: readonly string[];
-  /** Who signs its certificate; absent for plain text. */
+  /** The CA that signs the member's certificate. Without it, the member does not use TLS. */
   readonly authority?: TestAuthority;
-  /** Whom its certificate names; by default the member. */
+  /** The node id in the certificate. The default is the member's own. */
   readonly certifiedAs?: string;
-  /** That of its store; by default the cluster's. */
+  /** The scope of the member's store. The default is the cluster's. */
   readonly scope?: StoreScope;
-  /** Of its software; by default that of the first release. */
+  /** The software version. The default is that of the first release. */
   readonly version?: string;
-  /** What it agrees on besides the cluster; by default all replicated parts. */
+  /** The replicated state machines other than the cluster's own. The default is all of them. */
   readonly parts?: ClusterNodeDeps["parts"];
-  /** Makes what takes others' reports; absent for one that has no room. */
+  /** Creates the handler for reports that other members forward. Without it, the member responds as if it were full. */
   readonly take?: (node: ClusterNode) => MemberParts["take"];
-  /** Makes what stores copies for others; absent for one without a store of its own. */
+  /** Creates the handler that stores copies for other members. It is absent for a member without its own store. */
   readonly replicas?: (node: ClusterNode) => MemberParts["replicas"];
 }
 
@@ -35,7 +35,7 @@ const silent: Logger = { debug() {}, info() {}, warn() {}, error() {}, fatal() {
 /** Members of a cluster in this process: real sockets, real disks, no stores. */
 export class TestCluster implements AsyncDisposable {
   readonly nodes: Map<string, ClusterNode> = new Map<string, ClusterNode>();
-  /** What ended members after they had started. */
+  /** Fatal errors of members that had started. */
   readonly failures: Error[] = [];
   /** Callers that were refused at the peer ports. */
   readonly refused: AuditEntry[] = [];
@@ -52,7 +52,7 @@ export class TestCluster implements AsyncDisposable {
     return new TestCluster(await TempDirectory.create(), scope);
   }
 
-  /** Starts a member: the first forms the cluster, the others join it. Resolves when it is one. */
+  /** Starts a member, and resolves once it has joined. The first member bootstraps the cluster. */
   async start(nodeId: string, options: TestMemberOptions = {}): Promise<ClusterNode> {
     const isFirst = this.nodes.size === 0;
     const config = await this.#config(nodeId, isFirst, options);
@@ -87,7 +87,7 @@ export class TestCluster implements AsyncDisposable {
     return node;
   }
 
-  /** Where the first member is for other brokers. */
+  /** The peer address of the first member. */
   get seed(): string {
     return `127.0.0.1:${this.#peerPort}`;
   }

@@ -32,7 +32,7 @@ export function progressTo(file: string): Reporter {
     },
     onTestCaseResult(): void {
       ended += 1;
-      // Some files have thousands of tests.
+      // Writes are throttled, because some files have thousands of tests.
       if (performance.now() - writtenMs > 1_000) write();
     },
     onTestModuleEnd({ moduleId }: TestModule): void {

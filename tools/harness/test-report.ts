@@ -4,10 +4,10 @@ import type { Reporter, TestModule, TestRunEndReason, Vitest } from "vitest/node
 
 const repository = path.resolve(import.meta.dirname, "../..");
 
-/** What a run of Vitest leaves for `npm test`, as JSON. */
+/** The JSON report that a Vitest run writes for `npm test`. */
 export interface TestReport {
   readonly files: readonly TestFileReport[];
-  /** Something failed that belongs to no test, such as a worker that died, or the run was interrupted. */
+  /** Whether the run was interrupted, or failed outside any test, for example because a worker died. */
   readonly crashed: boolean;
 }
 
@@ -48,7 +48,7 @@ function fileReport(module: TestModule): TestFileReport {
   const counts = { passed: 0, failed: 0, skipped: 0 };
   for (const test of module.children.allTests()) {
     const { state } = test.result();
-    // A test that has not ended when the run does has not passed.
+    // A test that is still pending at the end of the run counts as failed.
     counts[state === "pending" ? "failed" : state] += 1;
   }
   const ok = module.state() === "passed" || module.state() === "skipped";

@@ -11,7 +11,7 @@ export interface VirtualTimer {
 
 /** A clock that stands still until it is moved. Timers that are due at the same time fire in the order in which they were set. */
 export class VirtualClock {
-  /** The speed of the monotonic clock. At another speed than 1 it has fractions, as that of a machine has. */
+  /** The speed of the monotonic clock. At speeds other than 1 it returns fractional values, as a real one does. */
   pace = 1;
   #nowMs: number;
   #upMs = 0;

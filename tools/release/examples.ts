@@ -1,4 +1,4 @@
-/** Runs the programs of `examples/` as a user who copied them does: on the packed libraries. */
+/** Runs the programs in `examples/` against the packed libraries, as a user who copied them would. */
 import { execFile } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";

@@ -1,9 +1,10 @@
 /**
- * Keeps what the packages of a release declare, so that the type-check of tools holds later versions to it:
- * `npm run build && node tools/run.mjs tools/release/keep-declarations.ts NAME` writes `tools/test/fixtures/declarations/NAME`.
+ * Saves the type declarations of a release, so that the type check of `tools` verifies that later versions stay compatible.
+ * `npm run build && node tools/run.mjs tools/release/keep-declarations.ts NAME` writes
+ * `tools/test/fixtures/declarations/NAME`.
  *
- * Beside the declarations of each subpath lies a program that uses every one of them on today's package. A declaration that
- * was changed on purpose gets a `@ts-expect-error` with the reason there.
+ * Next to the declarations of each subpath is a program that uses all of them against the current package. A deliberate change
+ * gets a `@ts-expect-error` with the reason in that program.
  */
 import fs from "node:fs";
 import path from "node:path";

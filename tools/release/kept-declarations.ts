@@ -9,22 +9,23 @@ export interface BuiltPackage {
   readonly name: string;
   /** The keys of its `exports`. */
   readonly subpaths: readonly string[];
-  /** Its declaration files, those that several subpaths share included. */
+  /** Its declaration files, including the chunks that several subpaths share. */
   readonly files: readonly ts.SourceFile[];
 }
 
-/** A declaration that grows: later versions add members to it, and programs go on working. */
+/** A declaration to which later versions may add members without breaking programs. */
 type Growing = ts.ClassDeclaration | ts.TypeAliasDeclaration | ts.EnumDeclaration;
 
 /**
- * The declarations of a release, written so that today's packages can be compared with them.
+ * Rewrites the declarations of a release so that the compiler can compare them with the current packages.
  *
- * Programs have a class with private members, a message or an enum from the package alone, and a union may gain members. So
- * where another declaration takes or gives one of them, the name means today's. What it declared itself is kept as `Name$`.
- * Methods become properties that are functions: only their arguments does the compiler compare in one direction.
+ * Programs can get a class with private members, a protobuf message or an enum only from the package itself, and a union may
+ * gain members. Where another declaration refers to such a type, the name therefore resolves to the current type, and the
+ * released one is kept as `Name$`. Methods become function-typed properties, because the compiler checks parameters strictly
+ * only for those.
  */
 export class KeptDeclarations {
-  /** By package, the names that mean today's declaration, each with the module that exports it. */
+  /** For each package, the names that resolve to the current declaration, each with the module that exports it. */
   readonly #current: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly #packages: readonly BuiltPackage[];
 
@@ -33,9 +34,9 @@ export class KeptDeclarations {
     this.#current = new Map(packages.map((built) => [built.name, growingNames(built)]));
   }
 
-  /** The text to keep of one file of a package. */
+  /** Returns the rewritten text of one declaration file of a package. */
   of(owner: string, file: ts.SourceFile): string {
-    // Two subpaths may export different types under one name. The file of a subpath means its own.
+    // Two subpaths may export different types under one name. In a subpath's file, its own type takes precedence.
     const built = this.#packages.find(({ name }) => name === owner)!;
     const subpaths = built.subpaths.filter((subpath) => fileNameOf(subpath) === file.fileName);
     const current = new Map([...this.#current.get(owner)!, ...growingNames({ ...built, subpaths })]);
@@ -47,9 +48,9 @@ export class KeptDeclarations {
       if (!isGrowing(statement)) return [comparable(statement, used)];
       const name = statement.name!.text;
       if (exported.has(name) && current.has(name)) return [renamed(comparable(statement, used))];
-      // The bundler renames a type whose name is taken. It is kept as it is, and compared by its members.
+      // The bundler renames a type whose name is taken. Such a type is kept unchanged and compared structurally.
       if (exported.has(name) && !ts.isClassDeclaration(statement)) return [comparable(statement, used)];
-      // Of a class without a public name, programs only pass on what they got.
+      // Programs can only pass on instances of a class that has no public name, so its type becomes `any`.
       return current.has(name) || !ts.isClassDeclaration(statement) ? [] : [anything(name)];
     });
     const imports = [...used]
@@ -59,7 +60,7 @@ export class KeptDeclarations {
     return printer.printFile(factory.updateSourceFile(file, [...imports, ...statements]));
   }
 
-  /** Siblings mean their kept declarations, but for the names that mean today's. */
+  /** Redirects imports from sibling packages to their kept declarations, except for names that resolve to the current ones. */
   #import(
     statement: ts.ImportDeclaration,
     current: ReadonlyMap<string, string>,
@@ -129,7 +130,7 @@ function isPrivate(member: ts.ClassElement): boolean {
   return isMarked || (member.name !== undefined && ts.isPrivateIdentifier(member.name));
 }
 
-/** The declaration without private members, and with functions for methods; adds the names that it uses to `used`. */
+/** Removes private members and turns methods into function properties. Adds the names that the result uses to `used`. */
 function comparable<Statement extends ts.Statement>(statement: Statement, used: Set<string>): Statement {
   const visit = (node: ts.Node, context: ts.TransformationContext): ts.Node | undefined => {
     if (ts.isIdentifier(node)) used.add(node.text);
@@ -154,7 +155,7 @@ function comparable<Statement extends ts.Statement>(statement: Statement, used: 
         visited.questionToken,
         functionType(visited),
       );
-    // A constant has the value that it has.
+    // The value of a constant may change between releases, so its literal type is widened.
     if (ts.isVariableDeclaration(visited) && visited.initializer !== undefined)
       return factory.createVariableDeclaration(visited.name, undefined, wideType(visited.initializer));
     return visited;
@@ -214,7 +215,7 @@ function renamed(statement: Growing): ts.Statement {
       members,
     );
   }
-  // Two enums are never the same to the compiler, their values are.
+  // The compiler treats two enums as different types, so the enum becomes an object type with the same values.
   const values = statement.members.map((member) =>
     factory.createPropertySignature(
       [factory.createModifier(ts.SyntaxKind.ReadonlyKeyword)],

@@ -1,10 +1,10 @@
 /**
- * Proves the published packages the way a user meets them: packs each, has publint and attw look at the tarballs, installs them
- * in an empty project, imports every subpath, type-checks a file that imports them all, and compares the values that the
- * declarations promise with those that the modules have. Programs that use all that a release declared are
- * type-checked against them, too. Ends with `N passed, M failed`.
- * It also checks that every range on a sibling starts at the version that was installed, and prints what each library installs.
- * With `--no-build` it takes the builds that are there.
+ * Tests the packages as a user receives them. It packs each, lints the tarballs with publint and attw, and installs them in an
+ * empty project. There it imports and type-checks every subpath, checks that every declared value exists at run time, and
+ * type-checks programs that use everything that earlier releases declared. It also checks that every range on a sibling starts
+ * at the installed version, and prints each library's dependencies.
+ *
+ * `--no-build` uses the existing builds. The last line is `N passed, M failed`.
  */
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -41,7 +41,7 @@ const consumerTsconfig = {
   files: ["consumer.ts"],
 };
 
-/** Ways to import that the packages do not serve. */
+/** The module resolution modes that the packages do not support. */
 const ignored = new Set(["node10", "node16-cjs"]);
 
 let passed = 0;
@@ -69,7 +69,7 @@ async function checkPackages(cwd: string): Promise<void> {
   }
 
   fs.writeFileSync(path.join(cwd, "package.json"), JSON.stringify(consumer(packages, tarballs)));
-  // A new project has no npm configuration of ours; scripts stay off, as a careful user has them.
+  // A new project does not inherit the repository's npm configuration, so install scripts are disabled explicitly.
   const install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
   if (!check("install the tarballs in an empty project", install, cwd)) return;
   count("every range on a sibling starts at the version that is tested here", rangeFlaws(packages, cwd));
@@ -130,7 +130,7 @@ function printInstalls(packages: ReadonlyMap<string, Manifest>, cwd: string): vo
 function consumer(packages: ReadonlyMap<string, Manifest>, tarballs: ReadonlyMap<string, string>): object {
   const { devDependencies = {} } = readManifest(root);
   const peers = [...packages.values()].flatMap(({ peerDependencies = {} }) => Object.keys(peerDependencies));
-  // Declarations of the Kubernetes client name those of ws, and do not bring them.
+  // The Kubernetes client's declarations refer to those of ws, but it does not depend on them.
   const versions = ["@types/node", "@types/ws", ...peers].map((name) => [name, devDependencies[name] ?? "*"]);
   return {
     private: true,
@@ -139,9 +139,9 @@ function consumer(packages: ReadonlyMap<string, Manifest>, tarballs: ReadonlyMap
   };
 }
 
-/** What publint and attw have against a tarball, for those who import it from ES modules. */
+/** Returns the problems that publint and attw find in a tarball, for users who import it from ES modules. */
 async function flawsOf(tarball: Buffer, manifest: Manifest): Promise<string[]> {
-  // A file's bytes may lie in a larger buffer.
+  // The bytes are copied, because a Buffer may be a view of a larger ArrayBuffer.
   const bytes = new Uint8Array(tarball);
   const { messages } = await publint({ pack: { tarball: bytes.buffer }, strict: true });
   const analysis = await checkPackage(createPackageFromTarballData(bytes));

@@ -1,5 +1,5 @@
 /**
- * Builds the packages, and leaves the tarball of each in a folder, from which npm can install them:
+ * Builds the packages, and writes their tarballs to a folder, from which npm can install them:
  *
  *     npm run pack -- --out /tmp/mon
  *     npm run pack -- --out /tmp/mon --with-node      also an archive for machines of this platform that have no Node

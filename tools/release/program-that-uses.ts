@@ -2,10 +2,10 @@ import path from "node:path";
 import ts from "typescript";
 
 /**
- * A program that uses everything that a kept file declares on the module that has it today. It type-checks as long as
- * programs that were written for those declarations do.
+ * Generates a program that checks every declaration in a kept file against the current module. It type-checks as long as
+ * programs written for the released declarations still do.
  *
- * @param module - today's, as it is imported
+ * @param module - the import specifier of the current module
  * @param file - kept declarations, see {@link KeptDeclarations}
  */
 export function programThatUses(module: string, file: string): string {
@@ -56,7 +56,7 @@ function usesOf(name: string, declaration: ts.Declaration, isTypeOnly: boolean):
       construct?.modifiers !== undefined
     )
       return [isValue];
-    // The compiler compares the arguments of constructors in either direction; a call has to fit.
+    // The compiler compares constructor parameters bivariantly, so only an actual call checks them strictly.
     return [
       isValue,
       `(...given: ConstructorParameters<typeof released.${name}>) => new today.${name}(...given);`,

@@ -100,7 +100,7 @@ function writeVersions(): string[] {
   return [chart, page, "package-lock.json", ...manifests];
 }
 
-/** nx puts a new entry above the title. */
+/** Moves the title back to the top of each changelog, because nx inserts new entries above it. */
 function tidyChangelogs(): void {
   for (const file of globSync("{packages,packages/broker-parts,packages/support,apps}/*/CHANGELOG.md"))
     rewrite(file, (text) => `# Changelog\n\n${text.replace(/^# Changelog\n+/m, "").trim()}\n`);

@@ -10,7 +10,7 @@ const deployments = new Deployments();
 
 afterAll(async () => await deployments.stop());
 
-/** A round in which brokers have disks of their own, and two copies of everything. */
+/** Runs a round in which each broker has its own store, with two copies of all data. */
 async function round(
   scenario: ScenarioName,
   { isPlanted = false }: { readonly isPlanted?: boolean } = {},

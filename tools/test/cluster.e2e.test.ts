@@ -10,7 +10,7 @@ import { root } from "../setup.mjs";
 
 const waiting = { timeout: 120_000, interval: 200 };
 
-/** The first of ports that two brokers and their pages find free. */
+/** Returns a `--port` value for which all ports of a two-broker cluster are free. */
 async function firstPort(): Promise<number> {
   while (true) {
     const first = await freePort();
@@ -23,7 +23,7 @@ async function firstPort(): Promise<number> {
   }
 }
 
-/** Processes that were started by one, and by those in turn, by their ids. */
+/** Returns the ids of all descendants of a process. */
 function descendantsOf(pid: number): number[] {
   const children = readdirSync("/proc").filter((name) => {
     if (!/^\d+$/.test(name)) return false;
@@ -36,7 +36,7 @@ function descendantsOf(pid: number): number[] {
   return children.map(Number).flatMap((child) => [child, ...descendantsOf(child)]);
 }
 
-/** Without what the tests themselves are told. */
+/** The environment without the `MON_` variables of the test run. */
 const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !name.startsWith("MON_")),
 );
@@ -56,7 +56,7 @@ async function shell(command: string): Promise<string> {
 
 describe.runIf(process.env.MON_TEST === "full" && process.platform === "linux")("npm run cluster", () => {
   it.each([
-    // Ctrl-C reaches npm and what it started, a service manager's signal npm alone.
+    // Ctrl-C signals the whole process group, whereas a service manager signals only npm.
     { store: "level", signal: "SIGINT", reaches: "group" },
     { store: "redis-cluster", signal: "SIGTERM", reaches: "npm" },
   ] as const)(
@@ -89,7 +89,7 @@ describe.runIf(process.env.MON_TEST === "full" && process.platform === "linux")(
       await Promise.race([isUp, exited]);
       expect(printed).toContain("Ctrl-C ends it.");
 
-      // What it prints is what one does next.
+      // The test runs the commands that the tool suggests to the user.
       const [variables, ...commands] = [...printed.matchAll(/^ {2}((?:export|npm) .+)$/gm)].map(
         ([, line]) => line!,
       );

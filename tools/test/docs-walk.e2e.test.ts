@@ -33,7 +33,7 @@ const pages = [
   .concat("README.md", "README.zh-CN.md");
 const sandbox = path.join(root, "tools/harness/docs-walk/sandbox.sh");
 
-/** Has the product's tarball, and what it holds. */
+/** The folder with the product's tarball and its unpacked contents. */
 let unpacked: string;
 
 beforeAll(async () => {
@@ -47,7 +47,11 @@ async function readBlocks(page: string): Promise<Block[]> {
   return blocksOf(await readFile(path.join(root, page), "utf8"));
 }
 
-/** Runs the marked blocks of a page in a sandbox. @returns what was said on the way to a command that failed; else nothing */
+/**
+ * Runs the marked blocks of a page in a sandbox.
+ *
+ * @returns the output if a command failed, or else an empty string
+ */
 async function walk(page: string): Promise<string> {
   const directory = await mkdtemp(path.join(os.tmpdir(), "mon-docs-"));
   try {
@@ -65,7 +69,7 @@ async function walk(page: string): Promise<string> {
   }
 }
 
-// Each page has a machine of its own.
+// Each page runs in its own sandbox.
 describe.concurrent.each(pages)("%s", (page) => {
   it("says of each block whether it is run, or why not", async () => {
     const unmarked = (await readBlocks(page)).filter(({ isRun, reason }) => !isRun && reason === "");

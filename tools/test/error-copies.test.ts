@@ -6,7 +6,7 @@ import { root } from "../setup.mjs";
 
 type ErrorClass = new (...args: unknown[]) => Error;
 
-/** What to make an error of each class with that packages export. */
+/** Constructor arguments for each error class that the packages export. */
 const samples: Readonly<Record<string, readonly unknown[]>> = {
   BackupError: ["STORE_BACKUP_INVALID", 7, "cut short"],
   ClientError: ["CLIENT_STOPPED", "stopped"],

@@ -8,7 +8,7 @@ import { root } from "../setup.mjs";
 const pagePath = path.join(root, "docs", "guarantees.md");
 const page = fs.readFileSync(pagePath, "utf8");
 
-/** Where tests are: those of the store's conformance suite are published with it. */
+/** The test files, including the store's conformance suite, which is in `src` because it is published. */
 const testFiles = [
   "{packages,packages/broker-parts,packages/support,apps}/*/test/**/*.test.ts",
   "packages/store/src/conformance/*.ts",

@@ -11,7 +11,7 @@ import { findProgram, root } from "../setup.mjs";
 /** Set for the nightly run. */
 const isFull = process.env.MON_TEST === "full";
 
-/** Three brokers start on a machine that may be busy. */
+/** The timeout is long, because three brokers start on a machine that may be busy. */
 const patience = { timeout: 120_000, interval: 200 };
 
 describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {

@@ -14,7 +14,7 @@ import { root } from "../setup.mjs";
 const run = promisify(execFile);
 const hasSystemd = spawnSync("systemd-analyze", ["--version"]).status === 0;
 
-/** A user's machine: a home, and where `npm install --global` puts commands. */
+/** A simulated user's home directory, into which `npm install --global` installs the commands. */
 let home: string;
 let env: NodeJS.ProcessEnv;
 let tarball: Tarball;
@@ -88,18 +88,19 @@ test("mon service install writes units that systemd takes, whose broker says whe
 
 test("mon from the tarball serves", () => expectServing(home));
 
-// npm fetches the whole tool chain and builds: beside the other tests that takes too long, so `.ci/run` runs it after them, by name.
+// npm fetches the whole tool chain and builds, which is too slow alongside the other tests. `.ci/run` runs this test
+// afterwards.
 test.runIf(process.env.MON_TEST === "full")("mon from git serves", { timeout: 900_000 }, async () => {
-  // A repository of the files as they are now, committed or not.
+  // The repository holds the working tree, including uncommitted changes.
   const repository = path.join(home, "mon.git");
   const identity = ["-c", "user.name=test", "-c", "user.email=test@example.org"];
   const git = (...args: string[]) =>
     run("git", [...identity, "--git-dir", repository, "--work-tree", root, ...args], { cwd: root, env });
   await run("git", ["init", "--bare", repository], { env });
-  // Other tests make files and delete them meanwhile.
+  // This is retried, because other tests create and delete files meanwhile.
   await vi.waitFor(() => git("add", "--all"), waiting);
   await git("commit", "--quiet", "--message", "all files");
-  // npm fetches the tool chain, so it needs this user's registry, but nothing of the npm and nx that run the tests.
+  // npm needs the user's registry settings to fetch the tool chain, but must not inherit other variables of npm and nx.
   const isOfRunner = (name: string): boolean =>
     /^(NX_|npm_)/.test(name) && !/registry|proxy|cafile/.test(name);
   const online = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfRunner(name)));

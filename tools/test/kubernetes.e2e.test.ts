@@ -11,10 +11,10 @@ import { chartFolder, renderChart } from "../harness/kubernetes/chart.ts";
 import { makeSecrets } from "../harness/kubernetes/secrets.ts";
 import { ensureProgram, root } from "../setup.mjs";
 
-/** What is waited for takes several steps of several brokers. */
+/** The timeout is long, because the awaited changes take several steps on several brokers. */
 const patience = { timeout: 600_000, interval: 1000 };
 
-// Its programs are 130 MB to download.
+// This runs only in the full mode, because its programs are a 130 MB download.
 describe.runIf(process.env.MON_TEST === "full")("an API server of Kubernetes", () => {
   let folder: string;
   let server: ApiServer;

@@ -12,7 +12,7 @@ import { findProgram } from "../setup.mjs";
 const isFull = process.env.MON_TEST === "full";
 const balancers = (["haproxy", "nginx"] as const).filter((name) => findProgram(name) !== undefined);
 
-// Through the balancers to brokers as the Helm chart runs them.
+// These tests send requests through the load balancers to brokers that run as the Helm chart defines them.
 describe.runIf(findProgram("helm") !== undefined && balancers.length > 0)(
   "the configuration in deploy",
   () => {
@@ -43,7 +43,7 @@ describe.runIf(findProgram("helm") !== undefined && balancers.length > 0)(
       );
     }
 
-    /** Reports through the balancer alone, by an agent's certificate. */
+    /** Creates a client that knows only the load balancer's address, and authenticates with an agent's certificate. */
     async function connect(): Promise<MonClient> {
       const read = (file: string): Promise<string> => readFile(path.join(secrets["mon-agent"], file), "utf8");
       const tls = { ca: await read("ca.pem"), cert: await read("agent.pem"), key: await read("agent.key") };

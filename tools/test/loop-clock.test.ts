@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { LoopClock } from "../harness/loop-clock.ts";
 
-/** Keeps this thread from doing anything else, as a busy machine does. */
+/** Blocks this thread, to simulate a busy machine. */
 function stall(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true }));
 
-/** Runs this Node, which takes itself for another version. */
+/** Runs Node with a fake `process.versions.node`. */
 async function runAs(version: string, ...args: readonly string[]): Promise<unknown> {
   const disguise = path.join(folder, `${version}.cjs`);
   await writeFile(disguise, `Object.defineProperty(process, "versions", { value: { node: "${version}" } });`);

@@ -13,7 +13,11 @@ afterEach(() => {
   for (const cleanUp of cleanUps.splice(0)) cleanUp();
 });
 
-/** A server by node:http2, which checks what the benchmark's own client sends. @returns its port */
+/**
+ * Starts a node:http2 server, against which the benchmark's own HTTP/2 client is checked.
+ *
+ * @returns its port
+ */
 async function serve(onStream: (stream: ServerHttp2Stream, path: string) => void): Promise<number> {
   const server = createServer();
   server.on("stream", (stream, headers) => {

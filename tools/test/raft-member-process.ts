@@ -1,6 +1,6 @@
 /**
- * A member as a program runs it: a process with a node, a disk and a server with mutual TLS. Its parent tells it who it is and
- * where the others are, and calls it, over the channel that Node gives a child.
+ * A Raft member in its own process, with a node, disk storage and a server with mutual TLS. The parent configures and calls it
+ * over Node's IPC channel.
  */
 import { once } from "node:events";
 import { createSecureServer } from "node:http2";
@@ -9,7 +9,7 @@ import { type Entry, type FSM, RaftError, RaftNode, systemClock } from "@mon/raf
 import { ConnectTransport, serverOptions } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
 
-/** What a member is told first. */
+/** The first message to a member. */
 export interface MemberSetup {
   readonly id: string;
   readonly voters: readonly string[];
@@ -21,14 +21,14 @@ export interface MemberSetup {
   readonly fingerprints: Readonly<Record<string, string>>;
 }
 
-/** What a member is told afterwards. */
+/** A later message to a member. */
 export type MemberRequest =
   | { readonly addresses: Readonly<Record<string, string>> }
   | { readonly call: number; readonly propose: string }
   | { readonly call: number; readonly read: true }
   | { readonly call: number; readonly status: true };
 
-/** What a member says. */
+/** A message from a member to the parent. */
 export type MemberReport =
   | { readonly port: number }
   | { readonly started: true }
@@ -119,7 +119,7 @@ process.on("disconnect", () => process.exit());
 
 server.listen(0, "127.0.0.1");
 await once(server, "listening");
-// A TCP server's address is never a pipe's.
+// The cast is safe, because the server listens on a TCP port.
 report({ port: (server.address() as AddressInfo).port });
 await node.start();
 report({ started: true });

@@ -25,13 +25,13 @@ interface Status {
   readonly snapshotsInstalled: number;
 }
 
-/** A child process that is a member, or says so. */
+/** A child process that is a member, or impersonates one. */
 class Member {
   readonly id: string;
   readonly child: ChildProcess;
   port: number | undefined;
   started = false;
-  /** Codes of what it refused or was refused. */
+  /** The error codes of refused connections, in either direction. */
   readonly refused: string[] = [];
   readonly #calls = new Map<number, { resolve(value: unknown): void; reject(code: Error): void }>();
   #watchers: (() => void)[] = [];
@@ -57,7 +57,7 @@ class Member {
     });
   }
 
-  /** Resolves when something holds, looked at whenever the member says something. */
+  /** Resolves when a condition holds. It is checked after each message from the member. */
   async until(condition: () => boolean): Promise<void> {
     while (!condition()) await new Promise<void>((resolve) => this.#watchers.push(resolve));
   }
@@ -100,7 +100,7 @@ afterEach(async () => {
   members.clear();
 });
 
-/** Starts a process, and tells everybody where everybody is when it listens. */
+/** Starts a process, and sends all addresses to all members once it listens. */
 async function launch(
   id: string,
   directory: string,
@@ -118,8 +118,8 @@ async function launch(
 }
 
 /**
- * Proposes until the leader that there is takes it: nothing comes twice, since a refusal means that nothing happened.
- * On a busy machine the leader may change meanwhile; then a read tells whether the word was taken.
+ * Retries a proposal until a leader accepts it. A refusal means that nothing happened, so a retry creates no duplicate. If the
+ * leader changes meanwhile, as it may on a busy machine, a read shows whether the proposal was committed.
  */
 async function propose(member: Member, word: string): Promise<void> {
   for (;;) {
@@ -152,12 +152,12 @@ it("three processes elect, agree and outlive a kill, and a stranger with another
   await say(b, 5);
   expect(await c.call<string[]>({ read: true })).toEqual(expected);
 
-  // The leader dies without a word.
+  // The leader crashes.
   const { leaderId, term } = await a.call<Status>({ status: true });
   const leader = members.get(leaderId!)!;
   const [next, other] = [a, b, c].filter((member) => member !== leader) as [Member, Member];
   await leader.kill();
-  // More than the log keeps for who lags, so that it will need a snapshot.
+  // These are more entries than the log retains, so the old leader will need a snapshot.
   await next.call({ read: true });
   await say(next, 30);
   expect(await other.call<string[]>({ read: true })).toEqual(expected);
@@ -165,13 +165,13 @@ it("three processes elect, agree and outlive a kill, and a stranger with another
   expect(after.term).toBeGreaterThan(term);
   expect(after.leaderId).not.toBe(leader.id);
 
-  // Another process takes its name, with its own certificate of the right authority.
+  // Another process uses the dead member's id, with a different certificate from the same CA.
   const stranger = await launch(leader.id, join(root, "stranger"), authority.issue());
   await next.until(() => next.refused.includes(`RAFT_WRONG_NODE ${leader.id}`));
   await stranger.until(() => stranger.refused.some((code) => code.startsWith("RAFT_WRONG_NODE")));
   expect((await stranger.call<Status>({ status: true })).leaderId).toBeUndefined();
   await stranger.kill();
-  // And with one of an authority of its own.
+  // A third process uses that id with a certificate from another CA.
   const forger = new TestAuthority("another");
   const forged = await launch(leader.id, join(root, "forged"), forger.issue(), forger.certificate);
   await forged.until(() => forged.refused.some((code) => code.startsWith("RAFT_UNREACHABLE")));
@@ -181,7 +181,7 @@ it("three processes elect, agree and outlive a kill, and a stranger with another
     leaderId: after.leaderId,
   });
 
-  // The one that was killed comes back from its disk.
+  // The killed member restarts from its disk.
   const back = await start(leader.id);
   await back.until(() => back.started);
   expect(await back.call<string[]>({ read: true })).toEqual(expected);

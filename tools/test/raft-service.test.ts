@@ -39,7 +39,7 @@ const call: fc.Arbitrary<Call> = fc.oneof(
 /** `SEED=… vitest run` repeats a run; a failure prints its seed. */
 const parameters = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
 
-/** An object with its bytes as text, to be compared: a Buffer is not equal to other arrays. */
+/** Converts an object's bytes to strings for comparison, because a Buffer does not equal a plain Uint8Array. */
 const plain = (object: object) =>
   Object.fromEntries(
     Object.entries(object).map(([name, value]) => [

@@ -8,7 +8,7 @@ const tools = path.join(import.meta.dirname, "..");
 const root = path.join(tools, "..");
 const releases = path.join(import.meta.dirname, "fixtures/released");
 
-/** Programs that READMEs have today: each package runs its own. */
+/** The snippets in the current READMEs, which each package's own tests already run. */
 const current = new Set<string>();
 for (const folder of packageFolders(root))
   for (const { code } of await readmeSnippets(path.join(root, folder))) current.add(code);

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { retryable } from "../chaos/cluster/workload.ts";
 import { root } from "../setup.mjs";
 
-/** As gRPC calls it: `DEADLINE_EXCEEDED`. */
+/** Returns a code's gRPC name, such as `DEADLINE_EXCEEDED`. */
 function grpcName(code: Code): string {
   if (code === Code.Canceled) return "CANCELLED";
   return Code[code].replace(/(?<=[a-z])(?=[A-Z])/g, "_").toUpperCase();

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { root } from "../setup.mjs";
 
-/** A clone with only the set-up in it, and the only folder on its PATH. */
+/** A clone that contains only the set-up script, and the only folder on its PATH. */
 let clone: string;
 let bin: string;
 
@@ -19,13 +19,13 @@ beforeEach(async () => {
   await copyFile(path.join(root, "tools", "setup.mjs"), path.join(clone, "tools", "setup.mjs"));
 });
 
-/** A command that notes how it was called. */
+/** Creates a fake command that logs its arguments. */
 async function addCommand(name: string, script: string): Promise<void> {
   const lines = ["#!/bin/sh", `echo "${name} $*" >> "${clone}/calls"`, script, ""];
   await writeFile(path.join(bin, name), lines.join("\n"), { mode: 0o755 });
 }
 
-/** An apt that root, and others through sudo, can use. */
+/** Creates a fake apt-get, and a fake sudo for users other than root. */
 async function addApt(script: string): Promise<void> {
   await symlink("/usr/bin/env", path.join(bin, "env"));
   await addCommand("sudo", `shift; [ "$1" = true ] || exec "$@"`);

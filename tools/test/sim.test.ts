@@ -19,7 +19,7 @@ afterAll(() => {
   fs.rmSync(folder, { recursive: true });
 });
 
-/** Starts the command; lines come as they are printed. */
+/** Starts the simulator, and streams its output lines. */
 function start(...args: string[]) {
   const script = path.join(root, "tools/chaos/raft-sim/main.ts");
   const child = spawn(process.execPath, ["--conditions=@mon/source", script, ...args], {

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { boundMin, compareRates } from "../bench/verdict.ts";
 
-/** Rates around `level`, straying by the given fractions. */
+/** Returns rates that deviate from `level` by the given fractions. */
 const around = (level: number, strays: number[]) => strays.map((stray) => level * (1 + stray));
 const quiet = [0.01, -0.01, 0.005, -0.005, 0, 0.01, -0.01];
 /** `SEED=… vitest run` repeats a run; a failure prints its seed. */

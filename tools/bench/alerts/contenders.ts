@@ -11,9 +11,9 @@ export interface HostReport {
   readonly values: Float64Array;
 }
 
-/** Programs that store samples, and have no rules at first. */
+/** The running processes of a contender. They store samples, and start without rules. */
 export interface Running {
-  /** Of those that run now. */
+  /** The ids of the processes that are running now. */
   readonly pids: readonly number[];
   push(reports: readonly HostReport[], timestampMs: number): Promise<void>;
   /** @returns the URL of `/api/v1/rules` */
@@ -22,10 +22,10 @@ export interface Running {
 
 /** Where a contender runs. */
 export interface Setting {
-  /** An empty one. */
+  /** An empty folder for its data. */
   readonly folder: string;
   readonly alertmanagerUrl: string;
-  /** Stops what is started. */
+  /** Owns the started processes, and stops them on disposal. */
   readonly stack: AsyncDisposableStack;
 }
 
@@ -85,7 +85,7 @@ async function startVmalert({ folder, alertmanagerUrl, stack }: Setting): Promis
     pids.push(pid);
     return `http://127.0.0.1:${port}`;
   };
-  // By default it hides the last 30 s from queries.
+  // By default, VictoriaMetrics hides the last 30 s from queries.
   const url = await start("victoria-metrics", [
     `-storageDataPath=${folder}/data`,
     "-search.latencyOffset=1s",

@@ -21,7 +21,7 @@ usage: npm run bench:alerts -- [options]
   --write         writes docs/benchmarks/alerts.md
   --help          shows this`;
 
-// Servers end with this process.
+// Exiting also stops the servers.
 onStopSignal(() => process.exit(130));
 
 await main(async () => {
@@ -62,7 +62,7 @@ await main(async () => {
 async function run(name: string, load: Load): Promise<Figures> {
   await using stack = new AsyncDisposableStack();
   const { path: folder } = stack.use(await TempDirectory.create());
-  // In place of an Alertmanager, which would take processor time from both.
+  // A stub replaces Alertmanager, which would compete with the contenders for CPU.
   const receiver = stack.use(
     createServer((request, response) => request.resume().on("end", () => response.end())),
   );

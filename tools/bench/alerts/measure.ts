@@ -10,16 +10,16 @@ export interface Load {
 }
 
 export interface Figures {
-  /** Shares of a core, while hosts report. */
+  /** CPU usage as a fraction of one core, while hosts report. */
   readonly cpuWithoutRules: number;
   readonly cpuWithRules: number;
-  /** How long evaluations of groups took, in seconds, the shortest first. */
+  /** The durations of group evaluations in seconds, in ascending order. */
   readonly groupSeconds: readonly number[];
-  /** How often a rule was evaluated, as a share of how often it was due. */
+  /** The number of rule evaluations, as a fraction of those that were due. */
   readonly evaluatedShare: number;
-  /** Rules that had failed or had not run, at the worst look. */
+  /** The highest number of failed or unevaluated rules seen in any poll. */
   readonly failed: number;
-  /** At the last look. */
+  /** The number of alerts in the last poll. */
   readonly alerts: number;
 }
 
@@ -31,12 +31,12 @@ interface ApiRule {
   readonly alerts?: readonly unknown[] | null;
 }
 
-/** The phases of a run, in intervals. */
+/** The length of each phase of a run, in evaluation intervals. */
 const phases = { warmUp: 1, withoutRules: 1, loadRules: 3, withRules: 3 } as const;
 const looksPerInterval = 3;
 const hostsPerPush = 250;
 
-/** Has hosts report, first without rules and then with them. Takes eight intervals. */
+/** Measures a contender while hosts report, first without rules and then with them. This takes eight intervals. */
 export async function measure(running: Running, load: Load): Promise<Figures> {
   const ended = new AbortController();
   const reporting = report(running, load.hosts, ended.signal).catch((error) => ended.abort(error));
@@ -82,7 +82,7 @@ async function watch(
   await look();
   const [evaluatedBefore, startMs] = [evaluations.size, performance.now()];
   const cpuWithRules = await cpuDuring(async () => {
-    // Whole intervals, however long an answer takes.
+    // Polling runs concurrently with the wait, so that its latency does not lengthen the measured intervals.
     for (let i = 0; i < phases.withRules * looksPerInterval; i++)
       await Promise.all([look(), pass(1 / looksPerInterval)]);
   });
@@ -98,7 +98,7 @@ async function watch(
   };
 }
 
-/** Has each host report once an interval, evenly spread, until the signal ends it. */
+/** Sends one report per host and interval, evenly spread, until the signal aborts. */
 async function report({ push }: Running, hosts: number, signal: AbortSignal): Promise<never> {
   const all = Array.from({ length: hosts }, (_, host) => ({
     host: hostName(host),

@@ -4,7 +4,7 @@ const rulesPerGroup = 10;
 const gauges = corpusSeries.filter(({ labels }) => labels.length === 0).map(({ name }) => name);
 const modes = corpusSeries.flatMap(({ labels }) => labels.map(({ value }) => value));
 
-/** The query of a rule. No two are the same, and each holds for a few hosts at most. */
+/** Returns the query of a rule. Each is unique, and matches at most a few hosts. */
 function queryOf(rule: number): string {
   const [group, place] = [Math.floor(rule / rulesPerGroup), rule % rulesPerGroup];
   const [gauge, other] = [0, 1].map((next) => gauges[(rule + next) % gauges.length]);
@@ -14,7 +14,7 @@ function queryOf(rule: number): string {
   return `rate(node_cpu_seconds_total{mode="${modes[group % modes.length]}"}[1m]) > ${2 + group}`;
 }
 
-/** A rule file. Of each group's ten rules six are thresholds, two ratios, one an average over all hosts, and one a rate. */
+/** Generates a rule file. Each group of ten rules has six thresholds, two ratios, one average over all hosts, and one rate. */
 export function ruleFileOf(count: number): string {
   const rules = Array.from({ length: count }, (_, rule) => ({
     alert: `Rule${rule}`,

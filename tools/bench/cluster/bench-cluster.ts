@@ -10,7 +10,7 @@ import { type RunningBroker, startBroker } from "../server.ts";
 /** A broker of a cluster. */
 export interface Member extends RunningBroker {
   readonly nodeId: string;
-  /** Resolves when it has packed what was closed, from now on. */
+  /** Resolves the next time that the broker logs that it has packed closed blocks. */
   packed(): Promise<void>;
   readonly admin: Client<typeof AdminService>;
 }
@@ -18,7 +18,7 @@ export interface Member extends RunningBroker {
 const names = ["a", "b", "c", "d"] as const;
 const settleMs = 120_000;
 
-/** Brokers on this machine that are a cluster, each a process of its own with an event loop that is watched. */
+/** A local cluster of broker processes, each with event loop delay monitoring. */
 export class BenchCluster implements AsyncDisposable {
   readonly members: Member[] = [];
   readonly #args: readonly string[];
@@ -29,7 +29,7 @@ export class BenchCluster implements AsyncDisposable {
     this.#args = args;
   }
 
-  /** @param args - what each broker is told besides */
+  /** @param args - additional arguments for every broker */
   static async start(size: number, args: readonly string[]): Promise<BenchCluster> {
     const cluster = new BenchCluster(args);
     try {
@@ -42,7 +42,7 @@ export class BenchCluster implements AsyncDisposable {
     }
   }
 
-  /** Starts one more, which asks for its share. */
+  /** Starts another broker, which joins the cluster. */
   async add(): Promise<Member> {
     const nodeId = names[this.members.length]!;
     const begin = this.#seed === 0 ? ["--bootstrap"] : ["--join", `127.0.0.1:${this.#seed}`];
@@ -72,12 +72,16 @@ export class BenchCluster implements AsyncDisposable {
     return member;
   }
 
-  /** How the ring stands, as the first broker knows. */
+  /** Returns the state of the ring from the first broker. */
   async ring(): Promise<GetRingResponse> {
     return await this.members[0]!.admin.getRing({}, { timeoutMs: 10_000 });
   }
 
-  /** Resolves when all have their share and nothing is under way. @throws {Error} when that takes too long */
+  /**
+   * Resolves when all brokers are on the ring and no data is moving.
+   *
+   * @throws {Error} on a timeout
+   */
   async settled(): Promise<void> {
     for (const untilMs = performance.now() + settleMs; performance.now() < untilMs; await sleep(100)) {
       const { ring, pending, uncleared } = await this.ring();
@@ -87,7 +91,7 @@ export class BenchCluster implements AsyncDisposable {
     throw new Error(`expected ${this.members.length} brokers with a share each, waited ${settleMs} ms`);
   }
 
-  /** The brokers that reports of a host belong to at an instant, in order of preference: others from hour to hour. */
+  /** Returns a function that lists the owners of a host at a timestamp, in order of preference. Owners change every hour. */
   async placement(): Promise<(host: number, atMs: number) => readonly string[]> {
     const { ring } = await this.ring();
     const hashRing = ringOf(ring);
@@ -105,7 +109,7 @@ export class BenchCluster implements AsyncDisposable {
   }
 }
 
-/** The ring of an answer, with which lookups can be made here. */
+/** Builds a local hash ring from a `GetRing` response. */
 export function ringOf(ring: GetRingResponse["ring"]): HashRing {
   const { vnodes, hash, seed, shardBucketMs, replicationFactor } = ring!.parameters!;
   return createRing({

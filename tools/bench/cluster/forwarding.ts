@@ -3,21 +3,21 @@ import type { AckForm, LoadJob } from "../job.ts";
 import { LoadProcess } from "../load-process.ts";
 import { BenchCluster } from "./bench-cluster.ts";
 
-/** Whom agents report to. */
+/** The ways in which agents choose a broker. */
 export const habits = ["one broker", "three brokers, each host to its owner", "three brokers, any"] as const;
 export type Habit = (typeof habits)[number];
 
-/** Where brokers keep data, and how that is acknowledged. */
+/** A store configuration, and the acknowledgement that it gives. */
 export interface Scope {
   readonly name: string;
   readonly args: readonly string[];
   readonly ack: AckForm;
 }
 
-/** What a load cost. */
+/** The result of one measurement. */
 export interface ForwardingVisit {
   readonly samplesPerSecond: number;
-  /** Of all brokers together. */
+  /** The CPU time of all brokers together. */
   readonly cpuSecondsPerMillionSamples: number;
   readonly failed: number;
 }
@@ -25,10 +25,10 @@ export interface ForwardingVisit {
 const hosts = 1_200;
 const samplesPerReport = 20;
 const reportsPerBatch = 100;
-/** What is begun stays under way for a moment: chunks, compaction. It belongs to the load. */
+/** Background work such as chunking and compaction continues briefly after the load, and is counted with it. */
 const settleMs = 1_000;
 
-/** Has a new cluster take a number of reports, and adds up what its brokers spent on them. */
+/** Sends a number of batches to a new cluster, and adds up the CPU time of its brokers. */
 export async function visitHabit(habit: Habit, scope: Scope, batches: number): Promise<ForwardingVisit> {
   const size = habit === "one broker" ? 1 : 3;
   await using cluster = await BenchCluster.start(size, scope.args);
@@ -50,7 +50,7 @@ export async function visitHabit(habit: Habit, scope: Scope, batches: number): P
       hosts: mine,
       reports: reportsPerBatch,
       shape: { connections: 2, streams: 2, window: 8 },
-      // In step with the hosts, so that all brokers have something to do until the end.
+      // Each broker gets batches in proportion to its hosts, so that all stay busy until the end.
       load: { kind: "fixed", batches: Math.ceil((batches * mine.length) / hosts) },
     };
   });

@@ -1,4 +1,4 @@
-/** `npm run bench:cluster`: what it costs that brokers are several. `--help` shows the options. */
+/** `npm run bench:cluster` measures the overhead of running brokers as a cluster. `--help` shows the options. */
 import { writeFileSync } from "node:fs";
 import path from "node:path";
 import process from "node:process";
@@ -27,11 +27,11 @@ const help = `npm run bench:cluster -- [${sections.join("|")}]... [--quick] [--w
   --quick     a look at each, in about two minutes: worth nothing as a figure
   --write     writes docs/benchmarks/cluster.md, too`;
 
-/** How much of everything. */
+/** The size of a full run. */
 const full = { rounds: 3, batches: 2_000, pairs: 5, reports: 96_000 };
 const quick: typeof full = { rounds: 1, batches: 200, pairs: 1, reports: 24_000 };
 
-/** Clusters that were given keys so far. */
+/** Counts the clusters so far, to give each its own Redis key prefix. */
 let clusters = 0;
 
 onStopSignal(stopChildren);
@@ -110,7 +110,7 @@ async function measure(
   }
 }
 
-/** The scope with keys that no cluster before has used: a store belongs to the first that claims it. */
+/** Gives the scope a new Redis key prefix, because a store belongs to the first cluster that claims it. */
 function withOwnKeys(scope: Scope): Scope {
   const prefix = ["--set", `store.redis.prefix=bench-${++clusters}`];
   return scope.args.length === 0 ? scope : { ...scope, args: [...scope.args, ...prefix] };

@@ -5,28 +5,28 @@ import type { LoopDelayReading } from "../loop-delay.ts";
 import { BenchCluster } from "./bench-cluster.ts";
 import type { Scope } from "./forwarding.ts";
 
-/** What a broker that joins a cluster which is in use gets, and what the others notice. */
+/** How much data a joining broker receives, and how the transfer affects live reports. */
 export interface MigrationVisit {
-  /** That the others have, in two copies, when it joins; without those of reports that come meanwhile. */
+  /** The samples stored before the join, excluding live reports. Each has two copies. */
   readonly samples: number;
   readonly bytes: number;
   readonly seconds: number;
-  /** Of reports, over a stretch before and one while data was copied. */
+  /** The latency of reports, before and during the transfer. */
   readonly latency: readonly [before: LatencySummary, meanwhile: LatencySummary];
-  /** Of the main loop of the broker that takes the reports, over the same. */
+  /** The event loop delay of the broker that receives the reports, in the same two windows. */
   readonly delay: readonly [before: LoopDelayReading, meanwhile: LoopDelayReading];
   readonly failed: number;
 }
 
 const hour = 3_600_000;
 const hosts = 200;
-/** Of the corpus "wide". */
+/** The samples in each report of the "wide" corpus. */
 const samplesPerReport = 100;
 const windowMs = 8_000;
 
-/** Fills three brokers with hours that are over and packed, and has a fourth join while reports come. */
+/** Fills three brokers with packed past hours, and then adds a fourth while reports arrive. */
 export async function watchMigration(scope: Scope, reports: number): Promise<MigrationVisit> {
-  // The journal is packed as well, as it is anyway half an hour later.
+  // A short generation age flushes the journal at once, which would otherwise happen half an hour later.
   const args = [...scope.args, "--set", "store.level.generationAgeMs=1s"];
   await using cluster = await BenchCluster.start(3, args);
   await using client = new LoadProcess();
@@ -71,7 +71,7 @@ export async function watchMigration(scope: Scope, reports: number): Promise<Mig
   };
 }
 
-/** How much is copied, by all together, and how long that takes. */
+/** Measures how many bytes all brokers copy, and how long that takes. */
 async function copying(cluster: BenchCluster): Promise<{ bytes: number; seconds: number }> {
   let beganMs: number | undefined;
   const bytes = new Map<string, number>();

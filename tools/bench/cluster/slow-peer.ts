@@ -5,7 +5,7 @@ import { LoadProcess } from "../load-process.ts";
 import { BenchCluster } from "./bench-cluster.ts";
 import type { Scope } from "./forwarding.ts";
 
-/** Acks of reports that a broker has nothing to do with, while it works and while it stands still. */
+/** The latency of reports that do not involve one broker, while that broker runs and while it is paused. */
 export interface SlowPeerPair {
   readonly calm: LatencySummary;
   readonly slow: LatencySummary;
@@ -14,13 +14,13 @@ export interface SlowPeerPair {
 
 const hosts = 1_200;
 const stopMs = 5_000;
-/** A broker that stood still is asked by the others whether it is back, and takes its share again. */
+/** The time for the others to notice that a paused broker is back, and for it to resume its share. */
 const recoverMs = 15_000;
 const perSecond = { others: 60, own: 30 } as const;
 
 /**
- * Reports come to one broker at a fixed rate, those of a second broker's hosts among them. That one is stopped for five seconds in
- * every other window. Latency is of hosts that it keeps nothing of.
+ * Sends reports to one broker at a fixed rate, including those of hosts that a second broker owns. The second broker is paused
+ * for five seconds in every other window. Latency is measured only for hosts of which it stores no copy.
  */
 export async function watchSlowPeer(scope: Scope, pairs: number): Promise<readonly SlowPeerPair[]> {
   await using cluster = await BenchCluster.start(3, scope.args);
@@ -30,7 +30,7 @@ export async function watchSlowPeer(scope: Scope, pairs: number): Promise<readon
   const ownersOf = await cluster.placement();
   const everyHost = Array.from({ length: hosts }, (_, host) => host);
   const window = async (): Promise<{ latency: LatencySummary; failed: number }> => {
-    // Hosts go to others every hour, each at a minute of its own.
+    // Each host changes owners once an hour, at its own minute, so both ends of the window are checked.
     const instants = [Date.now(), Date.now() + 2 * stopMs];
     const isOfSlow = (host: number): boolean =>
       instants.some((atMs) => ownersOf(host, atMs).includes(slow!.nodeId));
@@ -51,7 +51,7 @@ export async function watchSlowPeer(scope: Scope, pairs: number): Promise<readon
           perSecond.others,
         ),
       ),
-      // These may be refused, or wait: they are what the others must not suffer from.
+      // These reports may be refused or delayed. They must not slow down the others.
       own.run(job(everyHost.filter(isOfSlow), perSecond.own)).catch(() => {}),
     ]);
     return { latency: seen.latency!, failed: seen.reportsFailed };

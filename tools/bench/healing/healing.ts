@@ -17,15 +17,15 @@ import type { History, PackedHour } from "./histories.ts";
 
 /** What happened after one of three brokers was killed. */
 export interface HealingVisit {
-  /** Of reports in the cluster, each counted once. */
+  /** The size of the reports in the cluster, excluding second copies. */
   readonly bytes: number;
-  /** That the two which were left copied from each other. */
+  /** The bytes that the two surviving brokers copied from each other. */
   readonly copiedBytes: number;
-  /** From when the cluster began to make the missing copies until it had all. */
+  /** The time from the start of re-replication to its end. */
   readonly copySeconds: number;
-  /** From the death until all data had two copies again. */
+  /** The time from the kill until all data had two copies again. */
   readonly seconds: number;
-  /** Reports a second that came meanwhile, and how many were not stored at the first attempt. */
+  /** The rate of live reports meanwhile, and how many of them were not stored at the first attempt. */
   readonly reportsPerSecond: number;
   readonly failed: number;
 }
@@ -33,18 +33,18 @@ export interface HealingVisit {
 const nodeIds = ["a", "b", "c"] as const;
 /** The hosts that report during the healing. */
 const hosts = 1_000;
-/** That are filled at once. */
+/** The number of partitions that are filled concurrently. */
 const partitionsAtATime = 32;
-/** How long a broker may be away here before the others make its copies again. */
+/** How long a broker may be down in this benchmark before the others recreate its copies. */
 export const waitedSeconds = 30;
-/** Questions in a row that a living broker may leave unanswered. */
+/** The number of consecutive failed status requests after which the benchmark gives up. */
 const unansweredMax = 100;
 const load = { reports: 100, batchesPerSecond: 10, windowMs: 10_000 } as const;
 
 /**
- * Fills three brokers with hours that are over, kills one while reports come, and watches the two others make its copies again.
+ * Fills three brokers with past hours, kills one while reports arrive, and measures how the other two recreate its copies.
  *
- * @param bytes - of reports to fill them with, each counted once
+ * @param bytes - the size of the reports to store, excluding second copies
  */
 export async function watchHealing(
   history: History,
@@ -63,7 +63,7 @@ export async function watchHealing(
   };
   const start = async (index: number, args: readonly string[] = []): Promise<RunningBroker> => {
     const { id, dataDir, peerPort } = brokers[index]!;
-    // Ten gigabytes are more than a week of these hosts, and what is past retention is not copied.
+    // Retention is raised, because ten gigabytes cover more than a week for these hosts, and expired data is not copied.
     const settings = ["--set", `cluster.replaceAfterMs=${waitedSeconds}s`, "--set", "store.retentionMs=365d"];
     return await startBroker({
       dataDir,
@@ -106,7 +106,7 @@ export async function watchHealing(
     }
   };
   const reported = reporting();
-  // Waited for below; an error may come before.
+  // Prevents an unhandled rejection until the promise is awaited below.
   reported.catch(() => {});
   const killedMs = performance.now();
   process.kill(victim!.pid, "SIGKILL");
@@ -131,7 +131,11 @@ export async function watchHealing(
   };
 }
 
-/** Has three brokers form a cluster, and stops them. @returns where reports belong */
+/**
+ * Forms a cluster of three brokers, and stops them again.
+ *
+ * @returns their ring
+ */
 async function formCluster(
   start: (index: number, args: readonly string[]) => Promise<RunningBroker>,
   seedPort: number,
@@ -151,7 +155,7 @@ function adminOf({ port }: RunningBroker): Client<typeof AdminService> {
   return createClient(AdminService, createGrpcTransport({ baseUrl: `http://127.0.0.1:${port}` }));
 }
 
-/** Asks for the ring until it is as wanted. */
+/** Polls the ring until the predicate holds. */
 async function until(
   admin: Client<typeof AdminService>,
   isWanted: (answer: GetRingResponse) => boolean,
@@ -169,7 +173,11 @@ async function until(
   }
 }
 
-/** Stores hours in two copies each, as brokers keep them when their background work has ended. @returns bytes, without the second copies */
+/**
+ * Writes packed hours directly into the stores of both their owners.
+ *
+ * @returns the bytes written, excluding second copies
+ */
 async function fill(
   members: readonly { readonly id: string; readonly directory: string }[],
   ring: HashRing,
@@ -184,7 +192,7 @@ async function fill(
     stores.set(id, store);
   }
   let bytes = 0;
-  // Several at a time share a sync of the disk.
+  // Concurrent writes share an fsync.
   const lanes = Array.from({ length: partitionsAtATime }, async () => {
     for (const { partition, piece } of hours) {
       bytes += piece.bytes.length;

@@ -23,7 +23,7 @@ const random = { hosts: 1_000, series: 20, instants: 360 } as const;
 function* randomHours(bytes: number, beforeMs: number): Generator<PackedHour> {
   const { hosts, series, instants } = random;
   const next = createRandom(20_261_224);
-  // There are more values than a host has in an hour, so that each hour can have others.
+  // The pool has more values than one hour needs, so that each hour can use a different slice.
   const values = Float64Array.from({ length: 2 * series * instants }, () => 1e6 * next());
   const flags = new Uint32Array(instants);
   const hourOf = (partition: Partition, turn: number): PackedHour => {

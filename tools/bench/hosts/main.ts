@@ -27,7 +27,7 @@ const help = `npm run bench:hosts -- [${sections.join("|")}]... [--quick] [--wri
   --quick   a look at each, in half a minute: worth nothing as a figure
   --write   writes docs/benchmarks/hosts.md, too`;
 
-/** How much of everything. */
+/** The size of a full run. */
 const full = { rounds: 5, hosts: 10_000, settleMs: 5_000, warmMs: 35_000, stretchMs: 60_000, minutes: 20 };
 const quick: typeof full = {
   rounds: 1,
@@ -80,7 +80,7 @@ async function watchInPairs({
   warmMs,
   stretchMs,
 }: typeof full): Promise<WatchPair[]> {
-  // Here, so that what is watched costs the watcher nothing.
+  // The checked server runs in this process, so that its CPU time does not count for the watcher.
   const server = net.createServer((socket) => socket.on("error", () => {}).resume());
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
@@ -102,7 +102,7 @@ async function watchInPairs({
   return pairs;
 }
 
-/** Aborts when a process ends. */
+/** Returns a signal that aborts when the process exits. */
 function endOf(child: ChildProcess): AbortSignal {
   const ended = new AbortController();
   child.once("exit", (code) => ended.abort(new Error(`the watcher ended with ${code}`)));

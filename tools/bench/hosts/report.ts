@@ -5,7 +5,7 @@ import type { ScanRace, ScanResults, ScanVisit } from "./scan.ts";
 import type { WatchReading } from "./watcher.ts";
 import { speed, type WriteResults, type WrittenMinute } from "./writes.ts";
 
-/** One that watches nothing, and then one that watches hosts. */
+/** The readings of a process that watches no hosts, and of one that does. */
 export interface WatchPair {
   readonly idle: WatchReading;
   readonly busy: WatchReading;

@@ -4,7 +4,7 @@ import { defaultScanPaceOptions, Scan, type ScanPaceOptions } from "@mon/hostmgr
 import { createScanDialer, systemClock } from "@mon/hostmgr-node";
 import { agentsAt } from "../../harness/test-agents.ts";
 
-/** A look through a range, and what it took. */
+/** The result and cost of one scan of an address range. */
 export interface ScanVisit {
   readonly seconds: number;
   readonly probes: number;
@@ -13,7 +13,7 @@ export interface ScanVisit {
   readonly found: readonly string[];
 }
 
-/** Two that looked through the same range, one after the other. */
+/** Consecutive scans of the same range by mon and by nmap. */
 export interface ScanRace {
   readonly ours: ScanVisit;
   readonly nmap: ScanVisit;
@@ -22,10 +22,10 @@ export interface ScanRace {
 export interface ScanResults {
   readonly addresses: number;
   readonly concurrency: number;
-  /** Probes a second that are configured where nothing is. */
+  /** The default rate limit, in probes per second. */
   readonly ratePerSecond: number;
   readonly atRate: ScanVisit;
-  /** Without a limit. */
+  /** The scans without a rate limit. */
   readonly races: readonly ScanRace[];
 }
 
@@ -68,11 +68,11 @@ async function scan(range: string, port: number, pace: Partial<ScanPaceOptions>)
   return { seconds: tookMs / 1e3, probes, cpuSeconds: (user + system) / 1e6, found: found.sort() };
 }
 
-/** Includes start and end of the program, some tenths of a second. */
+/** Scans with nmap. The time includes its start-up and exit, a few tenths of a second. */
 async function scanByNmap(range: string, port: number, probes: number): Promise<ScanVisit> {
   const parallel = ["--min-parallelism", String(concurrency), "--max-parallelism", String(concurrency)];
   const args = ["-sT", "-n", "-Pn", "-p", String(port), ...parallel, "--open", "-oG", "-", range];
-  // `times` of the shell tells the processor time of what it has started.
+  // The shell's `times` prints the CPU time of its children.
   const command = ["-c", 'nmap "$@"; times >&2', "nmap", ...args];
   const beganMs = performance.now();
   const { stdout, stderr } = await promisify(execFile)("/bin/bash", command, { maxBuffer: 2 ** 26 });

@@ -11,15 +11,15 @@ export interface LoneMonitorOptions {
   readonly clock: Clock;
   readonly probes: Probes;
   readonly hosts: number;
-  /** All hosts are here; each is checked by TCP every 30 s. */
+  /** The port of every host, which is checked by TCP every 30 s. */
   readonly port: number;
-  /** Where a host's port is, by its number. */
+  /** Returns a host's address from its number. */
   readonly addressOf: (host: number) => string;
-  /** Told of each command that goes to Raft. */
+  /** Called with the size of each command that would go to Raft. */
   readonly onWrite?: (bytes: number) => void;
 }
 
-/** Starts to watch hosts as the one broker there is: what it has agreed on holds at once. */
+/** Starts a host monitor as if on the only broker. Its proposals are applied at once, without Raft. */
 export function startSingleMonitor(options: LoneMonitorOptions): HostMonitor {
   const { clock, probes, hosts, port, addressOf, onWrite } = options;
   const fsm = new HostsFsm((keys) => monitor.agreedOn(keys));

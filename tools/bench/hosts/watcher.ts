@@ -1,5 +1,5 @@
 /**
- * Watches hosts, each by a TCP check every 30 s, and tells once how that went over a stretch of time.
+ * Checks hosts by TCP every 30 s, and sends the parent one reading of what that cost over a period.
  *
  *     node --expose-gc bench/watcher.ts <hosts> <port that they all have on loopback> <warm-up ms> <stretch ms>
  */
@@ -8,18 +8,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { createNodeProbes, systemClock } from "@mon/hostmgr-node";
 import { startSingleMonitor } from "./single-monitor.ts";
 
-/** What watching hosts took. Delays are those of the event loop, lateness is that of checks, since the start. */
+/** The cost of watching hosts. `delay` is the event loop delay, and `lateness` is how late checks began, since the start. */
 export interface WatchReading {
   readonly cpuShare: number;
   readonly delayP99Ms: number;
   readonly delayMaxMs: number;
-  /** After a collection. */
+  /** The heap in use after a garbage collection. */
   readonly heapBytes: number;
   readonly residentBytes: number;
   readonly checksPerSecond: number;
   readonly latenessP99Ms: number;
   readonly latenessMaxMs: number;
-  /** Checks that were left out or had no answer in time, since the start. */
+  /** The checks that were skipped or timed out since the start. */
   readonly lost: number;
 }
 

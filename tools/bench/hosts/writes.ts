@@ -1,7 +1,7 @@
 import type { Clock, Probes } from "@mon/hostmgr/hosts";
 import { startSingleMonitor } from "./single-monitor.ts";
 
-/** Commands to Raft of one minute. */
+/** The Raft commands of one minute. */
 export interface WrittenMinute {
   readonly commands: number;
   readonly bytes: number;
@@ -10,14 +10,14 @@ export interface WrittenMinute {
 export interface WriteResults {
   readonly hosts: number;
   readonly flapping: number;
-  /** From the first on. */
+  /** One entry for each minute since the start. */
   readonly minutes: readonly WrittenMinute[];
 }
 
 const minuteMs = 60_000;
-/** Nothing here waits for anything real, so that minutes can be short. */
+/** The clock runs this many times faster than real time, which is possible because there is no real I/O. */
 export const speed = 30;
-/** Long enough to be called down, and to be called up again. */
+/** The cycle is long enough for a host to be marked as down, and then as up again. */
 const cycleMs = 180_000;
 const goneMs = 100_000;
 
@@ -35,7 +35,7 @@ export async function countWrites(hosts: number, minutes: number): Promise<Write
   const minute = (): number => Math.floor((clock.now() - beganMs) / minuteMs);
   const connect: Probes["connect"] = async ({ host }) => {
     const number = Number(host.slice(5));
-    // Not all at once.
+    // The outages of the hosts are staggered.
     const sinceMs = (clock.now() - beganMs + number * 600) % cycleMs;
     if (number % 100 === 0 && sinceMs < goneMs) throw new Error("gone");
   };

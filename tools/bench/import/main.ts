@@ -109,7 +109,10 @@ async function importIntoVictoriaMetrics(
   return await importFile(server, file);
 }
 
-/** @returns also the sorted times of the live reports. @throws unless mon has stored so many samples */
+/**
+ * @returns the cost, and the sorted latencies of the live reports
+ * @throws if mon has not stored exactly `samples` samples
+ */
 async function importIntoMon(
   folder: string,
   retention: string,

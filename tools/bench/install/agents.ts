@@ -4,16 +4,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { InstalledPackage } from "./packages.ts";
 import { Program, startBroker, type Usage } from "./program.ts";
 
-/** What one way to run the agent takes. */
+/** The resource usage of one way to run the agent. */
 export interface AgentUsage {
   readonly title: string;
-  /** At the usual interval. */
+  /** The usage at the default report interval. */
   readonly usual: Usage;
-  /** Of an agent that reported five times a second: what the usual one grows to. */
+  /** The usage of an agent that reports five times a second, which approximates that of a long-running one. */
   readonly aged: Usage;
 }
 
-/** Runs real agents beside a broker of their own: of each package, and with the environment of the systemd unit. */
+/** Measures real agents that report to a broker: one from each package, and one with the environment of the systemd unit. */
 export async function measureAgents(
   [product, alone]: readonly InstalledPackage[],
   scratch: string,

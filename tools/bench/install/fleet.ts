@@ -7,15 +7,15 @@ import { startBroker, type Usage } from "./program.ts";
 import { intervalMs, SimulatedHost, samplesPerReport } from "./simulated-host.ts";
 
 const hourMs = 3_600_000;
-/** Reports that a fleet brings along when it connects, so that the broker fills a journal and makes chunks. */
+/** The backlog that the fleet sends on connecting, so that the broker fills a journal and creates chunks. */
 const backlogReports = 30_000;
 const settleMs = 10_000;
 const connectsAtOnce = 50;
 const answerTimeoutMs = 60_000;
 
 /**
- * What a broker takes for `agents` hosts, each with a real client: its own connection, registration and heartbeats. Their
- * reports are spread evenly over the interval.
+ * Measures a broker's resource usage with `agents` hosts. Each has a real client with its own connection, registration and
+ * heartbeats. Their reports are spread evenly over the interval.
  *
  * @throws when the broker has not stored every sample
  */
@@ -28,7 +28,7 @@ export async function measureFleet(
   const limits = [`limits.connectionsMax=${2 * agents}`, `limits.connectionsPerAddressMax=${2 * agents}`];
   await using broker = startBroker(installed, path.join(scratch, `fleet-${agents}`), limits);
   const brokers = [(await broker.serving()).grpc];
-  // This process stands for all of them, and may be slow to read an answer.
+  // The timeouts are long, because this one process runs all clients and may be slow to read a response.
   const patient = { silenceTimeoutMs: 20_000, connectTimeoutMs: 20_000, pingTimeoutMs: 20_000 };
   const clients = Array.from({ length: agents }, () => createClient({ brokers, ...patient }));
   const hosts = clients.map((_, number) => new SimulatedHost(number));
@@ -66,8 +66,8 @@ export async function measureFleet(
 }
 
 /**
- * Bytes of LevelDB's files for each sample, after `hosts` have sent six past hours. One host sends after the other, so
- * that packing leaves little for LevelDB to compact. The journal has a fixed size and does not count.
+ * Measures the bytes per sample in LevelDB's files after `hosts` have sent six past hours. The hosts send one after another,
+ * so that packing leaves little for LevelDB to compact. The journal has a fixed size and is not counted.
  */
 export async function measureDisk(installed: string, scratch: string, hosts: number): Promise<number> {
   const dataDir = path.join(scratch, "disk");
@@ -88,7 +88,7 @@ export async function measureDisk(installed: string, scratch: string, hosts: num
     }
   }
   {
-    // A running broker packs once the hour of its own last report has ended.
+    // The store is packed directly, because a running broker would wait until the hour of its own last report has ended.
     await using store = new LevelStore({ directory: path.join(dataDir, "store"), now: Date.now });
     await store.open();
     await store.pack(endMs + 2 * hourMs);

@@ -1,4 +1,4 @@
-/** `npm run bench:install`: what the packed product takes of a machine. `--help` shows the options. */
+/** `npm run bench:install` measures the size and resource usage of the packed programs. `--help` shows the options. */
 import { readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { TempDirectory } from "../../harness/temp-directory.ts";

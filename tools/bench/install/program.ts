@@ -5,13 +5,13 @@ import path from "node:path";
 import { createInterface } from "node:readline";
 import { cpuSeconds } from "../cpu-time.ts";
 
-/** What a process took over a stretch of time. */
+/** The resource usage of a process over a period. */
 export interface Usage {
-  /** At the end. */
+  /** The resident memory at the end of the period. */
   readonly residentBytes: number;
-  /** The part of it that no other process can share: all but the files of Node and its libraries. */
+  /** The resident memory that cannot be shared, which excludes the mapped files of Node and its libraries. */
   readonly privateBytes: number;
-  /** Since the process started. */
+  /** The peak resident memory since the process started. */
   readonly residentBytesMax: number;
   readonly cores: number;
 }
@@ -63,7 +63,11 @@ export class Program implements AsyncDisposable {
     return { grpc, http };
   }
 
-  /** Begins a stretch. @returns what ends it */
+  /**
+   * Starts a measurement.
+   *
+   * @returns a function that reads the usage since then
+   */
   measure(): () => Usage {
     const pid = this.#child.pid!;
     const [startMs, startSeconds] = [performance.now(), cpuSeconds(pid)];

@@ -4,9 +4,9 @@ import { createRandom } from "../random.ts";
 /** Time between two reports of an agent, by default. */
 export const intervalMs = 15_000;
 
-/** Gives a series' value for the next report. */
+/** Returns a series' value for the next report. */
 type Walk = () => number;
-/** Makes the walk of one host's series. */
+/** Creates the random walk of one host's series. */
 type Shape = (random: () => number) => Walk;
 
 interface SeriesModel {
@@ -168,7 +168,7 @@ const models: readonly SeriesModel[] = [
 /** Samples in each report. */
 export const samplesPerReport: number = models.length;
 
-/** A host whose values go on from one report to the next; the same number gives the same values. */
+/** A host whose values evolve from one report to the next. The same host number always gives the same values. */
 export class SimulatedHost {
   readonly hostId: string;
   readonly #random: () => number;
@@ -180,7 +180,7 @@ export class SimulatedHost {
     this.#walks = models.map(({ shape }) => shape(this.#random));
   }
 
-  /** The next report, a few milliseconds after it was due, as timers are. */
+  /** Returns the next report. Its timestamp is a few milliseconds after `dueMs`, to simulate timer jitter. */
   report(dueMs: number): ReportInput {
     const samples = models.map(
       ({ name, labels, kind }, index): SampleInput => ({ name, labels, kind, value: this.#walks[index]!() }),

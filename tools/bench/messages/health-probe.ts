@@ -1,8 +1,8 @@
-/** Asks a broker whether it is healthy, again and again, in a thread of its own; says how long the answers took. */
+/** Polls a broker's health endpoint from a worker thread, and records the latencies. */
 import { once } from "node:events";
 import { parentPort, Worker, workerData } from "node:worker_threads";
 
-/** Asks `/healthz` from its making on. */
+/** Polls `/healthz` continuously from its construction until its disposal. */
 export class HealthProbe implements AsyncDisposable {
   readonly #worker: Worker;
 
@@ -10,7 +10,7 @@ export class HealthProbe implements AsyncDisposable {
     this.#worker = new Worker(new URL(import.meta.url), { workerData: httpUrl });
   }
 
-  /** How long answers took since this was asked last, in milliseconds; that of the request under way is awaited. */
+  /** Returns the latencies since the previous call in milliseconds, after waiting for the request in flight. */
   async take(): Promise<readonly number[]> {
     this.#worker.postMessage("take");
     const [latenciesMs] = await once(this.#worker, "message");

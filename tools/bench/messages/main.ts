@@ -28,7 +28,7 @@ const resultFile = path.join(root, "docs", "benchmarks", "messages.md");
 const healthMsMax = 100;
 /** How long a turn may be, in milliseconds of processor time. */
 const turnMsMax = 50;
-/** How much memory may stay in use, in MiB: what a warm program keeps. */
+/** How much memory may remain in use afterwards, in MiB. A warmed-up process always keeps some. */
 const keptMiB = 64;
 
 onStopSignal(stopChildren);
@@ -53,7 +53,7 @@ async function main(): Promise<void> {
   });
   const httpUrl = `http://127.0.0.1:${await httpPort.promise}`;
   const messages = largeMessages();
-  // Code that has run a few times is compiled, and stays in memory.
+  // Warms up the broker, so that the baseline includes the memory of compiled code.
   for (const message of messages) await sendAll(httpUrl, message, 5);
   const settleSeconds = values.quick ? 10 : 45;
   const baseMiB = await settledMiB(broker.pid, 0, settleSeconds);
@@ -103,7 +103,11 @@ async function main(): Promise<void> {
   if (slowestMs > healthMsMax || longestMs > turnMsMax || keptAfterMiB > keptMiB) process.exitCode = 1;
 }
 
-/** Sends a message so many times, one after another. @returns the status of each answer */
+/**
+ * Sends a message repeatedly, one request at a time.
+ *
+ * @returns the status of each response
+ */
 async function sendAll(
   httpUrl: string,
   { path: callPath, type, body }: LargeMessage,
@@ -122,7 +126,7 @@ async function sendAll(
   return statuses;
 }
 
-/** The least memory of a process, until it is little enough or so many seconds have passed. */
+/** Returns the lowest resident memory of a process. It polls until that drops to `enoughMiB` or the time is up. */
 async function settledMiB(pid: number, enoughMiB: number, settleSeconds: number): Promise<number> {
   let leastMiB = residentMiB(pid);
   for (let second = 0; second < settleSeconds && leastMiB > enoughMiB; second++) {

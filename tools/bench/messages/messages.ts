@@ -10,7 +10,7 @@ const bytesMax = 4_000_000;
 const queryLatest = "/mon.v1.QueryService/QueryLatest";
 const push = "/mon.v1.MonitorService/Push";
 
-/** Lists and maps that are as long as a message may be, the largest batch that is right, and all that it stored. */
+/** Returns messages with lists as long as the size limit allows, the largest valid batch, and queries over what that stored. */
 export function largeMessages(): readonly LargeMessage[] {
   const json = (
     title: string,
@@ -57,7 +57,7 @@ export function largeMessages(): readonly LargeMessage[] {
     json("empty samples", push, '{"reports":[{"hostId":"bench","samples":[', "{}", "]}]}"),
     json("empty labels", push, '{"reports":[{"samples":[{"labels":[', "{}", "]}]}]}"),
     json("hosts of a query", queryLatest, '{"hosts":[', '""', "]}"),
-    // Field 1 or 3, of no bytes.
+    // Each element is an empty field 1 or 3.
     binary("empty reports", push, [0x0a, 0]),
     binary("matchers of a query", queryLatest, [0x1a, 0]),
     // A report of 126 bytes: 63 empty samples.

@@ -1,7 +1,7 @@
 import { type Fragment, fragmentFromSamples, Kind, type Label, type Sample } from "@mon/store";
 import { createRandom } from "../random.ts";
 
-/** How far the reports of a host are apart. */
+/** The interval between the reports of a host. */
 export const intervalMs = 15_000;
 
 export interface CorpusSeries {
@@ -36,7 +36,7 @@ export const corpusSeries: readonly CorpusSeries[] = [
   ...gauges.map((name) => ({ name, labels: [], kind: Kind.gauge })),
 ];
 
-/** The series of a host that has so many: further counters, of ten devices each, follow {@link corpusSeries}. */
+/** Returns `count` series: {@link corpusSeries}, followed by additional counters with ten devices each. */
 export function seriesOf(count: number): CorpusSeries[] {
   const further = Array.from({ length: count - corpusSeries.length }, (_, i) => ({
     name: `node_part${Math.floor(i / 10)}_total`,
@@ -63,12 +63,12 @@ export class HostValues {
     for (let i = 0; i < this.#last.length; i++) this.#last[i] = Math.floor(1e4 * this.#random());
   }
 
-  /** The values of the next report. They stay as they are until the one after it. */
+  /** Returns the values of the next report. The array is overwritten by the following call. */
   next(): Float64Array {
     const values = this.#last;
     for (let i = 0; i < values.length; i++) {
       const random = this.#random();
-      // Counters in hundredths of a second; gauges that wander in whole numbers, and stay where they are now and then.
+      // Counters grow in hundredths of a second. Gauges do a random walk in whole numbers, and sometimes stay unchanged.
       if (i < cpuModes.length) values[i] = Math.round(100 * values[i]! + 1_500 * random) / 100;
       else if (random < 0.7) values[i] = Math.max(0, values[i]! + Math.floor(200 * random) - 70);
     }

@@ -3,12 +3,12 @@ import fs from "node:fs";
 import { blockMs, type Fragment, type MetricStore } from "@mon/store";
 import { type CorpusSeries, HostValues, hostName, intervalMs } from "./corpus.ts";
 
-/** What the servers are asked about. */
+/** The data set that is queried. */
 export interface QueryData {
   readonly hosts: number;
-  /** Of each host. */
+  /** The series of each host. */
   readonly series: readonly CorpusSeries[];
-  /** The first report of each host, and the last. */
+  /** The timestamps of each host's first and last report. */
   readonly startMs: number;
   readonly endMs: number;
 }
@@ -16,7 +16,7 @@ export interface QueryData {
 /** Samples that are written at once. */
 const batchSamples = 10_000;
 
-/** Fills the store of a broker, and packs it as the broker would in time. */
+/** Fills a broker's store, and packs it as the broker eventually would. */
 export async function fillStore(
   store: MetricStore,
   { hosts, series, startMs, endMs }: QueryData,
@@ -39,7 +39,7 @@ export async function fillStore(
 /** Samples that fit into one message. */
 const samplesPerPush = 1_000;
 
-/** Has each host send its last report again: a broker has hosts in memory that have reported since it was started. */
+/** Resends each host's last report, because a broker keeps in memory only the hosts that have reported since its start. */
 export async function reportAgain(port: number, data: QueryData): Promise<void> {
   const reports = Array.from({ length: data.hosts }, (_, host) => {
     const { timestampsMs, columns } = columnsOf(host, data);
@@ -57,7 +57,7 @@ export async function reportAgain(port: number, data: QueryData): Promise<void> 
   }
 }
 
-/** Gives the same to a VictoriaMetrics. */
+/** Imports the data set into VictoriaMetrics. */
 export async function fillVictoriaMetrics(port: number, data: QueryData): Promise<void> {
   for (let host = 0; host < data.hosts; host++) {
     const { timestampsMs, columns } = columnsOf(host, data);
@@ -81,7 +81,7 @@ export async function fillVictoriaMetrics(port: number, data: QueryData): Promis
   await fetch(`http://127.0.0.1:${port}/internal/force_flush`);
 }
 
-/** Writes the same for `promtool tsdb create-blocks-from openmetrics`. */
+/** Writes the data set to a file for `promtool tsdb create-blocks-from openmetrics`. */
 export async function writeOpenMetrics(file: string, data: QueryData): Promise<void> {
   const output = fs.createWriteStream(file);
   for (let host = 0; host < data.hosts; host++) {

@@ -20,15 +20,19 @@ export interface NarrowRun {
   readonly progress: (text: string) => void;
 }
 
-/** Ranges that a query is asked for, and times that it is asked for the same. */
+/** The number of different ranges that are timed for each query, and the number of repeats of one range for the cache. */
 const repeats = 5;
-/** Ranges before these, for which the server gets ready: its code, its threads and its files. */
+/** The number of untimed ranges that first warm up the server's code, threads and files. */
 const warmUps = 3;
 
-/** How far the ranges are apart: all together less than the shortest step, so that no server has a result for any of their instants. */
+/** The offset between ranges. All offsets together are less than the shortest step, so that no cached result can be reused. */
 const shiftMs = 1_000;
 
-/** Fills each target and asks it. @returns the results as Markdown */
+/**
+ * Fills and queries each target.
+ *
+ * @returns the results as Markdown
+ */
 export async function runNarrow(run: NarrowRun): Promise<string> {
   const { hosts, series, hours, targets, parent, progress } = run;
   const endMs = Math.floor(Date.now() / intervalMs) * intervalMs;
@@ -57,7 +61,7 @@ export async function runNarrow(run: NarrowRun): Promise<string> {
   }
 }
 
-/** Asks all questions of a server that is started for each round. */
+/** Runs all queries against a server, which is restarted for each round. */
 async function ask(
   target: QueryTarget,
   data: QueryData,
@@ -93,7 +97,7 @@ async function costOf({ port, pid }: QueryServer, question: string): Promise<Cos
   return { ms, cpuMs: 1_000 * (cpuSeconds(pid) - cpu) };
 }
 
-/** The system counts processor time in steps of 10 ms, so that its median would say little. */
+/** Takes the median of the latency but the mean of the CPU time, which the system counts only in steps of 10 ms. */
 function summary(costs: readonly Cost[]): Cost {
   return {
     ms: costs.map(({ ms }) => ms).sort((a, b) => a - b)[costs.length >> 1]!,

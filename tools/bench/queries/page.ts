@@ -5,7 +5,7 @@ export interface Cost {
   readonly cpuMs: number;
 }
 
-/** What a query took of one server. */
+/** The cost of a query on one server. */
 export interface Answer {
   readonly cold: Cost;
   readonly cached: Cost;
@@ -13,14 +13,14 @@ export interface Answer {
 
 /** One run of the benchmark. */
 export interface QueryResults {
-  /** What the servers held, for people. */
+  /** A description of the data set. */
   readonly data: string;
   readonly questions: readonly string[];
   /** By server; one for each question. */
   readonly answers: ReadonlyMap<string, readonly Answer[]>;
 }
 
-/** The results as Markdown, for terminals and for the record. */
+/** Renders the results as Markdown, for the terminal and the docs. */
 export function renderQueries({ data, questions, answers }: QueryResults): string {
   const cell = ({ ms, cpuMs }: Cost): string => `${ms.toFixed(0)} (${cpuMs.toFixed(0)})`;
   const names = [...answers.keys()].flatMap((name) => [name, `${name}, cached`]);

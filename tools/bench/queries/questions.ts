@@ -10,9 +10,9 @@ export interface Question {
 const hour = 3_600_000;
 
 /**
- * What is asked, over all of the data unless the name says otherwise.
+ * Returns the queries. Each covers all of the data unless its name says otherwise.
  *
- * @param earlierMs - how much earlier than the data the ranges begin and end, and how much later instant queries are
+ * @param earlierMs - shifts range queries back by this much, and instant queries forward
  */
 export function questionsOf(data: QueryData, earlierMs = 0): Question[] {
   const [startMs, endMs] = [data.startMs - earlierMs, data.endMs - earlierMs];
@@ -26,7 +26,7 @@ export function questionsOf(data: QueryData, earlierMs = 0): Question[] {
     return { name, path: `/api/v1/query_range?${new URLSearchParams(parameters)}` };
   };
   const host = `instance="${hostName(7)}"`;
-  // Now is after the last report.
+  // Instant queries are evaluated after the last report, as they would be in real use.
   const instant = (name: string, query: string): Question => ({
     name,
     path: `/api/v1/query?${new URLSearchParams({ query, time: String((data.endMs + earlierMs) / 1_000) })}`,

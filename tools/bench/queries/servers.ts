@@ -23,13 +23,13 @@ export interface QueryServer extends AsyncDisposable {
   readonly port: number;
 }
 
-/** A kind of server, which can be started again over what it was filled with. */
+/** A kind of server, which is filled once and can then be started repeatedly on that data. */
 export interface QueryTarget {
   readonly name: "mon" | "mon-redis" | "prometheus" | "victoria-metrics";
-  /** @param folder - an empty one of its own */
+  /** @param folder - an empty folder for this target alone */
   fill(folder: string, data: QueryData): Promise<void>;
   start(folder: string): Promise<QueryServer>;
-  /** Has hosts report once it is started, where that makes a difference. */
+  /** Sends a report of each host after the start, for servers whose query speed depends on it. */
   report?(port: number, data: QueryData): Promise<void>;
   /** Ends what `fill` has left running. */
   end?(): Promise<void>;
@@ -133,7 +133,7 @@ async function startServer(
   };
   const untilMs = performance.now() + startTimeoutMs;
   while (performance.now() < untilMs) {
-    // Refused until it listens.
+    // The connection is refused until the server listens.
     const response = await fetch(`http://127.0.0.1:${port}${readyPath}`).catch(() => undefined);
     await response?.body?.cancel();
     if (response?.ok && child.pid !== undefined) return { pid: child.pid, port, [Symbol.asyncDispose]: stop };

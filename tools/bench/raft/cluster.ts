@@ -1,4 +1,4 @@
-/** Three local servers that keep a log on disk, as a client and a meter see them. */
+/** Three local servers with a log on disk. The benchmark needs only their process ids and the leader's port. */
 export interface Cluster extends AsyncDisposable {
   readonly name: string;
   readonly pids: readonly number[];
@@ -6,7 +6,7 @@ export interface Cluster extends AsyncDisposable {
   readonly leaderPort: number;
 }
 
-/** Asks again and again, for so long, until there is an answer. */
+/** Polls until `ask` returns a value or the timeout expires. */
 export async function eventually<Value>(
   what: string,
   ask: () => Promise<Value | undefined>,

@@ -7,7 +7,7 @@ import { Program } from "./program.ts";
 const goPath = "/usr/share/gocode";
 const goSource = path.join(root, "tools/bench/raft/hashicorp/main.go");
 
-/** What a number of concurrent proposers got through: a line of either program. */
+/** The throughput for one number of concurrent proposers. Both programs print it as a JSON line. */
 export interface Throughput {
   readonly proposers: number;
   readonly perSecond: number;
@@ -16,11 +16,11 @@ export interface Throughput {
   readonly p99Us: number;
 }
 
-/** The same in one round for each. */
+/** The results of both implementations in one round. */
 export interface CoreRound {
   readonly floorPerSecond: number;
   readonly mon: readonly Throughput[];
-  /** Absent when it does not take part. */
+  /** Undefined if hashicorp/raft is not measured. */
   readonly hashicorp: readonly Throughput[] | undefined;
 }
 
@@ -33,7 +33,7 @@ export interface CoreRaceOptions {
   readonly progress: (text: string) => void;
 }
 
-/** What it costs an entry when the log is so long. */
+/** The cost of an entry at a given log length. */
 export interface GrowthStage {
   readonly entries: number;
   readonly cpuUs: number;
@@ -46,14 +46,14 @@ export function assertHashicorp(): void {
   try {
     if (isThere && execFileSync("go", ["version"]).length > 0) return;
   } catch {
-    // No go.
+    // Go is not installed.
   }
   throw new SetupError(
     "hashicorp/raft is missing: apt-get install golang-go golang-github-hashicorp-raft-dev (Debian's packages)",
   );
 }
 
-/** Three members in one process, in turns with three of hashicorp/raft; each figure is a process of its own. */
+/** Measures three in-process members of `@mon/raft` and of hashicorp/raft alternately. Each measurement has its own process. */
 export async function raceCores(options: CoreRaceOptions): Promise<CoreRound[]> {
   const { directory, progress, proposers, rounds, seconds, withHashicorp } = options;
   const rival = withHashicorp ? buildHashicorp(directory) : undefined;
@@ -76,7 +76,7 @@ export async function raceCores(options: CoreRaceOptions): Promise<CoreRound[]> 
   return results;
 }
 
-/** Cost of an entry, in memory, by the length of the log. */
+/** Measures the cost of an entry as an in-memory log grows. */
 export async function measureMemoryGrowth(entries: number): Promise<GrowthStage[]> {
   return (await runOwn("growth", ["--entries", String(entries)])) as GrowthStage[];
 }
@@ -87,7 +87,7 @@ async function runOwn(what: string, args: readonly string[]): Promise<unknown[]>
 
 function buildHashicorp(directory: string): string {
   const binary = path.join(directory, "hashicorp");
-  // As Debian builds: libraries are where its packages put them, nothing is downloaded.
+  // GOPATH mode uses the libraries from Debian's packages, and downloads nothing.
   const env = { ...process.env, GO111MODULE: "off", GOPATH: goPath, GOFLAGS: "" };
   execFileSync("go", ["build", "-o", binary, goSource], { env, stdio: ["ignore", "inherit", "inherit"] });
   return binary;

@@ -5,7 +5,7 @@ import { SetupError } from "../../setup.mjs";
 import { type Cluster, eventually } from "./cluster.ts";
 import { Program } from "./program.ts";
 
-/** @throws {SetupError} when there is none */
+/** @throws {SetupError} if etcd is not installed */
 export function describeEtcd(): string {
   try {
     const [first] = execFileSync("etcd", ["--version"], { encoding: "utf8" }).split("\n");

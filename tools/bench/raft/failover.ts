@@ -3,7 +3,7 @@ import { putRequest } from "./load.ts";
 import { openStreamConnection, type PutConnection } from "./put-connection.ts";
 import { ServiceCluster } from "./service-cluster.ts";
 
-/** Puts that are always under way. */
+/** The number of puts that are always in flight. */
 const loadClients = 64;
 /** How often a put is tried while there is no leader. */
 const probeMs = 2;
@@ -18,8 +18,8 @@ export interface FailoverOptions {
 }
 
 /**
- * Kills the leader under load, again and again, with default timeouts; each time the process comes back over its disk before
- * the next dies.
+ * Repeatedly kills the leader under load, with default timeouts. Each killed member restarts on its data before the next
+ * round.
  *
  * @returns for each round, the milliseconds from the kill until a put that was sent after it is acknowledged
  */
@@ -49,7 +49,7 @@ async function failOver(cluster: ServiceCluster): Promise<number> {
   }
 }
 
-/** Clients of the followers, which hand puts to the leader. */
+/** Starts clients that send to the followers, which forward puts to the leader. Returns a function that stops them. */
 function startLoad(connections: readonly PutConnection[]): () => void {
   let isStopped = false;
   const put = putRequest("load");
@@ -66,7 +66,7 @@ function startLoad(connections: readonly PutConnection[]): () => void {
   };
 }
 
-/** Sends puts to everybody, without waiting for those before, until one is acknowledged. */
+/** Keeps sending puts to all members, without waiting for responses, until one is acknowledged. */
 async function nextAcknowledgement(connections: readonly PutConnection[]): Promise<number> {
   const { promise, resolve } = Promise.withResolvers<number>();
   const put = putRequest("probe");

@@ -8,35 +8,35 @@ const [typeData, typeHeaders, typeReset, typeSettings, typePing, typeGoAway, typ
 const [flagEndStream, flagAck, flagEndHeaders] = [1, 1, 4];
 const [settingTableSize, settingPush, settingWindow] = [1, 2, 4];
 const defaultWindow = 65_535;
-/** What this side lets the other send: more than is ever under way. */
+/** The receive window. It is larger than the data that is ever in flight. */
 const receiveWindow = 1 << 30;
 const maxFrameBytes = 16_384;
 
-/** Told what comes on a stream. */
+/** Receives the events of a stream. */
 export interface StreamHandler {
   /** A piece of the body; valid during the call. */
   data(bytes: Buffer): void;
-  /** @param ok - whether the other side ended it, rather than broke it off */
+  /** @param ok - true if the server ended the stream normally, and false if it was reset or lost */
   end(ok: boolean): void;
 }
 
 interface OpenStream {
   readonly handler: StreamHandler;
-  /** How much may still be sent on it. */
+  /** The stream's remaining send window, in bytes. */
   window: number;
-  /** What waits for a window, framed. */
+  /** The frame payloads that wait for window space. */
   waiting: { readonly bytes: Buffer; readonly end: boolean }[];
 }
 
 /**
- * A client's connection for gRPC in the clear, of the least HTTP/2 that can drive a server: requests' headers are always the
- * same bytes, those of answers are not looked at, and all frames of a turn of the event loop leave in one write. A unary call
- * costs it some microseconds, where node:http2 takes a hundred and would be what is measured.
+ * A minimal HTTP/2 client for gRPC without TLS. Request headers are constant bytes, response headers are ignored, and all
+ * frames of one event loop turn go out in one write. A unary call costs a few microseconds, whereas node:http2 takes a hundred
+ * and would dominate the measurement.
  */
 export class Http2Link {
   readonly #socket: Socket;
   readonly #streams = new Map<number, OpenStream>();
-  /** Streams that have something to send and no window, in their order. */
+  /** The streams that are blocked by flow control, in order. */
   readonly #blocked = new Set<number>();
   #out: Buffer[] = [];
   #rest: Buffer = Buffer.alloc(0);
@@ -63,7 +63,7 @@ export class Http2Link {
     this.#flushSoon();
   }
 
-  /** @param onFailure - told once when the connection is lost; its streams have ended then */
+  /** @param onFailure - called once when the connection is lost, after its streams have ended */
   static async open(port: number, onFailure: (error: Error) => void = () => {}): Promise<Http2Link> {
     const socket = connect({ port, host: "127.0.0.1" });
     await new Promise<void>((resolve, reject) => {
@@ -73,7 +73,11 @@ export class Http2Link {
     return new Http2Link(socket, onFailure);
   }
 
-  /** Begins a call; `head` is by {@link requestHead}. @returns the number of its stream */
+  /**
+   * Starts a call with headers from {@link requestHead}.
+   *
+   * @returns the stream id
+   */
   open(head: Buffer, handler: StreamHandler): number {
     const id = this.#nextStream;
     this.#nextStream += 2;
@@ -208,7 +212,10 @@ export class Http2Link {
     }
   }
 
-  /** Gives back what was read, now and then. Streams never come to the end of theirs but {@link receiveWindow} bytes long ones. */
+  /**
+   * Periodically replenishes the connection's window. Stream windows are not, so a stream carries at most {@link receiveWindow}
+   * bytes.
+   */
   #countReceived(bytes: number): void {
     this.#received += bytes;
     if (this.#received < receiveWindow / 4) return;
@@ -237,7 +244,7 @@ export class Http2Link {
   }
 }
 
-/** The headers of a gRPC call, by HPACK without its tables and compression, so that they are the same bytes each time. */
+/** Encodes the headers of a gRPC call in HPACK without the dynamic table or Huffman coding, so that the bytes are constant. */
 export function requestHead(path: string): Buffer {
   const text = (value: string): Buffer => Buffer.concat([Buffer.from([value.length]), Buffer.from(value)]);
   return Buffer.concat([
@@ -263,7 +270,7 @@ function frame(type: number, flags: number, id: number, payload: Buffer): Buffer
   return bytes;
 }
 
-/** No table for headers, so that answers of one kind have the same bytes too; no pushes; windows beyond need. */
+/** Returns the SETTINGS frame: no dynamic header table, no server push, and very large windows. */
 function settings(): Buffer {
   const payload = Buffer.alloc(18);
   [

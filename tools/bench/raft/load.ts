@@ -3,14 +3,14 @@ import { FieldWriter } from "../../harness/raft-service/protobuf.ts";
 import { percentile } from "../percentile.ts";
 import type { PutConnection } from "./put-connection.ts";
 
-/** Of each value. */
+/** The size of each value. */
 export const valueBytes = 256;
-/** Keys that are written, in turn. */
+/** The number of keys, which are written in rotation. */
 const keyCount = 10_000;
-/** Before a client tries again whose put failed. */
+/** The delay before a client retries a failed put. */
 const retryMs = 5;
 
-/** What clients got through. */
+/** The throughput and latency of a load. */
 export interface LoadResult {
   readonly puts: number;
   readonly failed: number;
@@ -19,7 +19,7 @@ export interface LoadResult {
   readonly p99Ms: number;
 }
 
-/** Lets so many clients put, each its next value when the one before is acknowledged. */
+/** Runs concurrent clients, each of which sends its next put when the previous one is acknowledged. */
 export async function runLoad(
   connection: PutConnection,
   clients: number,

@@ -1,6 +1,6 @@
 /**
- * What an entry costs and how long a restart takes, by the number of entries in the log of `@mon/raft-level`: one member, so
- * that it is the disk that is measured. Prints a line of JSON for each figure.
+ * Measures the cost of an entry and the restart time as the log of `@mon/raft-level` grows. It uses a single member, so that
+ * the disk is what is measured. It prints one JSON line for each result.
  *
  *     node --conditions=@mon/source tools/bench/raft/log-growth.ts --directory DIR [--entries 1000000]
  */
@@ -13,7 +13,7 @@ import { LevelStorage } from "@mon/raft-level";
 
 const dataBytes = 256;
 const proposers = 1_024;
-/** Keys of the state machine: its snapshot has so many values. */
+/** The number of keys in the state machine, and therefore of values in its snapshot. */
 const keyCount = 10_000;
 
 const { values } = parseArgs({
@@ -23,10 +23,10 @@ if (values.directory === undefined) throw new TypeError("expected --directory");
 const directory = path.join(values.directory, "log");
 const most = Number(values.entries);
 
-/** A member that starts applies a million entries before its first proposal, and on a busy machine that takes a while. */
+/** A restarted member applies a million entries before its first proposal, which takes a while on a busy machine. */
 const proposalTimeoutMs = 300_000;
 
-/** Values by number, the first two bytes of each. */
+/** A state machine that stores each entry under the key in its first two bytes. */
 class Values implements FSM<number> {
   readonly #values = new Map<number, Uint8Array>();
 
@@ -47,9 +47,9 @@ class Values implements FSM<number> {
     for (let at = 0; at < bytes.length; at += dataBytes) this.#set(bytes.subarray(at, at + dataBytes));
   }
 
-  /** @returns how many there are */
+  /** @returns the number of stored values */
   #set(data: Uint8Array): number {
-    // What a member that starts proposes, to see whether it can, has none.
+    // The empty entry with which `restart` checks readiness is skipped.
     if (data.length === dataBytes) this.#values.set(data[0]! + data[1]! * 256, data);
     return this.#values.size;
   }
@@ -80,7 +80,7 @@ function open(): RaftNode<number> {
   );
 }
 
-/** Starts a member; `readyMs` is when everything committed before is applied, and what is new can be. */
+/** Starts a member. `readyMs` is the time until it has applied its whole log and committed a new entry. */
 async function restart(): Promise<{ node: RaftNode<number>; openMs: number; readyMs: number }> {
   const node = open();
   const elected = new Promise<void>((resolve) => {
@@ -113,7 +113,7 @@ async function fill(node: RaftNode<number>, from: number, to: number): Promise<v
 let { node } = await restart();
 let filled = 0;
 for (let entries = 1_000; entries <= most; entries *= 10) {
-  // The last half of the stage, and all of the first, half of which would be too few.
+  // Only the second half of each stage is measured. The first stage is too short for that, and is measured whole.
   const from = entries === 1_000 ? 0 : entries / 2;
   await fill(node, filled, from);
   const cpu = process.cpuUsage();
@@ -133,7 +133,7 @@ let restarted = await restart();
 ({ node } = restarted);
 print("restart", { entries: filled, snapshot: false, openMs: restarted.openMs, readyMs: restarted.readyMs });
 await node.snapshot();
-// What is not deleted yet would be read once more, as after a crash at this moment.
+// Waits until compacted entries are deleted, because the restart would otherwise read them again, as after a crash.
 while (storage!.log.stats.sweptEntries < node.status().base.index) await delay(20);
 await node.stop();
 

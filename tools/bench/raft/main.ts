@@ -1,4 +1,4 @@
-/** `npm run bench:raft`: what `@mon/raft` costs, beside others. `--help` shows the options. */
+/** `npm run bench:raft` compares `@mon/raft` with other implementations. `--help` shows the options. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -31,9 +31,9 @@ const help = `npm run bench:raft -- [${sections.join("|")}]... [--quick] [--writ
 
 const resultFile = path.join(root, "docs", "benchmarks", "raft.md");
 
-/** How much of everything. */
+/** The size of a run. */
 interface Effort {
-  /** Of one figure. */
+  /** The duration of one measurement. */
   readonly coreSeconds: number;
   readonly putSeconds: number;
   readonly warmSeconds: number;
@@ -58,7 +58,7 @@ const quick: Effort = {
   failovers: 3,
 };
 
-// Programs go with it, and the directory.
+// Exiting also kills the child programs and removes the directory.
 onStopSignal(() => process.exit(130));
 
 try {
@@ -73,7 +73,7 @@ async function main(): Promise<void> {
   const options = readSections(sections, help);
   if (options === undefined) return;
   const { wanted } = options;
-  // Before anything is measured.
+  // Check for the required programs before anything is measured.
   if (wanted.has("hashicorp")) assertHashicorp();
   const etcd = wanted.has("etcd") ? describeEtcd() : undefined;
   const machine = describeMachine(etcd === undefined ? [] : [etcd]);
@@ -100,7 +100,7 @@ async function main(): Promise<void> {
   progress(`written to ${path.relative(root, resultFile)}`);
 }
 
-/** Measures a section; undefined when it is part of another that is wanted too. */
+/** Measures a section. Returns undefined if another selected section includes it. */
 async function measure(
   section: Section,
   wanted: ReadonlySet<Section>,

@@ -6,7 +6,7 @@ import { startChild } from "../../harness/children.mjs";
 import { resolveNode, root, toolEnvironment } from "../../setup.mjs";
 
 const stopTimeoutMs = 10_000;
-/** No program that ends by itself takes nearly as long on a machine that does nothing else. */
+/** The limit for a program that should exit by itself. On an idle machine, none comes close to it. */
 const outputTimeoutMs = 300_000;
 
 /** Programs that have not ended. They end with this process. */
@@ -16,13 +16,13 @@ process.once("exit", () => {
 });
 
 export interface ProgramOptions {
-  /** Gets its standard error; else it goes where that of this process goes. */
+  /** The file for its standard error. By default, that is inherited from this process. */
   readonly logFile?: string;
-  /** For scripts. */
+  /** Node's flags, used only for scripts. */
   readonly nodeFlags?: readonly string[];
 }
 
-/** A process of the benchmark's own. */
+/** A child process of the benchmark. */
 export class Program implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #name: string;
@@ -44,7 +44,7 @@ export class Program implements AsyncDisposable {
     this.#child = child;
     this.#exited = exited;
     running.add(this);
-    // Those that wait for it get the error.
+    // Prevents an unhandled rejection. Callers that wait for the process still get the error.
     exited.catch(() => {}).finally(() => running.delete(this));
   }
 
@@ -69,11 +69,15 @@ export class Program implements AsyncDisposable {
     return pid;
   }
 
-  /** The first line that it writes; what follows is let go. @throws when it ends instead */
+  /**
+   * Returns its first line of output, and discards the rest.
+   *
+   * @throws if it exits first
+   */
   async line(): Promise<string> {
     const { promise, resolve } = Promise.withResolvers<string>();
     let text = "";
-    // Not by iteration: that would close the pipe, and end a program that writes to it once more.
+    // Async iteration would close the pipe on return, which would kill the program at its next write.
     this.#child.stdout!.on("data", (chunk: Buffer) => {
       const end = chunk.indexOf("\n");
       text += chunk.subarray(0, end < 0 ? chunk.length : end).toString();
@@ -85,7 +89,12 @@ export class Program implements AsyncDisposable {
     return await Promise.race([promise, ended]);
   }
 
-  /** Waits for its end. @returns the lines of JSON that it wrote @throws when it fails, or takes minutes */
+  /**
+   * Waits until it exits.
+   *
+   * @returns its parsed JSON lines
+   * @throws if it fails or times out
+   */
   async lines(): Promise<unknown[]> {
     const timer = setTimeout(() => this.kill(), outputTimeoutMs);
     try {
@@ -102,7 +111,7 @@ export class Program implements AsyncDisposable {
     }
   }
 
-  /** Ends it without warning. */
+  /** Sends SIGKILL. */
   kill(): void {
     this.#child.kill("SIGKILL");
   }
@@ -111,7 +120,7 @@ export class Program implements AsyncDisposable {
     await this.#exited.catch(() => {});
   }
 
-  /** Asks it to go, and makes it after ten seconds. */
+  /** Sends SIGTERM, and SIGKILL after ten seconds. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#child.kill("SIGTERM");
     const timeout = setTimeout(() => this.kill(), stopTimeoutMs);

@@ -2,9 +2,9 @@ import { FrameReader } from "@mon/proto/frames";
 import { decodeAnswers, encodeRequest } from "../../harness/raft-service/wire.ts";
 import { Http2Link, requestHead } from "./http2-link.ts";
 
-/** A way to put something into a server. */
+/** A connection over which puts are sent to a server. */
 export interface PutConnection {
-  /** Puts a value; tells whether it was acknowledged. Never throws. */
+  /** Sends a put, and calls `done` with whether it was acknowledged. Never throws. */
   put(put: Uint8Array, done: (ok: boolean) => void): void;
   close(): void;
 }
@@ -17,10 +17,10 @@ export const putPaths = {
 
 const exchangeHead = requestHead("/mon.tools.keyvalue.v1.KeyValue/Exchange");
 
-/** Calls on one connection: well within the window of 64 KiB that a server begins with. */
+/** The concurrent calls per connection. They fit well within a server's initial window of 64 KiB. */
 const callsPerLink = 128;
 
-/** Unary calls, over as many connections as so many concurrent ones need. */
+/** Sends each put as a unary call, over as many connections as the concurrency needs. */
 export async function openUnaryConnection(
   port: number,
   path: string,

@@ -5,11 +5,11 @@ import { type LoadResult, runLoad } from "./load.ts";
 import { openStreamConnection, openUnaryConnection, type PutConnection, putPaths } from "./put-connection.ts";
 import { ServiceCluster } from "./service-cluster.ts";
 
-/** The server that is measured, and by which calls. */
+/** The server that is measured, and the kind of call. */
 export type Lane = "etcd" | "mon stream" | "mon unary";
 export const lanes: readonly Lane[] = ["etcd", "mon stream", "mon unary"];
 
-/** One visit of one lane. */
+/** One measurement of one lane. */
 export interface PutVisit extends LoadResult {
   readonly lane: Lane;
   readonly clients: number;
@@ -26,18 +26,18 @@ export interface PutRaceOptions {
   readonly progress: (text: string) => void;
 }
 
-/** Of each lane, before anything is measured. */
+/** The warm-up time of each lane. */
 const warmUpSeconds = 5;
 
 /**
- * Puts values into etcd and into the service. Both run all the time, so what the idle one costs is the same for all; lanes
- * take turns, in every other round the other way round.
+ * Sends puts to etcd and to the key-value service. Both run throughout, so the idle one's overhead is the same for all. The
+ * lanes are measured in turn, in reverse order in every other round.
  */
 export async function racePuts(options: PutRaceOptions): Promise<PutVisit[]> {
   const { clients, directory, progress, rounds } = options;
   await using etcd = await startEtcd(directory);
   await using mon = await ServiceCluster.start(directory);
-  // Code that has run for a while is faster, on both sides: what is measured is a server that is up, not one that starts.
+  // Both servers are warmed up, so that the steady state is measured.
   for (const lane of lanes)
     await visitLane(lane, lane === "etcd" ? etcd : mon, 64, { ...options, seconds: warmUpSeconds });
   progress("both are warm");

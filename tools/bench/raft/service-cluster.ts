@@ -5,7 +5,7 @@ import type { MemberStatus } from "../../harness/raft-service/member.ts";
 import { type Cluster, eventually } from "./cluster.ts";
 import { Program } from "./program.ts";
 
-/** One member of a {@link ServiceCluster}: an id and its ports stay, processes come and go. */
+/** One member of a {@link ServiceCluster}. Its id and ports stay the same when its process restarts. */
 interface Member {
   readonly id: string;
   readonly peerPort: number;
@@ -77,12 +77,12 @@ export class ServiceCluster implements Cluster {
     });
   }
 
-  /** Ends the leader's process, without warning. */
+  /** Kills the leader's process with SIGKILL. */
   killLeader(): void {
     this.#leader.process.kill();
   }
 
-  /** Starts the process of the leader that was killed again, over its disk, and waits until it has caught up. */
+  /** Restarts the killed leader on its data, and waits until it has caught up. */
   async restartKilled(): Promise<void> {
     const member = this.#leader;
     await member.process.ended();

@@ -29,7 +29,7 @@ usage: npm run bench -- remote-write [options]
 Needs Debian's victoria-metrics. The temporary directory (TMPDIR) holds the data.`;
 
 const resultFile = path.join(root, "docs", "benchmarks", "remote-write.md");
-/** Requests under way at a time, as vmagent has on two cores. */
+/** The number of concurrent requests, which matches vmagent on two cores. */
 const concurrency = 4;
 const sendingMsMax = 90_000;
 /** Both servers index new series after they have answered. That time is not counted as that of the following scrapes. */
@@ -39,7 +39,7 @@ interface Result {
   readonly newSeriesPerSecond: number;
   readonly samplesPerSecond: number;
   readonly cpuSecondsPerSample: number;
-  /** The most resident memory, less that after the start. */
+  /** The peak resident memory minus that after the start, per series. */
   readonly bytesPerSeries: number;
 }
 

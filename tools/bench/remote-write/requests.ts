@@ -15,7 +15,7 @@ export interface WriteRequest {
   readonly samples: number;
 }
 
-/** In each scrape one host in so many gets another label, and so new series. */
+/** In each scrape, one host in this many changes a label, which creates new series. */
 const churnOneIn = 500;
 
 /** Families like node_exporter's: name, number of metrics, label, and values of the label. */
@@ -35,7 +35,7 @@ const series = families.flatMap(([family, metrics, label, values]) =>
   })),
 );
 
-/** The end of a series with one sample: a value, a tag, and a time of six bytes. */
+/** A series with one sample ends with an eight-byte value, a one-byte tag and a six-byte timestamp. */
 const valueFromEnd = 15;
 const timeBytes = 6;
 
@@ -68,7 +68,7 @@ export function createRequests(
         if (shard.add(scraped, start, end)) requests.push(shard.take());
       }
     }
-    // Later, a request also holds the end of one round of scrapes and the beginning of the next.
+    // Only the first and last rounds are flushed. In between, a request may span two rounds of scrapes.
     if (scrape === 0 || scrape === scrapes - 1) requests.push(...shards.map((shard) => shard.take()));
     return requests.filter(({ samples }) => samples > 0);
   });
@@ -99,7 +99,7 @@ class Shard {
   }
 }
 
-/** One scrape of a host, and for each series the places of what differs between hosts and scrapes. */
+/** One encoded scrape of a host, with the offsets of the parts of each series that vary between hosts and scrapes. */
 interface Template {
   readonly bytes: Buffer;
   readonly places: readonly Readonly<Record<"start" | "host" | "revision" | "end", number>>[];

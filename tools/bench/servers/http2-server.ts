@@ -2,7 +2,7 @@ import { createServer, type Http2Server } from "node:http2";
 import type { AddressInfo } from "node:net";
 import process from "node:process";
 
-/** The windows of the broker's gRPC port, so that no server is slower for having smaller ones. */
+/** The flow control windows match those of the broker's gRPC port, so that the comparison is fair. */
 const streamWindowBytes = 1_048_576;
 const sessionWindowBytes = 8_388_608;
 
@@ -13,10 +13,10 @@ export function createHttp2Server(): Http2Server {
   return server;
 }
 
-/** Listens on a free port and tells the parent which. */
+/** Listens on a free port, and sends its number to the parent. */
 export function open(server: Http2Server): void {
   server.listen(0, "127.0.0.1", () => {
-    // A TCP server's address is never a pipe's.
+    // The cast is safe, because the server listens on a TCP port.
     tellPort((server.address() as AddressInfo).port);
   });
 }

@@ -1,4 +1,4 @@
-/** The floor: HTTP/2 by `node:http2`, messages only cut out and counted, an empty answer to each. */
+/** The cheapest baseline: a `node:http2` server that only splits and counts messages, and sends an empty response to each. */
 import type { ServerHttp2Stream } from "node:http2";
 import { FrameReader, frameHeadBytes } from "@mon/proto/frames";
 import { createHttp2Server, open } from "./http2-server.ts";
@@ -12,7 +12,7 @@ function serve(stream: ServerHttp2Stream): void {
     if (messages > 0) stream.write(Buffer.alloc(messages * frameHeadBytes));
   });
   stream.on("end", () => stream.end());
-  // The client's end of a stream, however it comes, ends nothing else.
+  // A client that resets its stream must not crash the server.
   stream.on("error", () => {});
 }
 

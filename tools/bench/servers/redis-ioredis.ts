@@ -1,7 +1,7 @@
 /**
- * What one would write: ConnectRPC, protobuf-es, and a pipeline of ioredis for each batch. A key for each host and instant, an
- * index of the instants of each host, expiries, and a registry of hosts; every reply is checked. Its one argument is the port
- * of a Redis.
+ * A baseline written the conventional way: ConnectRPC, protobuf-es, and one ioredis pipeline per batch. It writes a key for
+ * each host and timestamp, a timestamp index for each host, expiries, and a registry of hosts, and it checks every reply. Its
+ * only argument is the port of a Redis.
  */
 import process from "node:process";
 import { connectNodeAdapter } from "@connectrpc/connect-node";

@@ -1,6 +1,6 @@
 /**
- * Runs VictoriaMetrics on a free port, as it comes but for one flag, and tells the parent its port and process. Its data
- * is thrown away, so it is killed with this process and flushes nothing.
+ * Runs VictoriaMetrics on a free port, with default settings except for one flag, and sends its port and process id to the
+ * parent. Its data is discarded, so it is killed with this process without flushing.
  */
 
 import { spawn } from "node:child_process";
@@ -21,7 +21,7 @@ const server = spawn(
   [
     `-storageDataPath=${dataDir}`,
     `-httpListenAddr=127.0.0.1:${port}`,
-    // A field is a metric under its own name, so that the series are the same everywhere.
+    // Each Influx field becomes a metric of the same name, so that all servers get the same series.
     "-influxSkipMeasurement",
     "-loggerLevel=ERROR",
   ],
@@ -39,7 +39,7 @@ process.send?.({ port, pid: server.pid });
 async function healthy(): Promise<void> {
   const untilMs = performance.now() + startTimeoutMs;
   while (performance.now() < untilMs) {
-    // Refused until it listens.
+    // The connection is refused until the server listens.
     const response = await fetch(`http://127.0.0.1:${port}/health`).catch(() => undefined);
     await response?.body?.cancel();
     if (response?.ok) return;

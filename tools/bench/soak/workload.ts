@@ -6,7 +6,7 @@ export const liveHosts = 1_000;
 export const reportIntervalMs = 5_000;
 export const replacedHostsPerMinute = 600;
 export const queryPauseMs = 3_000;
-/** Each is asked in turn, over all hosts. Those with a range go back that many seconds. */
+/** The queries, which are sent in rotation and cover all hosts. A range query looks back by `rangeSeconds`. */
 const queries: readonly { readonly query: string; readonly rangeSeconds?: number }[] = [
   { query: "system_cpu_load_average_1m", rangeSeconds: 120 },
   { query: "topk(5, system_filesystem_utilization_ratio)" },

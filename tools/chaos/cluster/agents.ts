@@ -5,25 +5,25 @@ import { adminToken } from "./chaos-broker.ts";
 import { metricName } from "./workload.ts";
 
 export interface AgentsOptions {
-  /** Where the brokers are: `http://host:port`. */
+  /** The brokers' URLs, as `http://host:port`. */
   readonly brokers: readonly string[];
   readonly count: number;
   readonly hostsPerAgent: number;
   /** How often each agent reports for its hosts, in milliseconds. */
   readonly intervalMs: number;
-  /** Told of what must not be. */
+  /** Called with each violation. */
   readonly alarm: (text: string) => void;
 }
 
 /** How long a report may wait for its acknowledgement without being late, in milliseconds. */
 const promptMs = 1_000;
-/** How long agents may take in the end until all they sent is acknowledged, in milliseconds. */
+/** How long a stopping agent waits for outstanding acknowledgements, in milliseconds. */
 const finishMs = 60_000;
 
-/** A time in which reports waited, by the monotonic clock. */
+/** A period during which a report was unacknowledged, on the monotonic clock. */
 type Interval = readonly [fromMs: number, toMs: number];
 
-/** Agents that report through `@mon/client` at a steady rate, whatever is acknowledged. */
+/** Agents that report through `@mon/client` at a fixed rate, without waiting for acknowledgements. */
 export class Agents {
   readonly #options: AgentsOptions;
   readonly #ledger: ReportLedger;
@@ -43,7 +43,7 @@ export class Agents {
     return this.#waitMsMax;
   }
 
-  /** The time in which some report had waited for longer than a second, or was about to. */
+  /** The total time during which at least one late report was pending. A report is late if it took more than a second. */
   get unansweredMs(): number {
     let totalMs = 0;
     let endMs = 0;
@@ -54,7 +54,7 @@ export class Agents {
     return totalMs;
   }
 
-  /** Reports no more, and waits until all that was sent is acknowledged. */
+  /** Stops reporting, and waits until all sent reports are acknowledged. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await Promise.all(this.#work);
@@ -71,7 +71,7 @@ export class Agents {
     client.on("dropped", ({ reason, reports }) => alarm(`an agent gave up ${reports} reports: ${reason}`));
     client.start();
     for (const hostId of hostIds) {
-      // The first registration also tells the client of the owners.
+      // The response to the first registration also gives the client the owners of its hosts.
       client.register({ hostId, agentName: "chaos", agentVersion: "1.0.0" }).catch(() => {});
     }
     for (let value = 0; !this.#stopped.signal.aborted; value++) {

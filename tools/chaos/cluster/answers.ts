@@ -3,21 +3,25 @@ import type { ReportLedger } from "../redis/report-ledger.ts";
 import type { Brokers } from "./brokers.ts";
 import { metricName } from "./workload.ts";
 
-/** How long answers may say that something is missing after all has settled, in milliseconds. */
+/** How long query results may remain partial after the cluster has settled, in milliseconds. */
 const wholeWithinMs = 60_000;
 
-/** What is wrong with what brokers answer. */
+/** The problems found in the brokers' query results. */
 export interface AnswersVerdict {
-  /** By what some broker answers as the whole. */
+  /** Acknowledged reports that are missing from a result that claims to be complete. */
   readonly lost: readonly string[];
   readonly doubled: readonly string[];
-  /** Answers that went on saying themselves that something is missing, with what they lack. */
+  /** Results that were still marked as partial at the deadline, with what they lack. */
   readonly partial: readonly string[];
-  /** Where two brokers that answer the whole do not answer the same. */
+  /** Differences between the complete results of two brokers. */
   readonly differences: readonly string[];
 }
 
-/** Compares what each of some brokers answers with a ledger, and with what the others answer. @throws when one does not answer */
+/**
+ * Compares each broker's query result with the ledger and with the other results.
+ *
+ * @throws if a broker does not respond
+ */
 export async function judgeAnswers(
   brokers: Brokers,
   nodeIds: readonly string[],
@@ -51,15 +55,17 @@ export async function judgeAnswers(
   return { lost, doubled, partial, differences };
 }
 
-/** What a broker answers. */
+/** The query result of one broker. */
 interface Answer {
-  /** Values by host and instant. */
+  /** Values by host and timestamp. */
   readonly byHost: ReadonlyMap<string, ReadonlyMap<number, readonly number[]>>;
-  /** What it says is missing. */
+  /** What the broker reports as missing. */
   readonly missing: readonly string[];
 }
 
-/** What one broker answers, asked again for a while when it says that something is missing: that is no mistake yet, but must pass. */
+/**
+ * Reads all reports from one broker, and retries for a while if the result is marked as partial, which is allowed temporarily.
+ */
 async function readWhole(brokers: Brokers, nodeId: string, startMs: number): Promise<Answer> {
   const fromMs = performance.now();
   while (true) {
@@ -68,7 +74,7 @@ async function readWhole(brokers: Brokers, nodeId: string, startMs: number): Pro
   }
 }
 
-/** All that one broker answers of the reports. Hosts are read one after another, so several questions at once are quicker. */
+/** Reads all reports from one broker. A query reads its hosts sequentially, so several concurrent queries are faster. */
 async function readAll(brokers: Brokers, nodeId: string, startMs: number): Promise<Answer> {
   const byHost = new Map<string, Map<number, number[]>>();
   const missing = new Set<string>();
@@ -98,7 +104,7 @@ async function readAll(brokers: Brokers, nodeId: string, startMs: number): Promi
   return { byHost, missing: [...missing] };
 }
 
-/** Where two answers differ first, or undefined. */
+/** Describes the first difference between two results, or returns undefined. */
 function differenceOf(one: Answer, other: Answer): string | undefined {
   for (const hostId of new Set([...one.byHost.keys(), ...other.byHost.keys()])) {
     const values = one.byHost.get(hostId) ?? new Map<number, readonly number[]>();

@@ -8,34 +8,34 @@ import { Disk } from "../faults/disk.ts";
 import { Proxies } from "../faults/proxies.ts";
 import { startChaosBroker } from "./chaos-broker.ts";
 
-/** Those that may be in a cluster. */
+/** The node ids that a cluster may use. */
 const everybody: readonly string[] = ["a", "b", "c", "d", "e", "f"];
-/** How long a cluster may take to come to rest, in milliseconds. */
+/** How long a cluster may take to settle, in milliseconds. */
 const settleMs = 180_000;
 
 /** How the brokers of a cluster are started. */
 export interface BrokersOptions {
-  /** For each of them: where it keeps data, for example. */
+  /** Arguments for every broker, such as the store's settings. */
   readonly args: readonly string[];
-  /** Whether what one sends to another can be held back. */
+  /** Whether brokers connect to each other through proxies, which can simulate partitions. */
   readonly hasProxies: boolean;
   /** Whether disks are small enough to be filled; needs root. */
   readonly hasSmallDisks: boolean;
-  /** A directory for the log of each. */
+  /** The directory for the brokers' logs. */
   readonly logs: string;
-  /** Told of a broker that ended by itself. */
+  /** Called when a broker exits unexpectedly. */
   readonly alarm: (text: string) => void;
 }
 
 /** A cluster of brokers on this machine. */
 export class Brokers {
-  /** Those that run, or stand still. */
+  /** The brokers that are running or paused. */
   readonly running = new Map<string, BrokerProcess>();
   readonly #directory: string;
   readonly #options: BrokersOptions;
   readonly #proxies: Proxies | undefined;
   readonly #disks = new Map<string, Disk>();
-  /** Where each listens, whenever it runs. */
+  /** The ports of each broker, which stay the same across restarts. */
   readonly #ports = new Map<string, { readonly peerPort: number; readonly grpcPort: number }>();
 
   private constructor(directory: string, options: BrokersOptions) {
@@ -44,7 +44,7 @@ export class Brokers {
     this.#proxies = options.hasProxies ? new Proxies(everybody) : undefined;
   }
 
-  /** Starts those that form the cluster. */
+  /** Starts the initial members, and waits until the cluster has settled. */
   static async start(nodeIds: readonly string[], options: BrokersOptions): Promise<Brokers> {
     const brokers = new Brokers(await mkdtemp(join(tmpdir(), "mon-chaos-cluster-")), options);
     try {
@@ -63,18 +63,22 @@ export class Brokers {
     return [...this.running.keys()];
   }
 
-  /** Where agents reach each of those that have run. */
+  /** The gRPC URLs of all brokers that were ever started. */
   get agentUrls(): string[] {
     return [...this.#ports.values()].map(({ grpcPort }) => `http://127.0.0.1:${grpcPort}`);
   }
 
-  /** How those that run reach each other. @throws {Error} when nothing stands between them */
+  /**
+   * The proxies between the brokers.
+   *
+   * @throws {Error} if the cluster has none
+   */
   get network(): Proxies {
     if (this.#proxies === undefined) throw new Error("there are no proxies between the brokers");
     return this.#proxies;
   }
 
-  /** What a broker keeps its files on. */
+  /** Returns the disk that holds a broker's files. */
   diskOf(nodeId: string): Disk {
     return this.#disks.get(nodeId)!;
   }
@@ -85,7 +89,11 @@ export class Brokers {
     await this.restart(nodeId);
   }
 
-  /** Starts one over what it has. @throws {Error} when it ends before it serves */
+  /**
+   * Starts a broker on its existing data.
+   *
+   * @throws {Error} if it exits before it serves
+   */
   async restart(nodeId: string): Promise<void> {
     const broker = await this.#start(nodeId);
     this.running.set(nodeId, broker);
@@ -97,7 +105,12 @@ export class Brokers {
     );
   }
 
-  /** Starts one that the others are to refuse. @returns how it ended. @throws {Error} when it goes on */
+  /**
+   * Starts a broker that the cluster should refuse.
+   *
+   * @returns how it exited
+   * @throws {Error} if it keeps running
+   */
   async refused(nodeId: string): Promise<string> {
     let broker: BrokerProcess;
     try {
@@ -117,7 +130,7 @@ export class Brokers {
     }
   }
 
-  /** Empties the disk of one that has ended. */
+  /** Deletes the data of a stopped broker. */
   async loseDisk(nodeId: string): Promise<void> {
     await rm(this.diskOf(nodeId).directory, { recursive: true });
   }
@@ -129,7 +142,11 @@ export class Brokers {
     await broker[Symbol.asyncDispose]();
   }
 
-  /** The leader. @throws {Error} when there is none for long */
+  /**
+   * Returns the leader's id.
+   *
+   * @throws {Error} if no leader is elected in time
+   */
   async leader(): Promise<string> {
     let leaderId = "";
     await until("a leader", async () => {
@@ -143,7 +160,11 @@ export class Brokers {
     return leaderId;
   }
 
-  /** Resolves when data is about to be moved, by what one of them knows. @throws {Error} too late */
+  /**
+   * Resolves when a broker reports a pending ring change.
+   *
+   * @throws {Error} on a timeout
+   */
   async changing(): Promise<void> {
     await until("a ring that changes", async () => {
       const { admin } = [...this.running.values()][0]!;
@@ -152,7 +173,11 @@ export class Brokers {
     });
   }
 
-  /** Resolves when exactly these have a share, all accept reports, and none has data that it does not own. @throws {Error} too late */
+  /**
+   * Resolves when the ring has exactly these members, all are ready, and none holds data that it does not own.
+   *
+   * @throws {Error} on a timeout
+   */
   async settled(nodeIds: readonly string[]): Promise<void> {
     const wanted = JSON.stringify([...nodeIds].sort());
     const isSettled = async (nodeId: string): Promise<boolean> => {
@@ -171,7 +196,11 @@ export class Brokers {
     );
   }
 
-  /** Resolves when all who run have applied the same, and come to the same. @throws {Error} they do not in time */
+  /**
+   * Resolves when all running brokers have the same applied index and state hash.
+   *
+   * @throws {Error} on a timeout
+   */
   async agreed(): Promise<void> {
     await until("the same state of the cluster everywhere", async () => {
       const all = await Promise.all([...this.running.values()].map(({ admin }) => admin.getRaftStatus({})));
@@ -179,7 +208,7 @@ export class Brokers {
     });
   }
 
-  /** Ends all, and removes what they had. */
+  /** Kills all brokers and removes their data. */
   async stop(): Promise<void> {
     const running = [...this.running.values()];
     this.running.clear();
@@ -194,7 +223,7 @@ export class Brokers {
     this.#ports.set(nodeId, { peerPort, grpcPort: await freePort() });
   }
 
-  /** With the command line that all have at every start. */
+  /** Starts a broker. Every broker gets the same bootstrap arguments at every start. */
   async #start(nodeId: string): Promise<BrokerProcess> {
     const { args, hasSmallDisks, logs } = this.#options;
     const disk = this.#disks.get(nodeId) ?? (await Disk.create(this.#directory, nodeId, hasSmallDisks));
@@ -214,7 +243,7 @@ export class Brokers {
     });
   }
 
-  /** Proxies before the peer ports of the others. */
+  /** Maps the peer port of each other broker to the proxy port through which `from` reaches it. */
   #proxiesOf(from: string): ReadonlyMap<number, number> {
     const proxies = this.#proxies;
     if (proxies === undefined) return new Map();

@@ -8,10 +8,10 @@ export const adminToken = `mon_${"0".repeat(16)}_${"0".repeat(43)}`;
 export interface ChaosBrokerOptions {
   readonly nodeId: string;
   readonly dataDir: string;
-  /** Where its log goes, after what is there. */
+  /** The file to which the broker's log is appended. */
   readonly logFile: string;
   readonly args: readonly string[];
-  /** Proxies before the peer ports of other brokers: the port to use in place of each. */
+  /** Maps the peer port of each other broker to the proxy port to use instead. */
   readonly proxies: ReadonlyMap<number, number>;
 }
 
@@ -35,7 +35,7 @@ export function startChaosBroker(options: ChaosBrokerOptions): Promise<BrokerPro
   });
 }
 
-/** Sets how far the wall clock of such a broker is from the machine's. */
+/** Offsets the wall clock of a broker from {@link startChaosBroker}. */
 export function shiftClock(broker: BrokerProcess, clockShiftMs: number): void {
   broker.send({ clockShiftMs } satisfies Harm);
 }

@@ -1,18 +1,18 @@
 /**
- * Preloaded into a broker that is harmed from the inside: messages of the parent set its wall clock, and what it sends to other
- * brokers goes through proxies that can hold bytes back, where there are any.
+ * Preloaded into a broker to inject faults. Messages from the parent shift its wall clock, and its connections to other
+ * brokers are redirected through the configured proxies.
  */
 import { Socket } from "node:net";
 import process from "node:process";
 import { isMainThread } from "node:worker_threads";
 
-/** What the parent says. */
+/** A message from the parent process. */
 export interface Harm {
-  /** How far the wall clock is from what it is elsewhere. */
+  /** The offset of the wall clock from the real time. */
   readonly clockShiftMs: number;
 }
 
-// Worker threads get the same preloads; none of them has a say in what time it is, or talks to brokers.
+// Worker threads get the same preloads, but they neither supply the broker's time nor connect to other brokers.
 if (isMainThread) {
   let clockShiftMs = 0;
   const TrueDate = Date;
@@ -26,12 +26,12 @@ if (isMainThread) {
       return TrueDate.now() + clockShiftMs;
     }
   }
-  // It is only called with `new`.
+  // The cast is safe, because `Date` is only ever called with `new`.
   globalThis.Date = ShiftedDate as unknown as DateConstructor;
   process.on("message", (harm: Harm) => {
     clockShiftMs = harm.clockShiftMs;
   });
-  // Listening keeps the process from ending by itself; the channel to the parent must not.
+  // The message listener makes the IPC channel keep the process alive, which it must not.
   process.channel?.unref();
 
   const proxies = proxiesOf(process.env.MON_TOOLS_PROXIES ?? "");
@@ -45,7 +45,7 @@ if (isMainThread) {
   };
 }
 
-/** Proxies by the port in whose place they are, from `7001=9001,7002=9002`. */
+/** Parses `7001=9001,7002=9002` into a map from peer port to proxy port. */
 function proxiesOf(text: string): Map<number, number> {
   const pairs = text.split(",").filter((pair) => pair !== "");
   return new Map(pairs.map((pair) => pair.split("=").map(Number) as [number, number]));

@@ -1,4 +1,4 @@
-/** `npm run chaos -- cluster`: brokers with stores of their own under faults, with what they acknowledged checked. */
+/** `npm run chaos -- cluster` injects faults into a cluster of brokers, and checks that no acknowledged report is lost. */
 import { parseArgs } from "node:util";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
 import { Deployments } from "../deployments.ts";
@@ -36,7 +36,11 @@ Filling a disk needs root, and is left out without.
 
 const judge = { failureOf, isValid };
 
-/** Runs what the arguments ask for. @returns the exit code */
+/**
+ * Runs the selected scenarios.
+ *
+ * @returns the exit code
+ */
 export async function runClusterChaos(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
@@ -81,7 +85,11 @@ export async function runClusterChaos(args: readonly string[]): Promise<number> 
   return exitCodeOf(countRounds(results, judge));
 }
 
-/** Scenarios, in the settings that they are about, that can be had on this machine. @throws {SetupError} none is meant */
+/**
+ * Returns the matching pairs of scenario and setting that can run on this machine.
+ *
+ * @throws {SetupError} if none matches
+ */
 async function choose(
   settingPart: string,
   scenarioPart: string,
@@ -107,29 +115,29 @@ async function choose(
   });
 }
 
-/** The name that is asked for, or all that contain it. */
+/** Returns the name that equals `part`, or else all names that contain it. */
 function named<Name extends string>(names: readonly Name[], part: string): readonly Name[] {
   return names.some((name) => name === part)
     ? names.filter((name) => name === part)
     : names.filter((name) => name.includes(part));
 }
 
-/** What the rounds of one scenario in one setting came to. */
+/** The totals of the rounds of one scenario in one setting. */
 export interface ClusterTotal extends RoundCounts {
   readonly acknowledged: number;
   readonly lost: number;
   readonly doubled: number;
-  /** Answers that said themselves that something is missing, after everything had settled. */
+  /** The number of query results that were still marked as partial after the cluster had settled. */
   readonly partial: number;
-  /** What was wrong in each round that failed, with its seed. */
+  /** The seed and the failure of each failed round. */
   readonly reasons: readonly string[];
-  /** The longest time in which nothing was acknowledged, of each round. */
+  /** For each round, the longest time without an acknowledgement. */
   readonly stallsMs: readonly number[];
-  /** After each fault, how long it took until all could report again. */
+  /** For each fault, the time until every host could report again. */
   readonly writableMs: readonly number[];
-  /** How long reports of agents waited for longer than a second, in each round; absent in runs without agents. */
+  /** For each round, the time during which agents had late reports. It is absent in runs without agents. */
   readonly unansweredMs?: readonly number[];
-  /** The part of reports that had to be sent again, of each round. */
+  /** For each round, the fraction of reports that had to be sent again. */
   readonly errorParts: readonly number[];
 }
 

@@ -18,9 +18,9 @@ export interface RoundOptions {
   readonly seed: number;
   /** How long there is load before the fault, and after it. */
   readonly calmMs: number;
-  /** Whether one report, drawn by the seed, is never sent and counts as acknowledged: a mistake that the round must find. */
+  /** Injects a bug that the round must detect: one random report is never sent but counts as acknowledged. */
   readonly isPlanted: boolean;
-  /** Where brokers find a Redis. */
+  /** Provides the Redis deployment for settings that need one. */
   readonly deployments: Deployments;
   readonly log: (line: string) => void;
 }
@@ -31,40 +31,40 @@ export interface RoundResult extends WorkloadCounts, AnswersVerdict {
   readonly setting: SettingName;
   readonly seed: number;
   readonly acknowledged: number;
-  /** Reports acknowledged in a second. */
+  /** Acknowledged reports per second. */
   readonly rate: number;
-  /** How long it took, after each fault, until every host had a report acknowledged that was sent after it. */
+  /** For each fault, the time until every host had a report acknowledged that was sent after the fault. */
   readonly writableMs: readonly number[];
-  /** The part of the reports that were sent during the scenario, without the calm around it, and not stored by that call. */
+  /** The fraction of reports that had to be sent again during the scenario, excluding the calm periods around it. */
   readonly errorPart: number;
-  /** The time in which reports of agents waited for longer than a second to be acknowledged. */
+  /** The total time during which an agent had a report pending that took more than a second to be acknowledged. */
   readonly unansweredMs: number;
-  /** The longest time that one waited. */
+  /** The longest time that an agent's report waited. */
   readonly waitMsMax: number;
-  /** What must not be besides. */
+  /** Other violations, such as an unexpected error or exit. */
   readonly alarms: readonly string[];
-  /** Why it did not come to its end; undefined when it did. */
+  /** Why the round did not finish, or undefined if it did. */
   readonly unfinished: string | undefined;
   readonly faults: Readonly<Record<string, number>>;
   readonly tookMs: number;
 }
 
-/** Reports acknowledged in a second below which a round shows nothing. */
+/** The minimum number of acknowledged reports per second for a valid round. */
 const rateMin = 25;
 const hosts = 48;
-/** What every round makes at least, even one with hardly any load. */
+/** The minimum number of acknowledged reports in a round, however low the rate is. */
 const reportsMinDefault = 240;
 const lanes = 6;
-/** Agents send a hundred reports a second. */
+/** Together, the agents send 100 reports per second. */
 const agentLoad = { count: 6, hostsPerAgent: 4, intervalMs: 240 };
 const hourMs = 3_600_000;
 
-/** Whether there was load enough for a round to show something. */
+/** Returns whether the round had enough load to count. */
 export function isValid({ rate }: RoundResult): boolean {
   return rate >= rateMin;
 }
 
-/** All that is wrong in a round, the worst first and some of each kind; undefined when nothing is. */
+/** Describes the failures of a round, worst first and with a few examples each. Returns undefined if there are none. */
 export function failureOf(result: RoundResult): string | undefined {
   const { alarms, differences, doubled, lost, partial, unfinished } = result;
   const counted = Object.entries({ lost, doubled, partial }).filter(([, texts]) => texts.length > 0);
@@ -76,7 +76,7 @@ export function failureOf(result: RoundResult): string | undefined {
   return reasons.length === 0 ? undefined : reasons.join("; ");
 }
 
-/** Reports to a cluster, does it the scenario's harm, and compares what each broker answers with the writer's own ledger. */
+/** Runs a scenario against a cluster under load, and compares each broker's query results with the writer's ledger. */
 export async function runRound(options: RoundOptions): Promise<RoundResult> {
   const { scenario, setting, seed, calmMs, isPlanted, deployments, log } = options;
   const {
@@ -113,7 +113,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     hasSmallDisks: needsSmallDisks,
   });
   try {
-    // Far enough back for many hours, so that owners change.
+    // Timestamps start days in the past, so that the reports span many hourly buckets with different owners.
     const startMs = Date.now() - 120 * hourMs;
     const dropAt = isPlanted ? seeded.stream("plant").below(reportsMin) : undefined;
     const workload = new Workload(brokers, ledger, {

@@ -19,7 +19,7 @@ interface ClusterRun extends DatedRun {
   readonly scenarios: Readonly<Record<string, ClusterTotal>>;
 }
 
-/** Adds a run to those that were written down. */
+/** Appends a run to the recorded results. */
 export function appendClusterRun(run: Omit<ClusterRun, keyof DatedRun>): void {
   appendRun<ClusterRun>("chaos-cluster", sources, run, pageOf);
 }
@@ -51,13 +51,13 @@ const faults: Readonly<Record<string, string>> = {
   "two-dead": "two of three are dead for 30 s",
 };
 
-/** `level-2, kill-leader` as the scenario, and whether its brokers share a Redis. */
+/** Returns the table row for a name such as `level-2, kill-leader`: the scenario, and a suffix if its brokers share a Redis. */
 function rowOf(name: string): string {
   const [setting, scenario] = name.split(", ");
   return `${scenario}${setting!.startsWith("redis") ? ", Redis" : ""}`;
 }
 
-/** A page with the sums of all runs. */
+/** Renders the Markdown page with the totals of all runs. */
 function pageOf(runs: readonly ClusterRun[]): string {
   const totalsByRow = Map.groupBy(
     runs.flatMap(({ scenarios }) => Object.entries(scenarios)),

@@ -9,46 +9,46 @@ import { TokenClients } from "./token-clients.ts";
 /** What a scenario works with. */
 export interface FaultContext {
   readonly brokers: Brokers;
-  /** Those that form the cluster, and two more that may join it. */
+  /** The initial members, and two more brokers that may join. */
   readonly members: readonly string[];
   readonly joiners: readonly [string, string];
   readonly random: () => number;
-  /** Counts what was done. */
+  /** Counts an injected fault by name. */
   readonly note: (what: string) => void;
-  /** Resolves when reports of every host are acknowledged that were sent from now on; how long that took is written down. */
+  /** Waits until every host has had a new report acknowledged, and records how long that took. */
   readonly writable: (what: string) => Promise<void>;
-  /** Told of what must not be. */
+  /** Reports a violation. */
   readonly alarm: (text: string) => void;
 }
 
-/** Something that is done to a cluster. */
+/** A sequence of faults to inject into a cluster. */
 export interface Scenario {
-  /** Whether it is about data that is moved, which it is not where brokers share a store. */
+  /** Whether the scenario moves data between brokers. Such scenarios are skipped when brokers share a store. */
   readonly movesData?: boolean;
   readonly needsProxies?: boolean;
   readonly needsSmallDisks?: boolean;
   /** How many reports each host sends at a time. Default 1. */
   readonly burst?: number;
-  /** How many reports are acknowledged before it is over. */
+  /** The minimum number of acknowledged reports before the round ends. */
   readonly reportsMin?: number;
-  /** More than all are started with. */
+  /** Additional `--set` values for all brokers. */
   readonly set?: readonly string[];
-  /** Leaves the members that there were. */
+  /** Injects the faults. Afterwards the cluster has its original members again. */
   readonly run: (context: FaultContext) => Promise<void>;
 }
 
-/** How long one that was killed stays away, in milliseconds: until it counts as down. */
+/** How long a killed broker stays stopped, in milliseconds. This is long enough for it to be marked as down. */
 const awayMs = 12_000;
-/** How long a majority stays away, in milliseconds. */
+/** How long a majority of the brokers stays stopped, in milliseconds. */
 const majorityAwayMs = 30_000;
-/** How long one that was killed while data is moved stays away, in milliseconds. */
+/** How long a broker that was killed during a data transfer stays stopped, in milliseconds. */
 const shortlyAwayMs = 3_000;
 const cutMs = 15_000;
 const hourMs = 3_600_000;
-/** Slow enough to be killed in the middle. */
+/** Throttles data transfers, so that a broker can be killed in the middle of one. */
 const slowCopies = ["cluster.copyBytesPerSecondMax=65536"];
 
-/** By name. */
+/** The scenarios by name. */
 export const scenarios = {
   "kill-owner": { run: (context) => killed(context, anyOf(context)) },
   "kill-leader": { run: async (context) => await killed(context, await context.brokers.leader()) },
@@ -267,7 +267,11 @@ async function cutOff(context: FaultContext, shape: PartitionShape, nodeId = any
   await brokers.settled(members);
 }
 
-/** Starts brokers, each when the one before serves. @param majorityAt - how many of them make a majority */
+/**
+ * Starts brokers one after another.
+ *
+ * @param majorityAt - how many of them must start before the cluster has a majority
+ */
 async function startedInOrder(
   { brokers, members, writable }: FaultContext,
   nodeIds: readonly string[],
@@ -279,7 +283,7 @@ async function startedInOrder(
   await brokers.settled(members);
 }
 
-/** Has a broker lose its disk, and come back with an empty one. */
+/** Deletes a broker's data, and brings the broker back with an empty disk. */
 async function diskReplaced(context: FaultContext, nodeId: string): Promise<void> {
   const { brokers, members, note, writable } = context;
   await brokers.end(nodeId);
@@ -292,11 +296,11 @@ async function diskReplaced(context: FaultContext, nodeId: string): Promise<void
   await brokers.settled(members);
 }
 
-/** Has the others make the copies of a broker that is dead, as `monctl cluster replace` does. */
+/** Takes a dead broker off the ring, so that the others recreate its copies, as `monctl cluster replace` does. */
 async function offRing({ brokers, note }: FaultContext, nodeId: string): Promise<void> {
   const { admin } = brokers.running.get(brokers.ids[0]!)!;
   const hasLeft = async (): Promise<boolean> => {
-    // It is refused until the broker counts as down.
+    // The request is refused until the broker is marked as down.
     await admin.remove({ nodeId, mayReturn: true }).catch(() => {});
     await delay(500);
     const { members } = await admin.listMembers({});
@@ -306,11 +310,11 @@ async function offRing({ brokers, note }: FaultContext, nodeId: string): Promise
   note("replacement");
 }
 
-/** Has the cluster forget a broker that is dead, which takes until its share is with others. */
+/** Removes a dead broker from the cluster, and waits until the others have taken over its data. */
 async function removed({ brokers, note }: FaultContext, nodeId: string): Promise<void> {
   const { admin } = brokers.running.get(brokers.ids[0]!)!;
   const isForgotten = async (): Promise<boolean> => {
-    // It is refused until the broker counts as down, and forgets it when the others have its share.
+    // The request is refused until the broker is marked as down. The member disappears once its data has been copied.
     await admin.remove({ nodeId }).catch(() => {});
     await delay(500);
     const { members } = await admin.listMembers({});
@@ -320,14 +324,22 @@ async function removed({ brokers, note }: FaultContext, nodeId: string): Promise
   note("removal");
 }
 
-/** Starts a broker that must not get in as it is. @param code - which it has to end with */
+/**
+ * Starts a broker that the cluster must refuse.
+ *
+ * @param code - the expected exit code
+ */
 async function refused({ brokers, alarm }: FaultContext, nodeId: string, code: number): Promise<void> {
   const ending = await brokers.refused(nodeId);
   if (!ending.startsWith(`${nodeId} ended with ${code}`))
     alarm(`${nodeId} did not end with ${code}: ${ending}`);
 }
 
-/** Has some join, all at once. @param wanted - who is a member then */
+/**
+ * Adds brokers to the cluster concurrently.
+ *
+ * @param wanted - the members afterwards
+ */
 async function joined(
   { brokers, note }: FaultContext,
   joining: readonly string[],
@@ -338,7 +350,11 @@ async function joined(
   for (const _ of joining) note("join");
 }
 
-/** Has some leave, and ends them. @param remaining - who is a member then */
+/**
+ * Makes brokers leave the cluster, and stops them.
+ *
+ * @param remaining - the members afterwards
+ */
 async function left(
   { brokers, members, note }: FaultContext,
   leaving: readonly string[],

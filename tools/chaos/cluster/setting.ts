@@ -2,22 +2,24 @@ import type { DeploymentKind } from "../../harness/redis/deployment.ts";
 import { redisSettings } from "../../harness/redis/settings.ts";
 import type { Deployments } from "../deployments.ts";
 
-/** What brokers keep their data in. */
+/** The store and size of the cluster under test. */
 export interface Setting {
-  /** Where they share it; undefined where each has its own. */
+  /** The kind of shared Redis, or undefined if each broker has its own store. */
   readonly redis: DeploymentKind | undefined;
-  /** Who forms the cluster. With as many as there are copies, none could be done without. */
+  /** The initial members. There must be more of them than copies, or none could be removed. */
   readonly members: readonly string[];
-  /** Two more. */
+  /** Two more brokers that may join. */
   readonly joiners: readonly [string, string];
-  /** Values of `--set`, besides where Redis is. */
+  /** Values of `--set`, other than the address of Redis. */
   readonly set: readonly string[];
 }
 
 const three = { members: ["a", "b", "c"], joiners: ["d", "e"] } as const;
 const four = { members: ["a", "b", "c", "d"], joiners: ["e", "f"] } as const;
 
-/** By name: disks of their own with so many copies, and Redis, of which one has a bucket for each instant. */
+/**
+ * The settings by name. `level-N` has local stores with N copies, and `redis-cluster-1ms` has a shard bucket per millisecond.
+ */
 export const settings = {
   "level-2": { ...three, redis: undefined, set: [] },
   "level-3": { ...four, redis: undefined, set: ["cluster.copies=3"] },
@@ -30,7 +32,11 @@ export type SettingName = keyof typeof settings;
 /** The names of {@link settings}. */
 export const settingNames = Object.keys(settings) as SettingName[];
 
-/** What brokers are told of their setting. @param prefix - what their keys in Redis begin with */
+/**
+ * Returns the brokers' arguments for a setting.
+ *
+ * @param prefix - the prefix of their keys in Redis
+ */
 export async function brokerArgs(
   name: SettingName,
   deployments: Deployments,

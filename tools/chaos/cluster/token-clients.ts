@@ -10,15 +10,15 @@ const clientsPerBroker = 2;
 /** How long a client waits for an answer; later the outcome counts as unknown. */
 const callTimeoutMs = 3_000;
 const retryDelayMs = 100;
-/** Calls until clients turn to tokens of new groups, which keeps histories short enough to be searched. */
+/** After this many calls, clients switch to new groups of tokens, which keeps each history short enough to check. */
 const callsPerGeneration = 200;
 const groupsPerGeneration = 4;
-/** What a call of unknown outcome counts as, among them: it is what makes the search long. */
+/** A call with an unknown outcome counts as this many calls, because such calls make the linearizability check expensive. */
 const unknownWeight = 20;
-/** Calls with an outcome below which nothing was shown. */
+/** The minimum number of calls with a known outcome for the check to be meaningful. */
 const answeredMin = 200;
 
-/** Clients that make, revoke and list tokens, each through one broker, whatever becomes of it: changes that all must agree on. */
+/** Clients that create, revoke and list tokens, which Raft replicates. Each client stays with one broker, even if that fails. */
 export class TokenClients {
   readonly #brokers: Brokers;
   readonly #random: () => number;
@@ -38,13 +38,13 @@ export class TokenClients {
     );
   }
 
-  /** Lets clients finish what they began. */
+  /** Stops the clients after their current calls. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#work);
   }
 
-  /** What is wrong with what clients were told, once they have stopped. */
+  /** Returns the violations in the history. Call it after `stop`. */
   failures(): string[] {
     const failures = this.#history.failures();
     if (this.#answered < answeredMin)
@@ -73,7 +73,7 @@ export class TokenClients {
       : { kind: "revoke", note };
   }
 
-  /** @returns whether there was an outcome */
+  /** @returns whether the outcome of the call is known */
   async #operate(broker: BrokerProcess, group: string, input: TokenInput): Promise<boolean> {
     const calledAt = performance.now();
     let output: TokenOutput | undefined;

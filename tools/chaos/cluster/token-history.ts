@@ -1,22 +1,22 @@
 import { checkLinearizability, type Operation, type SequentialModel } from "@mon/raft/testing";
 
-/** What a client asks of the tokens of one group. A token is known by its note, and no two have the same. */
+/** An operation on the tokens of one group. A token is identified by its note, which is unique. */
 export type TokenInput =
   | { readonly kind: "create" | "revoke"; readonly note: string }
   | { readonly kind: "list" };
 
-/** What it was told: whether there was such a token, or the notes of all in order. */
+/** The result: for `list` the sorted notes, and otherwise whether the token was created or revoked. */
 export type TokenOutput = boolean | string;
 
 /** One call, as its caller saw it. */
 export type TokenOperation = Operation<TokenInput, TokenOutput>;
 
-/** The notes of tokens as one text, whatever their order was. */
+/** Joins the notes of tokens in sorted order. */
 export function listed(notes: Iterable<string>): string {
   return [...notes].sort().join(" ");
 }
 
-/** The tokens of a group. */
+/** The sequential model of one group's tokens. */
 const tokens: SequentialModel<ReadonlySet<string>, TokenInput, TokenOutput> = {
   initial: new Set(),
   apply(state, input) {
@@ -28,7 +28,7 @@ const tokens: SequentialModel<ReadonlySet<string>, TokenInput, TokenOutput> = {
   fingerprint: listed,
 };
 
-/** Calls about tokens, by group: groups are independent, and short histories can be checked whole. */
+/** The history of token calls. Groups are independent, so each has its own short history that can be checked exhaustively. */
 export class TokenHistory {
   readonly #groups = new Map<string, TokenOperation[]>();
 
@@ -38,7 +38,7 @@ export class TokenHistory {
     else operations.push(operation);
   }
 
-  /** What cannot be explained by one call after another, or was not searched to the end; a text for each group. */
+  /** Describes each group whose history is not linearizable, or whose check did not finish. */
   failures(): string[] {
     return [...this.#groups].flatMap(([group, operations]) => {
       const verdict = checkLinearizability(relevant(operations), tokens);
@@ -48,7 +48,7 @@ export class TokenHistory {
   }
 }
 
-/** Leaves out tokens of which it is not known whether they were made, and that no client has seen: they would make the search long. */
+/** Drops `create` calls with an unknown outcome whose token no client has seen, because they only make the search longer. */
 function relevant(operations: readonly TokenOperation[]): readonly TokenOperation[] {
   const seen = new Set(
     operations.flatMap(({ input, output }) => {

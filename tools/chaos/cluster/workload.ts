@@ -8,26 +8,26 @@ export interface WorkloadOptions {
   readonly hosts: number;
   /** Reports of each host in a batch. */
   readonly burst: number;
-  /** Batches under way at once; each lane has hosts of its own. */
+  /** The number of concurrent batches. Each lane has its own hosts. */
   readonly lanes: number;
-  /** The first instant of each host; the next ones follow every `stepMs`. */
+  /** The first timestamp of each host. Later ones follow every `stepMs`. */
   readonly startMs: number;
   readonly stepMs: number;
   readonly random: () => number;
-  /** The place of one report that is never sent and counts as acknowledged: a mistake on purpose, which the round must find. */
+  /** Injects a bug that the round must detect: the report with this index is never sent but counts as acknowledged. */
   readonly dropAt: number | undefined;
-  /** Told of what must not be. */
+  /** Called with each violation. */
   readonly alarm: (text: string) => void;
 }
 
-/** What writers saw. */
+/** The writers' counters. */
 export interface WorkloadCounts {
-  /** Reports that were sent, each time that they were. */
+  /** The number of reports sent, including retries. */
   readonly sent: number;
-  /** Of those, how many were to be sent again, and how many were in calls that failed. */
+  /** How many of the sent reports were refused, and how many were in calls that failed. */
   readonly refused: number;
   readonly failed: number;
-  /** How many were to be sent again for each reason that was given. */
+  /** The number of retried reports, by reason. */
   readonly reasons: Readonly<Record<string, number>>;
   /** The longest time in which nothing was acknowledged. */
   readonly stallMsMax: number;
@@ -49,23 +49,23 @@ export const retryable: ReadonlySet<Code> = new Set([
   Code.Canceled,
   Code.Aborted,
 ]);
-/** What HTTP/2 says of a call that was not looked at, because the connection was about to be closed; Connect calls it internal. */
+/** The HTTP/2 error for a request that was not processed because the connection is closing. Connect reports it as Internal. */
 const refusedStream = "NGHTTP2_REFUSED_STREAM";
-/** Longer than a broker waits for another, and short enough that there is load while every third call gets no answer. */
+/** Longer than a broker's timeout for its peers, but short enough to keep up the load while every third call hangs. */
 const callTimeoutMs = 3_000;
-/** How long a lane rests after a batch: instants go by faster than time does, and must not overtake it. */
+/** The pause of a lane after each batch. Report timestamps advance faster than real time, and must not overtake it. */
 const paceMs = 30;
-/** The metric that all report. */
+/** The metric that all hosts report. */
 export const metricName = "chaos_value";
 
-/** Hosts that report to any broker, and to another when that does not take it, until they are told to stop. */
+/** Hosts that send reports to random brokers, and retry those that are not stored, until they are stopped. */
 export class Workload {
   readonly counts = { sent: 0, refused: 0, failed: 0, stallMsMax: 0, reasons: {} as Record<string, number> };
   readonly #brokers: Brokers;
   readonly #ledger: ReportLedger;
   readonly #options: WorkloadOptions;
   readonly #next: number[];
-  /** When the call began by which a host had a report acknowledged last. */
+  /** For each host, the start time of its latest acknowledged call. */
   readonly #lastOfHost: number[];
   readonly #work: Promise<void>[];
   #lastMs = performance.now();
@@ -81,13 +81,18 @@ export class Workload {
     this.#work = Array.from({ length: options.lanes }, (_, lane) => this.#write(lane));
   }
 
-  /** Writes no more, and waits for what is under way. */
+  /** Stops writing, and waits for the calls in flight. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#work);
   }
 
-  /** Resolves when each host has had a report acknowledged that was sent from now on. @returns how long that took, in milliseconds. @throws {Error} too late */
+  /**
+   * Waits until every host has had a new report acknowledged.
+   *
+   * @returns how long that took, in milliseconds
+   * @throws {Error} on a timeout
+   */
   async flows(what: string, withinMs = 60_000): Promise<number> {
     const fromMs = performance.now();
     while (this.#lastOfHost.some((atMs) => atMs < fromMs)) {
@@ -130,7 +135,7 @@ export class Workload {
     return batch;
   }
 
-  /** @returns those that are to be sent again */
+  /** @returns the reports that must be sent again */
   async #send(batch: readonly Sent[], begunMs: number): Promise<readonly Sent[]> {
     const all = [...this.#brokers.running.values()];
     const broker = all[Math.floor(this.#options.random() * all.length)];

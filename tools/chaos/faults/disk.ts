@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 const run = promisify(execFile);
 const MiB = 1024 * 1024;
 
-/** The directory of one member, on the disk of the runner or on a small one of its own that can be filled. */
+/** The data directory of one member, either on the runner's disk or on a small file system that can be filled. */
 export class Disk {
   readonly directory: string;
   readonly #mount: string | undefined;
@@ -16,7 +16,7 @@ export class Disk {
     this.#mount = mount;
   }
 
-  /** Whether this process may mount. */
+  /** Returns whether this process may mount file systems. */
   static async canBeSmall(): Promise<boolean> {
     return process.platform === "linux" && process.getuid?.() === 0;
   }
@@ -33,7 +33,7 @@ export class Disk {
     return this.#mount !== undefined;
   }
 
-  /** Takes all the room there is. */
+  /** Fills all free space with a ballast file. */
   async fill(): Promise<void> {
     if (this.#mount === undefined) return;
     const ballast = await open(path.join(this.#mount, "ballast"), "a");
@@ -48,7 +48,7 @@ export class Disk {
     }
   }
 
-  /** Gives the room back. */
+  /** Deletes the ballast file. */
   async free(): Promise<void> {
     if (this.#mount !== undefined) await rm(path.join(this.#mount, "ballast"), { force: true });
   }

@@ -5,10 +5,10 @@ import type { Address, Network } from "./network.ts";
 const run = promisify(execFile);
 const peerPort = 7001;
 const clientPort = 7101;
-/** A link address that does not exist. */
+/** A MAC address that no interface has. */
 const unusedAddress = "02:00:00:00:02:00";
 
-/** How many networks this process has made; each has names of its own, for the kernel takes those before away at leisure. */
+/** Counts the networks of this process. Each gets unique names, because the kernel removes earlier ones asynchronously. */
 let networks = 0;
 
 /** Runs `ip` with its arguments in one string. */
@@ -17,17 +17,17 @@ async function ip(args: string): Promise<void> {
 }
 
 /**
- * A network namespace for each member, joined by a bridge: members have addresses of their own, and packets between them
- * are lost without a word, in either direction alone, by being sent to a link address that does not exist. A route that
- * refuses them would tell the sender, which then tries again sooner than after a loss. Needs root on Linux.
+ * Gives each member a network namespace with its own address, connected by a bridge. A cut silently drops the packets in one
+ * direction by sending them to an unused MAC address. A rejecting route would notify the sender, which would then retry sooner
+ * than after real packet loss. This needs root on Linux.
  */
 export class Namespaces implements Network {
   readonly kind = "namespaces";
   readonly #ids: readonly string[];
-  /** Names have at most 15 characters. */
+  /** The prefix of interface names, which may have at most 15 characters. */
   readonly #name: string;
   readonly #subnet: string;
-  /** Pairs of ids, with a space between. */
+  /** The links that are cut, each as `from to`. */
   readonly #cuts = new Set<string>();
 
   constructor(ids: readonly string[]) {
@@ -110,7 +110,7 @@ export class Namespaces implements Network {
     return `${this.#name}${id}`;
   }
 
-  /** Has `from` send what is for `to` to a link address. */
+  /** Sets the MAC address to which `from` sends its packets for `to`. */
   async #direct(from: string, to: string, link: string): Promise<void> {
     const neighbour = `${this.#hostOf(to)} lladdr ${link} dev eth0 nud permanent`;
     await ip(`-n ${this.#spaceOf(from)} neigh replace ${neighbour}`);

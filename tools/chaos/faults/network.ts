@@ -4,23 +4,23 @@ export interface Address {
   readonly port: number;
 }
 
-/** How members of a cluster reach each other, and how that is cut. The runner reaches them always. */
+/** The network between the members of a cluster, whose links can be cut. The runner can always reach every member. */
 export interface Network {
   readonly kind: "namespaces" | "proxies";
-  /** Builds it. */
+  /** Sets up the network. */
   open(): Promise<void>;
-  /** Where a member listens to others, and where `from` finds it. */
+  /** Returns the address at which `from` reaches `to`. If both are the same, it is that member's listen address. */
   peerAddress(from: string, to: string): Address;
-  /** Where a member listens to clients. */
+  /** Returns the address at which a member serves clients. */
   clientAddress(id: string): Address;
-  /** What a member is started by. */
+  /** Wraps a command so that it runs in the member's network. */
   commandOf(id: string, command: readonly string[]): readonly string[];
-  /** Loses what `from` sends to `to`; idempotent. */
+  /** Blocks the traffic from `from` to `to`. Idempotent. */
   cut(from: string, to: string): Promise<void>;
   /** Undoes a cut; idempotent. */
   mend(from: string, to: string): Promise<void>;
   /** Undoes all cuts. */
   heal(): Promise<void>;
-  /** Takes down whatever there is of it; safe while it is being built. */
+  /** Tears down the network. It is safe to call while `open` is still running. */
   close(): Promise<void>;
 }

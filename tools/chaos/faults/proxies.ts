@@ -13,8 +13,8 @@ interface Flow {
 }
 
 /**
- * A proxy for each ordered pair of members, in this process: `from` reaches `to` by it. A cut holds bytes back until it is
- * healed, as TCP does when packets are lost. For machines that allow no network namespaces.
+ * A network of in-process proxies, one for each ordered pair of members, for machines without network namespaces. A cut holds
+ * bytes back until it is healed, as TCP does when packets are lost.
  */
 export class Proxies implements Network {
   readonly kind = "proxies";
@@ -86,7 +86,7 @@ export class Proxies implements Network {
     server.listen(0, host);
     await once(server, "listening");
     this.#servers.push(server);
-    // It listens at a port.
+    // The cast is safe, because the server listens on a TCP port.
     this.#proxyPorts.set(pair(from, to), (server.address() as AddressInfo).port);
   }
 
@@ -95,7 +95,7 @@ export class Proxies implements Network {
     this.#flows.add(flow);
     this.#sockets.add(source);
     source.setNoDelay(true);
-    // Flow control is left out: what members send is bounded, and a member that is paused is a fault of its own.
+    // There is no flow control: members bound what they send, and pausing a member is a separate fault.
     source.on("data", (chunk: Buffer) => target.write(chunk));
     source.on("error", () => target.destroy());
     source.once("close", () => {

@@ -2,9 +2,9 @@ import { minimise, type SimulationOptions, type SimulationResult } from "@mon/ra
 import { keepRegression } from "./regressions.ts";
 
 /**
- * Tells of a run that broke an invariant, reduces it to the faults it needs, and keeps it.
+ * Prints a run that violated an invariant, minimises its faults, and saves it as a regression test.
  *
- * @param regressions - the file with those that are kept
+ * @param regressions - the file of saved runs
  */
 export async function reportFailure(
   options: SimulationOptions & { readonly steps: number; readonly nodes: number },

@@ -6,7 +6,7 @@ export interface FleetOptions {
   readonly first: number;
   readonly seeds: number;
   readonly steps: number;
-  /** Machines of a run: the item at its seed modulo the length. */
+  /** The cluster sizes. A run uses the one at its seed modulo the length. */
   readonly nodes: readonly number[];
   readonly workers: number;
 }
@@ -16,20 +16,20 @@ export interface FleetTask extends Omit<FleetOptions, "workers"> {
   readonly stride: number;
 }
 
-/** A run that ended, without what its seed gives. */
+/** The result of a run, without the fields that can be reproduced from its seed. */
 export interface SimulatedRun extends Omit<SimulationResult, "faults" | "profile" | "traceHash"> {
   readonly nodes: number;
 }
 
-/** Runs under way on several threads. */
+/** Simulations that are running on several threads. */
 export interface Fleet {
   /** Resolves when all runs ended; rejects when a thread dies. */
   readonly done: Promise<void>;
-  /** Begins no more runs; those under way end first. Idempotent. */
+  /** Starts no more runs, and lets the current ones finish. Idempotent. */
   stop(): void;
 }
 
-/** Simulates seeds on several threads, each its share. */
+/** Simulates a range of seeds, divided among several threads. */
 export function startFleet(options: FleetOptions, onRun: (run: SimulatedRun) => void): Fleet {
   const { first, seeds, workers: count, ...rest } = options;
   const workers = Array.from({ length: Math.min(count, seeds) }, (_, at) => {

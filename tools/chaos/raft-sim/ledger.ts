@@ -4,28 +4,28 @@ import path from "node:path";
 
 /** Runs of one command, on one commit. */
 export interface LedgerRun {
-  /** With a plus when the sources differed from it. */
+  /** The commit, followed by `+` if the sources had uncommitted changes. */
   readonly commit: string;
-  /** Names the sources themselves; see {@link digestOf}. */
+  /** A hash of the sources; see {@link digestOf}. */
   readonly sources?: string;
   readonly date: string;
   readonly firstSeed: number;
   readonly stepsPerSeed: number;
-  /** Machines, or those of one run after another. */
+  /** The cluster size, or a list of sizes that were used in turn. */
   readonly nodes: number | string;
   readonly seeds: number;
   readonly steps: number;
   readonly violations: number;
-  /** The seeds that found them. */
+  /** The seeds that found violations. */
   readonly failedSeeds?: string;
-  /** What the violations were and what became of them; written by hand. */
+  /** A manually added note on the violations and how they were resolved. */
   readonly note?: string;
 }
 
-/** All that was ever simulated and written down. */
+/** All recorded simulation runs. */
 export interface Ledger {
   readonly total: { readonly seeds: number; readonly steps: number; readonly violations: number };
-  /** What was run since the last violation. */
+  /** The totals since the last violation. */
   readonly clean: { readonly seeds: number; readonly steps: number };
   readonly runs: readonly LedgerRun[];
 }

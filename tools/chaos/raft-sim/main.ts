@@ -71,7 +71,7 @@ await main(async () => {
   const workers = integer("--workers", values.workers, 1);
   const seconds = values.seconds === undefined ? undefined : integer("--seconds", values.seconds, 1);
 
-  // What runs is what was there at the beginning.
+  // The version is recorded now, because the sources may be edited during a long run.
   const [commit, sources] = [currentCommit(["packages/raft/src"]), digestOf(path.join(packageFolder, "src"))];
   const total = { seeds: 0, steps: 0, virtualMs: 0, violations: 0 };
   const failed: SimulatedRun[] = [];
@@ -119,7 +119,7 @@ await main(async () => {
   return total.violations === 0 ? 0 : 1;
 });
 
-/** Runs one seed here, and tells what is wrong with it. */
+/** Runs one seed on this thread, and reports any violation. */
 async function runOne(
   options: { readonly seed: number; readonly steps: number; readonly nodes: number },
   { log, "regressions-file": regressions }: { readonly log: boolean; readonly "regressions-file": string },

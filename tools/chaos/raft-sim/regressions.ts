@@ -1,18 +1,18 @@
 import fs from "node:fs";
 import type { Fault, SimulationProfile } from "@mon/raft/testing";
 
-/** A run that failed once; the tests of the package repeat it for ever. */
+/** A run that once failed. The package's tests replay it as a regression test. */
 export interface Regression {
   readonly seed: number;
   readonly steps: number;
   readonly nodes: number;
   readonly invariant: string;
-  /** What the run was like, and the faults it needs: what a seed draws is not the same for ever. */
+  /** The profile and the minimal faults. They are stored because later versions may derive other ones from the same seed. */
   readonly profile?: SimulationProfile;
   readonly faults?: readonly Fault[];
 }
 
-/** Adds a run to the list, once; the file need not exist. */
+/** Adds a run to the file unless it is there already. The file is created if it is missing. */
 export function keepRegression(file: string, run: Regression): void {
   const kept = fs.existsSync(file) ? (JSON.parse(fs.readFileSync(file, "utf8")) as Regression[]) : [];
   const same = ({ nodes, seed, steps }: Regression): boolean =>

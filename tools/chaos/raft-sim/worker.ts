@@ -10,13 +10,13 @@ let stopped = false;
 port.once("message", () => {
   stopped = true;
 });
-// Clients are refused often enough for stack traces to cost a tenth of the time. Repeating a seed has them.
+// Stack traces of refused calls would cost a tenth of the run time. Repeating a single seed still produces them.
 Error.stackTraceLimit = 0;
 for (let seed = first; seed < first + seeds && !stopped; seed += stride) {
   const options = { seed, steps, nodes: nodes[seed % nodes.length]! };
   const { faults: _, profile: __, traceHash: ___, ...result } = await simulate(options);
   port.postMessage({ ...result, nodes: options.nodes } satisfies SimulatedRun);
-  // The simulator leaves no room for messages.
+  // The simulator never yields to the event loop, so yield here to receive the stop message.
   await turn();
 }
 port.close();

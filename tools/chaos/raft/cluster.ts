@@ -11,19 +11,19 @@ import { MemberProcess } from "./member-process.ts";
 
 /** What a cluster is made of. */
 export interface ClusterOptions {
-  /** Voters at the start; one more process runs, which can be added. */
+  /** The number of initial voters. One spare process also runs, and can be added later. */
   readonly nodes: number;
-  /** The caller, which made it, empties and removes it. */
+  /** The directory for the members' data. The caller removes it. */
   readonly directory: string;
   readonly network: Network["kind"];
-  /** Members whose disk can be filled, by their place. */
+  /** The indexes of the members whose disk can be filled. */
   readonly smallDisks: ReadonlySet<number>;
   readonly plant: Plant | undefined;
-  /** Variables of the members' environment, beside the runner's own. */
+  /** Environment variables for the members, in addition to the runner's own. */
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** Small, so that members that were away get snapshots. */
+/** Snapshots are frequent and the log is short, so that members that fell behind need a snapshot. */
 const snapshots = ["--snapshot-every", "80", "--trailing", "20", "--hash-every", "64"];
 const operateTimeoutMs = 4_000;
 const names = "abcdefgh";
@@ -33,7 +33,7 @@ export class Cluster {
   readonly members: MemberProcess[] = [];
   readonly network: Network;
   readonly disks: Disk[] = [];
-  /** Clusters that exist, if only in part, so that a signal can stop them. */
+  /** All clusters that are running or starting, so that a signal handler can stop them. */
   static readonly open: Set<Cluster> = new Set();
 
   private constructor(network: Network) {
@@ -86,35 +86,35 @@ export class Cluster {
     return this.members.find((member) => member.id === id)!;
   }
 
-  /** What members say that answer within a moment. */
+  /** Returns the Raft status of each member that responds promptly. */
   async statuses(): Promise<Status[]> {
     const up = this.members.filter(({ isUp }) => isUp);
     const found = await Promise.all(up.map((member) => member.status(500).catch(() => undefined)));
     return found.flatMap((each) => each?.raft ?? []);
   }
 
-  /** Who leads in the highest term, as far as anybody who answers knows. */
+  /** Returns the leader with the highest term among the members that respond. */
   async leader(): Promise<Status | undefined> {
     const leaders = (await this.statuses()).filter(({ role }) => role === "leader");
     return leaders.sort((a, b) => b.term - a.term)[0];
   }
 
-  /** @throws {Error} with the member's refusal */
+  /** @throws {Error} if the member rejects the request */
   async transfer(from: string, to: string): Promise<void> {
     await operate(this.member(from).authority, "TransferLeadership", { to }, operateTimeoutMs);
   }
 
-  /** @throws {Error} with the member's refusal */
+  /** @throws {Error} if the member rejects the request */
   async changeMembership(by: string, steps: readonly ConfChangeStep[]): Promise<void> {
     await operate(this.member(by).authority, "ChangeMembership", { steps }, operateTimeoutMs);
   }
 
-  /** @throws {Error} with the member's refusal */
+  /** @throws {Error} if the member rejects the request */
   async snapshot(by: string): Promise<void> {
     await operate(this.member(by).authority, "Snapshot", {}, operateTimeoutMs);
   }
 
-  /** Undoes all faults and starts who is down. */
+  /** Undoes all faults, and restarts the members that are down. */
   async heal(): Promise<void> {
     await this.network.heal();
     for (const disk of this.disks) await disk.free();
@@ -123,9 +123,9 @@ export class Cluster {
   }
 
   /**
-   * Waits until all members of the present membership have applied the same and nothing is under way.
+   * Waits until all current members have applied the leader's whole log and have the same state.
    *
-   * @returns what keeps them from it, when they are not there in time; else undefined
+   * @returns undefined on success, or the reason why they did not settle in time
    */
   async settle(timeoutMs: number): Promise<string | undefined> {
     const deadline = performance.now() + timeoutMs;

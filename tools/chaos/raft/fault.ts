@@ -1,6 +1,6 @@
 import { SeededRandom } from "@mon/raft/testing";
 
-/** What can be done to a cluster. */
+/** The kinds of fault that can be injected. */
 export const faultKinds = [
   "kill",
   "pause",
@@ -13,34 +13,34 @@ export const faultKinds = [
 export type FaultKind = (typeof faultKinds)[number];
 
 /**
- * Who is cut off from whom: two halves, one member from all others, one that is not heard, one that does not hear, and a
- * ring in which members only reach their neighbours.
+ * `halves` splits the cluster in two, and `isolated` cuts one member off in both directions. A `mute` member cannot send, and
+ * a `deaf` one cannot receive. In a `ring`, members reach only their neighbours.
  */
 export const partitionShapes = ["halves", "isolated", "mute", "deaf", "ring"] as const;
 export type PartitionShape = (typeof partitionShapes)[number];
 
-/** One thing that happens, and is undone later. Members are meant by their place in the list of those that run. */
+/** One temporary fault. Members are identified by their index in the list of processes. */
 export interface Fault {
   readonly kind: FaultKind;
-  /** Since the start of the load. */
+  /** The start time, relative to the start of the load. */
   readonly atMs: number;
   readonly durationMs: number;
-  /** Whether it hits who leads then; else `victims`. */
+  /** Whether the leader at that time replaces one of the `victims`. */
   readonly hitsLeader: boolean;
   readonly victims: readonly number[];
   readonly shape: PartitionShape;
 }
 
-/** What a schedule is drawn for. */
+/** The parameters of a random fault schedule. */
 export interface FaultScheduleOptions {
   readonly seed: number;
   readonly members: number;
   readonly durationMs: number;
-  /** Kinds that can be had on this machine. */
+  /** The kinds of fault that are possible on this machine. */
   readonly kinds: readonly FaultKind[];
 }
 
-/** Weighs what hurts more. */
+/** The relative frequency of each kind. More disruptive faults are more frequent. */
 const weights: Readonly<Record<FaultKind, number>> = {
   kill: 4,
   pause: 3,
@@ -51,14 +51,14 @@ const weights: Readonly<Record<FaultKind, number>> = {
   snapshot: 1,
 };
 
-/** The faults of a seed, in order of time. They may overlap. */
+/** Generates the faults of a seed, in time order. They may overlap. */
 export function drawSchedule({ durationMs, kinds, members, seed }: FaultScheduleOptions): Fault[] {
   const random = new SeededRandom(seed, "faults");
   const urn = kinds.flatMap((kind) => Array.from({ length: weights[kind] }, () => kind));
   const faults: Fault[] = [];
   for (let atMs = random.between(200, 800); atMs < durationMs * 0.85; atMs += random.between(800, 2_800)) {
     const order = random.shuffle(Array.from({ length: members }, (_, place) => place));
-    // Now and then more than a minority: the cluster stands still, and must go on afterwards.
+    // Occasionally the fault hits all members. The cluster then stops, and must recover afterwards.
     const count = random.chance(0.1) ? members : 1 + random.below(Math.ceil(members / 2));
     faults.push({
       kind: random.pick(urn),

@@ -5,18 +5,18 @@ import {
   type SequentialModel,
 } from "@mon/raft/testing";
 
-/** What a client asked of one key. */
+/** An operation on one key. */
 export interface RegisterInput {
   readonly kind: "put" | "get" | "compareAndSet";
-  /** Of writes; no two are the same. */
+  /** The value to write. Every write uses a unique one. */
   readonly value?: string;
   readonly expected?: string | null;
 }
 
-/** What it was told: of a get the value, null for none; of writes whether they wrote. */
+/** The result: for a get, the value or null; for a write, whether it took effect. */
 export type RegisterOutput = string | null | boolean;
 
-/** One key. */
+/** The sequential model of one key. */
 const register: SequentialModel<string | null, RegisterInput, RegisterOutput> = {
   initial: null,
   apply(state, { expected, kind, value }) {
@@ -27,21 +27,21 @@ const register: SequentialModel<string | null, RegisterInput, RegisterOutput> = 
   fingerprint: (state) => String(state),
 };
 
-/** A check of all keys. */
+/** The result of checking all keys. */
 export interface Verdict {
   readonly keys: number;
-  /** Keys whose history cannot be explained. */
+  /** Keys whose history is not linearizable. */
   readonly illegal: readonly string[];
-  /** Keys for which the search was given up. */
+  /** Keys whose check hit the step limit. */
   readonly unknown: readonly string[];
 }
 
-/** Steps of the search in the history of one key. */
+/** The limit of search steps for the history of one key. */
 const maxSteps = 2_000_000;
 
 /**
- * Writes of unknown outcome that no client has read make the search long and are hardly ever needed: first it is tried without
- * them, as they may never have happened.
+ * Checks a history for linearizability. The first attempt omits writes with an unknown outcome that no client has read,
+ * because they may never have happened and they make the search long.
  */
 function explain(operations: readonly Operation<RegisterInput, RegisterOutput>[]): LinearizabilityVerdict {
   const seen = new Set(
@@ -54,7 +54,7 @@ function explain(operations: readonly Operation<RegisterInput, RegisterOutput>[]
     : checkLinearizability(operations, register, maxSteps);
 }
 
-/** What clients saw, by key: keys are independent, and short histories can be checked whole. */
+/** The clients' operations. Keys are independent, so each has its own short history that can be checked exhaustively. */
 export class History {
   readonly #operations = new Map<string, Operation<RegisterInput, RegisterOutput>[]>();
 
@@ -68,7 +68,7 @@ export class History {
     return [...this.#operations.keys()];
   }
 
-  /** Checks every key, with the order that the service told, and again without: both must be explained. */
+  /** Checks every key twice, with and without the revisions that the service returned. Both histories must be linearizable. */
   check(): Verdict {
     const illegal: string[] = [];
     const unknown: string[] = [];
@@ -81,7 +81,7 @@ export class History {
     return { keys: this.#operations.size, illegal, unknown };
   }
 
-  /** The operations on a key, a line each, by the time of their call. */
+  /** Lists the operations on a key, one per line, in the order of their calls. */
   describe(key: string): string {
     const operations = [...(this.#operations.get(key) ?? [])].sort((a, b) => a.calledAt - b.calledAt);
     const lines = operations.map(({ calledAt, input, output, returnedAt, revision }) => {

@@ -1,4 +1,4 @@
-/** `npm run chaos -- raft`: clusters of real processes on @mon/raft, under faults, with what their clients saw checked. */
+/** `npm run chaos -- raft` injects faults into clusters of processes on @mon/raft, and checks the clients' histories. */
 import { mkdtemp, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
@@ -49,7 +49,11 @@ What a process had written survives its SIGKILL: loss of power is for the simula
 
 const judge = { failureOf, isValid };
 
-/** Runs what the arguments ask for. @returns the exit code */
+/**
+ * Runs the requested rounds.
+ *
+ * @returns the exit code
+ */
 export async function runRaftChaos(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
@@ -107,7 +111,7 @@ export async function runRaftChaos(args: readonly string[]): Promise<number> {
   return exitCodeOf(total);
 }
 
-/** What several rounds came to. */
+/** The totals of several rounds. */
 export interface ChaosTotal extends RoundCounts {
   readonly operations: number;
   readonly keys: number;

@@ -10,7 +10,7 @@ const main = path.join(root, "tools/harness/raft-service/main.ts");
 const preload = path.join(root, "tools/harness/follow-parent.mjs");
 const startTimeoutMs = 60_000;
 const linesKept = 400;
-/** What no fault of this runner excuses. */
+/** Matches log lines that no injected fault can explain. */
 const alarming = /diverged|gave up|RAFT_INVARIANT|RAFT_LOG_CORRUPT|RAFT_SNAPSHOT_(CORRUPT|MISSING)|Error:/;
 
 /** One member: a process that is killed and started again over the same directory. */
@@ -23,14 +23,14 @@ export class MemberProcess {
   #exited: Promise<unknown> = Promise.resolve();
   #isPaused = false;
   #isKilled = false;
-  /** The last lines that it wrote, of all its lives. */
+  /** The last lines of its log, across restarts. */
   readonly lines: string[] = [];
   /** Unexpected lines and exits. */
   readonly alarms: string[] = [];
 
   /**
-   * @param wrap - says by which command a command is run, for its network
-   * @param args - of the service
+   * @param wrap - wraps a command so that it runs in the member's network
+   * @param args - the arguments of the key-value service
    */
   constructor(
     id: string,
@@ -42,7 +42,7 @@ export class MemberProcess {
     this.id = id;
     this.authority = authority;
     this.#env = env;
-    // Memory is bounded so that a leak shows.
+    // The heap is limited so that a leak causes a crash.
     const node = [resolveNode(), "--conditions=@mon/source", "--max-old-space-size=512", "--import", preload];
     this.#command = wrap([...node, main, ...args]);
   }
@@ -51,12 +51,12 @@ export class MemberProcess {
     return this.#child !== undefined;
   }
 
-  /** Whether it could answer now. */
+  /** Whether the process is running and not paused. */
   get isUp(): boolean {
     return this.isRunning && !this.#isPaused;
   }
 
-  /** Starts it, and waits until it serves or is gone. Does nothing when it runs. */
+  /** Starts the process, and waits until it serves or exits. Does nothing if it is already running. */
   async start(): Promise<void> {
     if (this.#child !== undefined) return;
     const [command, ...args] = this.#command;
@@ -73,12 +73,12 @@ export class MemberProcess {
     const ready = once(createInterface({ input: child.stdout! }), "line", {
       signal: AbortSignal.timeout(startTimeoutMs),
     });
-    // Its end is reported already, or was intended.
+    // An exit is not an error here: it has already raised an alarm, or was intended.
     await Promise.race([ready, this.#exited]);
     ready.catch(() => {});
   }
 
-  /** Kills it, without a chance to do anything. */
+  /** Kills the process with SIGKILL. */
   async kill(): Promise<void> {
     this.#isKilled = true;
     this.#child?.kill("SIGKILL");
@@ -96,7 +96,7 @@ export class MemberProcess {
 
   /** @throws {Error} when it does not answer in time */
   async status(timeoutMs = 1_000): Promise<MemberStatus> {
-    // What Status answers is what a member's `status` gave.
+    // The cast is safe, because Status returns the result of `Member.status`.
     return (await operate(this.authority, "Status", {}, timeoutMs)) as MemberStatus;
   }
 

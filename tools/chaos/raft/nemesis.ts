@@ -5,14 +5,14 @@ import type { Cluster } from "./cluster.ts";
 import { cutsOf, type Fault } from "./fault.ts";
 import type { MemberProcess } from "./member-process.ts";
 
-/** Does to a cluster what a schedule says, at its times. */
+/** Injects the faults of a schedule into a cluster. The name comes from Jepsen. */
 export class Nemesis {
   readonly #cluster: Cluster;
   readonly #random: SeededRandom;
   readonly #log: (line: string) => void;
-  /** How many partitions cut a pair of members. */
+  /** For each ordered pair of members, the number of active partitions that cut it. */
   readonly #cuts = new Map<string, number>();
-  /** What was done, by kind. */
+  /** The number of injected faults, by kind. */
   readonly done: Record<string, number> = {};
 
   constructor(cluster: Cluster, random: SeededRandom, log: (line: string) => void) {
@@ -21,7 +21,7 @@ export class Nemesis {
     this.#log = log;
   }
 
-  /** Resolves when all faults are over, or undone by the next of their kind. */
+  /** Resolves when all faults have ended. */
   async run(schedule: readonly Fault[]): Promise<void> {
     const startedAt = performance.now();
     await Promise.all(
@@ -60,7 +60,7 @@ export class Nemesis {
       case "transfer":
       case "membership":
       case "snapshot":
-        // Refusals are right answers here: there may be no leader, another change, or no other member.
+        // The request may legitimately fail: there may be no leader, another change in progress, or no other member.
         try {
           await this.#operate(fault, victims[0]!);
           count();
@@ -83,7 +83,7 @@ export class Nemesis {
     return [first, ...chosen.filter((member) => member !== first)].slice(0, chosen.length);
   }
 
-  /** What several partitions cut is whole again when the last of them is over. */
+  /** Partitions may overlap, so a link is restored only when the last partition that cuts it ends. */
   async #partition(fault: Fault, victims: readonly MemberProcess[], count: () => void): Promise<void> {
     const { ids, network } = this.#cluster;
     const names = victims.map(({ id }) => id);
@@ -129,7 +129,7 @@ export class Nemesis {
     await this.#cluster.changeMembership(leader.id, steps);
   }
 
-  /** A change that keeps all but one of the processes voters: out and in, at once or by and by. */
+  /** Picks a random membership change that adds, promotes, demotes or removes a member, or swaps two in one change. */
   #drawChange(voters: readonly string[], learners: readonly string[]): ConfChangeStep[] {
     const outside = this.#cluster.ids.find((id) => !voters.includes(id) && !learners.includes(id));
     const learner = learners[0];

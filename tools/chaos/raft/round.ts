@@ -10,18 +10,18 @@ import { History } from "./history.ts";
 import { Nemesis } from "./nemesis.ts";
 import { Workload, type WorkloadCounts } from "./workload.ts";
 
-/** One cluster, from its start to its end. */
+/** The parameters of a round, which starts and stops its own cluster. */
 export interface RoundOptions {
   readonly seed: number;
   readonly nodes: number;
   /** How long faults happen. */
   readonly durationMs: number;
-  /** A directory that is there, for the members' disks. */
+  /** An existing directory for the members' disks. */
   readonly directory: string;
   readonly network: Network["kind"];
   readonly kinds: readonly FaultKind[];
   readonly plant?: Plant | undefined;
-  /** Instead of the seed's. */
+  /** Overrides the schedule that the seed would generate. */
   readonly schedule?: readonly Fault[] | undefined;
   readonly log: (line: string) => void;
 }
@@ -33,31 +33,31 @@ export interface RoundResult extends WorkloadCounts {
   readonly keys: number;
   readonly illegal: readonly string[];
   readonly unknownKeys: readonly string[];
-  /** Why the cluster did not come to rest after all was healed; undefined when it did. */
+  /** Why the cluster did not settle after all faults were healed, or undefined if it did. */
   readonly unsettled: string | undefined;
   /** Unexpected lines and exits of members. */
   readonly alarms: readonly string[];
-  /** Operations with an outcome in a second of load. */
+  /** Operations with a known outcome, per second of load. */
   readonly rate: number;
   /** Faults, by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** Highest term at the end: how many elections there were, about. */
+  /** The highest term at the end, which approximates the number of elections. */
   readonly term: number;
   readonly settledMs: number;
-  /** Snapshots that members took over from a leader. */
+  /** The number of snapshots that members installed from a leader. */
   readonly installs: number;
-  /** Nodes that failed with their disk and were replaced. */
+  /** The number of node restarts after disk failures. */
   readonly retries: number;
 }
 
-/** Operations with an outcome below which a round shows nothing. */
+/** The minimum number of operations with a known outcome for a valid round. */
 const operationsMin = 100;
 
 const clientsPerMember = 3;
 const readyTimeoutMs = 60_000;
 const settleTimeoutMs = 45_000;
 
-/** Whether there was load enough for a round to show something. */
+/** Returns whether the round had enough load to count. */
 export function isValid({ done }: RoundResult): boolean {
   return done >= operationsMin;
 }
@@ -86,7 +86,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   const smallDisks = new Set(fillsDisk ? victims.slice(0, 1 + random.below(2)) : []);
   const home = path.join(directory, `round-${seed}`);
   const history = new History();
-  // Written by members that served long enough; processes that are killed write nothing when they end.
+  // Members write this cache once they serve, because a process that is killed cannot write it on exit.
   const env = { NODE_COMPILE_CACHE: path.join(directory, "compile-cache") };
   const workload = new Workload(history);
   const cluster = await Cluster.start({ nodes, directory: home, network, smallDisks, plant, env });
@@ -146,15 +146,15 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   return result;
 }
 
-/** How many of the lines that members wrote, and that were kept, say something. */
+/** Counts the retained log lines of all members that match a pattern. */
 function linesOf({ members }: Cluster, pattern: RegExp): number {
   return members.flatMap(({ lines }) => lines.filter((line) => pattern.test(line))).length;
 }
 
 /**
- * Reads every key once more, each through a member of its own: what was acknowledged must be there.
+ * Adds a final read of every key to the history, spread over the voters, so that a lost write is detected.
  *
- * @returns what kept it from it, or undefined
+ * @returns the error message if a read failed, or undefined
  */
 async function readAll(cluster: Cluster, history: History): Promise<string | undefined> {
   const leader = await cluster.leader();

@@ -10,12 +10,12 @@ interface RaftRun extends DatedRun, ChaosTotal {
   readonly durationMs: number;
 }
 
-/** Adds a run to those that were written down. */
+/** Appends a run to the recorded results. */
 export function appendRaftRun(run: Omit<RaftRun, keyof DatedRun>): void {
   appendRun<RaftRun>("chaos-raft", sources, run, pageOf);
 }
 
-/** What all runs came to, for people: one row for each commit, the newest first. */
+/** Renders the Markdown page of all runs, with one row for each commit, newest first. */
 function pageOf(runs: readonly RaftRun[]): string {
   const byCommit = Map.groupBy(runs.toReversed(), ({ commit }) => commit);
   const groups: (readonly [string, readonly RaftRun[]])[] = [...byCommit, ["all", runs]];

@@ -7,13 +7,13 @@ import type { MemberProcess } from "./member-process.ts";
 
 /** How long a client waits for an answer; later the outcome counts as unknown. */
 const callTimeoutMs = 3_000;
-/** Operations until clients turn to new keys: histories stay short enough to be searched. */
+/** After this many operations, clients switch to new keys, which keeps each history short enough to check. */
 const operationsPerGeneration = 400;
 const keysPerGeneration = 5;
-/** What an unknown outcome counts as, among them: it is what makes the search long. */
+/** An operation with an unknown outcome counts as this many, because it makes the linearizability check expensive. */
 const unknownWeight = 30;
 const retryDelayMs = 50;
-/** Refusals after which it is certain that nothing happened or will. All else may have happened. */
+/** The errors that guarantee that a write did not and will not take effect. After any other error, it may have. */
 export const nothingHappened: ReadonlySet<string> = new Set([
   "RAFT_NOT_LEADER",
   "RAFT_NOT_MEMBER",
@@ -25,17 +25,17 @@ export const nothingHappened: ReadonlySet<string> = new Set([
 
 /** What clients counted. */
 export interface WorkloadCounts {
-  /** Operations with an outcome. */
+  /** Operations with a known outcome. */
   done: number;
-  /** Writes without. */
+  /** Writes with an unknown outcome. */
   unknown: number;
   /** Operations that certainly did not happen, and gets without an answer. */
   refused: number;
-  /** Longest time between two operations with an outcome. */
+  /** The longest time between two operations with a known outcome. */
   stallMsMax: number;
 }
 
-/** Clients that put, get and compare-and-set a few keys at a time, each through one member, whatever becomes of it. */
+/** Clients that put, get and compare-and-set a few keys at a time. Each client stays with one member, even if that fails. */
 export class Workload {
   readonly counts: WorkloadCounts = { done: 0, unknown: 0, refused: 0, stallMsMax: 0 };
   readonly #history: History;
@@ -53,7 +53,7 @@ export class Workload {
     this.#clients.push(this.#run(member, random, name));
   }
 
-  /** Lets clients finish what they began. */
+  /** Stops the clients after their current operations. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await Promise.all(this.#clients);
@@ -75,7 +75,7 @@ export class Workload {
       const seen = await this.#operate(client, key, input);
       if (seen === undefined) await sleep(retryDelayMs);
       else lastSeen.set(key, seen);
-      // Which of several clients comes first must not follow from how fast the runner is alone.
+      // A random pause varies the order of the clients, which would otherwise depend only on the runner's speed.
       await sleep(random.below(8));
     }
     await client?.close();

@@ -5,10 +5,10 @@ import { AdminService, MonitorService, QueryService, ReportSchema } from "@mon/p
 import { type Fragment, type ReadRequest, StoreError, type WriteFate } from "@mon/store";
 import type { ReadSlice, ReportedStore } from "./reported-store.ts";
 
-/** How long a broker may take to answer, on a machine that does other things as well. */
+/** The timeout of a call. It is generous, because the machine may be busy. */
 const timeoutMs = 60_000;
 
-/** What a broker has stored, as its API returns it. It may be killed and restarted meanwhile. */
+/** Accesses a broker's store through the broker's API. The broker may be killed and restarted meanwhile. */
 export class BrokerStore implements ReportedStore {
   readonly admin: Client<typeof AdminService>;
   readonly #monitor: Client<typeof MonitorService>;
@@ -25,7 +25,7 @@ export class BrokerStore implements ReportedStore {
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
-    // Samples are encoded as a report has them.
+    // A fragment's bytes encode its samples in the same way as a `Report` message.
     const reports = fragments.map(({ hostId, timestampMs, bytes }) => {
       return { ...fromBinary(ReportSchema, bytes), hostId, timestampMs: BigInt(timestampMs) };
     });
@@ -45,7 +45,7 @@ export class BrokerStore implements ReportedStore {
     }
   }
 
-  /** @throws {StoreError} STORE_UNAVAILABLE when there is no answer, or a part of one */
+  /** @throws {StoreError} STORE_UNAVAILABLE if the query fails or its response is cut short */
   async *read({ hostId }: ReadRequest): AsyncGenerator<ReadSlice> {
     let isWhole = false;
     const range = { hosts: [hostId], startMs: 1n, endMs: BigInt(Date.now() + 600_000) };
@@ -80,6 +80,6 @@ export class BrokerStore implements ReportedStore {
     return (await this.admin.status({})).store!;
   }
 
-  /** Unused connections end by themselves. */
+  /** There is nothing to close, because idle connections time out. */
   async [Symbol.asyncDispose](): Promise<void> {}
 }

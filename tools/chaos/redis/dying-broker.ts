@@ -1,8 +1,8 @@
-/** Preloaded into a broker that moves its store: it kills itself as it notes how far it is. */
+/** Preloaded into a broker that migrates its store. It kills the broker when that saves the migration's progress. */
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 
-/** Where it dies: before or after it has noted that it is in a phase, for the n-th time. */
+/** The crash point: just before or after the broker saves its progress in a phase for the n-th time. */
 export interface Death {
   readonly moment: "before" | "after";
   readonly phase: "copying" | "verifying" | "switched";

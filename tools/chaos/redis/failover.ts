@@ -3,7 +3,7 @@ import type { RedisServer } from "../../harness/redis/redis-server.ts";
 import { until } from "../../harness/until.ts";
 import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
 
-/** SIGKILL of a primary; it comes back, empty, when another has taken its place. */
+/** Kills a primary, and restarts it without data once a replica has been promoted. */
 export async function killPrimary(context: FaultContext): Promise<void> {
   const old = pick(context, primariesOf(context));
   await old.kill();
@@ -13,7 +13,7 @@ export async function killPrimary(context: FaultContext): Promise<void> {
   await follow(context, old, successor);
 }
 
-/** SIGSTOP of a primary, which goes on where it was when another has taken its place. */
+/** Pauses a primary with SIGSTOP, and resumes it once a replica has been promoted. */
 export async function pausePrimary(context: FaultContext): Promise<void> {
   const old = pick(context, primariesOf(context));
   old.signal("SIGSTOP");
@@ -28,7 +28,7 @@ export async function pausePrimary(context: FaultContext): Promise<void> {
   await follow(context, old, successor);
 }
 
-/** SIGSTOP of a primary that ends before anybody takes it for dead. */
+/** Pauses a primary too briefly to trigger a failover. */
 export async function blinkPrimary(context: FaultContext): Promise<void> {
   const primary = pick(context, primariesOf(context));
   primary.signal("SIGSTOP");
@@ -37,7 +37,7 @@ export async function blinkPrimary(context: FaultContext): Promise<void> {
   primary.signal("SIGCONT");
 }
 
-/** Waits until a server that was replica is primary. */
+/** Waits until a replica has been promoted to primary. */
 async function anotherPrimary(context: FaultContext, old: RedisServer): Promise<RedisServer> {
   const before = new Set(primariesOf(context));
   const successors = (): RedisServer[] => primariesOf(context).filter((server) => !before.has(server));
@@ -45,7 +45,7 @@ async function anotherPrimary(context: FaultContext, old: RedisServer): Promise<
   return successors()[0]!;
 }
 
-/** Makes a server that was primary a replica: a cluster does it by itself, sentinels would some ten seconds later. */
+/** Makes a former primary a replica. Redis Cluster does this automatically, but sentinels would take about ten seconds. */
 async function follow(context: FaultContext, old: RedisServer, successor: RedisServer): Promise<void> {
   if (context.deployment.kind === "sentinel")
     await admin(old, "REPLICAOF", "127.0.0.1", String(successor.port));

@@ -8,26 +8,26 @@ import type { ReportLedger } from "./report-ledger.ts";
 import type { ReportedStore } from "./reported-store.ts";
 import type { Workload } from "./workload.ts";
 
-/** What a fault has to do with. */
+/** What a scenario needs to inject a fault. */
 export interface FaultContext<Store extends ReportedStore = RedisStore | PlainRedisStore> {
   readonly deployment: RedisDeployment;
   readonly layout: RedisLayout;
-  /** What all keys of the round begin with. */
+  /** The prefix of all keys of the round. */
   readonly prefix: string;
   readonly store: Store;
   readonly ledger: ReportLedger;
   readonly workload: Workload;
-  /** From 0 to below 1, the seed's. */
+  /** Returns a seeded random number from 0 to below 1. */
   readonly random: () => number;
-  /** Counts what was done. */
+  /** Counts an injected fault or another event by name. */
   readonly note: (what: string, count?: number) => void;
-  /** Says what must not be. */
+  /** Reports a violation. */
   readonly alarm: (text: string) => void;
-  /** Warnings that the store has given. */
+  /** The warnings that the store has logged. */
   readonly warnings: readonly string[];
 }
 
-/** Asks one server past everything that is tested. */
+/** Sends a command directly to one server, bypassing the code under test. */
 export async function admin(server: RedisServer, ...parts: string[]): Promise<unknown> {
   const redis = new Redis({
     host: "127.0.0.1",
@@ -36,7 +36,7 @@ export async function admin(server: RedisServer, ...parts: string[]): Promise<un
     maxRetriesPerRequest: 0,
   });
   redis.on("error", () => {
-    // It is in the rejection, too.
+    // The command's promise rejects with the same error.
   });
   try {
     await redis.connect();
@@ -56,12 +56,12 @@ export function primariesOf({ deployment, store }: FaultContext): RedisServer[] 
   });
 }
 
-/** One of some, by the seed. */
+/** Picks a seeded random item. */
 export function pick<T>({ random }: FaultContext, all: readonly T[]): T {
   return all[Math.floor(random() * all.length)]!;
 }
 
-/** Waits until every primary has the replicas that it should, in sync. */
+/** Waits until every primary has its expected number of replicas, all in sync. */
 export async function replicasInSync(context: FaultContext): Promise<void> {
   const { deployment } = context;
   const replicas = { standalone: 0, sentinel: 2, cluster: 1 }[deployment.kind];

@@ -1,4 +1,4 @@
-/** `npm run chaos -- redis`: real deployments of Redis under faults, with what the store acknowledged checked. */
+/** `npm run chaos -- redis` injects faults into real Redis deployments, and checks that no acknowledged report is lost. */
 import { execFileSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
@@ -41,7 +41,11 @@ than one in ten of them fail the run. Exit code 1 otherwise.
 
 const judge = { failureOf, isValid };
 
-/** Runs what the arguments ask for. @returns the exit code */
+/**
+ * Runs the selected scenarios.
+ *
+ * @returns the exit code
+ */
 export async function runRedisChaos(args: readonly string[]): Promise<number> {
   const { values } = parseArgs({
     args: [...args],
@@ -99,13 +103,13 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
   return exitCodeOf(countRounds(results, judge));
 }
 
-/** What the rounds of one scenario came to. */
+/** The totals of the rounds of one scenario. */
 export interface RedisTotal extends RoundCounts {
   readonly acknowledged: number;
   readonly verified: number;
   readonly lost: number;
   readonly doubled: number;
-  /** What was wrong in each round that failed, with its seed. */
+  /** The seed and the failure of each failed round. */
   readonly reasons: readonly string[];
   readonly reads: number;
   readonly rateMin: number;

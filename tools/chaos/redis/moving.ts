@@ -7,15 +7,15 @@ import type { Death } from "./dying-broker.ts";
 import type { FaultContext } from "./fault-context.ts";
 import type { SingleBroker } from "./single-broker.ts";
 
-/** Where a broker dies first: when it has noted that it writes to both, and has copied nothing. */
+/** The first crash point: the broker has recorded that it writes to both stores, but has copied nothing yet. */
 export const firstDeath: Death = { moment: "after", phase: "copying", nth: 1 };
 
-/** Slow enough for a broker to be caught in the middle. */
+/** Throttles the migration, so that the broker can be killed in the middle of it. */
 const bytesPerSecondMax = 500_000n;
 
 /**
- * SIGKILL of a broker that moves its store to a Redis, at each step: when it begins to write to both, while it copies, while it
- * compares, just before and just after it notes the switch, and when it is with the other store.
+ * Kills a broker at each step of a migration to Redis: when it starts writing to both stores, while it copies, while it
+ * verifies, just before and just after it records the switch, and once it uses the new store.
  *
  * @param broker - started with {@link firstDeath}
  */
@@ -29,7 +29,7 @@ export async function killWhileMoving(
 
   const to = `redis://${deployment.addresses[0]}?layout=${layout}`;
   const begun = admin.startMigration({ to, bytesPerSecondMax }).catch((error: unknown) => {
-    // It may die before it answers.
+    // The broker may crash before it responds.
     if (!(error instanceof ConnectError)) throw error;
   });
   await broker.died();

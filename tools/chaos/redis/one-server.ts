@@ -2,10 +2,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../../harness/until.ts";
 import { admin, type FaultContext, primariesOf } from "./fault-context.ts";
 
-/** Memory that is left before a server takes no more. */
+/** How much memory the server may still allocate before it refuses writes. */
 const roomBytes = 400_000;
 
-/** SIGKILL of the only server, which has nothing on disk: that must be noticed and said, and what comes then must stay. */
+/** Kills and restarts a single server without persistence. The store must report the data loss, and keep later writes. */
 export async function emptyServer(context: FaultContext): Promise<void> {
   const { ledger, store, warnings } = context;
   const server = primariesOf(context)[0]!;
@@ -24,7 +24,7 @@ export async function emptyServer(context: FaultContext): Promise<void> {
   );
 }
 
-/** Fills the server's memory, as it may be filled, until it refuses writes; then gives it room again. */
+/** Lowers `maxmemory` until the server refuses writes, checks that reads still work, and then removes the limit. */
 export async function runOutOfMemory(context: FaultContext): Promise<void> {
   const { workload } = context;
   const server = primariesOf(context)[0]!;

@@ -1,4 +1,4 @@
-/** A process that packs a store and, where it is told, kills itself as it gets to a step of it. */
+/** A process that packs a store, and optionally kills itself at a given step. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { RedisStore, type Servers } from "@mon/redis-store";
 import type { PackingTask } from "./packing-step.ts";
@@ -18,7 +18,7 @@ console.log(blocks);
 type Moment = "before" | "during" | "after";
 type Request = "look" | "chunk" | "replace";
 
-/** Puts the process's end into the way of its requests, from outside of what packs. */
+/** Wraps the requests to Redis so that the process kills itself at the given step, without changing the packing code. */
 function dieAt(servers: Servers, [moment, request]: readonly [Moment, Request]): void {
   const { send, read } = servers;
   let times = 0;
@@ -27,7 +27,7 @@ function dieAt(servers: Servers, [moment, request]: readonly [Moment, Request]):
     if (moment === "before") process.kill(process.pid, "SIGKILL");
     const answer = call();
     if (moment === "during") {
-      // The socket has it, and no answer can have come yet.
+      // After one turn of the event loop the request has been written, but no response can have arrived.
       await nextTurn();
       process.kill(process.pid, "SIGKILL");
     }

@@ -1,8 +1,8 @@
 import type { DeploymentServers } from "../../harness/redis/deployment.ts";
 
 /**
- * Where a packer can die: before a request leaves, with the request on its way and its answer unheard, and after the
- * answer. `look` are the requests that find out what a block holds.
+ * The crash points of a packer: before a request is sent, while it is in flight, and after its response. `look` stands for the
+ * requests that read a block's contents.
  */
 export const packingSteps = [
   "before look",
@@ -15,11 +15,11 @@ export const packingSteps = [
 ] as const;
 export type PackingStep = (typeof packingSteps)[number];
 
-/** What a packing process is to do. */
+/** The task of a packing process. */
 export interface PackingTask {
   readonly servers: DeploymentServers;
   readonly prefix: string;
-  /** Where it kills itself, at the n-th time that it comes there; absent to pack to the end. */
+  /** The step at which the process kills itself, the `nth` time that it gets there. Without it, packing runs to completion. */
   readonly step?: PackingStep;
   readonly nth?: number;
 }

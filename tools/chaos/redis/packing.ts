@@ -10,21 +10,21 @@ import { type PackingTask, packingSteps } from "./packing-step.ts";
 
 const processFile = fileURLToPath(new URL("packer-process.ts", import.meta.url));
 
-/** Most of what a packer does until it is killed is to begin; one that ends leaves there what the next ones begin with. */
+/** A packer spends most of its short life starting up. One that exits normally fills this compile cache for the next ones. */
 const compileCache = path.join(root, "node_modules", ".cache", "mon-chaos");
 /** How long a packer may take. */
 const packerTimeoutMs = 60_000;
 const attemptsMax = 20;
 
 /**
- * Processes that pack and are killed, each at another step, while reports come late and another packer is at it. The last
- * one is let through.
+ * Kills a packing process at each step in turn, while late reports arrive and another packer runs concurrently. A final
+ * process then packs to completion.
  */
 export async function killPackers(context: FaultContext): Promise<void> {
   const own = packAgain(context);
   try {
     for (const step of packingSteps) {
-      // Of the first blocks one, so that it is come to.
+      // The crash is in one of the first blocks, so that the packer is likely to reach it.
       const task = { ...taskOf(context), step, nth: 1 + Math.floor(context.random() * 4) };
       await runUntilKilled(context, task);
       context.note(`killed ${step}`);
@@ -37,7 +37,10 @@ export async function killPackers(context: FaultContext): Promise<void> {
   context.note("blocks packed in the end", Number(output));
 }
 
-/** The other packer may have left nothing to do: then it is tried again when there is more. */
+/**
+ * Runs packers until one is killed. One may find no work because of the concurrent packer, and is then retried after more
+ * reports.
+ */
 async function runUntilKilled(context: FaultContext, task: PackingTask): Promise<void> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const { code, signal } = await runPacker(task);
@@ -52,7 +55,7 @@ function taskOf({ deployment, prefix }: FaultContext): PackingTask {
   return { servers: serversOf(deployment), prefix };
 }
 
-/** Packs in this process, too, again and again. */
+/** Packs repeatedly in this process, to compete with the child processes. */
 function packAgain(context: FaultContext): { stop(): Promise<void> } {
   let isStopped = false;
   const work = (async () => {

@@ -1,26 +1,26 @@
 import { setTimeout as delay } from "node:timers/promises";
 
-/** What a writer made of one report. */
+/** The writer's record of one report. */
 interface Entry {
   readonly value: number;
-  /** When the write began that was acknowledged first; undefined before. */
+  /** The start time of the write that was acknowledged, or undefined if none was. */
   acknowledgedFromMs: number | undefined;
 }
 
-/** What was read of one host: the values of each instant, more than one where the store has it twice. */
+/** The values read for one host, by timestamp. A timestamp has several values if the store holds duplicates. */
 export type Found = ReadonlyMap<number, readonly number[]>;
 
-/** What is wrong with what was read. */
+/** The differences between what was read and the ledger. */
 export interface Verdict {
-  /** Acknowledged and not there, or not as it was written. */
+  /** Acknowledged reports that are missing or have a wrong value. */
   readonly lost: readonly string[];
-  /** There more than once, or never written. */
+  /** Reports that are duplicated or were never written. */
   readonly doubled: readonly string[];
 }
 
 /**
- * The writer's own record of reports: what it tried to store and what was acknowledged. The store is judged by it, and by
- * nothing that the store says of itself.
+ * The writer's own record of the reports that it attempted and those that were acknowledged. The store is checked against this
+ * record, and never against its own statistics.
  */
 export class ReportLedger {
   readonly #hosts = new Map<string, Map<number, Entry>>();
@@ -36,7 +36,11 @@ export class ReportLedger {
     return [...this.#hosts.keys()];
   }
 
-  /** Resolves when so many reports have been acknowledged in all. @throws {Error} too late */
+  /**
+   * Resolves when the total of acknowledged reports reaches the given number.
+   *
+   * @throws {Error} on a timeout
+   */
   async reaches(reports: number, withinMs = 300_000): Promise<void> {
     const fromMs = performance.now();
     while (this.#acknowledged < reports) {
@@ -48,7 +52,7 @@ export class ReportLedger {
     }
   }
 
-  /** To be called before a report is sent for the first time. */
+  /** Records a report. Call it before the report is first sent. */
   attempt(hostId: string, timestampMs: number, value: number): void {
     const known = this.#hosts.get(hostId);
     const entry: Entry = { value, acknowledgedFromMs: undefined };
@@ -56,7 +60,7 @@ export class ReportLedger {
     else known.set(timestampMs, entry);
   }
 
-  /** @param begunMs - when the write began that was acknowledged */
+  /** @param begunMs - the start time of the acknowledged write */
   acknowledge(hostId: string, timestampMs: number, begunMs: number): void {
     const entry = this.#hosts.get(hostId)?.get(timestampMs);
     if (entry === undefined) throw new Error(`expected a report of ${hostId} that was attempted`);
@@ -64,12 +68,12 @@ export class ReportLedger {
     entry.acknowledgedFromMs = begunMs;
   }
 
-  /** Requires no more what writes that began before have stored: the deployment has no second copy, and was emptied. */
+  /** Stops requiring reports whose write began before this time, because the deployment has lost its only copy. */
   forgive(beforeMs: number): void {
     this.#forgivenBeforeMs = beforeMs;
   }
 
-  /** Instants of a host that the store must have now. */
+  /** Returns the timestamps of a host's reports that the store must have now. */
   requiredOf(hostId: string): number[] {
     const entries = this.#hosts.get(hostId) ?? new Map<number, Entry>();
     return [...entries].filter(([, entry]) => this.#isRequired(entry)).map(([timestampMs]) => timestampMs);
@@ -80,9 +84,9 @@ export class ReportLedger {
   }
 
   /**
-   * Judges what was read of a host.
+   * Compares what was read for a host with the ledger.
    *
-   * @param required - what was required when the read began; of it, what still is
+   * @param required - the timestamps that were required when the read began; those forgiven since then are skipped
    */
   judge(hostId: string, found: Found, required: readonly number[] = this.requiredOf(hostId)): Verdict {
     const entries = this.#hosts.get(hostId) ?? new Map<number, Entry>();

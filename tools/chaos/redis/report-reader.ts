@@ -2,10 +2,10 @@ import { StoreError } from "@mon/store";
 import type { ReportedStore } from "./reported-store.ts";
 
 /**
- * All reports that a store has of a host, by instant. Where the three metrics of a report do not say the same its value is
- * NaN, which no report has.
+ * Reads all reports of a host, by timestamp. If the three metrics of a report are inconsistent, its value is NaN, which no
+ * valid report has.
  *
- * @throws {StoreError} what the store threw, or STORE_UNAVAILABLE when its answer misses something
+ * @throws {StoreError} the store's error, or STORE_UNAVAILABLE if the result is partial
  */
 export async function readReports(store: ReportedStore, hostId: string): Promise<Map<number, number[]>> {
   const metrics = {

@@ -1,6 +1,6 @@
 import type { ColumnSlice, Fragment, ReadRequest, WriteFate } from "@mon/store";
 
-/** What reports go to and are read from: a store, or a broker that has one. */
+/** The target of the workload: a store, or a broker in front of one. */
 export interface ReportedStore extends AsyncDisposable {
   write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
   read(request: ReadRequest): AsyncIterable<ReadSlice>;
@@ -9,7 +9,7 @@ export interface ReportedStore extends AsyncDisposable {
   stats(): Promise<{ readonly damage: readonly string[] }>;
 }
 
-/** Of an answer what is compared. */
+/** The fields of a read result that are checked. */
 export interface ReadSlice extends Pick<ColumnSlice, "missing"> {
   readonly columns: readonly {
     readonly series: { readonly name: string };

@@ -5,12 +5,12 @@ import type { RedisServer } from "../../harness/redis/redis-server.ts";
 import { until } from "../../harness/until.ts";
 import { admin, type FaultContext, pick, primariesOf, replicasInSync } from "./fault-context.ts";
 
-/** Slots that a round moves by hand. */
+/** The number of slots that a round migrates with individual commands. */
 const slotsByHand = 6;
 /** A slot moves two keys at a time, or more if that would take too many steps: the plain layout has a key for each report. */
 const keysPerStepMin = 2;
 const stepsMax = 6;
-/** Slots that `redis-cli` moves, there and back. */
+/** The number of slots that `redis-cli` moves to another primary and back. */
 const slotsResharded = 500;
 
 /**
@@ -74,7 +74,7 @@ export async function reshard(context: FaultContext): Promise<void> {
   await replicasInSync(context);
 }
 
-/** Waits until all nodes say the same of who serves what, which they learn from each other. */
+/** Waits until all nodes agree on the slot assignment, which they learn by gossip. */
 async function agrees(server: RedisServer): Promise<void> {
   await until("a cluster that agrees who serves what", async () => {
     const report = await redisCli("check", addressOf(server)).catch(() => "");

@@ -17,7 +17,7 @@ export interface RoundOptions {
   /** Default `packed`. */
   readonly layout?: RedisLayout;
   readonly seed: number;
-  /** How long there is load before the fault, and after it is mended. */
+  /** How long the load runs before the fault, and after recovery. */
   readonly calmMs: number;
   readonly plant?: Plant | undefined;
   readonly log: (line: string) => void;
@@ -29,20 +29,20 @@ export interface RoundResult extends WorkloadCounts {
   readonly seed: number;
   readonly lost: readonly string[];
   readonly doubled: readonly string[];
-  /** What must not be besides. */
+  /** Other violations, such as rejected reports or reported damage. */
   readonly alarms: readonly string[];
-  /** Why it did not come to its end; undefined when it did. */
+  /** Why the round did not finish, or undefined if it did. */
   readonly unfinished: string | undefined;
-  /** Reports acknowledged in a second, from the first to the last. */
+  /** Acknowledged reports per second, over the whole load. */
   readonly rate: number;
-  /** Reports that must be there in the end, and are. */
+  /** The number of required reports that the final check found. */
   readonly verified: number;
-  /** What was done, by name. */
+  /** The number of injected faults, by name. */
   readonly faults: Readonly<Record<string, number>>;
   readonly tookMs: number;
 }
 
-/** Reports acknowledged in a second below which a round shows nothing. */
+/** The minimum number of acknowledged reports per second for a valid round. */
 const rateMin = 50;
 /** The load continues after the fault until this many more reports are acknowledged, however slow the machine is. */
 const reportsAfterFaultMin = 1_000;
@@ -52,7 +52,7 @@ const lanes = 4;
 const pauseMs = 10;
 const hourMs = 3_600_000;
 
-/** Whether there was load enough for a round to show something. */
+/** Returns whether the round had enough load to count. */
 export function isValid({ rate, reads }: RoundResult): boolean {
   return rate >= rateMin && reads > 0;
 }
@@ -65,7 +65,7 @@ export function failureOf({ alarms, doubled, lost, unfinished }: RoundResult): s
   return unfinished;
 }
 
-/** Reports to a deployment, does it the scenario's harm, mends it, and compares what is there with the writer's ledger. */
+/** Runs a scenario against a deployment under load, and compares the stored reports with the writer's ledger. */
 export async function runRound(deployment: RedisDeployment, options: RoundOptions): Promise<RoundResult> {
   const scenario = scenarios[options.scenario];
   if ("runOnBroker" in scenario) {
@@ -80,7 +80,7 @@ export async function runRound(deployment: RedisDeployment, options: RoundOption
       servers: { ...serversOf(deployment), commandTimeoutMs: 2_000 },
       now: Date.now,
       logger: { warn: (_facts, message) => warn(message) },
-      // Volatile servers lose what expires, too; nothing of a round may.
+      // Retention is unlimited, so that no report expires during a round.
       options: { prefix, copies: scenario.copies, retentionMs: Number.POSITIVE_INFINITY },
     });
     await store.open();
@@ -89,7 +89,7 @@ export async function runRound(deployment: RedisDeployment, options: RoundOption
   return await underLoad(deployment, options, open, scenario.run);
 }
 
-/** @param openStore - opens what is reported to, with what keys begin with and who is to hear of warnings */
+/** @param openStore - opens the store under test with a key prefix and a callback for warnings */
 async function underLoad<Store extends ReportedStore>(
   deployment: RedisDeployment,
   options: RoundOptions,
@@ -160,7 +160,7 @@ async function underLoad<Store extends ReportedStore>(
   if (!mayEmpty) for (const text of damage) alarm(`the store says: ${text}`);
   const { counts } = workload;
   for (const server of deployment.servers) {
-    // What is on replicas goes as well; their refusal is no matter.
+    // Replicas refuse the command, but their primary's flush empties them too.
     await admin(server, "FLUSHALL").catch(() => {});
   }
   return {
@@ -176,7 +176,7 @@ async function underLoad<Store extends ReportedStore>(
   };
 }
 
-/** Reads all hosts with a store of its own, which knows nothing from before. */
+/** Reads all hosts through a newly opened store, which has no cached state. */
 async function examine(
   open: () => Promise<ReportedStore>,
   ledger: ReportLedger,

@@ -20,7 +20,7 @@ interface RedisRun extends DatedRun {
   readonly scenarios: Readonly<Record<string, RedisTotal>>;
 }
 
-/** Adds a run to those that were written down. */
+/** Appends a run to the recorded results. */
 export function appendRedisRun(run: Omit<RedisRun, keyof DatedRun>): void {
   appendRun<RedisRun>("chaos-redis", sources, run, pageOf);
 }
@@ -73,7 +73,7 @@ function layoutTable(all: readonly RedisRun[], wanted: RedisLayout): string {
   return tableOf(head, rows);
 }
 
-/** What all runs came to, for people. */
+/** Renders the Markdown page of all runs. */
 function pageOf(runs: readonly RedisRun[]): string {
   const versions = [...new Set(runs.map(({ redis }) => redis))].join(", ");
   return `# Redis under faults

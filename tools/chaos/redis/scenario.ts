@@ -9,26 +9,30 @@ import { killPackers } from "./packing.ts";
 import { migrateSlots, reshard } from "./resharding.ts";
 import type { SingleBroker } from "./single-broker.ts";
 
-/** A fault, and the deployment that it befalls. */
+/** A fault, and the kind of deployment into which it is injected. */
 export type Scenario = StoreScenario | BrokerScenario;
 
 interface Circumstances {
   readonly kind: DeploymentKind;
-  /** What the store may say of damage. */
+  /** Whether the scenario empties a server, so that the store may report damage. */
   readonly mayEmpty?: boolean;
-  /** How far back reports begin, so that blocks of theirs are over. */
+  /** How far in the past report timestamps start, so that their blocks are complete and can be packed. */
   readonly hoursBack?: number;
 }
 
-/** Befalls servers that a store of this process is on, or others that use them. */
+/** A scenario in which the store runs in this process. The fault hits its servers or other processes that use them. */
 export interface StoreScenario extends Circumstances {
   /** Servers that must have a write before it is acknowledged: the primary and all of its replicas, or the primary alone. */
   readonly copies: number;
-  /** Does the harm, mends it, and waits until it is mended. @throws {Error} it did not come about, or cannot be mended */
+  /**
+   * Injects the fault, undoes it, and waits for recovery.
+   *
+   * @throws {Error} if the fault or the recovery did not happen
+   */
   readonly run: (context: FaultContext) => Promise<void>;
 }
 
-/** Befalls a broker that takes the reports. */
+/** A scenario in which the fault hits a broker that receives the reports. */
 export interface BrokerScenario extends Circumstances {
   readonly runOnBroker: (context: FaultContext<BrokerStore>, broker: SingleBroker) => Promise<void>;
 }
@@ -47,7 +51,7 @@ export const scenarioNames = [
 ] as const;
 export type ScenarioName = (typeof scenarioNames)[number];
 
-/** The scenarios that apply to a layout: nothing packs the plain one. */
+/** Returns the scenarios that apply to a layout. The plain layout has no packing. */
 export function scenariosOf(layout: RedisLayout): ScenarioName[] {
   return scenarioNames.filter((name) => layout === "packed" || name !== "packing");
 }

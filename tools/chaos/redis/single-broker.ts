@@ -4,10 +4,10 @@ import { TempDirectory } from "../../harness/temp-directory.ts";
 import { until } from "../../harness/until.ts";
 import type { Death } from "./dying-broker.ts";
 
-/** How long it may take to come to where it dies: it may have to compare all that is stored. */
+/** How long the broker may take to reach its crash point. It may have to verify all stored data first. */
 const dieWithinMs = 180_000;
 
-/** A real broker with a store in its own directory, which can be killed and started again in the same place. */
+/** A real standalone broker that can be killed and restarted with the same data directory and ports. */
 export class SingleBroker implements AsyncDisposable {
   readonly grpcPort: number;
   readonly #httpPort: number;
@@ -20,13 +20,17 @@ export class SingleBroker implements AsyncDisposable {
     this.#dataDir = dataDir;
   }
 
-  /** Makes one that does not run yet. */
+  /** Creates the broker without starting it. */
   static async create(): Promise<SingleBroker> {
     const [grpcPort, httpPort] = await freePorts(2);
     return new SingleBroker(grpcPort!, httpPort!, await TempDirectory.create());
   }
 
-  /** Resolves when it serves. @param death - where it is to kill itself; never without */
+  /**
+   * Resolves when the broker is ready.
+   *
+   * @param death - the crash point, if any
+   */
   async start(death?: Death): Promise<void> {
     await this.kill();
     const started = await BrokerProcess.start({
@@ -43,7 +47,11 @@ export class SingleBroker implements AsyncDisposable {
     await until("a broker that is ready", () => started.isReady());
   }
 
-  /** Resolves when it has killed itself. @throws {Error} it does not in time */
+  /**
+   * Resolves when the broker has killed itself.
+   *
+   * @throws {Error} on a timeout
+   */
   async died(): Promise<void> {
     let signal: string | null = null;
     void this.#process?.exited.then((exit) => {

@@ -4,49 +4,49 @@ import type { ReportLedger } from "./report-ledger.ts";
 import { readReports } from "./report-reader.ts";
 import type { ReportedStore } from "./reported-store.ts";
 
-/** Mistakes on purpose, which a round must find. */
+/** Bugs that can be injected, to verify that a round detects them. */
 export const plants = ["lost-report", "doubled-report"] as const;
 export type Plant = (typeof plants)[number];
 
-/** One report in so many suffers from the plant. */
+/** The injected bug affects about one report in this many. */
 const plantedEvery = 200;
 
 export interface WorkloadOptions {
   readonly hosts: number;
-  /** Writes under way at once; each has hosts of its own. */
+  /** The number of concurrent writes. Each lane has its own hosts. */
   readonly lanes: number;
-  /** Between two writes of a lane. */
+  /** The pause between two writes of a lane. */
   readonly pauseMs: number;
-  /** The first instant of each host; the next ones follow every `stepMs`. */
+  /** The first timestamp of each host. Later ones follow every `stepMs`. */
   readonly startMs: number;
   readonly stepMs: number;
   readonly plant?: Plant | undefined;
-  /** Told of what must not be. */
+  /** Called with each violation. */
   readonly alarm: (text: string) => void;
 }
 
-/** What writers and the reader saw. */
+/** The counters of the writers and the reader. */
 export interface WorkloadCounts {
   readonly acknowledged: number;
-  /** Answers to writes that asked to try again. */
+  /** The number of times that a report was not stored and had to be retried. */
   readonly refused: number;
-  /** Reads under load that were whole and were judged, and those that the store could not answer. */
+  /** The reads under load that were complete and were checked, and those that failed. */
   readonly reads: number;
   readonly unreadable: number;
   /** The longest time in which nothing was acknowledged. */
   readonly stallMsMax: number;
 }
 
-/** Hosts that report until they are told to stop, and a reader that looks whether all is there that was acknowledged. */
+/** Hosts that report until they are stopped, and a reader that checks that every acknowledged report is stored. */
 export class Workload {
   readonly #store: ReportedStore;
   readonly #ledger: ReportLedger;
   readonly #options: WorkloadOptions;
   readonly #names: string;
   readonly #next: number[];
-  /** When the write began that last was acknowledged of a host. */
+  /** For each host, the start time of its latest acknowledged write. */
   readonly #acknowledgedFromMs: number[];
-  /** Reports that are not acknowledged yet, at most one a host. */
+  /** The unacknowledged reports, at most one per host. */
   readonly #pending = new Map<number, Fragment>();
   readonly #work: Promise<unknown>[];
   #isStopped = false;
@@ -54,7 +54,11 @@ export class Workload {
   #written = 0;
   #counts = { refused: 0, reads: 0, unreadable: 0, stallMsMax: 0 };
 
-  /** Begins. @param names - what host ids begin with */
+  /**
+   * Starts the workload.
+   *
+   * @param names - the prefix of the host ids
+   */
   constructor(store: ReportedStore, ledger: ReportLedger, names: string, options: WorkloadOptions) {
     this.#store = store;
     this.#ledger = ledger;
@@ -70,13 +74,17 @@ export class Workload {
     return { acknowledged: this.#ledger.acknowledged, ...this.#counts };
   }
 
-  /** Writes no more and waits for what is under way. Idempotent. */
+  /** Stops the workload, and waits for the requests in flight. Idempotent. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#work);
   }
 
-  /** Resolves when a write that begins from now on has been acknowledged for every host. @throws {Error} too late */
+  /**
+   * Waits until every host has had a new write acknowledged.
+   *
+   * @throws {Error} on a timeout
+   */
   async flows(what: string, withinMs = 60_000): Promise<void> {
     const fromMs = performance.now();
     const isBehind = (atMs: number): boolean => atMs < fromMs;
@@ -112,7 +120,7 @@ export class Workload {
         }
         if (fate.status === "rejected") this.#options.alarm(`${this.hostId(host)}: rejected: ${fate.reason}`);
         this.#counts.refused++;
-        // As told, but looking again often enough to see when it is over.
+        // The requested delay is capped, so that the recovery is noticed promptly.
         if (fate.status === "retry") waitMs = Math.max(waitMs, Math.min(100, fate.retryDelayMs));
       }
       await delay(waitMs);
@@ -137,7 +145,7 @@ export class Workload {
     return fragment;
   }
 
-  /** Writes, but for what the plant does. */
+  /** Writes fragments, and applies the injected bug if there is one. */
   async #send(fragments: readonly Fragment[]): Promise<Awaited<ReturnType<ReportedStore["write"]>>> {
     const { plant } = this.#options;
     if (plant === undefined) return this.#store.write(fragments);
@@ -152,7 +160,7 @@ export class Workload {
     return (await this.#store.write([...fragments, again])).slice(0, -1);
   }
 
-  /** Reads a host after the other; what was acknowledged before a read began must be in it. */
+  /** Reads the hosts in turn. Each result must contain everything that was acknowledged before the read began. */
   async #read(): Promise<void> {
     const { alarm, hosts, pauseMs } = this.#options;
     for (let host = 0; !this.#isStopped; host = (host + 1) % hosts) {

@@ -1,13 +1,13 @@
 import { bucketStart, createRing, type HashRing, type MemberOptions, movementAt, plan } from "@mon/hashring";
 import { createRandom } from "../../bench/random.ts";
 
-/** What day it is. */
+/** The parameters of a simulated day. */
 export interface DayOptions {
-  /** Brokers in the morning; there are a twentieth more or less in the course of the day. */
+  /** The initial number of brokers. It varies by up to 5% during the day. */
   readonly brokers: number;
   readonly hosts: number;
   readonly hours: number;
-  /** Changes of the ring in an hour, at random times. */
+  /** The number of ring changes per hour. They happen at random times. */
   readonly changesPerHour: number;
   /** Zones that brokers are spread over; 0 for none. */
   readonly zones: number;
@@ -17,15 +17,15 @@ export interface DayOptions {
   readonly seed: number;
 }
 
-/** A look at who has how much. Loads are parts of the mean: 1 is a fair share. */
+/** A sample of the load distribution. Loads are relative to the mean, so 1 is a fair share. */
 export interface Look {
   readonly minute: number;
   readonly brokers: number;
-  /** By hosts whose reports go to a broker: the most, the least, and what 99 of 100 brokers do not exceed. */
+  /** The maximum, minimum and 99th percentile of the brokers' loads, measured in hosts that report to each. */
   readonly heaviest: number;
   readonly lightest: number;
   readonly p99: number;
-  /** The most by copies that a broker holds. */
+  /** The maximum load measured in stored data, including copies. */
   readonly heaviestHolder: number;
 }
 
@@ -33,20 +33,20 @@ export interface Look {
 export interface Change {
   readonly minute: number;
   readonly kind: "join" | "leave";
-  /** Brokers afterwards. */
+  /** The number of brokers after the change. */
   readonly brokers: number;
-  /** Copies that are made, in parts of one copy of everything. */
+  /** The amount of data copied, as a fraction of the whole key space. */
   readonly copied: number;
-  /** What had to be copied at least: what the newcomer holds then, or the leaver held. */
+  /** The theoretical minimum to copy: the share of the broker that joined or left. */
   readonly least: number;
-  /** Hosts whose reports of that minute belong to others than before. */
+  /** The number of hosts whose current reports get a new owner. */
   readonly hostsMoved: number;
-  /** How long the new ring and the plan took, in milliseconds. */
+  /** The time to compute the new ring and the movement plan, in milliseconds. */
   readonly ringMs: number;
   readonly planMs: number;
 }
 
-/** A day. */
+/** The result of a simulated day. */
 export interface Day {
   readonly looks: readonly Look[];
   readonly changes: readonly Change[];
@@ -58,8 +58,8 @@ const MINUTE_MS = 60_000;
 const MIDNIGHT_MS = 1_700_006_400_000;
 
 /**
- * Lets brokers come and go for a day, and hosts report to the owner of their hour. Nothing but the ring is simulated: there are
- * no processes, no reports and no failures of them. Times are by the machine's clock, all else follows from the options.
+ * Simulates a day on which brokers join and leave, and each host reports to the owner of its current hour. Only the ring is
+ * simulated, without processes, reports or failures. All results except the timings are deterministic.
  */
 export function simulateDay(options: DayOptions): Day {
   const { brokers, hours, replicationFactor, stepMinutes, seed } = options;
@@ -69,7 +69,7 @@ export function simulateDay(options: DayOptions): Day {
     members: Array.from({ length: brokers }, () => churn.newcomer()),
     parameters: { replicationFactor },
   });
-  // Flat texts: the first look at a concatenated one would copy it.
+  // Flattens the strings now, because V8 would otherwise copy each concatenated string when it is first read.
   const hosts = Array.from({ length: options.hosts }, (_, i) => Buffer.from(`host-${i}`).toString("latin1"));
   const minutes = changeMinutes(options, random);
   const looks: Look[] = [];
@@ -86,7 +86,7 @@ export function simulateDay(options: DayOptions): Day {
   return { looks, changes };
 }
 
-/** Who comes and who goes. */
+/** Picks the brokers that join and leave. */
 class Churn {
   readonly #options: DayOptions;
   readonly #random: () => number;
@@ -98,14 +98,18 @@ class Churn {
     this.#random = random;
   }
 
-  /** A broker that was never there. */
+  /** Creates a broker that has never been a member. */
   newcomer(): MemberOptions {
     const { zones } = this.#options;
     const id = `mon-${this.#made++}`;
     return zones === 0 ? { id } : { id, zone: `zone-${this.#made % zones}` };
   }
 
-  /** Draws a change. @returns what makes the ring after it */
+  /**
+   * Picks a random change.
+   *
+   * @returns a function that builds the resulting ring
+   */
   next(ring: HashRing): () => HashRing {
     const { brokers } = this.#options;
     const spread = Math.max(1, Math.round(brokers / 20));
@@ -115,7 +119,7 @@ class Churn {
       this.#gone.push(member);
       return () => ring.remove(member.id);
     }
-    // Half of those who come were there before, and get back what they had.
+    // Half of the joining brokers are former members, which get their old ranges back.
     const back = this.#gone.length > 0 && this.#random() < 0.5;
     const member = back ? this.#gone.splice(this.#below(this.#gone.length), 1)[0]! : this.newcomer();
     return () => ring.add(member);
@@ -150,7 +154,7 @@ function lookAt(minute: number, ring: HashRing, hosts: readonly string[]): Look 
   };
 }
 
-/** What each member holds, as an owner or as one with a copy, in parts of one copy of everything. */
+/** Returns the fraction of the key space that each member holds, including copies. */
 function heldShares(ring: HashRing): Map<string, number> {
   const shares = new Map(ring.members.map(({ id }) => [id, 0]));
   for (const { start, end, owners } of ring.arcs()) {

@@ -1,5 +1,5 @@
 /**
- * `npm run sim:ring`: a day of a hundred brokers and a million hosts, on nothing but the ring.
+ * `npm run sim:ring` simulates the hash ring alone for a day, with a hundred brokers and a million hosts.
  */
 import fs from "node:fs";
 import path from "node:path";

@@ -7,7 +7,7 @@ const LOADS = { top: 44, bottom: 250 };
 const COPIES = { top: 304, bottom: 440 };
 const HEIGHT = 480;
 
-/** A day as an SVG: who has how much, minute by minute, and what each change copied beside the least that it had to. */
+/** Draws a day as an SVG: the brokers' loads over time, and what each change copied compared with the minimum. */
 export function drawDay(day: Day, hours: number): string {
   const x = (minute: number): number => LEFT + ((RIGHT - LEFT) * minute) / (hours * 60);
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" font-family="system-ui, sans-serif" font-size="12" fill="#171b22">

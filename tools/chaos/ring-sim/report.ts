@@ -1,7 +1,7 @@
 import os from "node:os";
 import type { Day, DayOptions } from "./day.ts";
 
-/** A figure of a day, by its name. */
+/** A row of the results table. */
 type Row = readonly [name: string, figureOf: (day: Day) => string];
 
 const rows: readonly Row[] = [
@@ -44,7 +44,11 @@ const rows: readonly Row[] = [
   ["plan, median and longest", ({ changes }) => times(changes.map(({ planMs }) => planMs))],
 ];
 
-/** Days as Markdown. @param ringBytes - what a ring takes in memory */
+/**
+ * Renders the results as Markdown.
+ *
+ * @param ringBytes - the memory that one ring uses
+ */
 export function renderDays(
   days: ReadonlyMap<string, Day>,
   { brokers, hosts, hours, replicationFactor, stepMinutes, seed }: Omit<DayOptions, "zones">,

@@ -4,10 +4,10 @@ import { createRing, type HashRing } from "@mon/hashring";
 
 const RINGS = 50;
 
-/** How many bytes a ring takes, once all of it was looked up: the mean of several that are there at once. */
+/** Measures the memory of a ring after a first lookup has built its tables, as the mean of several live rings. */
 export function ringBytes(brokers: number, replicationFactor: number): number {
   setFlagsFromString("--expose-gc");
-  // The flag shows in contexts that are made after it.
+  // The flag takes effect only in contexts that are created afterwards.
   const collect = runInNewContext("gc") as () => void;
   const members = Array.from({ length: brokers }, (_, i) => ({ id: `mon-${i}` }));
   const rings: HashRing[] = [];

@@ -1,4 +1,4 @@
-/** The checks that only read sources: types, Biome, knip. Plain JavaScript, as setup.mjs. */
+/** Runs the static checks: types, Biome and knip. Like setup.mjs, this file is plain JavaScript. */
 import { execFile } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
@@ -10,10 +10,10 @@ import { root } from "../../setup.mjs";
 const relaxedOptions = { isolatedDeclarations: false, allowJs: true, resolveJsonModule: true };
 
 /**
- * Runs all checks of some projects at once.
+ * Runs all checks of the given projects concurrently.
  *
  * @param {readonly string[]} folders of the projects
- * @param {{ isAll: boolean, env: object }} options `isAll`: these are all projects; knip can judge only the whole repository
+ * @param {{ isAll: boolean, env: object }} options `isAll` is set for the whole repository, the only scope that knip can check
  * @returns {Promise<CheckResult[]>}
  */
 export function runStaticChecks(folders, { isAll, env }) {
@@ -35,9 +35,9 @@ export function runStaticChecks(folders, { isAll, env }) {
 }
 
 /**
- * Merges projects, because each alone would check the sources of all that it imports again. Those that only relax the shared options
- * are merged too, so the merged check has the relaxed options, and a quick second one looks for missing type annotations in the
- * others. A project with other libraries, such as the DOM's, stays apart.
+ * Merges projects into one type check, because each alone would check all its imports again. The merged check uses the relaxed
+ * options, so a quick second check looks for missing type annotations in the strict projects. A project with other options,
+ * such as the DOM library, is checked separately.
  *
  * @returns {{ name: string, file: string }[]}
  */
@@ -57,7 +57,7 @@ function typeProjects(folders) {
     merged.push(...parts);
     if (compilerOptions.isolatedDeclarations !== false) annotated.push(...parts);
   }
-  // Nothing is emitted, and the compiler could not rewrite an import of another project's file.
+  // Import rewriting is off: nothing is emitted, and the compiler cannot rewrite an import of another project's file.
   const imports = { rewriteRelativeImportExtensions: false, allowImportingTsExtensions: true };
   return [
     ...writeProject("the projects for Node", "types.json", { ...relaxedOptions, ...imports }, merged),

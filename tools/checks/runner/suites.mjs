@@ -1,4 +1,4 @@
-/** What each project has in the suites of tests, and which programs they need. Plain JavaScript, as setup.mjs. */
+/** Finds each project's test suites and the programs that they need. Like setup.mjs, this file is plain JavaScript. */
 import fs from "node:fs";
 import path from "node:path";
 import { ensureTestPrograms } from "../../setup.mjs";

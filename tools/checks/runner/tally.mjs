@@ -1,20 +1,20 @@
-/** Adds up what a run of nx and of Vitest left behind. Plain JavaScript, as setup.mjs. */
+/** Sums up the results of nx and Vitest. Like setup.mjs, this file is plain JavaScript. */
 
 /** @import { TestReport } from "../../harness/test-report.ts" */
 /** @typedef {{ tasks: { taskId: string, target: string, projectName: string, status: number }[] }} Run nx's own record */
 
-/** When more files than this fail, something is broken, and a second run would only take time. */
+/** If more files than this fail, the cause is not flakiness, and they are not run again. */
 const flakyFilesMax = 5;
 
 /**
  * Counts one for each test, and one for each other task.
  *
- * A failed task counts as at least one failure, whatever its report says; a test task without a report has failed. A file
- * that failed first and passed alone counts as it did then, and is named in `flaky`.
+ * A failed task counts as at least one failure, whatever its report says, and so does a test task without a report. A file
+ * that failed but passed when it was repeated counts with its second result, and is listed in `flaky`.
  *
  * @param {Run} run
- * @param {(projectName: string) => undefined | TestReport} reportOf what the tests of a project reported
- * @param {(path: string) => undefined | TestReport} secondReportOf what a file reported that ran once more
+ * @param {(projectName: string) => undefined | TestReport} reportOf returns the test report of a project
+ * @param {(path: string) => undefined | TestReport} secondReportOf returns the report of a repeated file
  */
 export function tally(run, reportOf, secondReportOf = () => undefined) {
   /** @type {{ passed: number, failed: number, skipped: number, failures: string[], flaky: string[] }} */
@@ -53,12 +53,12 @@ export function tally(run, reportOf, secondReportOf = () => undefined) {
 }
 
 /**
- * The failed test files that may pass when nothing else runs.
+ * Returns the failed test files that should be run again, one at a time.
  *
- * Those of a run that crashed are not among them: to run a file again says nothing about the crash.
+ * Files from a crashed run are excluded, because repeating a file would not explain the crash.
  *
  * @param {Run} run
- * @param {(projectName: string) => undefined | TestReport} reportOf what the tests of a project reported
+ * @param {(projectName: string) => undefined | TestReport} reportOf returns the test report of a project
  * @returns {{ projectName: string, path: string }[]}
  */
 export function filesToRepeat(run, reportOf) {

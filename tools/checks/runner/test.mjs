@@ -6,10 +6,10 @@
  *     npm run test:e2e                the files `*.e2e.test.ts`: clusters of processes, and other programs beside mon
  *     npm run test:ci                 both in one run, and the builds
  *
- * A test file that fails runs once more when nothing else does. One that passes then was upset by the busy machine: it
- * counts as passed, and is named under `flaky:`, as what to fix next. So is a task that hangs once.
+ * A failed test file runs once more, alone. If it passes then, it counts as passed and is listed under `flaky:`, to be fixed.
+ * The same applies to a task that hangs once.
  *
- * The last line is `N passed, M failed`. Unchanged projects come from nx's cache and count as they did.
+ * The last line is `N passed, M failed`. Unchanged projects are counted with their results from nx's cache.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -21,7 +21,7 @@ import { hasEndToEndTests, setUpPrograms } from "./suites.mjs";
 import { filesToRepeat, slowestFiles, tally } from "./tally.mjs";
 import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
 
-/** A run in which no test ends for this long hangs: a test that merely waits times out after 5 minutes. */
+/** A run counts as hung if no test ends for this long. A test that merely waits times out after 5 minutes. */
 const stallMs = 7 * 60_000;
 /** The limit of all tasks and repeats together. It leaves room for a machine that is several times slower than usual. */
 const testsTimeoutMs = 80 * 60_000;
@@ -46,8 +46,8 @@ await main(async () => {
   if (projects.size === 0)
     throw new SetupError(`no end-to-end tests in ${names.join(", ")}: run npm test -- ${names.join(" ")}`);
   const folders = [...projects.values()];
-  // The set-up of programs mostly waits for the network. The checks come before the tests, which leave sources in the projects
-  // for a moment.
+  // Setting up the programs mostly waits for the network, so it runs alongside the checks. The checks run before the tests,
+  // because some tests write temporary source files into the projects.
   const [checks] = await section(suite === "e2e" ? "set-up" : "set-up, types, lint, and unused code", () =>
     Promise.all([installAndCheck(folders), setUpPrograms(folders, suite)]),
   );
@@ -81,7 +81,7 @@ async function section(title, run) {
   return result;
 }
 
-/** @returns project name → folder, of all workspaces or of those named, with or without the scope */
+/** @returns the folders by project name, for the named projects (`@mon/` is optional) or else for all */
 function foldersByProject(names) {
   const folders = workspaceFolders(root).map((folder) => path.join(root, folder));
   const all = new Map(folders.map((folder) => [readJson(path.join(folder, "package.json")).name, folder]));
@@ -128,14 +128,14 @@ async function runTasks(projects) {
 
 /** Runs the tasks. @returns nx's record of them, and why they were stopped, if they were */
 async function runNx(projects, limits) {
-  // What an earlier run left must not be counted; nx puts back what it takes from its cache.
+  // Reports of an earlier run must not be counted. nx restores those of cached tasks.
   for (const folder of projects.values())
     fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
   fs.rmSync(runFile, { force: true });
   const chosen = ["-p", [...projects.keys()].join(",")];
   const targets = suite === "all" ? "test,build,test-first" : "test,test-first";
-  // More than there are cores in CI: tests of brokers mostly wait. nx begins with what other tasks wait for, so the suites
-  // that are long or wait much have the empty task `test-first` that waits for them. Builds and short suites fill the cores at the end.
+  // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. nx starts with tasks that have
+  // dependants, so an empty task `test-first` depends on the long suites. Builds and short suites fill the cores at the end.
   const options = ["--parallel=4", "--outputStyle=static-failures-only", ...chosen];
   const { stop } = await runTool("nx", ["run-many", "-t", targets, ...options], root, limits);
   const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
@@ -178,9 +178,9 @@ function readReport(projects, name) {
 function testEnvironment() {
   const env = toolEnvironment();
   if (env.CI === "true") Object.assign(env, { NO_COLOR: "1", FORCE_COLOR: "0" });
-  // Warnings about the user's own npm configuration, once for each task, would bury what matters.
+  // Otherwise every task would repeat the warnings about the user's npm configuration.
   env.npm_config_loglevel = "error";
-  // One run is like another: a change is judged by what it changes. `npm run test:full` draws new seeds.
+  // A fixed seed makes runs repeatable, so that a new failure is due to the change. `npm run test:full` uses random seeds.
   env.SEED ??= "20261123";
   // Selects the files in `defineTests`, and is part of nx's hash of each test task.
   env.TEST_SUITE = suite;

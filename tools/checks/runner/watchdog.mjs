@@ -1,4 +1,4 @@
-/** Ends test runs that hang: a test that spins for ever cannot be timed out from inside. Plain JavaScript, as setup.mjs. */
+/** Stops hung test runs, because a test in an endless loop cannot time itself out. Like setup.mjs, this is plain JavaScript. */
 import fs from "node:fs";
 
 /** @import { ChildProcess } from "node:child_process" */
@@ -61,7 +61,7 @@ function killGroup({ pid }) {
 }
 
 /**
- * Joins the progress files that exist. Each belongs to a running Vitest: see `build/test-progress.ts`.
+ * Concatenates the progress files that exist. Each belongs to a running Vitest: see `harness/test-progress.ts`.
  *
  * @param {readonly string[]} files
  */

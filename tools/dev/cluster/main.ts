@@ -1,6 +1,6 @@
 /**
- * `npm run cluster -- --nodes 3`: brokers that are a cluster, of real processes on this machine, and an agent that reports to
- * each, until Ctrl-C. What they keep is in `.mon/cluster`, and there again the next time.
+ * `npm run cluster -- --nodes 3` runs a local cluster of broker processes, each with an agent, until Ctrl-C. Their data stays
+ * in `.mon/cluster` for the next run.
  */
 import fs from "node:fs";
 import path from "node:path";
@@ -37,11 +37,11 @@ Ports: agents 7400, 7410, …; brokers 7401, 7411, …; pages 7480, 7481, …. D
 
 const nodesMax = 7;
 const defaultPort = 7_400;
-/** From the first port to the last, of as many brokers as there may be. */
+/** The size of the port range that the largest cluster uses. */
 const portsMax = 87;
 const readyTimeoutMs = 60_000;
 
-/** What `--store` takes besides `level`. */
+/** The values of `--store` other than `level`. */
 const redisKinds: ReadonlyMap<string, DeploymentKind> = new Map([
   ["redis", "standalone"],
   ["redis-sentinel", "sentinel"],
@@ -85,7 +85,7 @@ await main(async () => {
     "cluster",
     ...(redis === undefined ? [] : [values.store]),
     ...(isSecure ? [] : ["insecure"]),
-    // Brokers that come back look for each other where they were.
+    // Each port gets its own directory, because restarted brokers look for their peers at the stored addresses.
     ...(port === defaultPort ? [] : [port]),
   ].join("-");
   const directory = path.join(root, ".mon", name);
@@ -99,11 +99,11 @@ await main(async () => {
 /** How the brokers of a cluster are started. */
 interface ClusterOptions {
   readonly nodes: number;
-  /** Whether brokers and callers have to show who they are. */
+  /** Whether brokers and clients must authenticate. */
   readonly isSecure: boolean;
-  /** The first of their ports. */
+  /** The first port of the cluster's range. */
   readonly port: number;
-  /** Where they keep what they keep, and their logs. */
+  /** The directory for data and logs. */
   readonly directory: string;
   /** Values of `--set`. */
   readonly settings: readonly string[];

@@ -4,7 +4,7 @@ import path from "node:path";
 import { startApp } from "../../harness/children.mjs";
 import { SetupError } from "../../setup.mjs";
 
-/** The files of a cluster whose brokers and callers show each other who they are. */
+/** The certificates, keys and token of a cluster with authentication. */
 export class SecuredFiles {
   readonly #directory: string;
 
@@ -12,7 +12,7 @@ export class SecuredFiles {
     this.#directory = directory;
   }
 
-  /** Has `monctl` make what is not there yet: an authority, certificates of brokers and of agents, an admin's token. */
+  /** Uses `monctl` to create the missing files: a CA, broker and agent certificates, and an admin token. */
   static async make(directory: string, nodeIds: readonly string[]): Promise<SecuredFiles> {
     const files = new SecuredFiles(directory);
     const loopback = ["--host", "127.0.0.1"];
@@ -47,17 +47,21 @@ export class SecuredFiles {
     return [...settings, `tls.clientCaFile=${this.ca}`, `cluster.tls.caFile=${this.ca}`];
   }
 
-  /** Arguments of agents: one certificate is good for all hosts. */
+  /** The agents' arguments. One certificate is valid for all hosts. */
   get agentArgs(): string[] {
     return ["--ca", this.ca, "--cert", this.#path("agent.pem"), "--key", this.#path("agent.key")];
   }
 
-  /** Variables of the brokers: each lets the admin in who has the token. */
+  /** The environment variables that make the brokers accept the admin token. */
   get brokerEnvironment(): Record<string, string> {
     return { MON_ACCESS_ADMIN_TOKEN_FILE: this.adminToken };
   }
 
-  /** The status of an answer. @throws when there is none */
+  /**
+   * Returns the HTTP status of a GET request.
+   *
+   * @throws if there is no response
+   */
   status(url: string): Promise<number> {
     return new Promise((resolve, reject) => {
       const request = get(url, { ca: fs.readFileSync(this.ca), timeout: 2_000 }, (response) => {

@@ -1,6 +1,6 @@
-/** A block of code on a page of the docs, and what its mark says: the comment before it, which the rendered page does not show. */
+/** A code block in the docs, with the settings from its mark, the HTML comment before it. */
 export interface Block {
-  /** Of its first line of code, from 1 on. */
+  /** The number of its first line of code, starting at 1. */
   readonly line: number;
   readonly code: string;
   /** Whether its commands are run as they are written. */
@@ -9,11 +9,11 @@ export interface Block {
   readonly isBackground?: true;
   /** Commands that are run before it and that the page leaves to the reader: `<!-- run, after: … -->`. */
   readonly preparation: string;
-  /** Why it is not run: `<!-- not run: … -->`. Empty when nothing is said. */
+  /** The reason from `<!-- not run: … -->`, or empty. */
   readonly reason: string;
 }
 
-/** What a fence says of blocks that hold no commands. */
+/** The languages of fenced blocks that contain no commands. */
 const languagesWithoutCommands = /^(?:yaml|json|promql|ini|ts)$/;
 
 /** The blocks of a page that may hold commands, fenced or indented. */
@@ -61,7 +61,7 @@ function markOf(comment: string): Omit<Block, "line" | "code"> {
   };
 }
 
-/** One shell script of all blocks of a page that are run, which ends at the first command that fails and names it. */
+/** Joins the runnable blocks of a page into one shell script, which stops at the first failing command and names it. */
 export function scriptOf(page: string, blocks: readonly Block[]): string {
   const parts = blocks
     .filter(({ isRun }) => isRun)
@@ -69,7 +69,7 @@ export function scriptOf(page: string, blocks: readonly Block[]): string {
   return [
     "set -eE",
     `trap 'echo "$block: failed with $?: $BASH_COMMAND" >&2' ERR`,
-    // Who types the next command has seen that the brokers before it serve.
+    // Waits for background jobs before each command, as a reader waits until the brokers have started.
     "trap wait DEBUG",
     ...parts,
   ].join("\n");

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs a script as on a new machine: no files but the system's, no other processes, and no network but loopback, where the names of
-# the docs are. Nothing of the machine that it runs on can be changed, and nothing is left when the script ends.
+# Runs a script as if on a fresh machine: with only system files, no other processes, and only a loopback network, to which the
+# host names in the docs resolve. What the script writes to its root file system is discarded when it ends.
 #   DOCS_NODE=/path/to/node DOCS_PACKAGE=/unpacked/product sandbox.sh ROOT SCRIPT    ROOT: a new directory
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
@@ -15,7 +15,7 @@ fi
 root=$1
 mkdir -p "$root"
 ip link set lo up
-# Gone with these namespaces; ROOT stays empty outside of them.
+# The mount disappears with the namespaces. Outside them, ROOT stays empty.
 mount -t tmpfs tmpfs "$root"
 mkdir -p "$root"/{proc,sys,tmp,etc/mon,var/lib/mon,backups,home,root,source,package}
 for path in /bin /sbin /lib* /usr /dev; do

@@ -5,7 +5,7 @@ import { closeSync, openSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
 
-/** A real API server of Kubernetes on loopback, with etcd and without nodes: it checks and keeps objects, and runs nothing. */
+/** A real Kubernetes API server and etcd on loopback. It validates and stores objects, but has no nodes to run them. */
 export class ApiServer implements AsyncDisposable {
   /** For `KUBECONFIG`. */
   readonly kubeconfig: string;

@@ -5,7 +5,7 @@ import { PodNetwork } from "./pod-network.ts";
 import { type PodPlace, PodProcess } from "./pod-process.ts";
 import { monctl, type Secrets } from "./secrets.ts";
 
-/** The pods of a rendered chart on this machine, in the part of a StatefulSet's controller. Their volumes are retained. */
+/** Acts as the StatefulSet controller: runs the pods of a rendered chart as local processes. Their volumes are retained. */
 export class BrokerPods implements AsyncDisposable {
   readonly network: PodNetwork = new PodNetwork();
   readonly #folder: string;
@@ -20,7 +20,7 @@ export class BrokerPods implements AsyncDisposable {
     this.#secrets = secrets;
   }
 
-  /** Starts or stops the last pods until there are as many, all at the same time. */
+  /** Starts or stops the highest-numbered pods, all in parallel, to reach the given count. */
   async scale(replicas: number): Promise<void> {
     const removed = this.#pods.splice(replicas);
     const added = Array.from({ length: replicas - this.#pods.length }, (_, index) =>
@@ -37,7 +37,7 @@ export class BrokerPods implements AsyncDisposable {
     await this.scale(length);
   }
 
-  /** Installs another version of the chart: replaces the pods one by one, the last first, each once all are ready. */
+  /** Performs a rolling upgrade: replaces the pods from last to first, and waits after each until all are ready. */
   async upgrade(manifests: readonly Manifest[]): Promise<void> {
     this.#manifests = manifests;
     for (let ordinal = this.#pods.length - 1; ordinal >= 0; ordinal--) {
@@ -48,18 +48,22 @@ export class BrokerPods implements AsyncDisposable {
     }
   }
 
-  /** @throws {Error} when a broker ends */
+  /** @throws {Error} if a broker exits */
   async untilReady(): Promise<void> {
     while (!(await Promise.all(this.#pods.map((pod) => pod.isReady()))).every(Boolean)) await sleep(100);
   }
 
-  /** The agent of a node. */
+  /** Creates the agent pod of a node. */
   createAgent(node: string): PodProcess {
     const spec = objectOf(this.#manifests, "DaemonSet", "mon-agent").spec!.template!.spec;
     return new PodProcess(spec, this.#placeOf(node, ""));
   }
 
-  /** Has `monctl` ask one of the brokers as the admin. @returns what it prints */
+  /**
+   * Runs `monctl` against one broker as the admin.
+   *
+   * @returns its output
+   */
   async ask(ordinal: number, ...args: readonly string[]): Promise<string> {
     const { mon } = this.#secrets;
     const access = ["--ca", path.join(mon, "ca.pem"), "--token-file", path.join(mon, "admin.token")];

@@ -7,7 +7,7 @@ import { findProgram, root } from "../../setup.mjs";
 /** The folder of the Helm chart. */
 export const chartFolder: string = path.join(root, "deploy", "helm", "mon");
 
-/** A container, as far as it can run as a process. */
+/** The fields of a container that are needed to run it as a process. */
 export interface Container {
   readonly command: readonly string[];
   readonly args: readonly string[];
@@ -17,14 +17,14 @@ export interface Container {
   readonly ports?: readonly { readonly name: string; readonly containerPort: number }[];
 }
 
-/** A variable with a value, or with one that the pod gives. */
+/** An environment variable with a literal value, or one from a field of the pod. */
 export interface EnvironmentVariable {
   readonly name: string;
   readonly value?: string;
   readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
 }
 
-/** A volume, with what it is filled from. */
+/** A volume and its source. */
 export interface Volume {
   readonly name: string;
   readonly configMap?: { readonly name: string };
@@ -34,7 +34,7 @@ export interface Volume {
   };
 }
 
-/** What pods are made from. */
+/** The fields of a pod template that tests read. */
 export interface PodSpec {
   readonly initContainers?: readonly Container[];
   readonly containers: readonly [Container];
@@ -58,14 +58,14 @@ export async function helm(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-/** The objects that the chart makes for a release named `mon` with these values, each as `key=value`. */
+/** Renders the chart for a release named `mon`. Each value has the form `key=value`. */
 export async function renderChart(...values: readonly string[]): Promise<Manifest[]> {
   const settings = values.flatMap((value) => ["--set", value]);
   const documents = parseAllDocuments(await helm("template", "mon", chartFolder, ...settings));
   return documents.flatMap((document) => document.toJS() ?? []);
 }
 
-/** @throws {Error} where there is none */
+/** @throws {Error} if there is no such object */
 export function objectOf(manifests: readonly Manifest[], kind: string, name = "mon"): Manifest {
   const found = manifests.find((each) => each.kind === kind && each.metadata.name === name);
   if (found === undefined) throw new Error(`the chart has no ${kind} ${name}`);

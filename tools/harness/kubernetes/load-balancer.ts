@@ -12,7 +12,7 @@ export type BalancerName = "haproxy" | "nginx";
 
 const files = { haproxy: "haproxy.cfg", nginx: "nginx.conf" } as const;
 
-/** Arguments that check a configuration, and that serve by it in the foreground. */
+/** The arguments that check a configuration, and those that run it in the foreground. */
 const commands = {
   haproxy: { check: ["-c", "-f"], serve: ["-db", "-f"] },
   nginx: { check: ["-t", "-c"], serve: ["-g", "daemon off;", "-c"] },
@@ -30,8 +30,8 @@ export class LoadBalancer implements AsyncDisposable {
 
   /**
    * @param folder - for its files
-   * @param caFile - the authority of the brokers
-   * @throws when it refuses the configuration
+   * @param caFile - the brokers' CA certificate
+   * @throws if the load balancer rejects the configuration
    */
   static async start(
     name: BalancerName,

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 
-/** Addresses of loopback in place of the names in `deploy`, so that several networks fit on one machine. */
+/** Maps the host names in `deploy` to loopback addresses. The prefix is random, so that several networks fit on one machine. */
 export class PodNetwork {
   readonly #prefix = `127.${randomInt(1, 255)}.${randomInt(1, 255)}`;
   /** The address of `mon.example.org`, a load balancer. */
@@ -11,7 +11,7 @@ export class PodNetwork {
     return `${this.#prefix}.${ordinal + 1}`;
   }
 
-  /** Puts addresses in place of names. The service leads to the first broker. */
+  /** Replaces host names with addresses. The service's name resolves to the first broker. */
   resolve(text: string): string {
     return text
       .replace(/\bmon-(\d+)\.mon-peers\.default\.svc\b/g, (_, ordinal: string) =>

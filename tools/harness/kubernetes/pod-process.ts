@@ -11,12 +11,12 @@ import type { Secrets } from "./secrets.ts";
 const programs = path.join(root, "apps/mon/dist/bin");
 const followParent = path.join(root, "tools/harness/follow-parent.mjs");
 
-/** What a pod gets from the machine that it runs on. */
+/** The name, address and resources of a pod on this machine. */
 export interface PodPlace {
   readonly name: string;
   readonly address: string;
   readonly network: PodNetwork;
-  /** Its volumes are below this folder. Those that are no part of the pod itself outlive it. */
+  /** The parent folder of its volumes. Persistent volumes outlive the pod. */
   readonly folder: string;
   readonly manifests: readonly Manifest[];
   readonly secrets: Secrets;
@@ -38,7 +38,7 @@ export class PodProcess {
     this.#place = place;
   }
 
-  /** Makes its volumes, runs the init containers to their end, and starts the container. */
+  /** Creates the volumes, runs the init containers to completion, and starts the main container. */
   async start(): Promise<void> {
     for (const volume of this.#spec.volumes) this.#fill(volume);
     for (const container of this.#spec.initContainers ?? []) {
@@ -55,7 +55,11 @@ export class PodProcess {
     return await this.#container?.exited;
   }
 
-  /** Asks as its readiness probe does. @throws {Error} when its container has ended */
+  /**
+   * Performs the readiness probe.
+   *
+   * @throws {Error} if the container has exited
+   */
   isReady(): Promise<boolean> {
     const { exitCode } = this.#container!.process;
     if (exitCode !== null) throw new Error(`${this.#place.name} ended with ${exitCode}: ${this.#output()}`);
@@ -95,7 +99,7 @@ export class PodProcess {
     return { process: child, exited };
   }
 
-  /** Puts what is on this machine in the place of addresses and of paths in the container. */
+  /** Replaces container paths and host names with their local equivalents. */
   #localise(text: string, { volumeMounts }: Container): string {
     const mounts = new Map(volumeMounts.map(({ name, mountPath }) => [mountPath, this.#folderOf(name)]));
     const local = text.replace(
@@ -105,7 +109,7 @@ export class PodProcess {
     return this.#place.network.resolve(local).replaceAll("0.0.0.0", this.#place.address);
   }
 
-  /** The output of its containers. */
+  /** The path of the file that receives the containers' output. */
   get #log(): string {
     return path.join(this.#place.folder, "log");
   }
@@ -114,7 +118,7 @@ export class PodProcess {
     return path.join(this.#place.folder, volume);
   }
 
-  /** Files of a volume are new at each start of the pod. */
+  /** Recreates a volume's files. This happens at each start of the pod. */
   #fill({ name, configMap, secret }: Volume): void {
     const { manifests, secrets } = this.#place;
     const folder = this.#folderOf(name);

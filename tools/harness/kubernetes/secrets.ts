@@ -4,13 +4,13 @@ import path from "node:path";
 import { promisify } from "node:util";
 import { root } from "../../setup.mjs";
 
-/** The folders whose files the chart's secrets have, by the name of the secret. */
+/** The folders that hold the files of the chart's secrets, by secret name. */
 export interface Secrets {
   readonly mon: string;
   readonly "mon-agent": string;
 }
 
-/** Makes them as the page on installation says. */
+/** Creates the secrets with the commands from the installation page. */
 export async function makeSecrets(folder: string): Promise<Secrets> {
   const secrets: Secrets = { mon: folder, "mon-agent": path.join(folder, "agent") };
   await monctl("tls", "init", "--out", secrets.mon);

@@ -20,7 +20,7 @@ interface Pending {
   readonly reject: (error: Error) => void;
 }
 
-/** A client of one member, on one connection with one stream. Calls of one turn of the event loop go together. */
+/** A client of one member, with one connection and one stream. Calls from the same event loop turn share a message. */
 export class KeyValueClient {
   readonly #session: ClientHttp2Session;
   readonly #stream: ClientHttp2Stream;
@@ -60,12 +60,12 @@ export class KeyValueClient {
     return this.#failure === undefined;
   }
 
-  /** Calls without an answer. */
+  /** The number of calls that await a response. */
   get openCalls(): number {
     return this.#pending.size;
   }
 
-  /** @throws {Error} when the connection broke: what became of the call is not known */
+  /** @throws {Error} if the connection broke, in which case the outcome of the call is unknown */
   call(call: Call): Promise<Answer> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const { promise, reject, resolve } = Promise.withResolvers<Answer>();
@@ -97,9 +97,9 @@ export class KeyValueClient {
 }
 
 /**
- * One unary call with JSON: Status, TransferLeadership, ChangeMembership or Snapshot.
+ * Makes one unary call with a JSON argument: Status, TransferLeadership, ChangeMembership or Snapshot.
  *
- * @throws {Error} with what the member said, or when it did not answer in time
+ * @throws {Error} with the member's error message, or on a timeout
  */
 export async function operate(
   authority: string,

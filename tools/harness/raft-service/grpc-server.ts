@@ -32,12 +32,11 @@ const unaryCalls: Readonly<Record<string, CallKind>> = {
   CompareAndSet: "compareAndSet",
 };
 const operatorCalls: readonly string[] = ["Status", "TransferLeadership", "ChangeMembership", "Snapshot"];
-/** gRPC's numbers. */
+/** gRPC status codes. */
 const status = { ok: "0", unknown: "2", invalid: "3", unimplemented: "12", unavailable: "14" } as const;
 
 /**
- * Serves a {@link Service} by gRPC, on HTTP/2 streams without a layer between: what is above them here costs a few
- * microseconds a message.
+ * Serves a {@link Service} by gRPC directly on HTTP/2 streams. Without a framework, a message costs only a few microseconds.
  */
 export function createGrpcServer(service: Service): Http2Server {
   const settings = { enablePush: false, initialWindowSize: 2 * MiB, maxConcurrentStreams: 4096 };
@@ -47,7 +46,7 @@ export function createGrpcServer(service: Service): Http2Server {
     session.on("error", () => session.destroy());
   });
   server.on("stream", (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
-    // A caller that goes away mid-way is no news; its writes are decided without it.
+    // A client may disconnect at any time. Its writes proceed without it.
     stream.on("error", () => {});
     const path = String(headers[constants.HTTP2_HEADER_PATH]);
     const method = path.startsWith(pathPrefix) ? path.slice(pathPrefix.length) : "";
@@ -64,7 +63,7 @@ const responseHeaders = {
   [constants.HTTP2_HEADER_CONTENT_TYPE]: "application/grpc",
 };
 
-/** Answers with trailers alone. */
+/** Sends a trailers-only response. */
 function refuse(stream: ServerHttp2Stream, code: string, message: string): void {
   if (stream.destroyed || stream.headersSent) return;
   const trailers = { "grpc-status": code, "grpc-message": encodeURIComponent(message) };
@@ -112,7 +111,7 @@ function serveCall(stream: ServerHttp2Stream, service: Service, kind: CallKind):
       written: (number, outcome) => answer(answerOfWrite(number, outcome)),
       failed: (number, error) => answer(answerOfFailure(number, error)),
     };
-    // Judged here: an entry that is no message would stop every member.
+    // Validates the call now, because a malformed log entry would stop every member.
     decodeCall(kind, message);
     service.writes.add(writer, 0, encodeRequest(0, kind, message));
   });
@@ -127,7 +126,7 @@ function serveOperator(stream: ServerHttp2Stream, service: Service, method: stri
   });
 }
 
-/** A stream of calls. Answers of one turn of the event loop go together. */
+/** Serves a stream of calls. Responses from the same event loop turn share a message. */
 function serveExchange(stream: ServerHttp2Stream, service: Service): void {
   stream.respond(responseHeaders, { waitForTrailers: true });
   stream.once("wantTrailers", () => stream.sendTrailers({ "grpc-status": status.ok }));
@@ -155,9 +154,9 @@ function serveExchange(stream: ServerHttp2Stream, service: Service): void {
   stream.once("end", () => answers.finish());
 }
 
-/** Calls of one stream that may be open; beyond, its reading pauses until half of them are answered. */
+/** The limit of pending calls per stream. At the limit, reading pauses until half of them are answered. */
 const maxOpenCalls = 16_384;
-/** Bytes of answers that may wait for a caller to take them; beyond, its reading pauses until they are gone. */
+/** The limit of buffered response bytes. At the limit, reading pauses until the client has drained them. */
 const maxUnreadBytes = MiB;
 
 /** The answers of one stream. */
@@ -172,13 +171,13 @@ class AnswerStream implements Writer {
     stream.on("drain", () => this.#throttle());
   }
 
-  /** Notes that an answer will come. */
+  /** Counts a new pending call. */
   begin(): void {
     this.#open++;
     if (this.#open === maxOpenCalls) this.#throttle();
   }
 
-  /** Ends the stream when all is answered. */
+  /** Ends the stream once all calls are answered. */
   finish(): void {
     this.#ending = true;
     this.#endIfDone();
@@ -207,7 +206,7 @@ class AnswerStream implements Writer {
     this.#endIfDone();
   }
 
-  /** Reads on when there is room for answers: a caller that does not take them gets no more. */
+  /** Applies backpressure: pauses reading while too many calls are pending or too many response bytes are unread. */
   #throttle(): void {
     const isFull = this.#open >= maxOpenCalls || this.#stream.writableLength >= maxUnreadBytes;
     if (isFull) this.#stream.pause();

@@ -3,7 +3,7 @@ import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { FieldReader, FieldWriter } from "./protobuf.ts";
 import { decodeCall, decodeRequests } from "./wire.ts";
 
-/** What a write came to: its revision, and whether it wrote. */
+/** The result of a write: its revision, and whether a compare-and-set was refused. */
 export interface WriteOutcome {
   readonly revision: number;
   readonly refused: boolean;
@@ -11,11 +11,11 @@ export interface WriteOutcome {
 
 const chunkBytes = 65_536;
 
-/** A map of keys to values. An entry of the log is a message `Requests`, all of them writes. */
+/** The state machine, a key-value map. Each log entry is a `Requests` message that holds only writes. */
 export class KeyValueMachine implements FSM<readonly WriteOutcome[]> {
   #values = new Map<string, Uint8Array>();
   #revision = 0;
-  /** Of all entries ever applied, in their order. */
+  /** The running CRC-32 of all applied entries. */
   #checksum = 0;
 
   /** The value of a key, by the key's bytes. */
@@ -27,7 +27,7 @@ export class KeyValueMachine implements FSM<readonly WriteOutcome[]> {
     return this.#values.size;
   }
 
-  /** How many writes there were. */
+  /** The number of writes applied so far. */
   get revision(): number {
     return this.#revision;
   }
@@ -41,7 +41,7 @@ export class KeyValueMachine implements FSM<readonly WriteOutcome[]> {
         if (kind === "compareAndSet" && !isSame(this.#values.get(name), expected)) {
           return { revision: ++this.#revision, refused: true };
         }
-        // A copy: the entry's bytes are part of a larger buffer, which would stay in memory for as long as the value.
+        // The value is copied, because a view would keep the entry's much larger buffer in memory.
         this.#values.set(name, Buffer.from(value!));
         return { revision: ++this.#revision, refused: false };
       });
@@ -103,7 +103,7 @@ function* chunksOf(
   if (writer.length > 0) yield writer.finish();
 }
 
-/** A string for a map: one character for each byte. */
+/** Converts a key to a string with one character per byte, for use in a `Map`. */
 function nameOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString("latin1");
 }

@@ -3,7 +3,9 @@ import { createServer, type Http2Server, type ServerHttp2Session } from "node:ht
 import type { Message, NodeId, SnapshotMessage, Transport, TransportHandler } from "@mon/raft";
 import { ConnectTransport, type ConnectTransportDeps, serverOptions } from "@mon/raft-connect";
 
-/** A transport with a server of its own, which listens from start to stop: each node that a supervisor makes has one. */
+/**
+ * A transport with its own server, which listens from `start` to `stop`. Each node that the supervisor creates gets a new one.
+ */
 export class ListeningTransport implements Transport {
   readonly #transport: ConnectTransport;
   readonly #server: Http2Server;

@@ -1,18 +1,18 @@
 /**
- * One member of a replicated key-value service on `@mon/raft`, `@mon/raft-level` and `@mon/raft-connect`: what is killed,
- * paused and cut off by `npm run chaos -- raft`, and measured by `npm run bench:raft`. A tool, not a product.
+ * One member of a replicated key-value service built on `@mon/raft`, `@mon/raft-level` and `@mon/raft-connect`. It is a test
+ * tool: `npm run chaos -- raft` kills, pauses and partitions it, and `npm run bench:raft` measures it.
  *
  *     node --conditions=@mon/source tools/harness/raft-service/main.ts \
  *       --id a --peers a=127.0.0.1:7001,b=127.0.0.1:7002,c=127.0.0.1:7003 --listen 127.0.0.1:7101 --data /var/tmp/a
  *
- * `--peers` says where members talk to each other, `--listen` where clients are served (port 0: a free one). It prints
- * a line of JSON when it serves, `{"id":"a","listen":"127.0.0.1:7101"}`, and then what happens, on standard error.
- * SIGTERM stops it in good order. Exit code 1: its node failed in a way that trying again does not mend.
+ * `--peers` lists the Raft addresses of all members, and `--listen` is the address for clients (port 0 picks a free one). When
+ * it serves, it prints a line such as `{"id":"a","listen":"127.0.0.1:7101"}`. Events are logged to standard error. SIGTERM
+ * stops it gracefully. Exit code 1 means that its node failed with an error that a retry cannot fix.
  *
- * What it speaks is in key-value.proto: gRPC in the clear, unary Put and Get with etcd's field numbers, and Exchange, a
- * stream of messages with any number of calls each, answered by number. Writes work on any member (a follower hands them to
- * the leader) and are cheapest on the leader, which Status names: `raft.leaderId`. Gets are linearizable on any member. All
- * writes of one turn of the event loop are one entry of the log. `client.ts` is a client.
+ * The protocol is in key-value.proto, and `client.ts` implements a client. Put and Get are unary calls with etcd's field
+ * numbers, and Exchange streams batches of calls. Any member accepts writes, but a follower forwards them, so they are
+ * cheapest on the leader (`raft.leaderId` in Status). Gets are linearizable on any member. All writes from one turn of the
+ * event loop become one log entry.
  *
  *   --voters a,b,c            first members of a new cluster (default: all of --peers)
  *   --join                    wait to be added to a cluster that is there
@@ -45,7 +45,7 @@ server.listen(listen.port, listen.host);
 await once(server, "listening");
 const { port } = server.address() as AddressInfo;
 console.log(JSON.stringify({ id, listen: `${listen.host}:${port}` }));
-// With NODE_COMPILE_CACHE; at its end a process that is killed has no time for it.
+// Writes the compile cache (NODE_COMPILE_CACHE) now, because a process that is killed cannot write it on exit.
 flushCompileCache();
 
 for (const signal of ["SIGTERM", "SIGINT"]) {

@@ -2,7 +2,6 @@ import { parseArgs } from "node:util";
 import type { RaftNodeConfig } from "@mon/raft";
 import { type Plant, plants } from "./service.ts";
 
-/** A place to listen at, or to connect to. */
 export interface Address {
   readonly host: string;
   readonly port: number;
@@ -11,11 +10,11 @@ export interface Address {
 /** What a member is started with. */
 export interface MemberOptions {
   readonly id: string;
-  /** Where members talk to each other, this one too. */
+  /** The Raft addresses of all members, including this one. */
   readonly peers: ReadonlyMap<string, Address>;
   /** The first members of a new cluster. */
   readonly voters: readonly string[];
-  /** Whether it waits to be added to a cluster that is there. */
+  /** Whether the member waits to be added to an existing cluster. */
   readonly joins: boolean;
   /** Where clients are served. */
   readonly listen: Address;
@@ -25,7 +24,7 @@ export interface MemberOptions {
   readonly plant: Plant | undefined;
 }
 
-/** @throws {TypeError | RangeError} saying what was expected */
+/** @throws {TypeError | RangeError} if an argument is missing or invalid */
 export function parseMemberOptions(args: readonly string[]): MemberOptions {
   const { values } = parseArgs({
     args: [...args],

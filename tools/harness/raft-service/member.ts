@@ -14,29 +14,29 @@ import type { MemberOptions } from "./member-options.ts";
 
 const random = { next: Math.random };
 
-/** How it stands with a member. */
+/** The response to a Status call. */
 export interface MemberStatus {
   readonly id: string;
-  /** Undefined while no node runs: its disk failed, and it will be tried again. */
+  /** Undefined while the node is waiting to restart after a disk failure. */
   readonly raft: Status | undefined;
-  /** Of the node that runs; `appends` counts synced batches. */
+  /** The metrics of the current node. `appends` counts synced batches. */
   readonly metrics: Readonly<RaftMetrics> | undefined;
   readonly keys: number;
   readonly revision: number;
   /** Equal on members that applied the same writes. */
   readonly hash: string;
-  /** Nodes made after a failure. */
+  /** How often the node was restarted after a failure. */
   readonly restarts: number;
 }
 
-/** One member of the cluster: node, log, network and map, kept going when the disk fails and recovers. */
+/** One cluster member: Raft node, storage, transport and state machine. A supervisor restarts them after a disk failure. */
 export class Member {
   readonly #options: MemberOptions;
   readonly #supervisor: RaftSupervisor<readonly WriteOutcome[]>;
   #machine = new KeyValueMachine();
   #restarts = 0;
 
-  /** @param log - told of what happens, a line each */
+  /** @param log - receives one line for each event */
   constructor(options: MemberOptions, log: (line: string) => void) {
     this.#options = options;
     const create = (): RaftNode<readonly WriteOutcome[]> => this.#create(log);
@@ -48,19 +48,19 @@ export class Member {
     this.#supervisor.on("started", () => log("started"));
   }
 
-  /** The map of the node that runs. */
+  /** The state machine of the current node. */
   get machine(): KeyValueMachine {
     return this.#machine;
   }
 
-  /** @throws {RaftError} RAFT_STOPPED when none runs at the moment */
+  /** @throws {RaftError} RAFT_STOPPED if no node is running */
   get node(): RaftNode<readonly WriteOutcome[]> {
     const { node } = this.#supervisor;
     if (node === undefined) throw new RaftError("RAFT_STOPPED", "expected a node that runs, got none");
     return node;
   }
 
-  /** @param gaveUp - called when the node fails in a way that trying again does not mend */
+  /** @param gaveUp - called when the node fails with an error that a retry cannot fix */
   async start(gaveUp: (error: RaftError) => void): Promise<void> {
     this.#supervisor.on("gaveUp", ({ error }) => gaveUp(error));
     await this.#supervisor.start();

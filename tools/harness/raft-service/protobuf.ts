@@ -3,13 +3,13 @@ export class FieldReader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
   #at: number;
-  /** Where the present field begins, its tag included. */
+  /** The offset of the current field, including its tag. */
   fieldStart = 0;
-  /** Number of the present field. */
+  /** The number of the current field. */
   field = 0;
-  /** Value of the present field, if it is an integer. */
+  /** The value of the current field, if it is a varint. */
   integer = 0;
-  /** Content of the present field, if it has a length, from `start` up to `end`. */
+  /** The content of the current field, if it is length-delimited, lies from `start` up to `end`. */
   start = 0;
   end = 0;
 
@@ -20,10 +20,10 @@ export class FieldReader {
   }
 
   /**
-   * Goes on to the next field.
+   * Advances to the next field.
    *
    * @returns false at the end of the message
-   * @throws {RangeError} when the bytes are no message of integers and fields with a length
+   * @throws {RangeError} if the message is malformed, or a field is neither a varint nor length-delimited
    */
   next(): boolean {
     if (this.#at >= this.#end) return false;
@@ -48,7 +48,7 @@ export class FieldReader {
     }
   }
 
-  /** Content of the present field. */
+  /** Returns the content of the current field. */
   content(): Uint8Array {
     return this.#bytes.subarray(this.start, this.end);
   }
@@ -98,7 +98,7 @@ export class FieldWriter {
     this.#at += content.length;
   }
 
-  /** Begins a field whose content, so many bytes, is written next. */
+  /** Writes the tag and length of a field. The caller writes the content next. */
   prefix(field: number, length: number): void {
     this.#reserve(20);
     this.#varint((field << 3) | 2);
@@ -122,7 +122,7 @@ export class FieldWriter {
   }
 }
 
-/** Bytes that an integer takes. */
+/** Returns the encoded size of a varint, in bytes. */
 export function varintLength(value: number): number {
   let length = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 128)) length++;

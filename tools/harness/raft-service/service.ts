@@ -3,15 +3,15 @@ import type { Member } from "./member.ts";
 import type { Answer } from "./wire.ts";
 import { WriteBatcher } from "./write-batcher.ts";
 
-/** Mistakes that can be planted, to see whether a checker finds them. */
+/** Bugs that can be injected, to verify that a checker finds them. */
 export const plants = ["stale-get", "early-ack"] as const;
 export type Plant = (typeof plants)[number];
 
-/** What a member does for its clients, whichever protocol they use. */
+/** The operations that a member offers to clients, independent of the protocol. */
 export class Service {
   readonly #member: Member;
   readonly #plant: Plant | undefined;
-  /** Takes puts and compareAndSets. */
+  /** Accepts put and compareAndSet calls. */
   readonly writes: WriteBatcher;
 
   constructor(member: Member, plant?: Plant) {
@@ -35,13 +35,17 @@ export class Service {
     }
   }
 
-  /** What an operator asks for, by the name of the call. @throws {RaftError} as the node does */
+  /**
+   * Performs an administrative call by name.
+   *
+   * @throws {RaftError} if the node rejects it
+   */
   async operate(method: string, argument: unknown): Promise<unknown> {
     switch (method) {
       case "Status":
         return this.#member.status();
       case "TransferLeadership":
-        // What operators send is theirs to get right; the node checks it.
+        // The node validates the argument.
         return await this.#member.node.transferLeadership((argument as { to?: NodeId } | undefined)?.to);
       case "ChangeMembership":
         return await this.#member.node.changeMembership((argument as { steps: ConfChangeStep[] }).steps);

@@ -1,22 +1,22 @@
 /** The messages of key-value.proto. */
 import { FieldReader, FieldWriter, varintLength } from "./protobuf.ts";
 
-/** Field of {@link https://protobuf.dev Protobuf}'s `oneof call` in `Request`. */
+/** The field numbers of `oneof call` in `Request`. */
 const callFields = { put: 2, get: 3, compareAndSet: 4 } as const;
 export type CallKind = keyof typeof callFields;
 const kindOfField: Readonly<Record<number, CallKind>> = { 2: "put", 3: "get", 4: "compareAndSet" };
 
-/** One call: what is asked, and where. */
+/** One call to the service. */
 export interface Call {
   readonly kind: CallKind;
   readonly key: Uint8Array;
-  /** Of writes. */
+  /** Set for writes. */
   readonly value?: Uint8Array | undefined;
-  /** Of a compareAndSet; undefined where no value is expected. */
+  /** The value that a compareAndSet expects, or undefined if the key must be absent. */
   readonly expected?: Uint8Array | undefined;
 }
 
-/** What became of a call. */
+/** The result of a call. */
 export interface Answer {
   readonly number: number;
   readonly revision: number;
@@ -25,7 +25,7 @@ export interface Answer {
   readonly error: string | undefined;
 }
 
-/** A request of a message `Requests`, whose bytes stay where they are. */
+/** A zero-copy view of one request in a `Requests` message. */
 export interface RequestView {
   readonly number: number;
   readonly kind: CallKind;
@@ -35,7 +35,11 @@ export interface RequestView {
   readonly call: Uint8Array;
 }
 
-/** The requests of a message `Requests`. @throws {RangeError} when it is none */
+/**
+ * Decodes a `Requests` message.
+ *
+ * @throws {RangeError} if it is malformed
+ */
 export function decodeRequests(bytes: Uint8Array): RequestView[] {
   const requests: RequestView[] = [];
   const outer = new FieldReader(bytes);
@@ -60,7 +64,11 @@ export function decodeRequests(bytes: Uint8Array): RequestView[] {
   return requests;
 }
 
-/** A message `Put`, `Get` or `CompareAndSet`. @throws {RangeError} when it is none */
+/**
+ * Decodes a `Put`, `Get` or `CompareAndSet` message.
+ *
+ * @throws {RangeError} if it is malformed
+ */
 export function decodeCall(kind: CallKind, bytes: Uint8Array): Call {
   let key: Uint8Array | undefined;
   let value: Uint8Array | undefined;
@@ -76,7 +84,7 @@ export function decodeCall(kind: CallKind, bytes: Uint8Array): Call {
   return { kind, key, value, expected };
 }
 
-/** A message `Put`, `Get` or `CompareAndSet`. */
+/** Encodes a `Put`, `Get` or `CompareAndSet` message. */
 export function encodeCall({ expected, key, kind, value }: Call): Uint8Array {
   const writer = new FieldWriter(24 + key.length + (value?.length ?? 0) + (expected?.length ?? 0));
   writer.bytes(1, key);
@@ -85,7 +93,7 @@ export function encodeCall({ expected, key, kind, value }: Call): Uint8Array {
   return writer.finish();
 }
 
-/** A field `requests` of a message `Requests`; a message is any number of them, one after another. */
+/** Encodes one `requests` field. Any number of them can be concatenated into a `Requests` message. */
 export function encodeRequest(number: number, kind: CallKind, call: Uint8Array): Uint8Array {
   const length = 1 + varintLength(number) + 1 + varintLength(call.length) + call.length;
   const writer = new FieldWriter(8 + length);
@@ -95,7 +103,7 @@ export function encodeRequest(number: number, kind: CallKind, call: Uint8Array):
   return writer.finish();
 }
 
-/** Writes a message `Answer`. */
+/** Encodes an `Answer` message. */
 export function encodeAnswer({ error, number, refused, revision, value }: Answer): Buffer {
   const writer = new FieldWriter(32 + (value?.length ?? 0));
   if (number !== 0) writer.integer(1, number);
@@ -106,7 +114,11 @@ export function encodeAnswer({ error, number, refused, revision, value }: Answer
   return writer.finish();
 }
 
-/** A message `Answer`. @throws {RangeError} when it is none */
+/**
+ * Decodes an `Answer` message.
+ *
+ * @throws {RangeError} if it is malformed
+ */
 export function decodeAnswer(bytes: Uint8Array): Answer {
   let [number, revision, refused] = [0, 0, false];
   let value: Uint8Array | undefined;
@@ -122,7 +134,11 @@ export function decodeAnswer(bytes: Uint8Array): Answer {
   return { number, revision, value, refused, error };
 }
 
-/** The answers of a message `Answers`. @throws {RangeError} when it is none */
+/**
+ * Decodes an `Answers` message.
+ *
+ * @throws {RangeError} if it is malformed
+ */
 export function decodeAnswers(bytes: Uint8Array): Answer[] {
   const answers: Answer[] = [];
   const reader = new FieldReader(bytes);
@@ -130,14 +146,18 @@ export function decodeAnswers(bytes: Uint8Array): Answer[] {
   return answers;
 }
 
-/** A message `Json`. */
+/** Encodes a `Json` message. */
 export function encodeJson(value: unknown): Buffer {
   const writer = new FieldWriter();
   writer.bytes(1, Buffer.from(JSON.stringify(value)));
   return writer.finish();
 }
 
-/** The value in a message `Json`; undefined when it is empty. @throws {SyntaxError} when it is no JSON */
+/**
+ * Decodes a `Json` message, and returns undefined for an empty one.
+ *
+ * @throws {SyntaxError} if the JSON is invalid
+ */
 export function decodeJson(bytes: Uint8Array): unknown {
   const reader = new FieldReader(bytes);
   while (reader.next()) if (reader.field === 1) return JSON.parse(Buffer.from(reader.content()).toString());

@@ -1,26 +1,26 @@
 import type { RaftNode } from "@mon/raft";
 import type { WriteOutcome } from "./key-value-machine.ts";
 
-/** Who wrote, and is told what became of it. */
+/** Receives the results of a client's writes. */
 export interface Writer {
   written(number: number, outcome: WriteOutcome): void;
-  /** @param error - as `propose` rejects */
+  /** @param error - the error with which `propose` rejected */
   failed(number: number, error: unknown): void;
 }
 
 interface Write {
   readonly writer: Writer;
   readonly number: number;
-  /** A field of a message `Requests`. */
+  /** The write, encoded as one field of a `Requests` message. */
   readonly field: Uint8Array;
 }
 
-/** Well below the node's `maxEntryBytes`; a single larger write goes alone, and the node judges it. */
+/** Well below the node's `maxEntryBytes`. A larger write is proposed alone, and the node checks its size. */
 const maxBatchBytes = 256 * 1024;
 
 /**
- * Gathers the writes of one turn of the event loop, of all callers, and proposes them as one entry: what an entry costs is
- * paid once for all of them. How many wait is bounded by the windows of the connections they came by.
+ * Collects the writes of all clients during one turn of the event loop, and proposes them as one entry to amortise its cost.
+ * The flow control windows of the connections limit the number of queued writes.
  */
 export class WriteBatcher {
   readonly #nodeOf: () => RaftNode<readonly WriteOutcome[]>;
@@ -30,8 +30,8 @@ export class WriteBatcher {
   #scheduled = false;
 
   /**
-   * @param nodeOf - throws when there is no node at the moment
-   * @param answersEarly - a planted mistake: writes are answered when they are proposed
+   * @param nodeOf - returns the current node, or throws if none is running
+   * @param answersEarly - an injected bug: writes are acknowledged when proposed, before they commit
    */
   constructor(nodeOf: () => RaftNode<readonly WriteOutcome[]>, answersEarly = false) {
     this.#nodeOf = nodeOf;

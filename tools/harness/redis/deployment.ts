@@ -8,7 +8,7 @@ import { freePorts } from "../free-port.ts";
 import { until } from "../until.ts";
 import { type RedisDirectives, RedisServer, removeFolder, type ServerProgram } from "./redis-server.ts";
 
-/** The ways to run Redis that mon knows. */
+/** The Redis topologies that mon supports. */
 export const deploymentKinds = ["standalone", "sentinel", "cluster"] as const;
 export type DeploymentKind = (typeof deploymentKinds)[number];
 
@@ -19,7 +19,7 @@ export interface RedisDeployment extends AsyncDisposable {
   readonly addresses: readonly string[];
   /** The name that sentinels know the primary by. */
   readonly masterName: string | undefined;
-  /** Servers that hold data; the first are primaries at the start. */
+  /** The servers that hold data. Those listed first start as primaries. */
   readonly servers: readonly RedisServer[];
   readonly sentinels: readonly RedisServer[];
   /** Ends all processes and removes their files. Idempotent. */
@@ -43,13 +43,13 @@ export function serversOf({ kind, addresses }: RedisDeployment): DeploymentServe
   }
 }
 
-/** How a deployment is started. */
+/** Options of {@link startDeployment}. */
 export interface DeploymentOptions {
-  /** For every server that holds data; by default nothing is persisted. */
+  /** Directives for every server that holds data. By default nothing is persisted. */
   readonly directives?: RedisDirectives;
-  /** After how long a silent server is taken for dead, by sentinels and cluster nodes, in milliseconds. */
+  /** How long a server may be unresponsive before sentinels and cluster nodes consider it down. */
   readonly downAfterMs?: number;
-  /** What runs its servers and sentinels; by default `redis-server`. */
+  /** The program that runs the servers and sentinels. The default is `redis-server`. */
   readonly program?: ServerProgram;
 }
 
@@ -57,7 +57,7 @@ const masterName = "mon";
 const volatile: RedisDirectives = { save: '""', appendonly: "no", "repl-diskless-sync-delay": 0 };
 const settleTimeoutMs = 30_000;
 
-/** Starts a deployment and waits until it is whole: replicas in sync, sentinels agreed, all slots covered. */
+/** Starts a deployment and waits until it is ready: replicas are in sync, sentinels agree, and all slots are covered. */
 export async function startDeployment(
   kind: DeploymentKind,
   { directives = {}, downAfterMs = 2000, program }: DeploymentOptions = {},
@@ -146,7 +146,7 @@ const starters: Record<
       const cluster = {
         "cluster-enabled": "yes",
         "cluster-config-file": "nodes.conf",
-        // The default, port + 10,000, may be taken or no port at all.
+        // The default, port + 10,000, may be in use or out of range.
         "cluster-port": ports[i + 6]!,
         "cluster-node-timeout": downAfterMs,
         "cluster-replica-validity-factor": 0,
@@ -172,7 +172,7 @@ const starters: Record<
         const isInSync = /role:master/.test(replication)
           ? /connected_slaves:1[\s\S]*state=online/.test(replication)
           : /master_link_status:up/.test(replication);
-        // Each node learns by gossip who is a replica.
+        // Nodes learn the roles of the others by gossip, which takes a moment.
         return /cluster_state:ok/.test(state) && nodes.match(/slave /g)?.length === 3 && isInSync;
       });
     }
@@ -184,12 +184,12 @@ function addressOf({ port }: RedisServer): string {
   return `127.0.0.1:${port}`;
 }
 
-/** A value of a reply that lists names and values in turn. */
+/** Returns a field from a reply of alternating names and values. */
 function fieldOf(reply: readonly string[], name: string): string | undefined {
   return reply[reply.indexOf(name) + 1];
 }
 
-/** Asks a server until it agrees: Redis sends no event when a deployment is ready. */
+/** Polls a server until a condition holds, because Redis sends no event when a deployment is ready. */
 async function untilServer(
   what: string,
   server: RedisServer,

@@ -25,7 +25,7 @@ export async function addLeastUsers(deployment: RedisDeployment, layout: "packed
 /** Returns the commands, keys and channels that any server or sentinel has denied. */
 export async function deniedBy({ servers, sentinels }: RedisDeployment): Promise<string[]> {
   const logs = await Promise.all([...servers, ...sentinels].map((server) => call(server, "ACL", "LOG")));
-  // Each entry lists names and values in turn.
+  // Each entry is a list of alternating names and values.
   const denied = (logs as string[][][]).flat().map((entry) => entry[entry.indexOf("object") + 1]!);
   // ioredis tells sentinels its version, and ignores a refusal. Redis 7.0 has no such command to allow.
   return denied.filter((object) => object !== "client|setinfo");

@@ -10,19 +10,19 @@ export type RedisDirectives = Readonly<Record<string, string | number>>;
 /** How a server is started. */
 export interface RedisServerOptions {
   readonly kind: "server" | "sentinel";
-  /** Its own folder: configuration, data, log. Made when it is not there; kept over restarts. */
+  /** The folder for configuration, data and log. It is created if missing, and kept across restarts. */
   readonly folder: string;
   readonly port: number;
   readonly directives?: RedisDirectives;
 }
 
-/** What runs a server, found in PATH. Valkey takes the configuration and the arguments of Redis. */
+/** The server program, looked up in PATH. Valkey accepts the configuration and arguments of Redis. */
 export type ServerProgram = "redis-server" | "valkey-server";
 
-/** What a server of each kind says when it takes connections. */
+/** The log line with which each kind of server reports that it is ready. */
 const readyLine = { server: /Ready to accept connections/, sentinel: /Sentinel ID is/ };
 
-/** How long a server may take to end when it is asked to. */
+/** How long a server has to exit after SIGTERM. */
 const stopTimeoutMs = 5000;
 
 /** Lines of output kept, to be shown when a server does not start. */
@@ -41,12 +41,12 @@ export class RedisServer {
     this.port = options.port;
   }
 
-  /** @throws {Error} the last lines of its output, when it ends before it takes connections */
+  /** @throws {Error} with the last lines of output if the server exits before it is ready */
   async start(): Promise<void> {
     const { kind, folder } = this.#options;
     mkdirSync(folder, { recursive: true });
     const file = path.join(folder, "redis.conf");
-    // A sentinel keeps what it learns in its own configuration, which a restart must find.
+    // A sentinel stores its state in its configuration file, so a restart must not overwrite it.
     if (kind === "server" || this.#child === undefined) writeFileSync(file, this.#configuration());
     const args = kind === "sentinel" ? [file, "--sentinel"] : [file];
     const child = spawn(this.#program, args, { cwd: folder, stdio: ["ignore", "pipe", "inherit"] });
@@ -86,14 +86,14 @@ export class RedisServer {
     this.#child?.kill(signal);
   }
 
-  /** Ends it at once, as a crash does, and waits until it is gone. */
+  /** Kills the server to simulate a crash, and waits until it has exited. */
   async kill(): Promise<void> {
     await this.#end("SIGKILL");
   }
 
-  /** Asks it to end and waits until it is gone. Idempotent. */
+  /** Sends SIGTERM and waits until the server has exited. Idempotent. */
   async stop(): Promise<void> {
-    // A paused process does not hear anything else.
+    // A paused process would not handle SIGTERM.
     this.signal("SIGCONT");
     await this.#end("SIGTERM");
   }
@@ -103,7 +103,7 @@ export class RedisServer {
     if (child === undefined || !this.isRunning) return;
     const exited = once(child, "exit");
     child.kill(signal);
-    // One that runs a script without end, or cannot save, does not end when it is asked.
+    // A server ignores SIGTERM while it runs an endless script or cannot save.
     const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeoutMs);
     await exited;
     clearTimeout(timer);

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 
-/** A port of this machine that leads to another one, until it is cut. */
+/** A TCP proxy to a local port, which a test can cut. */
 export class Relay implements AsyncDisposable {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -40,13 +40,13 @@ export class Relay implements AsyncDisposable {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Breaks all connections, and takes no more. */
+  /** Closes all connections and rejects new ones. */
   cut(): void {
     this.#isCut = true;
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Leads there again. */
+  /** Accepts connections again. */
   mend(): void {
     this.#isCut = false;
   }

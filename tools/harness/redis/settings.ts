@@ -1,6 +1,6 @@
 import type { RedisDeployment } from "./deployment.ts";
 
-/** What a broker is told to keep its data in a deployment: values of `--set`. */
+/** Returns the `--set` values that make a broker store its data in a deployment. */
 export function redisSettings({ kind, addresses, masterName }: RedisDeployment): string[] {
   const where = {
     standalone: [`store.redis.url=redis://${addresses[0]}`],

@@ -14,7 +14,7 @@ import { HostCycle } from "../../bench/host-cycle.ts";
 const parameters = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
 const nowMs = 1_767_225_600_000;
 
-/** The one message of a frame, whose prefix must be right. */
+/** Checks a frame's prefix, and returns its message. */
 function messageOf({ bytes }: BatchFrame): Uint8Array {
   expect(bytes[0]).toBe(0);
   expect(bytes.readUInt32BE(1)).toBe(bytes.length - frameHeadBytes);
@@ -59,7 +59,7 @@ describe.each(corpusNames)("corpus %s", (name) => {
         ids.add(fragmentId(fragment));
       }
     }
-    // Values differ from report to report, so no store can take one for another.
+    // Values differ from report to report, so no store can deduplicate them.
     expect(ids.size).toBe(1_000);
   });
 

@@ -38,7 +38,7 @@ function samplesOfFrame({ bytes }: BatchFrame): string[] {
   );
 }
 
-/** A reader of the line protocol without escapes, of which the corpora need none. */
+/** Parses the line protocol. It ignores escapes, because the corpora need none. */
 function samplesOfLines(text: string): string[] {
   expect(text.endsWith("\n")).toBe(true);
   const pair = (one: string): [string, string] => one.split("=") as [string, string];
@@ -83,6 +83,6 @@ test.each(corpusNames)("lines of corpus %s hold the samples of the frame of the 
 test("samples with the same labels share a line", () => {
   const batch = new InfluxBatch(new InfluxTemplate(createReportTemplate("compact")), 1, 1);
   batch.renew(new HostCycle(1, () => nowMs));
-  // Those without labels, and those of path="/".
+  // One line has the samples without labels, and one those with path="/".
   expect(batch.bytes.toString().trimEnd().split("\n")).toHaveLength(2);
 });

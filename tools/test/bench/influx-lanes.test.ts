@@ -14,7 +14,7 @@ async function serve(listener: RequestListener): Promise<{ port: number } & Asyn
   const server = createServer(listener);
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   return {
-    // A TCP server's address is never a pipe's.
+    // The cast is safe, because the server listens on a TCP port.
     port: (server.address() as AddressInfo).port,
     [Symbol.asyncDispose]: () => new Promise((resolve) => server.close(() => resolve())),
   };

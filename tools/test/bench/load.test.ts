@@ -12,14 +12,14 @@ type Answers = (batches: AsyncIterable<ReportRequest>) => AsyncGenerator<object>
 
 const template = createReportTemplate("compact");
 
-/** A server on a free port that answers as it is told. */
+/** Starts a server on a free port with the given `Report` handler. */
 async function serve(answers: Answers): Promise<{ port: number } & AsyncDisposable> {
   const server = createServer(
     connectNodeAdapter({ routes: (router) => router.rpc(MonitorService.method.report, answers) }),
   );
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   return {
-    // A TCP server's address is never a pipe's.
+    // The cast is safe, because the server listens on a TCP port.
     port: (server.address() as AddressInfo).port,
     [Symbol.asyncDispose]: () => new Promise((resolve) => server.close(() => resolve())),
   };
@@ -95,7 +95,7 @@ test("latency counts from when a batch was due, also of those that a stalled ser
   await using server = await serve(async function* (requests) {
     let isFirst = true;
     for await (const request of requests) {
-      // The stall itself: meanwhile the client fills its slots, and can send no more.
+      // The server stalls here. Meanwhile the client fills its slots and cannot send more.
       if (isFirst) await new Promise((resolve) => setTimeout(resolve, batches));
       isFirst = false;
       yield stored(request);
@@ -106,7 +106,7 @@ test("latency counts from when a batch was due, also of those that a stalled ser
   const { reports, latency } = await runOpenLoop(job(server.port, { shape, load }), template, load);
   expect(reports).toBe(batches * 5);
   expect(latency).toMatchObject({ count: batches });
-  // Batch k is due at k ms and none is answered before 100 ms: a median of half of that, at least.
+  // Batch k is due at k ms and none is answered before 100 ms, so the median latency is at least 50 ms.
   expect(latency!.p50Ms).toBeGreaterThan(batches / 2);
   expect(latency!.maxMs).toBeGreaterThan(batches - 1);
 });

@@ -16,7 +16,7 @@ test("a stall is met by all that was due in it, each by what was left of it", ()
   const { count, maxMs, p999Ms, stalls, cpuMaxMs } = delay.read();
   expect({ count, stalls, cpuMaxMs }).toEqual({ count: 1_000, stalls: 1, cpuMaxMs: 5 });
   expect(maxMs).toBeCloseTo(100, 0);
-  // One instant in a thousand was later than that.
+  // One deadline in a thousand was missed by more than 99 ms.
   expect(p999Ms).toBeCloseTo(99, 0);
 });
 

@@ -13,7 +13,7 @@ test("packing is over with the first round that began when all was loaded", asyn
   log.serving(0);
   expect([log.isPacking(59_999), log.isPacking(60_000)]).toEqual([false, true]);
   const all = log.loaded(100_000);
-  // It began at 60 s, before the last was loaded; the next one begins at 180 s.
+  // This round began at 60 s, before loading had finished. The next one begins at 180 s.
   log.take(packed(5), 130_000);
   expect([log.isPacking(130_001), log.isPacking(180_000)]).toEqual([false, true]);
   log.take({ msg: "serving" }, 181_000);

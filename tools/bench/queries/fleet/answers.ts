@@ -12,9 +12,9 @@ export type Values = ReadonlyMap<string, number>;
 
 /** How a response differs from the reference. */
 export interface Difference {
-  /** Values that are in either of them. */
+  /** The number of values in the response or the reference. */
   readonly values: number;
-  /** Those that one of them lacks, or that differ by more than the tolerance. */
+  /** The number of values that one of them lacks, or that differ by more than the tolerance. */
   readonly different: number;
 }
 

@@ -9,7 +9,7 @@ import { startBroker } from "../../server.ts";
 import type { QueryServer } from "../servers.ts";
 import type { Contender } from "./run.ts";
 
-/** How long a cluster may take until all its brokers serve, and the wait between two looks. */
+/** How long a cluster may take until all its brokers serve, and the polling interval. */
 const readiness = { timeoutMs: 120_000, pollMs: 200 } as const;
 
 /** A cluster of brokers with stores of their own. All writes and queries go to the first of them. */

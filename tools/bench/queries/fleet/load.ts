@@ -7,7 +7,7 @@ const requestsInFlight = 4;
 /** How long a server may refuse a request for overload, and the wait between tries. */
 const retry = { tries: 600, delayMs: 200 } as const;
 
-/** The bodies of the remote write requests with a fleet's history: for some scrapes at a time, one for each host. */
+/** Generates the remote write bodies of a fleet's history. Each holds a run of consecutive scrapes of one host. */
 export function* requestsOf(fleet: Fleet, scrapesAtOnce = scrapesPerRequest): Generator<Buffer> {
   const hosts = Array.from({ length: fleet.hosts }, (_, host) => ({
     timestampsMs: timestampsOf(fleet, host),

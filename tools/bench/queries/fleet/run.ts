@@ -67,7 +67,7 @@ export type Timings = readonly (readonly Timing[])[];
 export interface FleetResults {
   /** By contender. */
   readonly loads: readonly LoadCost[];
-  /** Of the first contender, once its background work has ended. */
+  /** The Redis memory of the first contender, once its background work has ended. */
   readonly redisMemory?: RedisMemory | undefined;
   readonly phases: Readonly<Record<"loaded" | "restarted" | "receiving", Timings>>;
 }

@@ -15,7 +15,7 @@ export interface Fleet {
   readonly intervalMs: number;
   /** All samples are older. */
   readonly endMs: number;
-  /** Put before all metric names, for series that no question selects. */
+  /** A prefix for all metric names, to create series that no query selects. */
   readonly prefix: string;
 }
 
@@ -39,7 +39,7 @@ interface Template {
 const jitterMsMax = 50;
 /** Each host replaces one network device this often, as when a container restarts. It has 31 series. */
 const churn = { device: "ifb1", everyMs: 6 * 3_600_000 } as const;
-/** One host in so many is replaced by a new one halfway. */
+/** One host in this many is replaced by a new one halfway through the history. */
 const replacedHostEvery = 20;
 
 const templates: readonly Template[] = fs

@@ -1,4 +1,4 @@
-// Three hashicorp/raft servers in one process, whose logs, snapshots and network are memory, with default options.
+// Benchmarks three hashicorp/raft servers in one process, with default options and in-memory logs, snapshots and network.
 // Prints one line of JSON, as packages/raft/bench/figures.ts does.
 package main
 
@@ -36,7 +36,7 @@ func (c *counter) Persist(sink raft.SnapshotSink) error  { return sink.Close() }
 func (c *counter) Release()                              {}
 func (c *counter) Restore(from io.ReadCloser) error      { return from.Close() }
 
-// start gives the leader. Nothing is shut down: with these transports that may wait for ever.
+// start returns the leader. Nothing is shut down, because that can hang with these transports.
 func start() *raft.Raft {
 	const size = 3
 	transports := make([]*raft.InmemTransport, size)
@@ -75,7 +75,7 @@ func start() *raft.Raft {
 	}
 }
 
-// proposeFor lets so many proposers propose, each its next entry when the one before is applied.
+// proposeFor runs concurrent proposers, each of which waits until its entry is applied before it proposes the next.
 func proposeFor(node *raft.Raft, proposers int, duration time.Duration) []time.Duration {
 	all := make([][]time.Duration, proposers)
 	end := time.Now().Add(duration)
