@@ -25,8 +25,8 @@ export interface BenchOptions {
 export const help = `Measures reports from end to end on this machine: the broker beside bare servers and VictoriaMetrics, in one run.
 
 usage: npm run bench -- [options]
-       npm run bench -- queries [options]   mon and VictoriaMetrics asked the same about a fleet; queries --help says more
-       npm run bench -- remote-write [options]   mon and VictoriaMetrics sent the same; remote-write --help says more
+       npm run bench -- queries [options]   the same queries in mon and VictoriaMetrics; see queries --help
+       npm run bench -- remote-write [options]   the same writes to mon and VictoriaMetrics; see remote-write --help
 
   --corpus <name>   what a report holds: compact (545 bytes, default) or agent (as the reference agent reports)
   --only <regexp>   cases to run, by name:
@@ -38,7 +38,7 @@ usage: npm run bench -- [options]
                                                                          20 hosts in it, while it packs and answers
   --seconds <n>     length of each measurement (default 5)
   --rounds <n>      rounds over all servers, of which the medians count (default 5)
-  --quick           a look at whether all works: 1 round of 1 s, a week of 2 hosts; no figures to keep
+  --quick           a smoke test: 1 round of 1 s, a week of 2 hosts; its figures are unreliable
   --profile         profiles the broker instead: where its time goes, by package and function
   --json <file>     writes all figures to a file
   --write           writes the result of a whole run to docs/benchmarks/end-to-end.md

@@ -45,7 +45,7 @@ try {
   }
 } catch (error) {
   if (error instanceof UsageError) {
-    console.error(`${error.message}\n--help shows what there is`);
+    console.error(`${error.message}\n--help lists the options`);
     process.exitCode = 64;
   } else if (error instanceof SetupError) {
     console.error(error.message);

@@ -32,9 +32,9 @@ export interface ProgramPackage {
  * Writes a self-contained package: all imports of its programs are bundled, and it has no install scripts.
  *
  *     package.json  README.md  LICENSE  THIRD-PARTY-LICENSES  sbom.cdx.json
- *     bin/            one file a command, which checks Node's version
- *     programs/dist/  the programs; what they import only when they need it stays apart
- *     <page>/dist/    where programs look for it in a checkout, too
+ *     bin/            one launcher per command, which checks Node's version
+ *     programs/dist/  the programs, with lazily imported modules in separate chunks
+ *     <page>/dist/    a web app, at the same relative path as in a checkout
  *
  * @param folder - the app in which the package is built; its README is included
  */

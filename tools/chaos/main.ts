@@ -2,9 +2,9 @@
  * `npm run chaos` kills, pauses and partitions real processes.
  *
  *     npm run chaos                         all of it
- *     npm run chaos -- raft --rounds 50     clusters on @mon/raft; --help says what can be chosen
- *     npm run chaos -- cluster --only kill  brokers with stores of their own; --help says what can be chosen
- *     npm run chaos -- redis --only kill    Redis below its store; --help says what can be chosen
+ *     npm run chaos -- raft --rounds 50     clusters on @mon/raft; --help lists the options
+ *     npm run chaos -- cluster --only kill  clusters of brokers; --help lists the options
+ *     npm run chaos -- redis --only kill    the Redis store; --help lists the options
  *     npm run chaos -- level                a broker on its own disk, killed under load
  */
 

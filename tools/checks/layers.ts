@@ -143,7 +143,7 @@ export function importViolations(
             ...layerViolations(fileLayer, workspace, byName, file, wanted),
           ]),
           ...(isPureLayer(fileLayer) && file.path !== exportedClock
-            ? file.ambient.map((use) => `${file.path}: ${layer} uses ${use}, which must come in by hand`)
+            ? file.ambient.map((use) => `${file.path}: ${layer} uses ${use}, which must be injected`)
             : []),
         ];
       }),

@@ -1,7 +1,7 @@
 import { parseSync, Visitor } from "oxc-parser";
 
 /** The Vitest functions that declare a test. */
-const namers: ReadonlySet<string> = new Set(["it", "test"]);
+const testFunctions: ReadonlySet<string> = new Set(["it", "test"]);
 
 /**
  * Returns the titles of a file's tests as written in the source, including forms such as `it.each(…)(title, …)`.
@@ -15,7 +15,7 @@ export function testTitles(path: string, text: string): Set<string> {
   new Visitor({
     CallExpression({ callee, arguments: [title] }) {
       const isText = title?.type === "Literal" || title?.type === "TemplateLiteral";
-      if (isText && namers.has(rootOf(callee))) titles.add(text.slice(title.start + 1, title.end - 1));
+      if (isText && testFunctions.has(rootOf(callee))) titles.add(text.slice(title.start + 1, title.end - 1));
     },
   }).visit(program);
   return titles;

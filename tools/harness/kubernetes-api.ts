@@ -191,7 +191,7 @@ export class KubernetesApi implements AsyncDisposable {
     for (let ordinal = 0; ordinal < this.#replicas; ordinal++) {
       const name = `mon-${ordinal}`;
       if (this.#pods.has(name)) continue;
-      this.#tell("ADDED", name);
+      this.#emit("ADDED", name);
       this.#kubelet.start(name);
     }
     for (const name of this.pods.reverse())
@@ -203,12 +203,12 @@ export class KubernetesApi implements AsyncDisposable {
     this.#ending.add(name);
     await this.#kubelet.stop(name);
     this.#ending.delete(name);
-    this.#tell("DELETED", name);
+    this.#emit("DELETED", name);
     // The set may have been scaled up again meanwhile.
     this.#control();
   }
 
-  #tell(type: PodEvent["type"], name: string): void {
+  #emit(type: PodEvent["type"], name: string): void {
     const version = ++this.#version;
     const metadata = { name, namespace, resourceVersion: String(version), labels: { app: "mon" } };
     const object: Pod = { kind: "Pod", apiVersion: "v1", metadata };

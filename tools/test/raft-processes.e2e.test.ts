@@ -91,11 +91,11 @@ class Member {
 }
 
 const members = new Map<string, Member>();
-const everybody: Member[] = [];
+const launched: Member[] = [];
 const directories: string[] = [];
 
 afterEach(async () => {
-  await Promise.all(everybody.splice(0).map((member) => member.kill()));
+  await Promise.all(launched.splice(0).map((member) => member.kill()));
   for (const directory of directories.splice(0)) await rm(directory, { recursive: true, force: true });
   members.clear();
 });
@@ -107,7 +107,7 @@ async function launch(
   ...certificate: [TestCertificate, string?]
 ): Promise<Member> {
   const member = new Member(id, directory, ...certificate);
-  everybody.push(member);
+  launched.push(member);
   await member.until(() => member.port !== undefined);
   members.set(id, member);
   const addresses = Object.fromEntries(

@@ -165,7 +165,7 @@ test("a primary cut off from all but its writer: that has nothing with all copie
       fault: "too-few-copies",
     });
     expect(writing.acknowledged).toHaveLength(length);
-    relay.mend();
+    relay.restore();
     await until("the writer to hear of it", () => servers.primaries()[0]!.address.port !== old!.port);
     await writing.stop();
   } finally {

@@ -11,7 +11,7 @@ import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { contenders } from "./contenders.ts";
 import { type Figures, type Load, measure } from "./measure.ts";
 
-const help = `Has mon, and vmalert with VictoriaMetrics, evaluate the same rules every 15 s while hosts report. Takes two minutes for each.
+const help = `Evaluates the same rules every 15 s in mon and in vmalert with VictoriaMetrics, while hosts report. Takes two minutes for each.
 
 usage: npm run bench:alerts -- [options]
 

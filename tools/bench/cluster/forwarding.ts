@@ -4,8 +4,12 @@ import { LoadProcess } from "../load-process.ts";
 import { BenchCluster } from "./bench-cluster.ts";
 
 /** The ways in which agents choose a broker. */
-export const habits = ["one broker", "three brokers, each host to its owner", "three brokers, any"] as const;
-export type Habit = (typeof habits)[number];
+export const routings = [
+  "one broker",
+  "three brokers, each host to its owner",
+  "three brokers, any",
+] as const;
+export type Routing = (typeof routings)[number];
 
 /** A store configuration, and the acknowledgement that it gives. */
 export interface Scope {
@@ -29,8 +33,12 @@ const reportsPerBatch = 100;
 const settleMs = 1_000;
 
 /** Sends a number of batches to a new cluster, and adds up the CPU time of its brokers. */
-export async function visitHabit(habit: Habit, scope: Scope, batches: number): Promise<ForwardingVisit> {
-  const size = habit === "one broker" ? 1 : 3;
+export async function measureRouting(
+  routing: Routing,
+  scope: Scope,
+  batches: number,
+): Promise<ForwardingVisit> {
+  const size = routing === "one broker" ? 1 : 3;
   await using cluster = await BenchCluster.start(size, scope.args);
   await using clients = new AsyncDisposableStack();
   const ownersOf = await cluster.placement();
@@ -38,7 +46,7 @@ export async function visitHabit(habit: Habit, scope: Scope, batches: number): P
   const everyHost = Array.from({ length: hosts }, (_, host) => host);
   const jobs = cluster.members.map(({ port, pid, nodeId }, i): LoadJob => {
     const isMine = (host: number): boolean =>
-      habit === "three brokers, each host to its owner"
+      routing === "three brokers, each host to its owner"
         ? ownersOf(host, nowMs)[0] === nodeId
         : host % size === i;
     const mine = everyHost.filter(isMine);

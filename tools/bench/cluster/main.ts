@@ -9,7 +9,7 @@ import { ensureSystemPackages, root } from "../../setup.mjs";
 import { stopChildren } from "../child.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { readSections } from "../sections.ts";
-import { type ForwardingVisit, type Habit, habits, type Scope, visitHabit } from "./forwarding.ts";
+import { type ForwardingVisit, measureRouting, type Routing, routings, type Scope } from "./forwarding.ts";
 import { type MigrationVisit, watchMigration } from "./migration.ts";
 import { forwardingSection, migrationSection, slowPeerSection } from "./report.ts";
 import { type SlowPeerPair, watchSlowPeer } from "./slow-peer.ts";
@@ -20,11 +20,11 @@ const resultFile = path.join(root, "docs", "benchmarks", "cluster.md");
 const help = `npm run bench:cluster -- [${sections.join("|")}]... [--quick] [--write]
 
   forwarding  processor time of brokers, when agents report to owners, to any broker, and to a single one
-  slow-peer   latency of reports that have nothing to do with a broker that stands still
-  migration   a broker joins under load: bytes a second, and what reports and the event loop notice
+  slow-peer   latency of reports that do not involve a paused broker
+  migration   a broker joins under load: transfer rate, report latency and event loop delay
               (all of them, unless some are named)
 
-  --quick     a look at each, in about two minutes: worth nothing as a figure
+  --quick     a smoke test of about two minutes; its figures are unreliable
   --write     writes docs/benchmarks/cluster.md, too`;
 
 /** The size of a full run. */
@@ -72,17 +72,17 @@ async function measure(
 ): Promise<string> {
   switch (section) {
     case "forwarding": {
-      const seen = new Map<string, Map<Habit, ForwardingVisit[]>>();
+      const seen = new Map<string, Map<Routing, ForwardingVisit[]>>();
       for (const scope of scopes) {
-        const visits = new Map<Habit, ForwardingVisit[]>(habits.map((habit) => [habit, []]));
+        const visits = new Map<Routing, ForwardingVisit[]>(routings.map((routing) => [routing, []]));
         seen.set(scope.name, visits);
         for (let round = 1; round <= rounds; round++) {
-          for (const habit of habits) {
-            const visit = await visitHabit(habit, withOwnKeys(scope), batches);
-            visits.get(habit)!.push(visit);
+          for (const routing of routings) {
+            const visit = await measureRouting(routing, withOwnKeys(scope), batches);
+            visits.get(routing)!.push(visit);
             const cost = visit.cpuSecondsPerMillionSamples.toFixed(2);
             progress(
-              `round ${round} of ${rounds}, ${scope.name}, ${habit}: ${cost} CPU s per million samples`,
+              `round ${round} of ${rounds}, ${scope.name}, ${routing}: ${cost} CPU s per million samples`,
             );
           }
         }

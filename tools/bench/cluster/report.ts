@@ -1,25 +1,25 @@
 import { ranged, twoDigits, whole } from "../figures.ts";
 import { spread } from "../results.ts";
 import { markdownTable } from "../table.ts";
-import { type ForwardingVisit, type Habit, habits } from "./forwarding.ts";
+import { type ForwardingVisit, type Routing, routings } from "./forwarding.ts";
 import type { MigrationVisit } from "./migration.ts";
 import type { SlowPeerPair } from "./slow-peer.ts";
 
 /** Results of a scope, by its name. */
 export type ByScope<Result> = ReadonlyMap<string, Result>;
 
-export function forwardingSection(scopes: ByScope<ReadonlyMap<Habit, readonly ForwardingVisit[]>>): string {
+export function forwardingSection(scopes: ByScope<ReadonlyMap<Routing, readonly ForwardingVisit[]>>): string {
   const rows = [...scopes].flatMap(([scope, visits]) => {
-    const costOf = (habit: Habit): readonly number[] =>
-      visits.get(habit)!.map(({ cpuSecondsPerMillionSamples }) => cpuSecondsPerMillionSamples);
-    const single = costOf(habits[0]);
-    return habits.map((habit) => [
+    const costOf = (routing: Routing): readonly number[] =>
+      visits.get(routing)!.map(({ cpuSecondsPerMillionSamples }) => cpuSecondsPerMillionSamples);
+    const single = costOf(routings[0]);
+    return routings.map((routing) => [
       scope,
-      habit,
-      ranged(spread(costOf(habit)), twoDigits),
-      ranged(spread(costOf(habit).map((cost, round) => cost / single[round]!)), twoDigits),
-      whole(spread(visits.get(habit)!.map(({ samplesPerSecond }) => samplesPerSecond)).median),
-      whole(visits.get(habit)!.reduce((sum, { failed }) => sum + failed, 0)),
+      routing,
+      ranged(spread(costOf(routing)), twoDigits),
+      ranged(spread(costOf(routing).map((cost, round) => cost / single[round]!)), twoDigits),
+      whole(spread(visits.get(routing)!.map(({ samplesPerSecond }) => samplesPerSecond)).median),
+      whole(visits.get(routing)!.reduce((sum, { failed }) => sum + failed, 0)),
     ]);
   });
   return `## What forwarding costs

@@ -24,7 +24,7 @@ const help = `npm run bench:hosts -- [${sections.join("|")}]... [--quick] [--wri
   writes    what goes to Raft when 1 % of them flap; 40 s
             (all of them, unless some are named)
 
-  --quick   a look at each, in half a minute: worth nothing as a figure
+  --quick   a smoke test of half a minute; its figures are unreliable
   --write   writes docs/benchmarks/hosts.md, too`;
 
 /** The size of a full run. */

@@ -23,7 +23,7 @@ const help = `npm run bench:install -- [${sections.join("|")}]... [--quick] [--w
   broker    the same, and its disk, for 500 and 2,000 agents; 4 minutes, and 3,000 open files
             (all of them, unless some are named)
 
-  --quick   a look at each: worth nothing as a figure
+  --quick   a smoke test; its figures are unreliable
   --write   writes the tables into docs/install.md, too`;
 
 const full = {

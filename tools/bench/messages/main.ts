@@ -19,8 +19,7 @@ const help = `npm run bench:messages -- [--quick] [--write]
 Sends large messages one after another, and asks for large answers, while another client asks /healthz. Shows how long
 that took, the longest turn of the broker's main loop, and its memory before and after. Takes three minutes.
 
-  --quick     a few messages of each kind: worth nothing as a figure, except for the turns, which other programs do not
-              make longer
+  --quick     sends only a few messages of each kind; only the longest turn is reliable then, because it is CPU time
   --write     writes docs/benchmarks/messages.md, too`;
 
 const resultFile = path.join(root, "docs", "benchmarks", "messages.md");

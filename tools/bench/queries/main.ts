@@ -25,7 +25,7 @@ usage: npm run bench -- queries [options]
   --hosts <n>       hosts (default 200)
   --hours <n>       how long they have been scraped, every 60 s (default 24)
   --unrelated <n>   copies of all series under names that no question selects (default 0)
-  --brokers <n>     compares a cluster of so many brokers with a single one, instead of mon with VictoriaMetrics
+  --brokers <n>     compares a cluster of n brokers with a single one, instead of mon with VictoriaMetrics
   --store <kind>    where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
   --set <key=value> a setting of the broker; may be repeated

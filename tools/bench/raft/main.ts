@@ -26,7 +26,7 @@ const help = `npm run bench:raft -- [${sections.join("|")}]... [--quick] [--writ
   failover   the leader is killed under load
              (all of them, unless some are named)
 
-  --quick    a look at each, in about two minutes: worth nothing as a figure
+  --quick    a smoke test of about two minutes; its figures are unreliable
   --write    writes docs/benchmarks/raft.md, too`;
 
 const resultFile = path.join(root, "docs", "benchmarks", "raft.md");

@@ -7,7 +7,7 @@ import {
   type ReportResponse,
   ReportResponseSchema,
 } from "@mon/proto";
-import { tellPort } from "./http2-server.ts";
+import { sendPort } from "./http2-server.ts";
 
 const report: handleBidiStreamingCall<ReportRequest, ReportResponse> = (call) => {
   call.on("data", ({ sequence }: ReportRequest) => call.write(create(ReportResponseSchema, { sequence })));
@@ -31,5 +31,5 @@ server.addService(
 );
 server.bindAsync("127.0.0.1:0", ServerCredentials.createInsecure(), (error, port) => {
   if (error !== null) throw error;
-  tellPort(port);
+  sendPort(port);
 });

@@ -17,10 +17,10 @@ export function createHttp2Server(): Http2Server {
 export function open(server: Http2Server): void {
   server.listen(0, "127.0.0.1", () => {
     // The cast is safe, because the server listens on a TCP port.
-    tellPort((server.address() as AddressInfo).port);
+    sendPort((server.address() as AddressInfo).port);
   });
 }
 
-export function tellPort(port: number): void {
+export function sendPort(port: number): void {
   process.send?.({ port });
 }

@@ -9,7 +9,7 @@ import { Proxies } from "../faults/proxies.ts";
 import { startChaosBroker } from "./chaos-broker.ts";
 
 /** The node ids that a cluster may use. */
-const everybody: readonly string[] = ["a", "b", "c", "d", "e", "f"];
+const possibleNodeIds: readonly string[] = ["a", "b", "c", "d", "e", "f"];
 /** How long a cluster may take to settle, in milliseconds. */
 const settleMs = 180_000;
 
@@ -41,7 +41,7 @@ export class Brokers {
   private constructor(directory: string, options: BrokersOptions) {
     this.#directory = directory;
     this.#options = options;
-    this.#proxies = options.hasProxies ? new Proxies(everybody) : undefined;
+    this.#proxies = options.hasProxies ? new Proxies(possibleNodeIds) : undefined;
   }
 
   /** Starts the initial members, and waits until the cluster has settled. */
@@ -247,7 +247,7 @@ export class Brokers {
   #proxiesOf(from: string): ReadonlyMap<number, number> {
     const proxies = this.#proxies;
     if (proxies === undefined) return new Map();
-    const others = everybody.filter((id) => id !== from);
+    const others = possibleNodeIds.filter((id) => id !== from);
     return new Map(
       others.map((to) => [proxies.peerAddress(to, to).port, proxies.peerAddress(from, to).port]),
     );

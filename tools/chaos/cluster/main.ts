@@ -20,18 +20,18 @@ const help = `Kills, pauses, cuts off, adds, removes and restarts brokers of a c
   --scenario X the scenario X, or those whose names contain X; also --only X: ${scenarioNames.join(", ")}
   --seed S     of the first round of each; the next has S + 1 (default: from the clock)
   --calm N     milliseconds of load before a fault and after it (default 2000)
-  --plant      a mistake on purpose: one report of each round is never sent and counts as acknowledged; a round that
-               does not find it fails then
+  --plant      injects a bug: one report of each round is never sent but counts as acknowledged; the run fails
+               unless every round detects it
   --json       results as JSON on standard output, progress on standard error
   --write      add the run to docs/benchmarks/chaos-cluster.json, and write the page; also --ledger
   --help
 
-Hosts report to any of the brokers all the time, and agents through @mon/client; what is acknowledged is written into a ledger
-of the writer's own.
-Required of each round: in the end every broker answers all of it, once and with its values, nothing else, and says that
-nothing is missing; all answer alike and have come to the same state; and no error was seen but retryable ones. A round
-with too little load is invalid and does not count; more than one in ten of them fail the run. Exit code 1 otherwise.
-Filling a disk needs root, and is left out without.
+Throughout a round, hosts report to random brokers and agents report through @mon/client. The writers record what is
+acknowledged. A round passes if every broker finally returns each acknowledged report exactly once, with its values, and
+nothing else; no result is partial; all brokers have the same state; and all errors were retryable.
+
+A round with too little load is invalid. The exit code is 1 if a round fails or more than one in ten is invalid.
+The full-disk scenario needs root, and is skipped without it.
 `;
 
 const judge = { failureOf, isValid };

@@ -86,7 +86,7 @@ export class Namespaces implements Network {
     await this.#direct(from, to, unusedAddress);
   }
 
-  async mend(from: string, to: string): Promise<void> {
+  async restore(from: string, to: string): Promise<void> {
     if (!this.#cuts.delete(`${from} ${to}`)) return;
     await this.#direct(from, to, this.#linkOf(to));
   }
@@ -94,7 +94,7 @@ export class Namespaces implements Network {
   async heal(): Promise<void> {
     for (const cut of this.#cuts) {
       const [from, to] = cut.split(" ");
-      await this.mend(from!, to!);
+      await this.restore(from!, to!);
     }
   }
 

@@ -18,7 +18,7 @@ export interface Network {
   /** Blocks the traffic from `from` to `to`. Idempotent. */
   cut(from: string, to: string): Promise<void>;
   /** Undoes a cut; idempotent. */
-  mend(from: string, to: string): Promise<void>;
+  restore(from: string, to: string): Promise<void>;
   /** Undoes all cuts. */
   heal(): Promise<void>;
   /** Tears down the network. It is safe to call while `open` is still running. */

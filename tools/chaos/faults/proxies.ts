@@ -57,7 +57,7 @@ export class Proxies implements Network {
     for (const flow of this.#flows) if (flow.from === from && flow.to === to) flow.source.pause();
   }
 
-  async mend(from: string, to: string): Promise<void> {
+  async restore(from: string, to: string): Promise<void> {
     this.#cuts.delete(pair(from, to));
     for (const flow of this.#flows) if (flow.from === from && flow.to === to) flow.source.resume();
   }

@@ -17,7 +17,7 @@ const help = `Simulates Raft clusters and checks the invariants after every step
   --seeds N             runs (default 100)
   --first N             seed of the first run (default: drawn from the clock)
   --seed N              one run, of this seed
-  --steps N             events in a run before peace (default 20000)
+  --steps N             events in a run before the faults stop (default 20000)
   --nodes N             machines in a run; without it 3, 5, 5 and 7 in turn
   --workers N           threads (default 1)
   --seconds N           begin no run after this time, however many are left
@@ -28,8 +28,8 @@ const help = `Simulates Raft clusters and checks the invariants after every step
   --regressions-file F  where seeds that fail are kept (default packages/raft/test/sim/regressions.json)
   --help
 
-A seed that fails is printed with what repeats it, reduced to the faults it needs, and kept. Exit code 1 then.
-SIGINT and SIGTERM let the runs under way end; what was done is told and written down.
+A failing seed is printed with the options that repeat it, reduced to the faults it needs, and saved. The exit code is then 1.
+After SIGINT or SIGTERM the current runs finish, and their results are printed and recorded.
 `;
 
 const packageFolder = path.join(root, "packages", "raft");
@@ -76,7 +76,7 @@ await main(async () => {
   const total = { seeds: 0, steps: 0, virtualMs: 0, violations: 0 };
   const failed: SimulatedRun[] = [];
   const startedAt = performance.now();
-  const tell = (): void => console.log(progress(total, (performance.now() - startedAt) / 1000));
+  const printProgress = (): void => console.log(progress(total, (performance.now() - startedAt) / 1000));
   const fleet = startFleet({ first, seeds, steps, nodes, workers }, (run) => {
     total.seeds++;
     total.steps += run.steps;
@@ -87,7 +87,7 @@ await main(async () => {
       if (!values["keep-going"]) fleet.stop();
     }
   });
-  const progressTimer = setInterval(tell, progressMs);
+  const progressTimer = setInterval(printProgress, progressMs);
   const timer = seconds === undefined ? undefined : setTimeout(fleet.stop, seconds * 1000);
   process.on("SIGINT", fleet.stop).on("SIGTERM", fleet.stop);
   try {
@@ -96,7 +96,7 @@ await main(async () => {
     clearInterval(progressTimer);
     clearTimeout(timer);
   }
-  tell();
+  printProgress();
   const ledger =
     values["ledger-file"] ?? (values.ledger ? path.join(packageFolder, "sim-ledger.json") : undefined);
   if (ledger !== undefined) {

@@ -54,14 +54,14 @@ const weights: Readonly<Record<FaultKind, number>> = {
 /** Generates the faults of a seed, in time order. They may overlap. */
 export function drawSchedule({ durationMs, kinds, members, seed }: FaultScheduleOptions): Fault[] {
   const random = new SeededRandom(seed, "faults");
-  const urn = kinds.flatMap((kind) => Array.from({ length: weights[kind] }, () => kind));
+  const weightedKinds = kinds.flatMap((kind) => Array.from({ length: weights[kind] }, () => kind));
   const faults: Fault[] = [];
   for (let atMs = random.between(200, 800); atMs < durationMs * 0.85; atMs += random.between(800, 2_800)) {
     const order = random.shuffle(Array.from({ length: members }, (_, place) => place));
     // Occasionally the fault hits all members. The cluster then stops, and must recover afterwards.
     const count = random.chance(0.1) ? members : 1 + random.below(Math.ceil(members / 2));
     faults.push({
-      kind: random.pick(urn),
+      kind: random.pick(weightedKinds),
       atMs: Math.round(atMs),
       durationMs: Math.round(random.between(300, 2_000)),
       hitsLeader: random.chance(0.5),

@@ -32,7 +32,7 @@ const help = `Kills, pauses and cuts off real processes of a key-value service o
   --seconds N    of faults in a round (default 12)
   --network K    namespaces (root on Linux) or proxies; by default what is possible
   --directory D  for the members' disks (default: the system's for temporary files)
-  --plant P      ${plants.join(" or ")}: a mistake on purpose; then a round that finds nothing fails
+  --plant P      ${plants.join(" or ")}: injects a bug; the run fails unless a round detects it
   --json         results as JSON on standard output, progress on standard error
   --quiet        no line for each fault
   --ledger       add the run to docs/benchmarks/chaos-raft.json
@@ -40,11 +40,11 @@ const help = `Kills, pauses and cuts off real processes of a key-value service o
 
 Faults: SIGKILL and restart, SIGSTOP and SIGCONT, partitions in both and in one direction, full disks (root), transfers of
 leadership, changes of membership, snapshots. A seed gives the same schedule again, not the same run: processes and clocks
-are real. Required of each round: every history of a key is linearizable and was searched to the end, the members agree
-when all is healed, none said or did what it should not. A round without load enough is invalid and does not count; more
-than one in ten of them fail the run. Exit code 1 otherwise.
+are real. A round passes if the history of every key is proven linearizable, the members agree after all faults are healed, and no
+member exits or logs an unexpected error. A round with too little load is invalid. The exit code is 1 if a round fails or
+more than one in ten is invalid.
 
-What a process had written survives its SIGKILL: loss of power is for the simulator, npm run sim.
+Data that a process has written survives SIGKILL, so power loss is tested only by the simulator: npm run sim.
 `;
 
 const judge = { failureOf, isValid };

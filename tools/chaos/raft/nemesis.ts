@@ -99,7 +99,7 @@ export class Nemesis {
     for (const [from, to] of cuts) {
       const others = this.#cuts.get(`${from} ${to}`)! - 1;
       this.#cuts.set(`${from} ${to}`, others);
-      if (others === 0) await network.mend(from, to);
+      if (others === 0) await network.restore(from, to);
     }
   }
 

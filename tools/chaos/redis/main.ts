@@ -28,15 +28,16 @@ const help = `Kills, pauses, empties, fills and reshards real servers below @mon
   --layout L   packed or plain (default packed)
   --seed S     of the first round of each; the next has S + 1 (default: from the clock)
   --calm N     milliseconds of load before a fault and after it (default 1500)
-  --plant P    ${plants.join(" or ")}: a mistake on purpose; then a round that finds nothing fails
+  --plant P    ${plants.join(" or ")}: injects a bug; the run fails unless every round detects it
   --json       results as JSON on standard output, progress on standard error
   --ledger     add the run to docs/benchmarks/chaos-redis.json
   --help
 
-Hosts report all the time, and what is acknowledged is written into a ledger of the writer's own. Required of each round:
-under load and in the end all of it is read, once and with its values, nothing else is, and the store says nothing of
-damage but where a server was emptied, which it must say. A round with too little load is invalid and does not count; more
-than one in ten of them fail the run. Exit code 1 otherwise.
+Hosts report throughout a round, and the writer records what is acknowledged. A round passes if reads, under load and at
+the end, return each acknowledged report exactly once, with its values, and nothing else. The store must report damage if,
+and only if, a server was emptied.
+
+A round with too little load is invalid. The exit code is 1 if a round fails or more than one in ten is invalid.
 `;
 
 const judge = { failureOf, isValid };

@@ -12,7 +12,7 @@ import type { SingleBroker } from "./single-broker.ts";
 /** A fault, and the kind of deployment into which it is injected. */
 export type Scenario = StoreScenario | BrokerScenario;
 
-interface Circumstances {
+interface ScenarioBase {
   readonly kind: DeploymentKind;
   /** Whether the scenario empties a server, so that the store may report damage. */
   readonly mayEmpty?: boolean;
@@ -21,7 +21,7 @@ interface Circumstances {
 }
 
 /** A scenario in which the store runs in this process. The fault hits its servers or other processes that use them. */
-export interface StoreScenario extends Circumstances {
+export interface StoreScenario extends ScenarioBase {
   /** Servers that must have a write before it is acknowledged: the primary and all of its replicas, or the primary alone. */
   readonly copies: number;
   /**
@@ -33,7 +33,7 @@ export interface StoreScenario extends Circumstances {
 }
 
 /** A scenario in which the fault hits a broker that receives the reports. */
-export interface BrokerScenario extends Circumstances {
+export interface BrokerScenario extends ScenarioBase {
   readonly runOnBroker: (context: FaultContext<BrokerStore>, broker: SingleBroker) => Promise<void>;
 }
 

@@ -16,11 +16,11 @@ const help = `Simulates a day of brokers that come and go, and says how even the
   npm run sim:ring
   npm run sim:ring -- --brokers 10 --hosts 10000 --hours 6
 
-  --brokers N     in the morning (default 100)
+  --brokers N     initial number of brokers (default 100)
   --hosts N       (default 1000000)
   --hours N       (default 24)
-  --changes N     of the ring in an hour (default 2)
-  --copies N      of everything (default 2)
+  --changes N     ring changes per hour (default 2)
+  --copies N      replication factor (default 2)
   --step N        minutes from a count of hosts to the next (default 10)
   --seed N        (default 1)
   --write         also write docs/benchmarks/ring.md and docs/images/ring-day.svg

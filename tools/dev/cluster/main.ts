@@ -14,7 +14,7 @@ import { ensureSystemPackages, main, root, SetupError } from "../../setup.mjs";
 import { SecuredFiles } from "./secured.ts";
 
 const help = `Starts a cluster of brokers on this machine, and an agent for each of them, which reports as a host of its own. Brokers
-and callers show each other certificates and tokens, as between machines.
+and clients authenticate with certificates and tokens, as they would across machines.
 
   npm run cluster                     three brokers
   npm run cluster -- --nodes 5

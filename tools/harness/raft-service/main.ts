@@ -22,7 +22,7 @@
  *   --snapshot-every N        entries, default 8192
  *   --trailing N              entries kept before a snapshot, default 10240
  *   --hash-every N            entries between comparisons of state, default 1024
- *   --plant stale-get|early-ack   make a mistake on purpose
+ *   --plant stale-get|early-ack   inject a bug
  */
 import { once } from "node:events";
 import { flushCompileCache } from "node:module";

@@ -47,7 +47,7 @@ export class Relay implements AsyncDisposable {
   }
 
   /** Accepts connections again. */
-  mend(): void {
+  restore(): void {
     this.#isCut = false;
   }
 
