@@ -149,14 +149,6 @@ export const plantedBugs: readonly PlantedBug[] = [
               return original.call(this, true);
             },
         ),
-        method(
-          Outbox,
-          "ready",
-          (original) =>
-            function wrapped(this: Outbox, _, ...rest) {
-              return original.call(this, true, ...rest);
-            },
-        ),
       ),
   },
   {
