@@ -261,7 +261,7 @@ function placeViolations({ folder }: Workspace, file: SourceFile, { specifier }:
   const target = path.posix.join(path.posix.dirname(file.path), specifier);
   const isSource = file.path.startsWith(`${folder}/src/`);
   const home = isSource ? `${folder}/src/` : `${folder}/`;
-  const isTool = !isSource && /^tools\/((bench|build|harness|redis)\/|workspaces\.mjs$)/.test(target);
+  const isTool = !isSource && /^tools\/(bench|build|harness)\//.test(target);
   const isManifest = target === `${folder}/package.json`;
   return target.startsWith(home) || isTool || isManifest
     ? []
