@@ -64,7 +64,9 @@ it("goes on without CURRENT, for which LevelDB would take the directory for a ne
   const opened = await openStore(directory);
   expect(opened.storeId).toBe(storeId);
   expect(await opened.hosts({ limit: 10 })).toMatchObject([{ hostId: "h", metadata: { os: "linux" } }]);
-  expect((await opened.stats()).damage).toEqual([expect.stringMatching(/CURRENT is missing; CURRENT now names/)]);
+  expect((await opened.stats()).damage).toEqual([
+    expect.stringMatching(/CURRENT is missing; CURRENT now names/),
+  ]);
 });
 
 it("refuses a directory without one of LevelDB's tables, which may still be put back", async () => {

@@ -45,7 +45,7 @@ export class FleetSnapshot {
  * Converts hosts to columns. Unhealthy hosts come first, so that they remain if the list is truncated at `lengthMax`
  * characters.
  */
-export function fleetColumns(
+function fleetColumns(
   all: readonly Host[],
   outages: readonly Outage[],
   lengthMax: number = textLengthMax,

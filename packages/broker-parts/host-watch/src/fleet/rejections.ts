@@ -69,6 +69,7 @@ export class Rejections {
 }
 
 function merged(later: RejectionGroup, earlier: RejectionGroup): RejectionGroup {
+  // biome-ignore lint/complexity/useMathMinMax: Math.min does not accept bigints.
   const firstMs = earlier.firstMs < later.firstMs ? earlier.firstMs : later.firstMs;
   return { ...later, firstMs, count: later.count + earlier.count };
 }
