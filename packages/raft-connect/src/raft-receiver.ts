@@ -43,7 +43,7 @@ interface Claim {
   readonly format: number;
 }
 
-/** An exchange whose caller has been verified. */
+/** An incoming `Exchange` stream of Raft messages, whose caller has been verified. */
 interface Exchange {
   readonly peer: Identity;
   readonly handler: TransportHandler;

@@ -47,7 +47,7 @@ export interface HostServiceDeps {
     activityOf(keys: readonly string[], withStrips: boolean): Promise<ReadonlyMap<string, HostActivity>>;
     watch(options: WatchOptions): AsyncIterableIterator<FeedItem>;
   };
-  /** Provides the transitions from before the brokers started. */
+  /** Reads a host's stored state changes, which include those from before the brokers last started. */
   readonly history: Pick<HostHistoryReader, "transitionsOf">;
   readonly registrar: HostRegistrar;
   /** The scans of all brokers. */

@@ -28,7 +28,7 @@ export class RepeatedSeries {
   readonly places: readonly number[] | undefined;
   readonly #rules: IntakeRules;
   readonly #canonical: DataView;
-  /** For each sample, in the report's order, its offsets and sizes in the canonical bytes; see {@link field}. */
+  /** Four numbers for each sample, in the report's order, that locate it in the stored encoding. {@link field} names them. */
   readonly #fields: number[];
   /** The offset of each sample in the report that was matched last. The last entry is the report's length. */
   readonly #starts: number[];

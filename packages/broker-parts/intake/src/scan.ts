@@ -244,7 +244,7 @@ function isPlainNumber(bytes: Uint8Array, at: number): boolean {
   return isFiniteAt(bytes, at) && !isZeroAt(bytes, at);
 }
 
-/** The order of two regular labels by their names. */
+/** Compares the names of the labels at the offsets `a` and `b`. Both must have passed the scan. */
 function compareLabelNames(bytes: Uint8Array, a: number, b: number): number {
   const aField = varintEnd(bytes, a + 1);
   const bField = varintEnd(bytes, b + 1);

@@ -95,7 +95,7 @@ const nameHead0 = nameHead.getInt32(0, true);
 const nameHead4 = nameHead.getInt32(4, true);
 const nameHead7 = nameHead.getInt32(7, true);
 
-/** As {@link labelEnd}, for the label that holds the metric's name. */
+/** Returns the end of the label at `at`, or −1 unless it is a plain label with the name `__name__`. */
 function nameLabelEnd(read: DataView, at: number, limit: number): number {
   const length = read.getUint8(at + 1);
   const end = at + 2 + length;

@@ -14,7 +14,7 @@ export interface UnionScanOptions {
   /** Yields to the event loop. */
   readonly breathe: () => Promise<void>;
   readonly complain: Complain;
-  /** Without it, all members send all their samples. */
+  /** Lets members send a checksum for blocks whose samples another member sends. If undefined, all send all their samples. */
   readonly digests: Omit<DigestRequest, "nodeId"> | undefined;
   /** The fallback for the hosts after `hostId`, used when a member does not support scans. */
   readonly selectAfter: (hostId: string) => AsyncIterable<HostRuns>;

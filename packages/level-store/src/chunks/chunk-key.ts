@@ -16,7 +16,7 @@ const hostOffset = 1 + 8;
 /** Bytes after the host's id: a zero byte and the chunk's id. */
 const tailBytes = 1 + 8;
 
-/** The key of a chunk, or with `space.unpacked` of the note that it is not packed. */
+/** Returns the key of a chunk. If `first` is `space.unpacked`, it returns the key that marks the chunk as not yet packed. */
 export function chunkKey({ hostId, blockStartMs, idHigh, idLow }: ChunkKey, first: number): Uint8Array {
   const key = partitionPrefix({ hostId, blockStartMs }, first, tailBytes);
   const view = viewOf(key);

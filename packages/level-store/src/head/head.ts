@@ -66,7 +66,7 @@ export class Head {
 class PinnedHead {
   readonly #generations: readonly Generation[];
   readonly #unpin: readonly (() => void)[];
-  /** The number of durable entries in each generation when the snapshot was taken. */
+  /** For each generation (the in-memory part of one journal file), its number of durable entries at the snapshot. */
   readonly #counts: readonly number[];
   /** The index of each generation's first buffer in {@link #buffers}. */
   readonly #firstBuffers: number[] = [];

@@ -120,7 +120,7 @@ export class Merger {
     this.#wake();
   }
 
-  /** Runs a write of chunks to LevelDB. They are converted when no more come, or by the next `pack`. */
+  /** Runs a write of chunks to LevelDB. They are converted to segments when imports pause, or by the next `pack`. */
   async import(write: () => Promise<void>): Promise<void> {
     this.hasChunks = true;
     this.#imports++;

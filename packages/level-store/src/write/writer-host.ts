@@ -24,7 +24,7 @@ export class WriterHost {
   /** The last layout and its number in the generation. */
   #layout: Layout | undefined;
   #layoutNumber = 0;
-  /** The position of each dictionary slot's definition in that generation's file. */
+  /** For each series of the dictionary, the offset in the current journal file at which its name and labels were written. */
   #definitions: { readonly dictionary: SeriesDictionary; readonly positions: Uint32Array } | undefined;
 
   /** @throws {RangeError} if `hostId` is invalid */

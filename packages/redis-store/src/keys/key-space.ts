@@ -61,12 +61,12 @@ export class KeySpace {
     return `${this.prefix}:metrics:{${hostId}}:${bucketStartMs}`;
   }
 
-  /** Sorted set: buckets that have data in any form, by start. */
+  /** Sorted set: the buckets that have data, packed or not, scored by their start time. */
   index(hostId: string): string {
     return `${this.prefix}:index:metrics:{${hostId}}`;
   }
 
-  /** Sorted set: blocks that may have fragments in them, by start. */
+  /** Sorted set: the blocks that may still hold unpacked reports (fragments), scored by their start time. */
   unpacked(hostId: string): string {
     return `${this.prefix}:unpacked:{${hostId}}`;
   }

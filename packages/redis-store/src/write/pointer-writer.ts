@@ -22,7 +22,7 @@ export interface SentPointer {
   hasValuesAlone: boolean;
   /** The name of the pointer, in Latin-1. */
   readonly name: string;
-  /** The pointer's field name, encoded as a RESP argument. */
+  /** The name of the hash field that points to the newest report, encoded as a RESP argument. */
   readonly field: Uint8Array;
   /** The suffix of values-only field names: the id of the series list, then the id of this writer. */
   readonly ids: Uint8Array;

@@ -280,7 +280,7 @@ export class Writer {
     return again;
   }
 
-  /** Applies the result of a unit. @returns whether it has to be written again */
+  /** Applies the result of one atomic write for a host. @returns whether it has to be repeated */
   #settle(unit: Unit, outcome: SlotOutcome, admitted: readonly Fragment[], results: WriteFate[]): boolean {
     const { writerHosts } = this.#deps;
     const { groups, pointerWriter } = unit;

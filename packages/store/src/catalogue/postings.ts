@@ -96,7 +96,7 @@ export function withPosting(postings: Postings | undefined, item: number): Posti
   return new IntList(postings < item ? Int32Array.of(postings, item) : Int32Array.of(item, postings));
 }
 
-/** Removes numbers that are in the postings, and returns undefined if none is left. A list is changed in place. */
+/** Removes `removed`, which must be a subset of `postings`. It changes a list in place, and returns undefined if nothing is left. */
 export function withoutPostings(postings: Postings, removed: Postings): Postings | undefined {
   if (typeof postings === "number") return undefined;
   postings.removeAll(itemsOf(removed));

@@ -51,7 +51,7 @@ const groupLength = 8;
 /** By order: the total bit length of these sums. */
 const bits = new Float64Array(3);
 
-/** The order whose residuals have the fewest bits, judged by a part of a long column. */
+/** Returns the order of delta encoding that needs the fewest bits. Of a long column, only three sections are examined. */
 export function cheapestOrder(numbers: Float64Array, length: number): Order {
   bits.fill(0);
   if (length <= 3 * sampleLength) addBits(numbers, 0, length);

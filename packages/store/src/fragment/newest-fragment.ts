@@ -35,7 +35,7 @@ export class NewestFragment {
   #start = 0;
   /** The layout of the last fragment compared, which may be older than the newest. */
   #layout: Layout;
-  /** The serials of the layouts that are known to have this series list, as a ring buffer. */
+  /** A ring buffer with the ids (`Layout.serial`) of the byte layouts that are known to encode the same series. */
   readonly #serials: number[];
   #layoutsSeen = 1;
   readonly #shared: Layouts;

@@ -77,5 +77,5 @@ export const replicatedParts: {
 /** Any part, for code that does not depend on its command type. */
 export type AnyPart = ReplicatedPart<FSM<PartOutcome>, never, unknown>;
 
-/** {@link replicatedParts} by number. */
+/** The values of {@link replicatedParts}, in the order of their `number`. */
 export const everyPart: readonly AnyPart[] = Object.values(replicatedParts);

@@ -26,8 +26,8 @@ const proposeTimeoutMs = 5_000;
 const catchUpDelayMs = 250;
 
 /**
- * Keeps this broker's view of the rings up to date. After a start it reads them from the cluster, because the rings from before
- * the restart may be long outdated.
+ * Keeps this broker's view of the hash rings up to date: the current one, and those from or to which data is moving. After a
+ * start it reads them from the cluster, because the rings from before the restart may be long outdated.
  */
 export class ClusterRings {
   readonly view: RingView = new RingView(emptyClusterState);

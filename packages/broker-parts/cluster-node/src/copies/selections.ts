@@ -68,7 +68,7 @@ export async function selectOf(
 }
 
 type BlockMessage = MessageInitShape<typeof ReplicaReducedBlockSchema>;
-/** The approximate size of a reduced block in a message. */
+/** The approximate encoded size of a `ReplicaReducedBlock`, which identifies a block that was not sent with all its samples. */
 const blockBytes = 22;
 
 function reductionMessage({

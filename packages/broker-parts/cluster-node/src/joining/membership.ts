@@ -224,7 +224,7 @@ export class Membership {
     return { reason: reasons.filter(Boolean).join("; ") || "no other broker is known" };
   }
 
-  /** Decides whether to form a cluster. The claim is visible to the others before they are asked for the last time. */
+  /** Decides whether to form a cluster. A broker announces that it will, and then checks once more that no other has done so. */
   async #nextFormationStep({ seeds }: FoundPeers): Promise<FormationStep> {
     const { search, identity } = this.#deps;
     const { incarnation } = identity.identity;
