@@ -1,7 +1,7 @@
 /** The parts of an HTTP/2 request that say which protocol it speaks. Node's `Http2ServerRequest` has them. */
 export interface RequestHead {
   readonly method: string;
-  /** By lower-case name. */
+  /** The keys are in lower case. */
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
 }
 

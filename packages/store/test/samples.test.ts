@@ -104,7 +104,7 @@ describe("canonical bytes (R2)", () => {
       { name: "y", value: "2" },
     ];
     expect(() => encodeSamples([gauge("a", 1, labels), gauge("a", 2, labels.toReversed())])).toThrow(
-      new RangeError("a is there twice with the same labels"),
+      new RangeError("a occurs twice with the same labels"),
     );
     expect(() => encodeSamples([gauge("a", 1, [labels[0]!, labels[0]!])])).toThrow(
       new RangeError("expected each label name once, got x twice"),

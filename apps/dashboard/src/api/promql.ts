@@ -15,7 +15,7 @@ export interface PromqlResult {
   readonly warnings: readonly string[];
 }
 
-/** The broker ends a slow query by its own limit, with a better message than a deadline has. */
+/** This is longer than the broker's own query timeout, so that the user sees the broker's error, which explains what to do. */
 const QUERY_TIMEOUT_MS = 120_000;
 
 /**

@@ -65,7 +65,7 @@ export interface Schema<C> {
   readonly keys: readonly SchemaKey[];
   readonly rules: readonly Rule<C>[];
   readonly root: SchemaGroup;
-  /** By full path, references to secrets' files included. */
+  /** The entries, keyed by their full path. The keys that name a secret's file are included. */
   readonly entriesByPath: ReadonlyMap<string, SchemaEntry>;
   /** By variable, references to secrets' files included. */
   readonly entriesByVariable: ReadonlyMap<string, SchemaEntry>;

@@ -15,7 +15,7 @@ const brokersMax = 64;
 
 /** The cluster members known from beacons. A beacon is only a hint: joining still needs a token, as with any other address. */
 export class DiscoveredBrokers {
-  /** By host and port. */
+  /** The brokers that were found, keyed by host and port. */
   readonly #brokers = new LRUCache<string, { host: string; port: number; clusterId: string; atMs: number }>({
     max: brokersMax,
   });

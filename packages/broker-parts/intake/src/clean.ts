@@ -245,7 +245,7 @@ export class ReportCleaner {
       const isExact = isSameText(bytes, starts[first]!, ends[first]!, starts[place]!, ends[place]!);
       if (isExact && this.#rules.exactRepeats === true) continue;
       const name = nameOf(bytes, starts[place]!).slice(0, 128);
-      const message = `${name} is there twice with the same labels`;
+      const message = `${name} occurs twice with the same labels`;
       faults.push(faultOf(name, place, { reason: "duplicate_series", field: "", message }));
     }
     faults.sort((a, b) => a.sampleIndex! - b.sampleIndex!);

@@ -8,7 +8,7 @@ const answers: Readonly<Record<string, readonly [status: number, reason: string]
   ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not arrive in time"],
 };
 
-/** By connection: the last request that {@link allowSlowBody} was called for. */
+/** For each connection, the last request that {@link allowSlowBody} was called for. */
 const slowRequests = new WeakMap<object, IncomingMessage>();
 
 /** Exempts a request from the server's `requestTimeout`. Its route must then enforce an idle timeout itself. */

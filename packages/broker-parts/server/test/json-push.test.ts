@@ -245,7 +245,7 @@ describe("a push in JSON", () => {
         '{"reports":[{"hostId":"h","sample":[]}]}',
         "reports[0].sample: unknown field, expected hostId, timestampMs, samples, time",
       ],
-      ['{"reports":[{"hostId":"h","host_id":"h"}]}', "reports[0].host_id: the field is there twice"],
+      ['{"reports":[{"hostId":"h","host_id":"h"}]}', "reports[0].host_id: the field occurs twice"],
       ['{"reports":{}}', "reports: expected a list, got an object"],
       ['{"durability":"BEST"}', "durability: expected DURABILITY_UNSPECIFIED, "],
       ["[]", "expected an object, got a list"],

@@ -15,8 +15,8 @@ export interface ScalingOptions {
   /** How far a signal may deviate from its target without causing a change, as a fraction of the target. Default 0.1. */
   readonly tolerance: number;
   /**
-   * How long a new broker needs to take on its load. Default 120,000 ms. Until then it counts as idle for additions, and is
-   * ignored for removals.
+   * How long a new broker needs to take on its load. Default 120,000 ms. Until then, the autoscaler assumes a load of zero for
+   * it when deciding whether to add brokers, and leaves it out of the mean when deciding whether to remove one.
    */
   readonly warmUpMs: number;
   /** How long more brokers have to be needed before some are added. Default 30,000 ms. */

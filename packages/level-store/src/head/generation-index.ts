@@ -48,7 +48,7 @@ export interface HeadSelection {
   readonly series: readonly HeadSeries[];
   /** Whether a series was reported with more than one kind. Its `kind` is then the smallest. */
   readonly hasMixedKinds: boolean;
-  /** By list: the wanted places in ascending order, and the index of the series at each. */
+  /** For each list, the wanted places in ascending order, and the index of the series at each. */
   readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
 }
 

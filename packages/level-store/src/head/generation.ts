@@ -44,7 +44,7 @@ export class Generation {
   /** When its first record was written, by the writer's clock. */
   readonly begunMs: number;
   readonly buffers: RecordBuffer[] = [];
-  /** By buffer: the position of its first byte in the file. */
+  /** For each buffer, the position of its first byte in the file. */
   readonly starts: number[] = [];
   /** By host id, in order of first entry. */
   readonly hosts: Map<string, GenerationHost> = new Map();

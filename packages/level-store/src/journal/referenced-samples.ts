@@ -21,7 +21,7 @@ export const generationSpan: number = 2 ** 32;
 /** Records in memory. */
 export interface JournalMemory {
   readonly buffers: readonly Uint8Array<SharedArrayBuffer>[];
-  /** By buffer, rising: the position of its first byte in its file, plus a multiple of {@link generationSpan}. */
+  /** For each buffer, the position of its first byte in its file, plus a multiple of {@link generationSpan}. The values ascend. */
   readonly starts: readonly number[];
 }
 

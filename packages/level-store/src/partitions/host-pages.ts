@@ -29,7 +29,7 @@ export class HostPages {
   readonly memoryBytes: number;
   /** In order of series key. */
   readonly #extents: readonly Extent[];
-  /** By hour of the window. */
+  /** The host's time sets, indexed by the hour within the segment's window. */
   readonly #times: readonly (BlockTimes | undefined)[];
 
   private constructor(extents: readonly Extent[], times: readonly (BlockTimes | undefined)[], bytes: number) {

@@ -22,7 +22,7 @@ type Neighbours = ReadonlyMap<string, HostPages>;
  * undefined for other partitions, which have to be decoded and folded. Segments never change, so nothing has to be invalidated.
  */
 export class PartitionCache {
-  /** By host and hour of the window; 0 where the checksum has not been computed. */
+  /** The checksums of a segment's partitions, indexed by host and hour of the window. An entry is 0 until it has been computed. */
   readonly #checksums = new WeakMap<Segment, BigUint64Array>();
   /** The loaded groups of neighbouring hosts, by the index of each group's first host. */
   #pages = new WeakMap<Segment, Map<number, Promise<Neighbours>>>();

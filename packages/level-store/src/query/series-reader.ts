@@ -175,7 +175,7 @@ export class SeriesReader {
 /** What the series of the current host share. */
 interface OpenHost {
   readonly host: FoundHost;
-  /** By generation and series. */
+  /** The host's samples in the head, indexed by generation and then by series. */
   readonly heads: readonly (readonly Samples[])[];
   readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined>;
 }

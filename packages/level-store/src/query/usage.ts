@@ -62,7 +62,7 @@ export async function* listUsage(deps: ReadDeps, selector: UsageSelector): Async
 }
 
 interface HostTally {
-  /** By the numbers of target and shape. */
+  /** The usage of each series, keyed by the numbers of its target and its shape. */
   readonly rows: Map<number, UsageRow>;
   readonly times: RecentTimestamps;
   /** The series list of the host's last chunk, which the next one mostly repeats, and its rows. */

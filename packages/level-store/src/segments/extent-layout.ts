@@ -4,7 +4,7 @@ import { blockBytesMin, checksumBytes, type Span } from "./format.ts";
 export class ExtentLayout {
   readonly blocks: Span[] = [];
   readonly lengths: Uint32Array;
-  /** By extent: the index of its block, and its offset in that block. */
+  /** For each extent, the index of its block, and its offset in that block. */
   readonly blockIndexes: Uint32Array;
   readonly offsets: Uint16Array;
 

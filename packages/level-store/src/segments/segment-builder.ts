@@ -35,7 +35,7 @@ export class SegmentBuilder {
   readonly shapes: PartNumbers = new PartNumbers();
   readonly targets: PartNumbers = new PartNumbers();
   readonly #output: SegmentOutput;
-  /** By the first hour of the window. */
+  /** The pages of each window, keyed by the window's first hour. */
   readonly #tables = new Map<number, PageTable>();
   #last:
     | { readonly hostId: string; readonly timestampsMs: Float64Array; readonly cuts: readonly Cut[] }

@@ -33,10 +33,10 @@ export class Directory implements Window {
   readonly hosts: Map<string, SegmentHost> = new Map();
   readonly times: ExtentLayout;
   readonly groups: readonly GroupRecord[];
-  /** By metric name: the indexes of the groups that have it. */
+  /** Maps a metric name to the indexes in `groups` that have series of it. */
   readonly groupsOfName: Map<string, number[]> = new Map();
   readonly memoryBytes: number;
-  /** By label and value: the indexes of targets. A label is added when a query first asks for it. */
+  /** Maps a label name and a value to the indexes in `targets` that have it. A label is indexed when a query first matches on it. */
   readonly #targetsOfLabel = new Map<string, Map<string | undefined, number[]>>();
 
   /** @throws {StoreError} STORE_VERSION_UNKNOWN */
@@ -110,7 +110,7 @@ export function readTimes(
 /** The index of consecutive series: their shapes, and for each shape its extents in order of target. */
 export class Group {
   readonly shapeCount: number;
-  /** By shape: the index of its first extent. One more entry has the number of extents. */
+  /** For each shape, the index of its first extent. One more entry has the number of extents. */
   readonly firstExtents: Uint32Array;
   /** These three are indexed by extent. `hours` has one bit for each hour from the extent's first to its last page. */
   readonly targets: Uint32Array;

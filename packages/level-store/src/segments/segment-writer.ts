@@ -35,7 +35,7 @@ const writeBytesMin = 256 * 1024;
 /** The time sets of a host. */
 interface WrittenHost {
   readonly hostId: string;
-  /** By hour of the window: the shared sets by their encoded bytes. */
+  /** For each hour of the window, the shared time sets, keyed by their encoded bytes. */
   readonly hours: (Map<string, TimeSet> | undefined)[];
   minMs: number;
   maxMs: number;

@@ -5,7 +5,7 @@ import type { SegmentHost } from "./segment-index.ts";
 export interface Hidden {
   /** Blocks that end at or before this time are past retention. */
   readonly trimmedMs: number;
-  /** By host id: one bit for each hour of the window that was removed. */
+  /** For each host id, one bit for each hour of the window that was removed. */
   readonly removed: ReadonlyMap<string, number>;
 }
 

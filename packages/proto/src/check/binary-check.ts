@@ -20,7 +20,7 @@ interface Level {
   plan: MessagePlan;
   /** The number of the field that is being read. */
   fieldNumber: number;
-  /** By field number: how many items of each repeated field or map have been read. */
+  /** For each field number, how many items of each repeated field or map have been read. */
   readonly items: number[];
 }
 

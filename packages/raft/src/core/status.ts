@@ -44,6 +44,6 @@ export interface Status {
   readonly uncommittedBytes: number;
   readonly pendingReads: number;
   readonly transferTarget: NodeId | undefined;
-  /** By node id. */
+  /** The replication progress of each member, sorted by node id. */
   readonly progress: readonly ProgressStatus[];
 }

@@ -26,7 +26,7 @@ export class SnapshotWorker<Result> {
     this.taker = new SnapshotTaker(deps.snapshots, latest, options.snapshotEveryEntries, signal);
   }
 
-  /** Takes a snapshot if one was requested, and the state machine is at the index that the core knows. */
+  /** Starts a requested snapshot once no entries are being applied, so that the state machine's state is that of the last applied index. */
   continue(): void {
     const engine = this.#engine;
     const { events, metrics, raw } = engine;

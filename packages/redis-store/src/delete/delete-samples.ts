@@ -102,7 +102,8 @@ function withoutSeries(
   const keys = new Set(series.map(seriesKey));
   const gone: LatestFragment[] = [];
   const rest: LatestSample[][] = [];
-  // Skip pointers: all earlier ones were resolved, so these refer to fragments that were written after the delete.
+  // A pointer refers to a fragment in its bucket instead of holding a copy. The delete has already replaced the pointers that it
+  // found by copies, so any pointer here belongs to a later write, whose samples must be kept.
   for (const latest of latestFragments.filter(({ isPointer }) => !isPointer)) {
     const samples = samplesOf(latest) ?? [];
     const kept = samples.filter((sample) => !keys.has(seriesKey(sample)));

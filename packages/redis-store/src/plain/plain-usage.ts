@@ -13,7 +13,7 @@ const dayMs = 86_400_000;
 
 /** The newest reports of a period. */
 interface Probe {
-  /** By series key: the timestamps at which it has a sample. */
+  /** For each series key, the timestamps at which it has a sample. */
   readonly found: ReadonlyMap<string, readonly number[]>;
   /** The number of keys in the period for each key that was read. It scales the sample to the whole period. */
   readonly weight: number;

@@ -52,7 +52,10 @@ const formats = {
 /** The version of the packed layout once it may have segments. Releases up to 0.2.0 refuse it. */
 const segmentsVersion = 3;
 
-/** Writes the cluster's name or a newer version into a mark, unless it has changed meanwhile. */
+/**
+ * A compare-and-set of a mark, the key that records the store's format version and cluster on each server. It replaces the value
+ * ARGV[1] by ARGV[2], and does nothing if another broker has changed the mark since it was read.
+ */
 const renameScript = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end";
 
 /** The delay of a check after links have changed, and the delay before a failed check is retried. */

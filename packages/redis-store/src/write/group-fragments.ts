@@ -6,6 +6,9 @@ export interface GroupFragments {
   /** The indexes of the fragments in the array that was passed to `write`. */
   readonly places: number[];
   readonly layouts: KnownLayout[];
-  /** The newest fragment of each series list, as positions in `places`. */
+  /**
+   * Fragments with the same series share a layout. For each distinct layout, this has the position in `places` of the fragment with
+   * the latest timestamp.
+   */
   readonly newest: number[];
 }

@@ -547,7 +547,7 @@ class Removal implements Trimmed {
   readonly series = new Map<string, readonly string[]>();
   readonly hosts: string[] = [];
   unfinished: string | undefined;
-  /** By series number, the hosts that lose the series. */
+  /** Maps a series number to the hosts that lose the series. */
   readonly losers = new Map<number, Postings>();
   count = 0;
 

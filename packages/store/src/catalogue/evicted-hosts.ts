@@ -34,10 +34,10 @@ export class EvictedHosts {
   /** The host ids by place; undefined where a host was removed. */
   readonly #ids: (string | undefined)[] = [];
   readonly #free: number[] = [];
-  /** By place: the host's share of {@link metrics}, as pairs of a variant number and a count. Similar hosts share the array. */
+  /** For each place, the host's share of {@link metrics}, as pairs of a variant number and a count. Similar hosts share the array. */
   readonly #counted: Int32Array[] = [];
   readonly #lists = new SharedLists();
-  /** By place: how many series have a label `instance`, if any do; see {@link SeriesLimits}. */
+  /** For each place, how many series have a label `instance`, if any do; see {@link SeriesLimits}. */
   readonly #withInstance = new Map<number, number>();
   /** By place: how many series had ended when the host was last seen, if any had. */
   readonly #ended = new Map<number, SeriesCounts>();

@@ -27,10 +27,10 @@ export class SeriesTable {
   #hashes = new Int32Array(16);
   /** An open-addressing hash table that holds series number + 1, or 0 if empty. It is never more than half full. */
   #slots = new Int32Array(32);
-  /** By a hash of the labels: the last new series that had them. An entry may be stale, so it is verified before use. */
+  /** Maps a hash of labels to the last new series that had them. An entry may be stale, so it is verified before use. */
   readonly #byLabels = new Int32Array(8_192);
   #size = 0;
-  /** By series number: the kinds other than the table's that the series has on some hosts, with the number of those hosts. */
+  /** For each series number, the kinds other than the table's that the series has on some hosts, with the number of those hosts. */
   readonly #otherKinds: Map<number, Map<Kind, number>> = new Map();
   #generation = 0;
 

@@ -4,7 +4,7 @@ import { isSameBytes } from "../sample/wire-walk.ts";
 /** Padding after the last string. Strings are copied in whole words, which may overrun their end. */
 export const spareBytes = 8;
 
-/** By hash: the offset at which a string was last seen, in any instance. An entry is only a hint, and is verified. */
+/** For each hash, the offset at which a string was last seen, in any instance. An entry is only a hint, and is verified. */
 const guesses = new Int32Array(8_192);
 
 /** An append-only buffer of byte strings. A string that was recently added or recalled is usually not stored again. */

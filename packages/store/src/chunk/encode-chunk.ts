@@ -31,7 +31,7 @@ export interface EncodedChunk {
   readonly idLow: number;
   /** Series, timestamps, and columns so small that they are part of the header. */
   readonly header: Uint8Array;
-  /** By series, in the order given; empty when the column is in the header. */
+  /** The encoded column of each series, in the order given. It is empty when the column is stored in the header. */
   readonly columns: readonly Uint8Array[];
   /** The whole chunk: the header, followed by the columns. `header` and `columns` are views of it. */
   readonly joined: Uint8Array;

@@ -9,7 +9,7 @@ export class PrefixCode {
   readonly #classCount: number;
   /** The frequency of each class, from which the code is built. */
   readonly counts: Uint32Array;
-  /** By class: code × 16 + length. The code's first bit is the lowest. */
+  /** For each class, code × 16 + length. The code's first bit is the lowest. */
   readonly codes: Uint16Array;
   /** The decoding table, indexed by the next input bits: class × 16 + code length, or 0 if no code starts with these bits. */
   readonly table: Uint16Array = new Uint16Array(1 << codeLengthMax);

@@ -48,7 +48,7 @@ const sampleLength = 64;
  */
 const groupLength = 8;
 
-/** By order: the total bit length of these sums. */
+/** For each order, the total bit length of these sums. */
 const bits = new Float64Array(3);
 
 /** Returns the order of delta encoding that needs the fewest bits. Of a long column, only three sections are examined. */

@@ -66,7 +66,7 @@ function isChoice(kind: number): boolean {
 
 /** The set of active states at one position in the input. */
 class States {
-  /** By state: the position counter at which it was last added. Advancing the counter empties the set in O(1). */
+  /** For each state, the position counter at which it was last added. Advancing the counter empties the set in O(1). */
   readonly #addedAt: Uint32Array;
   #place = 0;
   /** The states that wait for a character, in the first `count` entries. */

@@ -57,7 +57,7 @@ export class SampleEncoder {
     for (let i = 1; i < encoded.length; i++) {
       if (compareSeries(encoded[i - 1]!, encoded[i]!) !== 0) continue;
       const { name } = series[encoded[i]!.place]!;
-      throw new RangeError(`${name} is there twice with the same labels`);
+      throw new RangeError(`${name} occurs twice with the same labels`);
     }
     this.#series = encoded;
   }

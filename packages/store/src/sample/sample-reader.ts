@@ -18,7 +18,7 @@ export type SampleVisitor = (slot: number, high: number, low: number, flags: num
  * followed the series before it last time, and confirmed by comparing bytes; a wrong guess costs one map look-up.
  */
 export class SampleReader {
-  /** By slot. A series that came with several kinds has the smallest (R4). */
+  /** The series of each slot. A series that came with several kinds has the smallest (R4). */
   readonly series: Series[] = [];
   readonly #names: Uint8Array[] = [];
   readonly #labels: Uint8Array[] = [];

@@ -61,11 +61,11 @@ export interface Timing {
   readonly difference: Difference;
 }
 
-/** By question, then by contender. */
+/** The timings, indexed by question and then by contender. */
 export type Timings = readonly (readonly Timing[])[];
 
 export interface FleetResults {
-  /** By contender. */
+  /** The cost for each contender. */
   readonly loads: readonly LoadCost[];
   /** The Redis memory of the first contender, once its background work has ended. */
   readonly redisMemory?: RedisMemory | undefined;

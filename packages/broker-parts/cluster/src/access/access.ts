@@ -159,7 +159,7 @@ const unknown: AccessRefusal = {
 const revoked: AccessRefusal = { code: "UNAUTHENTICATED", reason: "the token was revoked" };
 const notKnown: AccessRefusal = {
   code: "UNAVAILABLE",
-  reason: "this broker does not know yet who may call it: it is catching up with its cluster",
+  reason: "this broker cannot check tokens yet, because it is catching up with its cluster",
   retryDelayMs: 1_000,
 };
 

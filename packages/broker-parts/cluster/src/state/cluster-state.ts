@@ -88,7 +88,7 @@ export interface AccessToken {
   readonly role: "agent" | "reader" | "admin" | "metrics";
   readonly hostPattern: string;
   readonly expiresAtMs?: number | undefined;
-  /** By the clock of the proposer. */
+  /** The time is that of the clock of the broker that proposed the command. */
   readonly createdAtMs: number;
   /** A human-readable description of its purpose. */
   readonly note: string;

@@ -71,7 +71,7 @@ export function cleanPlainly(bytes: Uint8Array, rules: IntakeRules, ranges: Rang
     const checked = markOutlier(sample, ranges);
     const key = seriesKey({ name: checked.name, labels: sortedLabels(checked.labels) });
     if (kept.has(key)) {
-      const message = `${cut(sample.name)} is there twice with the same labels`;
+      const message = `${cut(sample.name)} occurs twice with the same labels`;
       faults.push({ sampleIndex, name: cut(sample.name), reason: "duplicate_series", field: path, message });
       continue;
     }

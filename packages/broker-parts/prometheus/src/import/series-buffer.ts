@@ -26,7 +26,7 @@ const empty = new Memory(Buffer.alloc(0));
  * keeps shared timestamps only once, and a single value for a constant series.
  */
 export class SeriesBuffer implements Disposable {
-  /** By host, number of samples, and a hash of the timestamps. */
+  /** The groups of series, keyed by host, number of samples, and a hash of the timestamps. */
   readonly #groups = new Map<string, SeriesGroup[]>();
   #memory = empty;
   #written = 0;

@@ -29,7 +29,7 @@ export function createAccessService({
     getCaller(_request, { values }) {
       const { name = "anonymous", role } = values.get(connectionKey).caller ?? {};
       if (role === undefined && !access.knowsTokens) {
-        const reason = "this broker does not know yet who may call it: it is catching up with its cluster";
+        const reason = "this broker cannot check tokens yet, because it is catching up with its cluster";
         throw new ConnectError(reason, Code.Unavailable);
       }
       const { isOpen } = access;

@@ -35,7 +35,7 @@ const windows: Readonly<Record<"1h" | "1d" | "30d", number>> = {
   "1d": 24 * hourMs,
   "30d": 720 * hourMs,
 };
-/** By period: the share of time in which reports were accepted. */
+/** For each period, the share of time in which reports were accepted. */
 export type AvailabilityShares = Readonly<Record<keyof typeof windows, number>>;
 
 /** The share of time in which reports were accepted, over the past hour, day and 30 days, restarts included. */

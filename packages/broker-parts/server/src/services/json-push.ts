@@ -225,7 +225,7 @@ class PushReader {
     for (let name = json.nextName(); name !== undefined; name = json.nextName()) {
       const field = fields.names.get(name);
       if (field === undefined) throw json.invalid(`unknown field, expected ${fields.jsonNames}`);
-      if (seen.includes(field)) throw json.invalid("the field is there twice");
+      if (seen.includes(field)) throw json.invalid("the field occurs twice");
       seen.push(field);
       if (field !== "value" && json.peek() === "null") json.readWord();
       else yield field;

@@ -20,10 +20,11 @@ export interface PendingRetention {
 const shorteningsMax = 3;
 
 /**
- * Describes the holds of a record.
+ * Describes each shortening of the retention that a broker has recorded, but that is still in its grace period. The record keeps the
+ * earlier, longer policy of each as a `Hold`.
  *
  * @param options.isOwn - whether the record is this broker's; the summary names any other broker
- * @param options.appliedAtMs - describes what ending the holds at this time deletes
+ * @param options.appliedAtMs - if set, the result says what would be deleted if the grace periods ended at this time
  */
 export function pendingOf(
   brokerId: string,
