@@ -13,7 +13,7 @@ export interface Registration {
   readonly metadata?: Readonly<Record<string, string>> | undefined;
 }
 
-/** The calls of a connected broker. */
+/** The requests that the client can send to the broker that it is connected to. */
 export interface PresenceCalls {
   register(registration: Registration): Promise<RegisterResponse>;
   heartbeat(hostId: string): Promise<HeartbeatResponse>;

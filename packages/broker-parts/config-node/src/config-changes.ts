@@ -25,7 +25,6 @@ type PendingRetentions = readonly MessageInitShape<typeof PendingRetentionSchema
 /** Reports what the retention of a configuration would delete, and when. It changes nothing, and never rejects. */
 export type PreviewRetention = (config: BrokerConfig) => Promise<PendingRetentions>;
 
-/** What {@link ConfigChanges} works with. */
 export interface ConfigChangesDeps {
   readonly local: LocalConfig;
   readonly log: VersionLog;

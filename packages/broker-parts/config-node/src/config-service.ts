@@ -24,7 +24,6 @@ export type ConfigService = Pick<
   "getConfig" | "changeConfig" | "rollBackConfig" | "confirmConfig" | "listConfigVersions" | "getConfigStatus"
 >;
 
-/** What the service works with. */
 export interface ConfigServiceDeps {
   readonly nodeId: string;
   readonly local: LocalConfig;

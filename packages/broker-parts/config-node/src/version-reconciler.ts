@@ -14,7 +14,6 @@ import { type Configure, type LocalConfig, problemLines } from "./local-config.t
 import { ringCommandOf } from "./ring-keys.ts";
 import type { VersionLog } from "./version-log.ts";
 
-/** What a {@link VersionReconciler} works with. */
 export interface VersionReconcilerDeps {
   readonly nodeId: string;
   readonly local: LocalConfig;

@@ -11,7 +11,6 @@ import type { MigrationJournal, MigrationRecord } from "./record.ts";
 import type { SwitchableStore } from "./switchable-store.ts";
 import { Windows } from "./windows.ts";
 
-/** What a migration works with. */
 export interface MigrationDeps {
   /** The store in use, which wraps the source until the switch. */
   readonly store: SwitchableStore;

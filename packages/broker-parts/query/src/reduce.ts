@@ -8,10 +8,11 @@ export const reducedEntriesMax = 5;
 const sums = new Sums(1);
 
 /**
- * Replaces the samples of a window with a few entries that give the same result for functions that need `keep`. Later samples may
- * be appended to them.
+ * Replaces the samples of a window with a few entries, on which a query function such as `max` or `rate` has the same result. Later
+ * samples may be appended to them.
  *
  * @param window - has more than {@link reducedEntriesMax} entries
+ * @param keep - the property of the samples that the function depends on, such as their maximum or their sum
  * @returns undefined for finite values whose sum overflows: their mean needs all of them
  */
 export function reduce(window: Window, keep: Reduction["keep"]): SampleRun | undefined {

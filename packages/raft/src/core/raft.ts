@@ -91,12 +91,12 @@ export class Raft implements ServerState {
   }
 
   /**
-   * Whether this server may start an election. A vote in the newest *committed* membership is enough: a leader that appended its
-   * own removal, crashed and has the longest log must be able to complete the change. The newest membership in its log decides
-   * whether it wins.
+   * Whether this server may start an election. Being a voter in the newest *committed* membership is enough: a leader that appended
+   * its own removal, crashed and has the longest log must be able to complete the change. Its votes are still counted against the
+   * newest membership in its log.
    *
-   * A joining server may not. It receives the log in pieces, and an outdated membership in it may name it as the only
-   * voter.
+   * A joining server never starts an election. It receives the log in pieces, and an outdated membership in the log may name it as
+   * the only voter.
    */
   get promotable(): boolean {
     const { log } = this;

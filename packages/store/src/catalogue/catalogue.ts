@@ -249,17 +249,17 @@ export class Catalogue {
   }
 
   /**
-   * Decides which samples of a fragment may be stored, and records them. Samples of series that the host already has always
-   * pass. New series pass in the order of the fragment until the host reaches its series limit, against which ended series
-   * ({@link HostState.endedSeries}) do not count. A fragment that repeats a series list is not decoded and costs only a
-   * comparison of its layout. A fragment above the limit is decoded and encoded again each time.
+   * Decides which samples of a fragment may be stored, and records their series and last values. Samples of series that the host
+   * already has always pass. New series pass in the order of the fragment until the host reaches its series limit, against which
+   * ended series ({@link HostState.endedSeries}) do not count. A fragment with the same series as an earlier one is recognised by
+   * comparing bytes, without being decoded. A fragment above the limit is decoded and encoded again each time.
    *
    * A series is new if this catalogue does not have it. A store that shares its data with other writers must therefore load a
    * host's series ({@link Catalogue.addSeries}) before it admits the host's first fragment. Two writers that admit for one host
    * concurrently may exceed its limit, and the excess is counted (R28).
    *
    * @param last - the host's state from an earlier admission, which saves a lookup
-   * @param kept - see `NewestFragment.update`
+   * @param kept - where the caller keeps the fragment's values; without it they are copied
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
   admit(fragment: Fragment, last?: HostState, kept?: ValueLocation): Admission {

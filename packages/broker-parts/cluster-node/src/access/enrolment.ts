@@ -15,7 +15,6 @@ import { answered } from "../agreement/answered.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import { memberOf } from "../members/cluster-service.ts";
 
-/** What enrolment works with. */
 export interface EnrolmentDeps {
   /** Undefined for a standalone broker, which issues no certificates. */
   readonly cluster: ClusterNode | undefined;

@@ -24,7 +24,6 @@ type TokenService = Pick<
   "createToken" | "listTokens" | "revokeToken" | "createJoinToken"
 >;
 
-/** What the service works with. */
 export interface TokenServiceDeps {
   /** Undefined for a standalone broker. */
   readonly cluster: ClusterNode | undefined;

@@ -13,7 +13,7 @@ export type PartOutcome = { readonly ok: true } | { readonly ok: false; readonly
  * parts.
  */
 export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Change = never> {
-  /** Stored with each command and in snapshots: it never changes, and no other part gets it. */
+  /** The unique id of this part. It is stored with each command and in snapshots, so it must never change or be reused. */
   readonly number: number;
   /**
    * The command version that introduced this part (see `commandVersion` of `@mon/cluster`). It may not be lower than that of the

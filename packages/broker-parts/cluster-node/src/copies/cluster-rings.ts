@@ -10,7 +10,6 @@ export interface RingSource {
   read(options: { signal: AbortSignal }): Promise<ClusterState>;
 }
 
-/** What {@link ClusterRings} works with. */
 export interface ClusterRingsDeps {
   readonly cluster: RingSource;
   /** Called after a change, with the rings before it. */

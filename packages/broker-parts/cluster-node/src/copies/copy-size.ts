@@ -8,7 +8,6 @@ interface SampledStore {
   pieces(partition: Partition): AsyncIterable<{ readonly bytes: Uint8Array }>;
 }
 
-/** What {@link CopySize} works with. */
 export interface CopySizeDeps {
   readonly nodeId: string;
   readonly store: SampledStore;

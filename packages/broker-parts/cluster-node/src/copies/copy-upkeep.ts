@@ -16,7 +16,6 @@ import { type Logger, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type Partition } from "@mon/store";
 import type { ClusterRings } from "./cluster-rings.ts";
 
-/** What the upkeep of copies works with. */
 export interface CopyUpkeepDeps {
   readonly nodeId: string;
   readonly store: ReplicaStore;

@@ -42,7 +42,6 @@ import {
 import { scanMessages } from "./scans.ts";
 import { reductionOf, selectedMessages } from "./selections.ts";
 
-/** What the service works with. */
 export interface ReplicaServiceDeps extends WatchedDeps {
   readonly server: ReplicaServer;
   readonly catalogue: CatalogueServer;

@@ -50,7 +50,6 @@ export interface ReplicatedCluster extends RingSource {
 /** A store that can be replicated. */
 export type OwnStore = ReplicaStore & MarkedStore & MetricStore;
 
-/** What replication works with. */
 export interface ReplicationDeps {
   readonly cluster: ReplicatedCluster;
   readonly store: OwnStore;

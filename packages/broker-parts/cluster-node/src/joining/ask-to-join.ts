@@ -9,7 +9,6 @@ import type { Attempt } from "./retry.ts";
 /** The timeout for one member. It is safe to retry, with the same member or another. */
 const timeoutMs = 2_000;
 
-/** What {@link askToJoin} works with. */
 export interface JoinDeps {
   readonly clients: PeerClients;
   /** Empty if the broker has not been in a cluster. */

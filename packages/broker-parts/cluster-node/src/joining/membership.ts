@@ -25,7 +25,6 @@ import type { IdentityFile } from "./identity-file.ts";
 import type { FoundPeers, PeerSearch } from "./peer-search.ts";
 import { type Attempt, retry } from "./retry.ts";
 
-/** What {@link Membership} works with. */
 export interface MembershipDeps {
   readonly config: Pick<BrokerConfig, "access" | "cluster" | "dataDir" | "store">;
   readonly identity: IdentityFile;

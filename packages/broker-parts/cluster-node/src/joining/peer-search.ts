@@ -11,7 +11,6 @@ import { resolveSeeds, type Seed, systemResolver } from "./seeds.ts";
 /** Former addresses of members that are asked in addition to the configured ones: enough to find a member that runs. */
 const knownMax = 64;
 
-/** What {@link PeerSearch} works with. */
 export interface PeerSearchDeps {
   readonly config: Pick<BrokerConfig, "cluster">;
   readonly identity: IdentityFile;

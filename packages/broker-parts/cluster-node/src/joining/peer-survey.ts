@@ -26,7 +26,6 @@ export interface SurveyedSeed extends ListedPeer {
   readonly failures: readonly string[];
 }
 
-/** What {@link surveyPeers} works with. */
 export interface SurveyDeps {
   readonly clients: PeerClients;
   /** This broker. Its own address is answered locally, without a call. */

@@ -13,7 +13,6 @@ import type { Heartbeats } from "./heartbeats.ts";
 
 type Raft = Pick<RaftNode, "status" | "transferLeadership" | "changeMembership">;
 
-/** What {@link MembershipReconciler} works with. */
 export interface MembershipReconcilerDeps {
   readonly nodeId: string;
   /** Returns the Raft node, or undefined while its log cannot be used. */

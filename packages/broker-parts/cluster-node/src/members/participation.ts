@@ -16,7 +16,6 @@ import { MembershipReconciler } from "./membership-reconciler.ts";
 /** How often members are pinged, and the leader reconciles them, in milliseconds. */
 const heartbeatMs = 500;
 
-/** What a {@link Participation} works with. */
 export interface ParticipationDeps {
   readonly config: BrokerConfig;
   /** The current values of the keys under `cluster`, some of which are live. */

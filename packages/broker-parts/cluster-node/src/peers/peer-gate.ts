@@ -5,7 +5,6 @@ import type { AuditLog } from "@mon/rpc";
 import { addressKey, certificateKey } from "./call-context.ts";
 import { certificateRefusal, namesBroker } from "./peer-tls.ts";
 
-/** What a {@link PeerGate} works with. */
 export interface PeerGateDeps {
   readonly state: () => ClusterState;
   /** Whether callers must present certificates. */

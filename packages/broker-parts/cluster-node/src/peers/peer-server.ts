@@ -55,7 +55,6 @@ const messageLimits = { bytesMax: peerMessageBytesMax + 65_536, elementsMax: () 
 /** Handles a call without Connect, or returns false to leave it to the routes. */
 type Taker = (request: Http2ServerRequest, response: Http2ServerResponse) => boolean;
 
-/** What a {@link PeerServer} works with. */
 export interface PeerServerDeps {
   /** Undefined for plaintext. */
   readonly tls: PeerTls | undefined;

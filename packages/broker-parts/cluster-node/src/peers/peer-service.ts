@@ -17,7 +17,6 @@ interface AnsweringMember extends Admitter {
   loadOf(nodeId: string): MessageInitShape<typeof BrokerLoadSchema> | undefined;
 }
 
-/** What the service works with. */
 export interface PeerServiceDeps {
   readonly member: AnsweringMember;
   readonly identity: () => ClusterIdentity;

@@ -16,7 +16,6 @@ import { PeerClients } from "../peers/peer-clients.ts";
 import type { PeerTls } from "../peers/peer-tls.ts";
 import { type RecoverableState, readRecoverableState, readRecoverableStateIn } from "./recoverable-state.ts";
 
-/** What a recovery works with. */
 export interface RecoveryDeps {
   readonly config: BrokerConfig;
   readonly tls: PeerTls | undefined;

@@ -21,7 +21,6 @@ import type { ClusterNode } from "../cluster-node.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Scaling } from "./scaling.ts";
 
-/** What the service works with. */
 export interface ScalingServiceDeps {
   readonly config: BrokerConfig;
   /** Undefined for a standalone broker, which refuses all these calls. */

@@ -17,7 +17,6 @@ export interface RoutedCluster {
   forward(nodeId: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
 }
 
-/** What a router works with. */
 export interface RouterDeps {
   readonly cluster: RoutedCluster;
   readonly store: Pick<MetricStore, "write">;

@@ -10,7 +10,6 @@ export type WatchPeer = (
   signal: AbortSignal,
 ) => AsyncIterable<Sighting>;
 
-/** What a union works with. */
 export interface WatchUnionDeps {
   readonly own: WatchHub;
   readonly watchPeer: WatchPeer;

@@ -23,7 +23,10 @@ export class OwnNames {
     this.#further = names.map((name) => name.toLowerCase());
   }
 
-  /** Accepts the names in the first certificate of `pem`. They are safe because TLS clients have verified them. */
+  /**
+   * Accepts the names in the first certificate of `pem` as `Host` values. They cannot be used for DNS rebinding, because an attacker's
+   * domain is not in the broker's certificate.
+   */
   setCertificate(pem: Buffer): void {
     this.#certificate = new X509Certificate(pem);
   }

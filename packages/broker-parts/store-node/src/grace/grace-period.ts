@@ -12,7 +12,6 @@ import {
 import type { RecordStorage } from "./record-storage.ts";
 import { inferredPolicy, type Survey, type SurveyedStore, surveyOf } from "./survey.ts";
 
-/** What a {@link GracePeriod} works with. */
 export interface GracePeriodDeps {
   readonly brokerId: string;
   readonly config: BrokerConfig["store"];
@@ -193,10 +192,10 @@ export class GracePeriod {
   }
 
   /**
-   * Describes this broker's grace periods or, if it has none, those of another member.
+   * Describes this broker's grace periods or, if it has none, those of the first other member that has any.
    *
-   * @param options.config - describes them as they would be with this configuration on all brokers
-   * @param options.isApplied - describes what ending them now deletes
+   * @param options.config - if set, the result assumes that all brokers have this configuration
+   * @param options.isApplied - whether to report the data that would be deleted if the grace periods ended now
    */
   pending(
     survey: Survey | undefined,

@@ -6,7 +6,7 @@ export type SurveyedStore = Pick<MetricStore, "partitions" | "hosts" | "stats">;
 
 /** How old the data in a store is. */
 export interface Survey {
-  /** The first partitions that the store lists. LevelDB lists the oldest of all hosts first, and Redis all of one host after another. */
+  /** The first partitions that the store lists. The embedded store sorts its partitions by time, and Redis sorts them by host. */
   readonly partitions: readonly Partition[];
   /** Whether the store has no other partitions. */
   readonly isComplete: boolean;

@@ -9,7 +9,6 @@ export type DrainedQueue = Pick<
   "offer" | "take" | "finish" | "postpone" | "reclaim" | "stats" | "holdsOlderThan"
 >;
 
-/** What a drain works with. */
 export interface QueueDrainDeps {
   /** Returns the store's queue, or undefined while there is none. */
   readonly queue: () => DrainedQueue | undefined;

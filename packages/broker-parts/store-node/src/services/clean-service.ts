@@ -6,7 +6,6 @@ import { StoreError } from "@mon/store";
 import type { RedisPart } from "../redis-part.ts";
 import { redisServers } from "../redis-status.ts";
 
-/** What the service works with. */
 export interface CleanDeps {
   /** The store; undefined where it is not in Redis. */
   readonly redis: () => RedisPart | undefined;

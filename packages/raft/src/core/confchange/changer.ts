@@ -3,11 +3,11 @@ import { type ConfState, isJoint, isMember, sameConf } from "../../conf-state.ts
 import { RaftError } from "../../errors.ts";
 
 /**
- * Returns the membership that a change leads to first.
+ * Applies a change to a membership, and returns the result, which may be a joint membership.
  *
  * A change that affects no voters takes effect in one step. A change of voters, even of one, uses a joint membership (§6),
- * which {@link leaveJoint} ends. A joint membership can itself be changed. The next one keeps the outgoing half, so that
- * their quorums overlap, and is no longer joint if the voters are the outgoing ones again.
+ * which {@link leaveJoint} ends. If `conf` is already joint, the result keeps its outgoing voters, so that the quorums of `conf` and
+ * of the result overlap. A change that restores exactly the outgoing voters gives a membership that is not joint.
  *
  * @param conf - the current membership
  * @throws {RaftError} RAFT_CHANGE_REFUSED when a node occurs twice, no voter would remain, or nothing would
