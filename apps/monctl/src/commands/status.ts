@@ -171,7 +171,7 @@ function statusRows(status: StatusResponse): string[][] {
         : [
             [
               "process",
-              "memory bounds",
+              "memory at most",
               `${bytes(process.memoryBoundsBytes)} of ${bytes(process.memoryLimitBytes)}`,
             ],
           ]),
