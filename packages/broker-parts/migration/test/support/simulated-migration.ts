@@ -147,8 +147,13 @@ export class SimulatedMigration {
   async describe(store: Pick<MetricStore, "setMetadata">): Promise<void> {
     const hostId = hosts[Math.floor(this.#random() * hosts.length)]!;
     const value = String(this.#count++);
-    await store.setMetadata(hostId, { value });
-    this.metadata.set(hostId, value);
+    try {
+      await store.setMetadata(hostId, { value });
+      this.metadata.set(hostId, value);
+    } catch (error) {
+      // Failures of the target may reach a writer only after the switch.
+      if (this.active !== this.second) throw error;
+    }
   }
 
   /** Runs one process, with concurrent writers, until the migration has switched, died or been cancelled. */
