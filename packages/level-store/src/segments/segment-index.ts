@@ -100,8 +100,9 @@ export function readTimes(
       blocks.push(undefined);
       continue;
     }
-    const sets: TimeSet[] = [];
-    for (let i = 0; i < count; i++) sets.push(TimeSet.read(reader, memory, blockStartMs));
+    // The first `push` would reserve 17 elements, and most blocks have one or two sets.
+    const sets = new Array<TimeSet>(count);
+    for (let i = 0; i < count; i++) sets[i] = TimeSet.read(reader, memory, blockStartMs);
     blocks.push({ blockStartMs, sets });
   }
   return blocks;

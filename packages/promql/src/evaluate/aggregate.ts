@@ -3,7 +3,7 @@ import { PromqlError } from "../errors.ts";
 import { Labels } from "../labels.ts";
 import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expression.ts";
 import { formatDecimal } from "../syntax/literals.ts";
-import { Means, Sums } from "../windows.ts";
+import { Means, pooledBytes, Sums } from "../windows.ts";
 import { quantile } from "./quantile.ts";
 import { emptySeries, markPresent, put, type SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
@@ -232,7 +232,8 @@ async function choose(
   { count, budget, parameter }: AggregationContext,
   direction: number,
 ): Promise<SteppedSeries[]> {
-  const chosen = new Set<SteppedSeries>();
+  /** The steps at which each series was chosen. */
+  const chosen = new Map<SteppedSeries, Uint8Array>();
   for (let i = 0; i < count; i++) {
     const size = sizeOf(parameter[i]!);
     const first =
@@ -245,14 +246,13 @@ async function choose(
             )
           ).slice(0, size)
         : firstAt(series, i, size, direction);
-    for (const { present } of series) present[i] = 0;
     for (const one of first) {
-      one.present[i] = 1;
-      chosen.add(one);
+      if (!chosen.has(one)) chosen.set(one, pooledBytes(count));
+      chosen.get(one)![i] = 1;
     }
     if (budget.shouldYield(series.length * 16)) await budget.yield();
   }
-  return [...chosen];
+  return Array.from(chosen, ([{ labels, values }, present]) => ({ labels, values, present }));
 }
 
 /** Up to this k, the top k series are found by insertion. For a larger k, all series are sorted. */

@@ -1,3 +1,4 @@
+import { factorOfSpan } from "../window/functions.ts";
 import { extrapolationFactor, type SampleRun, Window } from "../windows.ts";
 import { type Grid, instantAt } from "./grid.ts";
 import { put, type SteppedSeries } from "./series.ts";
@@ -47,39 +48,65 @@ export class Extrapolator {
   tryFill(result: SteppedSeries, run: SampleRun): boolean {
     const { values } = run;
     if (run.skipped !== undefined || !(this.#isCounter ? neverFalls(values) : hasNoNaN(values))) return false;
-    if (run.timestampsMs !== this.#timestampsMs) this.#measureWindows(run);
+    if (run.timestampsMs !== this.#timestampsMs) this.#measureWindows(run.timestampsMs);
+    const nearZero = this.#fill(result, values);
+    if (this.#isCounter && nearZero > 0) this.#limitToZero(result, run, nearZero);
+    return true;
+  }
+
+  /** @returns the number of leading windows that include all those whose values could be extrapolated to below 0 */
+  #fill({ values: results, present }: SteppedSeries, values: Float64Array): number {
     const steps = this.#steps;
     const starts = this.#starts;
     const ends = this.#ends;
     const factors = this.#factors;
-    let window: Window | undefined;
+    let nearZero = 0;
     for (let i = 0, count = this.#count; i < count; i++) {
       const first = values[starts[i]!]!;
       const change = values[ends[i]! - 1]! - first;
-      let factor = factors[i]!;
-      // A counter that has only just started is not extrapolated to below 0.
-      if (first < 2 * change && first >= 0 && this.#isCounter) {
-        window ??= new Window(run, this.#rangeMs);
-        window.moveTo(instantAt(this.#windowEnds, steps[i]!));
-        factor = extrapolationFactor(window, first / change, this.#divisor);
-      }
-      put(result, steps[i]!, change * factor);
+      results[steps[i]!] = change * factors[i]!;
+      present[steps[i]!] = 1;
+      if (first < 2 * change) nearZero = i + 1;
     }
-    return true;
+    return nearZero;
   }
 
-  #measureWindows(run: SampleRun): void {
-    const { timestampsMs } = run;
-    const windowEnds = this.#windowEnds;
+  /** Computes the first `count` windows again, because a counter that has only just started is not extrapolated to below 0. */
+  #limitToZero(result: SteppedSeries, run: SampleRun, count: number): void {
     const window = new Window(run, this.#rangeMs);
+    for (const step of this.#steps.subarray(0, count)) {
+      window.moveTo(instantAt(this.#windowEnds, step));
+      const first = run.values[window.start]!;
+      const change = run.values[window.end - 1]! - first;
+      if (first >= 0 && first < 2 * change)
+        put(result, step, change * extrapolationFactor(window, first / change, this.#divisor));
+    }
+  }
+
+  /** This loop does not use a `Window`, because V8 would allocate each timestamp that is passed to its methods. */
+  #measureWindows(timestampsMs: Float64Array): void {
+    const { startMs, stepMs, count: stepCount } = this.#windowEnds;
+    const { length } = timestampsMs;
     let count = 0;
-    for (let step = 0; step < windowEnds.count && window.start < timestampsMs.length; step++) {
-      const endMs = instantAt(windowEnds, step);
-      if (endMs < timestampsMs[0]! || !window.moveTo(endMs) || window.end - window.start < 2) continue;
+    for (let step = 0, start = 0, end = 0; step < stepCount && start < length; step++) {
+      const toMs = startMs + step * stepMs;
+      const fromMs = toMs - this.#rangeMs;
+      while (end < length && timestampsMs[end]! <= toMs) end++;
+      while (start < end && timestampsMs[start]! <= fromMs) start++;
+      if (end - start < 2) continue;
+      const firstMs = timestampsMs[start]!;
+      const lastMs = timestampsMs[end - 1]!;
       this.#steps[count] = step;
-      this.#starts[count] = window.start;
-      this.#ends[count] = window.end;
-      this.#factors[count++] = extrapolationFactor(window, Number.POSITIVE_INFINITY, this.#divisor);
+      this.#starts[count] = start;
+      this.#ends[count] = end;
+      this.#factors[count++] = factorOfSpan(
+        firstMs - fromMs,
+        lastMs - firstMs,
+        toMs - lastMs,
+        end - start,
+        Number.POSITIVE_INFINITY,
+        this.#divisor,
+      );
     }
     this.#timestampsMs = timestampsMs;
     this.#count = count;

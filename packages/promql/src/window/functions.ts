@@ -107,14 +107,31 @@ export function extrapolated(window: Window, isCounter: boolean, divisor = 1): n
  */
 export function extrapolationFactor(window: Window, spansToZero: number, divisor: number): number {
   const { timestampsMs, start, end, count, fromMs, toMs } = window;
-  const sampledSeconds = (timestampsMs[end - 1]! - timestampsMs[start]!) / 1_000;
+  const firstMs = timestampsMs[start]!;
+  const lastMs = timestampsMs[end - 1]!;
+  return factorOfSpan(firstMs - fromMs, lastMs - firstMs, toMs - lastMs, count, spansToZero, divisor);
+}
+
+/**
+ * Computes {@link extrapolationFactor} from the three parts of a window: before its first sample, from the first to the last, and
+ * after the last.
+ */
+export function factorOfSpan(
+  beforeMs: number,
+  sampledMs: number,
+  afterMs: number,
+  count: number,
+  spansToZero: number,
+  divisor: number,
+): number {
+  const sampledSeconds = sampledMs / 1_000;
   const meanDistance = sampledSeconds / (count - 1);
   const reach = meanDistance * 1.1;
-  let secondsToStart = (timestampsMs[start]! - fromMs) / 1_000;
+  let secondsToStart = beforeMs / 1_000;
   if (secondsToStart >= reach) secondsToStart = meanDistance / 2;
   if (spansToZero !== Number.POSITIVE_INFINITY)
     secondsToStart = Math.min(secondsToStart, sampledSeconds * spansToZero);
-  let secondsToEnd = (toMs - timestampsMs[end - 1]!) / 1_000;
+  let secondsToEnd = afterMs / 1_000;
   if (secondsToEnd >= reach) secondsToEnd = meanDistance / 2;
   return (sampledSeconds + secondsToStart + secondsToEnd) / sampledSeconds / divisor;
 }
