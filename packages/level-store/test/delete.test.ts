@@ -1,7 +1,16 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { allTime, blockMs, type Deletion, type Fragment, MemoryStore, type MetricStore } from "@mon/store";
+import {
+  allTime,
+  blockMs,
+  type Deletion,
+  type Fragment,
+  fragmentFromSamples,
+  Kind,
+  MemoryStore,
+  type MetricStore,
+} from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { filesOf } from "../src/database/database.ts";
 import { Reads } from "../src/reads.ts";
@@ -50,6 +59,22 @@ it("completes a delete that a crash has interrupted, and does not apply its mark
   await restarted.write(reports(0, 100));
   await restarted.deleteSamples(deletionOf("noise"), mark);
   await expectSame(restarted, reports(0, 100));
+});
+
+it("keeps the kind of a series across a restart when its new last value had another kind (R4)", async () => {
+  const directory = await temporaryDirectory();
+  const written = [Kind.counter, Kind.gauge].map((kind, i) =>
+    fragmentFromSamples("a", t0 + i * 2 * blockMs, [{ name: "up", labels: [], value: i, flags: 0, kind }]),
+  );
+  const first = await openStore(directory);
+  await first.write(written);
+  await first.pack(Number.POSITIVE_INFINITY);
+  await first.close();
+  const second = await openStore(directory);
+  await second.deleteSamples(deletionOf("up", { ...allTime, startMs: t0 + 1 }));
+  await second.close();
+  const third = await openStore(directory);
+  expect(await third.metrics({})).toMatchObject([{ name: "up", kind: Kind.gauge }]);
 });
 
 it("frees the space of deleted samples when it next packs", async () => {

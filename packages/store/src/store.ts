@@ -383,8 +383,8 @@ export interface MetricStore extends AsyncDisposable {
   trim(beforeMs: number): Promise<TrimResult>;
   /**
    * Deletes the samples that were written before the call. Samples that are written after it has resolved are kept, whatever their
-   * timestamps. The last value of a series becomes its newest remaining sample, and a series without samples is removed. The
-   * space may be freed only by a later {@link MetricStore.pack}.
+   * timestamps. The last value of a series becomes its newest remaining sample, and a series without samples is removed. A series
+   * that remains may keep the kind of a deleted sample. The space may be freed only by a later {@link MetricStore.pack}.
    *
    * @throws {StoreError} STORE_MATCHER_INVALID, and then nothing is deleted; STORE_UNAVAILABLE, and then some of it may be: call it again
    */

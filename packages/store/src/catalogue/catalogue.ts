@@ -427,7 +427,8 @@ export class Catalogue {
     host.dictionary = host.dictionary?.without(numbers);
     for (const one of series) host.unlistedLatest.delete(seriesKey(one));
     for (const sample of lastValues) {
-      host.unlistedLatest.set(seriesKey(sample), sample);
+      // The series keeps its kind, even if the sample that had it was deleted.
+      host.unlistedLatest.set(seriesKey(sample), { ...sample, kind: host.series.kindOf(sample) });
       numbers.delete(this.table.find(sample));
     }
     host.lastSeenMs = host.newestMs;

@@ -39,7 +39,7 @@ export class EvictedHosts {
   readonly #lists = new SharedLists();
   /** For each place, how many series have a label `instance`, if any do; see {@link SeriesLimits}. */
   readonly #withInstance = new Map<number, number>();
-  /** By place: how many series had ended when the host was last seen, if any had. */
+  /** For each place, how many series had ended when the host was last seen, if any had. */
   readonly #ended = new Map<number, SeriesCounts>();
   #lastSeenMs = new Float64Array(capacityMin);
   #firstSeenMs = new Float64Array(capacityMin);

@@ -55,6 +55,9 @@ class History {
   /** The trim cutoff. Like a broker, the test writes nothing older. */
   #trimmedMs = t0;
   readonly #written: Fragment[] = [];
+  #hasDeleted = false;
+  /** A packed block has one kind for each series. Its export may therefore have the kind of a sample that was deleted. */
+  #mayHaveDeletedKinds = false;
 
   constructor(subject: Subject, seed: number) {
     this.#subject = subject;
@@ -147,6 +150,7 @@ class History {
     this.#note(`${packs ? "pack and " : ""}delete ${JSON.stringify(deletion)}`);
     await Promise.all([packs && this.#store.pack(endMs + 2 * blockMs), this.#store.deleteSamples!(deletion)]);
     await this.#model.deleteSamples(deletion);
+    this.#hasDeleted = true;
   }
 
   /** Exports everything into new stores, and continues with those. */
@@ -159,6 +163,7 @@ class History {
     await moveAll(this.#model, model);
     this.#store = store;
     this.#model = model;
+    this.#mayHaveDeletedKinds = this.#hasDeleted;
   }
 
   async #importOwn(): Promise<void> {
@@ -181,7 +186,9 @@ class History {
   }
 
   async #compare(): Promise<void> {
-    expect(await contentsOf(this.#store, hostIds)).toEqual(await contentsOf(this.#model, hostIds));
+    const contents = [await contentsOf(this.#store, hostIds), await contentsOf(this.#model, hostIds)];
+    const [actual, expected] = this.#mayHaveDeletedKinds ? contents.map(withoutKinds) : contents;
+    expect(actual).toEqual(expected);
     const hostId = this.#pick(hostIds);
     const [startMs, endMs] = [this.#instant(), this.#instant()].sort((a, b) => a - b) as [number, number];
     const request = { hostId, startMs, endMs };
@@ -242,6 +249,13 @@ class History {
 
 function describe(fragment: Fragment): string {
   return `${fragment.hostId}@${fragment.timestampMs - t0}#${fragmentId(fragment).slice(0, 4)}`;
+}
+
+function withoutKinds(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(withoutKinds);
+  const fields = Object.entries(value).filter(([name]) => name !== "kind");
+  return Object.fromEntries(fields.map(([name, field]) => [name, withoutKinds(field)]));
 }
 
 async function moveAll(from: MetricStore, to: MetricStore): Promise<void> {
