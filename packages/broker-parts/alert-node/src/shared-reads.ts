@@ -4,7 +4,8 @@ import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 /** Estimated memory of a series with its labels, and of each sample. */
 const seriesBytes = 600;
 const sampleBytes = 16;
-/** The reads cached for one timestamp may use at most 1/16 of the heap limit. */
+/** The heap that the rest of a busy broker needs. The reads cached for one timestamp may use 1/16 of what is left. */
+const reservedBytes = 192 * 1024 * 1024;
 const heapDivisor = 16;
 /** Reads of longer windows are not shared. Each query streams them itself. */
 const windowMsMax = 600_000;
@@ -45,7 +46,7 @@ export class SharedReads {
   constructor(
     open: () => Promise<StoredSeries>,
     signal: AbortSignal,
-    bytesMax: number = getHeapStatistics().heap_size_limit / heapDivisor,
+    bytesMax: number = Math.max(0, getHeapStatistics().heap_size_limit - reservedBytes) / heapDivisor,
   ) {
     this.#open = open;
     this.#signal = signal;

@@ -1,8 +1,9 @@
+import { getHeapStatistics } from "node:v8";
 import type { Delivery } from "./receiver.ts";
 
 const deliveriesMax = 1_000;
-/** Bounds the memory of the log when messages have thousands of alerts each. */
-const alertsMax = 200_000;
+/** Messages can have thousands of alerts each. At about 256 bytes an alert, the log takes at most 1/64 of the heap limit. */
+const heapBytesPerAlert = 64 * 256;
 /** Failed messages are retried at least every five minutes. A group without an attempt for this long is no longer due. */
 const retriedWithinMs = 600_000;
 /** How long the status mentions failures after a receiver has recovered. */
@@ -22,10 +23,16 @@ export interface DeliveryProblem {
 
 /** The latest deliveries of one broker, and the failures that have not been followed by a successful retry. */
 export class DeliveryLog {
+  readonly #alertsMax: number;
   /** The deliveries, newest first. */
   #deliveries: readonly Delivery[] = [];
   /** Unresolved failures by receiver and group key, newest last. */
   readonly #failures = new Map<string, Map<string, Delivery>>();
+
+  /** @param alertsMax - the oldest deliveries are dropped while all together have more alerts than this */
+  constructor(alertsMax: number = getHeapStatistics().heap_size_limit / heapBytesPerAlert) {
+    this.#alertsMax = alertsMax;
+  }
 
   /** @param deliveries - the oldest first */
   add(deliveries: readonly Delivery[]): void {
@@ -34,7 +41,7 @@ export class DeliveryLog {
     let alerts = 0;
     this.#deliveries = all.filter((delivery, index) => {
       alerts += delivery.alerts.length;
-      return index === 0 || alerts <= alertsMax;
+      return index === 0 || alerts <= this.#alertsMax;
     });
   }
 
