@@ -399,6 +399,7 @@ export class Contents {
       database: this.database,
       head: journal.head,
       batches: this.#batches,
+      chunkFilter: this.merger.chunkFilter,
       now: this.#deps.now,
     };
     await this.merger.import(() => importChunks(deps, partition, pieces));

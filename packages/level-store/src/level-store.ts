@@ -396,12 +396,13 @@ export class LevelStore implements MetricStore {
     partition: Partition,
     parts: (deps: ExportDeps, partition: Partition) => AsyncGenerator<Part>,
   ): AsyncGenerator<Part> {
-    const { database, journal, segments, partitionCache } = this.#readable();
+    const { database, journal, merger, segments, partitionCache } = this.#readable();
     if (!isHostId(partition.hostId)) return;
     let damage: string | undefined;
     const deps = {
       database,
       head: journal.head,
+      chunkFilter: merger.chunkFilter,
       segments,
       partitionCache,
       maxSliceSamples: this.#options.maxSliceSamples,
@@ -423,10 +424,10 @@ export class LevelStore implements MetricStore {
     partition: Partition,
     breathe: () => Promise<void> = nextTurn,
   ): Promise<string | undefined> {
-    const { database, journal, segments, partitionCache } = this.#readable();
+    const { database, journal, merger, segments, partitionCache } = this.#readable();
     if (!isHostId(partition.hostId)) return undefined;
     return await storedChecksum(
-      { database, head: journal.head, segments, partitionCache },
+      { database, head: journal.head, chunkFilter: merger.chunkFilter, segments, partitionCache },
       partition,
       breathe,
     );

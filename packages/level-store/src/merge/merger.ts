@@ -1,6 +1,7 @@
 import { statfs } from "node:fs/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockMs, type PackResult, type Partition, StoreError, type TimeRange } from "@mon/store";
+import { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { allChunks, firstKeyOfBlock, isSamePartition, noteKeyOf, rangeOfEnded } from "../chunks/chunk-key.ts";
 import { joinOwn } from "../chunks/stored-block.ts";
 import type { BatchLog } from "../database/batch-log.ts";
@@ -65,6 +66,8 @@ const quietMs = 2_000;
 export class Merger {
   /** Whether LevelDB may have chunks. Reads then have to look there too. */
   hasChunks = true;
+  /** The partitions that may have those chunks. Callers of {@link import} add to it. */
+  readonly chunkFilter: ChunkFilter = new ChunkFilter();
   /** The size of the chunks that were converted since the directory was opened. */
   convertedBytes = 0;
   /** Why merging waits for disk space; undefined when it does not. */
@@ -101,8 +104,11 @@ export class Merger {
   /** Checks whether LevelDB has chunks, and starts to convert them. */
   async begin(): Promise<void> {
     await this.#deps.segments.prepareFolder();
-    const [first] = await this.#readChunks(allChunks, 1);
+    let isDamaged = false;
+    const [first] = await this.#readChunks(allChunks, 1, () => (isDamaged = true));
     if (first === undefined) this.hasChunks = false;
+    // Exports must still find a damaged table, so that they do not pass as complete.
+    if (first === undefined && !isDamaged) this.chunkFilter.clear();
     this.#wake();
   }
 
@@ -387,7 +393,10 @@ export class Merger {
     const entries = await this.#readChunks(range, convertBytesMin, () => (cursor.imports = -1));
     if (entries.length === 0) {
       cursor.ranges.shift();
-      if (cursor.ranges.length === 0 && cursor.imports === this.#imports) this.hasChunks = false;
+      if (cursor.ranges.length === 0 && cursor.imports === this.#imports) {
+        this.hasChunks = false;
+        this.chunkFilter.clear();
+      }
       return nothing;
     }
     const bytesBefore = entries.reduce((sum, [key, value]) => sum + key.length + value.length, 0);

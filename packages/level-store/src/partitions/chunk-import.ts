@@ -1,5 +1,6 @@
 import { Chunk, type Partition, StoreError } from "@mon/store";
 import type { Catalogue, HostRecords, Piece } from "@mon/store/driver";
+import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { chunkKey, noteKeyOf } from "../chunks/chunk-key.ts";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Database } from "../database/database.ts";
@@ -19,6 +20,7 @@ export interface ChunkImportDeps extends HostWriterDeps {
   readonly cache: HostCache;
   readonly database: Database;
   readonly head: Head;
+  readonly chunkFilter: ChunkFilter;
   readonly batches: BatchLog;
   readonly now: () => number;
 }
@@ -49,6 +51,7 @@ export async function importChunks(
   const isFinal =
     pieces.length === 1 && pieces[0]!.kind === "packed" && (await isOnlyInSegments(deps, partition));
   const wallMs = deps.now();
+  deps.chunkFilter.add(partition);
   await deps.batches.append((batch) => {
     for (const { kind, idHigh, idLow, bytes } of pieces) {
       const key = chunkKey({ hostId, blockStartMs, idHigh, idLow }, space.chunk);

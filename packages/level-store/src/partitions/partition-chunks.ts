@@ -1,5 +1,6 @@
 import type { Partition } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
+import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import { noteKeyOf, parseChunkKey, partitionRange } from "../chunks/chunk-key.ts";
 import { entriesOfPartition } from "../chunks/stored-block.ts";
 import { describeChunk } from "../chunks/stored-chunk.ts";
@@ -54,10 +55,15 @@ export async function chunksOfPartition(
 
 /** Whether neither the head nor LevelDB has anything of a partition. The head is looked at first, because fragments move out of it. */
 export async function isOnlyInSegments(
-  { head, database }: { readonly head: Head; readonly database: Database },
+  {
+    head,
+    database,
+    chunkFilter,
+  }: { readonly head: Head; readonly database: Database; readonly chunkFilter: ChunkFilter },
   partition: Partition,
 ): Promise<boolean> {
   if (isInHead(head, partition)) return false;
+  if (!chunkFilter.mayHave(partition)) return true;
   return (await database.firstKey(partitionRange(partition, space.chunk))) === undefined;
 }
 

@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { blockStart, type Fragment, fragmentId, type Partition, type TimeRange } from "@mon/store";
 import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/driver";
 import { readBlock } from "../chunks/block-reader.ts";
+import type { ChunkFilter } from "../chunks/chunk-filter.ts";
 import type { JoinedRecords } from "../chunks/joined-records.ts";
 import { joinOwn, recordsOfPartition } from "../chunks/stored-block.ts";
 import type { Database, Snapshot } from "../database/database.ts";
@@ -16,6 +17,7 @@ import { chunksOfPartition, isOnlyInSegments } from "./partition-chunks.ts";
 export interface ExportDeps {
   readonly database: Database;
   readonly head: Head;
+  readonly chunkFilter: ChunkFilter;
   readonly segments: SegmentList;
   readonly partitionCache: PartitionCache;
   readonly maxSliceSamples: number;
@@ -46,7 +48,9 @@ export async function* exportPartition(deps: ExportDeps, partition: Partition): 
 export async function* exportPieces(deps: ExportDeps, partition: Partition): AsyncGenerator<Piece> {
   const view = viewOf(deps, partition);
   try {
-    const chunks = await chunksOfPartition(deps.database, partition, view.snapshot, deps.onDamage);
+    const chunks = deps.chunkFilter.mayHave(partition)
+      ? await chunksOfPartition(deps.database, partition, view.snapshot, deps.onDamage)
+      : [];
     const given = new Set<string>();
     for await (const piece of piecesInSegments(deps, view.segments, partition)) {
       given.add(fragmentId(piece));
@@ -84,7 +88,7 @@ export async function* piecesInSegments(
 
 /** Returns the checksum of R26 if it is known without folding: when a single segment has all of the partition. */
 export async function storedChecksum(
-  deps: Pick<ExportDeps, "database" | "head" | "segments" | "partitionCache">,
+  deps: Pick<ExportDeps, "database" | "head" | "chunkFilter" | "segments" | "partitionCache">,
   partition: Partition,
   breathe: () => Promise<void>,
 ): Promise<string | undefined> {

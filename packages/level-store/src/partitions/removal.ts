@@ -11,7 +11,8 @@ import type { PartitionCache } from "./partition-cache.ts";
 import { chunksOfPartition } from "./partition-chunks.ts";
 import { type ExportDeps, exportRecords, piecesInSegments } from "./partition-export.ts";
 
-export interface RemovalDeps extends Omit<ExportDeps, "head" | "segments" | "partitionCache" | "onDamage"> {
+export interface RemovalDeps
+  extends Omit<ExportDeps, "head" | "chunkFilter" | "segments" | "partitionCache" | "onDamage"> {
   readonly database: Database;
   readonly batches: BatchLog;
   readonly now: () => number;

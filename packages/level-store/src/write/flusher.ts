@@ -125,7 +125,10 @@ export class Flusher {
     this.#stop.signal.throwIfAborted();
     await journal.sync();
     if (await this.#deps.upgrade.attempt()) await merger.flush(generation);
-    else await merger.import(() => this.#writeChunks(generation));
+    else {
+      merger.chunkFilter.addAll();
+      await merger.import(() => this.#writeChunks(generation));
+    }
     await writeHosts(this.#deps, generation.hosts.keys());
     await batches.retire(generation.lastSequence);
     await highWater.sync();

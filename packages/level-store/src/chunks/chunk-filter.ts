@@ -1,0 +1,43 @@
+import { blockMs, type Partition } from "@mon/store";
+import { hostHash } from "@mon/store/driver";
+
+/** The filter has 2²³ bits, which is 1 MiB. After 100,000 partitions were added, about 1 % of the others are false positives. */
+const bitsLog2 = 23;
+
+/**
+ * A Bloom filter, with one hash, of the partitions that may have chunks in LevelDB. While a broker copies data, LevelDB has the chunks
+ * that it has just received, and nearly all other partitions are only in segments. The filter saves an iterator for each of those.
+ */
+export class ChunkFilter {
+  /** Whether any partition may have chunks. This is true until LevelDB has been found to have none. */
+  #hasAll = true;
+  #bits: Uint8Array | undefined;
+
+  mayHave(partition: Partition): boolean {
+    const bit = bitOf(partition);
+    return this.#hasAll || ((this.#bits?.[bit >>> 3] ?? 0) & (1 << (bit & 7))) !== 0;
+  }
+
+  /** Call this before a chunk of the partition is written. */
+  add(partition: Partition): void {
+    const bit = bitOf(partition);
+    this.#bits ??= new Uint8Array(2 ** bitsLog2 / 8);
+    this.#bits[bit >>> 3]! |= 1 << (bit & 7);
+  }
+
+  /** Call this before chunks of unknown partitions are written. */
+  addAll(): void {
+    this.#hasAll = true;
+  }
+
+  /** Call this when LevelDB has no chunks, and none is being written. */
+  clear(): void {
+    this.#hasAll = false;
+    this.#bits = undefined;
+  }
+}
+
+function bitOf({ hostId, blockStartMs }: Partition): number {
+  const hash = hostHash(hostId) + Math.imul(Math.floor(blockStartMs / blockMs), 0x85ebca6b);
+  return Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> (32 - bitsLog2);
+}
