@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { format, PromqlError, parse, queryInstant } from "../src/index.ts";
+import { format, PromqlError, parse, parseSelector, queryInstant } from "../src/index.ts";
 import { MemorySource } from "./support/memory-source.ts";
 
 /** An expression with every operator in parentheses. */
@@ -58,6 +58,11 @@ describe("an error names the place, and what to write", () => {
     expect(errorOf(query).message).toMatch(`${place}: parse error: `);
     expect(errorOf(query).message).toContain(message);
   });
+});
+
+it("shows how to write a bare label condition as a selector", () => {
+  expect(() => parseSelector("region=eu")).toThrow('needs braces and quotes: {region="eu"}');
+  expect(() => parseSelector('job=~"api.*"')).toThrow('{job=~"api.*"}');
 });
 
 describe("a query that is too large", () => {

@@ -44,6 +44,13 @@ export function parse(text: string, times?: QueryTimes): Expression {
  * @throws {PromqlError} PROMQL_INVALID
  */
 export function parseSelector(text: string): readonly LabelMatcher[] {
+  const [, label, operator, value] = /^(\w{1,100})(=~|!~|!=|=)"?([^"=,]{0,100})"?$/.exec(text) ?? [];
+  if (label !== undefined)
+    throw invalidAt(
+      text,
+      0,
+      `a condition on a label needs braces and quotes: {${label}${operator}"${value}"}`,
+    );
   const expression = read(text, undefined);
   if (expression.kind === "vectorSelector" && expression.offsetMs === 0 && expression.at === undefined)
     return expression.matchers;
