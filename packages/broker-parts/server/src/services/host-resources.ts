@@ -83,9 +83,8 @@ export async function queryHostResources(
   const source = new HostsSource(view, hostIds);
   const hosts = new Map<string, HostResources>();
   for (const [name, query] of queriesOf(request)) {
-    const result = await queryInstant(source, query, range?.endMs ?? nowMs, { samplesMax, signal }).catch(
-      throwQueryError,
-    );
+    const options = { samplesMax, signal, breathe: nextTurn };
+    const result = await queryInstant(source, query, range?.endMs ?? nowMs, options).catch(throwQueryError);
     for (const { labels, value } of result.type === "vector" ? result.samples : []) {
       const hostId = labels.get(hostLabel);
       const known = hosts.get(hostId);
