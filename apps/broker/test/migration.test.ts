@@ -323,7 +323,10 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
     await broker.logged("configuration reloaded");
     const startMs = Date.now();
     const reports = [reportOf("web-1", startMs - 20 * dayMs, [{ name: "v", value: 1 }])];
-    expect((await broker.monitor.push({ reports })).outcome).toMatchObject({ reportsStored: 1 });
+    // The retention changes once the new version of the configuration is on disk.
+    await expect
+      .poll(() => broker.monitor.push({ reports }))
+      .toMatchObject({ outcome: { reportsStored: 1 } });
 
     await broker.admin.startMigration({ to: `redis://${second.addresses[0]}` });
     await broker.logged("moved the store");

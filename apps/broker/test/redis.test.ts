@@ -322,7 +322,10 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     await write("30d");
     broker.signal("SIGHUP");
     await broker.logged("configuration reloaded");
-    expect((await broker.monitor.push(old)).outcome).toMatchObject({ reportsStored: 1, rejections: [] });
+    // The retention changes once the new version of the configuration is on disk.
+    await expect
+      .poll(() => broker.monitor.push(old))
+      .toMatchObject({ outcome: { reportsStored: 1, rejections: [] } });
     expect(await timeLeftOf("monitor:hosts:{db-1}", deployment)).toBeGreaterThan(29 * 86_400_000);
     await write("none");
     broker.signal("SIGHUP");
