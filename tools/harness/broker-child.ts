@@ -68,9 +68,10 @@ export class BrokerChild {
         if (line.msg === "serving") resolve(line);
         this.#awaited.get(line.msg)?.();
       });
-      this.exited.then(({ code }) => {
+      this.exited.then((exit) => {
+        const output = `${this.stdout}${this.stderr}`;
         reject(
-          new Error(`expected a broker that serves, got exit code ${code}: ${this.stdout}${this.stderr}`),
+          new Error(`expected a broker that serves, got exit code ${exit.code}: ${output}`, { cause: exit }),
         );
       }, reject);
     });

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Exit } from "../../harness/broker-child.ts";
 import type { BrokerProcess } from "../../harness/broker-process.ts";
 import { freePort } from "../../harness/free-port.ts";
 import { until } from "../../harness/until.ts";
@@ -116,7 +117,8 @@ export class Brokers {
     try {
       broker = await this.#start(nodeId);
     } catch (error) {
-      return (error as Error).message; // It ended before it served.
+      const { message, cause } = error as Error & { cause?: Exit };
+      return cause?.code === undefined ? message : `${nodeId} ended with ${cause.code} before it served`;
     }
     let code: number | string | null | undefined;
     void broker.exited.then((ended) => {
