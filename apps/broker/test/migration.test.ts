@@ -306,7 +306,7 @@ describe.concurrent("a broker's store is moved", { timeout }, () => {
     expect(await push(startMs + 2)).toEqual(["db-1"]);
   });
 
-  it("with all that its configuration of now has it keep, not that of its start", async () => {
+  it("with all that its configuration of now has it keep, not that of its start", async ({ expect }) => {
     await using first = await startDeployment("standalone");
     await using second = await startDeployment("standalone");
     await using directory = await TempDirectory.create();

@@ -296,7 +296,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     expect(await cleaned(false)).toMatchObject({ ...outcome, expiriesSet: 0n });
   });
 
-  it("takes over at SIGHUP how long its file says that data is kept", async () => {
+  it("takes over at SIGHUP how long its file says that data is kept", async ({ expect }) => {
     await using temp = await TempDirectory.create();
     await using deployment = await startDeployment("standalone");
     const file = join(temp.path, "broker.yaml");
