@@ -38,8 +38,12 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
     test: {
       include: [suite === "e2e" ? endToEndFiles : "test/**/*.test.ts"],
       exclude: suite === "unit" ? [...defaultExclude, endToEndFiles] : defaultExclude,
-      // Clears the suite for tests that run Vitest themselves, because they select their own files.
-      env: { TEST_SUITE: "" },
+      env: {
+        // Tests that run Vitest themselves select their own files.
+        TEST_SUITE: "",
+        // nx forces colours, and tests compare what their child processes print.
+        FORCE_COLOR: "0",
+      },
       environment: "node",
       setupFiles: [path.join(import.meta.dirname, "equal-bytes.ts")],
       // Test files share imported modules, because reloading them for each file took as long as the tests.
