@@ -5,7 +5,11 @@ import { beginReturningCollection } from "./garbage-collection.ts";
 const pressureShare = 2 / 3;
 /** Under pressure, a collection starts each time the process has grown by this fraction of its limit. */
 const growthShare = 1 / 16;
-const checkMs = 1_000;
+/** Close to the limit, it starts sooner: when the process has taken this fraction of the memory that was left. */
+const headroomShare = 1 / 4;
+/** The least growth between two collections, as a fraction of the limit. A process that is simply full must not collect all the time. */
+const growthShareMin = 1 / 64;
+const checkMs = 250;
 
 /**
  * Decides when to start a collection that returns memory to the operating system. V8 sees only its own heap, so it lets garbage
@@ -20,17 +24,20 @@ export class MemoryPressure {
     this.#limitBytes = limitBytes;
   }
 
-  /** Returns whether to start a collection now. Call it about once a second. */
+  /** Returns whether to start a collection now. Call it several times a second. */
   shouldCollect(privateBytes: number): boolean {
-    const isDue =
-      privateBytes > pressureShare * this.#limitBytes &&
-      privateBytes > this.#leastBytes + growthShare * this.#limitBytes;
+    const limitBytes = this.#limitBytes;
+    const growthBytes = Math.max(
+      growthShareMin * limitBytes,
+      Math.min(growthShare * limitBytes, headroomShare * (limitBytes - this.#leastBytes)),
+    );
+    const isDue = privateBytes > pressureShare * limitBytes && privateBytes > this.#leastBytes + growthBytes;
     if (isDue || privateBytes < this.#leastBytes) this.#leastBytes = privateBytes;
     return isDue;
   }
 }
 
-/** Checks the memory of this process every second, and starts a collection when it is under pressure. */
+/** Checks the memory of this process regularly, and starts a collection when it is under pressure. */
 export function returnMemoryUnderPressure(): void {
   const pressure = new MemoryPressure(memoryLimitBytes());
   setInterval(() => {

@@ -21,7 +21,12 @@ it("collects each time that garbage has piled up again", () => {
 });
 
 it("does not collect again and again when all of the memory is in use", () => {
-  expect(collectionsAt([400, 401, 410, 432, 433, 434])).toEqual([400, 433]);
+  expect(collectionsAt([400, 401, 410, 428, 429, 430])).toEqual([400, 429]);
+  expect(collectionsAt([500, 501, 504, 508])).toEqual([500]);
+});
+
+it("collects sooner when little memory is left", () => {
+  expect(collectionsAt([460, 470, 474, 480, 484])).toEqual([460, 474, 484]);
 });
 
 it("returns free pages to the system with its collection", async () => {

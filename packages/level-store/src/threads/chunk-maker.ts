@@ -10,8 +10,8 @@ import { ChunkThread, makerFailure } from "./chunk-thread.ts";
 
 /**
  * The two worker threads of one store or several. One flushes generations, one after another, because writers may wait for it. The
- * other merges and converts in the background. Each is started with its first request. When it dies the request fails, and the next
- * one starts another.
+ * other merges and converts in the background. Each is started by a request, and ends when it is idle. When it dies the request fails,
+ * and the next one starts another.
  */
 export class ChunkMaker {
   readonly #flushing = new ChunkThread({ isBackground: false });

@@ -4,8 +4,14 @@ import { startWorker, type WorkerStart } from "../worker-thread.ts";
 import type { WorkerAnswer, WorkerRequest } from "./worker-messages.ts";
 
 /**
- * A worker thread that handles one request at a time. It is started with the first request; when it dies the request
- * fails, and the next one starts another.
+ * How long an idle thread is kept, in milliseconds. A thread takes 30 to 50 MiB, but a new one has to compile its code again. So it is
+ * kept for long only if its last request came within that time of the response before.
+ */
+export const idleMsMax = { afterFrequent: 10_000, afterRare: 500 } as const;
+
+/**
+ * A worker thread that handles one request at a time. A request starts the thread, and it ends when it is idle. When it dies the
+ * request fails, and the next one starts another.
  */
 export class ChunkThread {
   readonly #start: WorkerStart;
@@ -13,6 +19,11 @@ export class ChunkThread {
   #pending: PromiseWithResolvers<WorkerAnswer> | undefined;
   #turn: Promise<unknown> = Promise.resolve();
   #isClosed = false;
+  #answeredMs = Number.NEGATIVE_INFINITY;
+  #isFrequent = false;
+  #idleTimer: NodeJS.Timeout | undefined;
+  /** The threads that were told to end, and still run. */
+  readonly #ending = new Set<Worker>();
 
   constructor(start: WorkerStart) {
     this.#start = start;
@@ -35,6 +46,8 @@ export class ChunkThread {
 
   #send(request: WorkerRequest, transferred: ArrayBuffer[]): Promise<WorkerAnswer> {
     if (this.#isClosed) return Promise.reject(makerFailure("it is closed"));
+    clearTimeout(this.#idleTimer);
+    this.#isFrequent = performance.now() - this.#answeredMs < idleMsMax.afterFrequent;
     this.#worker ??= this.#begin();
     const pending = Promise.withResolvers<WorkerAnswer>();
     this.#pending = pending;
@@ -48,6 +61,9 @@ export class ChunkThread {
     const worker = startWorker(this.#start);
     worker.on("message", (answer: WorkerAnswer) => {
       worker.unref();
+      this.#answeredMs = performance.now();
+      const idleMs = this.#isFrequent ? idleMsMax.afterFrequent : idleMsMax.afterRare;
+      this.#idleTimer = setTimeout(() => this.#end(), idleMs).unref();
       if (answer.kind === "failed") this.#answer(makerFailure(answer.reason));
       else this.#answer(answer);
     });
@@ -57,7 +73,10 @@ export class ChunkThread {
       this.#answer(makerFailure(reason));
     };
     worker.on("error", (error) => fail(error instanceof Error ? error.message : String(error)));
-    worker.on("exit", (code) => fail(`it ended with code ${code}`));
+    worker.on("exit", (code) => {
+      this.#ending.delete(worker);
+      fail(`it ended with code ${code}`);
+    });
     return worker;
   }
 
@@ -72,13 +91,18 @@ export class ChunkThread {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#turn;
+    this.#end();
+    await Promise.all([...this.#ending].map((worker) => new Promise((ended) => worker.once("exit", ended))));
+  }
+
+  #end(): void {
+    clearTimeout(this.#idleTimer);
     const worker = this.#worker;
     this.#worker = undefined;
     if (worker === undefined) return;
-    const ended = new Promise((resolve) => worker.once("exit", resolve));
+    this.#ending.add(worker);
     worker.ref();
     worker.postMessage({ kind: "end" } satisfies WorkerRequest);
-    await ended;
   }
 }
 

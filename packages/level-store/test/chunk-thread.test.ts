@@ -1,0 +1,61 @@
+import { once } from "node:events";
+import type { Worker } from "node:worker_threads";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { ChunkThread, idleMsMax } from "../src/threads/chunk-thread.ts";
+
+const generation = {
+  buffers: [],
+  starts: [],
+  timestampsMs: new Float64Array(),
+  places: new Uint32Array(),
+  previous: new Int32Array(),
+  layouts: [],
+  hostIds: "",
+  lasts: new Int32Array(),
+  wallMs: 0,
+};
+const request = { kind: "chunks", generation } as const;
+
+let workers: Worker[];
+let thread: ChunkThread;
+const note = (worker: Worker) => workers.push(worker);
+
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  workers = [];
+  process.on("worker", note);
+  thread = new ChunkThread({ isBackground: false });
+});
+
+afterEach(async () => {
+  await thread.close();
+  process.off("worker", note);
+  vi.useRealTimers();
+});
+
+it("ends the thread soon after a rare request, and starts another for the next", async () => {
+  await thread.ask(request);
+  vi.advanceTimersByTime(idleMsMax.afterRare);
+  await once(workers[0]!, "exit");
+  expect(await thread.ask(request)).toEqual({ kind: "chunks", batches: [] });
+  expect(workers).toHaveLength(2);
+});
+
+it("keeps the thread while requests are frequent", async () => {
+  await thread.ask(request);
+  for (let i = 0; i < 3; i++) {
+    await thread.ask(request);
+    vi.advanceTimersByTime(idleMsMax.afterFrequent - 1);
+  }
+  expect(workers).toHaveLength(1);
+  vi.advanceTimersByTime(1);
+  await once(workers[0]!, "exit");
+});
+
+it("answers a request that comes while the thread before is ending, and waits for both when it closes", async () => {
+  await thread.ask(request);
+  vi.advanceTimersByTime(idleMsMax.afterRare);
+  expect(await thread.ask(request)).toMatchObject({ kind: "chunks" });
+  await thread.close();
+  expect(workers.map(({ threadId }) => threadId)).toEqual([-1, -1]);
+});
