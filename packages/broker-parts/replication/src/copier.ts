@@ -67,9 +67,11 @@ export class Copier {
   async own(partitions: readonly Partition[]): Promise<OwnPart[]> {
     const { store, book } = this.#deps;
     this.#assertSameDeletes(book.epoch);
-    return await Promise.all(
-      partitions.map((partition) => OwnPart.of(partition, readablePart(store, partition))),
-    );
+    // Reading a partition mostly takes processor time. Concurrent reads would all run in one turn of the event loop.
+    const parts: OwnPart[] = [];
+    for (const partition of partitions)
+      parts.push(await OwnPart.of(partition, readablePart(store, partition)));
+    return parts;
   }
 
   /**

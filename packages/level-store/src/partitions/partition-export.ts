@@ -82,6 +82,8 @@ export async function* piecesInSegments(
     return;
   }
   const stored = await partitionInSegments(segments, partition);
+  // If all blocks are cached, nothing else yields while a caller decodes one partition after another.
+  if (stored.blockStartsMs.length > 0) await nextTurn();
   yield* stored.pieces(rangeOfBlock(partition));
   for (const reason of stored.missing) onDamage(reason);
 }

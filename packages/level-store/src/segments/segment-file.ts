@@ -113,7 +113,9 @@ export class SegmentFile {
     const read = await this.readSpans(spans.filter((_, i) => found[i] === undefined));
     return spans.map(({ at }, i) => {
       const bytes = read.get(at)?.bytes;
-      if (bytes === undefined) return found[i];
+      // A concurrent read may have decoded the index meanwhile.
+      const known = found[i] ?? this.#groups.get(at);
+      if (known !== undefined || bytes === undefined) return known;
       const group = this.#parsed(() => new Group(decompressIndex(bytes), bytes.length));
       this.#groups.set(at, group);
       this.#caches.indexes.add(group.memoryBytes, () => this.#groups.delete(at));
