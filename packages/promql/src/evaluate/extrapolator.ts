@@ -115,13 +115,9 @@ export class Extrapolator {
 
 /** Returns whether the values never decrease. A NaN counts as a decrease. */
 function neverFalls(values: Float64Array): boolean {
-  let previous = Number.NEGATIVE_INFINITY;
-  for (let i = 0; i < values.length; i++) {
-    const value = values[i]!;
-    if (!(value >= previous)) return false;
-    previous = value;
-  }
-  return true;
+  // With the previous value in a variable, this loop takes twice as long in V8.
+  for (let i = 1, { length } = values; i < length; i++) if (!(values[i]! >= values[i - 1]!)) return false;
+  return !Number.isNaN(values[0]);
 }
 
 function hasNoNaN(values: Float64Array): boolean {
