@@ -34,8 +34,7 @@ export type StoreDeps = RedisPartDeps & Pick<LevelStoreDeps, "directoryFormat">;
 /**
  * Makes the store that the configuration asks for; it is not open yet.
  *
- * @throws {ConfigError
- * StoreError} if the store cannot be created
+ * @throws {ConfigError | StoreError} if the store cannot be created
  */
 export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore {
   const limits = limitsOf(config);

@@ -199,18 +199,26 @@ export class Migrations {
    * Puts a configuration in force for the next migrations.
    *
    * @returns the effective configuration for the store in use, which `changed` may not name yet
-   * @throws {ConfigError
-   * StoreError} if the configured store, or the one in use, cannot be created from it
+   * @throws {ConfigError | StoreError} if the configured store, or the one in use, cannot be created from it
    */
   configure(changed: BrokerConfig): BrokerConfig {
+    const { inForce, apply } = this.validate(changed);
+    apply();
+    return inForce;
+  }
+
+  /** Like {@link configure}, but nothing changes until `apply` is called. */
+  validate(changed: BrokerConfig): { readonly inForce: BrokerConfig; readonly apply: () => void } {
     const config = { ...changed, dataDir: this.#config.dataDir };
     const { location } = this.#deps.create(config);
     const moved = this.#moved;
     const isNamed = moved === undefined || location === moved.to;
     const inForce = isNamed ? config : configWithStore(config, moved.spec);
-    this.#config = config;
-    this.#configured = location;
-    return inForce;
+    const apply = (): void => {
+      this.#config = config;
+      this.#configured = location;
+    };
+    return { inForce, apply };
   }
 
   /** Registers the broker's hooks. */

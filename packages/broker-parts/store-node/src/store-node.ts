@@ -262,8 +262,10 @@ export class StoreNode {
    */
   prepare(config: BrokerConfig): () => void {
     const { redis, retention, grace } = this.#inUse;
-    const { store } = this.#deps.migrations?.configure(config) ?? config;
+    const ofMigrations = this.#deps.migrations?.validate(config);
+    const { store } = ofMigrations?.inForce ?? config;
     return () => {
+      ofMigrations?.apply();
       retention.set(redis === undefined ? { ...store, retentionRules: [] } : store);
       grace?.configure(store);
       this.#grace.wake();

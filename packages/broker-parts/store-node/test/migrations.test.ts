@@ -181,6 +181,9 @@ it("a configuration that names the store in use at last, while the broker runs, 
   await expect.poll(() => migrations.warnings).toHaveLength(1);
   await expect(migrations.start({ ...toA, to: "redis://b:1" })).rejects.toThrow(migrations.warnings[0]);
   const store = { ...config.store, redis: { ...config.store.redis, url: "redis://a:1" } };
+  // Another part may still refuse a configuration that was validated.
+  migrations.validate({ ...config, store });
+  expect(migrations.warnings).toHaveLength(1);
   migrations.configure({ ...config, store });
   expect(migrations.warnings).toEqual([]);
   await migrations.start({ ...toA, to: "redis://b:1" });
