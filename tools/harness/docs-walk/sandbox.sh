@@ -20,6 +20,8 @@ mount -t tmpfs tmpfs "$root"
 mkdir -p "$root"/{proc,sys,tmp,etc/mon,var/lib/mon,backups,home,root,source,package}
 for path in /bin /sbin /lib* /usr /dev; do
   if [[ -L $path ]]; then cp -a "$path" "$root"; else mkdir "$root$path" && mount --rbind "$path" "$root$path"; fi
+  # A page that installs a program must not change the real system.
+  if [[ ! -L $path && $path != /dev ]]; then mount -o remount,bind,ro "$root$path"; fi
 done
 mount -t proc proc "$root/proc"
 mount --rbind "$here/../../.." "$root/source"
