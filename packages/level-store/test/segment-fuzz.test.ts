@@ -54,8 +54,17 @@ async function fixture(random: () => number) {
     const hosts = await collect(selectSeries(deps, { range: { startMs: 0, endMs: 2 * t0 } }));
     return { runs: hosts.flatMap(({ runs }) => runs), missing: hosts.flatMap(({ missing }) => missing) };
   }
-  return { sound, info, blocks, trailer: file.trailers[0]!, read };
+  return { folder, sound, info, blocks, trailer: file.trailers[0]!, read };
 }
+
+it("decodes an index once for concurrent reads", async () => {
+  const { folder, info } = await fixture(createRandom(seed));
+  const file = new SegmentFile(folder, info, createCaches(0, 2 ** 20));
+  const { groups } = await file.directory();
+  const [[first], [second]] = await Promise.all([file.groups(groups), file.groups(groups)]);
+  expect(first).toBeDefined();
+  expect(second).toBe(first);
+});
 
 /** Overwrites, zeroes, repeats or cuts off some bytes. */
 function mutated(bytes: Uint8Array, random: () => number): Buffer {

@@ -218,3 +218,19 @@ it("copying keeps its rate, and reports its progress", async () => {
     absent: [],
   });
 });
+
+it("reads its own partitions one after another, so that reports are handled in between", async () => {
+  const bench = new Bench("ab", one);
+  const { store, copier } = bench.broker("a");
+  const events: string[] = [];
+  vi.spyOn(store, "pieces").mockImplementation(async function* ({ hostId }) {
+    events.push(`begin ${hostId}`);
+    yield pieceOf(report(hostId, atMs));
+    events.push(`end ${hostId}`);
+  });
+  const parts = await copier.own(
+    ["x", "y"].map((id) => ({ hostId: id, blockStartMs: blockStart(id, atMs) })),
+  );
+  expect(events).toEqual(["begin x", "end x", "begin y", "end y"]);
+  expect(parts.map(({ ids }) => ids.length)).toEqual([1, 1]);
+});
