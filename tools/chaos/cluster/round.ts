@@ -112,6 +112,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     hasProxies: needsProxies,
     hasSmallDisks: needsSmallDisks,
   });
+  let keepsLogs = true;
   try {
     // Timestamps start days in the past, so that the reports span many hourly buckets with different owners.
     const startMs = Date.now() - 120 * hourMs;
@@ -177,11 +178,13 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
       rate: Math.round(ledger.acknowledged / loadSeconds),
       tookMs: Math.round(performance.now() - begunMs),
     };
-    if (isPlanted || failureOf(result) === undefined) await rm(logs, { recursive: true });
-    else log(`what the brokers said is in ${logs}`);
+    keepsLogs = !isPlanted && failureOf(result) !== undefined;
+    if (keepsLogs) log(`what the brokers said is in ${logs}`);
     return result;
   } finally {
     await brokers.stop();
+    // A broker that still ran could create its log again while the folder is removed.
+    if (!keepsLogs) await rm(logs, { recursive: true });
   }
 }
 
