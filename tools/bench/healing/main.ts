@@ -71,7 +71,7 @@ function reportOf(visit: HealingVisit, machine: string): string {
   ];
   return `# A broker dies
 
-Written by \`npm run bench:healing -- --write\`. The code is in \`tools/bench/healing\`.
+Written by \`npm run bench:healing -- ${process.argv.slice(2).join(" ")}\`. The code is in \`tools/bench/healing\`.
 
 ${machine}
 All brokers and the client share these cores.
