@@ -9,7 +9,7 @@ const generation = {
   timestampsMs: new Float64Array(),
   places: new Uint32Array(),
   previous: new Int32Array(),
-  layouts: [],
+  layouts: new Uint16Array(),
   hostIds: "",
   lasts: new Int32Array(),
   wallMs: 0,
