@@ -13,7 +13,7 @@ export interface Collision {
 
 /** Number of remembered samples, which covers about 13 seconds at the maximum rate of comparison. */
 const slots = 262_144;
-/** Target rate at which fragments are compared. It costs a few milliseconds per second, and the hard limit is twice this rate. */
+/** Target rate at which fragments are compared. It costs a few percent of a core, and the hard limit is twice this rate. */
 const bytesPerSecond = 2_000_000;
 const seriesLengthMax = 200;
 
@@ -26,10 +26,10 @@ const seriesLengthMax = 200;
  */
 export class Collisions {
   readonly #monotonicNow: () => number;
-  /** For each slot, two hashes of the sample's series and timestamp. */
-  readonly #keys = new Int32Array(2 * slots);
-  /** For each slot, the first value seen, or NaN once a collision with it has been counted. */
-  readonly #values = new Float64Array(slots);
+  /** A slot has 16 bytes, so that a lookup touches one cache line. It starts with two hashes of the sample's series and timestamp. */
+  readonly #keys = new Int32Array(4 * slots);
+  /** The second half of a slot has the first value seen, or NaN once a collision with it has been counted. */
+  readonly #values = new Float64Array(this.#keys.buffer);
   /** The state of both hashes while a sample is read. */
   readonly #hashes = new Int32Array(2);
   #count = 0;
@@ -88,6 +88,14 @@ export class Collisions {
   #compare({ hostId, timestampMs, bytes }: Fragment): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const hashes = this.#hashes;
+    const timeFirst = mixFirst(0, timestampMs | 0);
+    const timeSecond = mixSecond(Math.floor(timestampMs / 2 ** 32), timestampMs | 0);
+    let hostFirst = timeFirst;
+    let hostSecond = timeSecond;
+    for (let i = 0; i < hostId.length; i++) {
+      hostFirst = mixFirst(hostFirst, hostId.charCodeAt(i));
+      hostSecond = mixSecond(hostSecond, hostId.charCodeAt(i));
+    }
     for (let start = 0, end = 0; start < bytes.length; start = end) {
       end = fieldEnd(bytes, start);
       const name = varintEnd(bytes, start + 1);
@@ -100,13 +108,12 @@ export class Collisions {
       let labelsEnd = labels;
       while (labelsEnd < end && bytes[labelsEnd] === tag.labels) labelsEnd = fieldEnd(bytes, labelsEnd);
 
-      hashes[0] = mixFirst(0, timestampMs | 0);
-      hashes[1] = mixSecond(Math.floor(timestampMs / 2 ** 32), timestampMs | 0);
+      // A series with an `instance` is the same series under every host.
+      const hasInstance = instanceValueField(bytes, start) >= 0;
+      hashes[0] = hasInstance ? timeFirst : hostFirst;
+      hashes[1] = hasInstance ? timeSecond : hostSecond;
       this.#hash(view, name, nameEnd);
       this.#hash(view, labels, labelsEnd);
-      // A series with an `instance` is the same series under every host.
-      if (instanceValueField(bytes, start) < 0)
-        for (let i = 0; i < hostId.length; i++) this.#mix(hostId.charCodeAt(i));
       const other = this.#remember(value);
       if (other === undefined) continue;
       const series = seriesKey(decodeSamples(bytes.subarray(start, end))[0]!).slice(0, seriesLengthMax);
@@ -119,28 +126,31 @@ export class Collisions {
     const first = this.#hashes[0]!;
     const second = this.#hashes[1]!;
     const slot = first & (slots - 1);
-    if (this.#keys[2 * slot] !== first || this.#keys[2 * slot + 1] !== second) {
-      this.#keys[2 * slot] = first;
-      this.#keys[2 * slot + 1] = second;
-      this.#values[slot] = value;
+    if (this.#keys[4 * slot] !== first || this.#keys[4 * slot + 1] !== second) {
+      this.#keys[4 * slot] = first;
+      this.#keys[4 * slot + 1] = second;
+      this.#values[2 * slot + 1] = value;
       return undefined;
     }
-    const other = this.#values[slot]!;
+    const other = this.#values[2 * slot + 1]!;
     if (other === value || Number.isNaN(other)) return undefined;
-    this.#values[slot] = Number.NaN;
+    this.#values[2 * slot + 1] = Number.NaN;
     return other;
   }
 
   #hash(view: DataView, start: number, end: number): void {
-    let at = start;
-    for (; at + 4 <= end; at += 4) this.#mix(view.getInt32(at, true));
-    for (; at < end; at++) this.#mix(view.getUint8(at));
-  }
-
-  #mix(word: number): void {
     const hashes = this.#hashes;
-    hashes[0] = mixFirst(hashes[0]!, word);
-    hashes[1] = mixSecond(hashes[1]!, word);
+    let first = hashes[0]!;
+    let second = hashes[1]!;
+    for (let at = start; at < end; ) {
+      const isWord = at + 4 <= end;
+      const word = isWord ? view.getInt32(at, true) : view.getUint8(at);
+      first = mixFirst(first, word);
+      second = mixSecond(second, word);
+      at += isWord ? 4 : 1;
+    }
+    hashes[0] = first;
+    hashes[1] = second;
   }
 
   /** Counts a collision. Protocols also call this for collisions that they detect themselves. */
