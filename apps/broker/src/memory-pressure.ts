@@ -5,9 +5,9 @@ import { beginReturningCollection } from "./garbage-collection.ts";
 const pressureShare = 2 / 3;
 /** Under pressure, a collection starts each time the process has grown by this fraction of its limit. */
 const growthShare = 1 / 16;
-/** Close to the limit, it starts sooner: when the process has taken this fraction of the memory that was left. */
+/** Close to the limit, a collection starts sooner: when the process has used this fraction of its remaining memory. */
 const headroomShare = 1 / 4;
-/** The least growth between two collections, as a fraction of the limit. A process that is simply full must not collect all the time. */
+/** The minimum growth between two collections, as a fraction of the limit. It keeps a full process from collecting continuously. */
 const growthShareMin = 1 / 64;
 const checkMs = 250;
 

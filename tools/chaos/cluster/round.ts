@@ -179,7 +179,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
       tookMs: Math.round(performance.now() - begunMs),
     };
     keepsLogs = !isPlanted && failureOf(result) !== undefined;
-    if (keepsLogs) log(`what the brokers said is in ${logs}`);
+    if (keepsLogs) log(`the brokers' logs are in ${logs}`);
     return result;
   } finally {
     await brokers.stop();

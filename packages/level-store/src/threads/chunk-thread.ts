@@ -4,8 +4,8 @@ import { startWorker, type WorkerStart } from "../worker-thread.ts";
 import type { WorkerAnswer, WorkerRequest } from "./worker-messages.ts";
 
 /**
- * How long an idle thread is kept, in milliseconds. A thread takes 30 to 50 MiB, but a new one has to compile its code again. So it is
- * kept for long only if its last request came within that time of the response before.
+ * How long an idle thread is kept, in milliseconds. A thread takes 30 to 50 MiB, but a new one has to compile its code again. The long
+ * timeout therefore applies only while requests are frequent, that is, less than `afterFrequent` apart.
  */
 export const idleMsMax = { afterFrequent: 10_000, afterRare: 500 } as const;
 
