@@ -47,6 +47,29 @@ describe("decodeColumn", () => {
     }
   });
 
+  it("adds an offset to integers, whichever encoding they have", () => {
+    const offset = 1_700_000_000_000;
+    const random = new Random(1);
+    for (const valueAt of [
+      () => 0,
+      () => 60_000,
+      () => random.next() * 2 ** 32,
+      (i: number) => i * 60_000 + Math.floor(50 * random.next()),
+      (i: number) => i * 60_000 + (i === 30 ? 2 ** 40 : 0),
+      (i: number) => i * i,
+    ]) {
+      for (const length of [1, 2, 60]) {
+        const values = Float64Array.from({ length }, (_, i) => Math.floor(valueAt(i)));
+        for (const flags of [undefined, new Uint32Array(length).fill(1)]) {
+          const { memory, end } = encoded(values, flags);
+          const target = new Float64Array(length);
+          decodeColumn(memory, 3, end, length, target, 0, offset);
+          expect(target).toEqual(values.map((value) => value + offset));
+        }
+      }
+    }
+  });
+
   it("throws only STORE_CHUNK_INVALID for a damaged column", () => {
     check(
       fc.property(arbitraryColumns, fc.nat(), fc.integer({ min: 1, max: 255 }), ([column], at, mask) => {

@@ -87,8 +87,7 @@ export class TimeSet {
 
   decodeInto(target: Float64Array, at: number): void {
     const { encoded, count, blockStartMs } = this;
-    decodeColumn(encoded.memory, encoded.start, encoded.end, count, target, at);
-    for (let i = at; i < at + count; i++) target[i]! += blockStartMs;
+    decodeColumn(encoded.memory, encoded.start, encoded.end, count, target, at, blockStartMs);
   }
 }
 
