@@ -16,7 +16,7 @@ import {
   setLogLevel,
   systemClock,
 } from "@mon/runtime";
-import { Page } from "@mon/server";
+import { loadPromql, Page } from "@mon/server";
 import { newestChunkVersion, StoreError } from "@mon/store";
 import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
 import { readAuthority } from "./authority-files.ts";
@@ -150,6 +150,7 @@ async function main(): Promise<void> {
   notifySystemd();
   tuneGarbageCollection();
   returnMemoryUnderPressure();
+  loadPromql().catch((error: unknown) => logger.error({ err: error }, "cannot load the PromQL engine"));
 }
 
 /** Stops the broker gracefully on the first signal. A second signal, or the drain timeout, ends the process at once. */

@@ -36,5 +36,5 @@ export { Liveness } from "./services/liveness.ts";
 export { MetadataWriter } from "./services/metadata-writer.ts";
 export { MonitorHandlers } from "./services/monitor-service.ts";
 export type { QueryDeps } from "./services/query-deps.ts";
-export { rehearseQuery } from "./services/query-rehearsal.ts";
+export { loadPromql, rehearseQuery } from "./services/query-rehearsal.ts";
 export { createQueryService } from "./services/query-service.ts";

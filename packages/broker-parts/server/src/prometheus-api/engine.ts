@@ -1,4 +1,4 @@
-/** Re-exports everything that needs the PromQL engine. It is loaded with the first query, so that a broker starts faster. */
+/** Re-exports everything that needs the PromQL engine. It is loaded once a broker serves, so that the broker starts faster. */
 export { findChanges } from "../changes/change-call.ts";
 export { answerClean, answerDelete } from "../delete/delete-answer.ts";
 export { deleteCall } from "../delete/delete-call.ts";

@@ -23,7 +23,7 @@ export function prometheusRoutes(given: PrometheusRoutesDeps): Routes {
   const answering =
     (endpoint: Endpoint): Route =>
     async (request, response, { key }) => {
-      // The engine is loaded for the first query: a broker starts faster without it.
+      // The import is dynamic, because a broker starts faster without the engine.
       engine ??= import("./engine.ts");
       const { answer } = await engine;
       // Limits are read for each request: they can change.

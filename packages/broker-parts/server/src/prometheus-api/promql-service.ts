@@ -6,7 +6,7 @@ import type { QueryDeps } from "../services/query-deps.ts";
 export function createPromqlService(deps: QueryDeps): ServiceImpl<typeof PromqlService> {
   return {
     async *evaluate(request, { signal }) {
-      // The engine is loaded for the first query: a broker starts faster without it.
+      // The import is dynamic, because a broker starts faster without the engine.
       const { evaluate } = await import("./engine.ts");
       yield* evaluate(deps, request, signal);
     },

@@ -11,7 +11,7 @@ export interface StoredSeries {
 
 /** Opens a view of the stored series as PromQL sees them. */
 export async function openSeries(from: QuerySource): Promise<StoredSeries> {
-  // The engine is loaded on first use, so that a broker starts faster.
+  // The import is dynamic, because a broker starts faster without the engine.
   const { HostSeriesSource } = await import("./engine.ts");
   const view = from.view();
   const missing = new Set<string>();

@@ -34,3 +34,8 @@ export async function rehearseQuery(
   if (ownStore !== undefined) for await (const _ of ownStore.read({ hostId, startMs: 0, endMs: 1 }));
   return answer;
 }
+
+/** Loads the PromQL engine, which would otherwise delay the first query that needs it. */
+export async function loadPromql(): Promise<void> {
+  await import("../prometheus-api/engine.ts");
+}
