@@ -125,6 +125,17 @@ it.each(layouts)(
   },
 );
 
+it("decodes the hosts that it lends into the same memory", async () => {
+  const store = await storeOfHosts(30);
+  const [lent, buffers] = [[] as ReturnType<typeof bitsOf>, new Set<ArrayBufferLike>()];
+  for await (const host of store.select({ range, mayLend: true })) {
+    lent.push(...bitsOf([host]));
+    if (lent.length > 1) for (const { values } of host.runs) buffers.add(values.buffer);
+  }
+  expect(lent).toEqual(bitsOf(await collect(store.select({ range }))));
+  expect([lent.length, buffers.size]).toEqual([30, 1]);
+});
+
 it("names a damaged chunk in a selection, and gives all others (P5)", async () => {
   const directory = await temporaryDirectory();
   const hostIds = Array.from({ length: 20 }, (_, i) => `h${10 + i}`);

@@ -1,5 +1,5 @@
 import { Chunk, encodeChunk, Kind } from "@mon/store";
-import { Reducer } from "@mon/store/driver";
+import { Reducer, SamplePicker } from "@mon/store/driver";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { Labels, queryRange, type SeriesSource } from "../src/index.ts";
@@ -8,7 +8,7 @@ const hourMs = 3_600_000;
 const staleMarker = 0x7ff0_0000_0000_0002n;
 
 /** Six hours of a counter with gaps, resets and a stale marker, a chunk for each. */
-function chunksOf(random: () => number): Chunk[] {
+function chunksOf(random: () => number, resets = 0.01, isMarked = true): Chunk[] {
   let count = 0;
   return Array.from({ length: 6 }, (_, hour) => {
     const all = Float64Array.from(
@@ -16,8 +16,8 @@ function chunksOf(random: () => number): Chunk[] {
       (_, i) => hour * hourMs + 15_000 * i + Math.floor(2 * random()),
     );
     const timestampsMs = all.filter((_, i) => (hour === 2 ? i < 100 : random() < 0.9));
-    const values = timestampsMs.map(() => (count = random() < 0.01 ? 0 : count + 100 * random()));
-    if (hour === 2) new BigUint64Array(values.buffer)[values.length - 1] = staleMarker;
+    const values = timestampsMs.map(() => (count = random() < resets ? 0 : count + 100 * random()));
+    if (hour === 2 && isMarked) new BigUint64Array(values.buffer)[values.length - 1] = staleMarker;
     const series = { name: "a", labels: [], kind: Kind.counter };
     const flags = new Uint32Array(values.length);
     return Chunk.parse(encodeChunk([{ series, timestampsMs, values, flags }], { version: 2 }).joined);
@@ -85,4 +85,37 @@ it.each([1, 2])("gives the same values when the source leaves out what it may (s
     }
   }
   expect(functions.filter((name) => !reduced.has(name))).toEqual(["stddev_over_time", "irate", "resets"]);
+});
+
+it.each([
+  { resets: 0, isMarked: false, counters: ["increase", "rate"] },
+  { resets: 0, isMarked: true, counters: undefined },
+  { resets: 0.002, isMarked: false, counters: undefined },
+])("gives exactly the same values from picked samples (%j)", async ({ resets, isMarked, counters }) => {
+  const whole = sourceOf(chunksOf(createRandom(3), resets, isMarked));
+  const series = { name: "a", labels: [], kind: Kind.counter };
+  const reduced = new Set<string>();
+  for (const query of queries) {
+    const picking: SeriesSource = {
+      async *select(request) {
+        for await (const [one] of whole.select(request)) {
+          const { labels, timestampsMs, values } = one!;
+          const picked = new SamplePicker(request.reduction).pick({ series, timestampsMs, values }, [
+            { from: 0, to: values.length, isReduced: true },
+          ]);
+          if (picked.values.length < values.length) reduced.add(query.replace(/\(.*/, ""));
+          yield [{ ...picked, labels }];
+        }
+      },
+    };
+    for (const stepMs of [120_000, 300_000, 3 * hourMs, 9 * hourMs]) {
+      const range = { startMs: 2 * hourMs, endMs: 6 * hourMs, stepMs };
+      expect(await queryRange(picking, query, range), `${query}, step ${stepMs}`).toEqual(
+        await queryRange(whole, query, range),
+      );
+    }
+  }
+  expect([...reduced]).toEqual(
+    expect.arrayContaining(["a", "count_over_time", "delta", ...(counters ?? [])]),
+  );
 });

@@ -99,6 +99,11 @@ export interface SampleSelector extends SeriesSelector {
    * `reduced` and omit its samples.
    */
   readonly omits?: ((block: Partition) => boolean) | undefined;
+  /**
+   * Set by a caller that copies what it needs of a host before it requests the next one. The store may then decode all hosts into the
+   * same memory.
+   */
+  readonly mayLend?: boolean | undefined;
 }
 
 /** The selected samples of one host. */

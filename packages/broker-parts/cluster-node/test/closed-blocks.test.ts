@@ -74,7 +74,25 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     const sum = run.values.reduce((total, value) => total + value);
     return { samples: samplesIn(run), sum, missing: host!.missing };
   }
-  return { read, absent };
+  async function scanLastValues() {
+    const equalCopies = { nodeId: "a", beforeMs: () => range.endMs + blockMs };
+    const last = {
+      keep: "ends",
+      isLastOnly: true,
+      endMs: range.endMs,
+      stepMs: blockMs,
+      rangeMs: blockMs,
+    } as const;
+    const reader = new UnionReader({ book, peers, clock }, { equalCopies });
+    const scan = reader.scan(
+      { range, reduction: last },
+      { series: hosts },
+      () => {},
+      async () => {},
+    );
+    return (await collect(scan))[0]!.runs[0]!;
+  }
+  return { read, scanLastValues, absent };
 }
 
 it("R23: each sample of a closed block counts once, though two owners have it", async () => {
@@ -94,4 +112,10 @@ it("R23: the other owner answers for a closed block while one is absent", async 
 it("R23: a host is read whole when the first owner lacks one of its blocks", async () => {
   const { read } = await cluster((place, atMs) => place === 0 && atMs === blocks[5]);
   expect(await read()).toEqual({ ...totals, missing: [] });
+});
+
+it("R23: a scan for the last value of each step receives only those, and counts all samples", async () => {
+  const run = await (await cluster()).scanLastValues();
+  expect([...run.values]).toEqual(blocks.map(() => 59));
+  expect(samplesIn(run)).toBe(totals.samples);
 });

@@ -56,8 +56,21 @@ it.each<Partial<PackedHosts>>([
   { texts: "[]" },
   { texts: "1" },
   { numbers: new Uint8Array(9) },
-  { index: Uint8Array.of(0, 0, 0, 0, 2) },
+  { index: Uint8Array.of(0, 0, 0, 0, 4) },
 ])("refuses a malformed message (%#)", (change) => {
   const [message] = packed([{ hostId: "a", runs: [runOf("load", Float64Array.of(1))] }]);
   expect(() => unpacked([{ ...message!, ...change }])).toThrow(RangeError);
+});
+
+it("sends the counts of skipped samples with the timestamps of reduced series only", () => {
+  const timestampsMs = Float64Array.of(0, 60_000);
+  const skipped = Float64Array.of(0, 3);
+  const runs = [
+    { ...runOf("a", timestampsMs), skipped },
+    { ...runOf("b", timestampsMs), skipped },
+    runOf("c", timestampsMs),
+  ];
+  const messages = packed([{ hostId: "a", runs }]);
+  expect(messages.map(({ numbers }) => numbers.length / 8)).toEqual([12]);
+  expect(unpacked(messages)).toEqual([{ hostId: "a", runs }]);
 });

@@ -1,10 +1,10 @@
 /**
  * Avoids sending the same samples from every replica during a scan. Each member hashes the samples that it has selected from a
  * block. One member sends the samples, and the others send only their digests, which show the reader that they hold the same
- * data.
+ * data. Because a block with a digest is never merged with another copy, its sender can also apply the query's reduction to it.
  */
-import { Buffer } from "node:buffer";
 import { blockMs, blockStart, type ReducedBlock, type Series, type SeriesRun } from "@mon/store";
+import type { SamplePicker, SampleSpan } from "@mon/store/driver";
 import type { PeerRuns } from "./peer.ts";
 
 type MemberHost = PeerRuns["hosts"][number];
@@ -21,33 +21,33 @@ interface Slice {
 interface Cut {
   readonly whole: Float64Array;
   readonly slices: readonly Slice[];
-  /** The ranges of samples that are sent, and their timestamps. */
-  readonly kept: readonly (readonly [from: number, to: number])[];
-  readonly timestampsMs: Float64Array;
+  /** The samples that are sent. */
+  readonly spans: readonly SampleSpan[];
 }
 
 /**
- * Computes the digests of a host's blocks, and leaves out the samples of some. O(samples).
+ * Computes the digests of a host's blocks, and leaves out the samples of some. The result shares no memory with the host. O(samples).
  *
  * @param endMs - only blocks that end at or before this time get a digest
  * @param omits - returns whether to leave out the samples of a block; called once for each block that gets a digest
+ * @param picker - copies the samples that are sent
  */
 export function withDigests(
   { hostId, runs }: MemberHost,
   endMs: number,
   omits: (blockStartMs: number) => boolean,
+  picker: SamplePicker,
 ): MemberHost {
   const originMs = blockStart(hostId, 0);
   const digests = new Map<number, Slice["digest"]>();
   const digestOf = (blockStartMs: number): Slice["digest"] => {
-    const known = digests.get(blockStartMs) ?? {
-      blockStartMs,
-      idHigh: 0,
-      idLow: 0,
-      isOmitted: omits(blockStartMs),
-    };
-    digests.set(blockStartMs, known);
-    return known;
+    const number = numberOf(blockStartMs);
+    let digest = digests.get(number);
+    if (digest === undefined) {
+      digest = { blockStartMs, idHigh: 0, idLow: 0, isOmitted: omits(blockStartMs) };
+      digests.set(number, digest);
+    }
+    return digest;
   };
   const sent: SeriesRun[] = [];
   let cut: Cut | undefined;
@@ -62,27 +62,37 @@ export function withDigests(
       digest.idHigh = (digest.idHigh + high) >>> 0;
       digest.idLow = (digest.idLow + low) >>> 0;
     }
-    if (cut.timestampsMs === timestampsMs) sent.push(run);
-    else if (cut.kept.length > 0)
-      sent.push({ series, timestampsMs: cut.timestampsMs, values: gathered(values, cut.kept) });
+    if (cut.spans.length > 0) sent.push(picker.pick(run, cut.spans));
   }
   return { hostId, runs: sent, reduced: [...digests.values()] };
 }
 
-/** Whether some member has sent the samples of each block that another has left out. */
-export function areOmissionsCovered(copies: readonly MemberHost[]): boolean {
-  // When two blocks share the high half of their digests, the result may be false, which only costs time.
+/**
+ * Whether the copies of a host can be joined: no block with a digest was sent twice, since reduced samples cannot be merged, and each
+ * block that a member has left out was sent by another with the same digest.
+ */
+export function areJoinable(copies: readonly MemberHost[]): boolean {
   const sent = new Map<number, ReducedBlock>();
-  for (const { reduced = [] } of copies)
-    for (const block of reduced) if (!block.isOmitted) sent.set(block.idHigh | 0, block);
+  for (const { reduced = [] } of copies) {
+    for (const block of reduced) {
+      if (block.isOmitted) continue;
+      if (sent.has(numberOf(block.blockStartMs))) return false;
+      sent.set(numberOf(block.blockStartMs), block);
+    }
+  }
   for (const { reduced = [] } of copies) {
     for (const { isOmitted, blockStartMs, idHigh, idLow } of reduced) {
       if (!isOmitted) continue;
-      const other = sent.get(idHigh | 0);
-      if (other?.blockStartMs !== blockStartMs || other.idLow !== idLow) return false;
+      const other = sent.get(numberOf(blockStartMs));
+      if (other?.idHigh !== idHigh || other.idLow !== idLow) return false;
     }
   }
   return true;
+}
+
+/** Numbers the blocks of a host. As the key of a map, a small integer is much faster than a timestamp. */
+function numberOf(blockStartMs: number): number {
+  return Math.floor(blockStartMs / blockMs) | 0;
 }
 
 function cutOf(
@@ -93,34 +103,22 @@ function cutOf(
 ): Cut {
   const words = wordsOf(whole);
   const slices: Slice[] = [];
-  const kept: [number, number][] = [];
+  const spans: { from: number; to: number; isReduced: boolean }[] = [];
+  let sentUntilMs = Number.NaN;
   for (let from = 0, to = 0; from < whole.length; from = to) {
     const blockStartMs = originMs + Math.floor((whole[from]! - originMs) / blockMs) * blockMs;
     while (to < whole.length && whole[to]! < blockStartMs + blockMs) to++;
     const digest = blockStartMs + blockMs <= endMs ? digestOf(blockStartMs) : undefined;
     if (digest !== undefined) slices.push({ from, to, digest, timesHash: hashOf(words, from, to, 0, 0) });
     if (digest?.isOmitted === true) continue;
-    const last = kept.at(-1);
-    if (last?.[1] === from) last[1] = to;
-    else kept.push([from, to]);
+    const isReduced = digest !== undefined;
+    const last = spans.at(-1);
+    // Another member may send a block in between, of which this one has nothing. No cell may then span both sides of it.
+    if (last?.isReduced === isReduced && blockStartMs === sentUntilMs) last.to = to;
+    else spans.push({ from, to, isReduced });
+    sentUntilMs = blockStartMs + blockMs;
   }
-  const isWhole = slices.every(({ digest }) => !digest.isOmitted);
-  return { whole, slices, kept, timestampsMs: isWhole ? whole : gathered(whole, kept) };
-}
-
-function gathered(numbers: Float64Array, ranges: Cut["kept"]): Float64Array {
-  if (ranges.length === 1) return numbers.subarray(...ranges[0]!);
-  let length = 0;
-  for (const [from, to] of ranges) length += to - from;
-  // `allocUnsafe` takes short buffers from Node's pool, which aligns them to 8 bytes.
-  const { buffer, byteOffset } = Buffer.allocUnsafe(8 * length);
-  const all = new Float64Array(buffer, byteOffset, length);
-  let at = 0;
-  for (const [from, to] of ranges) {
-    all.set(numbers.subarray(from, to), at);
-    at += to - from;
-  }
-  return all;
+  return { whole, slices, spans };
 }
 
 interface Hash {

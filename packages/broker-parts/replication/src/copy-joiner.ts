@@ -1,12 +1,11 @@
 import { type SeriesRun, seriesKey } from "@mon/store";
-import { isSameSeries, joinRuns } from "@mon/store/driver";
+import { isSameSeries, joinRuns, Slabs } from "@mon/store/driver";
 
 /** Samples that are joined before yielding to the event loop. They take a few milliseconds. */
 const samplesPerTurn = 1_048_576;
 /** The fixed cost of a run, expressed in samples. */
 const samplesPerRun = 256;
-/** Joined series are allocated from pooled arrays of this length. An array of 256 KiB or more would need its own memory mapping. */
-const poolSamples = 24_576;
+const loopLengthMax = 64;
 
 /** Consecutive samples of one copy, and their position in the joined series. */
 interface Stretch {
@@ -16,10 +15,11 @@ interface Stretch {
   length: number;
 }
 
-/** How to join copies that have the timestamps in `inputs`. */
+/** How to join copies that have the same timestamps, and the same counts of skipped samples, as those in `copies`. */
 interface Plan {
-  readonly inputs: readonly Float64Array[];
+  readonly copies: readonly SeriesRun[];
   readonly timestampsMs: Float64Array;
+  readonly skipped: Float64Array | undefined;
   /** The stretches that make up the joined series, without overlap. */
   readonly taken: readonly Stretch[];
   /** The stretches whose timestamps were already taken from another copy. */
@@ -28,13 +28,13 @@ interface Plan {
 
 /**
  * Merges the copies that members have of a host (R4). Each member owns different hours, so the copies of a series interleave. The
- * series of one scrape share their timestamps, which are therefore merged once for all of them.
+ * series of one scrape share their timestamps, which are therefore merged once for all of them. Copies must not overlap where they are
+ * reduced.
  */
 export class CopyJoiner {
   readonly #breathe: () => Promise<void>;
+  readonly #slabs = new Slabs();
   #plan: Plan | undefined;
-  #pool = new Float64Array(0);
-  #used = 0;
   #work = 0;
 
   /** @param breathe - yields to the event loop */
@@ -76,32 +76,19 @@ export class CopyJoiner {
   }
 
   #joinSeries(copies: readonly SeriesRun[]): SeriesRun {
-    const inputs = this.#plan?.inputs;
-    if (inputs?.length !== copies.length || copies.some((run, i) => run.timestampsMs !== inputs[i]))
-      this.#plan = planOf(
-        copies.map(({ timestampsMs }) => timestampsMs),
-        this.#allocate,
-      );
-    const { timestampsMs, taken, repeated } = this.#plan!;
-    const values = this.#allocate(timestampsMs.length);
+    if (this.#plan === undefined || !haveSameTimes(copies, this.#plan.copies))
+      this.#plan = planOf(copies, this.#slabs);
+    const { timestampsMs, skipped, taken, repeated } = this.#plan;
+    const values = this.#slabs.allocate(timestampsMs.length);
     for (const stretch of taken) copyStretch(copies[stretch.copy]!.values, values, stretch);
     for (const stretch of repeated)
       if (!isRepeated(copies[stretch.copy]!.values, values, stretch)) return joinRuns([copies])[0]!;
     let { series } = copies[0]!;
     for (const run of copies) if (run.series.kind < series.kind) series = run.series;
-    return { series, timestampsMs, values };
+    return skipped === undefined
+      ? { series, timestampsMs, values }
+      : { series, timestampsMs, values, skipped };
   }
-
-  readonly #allocate = (length: number): Float64Array => {
-    if (this.#used + length > this.#pool.length) {
-      this.#pool = new Float64Array(
-        Math.max(length, Math.min(4 * (this.#pool.length + length), poolSamples)),
-      );
-      this.#used = 0;
-    }
-    this.#used += length;
-    return this.#pool.subarray(this.#used - length, this.#used);
-  };
 
   #shouldYield(work: number): boolean {
     this.#work += work;
@@ -111,8 +98,16 @@ export class CopyJoiner {
   }
 }
 
+function haveSameTimes(a: readonly SeriesRun[], b: readonly SeriesRun[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every((run, i) => run.timestampsMs === b[i]!.timestampsMs && run.skipped === b[i]!.skipped)
+  );
+}
+
 /** Merges ascending timestamps. O(samples + stretches × copies). */
-function planOf(inputs: readonly Float64Array[], allocate: (length: number) => Float64Array): Plan {
+function planOf(copies: readonly SeriesRun[], { allocate }: Slabs): Plan {
+  const inputs = copies.map(({ timestampsMs }) => timestampsMs);
   const positions = new Int32Array(inputs.length);
   const taken: Stretch[] = [];
   const repeated: Stretch[] = [];
@@ -147,8 +142,13 @@ function planOf(inputs: readonly Float64Array[], allocate: (length: number) => F
     at += length;
   }
   const timestampsMs = allocate(at);
-  for (const stretch of taken) copyStretch(inputs[stretch.copy]!, timestampsMs, stretch);
-  return { inputs, timestampsMs, taken, repeated };
+  const skipped = copies.some((run) => run.skipped !== undefined) ? allocate(at) : undefined;
+  for (const stretch of taken) {
+    const copy = copies[stretch.copy]!;
+    copyStretch(copy.timestampsMs, timestampsMs, stretch);
+    if (copy.skipped !== undefined) copyStretch(copy.skipped, skipped!, stretch);
+  }
+  return { copies, timestampsMs, skipped, taken, repeated };
 }
 
 function headOf(timestampsMs: Float64Array, position: number): number {
@@ -156,7 +156,12 @@ function headOf(timestampsMs: Float64Array, position: number): number {
 }
 
 function copyStretch(source: Float64Array, target: Float64Array, { from, at, length }: Stretch): void {
-  target.set(source.subarray(from, from + length), at);
+  // A short stretch is copied faster than a view of it is created. Only `set` is sure to preserve the bits of a NaN.
+  let copied = 0;
+  if (length <= loopLengthMax)
+    for (; copied < length && !Number.isNaN(source[from + copied]); copied++)
+      target[at + copied] = source[from + copied]!;
+  if (copied < length) target.set(source.subarray(from, from + length), at);
 }
 
 function equalLength(a: Float64Array, aFrom: number, b: Float64Array, bFrom: number, max: number): number {

@@ -65,6 +65,8 @@ export interface DigestRequest {
   readonly nodeId: string;
   /** Only blocks that end at or before this time get a digest. */
   readonly endMs: number;
+  /** Lets the member reduce the samples of the blocks that get a digest. The digests still cover all samples. */
+  readonly reduction?: Reduction | undefined;
 }
 
 /** The samples that one member holds of many hosts. */

@@ -8,7 +8,7 @@ import {
   type TimeRange,
   type WriteFate,
 } from "@mon/store";
-import type { Piece } from "@mon/store/driver";
+import { type Piece, SamplePicker } from "@mon/store/driver";
 import { withDigests } from "./block-digests.ts";
 import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
@@ -136,16 +136,18 @@ export class ReplicaServer implements Peer, ReadPeer {
       return;
     }
     const { inForce } = this.#book.topology;
+    const picker = new SamplePicker(digests?.reduction);
     const prepare = (host: HostRuns): SentHost => {
       if (digests === undefined) return { hostId: host.hostId, runs: host.runs };
       const { readerId, nodeId, endMs } = digests;
-      return withDigests(host, endMs, (blockStartMs) => {
-        if (nodeId === readerId) return false;
+      const omits = (blockStartMs: number): boolean => {
         const owners = inForce.owners(host.hostId, blockStartMs);
-        return owners.includes(readerId) || owners[0] !== nodeId;
-      });
+        return nodeId !== (owners.includes(readerId) ? readerId : owners[0]);
+      };
+      return withDigests(host, endMs, omits, picker);
     };
-    for await (const batch of batchesOf(this.#store.select(selector), prepare)) {
+    const selected = this.#store.select({ ...selector, mayLend: digests !== undefined });
+    for await (const batch of batchesOf(selected, prepare)) {
       // Under a newer epoch, copies may have been handed over and removed before they were read.
       if (this.#book.epoch !== epoch) {
         yield this.#wrongEpoch();

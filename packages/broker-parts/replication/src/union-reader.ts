@@ -7,6 +7,7 @@ import {
   type Matcher,
   mergeColumns,
   type ReadRequest,
+  type Reduction,
   type SampleSelector,
   type SeriesColumn,
   seriesKey,
@@ -160,7 +161,7 @@ export class UnionReader {
     complain: Complain,
     breathe: () => Promise<void>,
   ): AsyncGenerator<HostRuns> {
-    const { reduction: _, omits: __, ...wanted } = selector;
+    const { reduction, omits: _, mayLend: __, ...wanted } = selector;
     const startMs = Math.ceil(Math.max(wanted.range.startMs, this.#keptFromMs(), -instantMsMax));
     const endMs = Math.floor(Math.min(wanted.range.endMs, instantMsMax));
     if (!(startMs <= endMs) || wanted.hostIds?.length === 0) return;
@@ -175,19 +176,20 @@ export class UnionReader {
         roundsMax: this.#roundsMax,
         breathe,
         complain,
-        digests: this.#digestsFor(endMs),
+        digests: this.#digestsFor(endMs, reduction),
         selectAfter: (hostId) => this.select(hostsAfter(hostId), selector, breathe),
       },
     );
   }
 
-  #digestsFor(rangeEndMs: number): UnionScanOptions["digests"] {
+  #digestsFor(rangeEndMs: number, reduction: Reduction | undefined): UnionScanOptions["digests"] {
     if (this.#equalCopies === undefined) return undefined;
     const beforeMs = Math.floor(this.#equalCopies.beforeMs());
     // If the whole range is older than `beforeMs`, its last, partial block gets a digest too.
     return {
       readerId: this.#equalCopies.nodeId,
       endMs: rangeEndMs < beforeMs ? rangeEndMs + blockMs : beforeMs,
+      reduction,
     };
   }
 

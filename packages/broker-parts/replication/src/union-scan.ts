@@ -1,5 +1,5 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
-import { areOmissionsCovered } from "./block-digests.ts";
+import { areJoinable } from "./block-digests.ts";
 import { callWithin, valueIn } from "./call.ts";
 import { CopyJoiner } from "./copy-joiner.ts";
 import { ReplicationError } from "./errors.ts";
@@ -25,7 +25,8 @@ export interface UnionScanOptions {
  * one batch for each member.
  *
  * At first, only one owner sends the samples of a block, and the others send a digest. If the digests differ or the ring changes,
- * the scan restarts and skips the hosts that it has already yielded. After a digest mismatch, all members send their samples.
+ * the scan restarts and skips the hosts that it has already yielded. After a digest mismatch, all members send all their
+ * samples, without a reduction.
  */
 export async function* unionScan(
   deps: UnionReaderDeps,
@@ -57,7 +58,7 @@ export async function* unionScan(
       if (copies.length === 0) return scan.reportLosses();
       const { hostId } = copies[0]!;
       if (hostId <= lastHostId) continue;
-      if (digests !== undefined && !areOmissionsCovered(copies)) {
+      if (digests !== undefined && !areJoinable(copies)) {
         digests = undefined;
         break;
       }

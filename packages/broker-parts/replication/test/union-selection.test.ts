@@ -5,6 +5,8 @@ import {
   type HostSeries,
   MemoryStore,
   type MetricStore,
+  type Reduction,
+  samplesIn,
   selectByHost,
 } from "@mon/store";
 import { expect, it } from "vitest";
@@ -95,11 +97,14 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
       );
       return bench.settle(gather(reader.select(series(), selector, async () => {})), 600_000);
     },
-    async scan(options: UnionReaderOptions = {}): Promise<{ hosts: HostRuns[]; missing: string[] }> {
+    async scan(
+      options: UnionReaderOptions = {},
+      reduction?: Reduction,
+    ): Promise<{ hosts: HostRuns[]; missing: string[] }> {
       const missing: string[] = [];
       const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
       const hosts = new UnionReader({ book, peers, clock }, options).scan(
-        selector,
+        { ...selector, reduction },
         { series },
         complain,
         async () => {},
@@ -240,11 +245,11 @@ it("R22: a scan continues under an epoch that members learn meanwhile, and gives
 });
 
 /** Three members with two equal copies of everything. @param sent - gets the number of samples that members other than `a` send */
-async function equalCluster(sent: number[]) {
+async function equalCluster(sent: number[], reports = 12) {
   const made = await cluster(1, ringsOf("abc", 1, 2), 0);
   for (const { nodeId, store, server } of made.members) {
     const all = hostIds.flatMap((hostId) =>
-      Array.from({ length: 12 }, (_, i) => report(hostId, atMs + i * (blockMs / 4), i)),
+      Array.from({ length: reports }, (_, i) => report(hostId, atMs + i * ((3 * blockMs) / reports), i)),
     );
     await store.write(
       all.filter((one) => made.book.topology.inForce.owners(one.hostId, one.timestampMs).includes(nodeId)),
@@ -305,4 +310,62 @@ it("R23: the other owner sends its samples when the first is silent, which is wa
   calls.length = 0;
   expect(await scan({ equalCopies })).toEqual(expected);
   expect(calls).toHaveLength(5);
+});
+
+const windowMs = 1_500_000;
+
+/** The number of samples, the first value and the last value of each window of each series. */
+function windowsOf(hosts: readonly HostRuns[]) {
+  return hosts.flatMap(({ runs }) =>
+    runs.flatMap((run) => {
+      const windows = Map.groupBy(run.timestampsMs.keys(), (i) =>
+        Math.ceil((run.timestampsMs[i]! - atMs) / windowMs),
+      );
+      return Array.from(windows.values(), (all) => [
+        samplesIn(run, all[0], all.at(-1)! + 1),
+        run.values[all[0]!],
+        run.values[all.at(-1)!],
+      ]);
+    }),
+  );
+}
+
+const reduction = { keep: "counter", endMs: atMs, stepMs: windowMs, rangeMs: windowMs } as const;
+
+it("R23: members reduce the blocks that they alone send, and the open block is merged from all copies", async () => {
+  const sent: number[] = [];
+  const { scan, byHost, members, calls } = await equalCluster(sent, 180);
+  for (const [i, { store }] of members.entries())
+    await store.write([
+      report("web-20", atMs + 3 * blockMs - 9 + i, 200),
+      report("web-20", atMs + 3 * blockMs, 200 + i),
+    ]);
+  const open = { nodeId: "a", beforeMs: () => atMs + 3 * blockMs - 60_000 };
+  await scan({ equalCopies: open });
+  const whole = sent.splice(0).reduce((sum, count) => sum + count);
+  calls.length = 0;
+  const { hosts } = await scan({ equalCopies: open }, reduction);
+  expect(calls).toHaveLength(3);
+  expect(sent.reduce((sum, count) => sum + count)).toBeLessThan(0.7 * whole);
+  expect(windowsOf(hosts)).toEqual(windowsOf(await byHost()));
+});
+
+it("R23: a sample that only one member has counts in a reduced scan, whichever member that is", async () => {
+  for (const member of [0, 1, 2]) {
+    const { scan, byHost, members } = await equalCluster([], 180);
+    await members[member]!.store.write([report("web-20", atMs + blockMs + 1, 60)]);
+    expect(windowsOf((await scan({ equalCopies }, reduction)).hosts)).toEqual(windowsOf(await byHost()));
+  }
+});
+
+it("R23: a reduced block that two members send is read again whole, so that no sample counts twice", async () => {
+  const { scan, byHost, members, instead, calls } = await equalCluster([], 180);
+  const { server } = members[2]!;
+  instead.set("c", {
+    scan: ({ digests, ...request }) =>
+      server.scan({ ...request, digests: digests && { ...digests, readerId: "c" } }),
+  });
+  const { hosts } = await scan({ equalCopies }, reduction);
+  expect(calls).toHaveLength(6);
+  expect(windowsOf(hosts)).toEqual(windowsOf(await byHost()));
 });

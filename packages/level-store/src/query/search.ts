@@ -98,8 +98,11 @@ export class Search {
   /** Groups what was found of a host by series. */
   seriesOf({ extents, heads }: FoundHost): FoundSeries[] {
     const found = new Map<number, FoundSeries>();
+    let firstTarget = -1;
     const seriesAt = (shape: number, target: number, kind: Kind): FoundSeries => {
-      const key = target * 2 ** 26 + shape;
+      if (firstTarget < 0) firstTarget = target;
+      // Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers.
+      const key = (target - firstTarget) * 2 ** 26 + shape;
       let series = found.get(key);
       if (series === undefined) {
         series = {

@@ -89,6 +89,7 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
       runs.push({ series: one, timestampsMs, values });
     if (!isLast) continue;
     yield { hostId, runs, missing: takeMissing() };
+    if (selector.mayLend) reader.reuseMemory();
     runs = [];
   }
   // A loss may be the reason why nothing was found. Only a host's result has `missing`, so an empty one is yielded.

@@ -1,9 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Series, TimeRange } from "@mon/store";
+import { Slabs } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
 import type { Span } from "../segments/format.ts";
 import { cutPages, kindOf, type Page, readPages, type Samples, type TimeSet } from "../segments/page.ts";
-import { type JoinedSamples, PageJoiner, slabAllocator } from "../segments/page-joiner.ts";
+import { type JoinedSamples, PageJoiner } from "../segments/page-joiner.ts";
 import { type Blocks, extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
@@ -40,7 +41,8 @@ export class SeriesReader {
   readonly #range: TimeRange;
   readonly #missing: Set<string>;
   readonly #signal: AbortSignal | undefined;
-  readonly #joiner = new PageJoiner(slabAllocator(), slabAllocator());
+  readonly #slabs = new Slabs();
+  readonly #joiner = new PageJoiner(this.#slabs.allocate, this.#slabs.allocate);
   /** Caches the last timestamps that were cut to the range, so that consecutive series still share one array. */
   #cut = {
     whole: new Float64Array(0) as Float64Array,
@@ -78,6 +80,11 @@ export class SeriesReader {
         yield { hostId: host.hostId, series: read, isLast };
       }
     }
+  }
+
+  /** Lets the reader overwrite the arrays that it has yielded. It must be called between two hosts, which share no timestamps. */
+  reuseMemory(): void {
+    this.#slabs.reuse();
   }
 
   /** Yields the time sets of the pages that series have in the blocks of the range. It decodes no value. */

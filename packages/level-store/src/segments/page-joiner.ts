@@ -8,9 +8,6 @@ export interface JoinedSamples extends Samples {
 
 type Allocator = (length: number) => Float64Array;
 
-/** The largest slab, in samples. From 256 KiB on, glibc maps new pages for each allocation, and their faults cost more than decoding. */
-const slabSamplesMax = 16_000;
-
 /** Decodes the parts of a series into one run. Consecutive series with the same time sets share one array of timestamps. */
 export class PageJoiner {
   readonly #allocate: Allocator;
@@ -22,7 +19,7 @@ export class PageJoiner {
 
   /**
    * @param allocate - provides the memory for the values of a series
-   * @param allocateTimestamps - must not reuse memory, because later series share it
+   * @param allocateTimestamps - must not reuse memory within a host, because its series share the timestamps
    */
   constructor(allocate: Allocator, allocateTimestamps: Allocator = (length) => new Float64Array(length)) {
     this.#allocate = allocate;
@@ -84,21 +81,6 @@ export class PageJoiner {
     for (let i = 0; i < tails.length; i++) if (tails[i]!.timestampsMs !== this.#lastTails[i]) return false;
     return true;
   }
-}
-
-/** Returns an allocator that cuts arrays from slabs. An array for each series would cost more than decoding a short one. */
-export function slabAllocator(): Allocator {
-  let slab = new Float64Array(0);
-  let used = 0;
-  return (length) => {
-    if (used + length > slab.length) {
-      const size = Math.max(length, Math.min(4 * Math.max(slab.length, length), slabSamplesMax));
-      slab = new Float64Array(size);
-      used = 0;
-    }
-    used += length;
-    return slab.subarray(used - length, used);
-  };
 }
 
 /** Whether pages are in block order. Pages of one block keep the order of their segments, which is nearly always time order. */

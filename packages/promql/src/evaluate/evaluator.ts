@@ -159,7 +159,8 @@ export class Evaluator {
     const lastOnly = instants.startMs === endOf(instants);
     // Only the last sample before each step is needed, so the windows are one step long. Its timestamp is checked against
     // the lookback later.
-    const reduction = lastOnly ? undefined : reductionFor("ends", instants, instants.stepMs);
+    const ends = lastOnly ? undefined : reductionFor("ends", instants, instants.stepMs);
+    const reduction = ends && { ...ends, isLastOnly: true };
     const request = { ...requestFor(selector.matchers, instants, backMs), lastOnly, reduction };
     const options = { ...selectorOptions, backMs, budget };
     for await (const batch of readSeries(source, request, budget)) {

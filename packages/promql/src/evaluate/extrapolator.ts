@@ -1,3 +1,5 @@
+import { neverFalls } from "@mon/store/driver";
+import { firstAfter } from "../window/cursor.ts";
 import { factorOfSpan } from "../window/functions.ts";
 import { extrapolationFactor, type SampleRun, Window } from "../windows.ts";
 import { type Grid, instantAt } from "./grid.ts";
@@ -19,8 +21,9 @@ export class Extrapolator {
   readonly #divisor: number;
   readonly #windowEnds: Grid;
   readonly #rangeMs: number;
-  /** The timestamps that the fields below were computed for. */
+  /** The timestamps and the counts of skipped samples that the fields below were computed for. */
   #timestampsMs: Float64Array | undefined;
+  #skipped: Float64Array | undefined;
   /** The number of windows with at least two samples. The arrays have an entry for each of them. */
   #count = 0;
   /** The indexes of the windows in the grid. */
@@ -43,12 +46,13 @@ export class Extrapolator {
   /**
    * Computes the value of each window, in O(samples + windows).
    *
-   * @returns false, without a result, for a series that was reduced, has a NaN such as the stale marker, or is a counter with a reset
+   * @returns false, without a result, for a series that has a NaN such as the stale marker, or is a counter with a reset
    */
   tryFill(result: SteppedSeries, run: SampleRun): boolean {
-    const { values } = run;
-    if (run.skipped !== undefined || !(this.#isCounter ? neverFalls(values) : hasNoNaN(values))) return false;
-    if (run.timestampsMs !== this.#timestampsMs) this.#measureWindows(run.timestampsMs);
+    const { timestampsMs, values, skipped } = run;
+    if (!(this.#isCounter ? neverFalls(values, 0, values.length) : hasNoNaN(values))) return false;
+    if (timestampsMs !== this.#timestampsMs || skipped !== this.#skipped)
+      this.#measureWindows(timestampsMs, skipped);
     const nearZero = this.#fill(result, values);
     if (this.#isCounter && nearZero > 0) this.#limitToZero(result, run, nearZero);
     return true;
@@ -84,15 +88,23 @@ export class Extrapolator {
   }
 
   /** This loop does not use a `Window`, because V8 would allocate each timestamp that is passed to its methods. */
-  #measureWindows(timestampsMs: Float64Array): void {
+  #measureWindows(timestampsMs: Float64Array, skipped: Float64Array | undefined): void {
     const { startMs, stepMs, count: stepCount } = this.#windowEnds;
     const { length } = timestampsMs;
     let count = 0;
+    /** The skipped samples of the entries before the window's end, less those of the entries before its start. */
+    let skippedInWindow = 0;
+    let stride = 0;
     for (let step = 0, start = 0, end = 0; step < stepCount && start < length; step++) {
       const toMs = startMs + step * stepMs;
       const fromMs = toMs - this.#rangeMs;
-      while (end < length && timestampsMs[end]! <= toMs) end++;
-      while (start < end && timestampsMs[start]! <= fromMs) start++;
+      const nextEnd = firstAfter(timestampsMs, toMs, end, stride);
+      const nextStart = firstAfter(timestampsMs, fromMs, start, stride);
+      if (skipped !== undefined)
+        skippedInWindow += sumOf(skipped, end, nextEnd) - sumOf(skipped, start, nextStart);
+      stride = nextEnd - end;
+      start = nextStart;
+      end = nextEnd;
       if (end - start < 2) continue;
       const firstMs = timestampsMs[start]!;
       const lastMs = timestampsMs[end - 1]!;
@@ -103,21 +115,21 @@ export class Extrapolator {
         firstMs - fromMs,
         lastMs - firstMs,
         toMs - lastMs,
-        end - start,
+        end - start + skippedInWindow,
         Number.POSITIVE_INFINITY,
         this.#divisor,
       );
     }
     this.#timestampsMs = timestampsMs;
+    this.#skipped = skipped;
     this.#count = count;
   }
 }
 
-/** Returns whether the values never decrease. A NaN counts as a decrease. */
-function neverFalls(values: Float64Array): boolean {
-  // With the previous value in a variable, this loop takes twice as long in V8.
-  for (let i = 1, { length } = values; i < length; i++) if (!(values[i]! >= values[i - 1]!)) return false;
-  return !Number.isNaN(values[0]);
+function sumOf(counts: Float64Array, from: number, to: number): number {
+  let sum = 0;
+  for (let i = from; i < to; i++) sum += counts[i]!;
+  return sum;
 }
 
 function hasNoNaN(values: Float64Array): boolean {

@@ -2,7 +2,8 @@ import { type Reduction, samplesIn, usefulReduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
-import { Cursor, isStaleMarker, Window, withoutStaleMarkers } from "../windows.ts";
+import { firstAfter } from "../window/cursor.ts";
+import { isStaleMarker, Window, withoutStaleMarkers } from "../windows.ts";
 import { Extrapolator } from "./extrapolator.ts";
 import { endOf, type Grid, instantAt } from "./grid.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
@@ -68,13 +69,14 @@ export function lastValues(
 ): SteppedSeries | undefined {
   let result: SteppedSeries | undefined;
   const { timestampsMs, values } = samples;
-  const cursor = new Cursor(timestampsMs);
-  for (let i = 0; i < instants.count; i++) {
-    const instantMs = instantAt(instants, i);
-    const last = cursor.firstAfter(instantMs) - 1;
+  const { startMs, stepMs, count } = instants;
+  for (let i = 0, last = -1, stride = 0; i < count; i++) {
+    const instantMs = startMs + i * stepMs;
+    stride = firstAfter(timestampsMs, instantMs, last + 1, stride) - 1 - last;
+    last += stride;
     if (last < 0 || timestampsMs[last]! <= instantMs - backMs || isStaleMarker(values, last)) continue;
     if (passes?.(values[last]!, i) === false) continue;
-    result ??= emptySeries(samples.labels, instants.count, budget);
+    result ??= emptySeries(samples.labels, count, budget);
     put(result, i, isTimestamp ? timestampsMs[last]! / 1_000 : values[last]!);
   }
   return result;

@@ -14,14 +14,23 @@ export class Cursor {
    * stride first.
    */
   firstAfter(instantMs: number): number {
-    const timestampsMs = this.#timestampsMs;
-    const { length } = timestampsMs;
-    const before = this.#index;
-    let index = Math.min(before + this.#stride, length);
-    while (index > before && timestampsMs[index - 1]! > instantMs) index--;
-    while (index < length && timestampsMs[index]! <= instantMs) index++;
-    this.#stride = index - before;
+    const index = firstAfter(this.#timestampsMs, instantMs, this.#index, this.#stride);
+    this.#stride = index - this.#index;
     this.#index = index;
     return index;
   }
+}
+
+/** Returns the index of the first sample after `instantMs`, which is at least `from`. The search starts at `from + stride`. */
+export function firstAfter(
+  timestampsMs: Float64Array,
+  instantMs: number,
+  from: number,
+  stride: number,
+): number {
+  const length = timestampsMs.length | 0;
+  let index = Math.min((from + stride) | 0, length);
+  while (index > from && timestampsMs[(index - 1) | 0]! > instantMs) index = (index - 1) | 0;
+  while (index < length && timestampsMs[index]! <= instantMs) index = (index + 1) | 0;
+  return index;
 }

@@ -25,6 +25,8 @@ export interface Reduction {
   /** The distance of two ends; 0 when there is one window, which is the range that is read. */
   readonly stepMs: number;
   readonly rangeMs: number;
+  /** With `ends`: only the last value of each window is needed, so the first entry of each cell may be left out too. */
+  readonly isLastOnly?: boolean;
 }
 
 /** A block whose samples were reduced: all of them were in one chunk. */
@@ -80,7 +82,9 @@ export class Reducer {
   /** Whether a column is read from the chunk's header alone. @throws {StoreError} STORE_CHUNK_INVALID */
   isSummarized(chunk: Chunk, index: number, { startMs, endMs }: TimeRange): boolean {
     if (this.#reduction.keep === "counter" || !chunk.hasSummary(index)) return false;
-    return chunk.startMs >= startMs && chunk.endMs <= Math.min(endMs, this.#edgeFrom(chunk.startMs));
+    return (
+      chunk.startMs >= startMs && chunk.endMs <= Math.min(endMs, edgeFrom(this.#reduction, chunk.startMs))
+    );
   }
 
   /**
@@ -147,7 +151,7 @@ export class Reducer {
     if (timestampsMs === this.#cells.timestampsMs) return this.#cells.ends;
     const ends: number[] = [];
     for (let end = 0; end < timestampsMs.length; ends.push(end)) {
-      const edgeMs = this.#edgeFrom(timestampsMs[end++]!);
+      const edgeMs = edgeFrom(this.#reduction, timestampsMs[end++]!);
       while (end < timestampsMs.length && timestampsMs[end]! <= edgeMs) end++;
     }
     this.#cells = { timestampsMs, ends };
@@ -166,15 +170,14 @@ export class Reducer {
     this.#values[this.#length] = value;
     this.#skipped[this.#length++] = skipped;
   }
+}
 
-  /** The first edge of a window at or after a timestamp. */
-  #edgeFrom(instantMs: number): number {
-    const { endMs, stepMs, rangeMs } = this.#reduction;
-    if (stepMs === 0) return Number.POSITIVE_INFINITY;
-    const nextEndMs = endMs + Math.ceil((instantMs - endMs) / stepMs) * stepMs;
-    const nextStartMs = endMs - rangeMs + Math.ceil((instantMs - endMs + rangeMs) / stepMs) * stepMs;
-    return Math.min(nextEndMs, nextStartMs);
-  }
+/** Returns the first edge of a window at or after a timestamp. */
+export function edgeFrom({ endMs, stepMs, rangeMs }: Reduction, instantMs: number): number {
+  if (stepMs === 0) return Number.POSITIVE_INFINITY;
+  const nextEndMs = endMs + Math.ceil((instantMs - endMs) / stepMs) * stepMs;
+  const nextStartMs = endMs - rangeMs + Math.ceil((instantMs - endMs + rangeMs) / stepMs) * stepMs;
+  return Math.min(nextEndMs, nextStartMs);
 }
 
 /** Counts the decreases between consecutive values. Returns NaN if a value is not finite. */

@@ -29,17 +29,24 @@ export class HostPacker {
   readonly #index = new ByteWriter();
   #numbers: Float64Array[] = [];
   #timestampsMs: Float64Array | undefined;
+  #skipped: Float64Array | undefined;
   #bytes = 0;
 
   /** Adds the runs of a host. @returns the messages that have become full; the host may continue in the next one */
   *addRuns(hostId: string, runs: readonly SeriesRun[]): Generator<PackedHosts> {
-    for (const { series, timestampsMs, values } of runs) {
-      if (values.length <= runSamplesMax) this.#add(hostId, series, timestampsMs, values);
+    for (const { series, timestampsMs, values, skipped } of runs) {
+      if (values.length <= runSamplesMax) this.#add(hostId, series, timestampsMs, values, skipped);
       else {
         for (let from = 0; from < values.length; from += runSamplesMax) {
           if (this.#bytes >= messageBytes) yield this.take();
           const to = from + runSamplesMax;
-          this.#add(hostId, series, timestampsMs.subarray(from, to), values.subarray(from, to));
+          this.#add(
+            hostId,
+            series,
+            timestampsMs.subarray(from, to),
+            values.subarray(from, to),
+            skipped?.subarray(from, to),
+          );
         }
       }
       if (this.#bytes >= messageBytes) yield this.take();
@@ -81,6 +88,7 @@ export class HostPacker {
     { name, kind, labels }: Series,
     timestampsMs: Float64Array,
     values: Float64Array,
+    skipped?: Float64Array,
   ): void {
     const index = this.#index;
     this.#addText(hostId);
@@ -91,12 +99,15 @@ export class HostPacker {
       this.#addText(label.name);
       this.#addText(label.value);
     }
-    const hasOwnTimes = timestampsMs !== this.#timestampsMs;
-    index.varint(2 * values.length + (hasOwnTimes ? 1 : 0));
-    if (hasOwnTimes) this.#numbers.push(timestampsMs);
+    const isShared = timestampsMs === this.#timestampsMs && skipped === this.#skipped;
+    const own = isShared ? 0 : skipped === undefined ? 1 : 2;
+    index.varint(4 * values.length + own);
+    if (own > 0) this.#numbers.push(timestampsMs);
+    if (own > 1) this.#numbers.push(skipped!);
     this.#numbers.push(values);
     this.#timestampsMs = timestampsMs;
-    this.#bytes += seriesBytes + 2 * labels.length + (hasOwnTimes ? 2 : 1) * values.byteLength;
+    this.#skipped = skipped;
+    this.#bytes += seriesBytes + 2 * labels.length + (1 + own) * values.byteLength;
   }
 
   #addText(text: string): void {
@@ -135,6 +146,7 @@ export function unpackHosts(packed: PackedHosts, hosts: PackedHost[]): void {
     return new Float64Array(memory.buffer, at - 8 * count, count);
   };
   let timestampsMs: Float64Array = noNumbers;
+  let skipped: Float64Array | undefined;
   while (index.remaining > 0) {
     const hostId = nextText();
     const name = nextText();
@@ -143,11 +155,20 @@ export function unpackHosts(packed: PackedHosts, hosts: PackedHost[]): void {
     const labels: Label[] = [];
     for (let left = index.count(2); left > 0; left--) labels.push({ name: nextText(), value: nextText() });
     const head = index.varint();
-    const count = Math.floor(head / 2);
-    if (head % 2 === 1) timestampsMs = nextNumbers(count);
+    const count = Math.floor(head / 4);
+    if (head % 4 > 0) {
+      timestampsMs = nextNumbers(count);
+      skipped = head % 4 > 1 ? nextNumbers(count) : undefined;
+    }
     if (timestampsMs.length !== count)
       throw new RangeError(`${name} has ${timestampsMs.length} timestamps, but ${count} values`);
     if (hosts.at(-1)?.hostId !== hostId) hosts.push({ hostId, runs: [] });
-    hosts.at(-1)!.runs.push({ series: { name, labels, kind }, timestampsMs, values: nextNumbers(count) });
+    const series = { name, labels, kind };
+    const values = nextNumbers(count);
+    hosts
+      .at(-1)!
+      .runs.push(
+        skipped === undefined ? { series, timestampsMs, values } : { series, timestampsMs, values, skipped },
+      );
   }
 }

@@ -92,6 +92,7 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
         readerId: caller!.nodeId,
         nodeId: wanted.nodeId,
         endMs: Number(wanted.endMs),
+        reduction: reductionOf(wanted.reduction),
       };
       return scanMessages(server.scan({ epoch, selector, digests }));
     },

@@ -7,6 +7,7 @@ import { matcherMessages } from "@mon/rpc";
 import type { ReducedBlock } from "@mon/store";
 import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
+import { reductionMessage } from "./selections.ts";
 
 type Batch = PeerReply<PeerRuns | undefined>;
 
@@ -27,7 +28,13 @@ export async function* scanOf(
     matchers: matcherMessages(matchers),
     startMs: BigInt(range.startMs),
     endMs: BigInt(range.endMs),
-    ...(wanted && { digests: { nodeId: wanted.nodeId, endMs: BigInt(wanted.endMs) } }),
+    ...(wanted && {
+      digests: {
+        nodeId: wanted.nodeId,
+        endMs: BigInt(wanted.endMs),
+        ...(wanted.reduction && { reduction: reductionMessage(wanted.reduction) }),
+      },
+    }),
   };
   let hosts: PackedHost[] = [];
   try {

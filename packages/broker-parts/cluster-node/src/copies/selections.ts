@@ -71,21 +71,29 @@ type BlockMessage = MessageInitShape<typeof ReplicaReducedBlockSchema>;
 /** The approximate encoded size of a `ReplicaReducedBlock`, which identifies a block that was not sent with all its samples. */
 const blockBytes = 22;
 
-function reductionMessage({
+/** Converts a reduction to its wire form. */
+export function reductionMessage({
   keep,
+  isLastOnly = false,
   endMs,
   stepMs,
   rangeMs,
 }: Reduction): MessageInitShape<typeof ReplicaReductionSchema> {
-  return { keep, endMs: BigInt(endMs), stepMs: BigInt(stepMs), rangeMs: BigInt(rangeMs) };
+  return { keep, isLastOnly, endMs: BigInt(endMs), stepMs: BigInt(stepMs), rangeMs: BigInt(rangeMs) };
 }
 
 /** The reduction of a request; undefined when it has none that this broker knows. */
 export function reductionOf(message: ReplicaReduction | undefined): Reduction | undefined {
   const keep = reductionKinds.find((kind) => kind === message?.keep);
   if (message === undefined || keep === undefined) return undefined;
-  const { endMs, stepMs, rangeMs } = message;
-  return usefulReduction({ keep, endMs: Number(endMs), stepMs: Number(stepMs), rangeMs: Number(rangeMs) });
+  const { isLastOnly, endMs, stepMs, rangeMs } = message;
+  return usefulReduction({
+    keep,
+    ...(isLastOnly && { isLastOnly }),
+    endMs: Number(endMs),
+    stepMs: Number(stepMs),
+    rangeMs: Number(rangeMs),
+  });
 }
 
 /** Splits the reply to a selection into messages of bounded size. The last one has the status. */
