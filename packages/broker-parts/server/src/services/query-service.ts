@@ -115,7 +115,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
         const message = `hosts: expected 1 to ${resourceHostsMax} ids, got ${hostIds.length}`;
         throw new ConnectError(message, Code.InvalidArgument);
       }
-      // The PromQL engine is loaded with the first query, so that a broker starts faster.
+      // The import is dynamic, because a broker starts faster without the engine.
       const { queryHostResources } = await import("../prometheus-api/engine.ts");
       const view = source.view();
       const hosts = await guardedQuery(deps, context.signal, (signal) =>
