@@ -30,8 +30,11 @@ it("range queries see a host's state, its clock, the reports that it lost, and t
       expect(answer, query).toMatchObject({ data: { result: [{}] } });
     }, waiting);
   }
-  const { hosts, hostsTotal } = await broker.query.listHosts({});
-  expect(hosts.map(({ hostId }) => hostId)).not.toContainEqual(expect.stringContaining("mon-rules"));
-  const counted = BigInt(hosts.length);
-  expect([hostsTotal, (await broker.admin.status({})).store!.hosts]).toEqual([counted, counted]);
+  // The broker becomes a host itself when it first stores the history of db-1, which may be between the two calls.
+  await vi.waitFor(async () => {
+    const { hosts, hostsTotal } = await broker.query.listHosts({});
+    expect(hosts.map(({ hostId }) => hostId)).not.toContainEqual(expect.stringContaining("mon-rules"));
+    const counted = BigInt(hosts.length);
+    expect([hostsTotal, (await broker.admin.status({})).store!.hosts]).toEqual([counted, counted]);
+  }, waiting);
 });

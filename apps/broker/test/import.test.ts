@@ -167,25 +167,29 @@ describe.each(["level", "packed", "plain"])("an import into the store %s", (kind
   });
 
   it("lists a machine without watching it, however recent its samples, and counts apart from live reports", async () => {
-    const counted = async (): Promise<unknown[]> => {
+    const counted = async () => {
       const metrics = await get(broker, "/metrics");
-      return [
-        metricValue(metrics, "mon_intake_samples_total"),
-        metrics.match(/^mon_intake_rejections_total.*/gm),
-      ];
+      return {
+        samples: metricValue(metrics, "mon_intake_samples_total")!,
+        rejections: metrics.match(/^mon_intake_rejections_total.*/gm),
+      };
     };
     const before = await counted();
-    const times = [nowMs - 700 * hourMs, Date.now() - 2_000, Date.now()];
+    const lastMs = Date.now();
+    const times = [nowMs - 700 * hourMs, ...Array.from({ length: 100 }, (_, i) => lastMs - 20 * (99 - i))];
     await post(
       broker,
       ["node_load1", "up"].map((name) => lineOf({ __name__: name, instance: "moved:9100" }, times)).join(""),
     );
     const { host } = await vi.waitFor(() => broker.hosts.getHost({ key: "moved" }), waiting);
     expect([HostState.DISCOVERED, HostState.IDENTIFIED, HostState.REGISTERED]).toContain(host?.state);
-    expect(await counted()).toEqual(before);
+    const after = await counted();
+    expect(after.rejections).toEqual(before.rejections);
+    // The broker's own history of its hosts may have added a few live samples.
+    expect(after.samples - before.samples).toBeLessThan(100);
     expect(
       metricValue(await get(broker, "/metrics"), "mon_protocol_samples_total", { protocol: "import" }),
-    ).toBeGreaterThanOrEqual(4);
+    ).toBeGreaterThanOrEqual(200);
   });
 });
 

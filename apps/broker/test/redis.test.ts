@@ -44,6 +44,13 @@ async function report(broker: BrokerProcess, hostId: string, value: number) {
   return { ...outcome!, timestampMs: now };
 }
 
+/** After ten seconds, the broker adds two series under its own id, which hold the history of the host's state. */
+function expectOneSeries(store: { hosts: bigint; series: bigint } | undefined): void {
+  expect(["1 hosts, 1 series", "2 hosts, 3 series"]).toContain(
+    `${store?.hosts} hosts, ${store?.series} series`,
+  );
+}
+
 async function readiness(broker: BrokerProcess): Promise<[status: number, text: string]> {
   const response = await fetch(`${broker.httpUrl}/readyz`);
   return [response.status, await response.text()];
@@ -103,7 +110,8 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
 
       const { store, problems } = await broker.admin.status({});
       expect(problems).toEqual([]);
-      expect(store).toMatchObject({ kind: "redis", hosts: 1n, series: 1n, copies });
+      expect(store).toMatchObject({ kind: "redis", copies });
+      expectOneSeries(store);
       expect(store?.servers).toHaveLength(kind === "cluster" ? 3 : 1);
       expect(store?.servers[0]).toMatchObject({
         problem: "",
@@ -164,7 +172,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     const firstMs = Date.now();
     const first = { reports: [reportOf("web-1", firstMs, [{ name: "v", value: 1 }])] };
     expect((await broker.monitor.push(first)).outcome).toMatchObject({ reportsStored: 1 });
-    expect((await broker.admin.status({})).store).toMatchObject({ hosts: 1n, series: 1n });
+    expectOneSeries((await broker.admin.status({})).store);
     for (const [lose, regain] of [
       [() => server!.signal("SIGSTOP"), () => server!.signal("SIGCONT")],
       [() => server!.kill(), () => server!.start()],
@@ -175,7 +183,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
       await expect(
         queryRange(broker.query, { name: "v", startMs: 0n, endMs: BigInt(Date.now()) }),
       ).rejects.toMatchObject({ code: Code.Unavailable });
-      expect((await broker.admin.status({})).store).toMatchObject({ hosts: 1n, series: 1n });
+      expectOneSeries((await broker.admin.status({})).store);
       await regain();
       await vi.waitFor(async () => expect((await readiness(broker))[0]).toBe(200), waiting);
       await vi.waitFor(async () => expect((await report(broker, "web-1", 3)).reportsStored).toBe(1), waiting);
