@@ -5,7 +5,7 @@ import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expre
 import { formatDecimal } from "../syntax/literals.ts";
 import { Means, pooledBytes, Sums } from "../windows.ts";
 import { quantile } from "./quantile.ts";
-import { emptySeries, markPresent, put, type SteppedSeries } from "./series.ts";
+import { emptySeries, markPresent, put, recycle, type SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
 
 /** The inputs of an aggregation other than its series. */
@@ -161,6 +161,7 @@ async function foldAll(
       markPresent(group.result.present, series);
       if (budget.shouldYield(count)) await budget.yield();
     }
+    recycle(batch, budget);
   }
   return Array.from(groups.values(), ({ result, accumulator }) => {
     for (let i = 0; i < count; i++) if (result.present[i] === 1) result.values[i] = accumulator.at(i);

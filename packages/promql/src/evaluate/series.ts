@@ -11,10 +11,23 @@ export interface SteppedSeries {
   readonly present: Uint8Array;
 }
 
+/** The most series that one query keeps for reuse. It is more than a batch of series that are long enough to be worth it. */
+const sparesMax = 256;
+/** The series of each query whose arrays may be used again. */
+const spares = new WeakMap<Budget, SteppedSeries[]>();
+
 /** Returns a series without values. Its arrays are pooled, so a result must copy them. */
 export function emptySeries(labels: Labels, count: number, budget: Budget): SteppedSeries {
   budget.takeSamples(count);
+  const spare = spares.get(budget)?.pop();
+  if (spare?.values.length === count)
+    return { labels, values: spare.values.fill(0), present: spare.present.fill(0) };
   return { labels, values: pooledFloats(count), present: pooledBytes(count) };
+}
+
+/** Gives up the ownership of series, so that {@link emptySeries} can reuse their memory while it is in the processor's cache. */
+export function recycle(series: readonly SteppedSeries[], budget: Budget): void {
+  spares.set(budget, series.slice(0, sparesMax));
 }
 
 /** Sets the value at a step and marks it as present. */
