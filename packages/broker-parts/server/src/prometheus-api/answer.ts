@@ -80,10 +80,20 @@ async function send(
   incomplete: readonly string[],
 ): Promise<void> {
   const all = [...incomplete, ...warnings];
+  const head = `{"status":"success","data":`;
+  const tail = [
+    all.length > 0 ? `,"warnings":${JSON.stringify(all)}` : "",
+    infos.length > 0 ? `,"infos":${JSON.stringify(infos)}` : "",
+    "}",
+  ].join("");
   response.writeHead(200, headers);
-  response.write(`{"status":"success","data":`);
+  if (typeof data === "string") {
+    response.end(head + data + tail);
+    return;
+  }
+  response.write(head);
   let isFirst = true;
-  for (const piece of typeof data === "string" ? [data] : data) {
+  for (const piece of data) {
     // A response of one piece is written in one turn of the event loop, and so with one system call.
     if (!isFirst) {
       if (response.writableNeedDrain) await drained(response);
@@ -93,9 +103,5 @@ async function send(
     response.write(piece);
     isFirst = false;
   }
-  const notes = [
-    all.length > 0 ? `,"warnings":${JSON.stringify(all)}` : "",
-    infos.length > 0 ? `,"infos":${JSON.stringify(infos)}` : "",
-  ];
-  response.end(`${notes.join("")}}`);
+  response.end(tail);
 }
