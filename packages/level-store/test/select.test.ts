@@ -125,15 +125,50 @@ it.each(layouts)(
   },
 );
 
-it("decodes the hosts that it lends into the same memory", async () => {
+it("decodes hosts into the memory of those that were released", async () => {
   const store = await storeOfHosts(30);
   const [lent, buffers] = [[] as ReturnType<typeof bitsOf>, new Set<ArrayBufferLike>()];
-  for await (const host of store.select({ range, mayLend: true })) {
+  for await (const host of store.select({ range })) {
     lent.push(...bitsOf([host]));
     if (lent.length > 1) for (const { values } of host.runs) buffers.add(values.buffer);
+    host.release!();
   }
   expect(lent).toEqual(bitsOf(await collect(store.select({ range }))));
   expect([lent.length, buffers.size]).toEqual([30, 1]);
+});
+
+it("ignores a release after the next host has been requested", async () => {
+  const store = await storeOfHosts(30);
+  const kept: HostRuns[] = [];
+  for await (const host of store.select({ range })) {
+    kept.at(-1)?.release?.();
+    kept.push(host);
+  }
+  expect(bitsOf(kept)).toEqual(bitsOf(await collect(store.select({ range }))));
+});
+
+it.each([
+  ["segments", openStore, ["h1 flushed", "h2 in-memory"]],
+  ["chunks", openChunkStore, undefined],
+] as const)("names the targets of a selection from %s only if it knows all", async (_, open, expected) => {
+  const store = await open(await temporaryDirectory());
+  const write = (hostId: string, name: string, instance: string, atMs: number) =>
+    store.write([
+      fragmentFromSamples(hostId, atMs, [
+        { name, labels: [{ name: "instance", value: instance }], value: 1 },
+      ]),
+    ]);
+  await write("h1", "a", "flushed", t0 + hourMs);
+  await write("h1", "b", "other-metric", t0 + hourMs);
+  await store.pack(Number.POSITIVE_INFINITY);
+  await write("h2", "a", "in-memory", t0 + 4 * hourMs);
+  await write("h2", "b", "other-metric", t0 + 4 * hourMs);
+  const hosts = await collect(
+    store.select({ range, matchers: [{ label: "__name__", type: "=", value: "a" }] }),
+  );
+  expect(
+    hosts.map(({ targets }) => targets?.map(({ hostId, labels }) => `${hostId} ${labels[0]!.value}`)),
+  ).toEqual([expected, undefined]);
 });
 
 it("names a damaged chunk in a selection, and gives all others (P5)", async () => {

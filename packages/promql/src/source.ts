@@ -44,6 +44,11 @@ export interface SeriesSource {
    * may delay reading a batch until the previous one is consumed. The engine does not modify batches.
    */
   select(request: SelectRequest): AsyncIterable<readonly SeriesSamples[]>;
+  /**
+   * Like {@link SeriesSource.select}, but the source may overwrite the samples of a batch once the next one is requested. The engine
+   * prefers this method wherever it does not keep samples.
+   */
+  lend?(request: SelectRequest): AsyncIterable<readonly SeriesSamples[]>;
   /** Estimates what {@link SeriesSource.select} would read, without reading samples. */
   estimate?(request: SelectRequest): Promise<SelectEstimate>;
 }

@@ -30,6 +30,20 @@ describe("a range query", () => {
   });
 });
 
+describe("reused memory", () => {
+  it("does not hold the samples of a range vector that is the result", async () => {
+    const result = await queryInstant(sourceOf({ a: [1, 2], b: [3, 4] }), '{__name__=~"a|b"}[5m]', 60_000);
+    expect(result).toMatchObject({
+      series: [{ values: Float64Array.of(1, 2) }, { values: Float64Array.of(3, 4) }],
+    });
+  });
+
+  it("starts without the values of the series that an aggregation has consumed", async () => {
+    const { series } = await queryRange(sourceOf({ up: [5, 5] }), 'count_values("v", sum(up))', minutes(1));
+    expect([...series[0]!.values]).toEqual([1, 1]);
+  });
+});
+
 describe("a budget", () => {
   const source = sourceOf({ up: [1, 2, 3] });
   const codeOf = (query: Promise<unknown>): Promise<string> =>

@@ -76,6 +76,7 @@ export type {
   ReadRequest,
   SampleSelector,
   SeriesSelector,
+  SeriesTarget,
   SeriesUsage,
   StoreLimits,
   StoreStats,

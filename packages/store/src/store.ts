@@ -4,7 +4,7 @@ import type { Fragment } from "./fragment/fragment.ts";
 import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
 import type { SeriesColumn, SeriesRun } from "./read/columns.ts";
 import type { ReducedBlock, Reduction } from "./read/reduction.ts";
-import type { Sample, Series } from "./sample/sample.ts";
+import type { Label, Sample, Series } from "./sample/sample.ts";
 import type { TimeRange } from "./sample/time-range.ts";
 
 /**
@@ -99,11 +99,6 @@ export interface SampleSelector extends SeriesSelector {
    * `reduced` and omit its samples.
    */
   readonly omits?: ((block: Partition) => boolean) | undefined;
-  /**
-   * Set by a caller that copies what it needs of a host before it requests the next one. The store may then decode all hosts into the
-   * same memory.
-   */
-  readonly mayLend?: boolean | undefined;
 }
 
 /** The selected samples of one host. */
@@ -118,6 +113,22 @@ export interface HostRuns {
   readonly reduced?: readonly ReducedBlock[] | undefined;
   /** What is missing and why, as text; empty when nothing is. */
   readonly missing: readonly string[];
+  /**
+   * The targets of the whole selection, from a store that knows them before it reads samples. Only the first host has them. They
+   * show in advance whether series of different hosts can have equal labels.
+   */
+  readonly targets?: readonly SeriesTarget[] | undefined;
+  /**
+   * Tells the store that the caller no longer needs the samples of this host and of the earlier ones, so that it may decode the next
+   * hosts into their memory. It has no effect after the next host has been requested.
+   */
+  readonly release?: (() => void) | undefined;
+}
+
+/** The host of some series, and labels that they have in common. If they have an `instance` label, it is among these. */
+export interface SeriesTarget {
+  readonly hostId: string;
+  readonly labels: readonly Label[];
 }
 
 /** The series of most hosts, counted by label. */

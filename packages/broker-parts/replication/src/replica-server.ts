@@ -144,10 +144,11 @@ export class ReplicaServer implements Peer, ReadPeer {
         const owners = inForce.owners(host.hostId, blockStartMs);
         return nodeId !== (owners.includes(readerId) ? readerId : owners[0]);
       };
-      return withDigests(host, endMs, omits, picker);
+      const sent = withDigests(host, endMs, omits, picker);
+      host.release?.();
+      return sent;
     };
-    const selected = this.#store.select({ ...selector, mayLend: digests !== undefined });
-    for await (const batch of batchesOf(selected, prepare)) {
+    for await (const batch of batchesOf(this.#store.select(selector), prepare)) {
       // Under a newer epoch, copies may have been handed over and removed before they were read.
       if (this.#book.epoch !== epoch) {
         yield this.#wrongEpoch();

@@ -161,7 +161,7 @@ export class UnionReader {
     complain: Complain,
     breathe: () => Promise<void>,
   ): AsyncGenerator<HostRuns> {
-    const { reduction, omits: _, mayLend: __, ...wanted } = selector;
+    const { reduction, omits: _, ...wanted } = selector;
     const startMs = Math.ceil(Math.max(wanted.range.startMs, this.#keptFromMs(), -instantMsMax));
     const endMs = Math.floor(Math.min(wanted.range.endMs, instantMsMax));
     if (!(startMs <= endMs) || wanted.hostIds?.length === 0) return;

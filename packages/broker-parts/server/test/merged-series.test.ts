@@ -2,6 +2,7 @@ import { hostLabels, Labels, queryInstant, queryRange, type SeriesSamples } from
 import { type QueryView, StoreSource } from "@mon/query";
 import {
   fragmentFromSamples,
+  type HostRuns,
   hourlyRuleHostId,
   Kind,
   MemoryStore,
@@ -109,10 +110,34 @@ describe("series with equal labels", () => {
     };
   }
 
+  /** A view that names its targets in advance, and spoils the samples that are released. */
+  function lending(view: QueryView, events: string[] = []): QueryView {
+    return {
+      ...view,
+      async *select(selector) {
+        const hosts: HostRuns[] = [];
+        for await (const host of selectSamples(view, selector))
+          hosts.push({ ...host, runs: host.runs.map((run) => ({ ...run, values: run.values.slice() })) });
+        const targets = hosts.flatMap(({ hostId, runs }) =>
+          runs.map(({ series }) => ({ hostId, labels: series.labels })),
+        );
+        for (const [i, host] of hosts.entries()) {
+          const release = (): void => {
+            events.push(`release ${host.hostId}`);
+            for (const { runs } of hosts.slice(0, i + 1)) for (const { values } of runs) values.fill(-7);
+          };
+          events.push(`read ${host.hostId}`);
+          yield { ...host, targets: i === 0 ? targets : undefined, release };
+        }
+      },
+    };
+  }
+
   async function withoutFiller(batches: AsyncIterable<readonly SeriesSamples[]>): Promise<SeriesSamples[]> {
     const all: SeriesSamples[] = [];
     for await (const batch of batches)
-      all.push(...batch.filter(({ labels }) => labels.get("__name__") === "m"));
+      for (const one of batch)
+        if (one.labels.get("__name__") === "m") all.push({ ...one, values: one.values.slice() });
     return all;
   }
 
@@ -125,6 +150,7 @@ describe("series with equal labels", () => {
     });
     const reading = fc.record({
       isLarge: fc.boolean(),
+      isLent: fc.boolean(),
       lastOnly: fc.boolean(),
       isMatched: fc.boolean(),
       untilMs: fc.integer({ min: 3, max: 6 }),
@@ -133,7 +159,7 @@ describe("series with equal labels", () => {
       fc.array(sample, { maxLength: 30, size: "max" }),
       reading,
       async (samples, how) => {
-        const { isLarge, lastOnly, isMatched, untilMs } = how;
+        const { isLarge, isLent, lastOnly, isMatched, untilMs } = how;
         const expected = new Map<string, Map<number, number>>();
         for (const { hostId, instance, atMs, value } of samples.toSorted(
           (a, b) => a.atMs - b.atMs || a.value - b.value,
@@ -144,7 +170,10 @@ describe("series with equal labels", () => {
         const view = await viewOf(samples);
         const matchers = isMatched ? [{ label: "instance", type: "=~", value: ".*" } as const] : [];
         const request = { ...everything, matchers, untilMs, lastOnly };
-        const found = await withoutFiller(sourceOf(isLarge ? large(view) : view).select(request));
+        const sized = isLarge ? large(view) : view;
+        const found = await withoutFiller(
+          isLent ? sourceOf(lending(sized)).lend(request) : sourceOf(sized).select(request),
+        );
         const shown = (points: readonly unknown[]): string => `${points.slice(lastOnly ? -1 : 0)}`;
         expect(
           found
@@ -167,6 +196,29 @@ describe("series with equal labels", () => {
       series: () => assert.fail(),
     };
     expect(await withoutFiller(sourceOf(withoutIndex).select(everything))).toHaveLength(1);
+  });
+
+  it.each([
+    ["lend", "read a, use 1000, use 500, release a, read b, use 1000, use 500, release b"],
+    ["select", "read a, use 1000, use 500, read b, use 1000, use 500"],
+  ] as const)("are ruled out by the targets, so that %s streams the hosts", async (method, order) => {
+    const ones = new Float64Array(10).fill(1);
+    const runs = Array.from({ length: 1_500 }, (_, i) => ({
+      series: { name: `m${i}`, labels: [], kind: Kind.gauge },
+      timestampsMs: ones,
+      values: ones,
+    }));
+    const view: QueryView = {
+      ...(await viewOf([])),
+      async *select() {
+        for (const hostId of ["a", "b"]) yield { hostId, runs, missing: [] };
+      },
+    };
+    const events: string[] = [];
+    for await (const batch of sourceOf(lending(view, events))[method](everything)) {
+      events.push(`use ${batch.length}`);
+    }
+    expect(events.join(", ")).toBe(order);
   });
 
   it("are held only until their last host has been read", () => {

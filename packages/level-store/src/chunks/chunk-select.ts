@@ -38,6 +38,8 @@ export async function* selectWithChunks(
   await using snapshot = deps.database.snapshot();
   try {
     let next = await others.next();
+    // The chunks may have further targets.
+    if (!next.done) next = { value: { ...next.value, targets: undefined } };
     for await (const host of selectInChunks(deps, whole, snapshot)) {
       if (host.runs.length + host.missing.length === 0) continue;
       for (; !next.done && next.value.hostId < host.hostId; next = await others.next()) yield next.value;

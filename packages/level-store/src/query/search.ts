@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Kind, type SeriesSelector, StoreError, type TimeRange } from "@mon/store";
+import { type Kind, type SeriesSelector, type SeriesTarget, StoreError, type TimeRange } from "@mon/store";
 import type { Generation } from "../head/generation.ts";
 import { GenerationIndex, type HeadSelection, HostIndex } from "../head/generation-index.ts";
 import type { Directory, Group, SegmentHost } from "../segments/segment-index.ts";
@@ -80,6 +80,7 @@ export class Search {
   readonly #shapes = new PartNumbers();
   readonly #targets = new PartNumbers();
   readonly #hosts = new Map<string, FoundHost>();
+  readonly #foundTargets = new Set<number>();
   #extents = 0;
   #work = 0;
 
@@ -93,6 +94,14 @@ export class Search {
   /** Returns the hosts that have matching series, in order of id. */
   hosts(): FoundHost[] {
     return [...this.#hosts.keys()].sort().map((hostId) => this.#hosts.get(hostId)!);
+  }
+
+  /** Returns the targets that have matching series. */
+  targets(): SeriesTarget[] {
+    return Array.from(this.#foundTargets, (number) => {
+      const { name, labels } = this.#targets.parts[number]!;
+      return { hostId: name, labels };
+    });
   }
 
   /** Groups what was found of a host by series. */
@@ -179,6 +188,11 @@ export class Search {
       const selection = index.select(host, shapes, wantsTarget);
       if (selection.series.length > 0)
         this.#hostOf(host.hostId).heads.push({ index, host, selection, entries });
+      let previous = -1;
+      for (const { target } of selection.series) {
+        if (target !== previous) this.#foundTargets.add(this.#targets.numberOf(index.targets.parts[target]!));
+        previous = target;
+      }
       if (this.#isSpent(host.listedSeries / 4 + shapeWork * selection.series.length)) await this.#breathe();
     }
   }
@@ -252,7 +266,10 @@ export class Search {
         if (ranges.some((range) => (hours & hoursIn(place.host, range)) !== 0)) deleted = ranges;
       }
       if (shape < 0) shape = this.#shapes.numberOf(part);
-      target.found ??= this.#hostOf(place.host.hostId);
+      if (target.found === undefined) {
+        target.found = this.#hostOf(place.host.hostId);
+        this.#foundTargets.add(number);
+      }
       target.found.extents.push({ place, group, index, shape, target: number, deleted });
       this.#extents++;
     }

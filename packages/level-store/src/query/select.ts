@@ -83,13 +83,18 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
   };
   const hosts = search.hosts();
   const reader = new SeriesReader(selector.range, search.missing, selector.signal);
+  let targets: HostRuns["targets"] = search.targets();
   let runs: SeriesRun[] = [];
   for await (const { hostId, series, isLast } of reader.read(wantedOf(search, hosts))) {
     for (const { series: one, timestampsMs, values } of series)
       runs.push({ series: one, timestampsMs, values });
     if (!isLast) continue;
-    yield { hostId, runs, missing: takeMissing() };
-    if (selector.mayLend) reader.reuseMemory();
+    const own = runs;
+    const release = (): void => {
+      if (runs === own) reader.reuseMemory();
+    };
+    yield { hostId, runs, missing: takeMissing(), targets, release };
+    targets = undefined;
     runs = [];
   }
   // A loss may be the reason why nothing was found. Only a host's result has `missing`, so an empty one is yielded.

@@ -1,4 +1,3 @@
-import type { Reduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
 import { Labels } from "../labels.ts";
 import type { SeriesSamples, SeriesSource } from "../source.ts";
@@ -23,6 +22,7 @@ import { functionsWithNames, staysApartWithoutName } from "./names.ts";
 import {
   applyToWindows,
   lastValues,
+  lenderOf,
   readSeries,
   reductionFor,
   requestFor,
@@ -31,7 +31,7 @@ import {
 import { emptySeries, hasValues, joinEqual, put, type SteppedSeries } from "./series.ts";
 import { sortByLabels, sortByValue } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
-import { windowFunctions } from "./window-functions.ts";
+import { type RangeFunction, windowFunctions } from "./window-functions.ts";
 
 /** The state and settings that all parts of a query share. */
 export interface EvaluationContext {
@@ -125,18 +125,20 @@ export class Evaluator {
   /**
    * Yields the samples of a range vector, for windows that end at the timestamps of `ends`.
    *
-   * @param keep - which samples the function needs, so that the source may omit the others; by default all
+   * @param consumer - the function that is applied to each batch before the next one is requested. The source may then omit the samples
+   * that it does not need, and reuse their memory. Without a consumer, the caller gets all samples and may keep them.
    */
   async *samples(
     expression: MatrixSelector | Subquery,
     ends: Grid,
-    keep?: Reduction["keep"],
+    consumer?: RangeFunction,
   ): AsyncGenerator<readonly SeriesSamples[]> {
     const { source, budget, subqueryStepMs } = this.#context;
     if (expression.kind === "matrixSelector") {
       const { selector, rangeMs } = expression;
-      const reduction = keep && reductionFor(keep, ends, rangeMs);
-      yield* readSeries(source, { ...requestFor(selector.matchers, ends, rangeMs), reduction }, budget);
+      const reduction = consumer?.keep && reductionFor(consumer.keep, ends, rangeMs);
+      const request = { ...requestFor(selector.matchers, ends, rangeMs), reduction };
+      yield* readSeries(consumer === undefined ? source : lenderOf(source), request, budget);
       return;
     }
     const grid = subqueryGrid(expression, ends, subqueryStepMs);
@@ -163,7 +165,7 @@ export class Evaluator {
     const reduction = ends && { ...ends, isLastOnly: true };
     const request = { ...requestFor(selector.matchers, instants, backMs), lastOnly, reduction };
     const options = { ...selectorOptions, backMs, budget };
-    for await (const batch of readSeries(source, request, budget)) {
+    for await (const batch of readSeries(lenderOf(source), request, budget)) {
       const results: SteppedSeries[] = [];
       for (const series of batch) {
         const result = lastValues(series, instants, options);
@@ -360,7 +362,7 @@ export class Evaluator {
     const ends = this.windowEnds(matrix, grid);
     const windows = { grid, ends, rangeMs: matrix.rangeMs, parameters };
     const ofWindow = windowFunctions.get(name)!;
-    const results = applyToWindows(ofWindow, this.samples(matrix, ends, ofWindow.keep), windows, budget);
+    const results = applyToWindows(ofWindow, this.samples(matrix, ends, ofWindow), windows, budget);
     yield* functionsWithNames.has(name) ? results : this.#nameless(matrix, results);
   }
 

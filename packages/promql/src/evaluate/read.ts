@@ -27,6 +27,11 @@ export function reductionFor(keep: Reduction["keep"], ends: Grid, rangeMs: numbe
 /** The fixed cost of reading one series, in sample visits. */
 const workPerSeries = 1_024;
 
+/** @returns a source whose batches are valid only until the next one is requested */
+export function lenderOf(source: SeriesSource): SeriesSource {
+  return source.lend === undefined ? source : { select: source.lend.bind(source) };
+}
+
 /** Reads series within a query's budget. */
 export async function* readSeries(
   source: SeriesSource,

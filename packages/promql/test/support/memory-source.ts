@@ -36,6 +36,15 @@ export class MemorySource implements SeriesSource {
       yield [{ labels, timestampsMs, values: valuesOf(chosen.map(([, value]) => value)) }];
     }
   }
+
+  /** Spoils each batch as soon as it may, so that every test shows when the engine keeps borrowed samples. */
+  async *lend(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+    for await (const batch of this.select(request)) {
+      yield batch;
+      for (const { timestampsMs, values } of batch)
+        for (const numbers of [timestampsMs, values]) numbers.fill(-7);
+    }
+  }
 }
 
 /** A placeholder for Prometheus's stale marker, whose bits a JavaScript array would not preserve. */

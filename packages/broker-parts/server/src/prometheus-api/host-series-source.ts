@@ -36,12 +36,18 @@ const probesMax = 3;
 /** Small batches are combined until they reach either of these sizes. */
 const gatheredMin = { series: 250, samples: 20_000 } as const;
 /**
- * A selection up to this size, at most 16 MB of samples, is read completely before it is merged. For a larger one the index is
- * consulted to find the series that need merging, which costs little in comparison.
+ * Unless the store's targets show that no series needs merging, a selection up to this size, at most 16 MB of samples, is read
+ * completely before it is merged. For a larger one the index is consulted to find those series, which costs little in comparison.
  */
 const readAheadMax = { series: 20_000, samples: 1_000_000 } as const;
 /** The number of samples read ahead before yielding to the event loop. */
 const samplesPerTurn = 200_000;
+
+/** The samples that a consumer has borrowed. */
+interface Loan {
+  /** Returns the memory of all batches so far to the store. */
+  release?: (() => void) | undefined;
+}
 
 /**
  * The series of hosts, as PromQL sees them: with the metric's name as `__name__`, and the host's id as `instance` where a series has no
@@ -63,6 +69,11 @@ export class HostSeriesSource implements SeriesSource {
   /** @param known - the shared instances of the selection, from a caller that has already listed its series */
   select(request: SelectRequest, known?: SharedInstances): AsyncGenerator<readonly SeriesSamples[]> {
     return gathered(this.#merged(request, known));
+  }
+
+  lend(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+    const loan: Loan = {};
+    return gathered(this.#merged(request, undefined, loan), loan);
   }
 
   /** Series are counted in the index; samples are estimated from those of one metric of a few hosts. */
@@ -97,6 +108,7 @@ export class HostSeriesSource implements SeriesSource {
   async *#merged(
     request: SelectRequest,
     known: SharedInstances | undefined,
+    loan: Loan = {},
   ): AsyncGenerator<readonly SeriesSamples[]> {
     const shared = new SharedInstances();
     const ahead: StoredBatch[] = [];
@@ -104,6 +116,11 @@ export class HostSeriesSource implements SeriesSource {
     let samplesAtTurn = 0;
     let merger: SeriesMerger | undefined;
     for await (const batch of this.#stored(request, shared)) {
+      if (shared.isComplete && shared.values.size === 0) {
+        loan.release = batch.release;
+        yield batch.series;
+        continue;
+      }
       if (merger !== undefined) {
         for (const series of merger.add(batch)) yield series;
         continue;
@@ -116,7 +133,9 @@ export class HostSeriesSource implements SeriesSource {
         await this.#breathe();
       }
       if (size.series <= readAheadMax.series && size.samples <= readAheadMax.samples) continue;
-      merger = new SeriesMerger(await this.#splitSeries(request, known, shared.hasLabels));
+      merger = new SeriesMerger(
+        await this.#splitSeries(request, shared.isComplete ? shared : known, shared.hasLabels),
+      );
       yield* mergedBy(merger, ahead.splice(0));
     }
     merger ??= new SeriesMerger({ instances: shared.values });
@@ -160,7 +179,8 @@ export class HostSeriesSource implements SeriesSource {
     shared: SharedInstances,
     hostIds?: ReadonlySet<string>,
   ): AsyncGenerator<StoredBatch> {
-    for (const [index, matchers] of hostMatchers(request.matchers).entries()) {
+    const alternatives = hostMatchers(request.matchers);
+    for (const [index, matchers] of alternatives.entries()) {
       if (request.lastOnly && this.#view.isLatestCostly !== true) {
         yield* this.#selectLast(matchers, request, shared);
         continue;
@@ -169,9 +189,11 @@ export class HostSeriesSource implements SeriesSource {
         ...this.#selectorOf(matchers, request),
         ...(hostIds && { hostIds: [...hostIds].sort() }),
       };
-      for await (const host of selectSamples(this.#view, selector))
+      for await (const host of selectSamples(this.#view, selector)) {
+        if (host.targets !== undefined && alternatives.length === 1) shared.addAll(host.targets);
         for (const batch of this.#samplesOf(host, shared, { selector: index, hostId: host.hostId }))
           yield batch;
+      }
     }
   }
 
@@ -230,7 +252,7 @@ export class HostSeriesSource implements SeriesSource {
   }
 
   *#samplesOf(
-    { hostId, runs, missing }: HostRuns,
+    { hostId, runs, missing, release }: HostRuns,
     shared: SharedInstances,
     position: Position | undefined,
   ): Generator<StoredBatch> {
@@ -242,7 +264,7 @@ export class HostSeriesSource implements SeriesSource {
           shared.add(hostId, series);
           return { labels: hostLabels(hostId, series), timestampsMs, values, skipped };
         });
-      yield { position, series: batch };
+      yield { position, series: batch, release: begin + seriesAtOnce < runs.length ? undefined : release };
     }
   }
 }
@@ -265,6 +287,7 @@ function* mergedBy(
 /** Joins the small batches of single hosts: each batch costs the engine as much as a thousand samples. */
 async function* gathered(
   batches: AsyncIterable<readonly SeriesSamples[]>,
+  loan?: Loan,
 ): AsyncGenerator<readonly SeriesSamples[]> {
   let all: SeriesSamples[] = [];
   let samples = 0;
@@ -275,6 +298,7 @@ async function* gathered(
     }
     if (all.length < gatheredMin.series && samples < gatheredMin.samples) continue;
     yield all;
+    loan?.release?.();
     [all, samples] = [[], 0];
   }
   if (all.length > 0) yield all;

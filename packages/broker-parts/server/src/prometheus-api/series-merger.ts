@@ -11,6 +11,8 @@ export interface StoredBatch {
   /** Undefined when the series are of several hosts, or out of order. */
   readonly position: Position | undefined;
   readonly series: readonly SeriesSamples[];
+  /** The `release` of a host, on its last batch. */
+  readonly release?: (() => void) | undefined;
 }
 
 /** Which series may be stored in several pieces. */

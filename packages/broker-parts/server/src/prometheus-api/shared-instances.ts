@@ -1,4 +1,4 @@
-import { noInstance, type Series } from "@mon/store";
+import { noInstance, type Series, type SeriesTarget } from "@mon/store";
 
 /**
  * Finds the values of `instance` that come from more than one place: from two hosts, or from one host both as its id and as a stored
@@ -11,13 +11,22 @@ export class SharedInstances {
   readonly hostIds: Set<string> = new Set();
   /** Whether any series so far had a stored `instance` label. */
   hasLabels = false;
+  /** Whether the whole selection has been added in advance. */
+  isComplete = false;
   /** The first place of each value. */
   readonly #places = new Map<string, string>();
   #lastHostId = "";
   #lastLabel: string | undefined;
 
+  /** Adds all targets of a selection. */
+  addAll(targets: readonly SeriesTarget[]): void {
+    for (const target of targets) this.add(target.hostId, target);
+    this.isComplete = true;
+  }
+
   /** O(labels), without allocation when the series before had the same host and instance. */
   add(hostId: string, { labels }: Pick<Series, "labels">): void {
+    if (this.isComplete) return;
     let label: string | undefined;
     for (const { name, value } of labels) if (name === "instance") label = value;
     if (hostId === this.#lastHostId && label === this.#lastLabel) return;
