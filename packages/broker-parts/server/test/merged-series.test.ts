@@ -11,7 +11,7 @@ import {
   selectSamples,
 } from "@mon/store";
 import fc from "fast-check";
-import { assert, beforeAll, describe, expect, it } from "vitest";
+import { assert, beforeAll, describe, expect, it, vi } from "vitest";
 import { HostSeriesSource } from "../src/prometheus-api/host-series-source.ts";
 import { SeriesMerger } from "../src/prometheus-api/series-merger.ts";
 
@@ -220,6 +220,27 @@ describe("series with equal labels", () => {
     }
     expect(events.join(", ")).toBe(order);
   });
+
+  it.each([
+    ["=", "pod:80", ["pod:80"], 1],
+    ["=~", "pod:80|other:80", ["pod:80"], 1],
+    ["=~", "pod:80|b", ["pod:80", "b"], 2],
+    ["=~", "pod:80|b+", ["pod:80", "b"], 2],
+    ["!=", "pod:80", ["b"], 3],
+  ] as const)(
+    "are searched by host id only if instance%s%s can be one",
+    async (type, value, instances, searches) => {
+      const view = await viewOf([
+        { hostId: "a", instance: "pod:80", atMs: 1, value: 1 },
+        { hostId: "b", instance: "", atMs: 1, value: 1 },
+      ]);
+      const select = vi.fn<NonNullable<QueryView["select"]>>((selector) => selectSamples(view, selector));
+      const request = { ...everything, matchers: [{ label: "instance", type, value }] };
+      const found = await withoutFiller(sourceOf({ ...view, select }).select(request));
+      expect(found.map(({ labels }) => labels.get("instance"))).toEqual(instances);
+      expect(select).toHaveBeenCalledTimes(searches);
+    },
+  );
 
   it("are held only until their last host has been read", () => {
     const numbers = Float64Array.of(1);

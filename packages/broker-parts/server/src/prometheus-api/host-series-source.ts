@@ -9,6 +9,7 @@ import {
 } from "@mon/promql";
 import { type QueryView, queryLatest } from "@mon/query";
 import {
+  compileMatchers,
   type HostRuns,
   type LatestSample,
   type Matcher,
@@ -81,7 +82,7 @@ export class HostSeriesSource implements SeriesSource {
     let series = 0;
     const examples: Labels[] = [];
     const probes: SampleSelector[] = [];
-    for (const matchers of hostMatchers(request.matchers)) {
+    for (const matchers of alternativesOf(request)) {
       const selector = this.#selectorOf(matchers, request);
       for await (const { hostId, series: own } of this.#view.series(selector)) {
         series += own.length;
@@ -150,7 +151,7 @@ export class HostSeriesSource implements SeriesSource {
     known: SharedInstances | undefined,
     hasLabels: boolean,
   ): Promise<SplitSeries> {
-    const selectors = hostMatchers(request.matchers).map((matchers) => this.#selectorOf(matchers, request));
+    const selectors = alternativesOf(request).map((matchers) => this.#selectorOf(matchers, request));
     // Series that all take their `instance` from their host's id differ from each other.
     if (known === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
       return { instances: new Set() };
@@ -179,7 +180,7 @@ export class HostSeriesSource implements SeriesSource {
     shared: SharedInstances,
     hostIds?: ReadonlySet<string>,
   ): AsyncGenerator<StoredBatch> {
-    const alternatives = hostMatchers(request.matchers);
+    const alternatives = alternativesOf(request);
     for (const [index, matchers] of alternatives.entries()) {
       if (request.lastOnly && this.#view.isLatestCostly !== true) {
         yield* this.#selectLast(matchers, request, shared);
@@ -267,6 +268,19 @@ export class HostSeriesSource implements SeriesSource {
       yield { position, series: batch, release: begin + seriesAtOnce < runs.length ? undefined : release };
     }
   }
+}
+
+/**
+ * Returns the sets of store matchers that can select something. No host id has a colon, so an `instance` with a port needs no search by
+ * host id, which in a cluster would be another call to each member.
+ */
+function alternativesOf({ matchers }: SelectRequest): (readonly Matcher[])[] {
+  return hostMatchers(matchers).filter((alternative) =>
+    compileMatchers(alternative.filter(({ label }) => label === "__host__")).onHost.every(
+      ({ literals, isNegated }) =>
+        isNegated || literals === undefined || [...literals].some((id) => !id.includes(":")),
+    ),
+  );
 }
 
 /** Passes batches that are in memory through a merger, and joins the small ones: each step of an asynchronous generator has a cost. */
