@@ -13,6 +13,7 @@ export {
   decodedMessages,
   elementsMaxFor,
   type JsonDecoder,
+  type MessageLimits,
   refusalOf,
 } from "./checked-messages.ts";
 export { allowSlowBody, answerClientErrors } from "./client-error.ts";

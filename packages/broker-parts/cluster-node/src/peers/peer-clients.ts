@@ -1,11 +1,13 @@
-import type { DescService } from "@bufbuild/protobuf";
-import { type Client, createClient, type Transport } from "@connectrpc/connect";
+import type { DescMessage, DescService, MessageInitShape } from "@bufbuild/protobuf";
+import { type CallOptions, type Client, createClient, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { FlushService, PeerService } from "@mon/proto";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { FlushStream } from "./flush-stream.ts";
 import { PeerSession } from "./peer-session.ts";
 import { checkAnyBroker, checkPeer, type PeerTls } from "./peer-tls.ts";
+import { callPlain } from "./plain-call.ts";
+import { plainMethods } from "./plain-methods.ts";
 
 /** Maximum bytes of flushes in flight to one broker. The receiver also enforces its own budget. */
 const flushBytesMax = 8_388_608;
@@ -40,7 +42,7 @@ export class PeerConnection {
 
   /** Returns the cached client for one of the broker's services. */
   client<Service extends DescService>(service: Service): Client<Service> {
-    const known = this.#clients.get(service) ?? createClient(service, this.#transport);
+    const known = this.#clients.get(service) ?? this.#createClient(service);
     this.#clients.set(service, known);
     // The cast is safe, because the client was created for this service.
     return known as Client<Service>;
@@ -48,6 +50,16 @@ export class PeerConnection {
 
   close(): void {
     this.#session.close();
+  }
+
+  #createClient(service: DescService): Client<DescService> {
+    const client = createClient(service, this.#transport);
+    for (const method of plainMethods.filter(({ parent }) => parent === service)) {
+      const call = (request: MessageInitShape<DescMessage>, options?: CallOptions): unknown =>
+        callPlain(this.#session, method, request, options);
+      Object.assign(client, { [method.localName]: call });
+    }
+    return client;
   }
 }
 

@@ -28,10 +28,13 @@ import {
   sessionLimits,
   withHeaderLimits,
 } from "@mon/rpc";
+import { isPlainGrpc } from "@mon/rpc/grpc";
 import type { Logger } from "@mon/runtime";
 import { addressKey, certificateKey } from "./call-context.ts";
 import type { PeerGate } from "./peer-gate.ts";
 import type { PeerTls } from "./peer-tls.ts";
+import { answerPlain, type PlainHandler } from "./plain-handler.ts";
+import { pathOfMethod, plainMethods } from "./plain-methods.ts";
 
 /** Bytes that a peer may send ahead of the reader on one connection. */
 const sessionWindowBytes = 4_194_304;
@@ -55,6 +58,13 @@ const messageLimits = { bytesMax: peerMessageBytesMax + 65_536, elementsMax: () 
 /** Handles a call without Connect, or returns false to leave it to the routes. */
 type Taker = (request: Http2ServerRequest, response: Http2ServerResponse) => boolean;
 
+/** The handlers of the routes, by path. */
+interface Handlers {
+  readonly byConnect: ReadonlyMap<string, UniversalHandler>;
+  /** Serve the calls of some methods that are plain gRPC. */
+  readonly plain: ReadonlyMap<string, PlainHandler>;
+}
+
 export interface PeerServerDeps {
   /** Undefined for plaintext. */
   readonly tls: PeerTls | undefined;
@@ -74,7 +84,7 @@ export class PeerServer {
   readonly #guard: SessionGuard;
   readonly #gate: PeerServerDeps["gate"];
   readonly #logger: Logger;
-  #handlers: ReadonlyMap<string, UniversalHandler>;
+  #handlers: Handlers;
   #take: Taker = () => false;
 
   constructor({ tls, routes, gate, logger }: PeerServerDeps) {
@@ -151,12 +161,12 @@ export class PeerServer {
       return;
     }
     if (this.#take(request, response)) return;
-    const handler = this.#handlers.get(pathOf(request));
+    const handler = this.#handlers.byConnect.get(pathOf(request));
+    const plain = this.#handlers.plain.get(pathOf(request));
+    const values = peerContext(request).set(certificateKey, certificate).set(addressKey, address);
     if (handler === undefined) refuseUnknown(request, response);
-    else {
-      const values = peerContext(request).set(certificateKey, certificate).set(addressKey, address);
-      await answerByConnect(handler, request, response, { values });
-    }
+    else if (plain !== undefined && isPlainGrpc(request)) await answerPlain(plain, request, response, values);
+    else await answerByConnect(handler, request, response, { values });
   }
 }
 
@@ -164,15 +174,30 @@ function contextOptions({ cert, key, ca }: PeerTls): SecureContextOptions {
   return { cert, key, ca, minVersion: "TLSv1.3" };
 }
 
-function handlersOf(routes: (router: ConnectRouter) => void): ReadonlyMap<string, UniversalHandler> {
+function handlersOf(routes: (router: ConnectRouter) => void): Handlers {
   const router = createConnectRouter({
     interceptors: [decodedMessages],
     acceptCompression: [compressionGzip],
   });
-  routes(router);
-  return new Map(
+  const plain = new Map<string, PlainHandler>();
+  routes({
+    ...router,
+    service(service, implementation, options) {
+      for (const method of plainMethods.filter(({ parent }) => parent === service)) {
+        // The cast is safe, because the method belongs to this service.
+        const respond = implementation[method.localName]?.bind(implementation) as
+          | PlainHandler["respond"]
+          | undefined;
+        if (respond !== undefined)
+          plain.set(pathOfMethod(method), { method, respond, limits: messageLimits });
+      }
+      return router.service(service, implementation, options);
+    },
+  });
+  const byConnect = new Map(
     router.handlers.map((handler) => [handler.requestPath, checkedHandler(handler, messageLimits)]),
   );
+  return { byConnect, plain };
 }
 
 /** Returns the peer's certificate, or undefined without TLS or after the connection has closed. */
