@@ -1,4 +1,9 @@
+import process from "node:process";
 import { setFlagsFromString } from "node:v8";
+
+/** Whether V8 has the flags for buffers. That of Node 22 does not, and would print an error for them. */
+const canTuneBuffers = Number.parseFloat(process.versions.v8) >= 13.6;
+const combinedLimitFlag = "external-memory-accounted-in-global-limit";
 
 /**
  * Sets the flags of V8's garbage collector that can change at run time. Call it after startup: once a flag has changed, Node
@@ -13,6 +18,12 @@ export function tuneGarbageCollection(): void {
   setFlagsFromString("--heap-growing-percent=50");
   // Reset the flag, because it would override the smaller limit of worker threads. The main thread's heap is already sized.
   setFlagsFromString("--max-semi-space-size=0");
+  if (!canTuneBuffers) return;
+  // By default new buffers count against the heap's own room to grow. A broker that copied data then ran a full collection for every
+  // 36 MB of buffers, which took 40 % of its CPU time. With this flag, heap and buffers may grow by half of their combined size.
+  setFlagsFromString(`--${combinedLimitFlag}`);
+  // The young generation is already sized, so this only makes V8 collect it after 16 MiB of new buffers instead of 128.
+  setFlagsFromString("--scavenger-max-new-space-capacity-mb=4");
 }
 
 /** Just above the growth of off-heap memory at which V8 starts a collection. */
@@ -26,11 +37,13 @@ export function beginReturningCollection(): void {
   // V8 has no API for this. A collection returns pages if this flag is set when it starts, and a large off-heap allocation starts
   // one. The buffer is never written to, so it uses no physical memory.
   setFlagsFromString("--optimize-for-size");
+  if (canTuneBuffers) setFlagsFromString(`--no-${combinedLimitFlag}`);
   try {
     new ArrayBuffer(nudgeBytes).transfer(0);
   } catch {
     // The allocation failed, which also starts a collection.
   } finally {
     setFlagsFromString("--no-optimize-for-size");
+    if (canTuneBuffers) setFlagsFromString(`--${combinedLimitFlag}`);
   }
 }
