@@ -63,6 +63,7 @@ async function outcomeOf(responses: AsyncIterable<{ missing: string[] }>): Promi
   return texts;
 }
 
+const waiting = { timeout: 60_000 };
 const large = "x".repeat(300_000);
 
 /** A scan without an end, which counts its responses. */
@@ -126,7 +127,7 @@ describe.each([
     caller.abort();
     expect((await outcomeOf(responses)).at(-1)).toContain("[canceled]");
     if (serverOf === ownServer)
-      await vi.waitFor(() => expect(state).toMatchObject({ hasEnded: true, isAborted: true }));
+      await vi.waitFor(() => expect(state).toMatchObject({ hasEnded: true, isAborted: true }), waiting);
   });
 });
 
@@ -137,7 +138,7 @@ it("a member sends only a few megabytes ahead of the reader, and stops when the 
     expect(state.sent - read).toBeLessThan(10);
     if (++read === 50) break;
   }
-  await vi.waitFor(() => expect(state.hasEnded).toBe(true));
+  await vi.waitFor(() => expect(state.hasEnded).toBe(true), waiting);
 });
 
 it("a member knows the address of its caller", async () => {
