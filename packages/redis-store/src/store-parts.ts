@@ -121,7 +121,10 @@ export function createParts(servers: Servers, deps: RedisStoreDeps, owner: Parts
   const trimmer = new Trimmer({ ...packing, registry, writerHosts });
   const restoring = { ...base, registry, writerHosts, hostRetentionMs, write };
   const cleaner = new Cleaner({ ...restoring, retentionMs, mirror, trimmer });
-  const lostKeys = new LostKeysCheck(restoring);
+  const lostKeys = new LostKeysCheck({
+    ...restoring,
+    trimmedBefore: (hostId) => trimmer.seriesBefore(hostId),
+  });
   const queue = new ReportQueue(
     { servers, keys, consumer: randomBytes(8).toString("hex") },
     { copies, ...deps.queue },

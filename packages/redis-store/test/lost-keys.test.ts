@@ -53,6 +53,20 @@ async function found(store: RedisStore, selector: SeriesSelector = {}): Promise<
 
 const keysOf = (prefix: string): Promise<string[]> => server.redis.keys(`${prefix}:*`);
 
+it("does not restore the series that a trim has removed from a block that it kept", async () => {
+  const prefix = `l${prefixes++}`;
+  const store = await open({ prefix });
+  const startMs = blockStart("h", Date.now());
+  await stored(store, report("h", startMs, "trimmed"), report("h", startMs + 2, "kept"));
+  expect(await store.trim(startMs + 1)).toMatchObject({ seriesRemoved: 1 });
+  await stored(store, report("h", startMs + 3));
+  await server.redis.del(...(await keysOf(prefix)).filter((key) => /:(series|hosts):\{h\}/.test(key)));
+  await stored(store, report("h", startMs + 4));
+  const listed = async (): Promise<string[]> => await found(await open({ prefix }));
+  await expect.poll(listed, patience).toContain(`h kept ${startMs + 2}`);
+  expect(await listed()).not.toContain(`h trimmed ${startMs}`);
+});
+
 it.each([
   ["index", /:index:metrics:/],
   ["series", /:series:/],

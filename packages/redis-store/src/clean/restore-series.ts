@@ -25,6 +25,8 @@ export interface RestoreSeriesDeps {
   readonly writerHosts: Pick<WriterHosts, "drop">;
   /** Writes fragments without enforcing the host's series limit. */
   readonly write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>;
+  /** Returns the cutoff of a host's last trim. A block that has not ended still has samples of the series that the trim removed. */
+  readonly trimmedBefore?: (hostId: string) => number;
 }
 
 /** The largest absolute timestamp that a `Date` can hold, in milliseconds. */
@@ -49,7 +51,11 @@ export async function* restoreSeries(deps: RestoreSeriesDeps, hostId: string): A
   deps.writerHosts.drop(hostId);
   for (const blockStartMs of new Set(starts.map((start) => buckets.blockOf(start)).reverse())) {
     const contents = await readBlock(deps, { hostId, blockStartMs });
-    for (const result of await deps.write(newestSamples(hostId, contents, known)))
+    const fromMs = deps.trimmedBefore?.(hostId) ?? Number.NEGATIVE_INFINITY;
+    const fragments = newestSamples(hostId, contents, known).filter(
+      ({ timestampMs }) => timestampMs >= fromMs,
+    );
+    for (const result of await deps.write(fragments))
       if (result.status === "retry") throw new StoreError("STORE_UNAVAILABLE", result.reason);
     yield;
   }

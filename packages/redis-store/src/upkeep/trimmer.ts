@@ -71,6 +71,8 @@ interface HostView {
  * that removes series first checks that the host has not changed since it was read, so concurrent writes are never lost.
  */
 export class Trimmer {
+  /** Returns a host's cutoff for series in the trim that started last. */
+  seriesBefore: TrimBounds["seriesBefore"] = () => Number.NEGATIVE_INFINITY;
   readonly #deps: TrimDeps;
 
   constructor(deps: TrimDeps) {
@@ -80,6 +82,7 @@ export class Trimmer {
   /** @throws {StoreError} STORE_UNAVAILABLE; what was removed by then stays removed */
   async trim(bounds: TrimBounds): Promise<Trimmed> {
     const { mirror } = this.#deps;
+    if (bounds.isDry !== true) this.seriesBefore = bounds.seriesBefore;
     await mirror.refresh();
     const hosts = [...mirror.registered()];
     const all = { blocks: 0, series: 0, hosts: 0 };
