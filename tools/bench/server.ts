@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { allocatorSettings, heapFlags } from "@mon/runtime/allocator";
+import { allocatorSettings, brokerFlags } from "@mon/runtime/allocator";
 import { type RedisDeployment, startDeployment } from "../harness/redis/deployment.ts";
 import { redisSettings } from "../harness/redis/settings.ts";
 import { root } from "../setup.mjs";
@@ -139,8 +139,8 @@ export async function startBroker(start: BrokerStart = {}): Promise<RunningBroke
     (dataDir) =>
       new Child("the broker", script, {
         args: ["--data-dir", dataDir, "--grpc-port", "0", "--http-port", "0", ...args],
-        // The installed command has the same heap flags and environment.
-        nodeFlags: [...heapFlags(), ...nodeFlags, ...(hasLoopDelay ? ["--import", loopDelayPreload] : [])],
+        // The installed command has the same flags and environment.
+        nodeFlags: [...brokerFlags(), ...nodeFlags, ...(hasLoopDelay ? ["--import", loopDelayPreload] : [])],
         env: allocatorSettings,
       }),
     async (child) => ({

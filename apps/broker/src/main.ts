@@ -24,6 +24,7 @@ import { Broker } from "./broker.ts";
 import { Certificates } from "./certificates.ts";
 import { checkFiles, checkFilesAndRules } from "./check-files.ts";
 import { loadBrokerConfig, readCommandLine } from "./command-line.ts";
+import { tuneCompiler } from "./compiler.ts";
 import { ExitCode } from "./exit-code.ts";
 import { tuneGarbageCollection } from "./garbage-collection.ts";
 import { fitToMemory, fittedKeys } from "./memory.ts";
@@ -149,6 +150,7 @@ async function main(): Promise<void> {
   );
   notifySystemd();
   tuneGarbageCollection();
+  tuneCompiler();
   returnMemoryUnderPressure();
   loadPromql().catch((error: unknown) => logger.error({ err: error }, "cannot load the PromQL engine"));
 }

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
-import { allocatorSettings, heapFlags } from "@mon/runtime/allocator";
+import { allocatorSettings, brokerFlags } from "@mon/runtime/allocator";
 
 /** A broker or agent that runs as a child process. */
 export interface RunningProgram {
@@ -31,7 +31,7 @@ export function startProgram(
 ): RunningProgram {
   const file = fileURLToPath(new URL(programs[name], import.meta.url));
   const preload = new URL(followParent, import.meta.url).href;
-  const flags = name === "broker" ? heapFlags() : [];
+  const flags = name === "broker" ? brokerFlags() : [];
   const child = spawn(process.execPath, [...flags, ...process.execArgv, "--import", preload, file, ...args], {
     stdio: ["ignore", output, output, "ipc"],
     detached: true,

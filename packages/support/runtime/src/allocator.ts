@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { memoryLimitBytes } from "./memory-limit.ts";
 
 /**
@@ -25,4 +26,26 @@ export function heapFlags(
   if (/--max[-_]semi[-_]space[-_]size/.test(nodeOptions)) return [];
   const semiSpaceMiB = Math.min(16, Math.ceil(limitBytes / 128 / 2 ** 20));
   return [`--max-semi-space-size=${semiSpaceMiB}`];
+}
+
+/** The number of threads that Node gives V8 for compiling and for collecting garbage, however many cores there are. */
+const defaultPoolSize = 4;
+
+/**
+ * Returns the Node flag that leaves one core to the main thread. On a small machine, V8's background threads would otherwise preempt
+ * a query in order to optimize its code.
+ *
+ * @param nodeOptions - the value of NODE_OPTIONS; if it sets a size, no flag is returned
+ */
+export function threadFlags(
+  cores: number = availableParallelism(),
+  nodeOptions: string = process.env.NODE_OPTIONS ?? "",
+): readonly string[] {
+  if (cores > defaultPoolSize || /--v8[-_]pool[-_]size/.test(nodeOptions)) return [];
+  return [`--v8-pool-size=${Math.max(1, cores - 1)}`];
+}
+
+/** Returns all Node flags of a broker on this machine. */
+export function brokerFlags(): readonly string[] {
+  return [...heapFlags(), ...threadFlags()];
 }

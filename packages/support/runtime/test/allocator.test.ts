@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { heapFlags } from "../src/allocator.ts";
+import { heapFlags, threadFlags } from "../src/allocator.ts";
 
 const MiB = 2 ** 20;
 
@@ -13,4 +13,17 @@ it.each([
 
 it("leaves the size to a user who has set it in NODE_OPTIONS", () => {
   expect(heapFlags(512 * MiB, "--trace-warnings --max-semi-space-size=64")).toEqual([]);
+});
+
+it.each([
+  [1, ["--v8-pool-size=1"]],
+  [2, ["--v8-pool-size=1"]],
+  [4, ["--v8-pool-size=3"]],
+  [64, []],
+])("limits V8's background threads on %i cores with %j", (cores, flags) => {
+  expect(threadFlags(cores, "")).toEqual(flags);
+});
+
+it("leaves the number of threads to a user who has set it in NODE_OPTIONS", () => {
+  expect(threadFlags(2, "--v8-pool-size=4")).toEqual([]);
 });
