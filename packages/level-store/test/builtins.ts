@@ -6,7 +6,7 @@ import { onTestFinished } from "vitest";
 // Failing or slow disks and threads that cannot start are not available on demand, so these helpers temporarily replace Node's
 // own functions, below all the code under test.
 
-const { fdatasync } = fs;
+const { fdatasync, write } = fs;
 const { Worker } = workerThreads;
 
 /** Applies the replacements to ES module imports until the test ends. */
@@ -14,6 +14,7 @@ function untilTestEnds(): void {
   syncBuiltinESMExports();
   onTestFinished(() => {
     fs.fdatasync = fdatasync;
+    fs.write = write;
     workerThreads.Worker = Worker;
     syncBuiltinESMExports();
   });
@@ -21,8 +22,24 @@ function untilTestEnds(): void {
 
 type Sync = (fd: number, done: (error: NodeJS.ErrnoException | null) => void) => void;
 
+/** Whether the kernel syncs each write to a file. */
+function hasSyncedWrites(fd: number): boolean {
+  if (process.platform !== "linux") return false;
+  const flags = /^flags:\s*(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, "utf8"))![1]!;
+  return (Number.parseInt(flags, 8) & fs.constants.O_DSYNC) !== 0;
+}
+
+/** Replaces explicit syncs, and the sync that ends a write to a file with O_DSYNC. */
 function replaceSync(sync: Sync): void {
   fs.fdatasync = sync as typeof fdatasync;
+  fs.write = ((fd: number, ...args: unknown[]) => {
+    const done = args.pop() as (error: Error | null, count: number) => void;
+    const thenSync: typeof done = (error, count) => {
+      if (error !== null) done(error, count);
+      else fs.fdatasync(fd, (failure) => done(failure, count));
+    };
+    Reflect.apply(write, fs, [fd, ...args, hasSyncedWrites(fd) ? thenSync : done]);
+  }) as typeof write;
   untilTestEnds();
 }
 

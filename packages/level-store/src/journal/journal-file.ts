@@ -88,8 +88,15 @@ function headCopyAt(bytes: Uint8Array, at: number, path: string): FileHead | und
   };
 }
 
-/** Publishes how long each sync took: `{ durationMs }`. */
+/** Publishes how long each record took to write and sync: `{ durationMs }`. */
 const syncs = channel("mon:level-store:sync");
+
+/**
+ * With O_DSYNC, a write returns once its data is durable. A separate sync could start only after the event loop has handled the end of
+ * the write, which takes milliseconds on a busy broker. Other systems need that sync: on macOS, O_DSYNC leaves data in the disk's cache.
+ */
+const writesAreSynced = process.platform === "linux";
+const openFlags = constants.O_RDWR | constants.O_CREAT | (writesAreSynced ? constants.O_DSYNC : 0);
 
 /** A file of the journal, open for writing. */
 export class JournalFile {
@@ -104,29 +111,27 @@ export class JournalFile {
   /** Opens a file, and creates it when there is none; the caller then syncs its directory. */
   static async open(path: string): Promise<JournalFile> {
     const openFile = promisify(openDescriptor);
-    return new JournalFile(path, await openFile(path, constants.O_RDWR | constants.O_CREAT));
+    return new JournalFile(path, await openFile(path, openFlags));
   }
 
   /** Writes bytes at a position and syncs them; they are on stable storage when it resolves. */
   commit(bytes: Uint8Array, position: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      let syncingSinceMs = 0;
+      const startMs = performance.now();
       const synced = (error: Error | null): void => {
         if (error !== null) {
           reject(error);
           return;
         }
-        syncs.publish({ durationMs: performance.now() - syncingSinceMs });
+        syncs.publish({ durationMs: performance.now() - startMs });
         resolve();
       };
       const go = (from: number): void => {
         write(this.#fd, bytes, from, bytes.length - from, position + from, (error, count) => {
           if (error !== null) reject(error);
           else if (from + count < bytes.length) go(from + count);
-          else {
-            syncingSinceMs = performance.now();
-            fdatasync(this.#fd, synced);
-          }
+          else if (writesAreSynced) synced(null);
+          else fdatasync(this.#fd, synced);
         });
       };
       go(0);
