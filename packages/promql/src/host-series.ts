@@ -7,15 +7,9 @@ import type { LabelMatcher } from "./syntax/expression.ts";
  * unless the series has that label. A series marked with `noInstance`, because it arrived without the label, gets none.
  */
 export function hostLabels(hostId: string, { name, labels }: Pick<Series, "name" | "labels">): Labels {
-  const all = [{ name: "__name__", value: name }];
-  let hasInstance = false;
-  for (const label of labels) {
-    const isInstance = label.name === "instance";
-    hasInstance ||= isInstance;
-    if (!isInstance || label.value !== noInstance) all.push(label);
-  }
-  if (!hasInstance && hostId !== noInstance) all.push({ name: "instance", value: hostId });
-  return Labels.of(all);
+  const all = Labels.of(labels, name);
+  const instance = all.get("instance") || hostId;
+  return all.with("instance", instance === noInstance ? "" : instance);
 }
 
 /**

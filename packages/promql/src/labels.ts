@@ -19,10 +19,15 @@ export class Labels {
     return new Labels(pairs);
   }
 
-  /** Like {@link Labels.from}, for the `{ name, value }` objects that stores use. */
-  static of(labels: readonly { readonly name: string; readonly value: string }[]): Labels {
+  /**
+   * Like {@link Labels.from}, for the `{ name, value }` objects that stores use.
+   *
+   * @param metricName - the value of `__name__`, if that is not among the labels
+   */
+  static of(labels: readonly { readonly name: string; readonly value: string }[], metricName = ""): Labels {
     const pairs: string[] = [];
-    for (const { name, value } of labels) insert(pairs, name, value);
+    insert(pairs, "__name__", metricName);
+    for (let i = 0; i < labels.length; i++) insert(pairs, labels[i]!.name, labels[i]!.value);
     return new Labels(pairs);
   }
 
@@ -86,10 +91,10 @@ export class Labels {
 
   /** Serialises the labels as a JSON object. */
   toJsonText(): string {
-    const pairs = this.#pairs;
+    // Few labels need escaping, and one test of all of them is faster than a test of each.
+    const pairs = needsEscaping.test(this.#pairs.join("")) ? this.#pairs.map(escaped) : this.#pairs;
     let text = "{";
-    for (let i = 0; i < pairs.length; i += 2)
-      text += `${i === 0 ? '"' : ',"'}${escaped(pairs[i]!)}":"${escaped(pairs[i + 1]!)}"`;
+    for (let i = 0; i < pairs.length; i += 2) text += `${i === 0 ? '"' : ',"'}${pairs[i]}":"${pairs[i + 1]}"`;
     return `${text}}`;
   }
 
@@ -119,9 +124,11 @@ function insert(pairs: string[], name: string, value: string): void {
   pairs[at + 1] = value;
 }
 
+const needsEscaping = /[^ !#-[\]-~]/;
+
 /** Escapes a string for JSON, without the surrounding quotes. */
 function escaped(text: string): string {
-  return /^[ !#-[\]-~]*$/.test(text) ? text : JSON.stringify(text).slice(1, -1);
+  return JSON.stringify(text).slice(1, -1);
 }
 
 function compareTexts(a: string, b: string): number {

@@ -23,9 +23,27 @@ export class Sums {
 
   /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
   addRow(values: Float64Array, present: Uint8Array): void {
+    for (let i = this.addWhileFinite(values, present); i < present.length; i++)
+      if (present[i] === 1) this.add(i, values[i]!);
+  }
+
+  /** Like {@link Sums.addRow}, but stops before the first column whose sum would not be finite. @returns the index of that column */
+  addWhileFinite(values: Float64Array, present: Uint8Array): number {
     const sums = this.#sums;
     const compensations = this.#compensations;
-    for (let i = 0; i < present.length; i++) if (present[i] === 1) addTo(sums, compensations, i, values[i]!);
+    const length = present.length | 0;
+    for (let i = 0; i < length; i++) {
+      if (present[i] === 0) continue;
+      const sum = sums[i]!;
+      const value = values[i]!;
+      const total = sum + value;
+      // Knuth's TwoSum gives the same rounding error as `lostOf`, without a branch or a call. It is NaN after an overflow.
+      const lost = sum - (total - (total - sum)) + (value - (total - sum));
+      if (Number.isNaN(lost)) return i;
+      compensations[i]! += lost;
+      sums[i] = total;
+    }
+    return length;
   }
 
   /** Equivalent to {@link Sums.reset} followed by {@link Sums.add} for each value in [start, end). */
@@ -57,14 +75,19 @@ export class Sums {
     for (let i = start; i < end; i++) {
       const x = (timestampsMs[i]! - originMs) / 1_000;
       const y = values[i]!;
-      lostX += lostOf(sumX, x, sumX + x);
-      lostY += lostOf(sumY, y, sumY + y);
-      lostXy += lostOf(sumXy, x * y, sumXy + x * y);
-      lostXx += lostOf(sumXx, x * x, sumXx + x * x);
-      sumX += x;
-      sumY += y;
-      sumXy += x * y;
-      sumXx += x * x;
+      const nextX = sumX + x;
+      const nextY = sumY + y;
+      const nextXy = sumXy + x * y;
+      const nextXx = sumXx + x * x;
+      // These are the rounding errors by TwoSum, as in `addWhileFinite`.
+      lostX += sumX - (nextX - (nextX - sumX)) + (x - (nextX - sumX));
+      lostY += sumY - (nextY - (nextY - sumY)) + (y - (nextY - sumY));
+      lostXy += sumXy - (nextXy - (nextXy - sumXy)) + (x * y - (nextXy - sumXy));
+      lostXx += sumXx - (nextXx - (nextXx - sumXx)) + (x * x - (nextXx - sumXx));
+      sumX = nextX;
+      sumY = nextY;
+      sumXy = nextXy;
+      sumXx = nextXx;
     }
     this.#set(0, sumX, lostX);
     this.#set(1, sumY, lostY);
@@ -95,14 +118,6 @@ export class Sums {
   /** Returns whether adding `value` would make the column's sum infinite. */
   overflowsWith(column: number, value: number): boolean {
     return Math.abs(this.#sums[column]! + value) === Number.POSITIVE_INFINITY;
-  }
-
-  /** Whether {@link Sums.overflowsWith} holds for any column `i` and `values[i]`. */
-  overflowsWithRow(values: Float64Array): boolean {
-    const sums = this.#sums;
-    for (let i = 0; i < values.length; i++)
-      if (Math.abs(sums[i]! + values[i]!) === Number.POSITIVE_INFINITY) return true;
-    return false;
   }
 
   /** Multiplies a column's sum by `factor`. */
@@ -139,6 +154,7 @@ export class Means {
   readonly #counts: Float64Array;
   /** 1 where the sum would have overflowed, and a mean is kept instead. */
   readonly #isMean: Uint8Array;
+  #hasMeans = false;
 
   constructor(columns: number) {
     this.#sums = new Sums(columns);
@@ -150,6 +166,7 @@ export class Means {
     const count = ++this.#counts[column]!;
     if (count > 1 && this.#isMean[column] === 0 && this.#sums.overflowsWith(column, value)) {
       this.#isMean[column] = 1;
+      this.#hasMeans = true;
       this.#sums.scale(column, 1 / (count - 1));
     }
     if (this.#isMean[column] === 0) this.#sums.add(column, value);
@@ -161,13 +178,10 @@ export class Means {
 
   /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
   addRow(values: Float64Array, present: Uint8Array): void {
-    if (this.#isMean.includes(1) || this.#sums.overflowsWithRow(values)) {
-      for (let i = 0; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
-      return;
-    }
+    const added = this.#hasMeans ? 0 : this.#sums.addWhileFinite(values, present);
     const counts = this.#counts;
-    for (let i = 0; i < present.length; i++) counts[i]! += present[i]!;
-    this.#sums.addRow(values, present);
+    for (let i = 0; i < added; i++) counts[i]! += present[i]!;
+    for (let i = added; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
   }
 
   at(column: number): number {

@@ -151,7 +151,9 @@ function gather(numbers: Float64Array, indexes: Int32Array, target: Float64Array
 
 /** Returns whether the values in [`from`, `to`) never decrease. A NaN counts as a decrease. */
 export function neverFalls(values: Float64Array, from: number, to: number): boolean {
-  let previous = Number.NEGATIVE_INFINITY;
+  if (from >= to) return true;
+  // With a constant as the initial value, V8's mid-tier compiler would allocate a number in each iteration.
+  let previous = values[from]!;
   for (let i = from | 0, end = to | 0; i < end; i = (i + 1) | 0) {
     const value = values[i]!;
     if (!(value >= previous)) return false;
