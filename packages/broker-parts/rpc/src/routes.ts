@@ -30,7 +30,7 @@ export function routeOf(
 
 /** Returns the HTTP methods that a path supports, or none for an unknown path. */
 export function methodsOf(routes: Routes, path: string): string[] {
-  const patterns = new Set(patternsOf(path).map(({ pattern }) => pattern));
+  const patterns = new Set(Array.from(patternsOf(path), ({ pattern }) => pattern));
   const methods = Object.keys(routes).flatMap((operation) => {
     const [method = "", pattern = ""] = operation.split(" ");
     return patterns.has(pattern) ? [method] : [];
@@ -39,13 +39,13 @@ export function methodsOf(routes: Routes, path: string): string[] {
 }
 
 /** Lists the patterns that a path may match: the path itself, then the path with each segment replaced by `{key}`, last first. */
-function patternsOf(path: string): readonly { readonly pattern: string; readonly key: string }[] {
+function* patternsOf(path: string): Generator<{ readonly pattern: string; readonly key: string }> {
+  yield { pattern: path, key: "" };
   const parts = path.split("/");
-  const keyed = parts.flatMap((part, index) => {
-    const key = decoded(part);
-    return key === "" ? [] : [{ pattern: parts.with(index, "{key}").join("/"), key }];
-  });
-  return [{ pattern: path, key: "" }, ...keyed.reverse()];
+  for (let index = parts.length - 1; index >= 0; index--) {
+    const key = decoded(parts[index]!);
+    if (key !== "") yield { pattern: parts.with(index, "{key}").join("/"), key };
+  }
 }
 
 /** Percent-decodes a path segment. An invalid encoding gives "", which is never used as a key. */

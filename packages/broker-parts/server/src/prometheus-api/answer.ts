@@ -17,22 +17,29 @@ export interface ApiRequest {
 /** These endpoints read no data, so they bypass the concurrency limit of queries. Grafana tests a data source with one of them. */
 const readsNothing: ReadonlySet<Endpoint> = new Set(["buildInfo", "formatQuery", "parseQuery"]);
 
-/** The default reason of `abort()`. Creating one, with its stack trace, for each request is expensive. */
+/** The standard reasons of an abort. Creating one, with its stack trace, for each request is expensive. */
 const closed = new DOMException("This operation was aborted", "AbortError");
+const timedOut = new DOMException("The operation was aborted due to timeout", "TimeoutError");
 
 /** Answers a request as Prometheus does: `{"status":"success","data":…}`, or an error with its type. */
 export async function answer(
   deps: EndpointDeps,
   { endpoint, request, response, key }: ApiRequest,
 ): Promise<void> {
-  const gone = new AbortController();
-  response.once("close", () => gone.abort(closed));
+  // A query checks its signal for each host, which is slow for a signal from `AbortSignal.any`.
+  const ended = new AbortController();
+  const { signal } = ended;
+  const drain = (): void => ended.abort(deps.draining.reason);
+  response.once("close", () => ended.abort(closed));
+  if (deps.draining.aborted) drain();
+  deps.draining.addEventListener("abort", drain);
+  let timer: NodeJS.Timeout | undefined;
   let { timeoutMs } = deps;
   let leave: (() => void) | undefined;
   try {
     const parameters = await Parameters.of(request);
     timeoutMs = Math.min(timeoutMs, parameters.duration("timeout", timeoutMs));
-    const signal = AbortSignal.any([gone.signal, deps.draining, AbortSignal.timeout(timeoutMs)]);
+    timer = setTimeout(() => ended.abort(timedOut), timeoutMs);
     if (!readsNothing.has(endpoint)) leave = await deps.limiter.wait(signal);
     const missing = new Set<string>();
     const found = await endpoints[endpoint]({ deps, parameters, key, signal, missing });
@@ -50,6 +57,8 @@ export async function answer(
     if (refusal === undefined || response.headersSent) throw error;
     sendError(response, refusal);
   } finally {
+    clearTimeout(timer);
+    deps.draining.removeEventListener("abort", drain);
     leave?.();
   }
 }
