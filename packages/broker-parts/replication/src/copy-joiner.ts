@@ -45,7 +45,7 @@ export class CopyJoiner {
   /** @param members - the runs of each member that has the host; a long series may come in several runs */
   async join(members: readonly (readonly SeriesRun[])[]): Promise<SeriesRun[]> {
     const joined: SeriesRun[] = [];
-    for (const copies of await this.#group(members)) {
+    for (const copies of alignedCopies(members) ?? (await this.#group(members))) {
       joined.push(copies.length === 1 ? copies[0]! : this.#joinSeries(copies));
       if (this.#shouldYield(copies.length * (samplesPerRun + copies[0]!.values.length)))
         await this.#breathe();
@@ -53,17 +53,8 @@ export class CopyJoiner {
     return joined;
   }
 
-  /** Groups runs by series. Members mostly list the same series in the same order, which needs no keys. */
+  /** Groups runs by the keys of their series. */
   async #group(members: readonly (readonly SeriesRun[])[]): Promise<Iterable<readonly SeriesRun[]>> {
-    const first = members[0]!;
-    const areAligned =
-      first.every(({ series }, i) => i === 0 || !isSameSeries(series, first[i - 1]!.series)) &&
-      members.every(
-        (runs) =>
-          runs.length === first.length &&
-          runs.every(({ series }, i) => isSameSeries(series, first[i]!.series)),
-      );
-    if (areAligned) return first.map((_, i) => members.map((runs) => runs[i]!));
     const byKey = new Map<string, SeriesRun[]>();
     for (const run of members.flat()) {
       const key = seriesKey(run.series);
@@ -98,6 +89,21 @@ export class CopyJoiner {
   }
 }
 
+/** Groups runs by series if all members list the same series in the same order, as they mostly do. */
+function alignedCopies(members: readonly (readonly SeriesRun[])[]): SeriesRun[][] | undefined {
+  const first = members[0]!;
+  if (members.some(({ length }) => length !== first.length)) return undefined;
+  const groups: SeriesRun[][] = [];
+  for (let i = 0; i < first.length; i++) {
+    const { series } = first[i]!;
+    if (i > 0 && isSameSeries(series, first[i - 1]!.series)) return undefined;
+    for (let member = 1; member < members.length; member++)
+      if (!isSameSeries(series, members[member]![i]!.series)) return undefined;
+    groups.push(members.map((runs) => runs[i]!));
+  }
+  return groups;
+}
+
 function haveSameTimes(a: readonly SeriesRun[], b: readonly SeriesRun[]): boolean {
   return (
     a.length === b.length &&
@@ -129,7 +135,7 @@ function planOf(copies: readonly SeriesRun[], { allocate }: Slabs): Plan {
     const from = positions[lead]!;
     // The stretch ends where another copy begins, or where the copies that share it start to differ.
     let length = 1;
-    while (headOf(source, from + length) < otherMs) length++;
+    while (from + length < source.length && source[from + length]! < otherMs) length++;
     for (let copy = lead + 1; copy < inputs.length; copy++) {
       if (headOf(inputs[copy]!, positions[copy]!) === firstMs)
         length = equalLength(source, from, inputs[copy]!, positions[copy]!, length);

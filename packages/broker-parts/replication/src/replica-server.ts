@@ -38,7 +38,7 @@ export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
   readonly book: RingView;
   readonly clock: Clock;
-  /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
+  /** Yields to the event loop while checksums are computed, and before a local scan. Without it, only microtasks run in between. */
   readonly breathe?: () => Promise<void>;
 }
 
@@ -130,6 +130,8 @@ export class ReplicaServer implements Peer, ReadPeer {
     selector,
     digests,
   }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+    // The reader's requests to the other members are sent when the event loop runs. They must not wait for its own first batch.
+    if (digests !== undefined && digests.nodeId === digests.readerId) await this.#breathe?.();
     const refusal = await this.#refusal(epoch, true);
     if (refusal !== undefined || this.#store.select === undefined) {
       yield refusal ?? this.#ok(undefined);

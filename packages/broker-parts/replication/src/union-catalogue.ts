@@ -24,7 +24,7 @@ export interface UnionCatalogueDeps {
 }
 
 export interface UnionCatalogueOptions {
-  /** How long to wait for a member, or for its next host; milliseconds. Default 5,000. */
+  /** How long to wait for a member, or for its next batch of hosts; milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
   /** Maximum attempts when the epoch changes during a request. Default 3. */
   readonly roundsMax?: number;
@@ -56,7 +56,7 @@ export class UnionCatalogue {
     this.#roundsMax = options.roundsMax ?? 3;
   }
 
-  /** Streams the matching series host by host, in order of id. It buffers one host for each member. */
+  /** Streams the matching series host by host, in order of id. It buffers one batch for each member. */
   async *series(selector: SeriesSelector, complain: Complain): AsyncGenerator<HostSeries> {
     const { values, absent, quorum } = await this.#ask((peer, epoch) => peer.series({ epoch, selector }));
     const lost = [...absent];
@@ -66,13 +66,13 @@ export class UnionCatalogue {
         const stream = new Stream(nodeId, value, this.#deps.clock, this.#timeoutMs);
         streams.push(stream);
       }
-      await Promise.all(streams.map((stream) => stream.advance(lost)));
       for (;;) {
+        if (streams.some(({ needsBatch }) => needsBatch))
+          await Promise.all(streams.map((stream) => stream.fill(lost)));
         const hostId = leastHost(streams);
         if (hostId === undefined) break;
         const there = streams.filter((stream) => stream.head?.hostId === hostId);
-        yield unionOf(there.map(({ head }) => head!));
-        await Promise.all(there.map((stream) => stream.advance(lost)));
+        yield unionOf(there.map((stream) => stream.take()));
       }
     } finally {
       for (const stream of streams) stream.end();
@@ -150,13 +150,18 @@ export class UnionCatalogue {
   }
 }
 
+/** Hosts are read from a member until they have this many series. A timer for each host would cost more than listing it. */
+const batchSeries = 1_000;
+
 /** A cursor over the hosts that one member streams. */
 class Stream {
-  head: HostSeries | undefined;
   readonly #nodeId: string;
   readonly #iterator: AsyncIterator<HostSeries>;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
+  #isOpen = true;
+  #hosts: HostSeries[] = [];
+  #next = 0;
 
   constructor(nodeId: string, hosts: AsyncIterable<HostSeries>, clock: Clock, timeoutMs: number) {
     this.#nodeId = nodeId;
@@ -165,14 +170,39 @@ class Stream {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Advances to the next host. A failure ends the stream and is added to `lost`. */
-  async advance(lost: string[]): Promise<void> {
+  get head(): HostSeries | undefined {
+    return this.#hosts[this.#next];
+  }
+
+  get needsBatch(): boolean {
+    return this.#isOpen && this.#next === this.#hosts.length;
+  }
+
+  take(): HostSeries {
+    return this.#hosts[this.#next++]!;
+  }
+
+  /** Waits for the next batch if the last one is used up. A failure ends the stream after the hosts so far, and is added to `lost`. */
+  async fill(lost: string[]): Promise<void> {
+    if (!this.needsBatch) return;
+    this.#hosts = [];
+    this.#next = 0;
     try {
-      const next = await callWithin(this.#clock, this.#timeoutMs, () => this.#iterator.next());
-      this.head = next.done === true ? undefined : next.value;
+      await callWithin(this.#clock, this.#timeoutMs, () => this.#readBatch());
     } catch (error) {
       lost.push(`${this.#nodeId}: ${ReplicationError.from(error).message}`);
-      this.head = undefined;
+      this.#isOpen = false;
+    }
+  }
+
+  async #readBatch(): Promise<void> {
+    for (let series = 0; series < batchSeries; ) {
+      const { done, value } = await this.#iterator.next();
+      if (done === true) this.#isOpen = false;
+      // A host that arrives after the timeout is dropped, because the merge may have passed its id.
+      if (!this.#isOpen) return;
+      this.#hosts.push(value);
+      series += Math.max(1, value.series.length);
     }
   }
 

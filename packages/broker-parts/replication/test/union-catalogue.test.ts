@@ -118,3 +118,13 @@ it("R22: asks again, and new members too, when a member has a newer epoch", asyn
   expect(hosts.map(({ hostId }) => hostId)).toContain("web-4");
   expect(book.epoch).toBe(2);
 });
+
+it("R23: merges lists that take several batches, which end at different hosts", async () => {
+  const hostIds = Array.from({ length: 2_500 }, (_, i) => `web-${String(i).padStart(4, "0")}`);
+  const a = hostIds.map((hostId) => report(hostId, atMs, { a: 1 }));
+  const b = hostIds.map((hostId) => report(hostId, atMs, { a: 1, b: 1, c: 1 }));
+  const { catalogue, missing, complain } = await members({ a, b, c: [] }, abc);
+  const found = await collect(catalogue.series({}, complain));
+  expect(found.map(({ hostId, series }) => [hostId, series.length])).toEqual(hostIds.map((id) => [id, 3]));
+  expect(missing).toEqual([]);
+});

@@ -140,7 +140,7 @@ export class RemotePeer implements Peer, CataloguePeer {
           for (const { hostId, series } of next.value.hosts) yield { hostId, series: series.map(seriesOf) };
           if (next.value.packed !== undefined) unpackHosts(next.value.packed, unpacked);
           // The last host may continue in the next message.
-          yield* unpacked.splice(0, unpacked.length - 1).map(hostSeriesOf);
+          for (const host of unpacked.splice(0, unpacked.length - 1)) yield hostSeriesOf(host);
         }
         yield* unpacked.map(hostSeriesOf);
       } finally {

@@ -93,12 +93,13 @@ const digestBytes = 17;
 
 function encodeDigests(blocks: readonly ReducedBlock[]): Uint8Array {
   const bytes = Buffer.allocUnsafe(digestBytes * blocks.length);
-  let at = 0;
-  for (const { blockStartMs, idHigh, idLow, isOmitted } of blocks) {
-    at = bytes.writeDoubleLE(blockStartMs, at);
-    at = bytes.writeUInt32LE(idHigh, at);
-    at = bytes.writeUInt32LE(idLow, at);
-    bytes[at++] = isOmitted === true ? 1 : 0;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  for (let i = 0, at = 0; i < blocks.length; i++, at += digestBytes) {
+    const { blockStartMs, idHigh, idLow, isOmitted } = blocks[i]!;
+    view.setFloat64(at, blockStartMs, true);
+    view.setUint32(at + 8, idHigh, true);
+    view.setUint32(at + 12, idLow, true);
+    view.setUint8(at + 16, isOmitted === true ? 1 : 0);
   }
   return bytes;
 }
