@@ -22,6 +22,7 @@ import {
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
+  type SeriesTarget,
   StoreError,
   type StoreLimits,
   type TimeRange,
@@ -249,6 +250,16 @@ export class LevelStore implements MetricStore {
     const reads = this.#reads();
     try {
       yield* reads.series(selector);
+    } catch (error) {
+      selector.signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
+  }
+
+  async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+    const reads = this.#reads();
+    try {
+      return await reads.targets(selector);
     } catch (error) {
       selector.signal?.throwIfAborted();
       throw this.#readFailure(error);

@@ -7,6 +7,7 @@ import type {
   ReadRequest,
   SampleSelector,
   SeriesSelector,
+  SeriesTarget,
   UsageSelector,
 } from "@mon/store";
 import { type Catalogue, selectSeriesInTurns } from "@mon/store/driver";
@@ -15,7 +16,7 @@ import { type ReadDeps, readColumns } from "./chunks/reader.ts";
 import type { Database } from "./database/database.ts";
 import type { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { Journal } from "./journal/journal.ts";
-import { listSeries, type SelectDeps, selectSeries } from "./query/select.ts";
+import { listSeries, listTargets, type SelectDeps, selectSeries } from "./query/select.ts";
 import { listUsage } from "./query/usage.ts";
 
 /** What reads use of an open directory. */
@@ -51,6 +52,12 @@ export class Reads {
     const { range } = selector;
     if (range === undefined || this.#contents.merger.hasChunks) return this.#catalogueSeries(selector);
     return listSeries(this.#searchDeps(selector), { ...selector, range });
+  }
+
+  async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+    const { range } = selector;
+    if (range === undefined || this.#contents.merger.hasChunks) return undefined;
+    return await listTargets(this.#searchDeps(selector), { ...selector, range });
   }
 
   columns(request: ReadRequest): AsyncIterable<ColumnSlice> {

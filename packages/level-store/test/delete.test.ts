@@ -124,3 +124,14 @@ it("reads a directory with tombstones and an unfinished delete (R6)", async () =
   await expectSame(store, reports(0, 100), early, deletionOf("noise"));
   expect(store.deleteMark).toEqual(mark);
 });
+
+it("does not answer for targets from the index while tombstones hide samples", async () => {
+  const store = await openStore(await temporaryDirectory());
+  await store.write(reports(0, 100));
+  const range = { startMs: t0 + 600_000, endMs: t0 + 720_000 };
+  const deletion = deletionOf("noise", range);
+  const selector = { range, matchers: deletion.selectors[0]! };
+  expect(await store.targets(selector)).toHaveLength(2);
+  await store.deleteSamples(deletion);
+  expect(await store.targets(selector)).toBeUndefined();
+});

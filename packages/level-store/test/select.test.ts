@@ -193,3 +193,28 @@ it("names a damaged chunk in a selection, and gives all others (P5)", async () =
     );
   }
 });
+
+it("lists the targets that have series in a range, from segments and from the head", async () => {
+  const store = await openStore(await temporaryDirectory());
+  const scrape = (hostId: string, instance: string, hour: number, name = "up") =>
+    fragmentFromSamples(hostId, t0 + hour * hourMs, [
+      { name, labels: [{ name: "instance", value: instance }], kind: 0, value: 1, flags: 0 },
+    ]);
+  await store.write([scrape("a", "a:1", 1), scrape("b", "b:1", 1), scrape("b", "b:early", -3)]);
+  await flushAll(store);
+  await store.write([scrape("b", "b:2", 2), scrape("b", "b:late", 9), scrape("c", "c:1", 2, "other")]);
+  await store.write([report("d", t0 + hourMs, { up: 1 })]);
+  const matchers = [{ label: "__name__", type: "=", value: "up" } as const];
+  const targets = await store.targets({ range, matchers });
+  expect(targets?.map(({ hostId, labels }) => labels[0]?.value ?? hostId).sort()).toEqual([
+    "a:1",
+    "b:1",
+    "b:2",
+    "d",
+  ]);
+});
+
+it("gives no targets while LevelDB has chunks, which no index covers", async () => {
+  const store = await storeOfHosts(2, openChunkStore);
+  expect(await store.targets({ range })).toBeUndefined();
+});

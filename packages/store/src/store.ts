@@ -387,6 +387,13 @@ export interface MetricStore extends AsyncDisposable {
   hosts(request: HostsRequest): Promise<readonly HostEntry[]>;
   /** Metrics by name. @throws {StoreError} STORE_MATCHER_INVALID */
   metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]>;
+  /**
+   * Returns the targets of the series that `series` would list, in any order and much faster. It is absent, or gives undefined,
+   * where the store has no index for that.
+   *
+   * @throws {StoreError} STORE_MATCHER_INVALID
+   */
+  targets?(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined>;
   /** Counts series by label without listing them. It is absent, or gives undefined, where the store has no index for that. */
   labelCounts?(signal?: AbortSignal): Promise<LabelCounts | undefined>;
   /** Sets metadata of a host; keys not named stay as they are. */

@@ -21,6 +21,7 @@ import {
   type ReadRequest,
   type SampleSelector,
   type SeriesSelector,
+  type SeriesTarget,
   type StoreLimits,
   type StoreStats,
   selectSamples,
@@ -157,6 +158,10 @@ export class SwitchableStore implements MetricStore {
 
   usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
     return this.#stream((store) => selectUsage(store, selector));
+  }
+
+  targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+    return this.#held.use(async (store) => store.targets?.(selector));
   }
 
   labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {

@@ -21,7 +21,15 @@ export interface HostsPage {
 export interface QueryView
   extends Pick<
     MetricStore,
-    "changes" | "isLatestCostly" | "series" | "read" | "select" | "latest" | "metrics" | "labelCounts"
+    | "changes"
+    | "isLatestCostly"
+    | "series"
+    | "targets"
+    | "read"
+    | "select"
+    | "latest"
+    | "metrics"
+    | "labelCounts"
   > {
   hosts(request: Parameters<MetricStore["hosts"]>[0]): Promise<readonly HostEntry[]>;
   /** Like `hosts`, but also returns the total number of hosts. */
@@ -50,6 +58,7 @@ export class StoreSource implements QuerySource {
         return store.isLatestCostly;
       },
       series: (selector): AsyncIterable<HostSeries> => store.series(selector),
+      targets: async (selector) => store.targets?.(selector),
       read: (request) => store.read(request),
       ...(store.select && { select: (selector): AsyncIterable<HostRuns> => store.select!(selector) }),
       latest: (hostIds, matchers): Promise<readonly HostLatest[]> => store.latest(hostIds, matchers),

@@ -3,7 +3,7 @@ import type { AddressInfo } from "node:net";
 import { queryInstant } from "@mon/promql";
 import { StoreSource } from "@mon/query";
 import { ConcurrencyLimiter, type Route, routeOf } from "@mon/rpc";
-import { fragmentFromSamples, Kind, MemoryStore, type Sample } from "@mon/store";
+import { fragmentFromSamples, Kind, MemoryStore, noInstance, type Sample } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { HostSeriesSource } from "../src/prometheus-api/host-series-source.ts";
 import { prometheusRoutes } from "../src/prometheus-api/prometheus-routes.ts";
@@ -276,6 +276,20 @@ describe("the catalogue", () => {
     expect(await get(path, parameters as Record<string, string>)).toEqual({
       status: 200,
       body: { status: "success", data },
+    });
+  });
+
+  it("lists instances from the targets of a store that indexes them", async ({ onTestFinished }) => {
+    const targets = [
+      { hostId: "web-9", labels: [] },
+      { hostId: "db", labels: [{ name: "instance", value: "db:9187" }] },
+      { hostId: "batch", labels: [{ name: "instance", value: noInstance }] },
+    ];
+    Object.assign(store, { targets: async () => targets });
+    onTestFinished(() => void Reflect.deleteProperty(store, "targets"));
+    expect((await get("label/instance/values")).body).toEqual({
+      status: "success",
+      data: ["db:9187", "web-9"],
     });
   });
 

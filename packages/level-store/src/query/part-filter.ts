@@ -35,8 +35,7 @@ export class PartFilter {
   }
 
   wantsName(name: string): boolean {
-    for (const condition of this.#onName) if (!this.#test(condition, name)) return false;
-    return true;
+    return this.#testAll(this.#onName, name);
   }
 
   wantsShape({ name, labels }: SeriesPart): boolean {
@@ -45,13 +44,17 @@ export class PartFilter {
 
   wantsHost(hostId: string): boolean {
     if (this.hostIds?.has(hostId) === false) return false;
-    for (const condition of this.#onHost) if (!this.#test(condition, hostId)) return false;
-    return true;
+    return this.#onHost.length === 0 || this.#testAll(this.#onHost, hostId);
   }
 
   /** Tests the labels of a target, and not its host. */
   wantsTarget(target: SeriesPart): boolean {
     return this.#onTarget.length === 0 || this.#testLabels(this.#onTarget, target.labels);
+  }
+
+  #testAll(conditions: readonly CachedCondition[], text: string): boolean {
+    for (let i = 0; i < conditions.length; i++) if (!this.#test(conditions[i]!, text)) return false;
+    return true;
   }
 
   #testLabels(conditions: readonly CachedCondition[], labels: SeriesPart["labels"]): boolean {

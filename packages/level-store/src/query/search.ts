@@ -14,6 +14,8 @@ export interface HostInSegment {
   readonly segment: Segment;
   readonly directory: Directory;
   readonly host: SegmentHost;
+  /** The range that was searched. */
+  readonly range: TimeRange;
   /** One bit for each hour that is visible and may have samples of the range. */
   readonly hours: number;
 }
@@ -80,7 +82,8 @@ export class Search {
   readonly #shapes = new PartNumbers();
   readonly #targets = new PartNumbers();
   readonly #hosts = new Map<string, FoundHost>();
-  readonly #foundTargets = new Set<number>();
+  /** Maps the number of each target that has matching series to its host. */
+  readonly #foundTargets = new Map<number, FoundHost>();
   #extents = 0;
   #work = 0;
 
@@ -96,12 +99,25 @@ export class Search {
     return [...this.#hosts.keys()].sort().map((hostId) => this.#hosts.get(hostId)!);
   }
 
-  /** Returns the targets that have matching series. */
+  /** Returns the targets that have matching series. Those in the head may have no samples in the range. */
   targets(): SeriesTarget[] {
-    return Array.from(this.#foundTargets, (number) => {
-      const { name, labels } = this.#targets.parts[number]!;
-      return { hostId: name, labels };
+    return Array.from(this.#foundTargets.keys(), (number) => seriesTargetOf(this.#targets.parts[number]!));
+  }
+
+  /** Returns exactly the targets of the series that {@link seriesOf} gives. */
+  async targetsInRange(): Promise<SeriesTarget[]> {
+    const targets = new Set<SeriesPart>();
+    const inHead = new Set<FoundHost>();
+    this.#foundTargets.forEach((host, number) => {
+      if (host.heads.length === 0) targets.add(this.#targets.parts[number]!);
+      else inHead.add(host);
     });
+    for (const host of inHead) {
+      for (const { target } of this.seriesOf(host)) targets.add(target);
+      for (const { selection } of host.heads)
+        if (this.#isSpent(indexWork * selection.series.length)) await this.#breathe();
+    }
+    return Array.from(targets, seriesTargetOf);
   }
 
   /** Groups what was found of a host by series. */
@@ -129,7 +145,8 @@ export class Search {
       // The array holds only valid kinds.
       seriesAt(extent.shape, extent.target, extent.group.kinds[extent.index] as Kind).extents.push(extent);
     }
-    for (const [head, { index, host, selection, entries }] of heads.entries()) {
+    for (let head = 0; head < heads.length; head++) {
+      const { index, host, selection, entries } = heads[head]!;
       const counts = host.count(selection, this.#range, entries);
       const kinds = selection.hasMixedKinds ? host.kinds(selection, this.#range, entries) : [];
       for (const [i, { shape, target, kind: smallest }] of selection.series.entries()) {
@@ -190,7 +207,7 @@ export class Search {
         this.#hostOf(host.hostId).heads.push({ index, host, selection, entries });
       let previous = -1;
       for (const { target } of selection.series) {
-        if (target !== previous) this.#foundTargets.add(this.#targets.numberOf(index.targets.parts[target]!));
+        if (target !== previous) this.#hostOfTarget(this.#targets.numberOf(index.targets.parts[target]!));
         previous = target;
       }
       if (this.#isSpent(host.listedSeries / 4 + shapeWork * selection.series.length)) await this.#breathe();
@@ -227,23 +244,32 @@ export class Search {
 
   /** @returns undefined when the segment has none of the wanted targets */
   async #targetsIn(segment: Segment, directory: Directory): Promise<WantedTargets | undefined> {
-    const filter = this.#filter;
-    let wanted: WantedTargets | undefined;
-    let place: HostInSegment | undefined;
-    for (const index of candidatesIn(directory, filter)) {
+    const candidates = candidatesIn(directory, this.#filter);
+    const count = candidates?.length ?? directory.targets.length;
+    const wanted: WantedTargets = { segment, directory, first: 0, byOffset: [] };
+    for (let i = 0; i < count; i++) {
+      this.#addTarget(wanted, candidates === undefined ? i : candidates[i]!);
       if (this.#isSpent(shapeWork)) await this.#breathe();
-      const target = directory.targets[index]!;
-      if (!filter.wantsHost(target.name) || !filter.wantsTarget(target)) continue;
-      const host = directory.hosts.get(target.name);
-      if (host === undefined) continue;
-      if (place?.host !== host)
-        place = { segment, directory, host, hours: visibleHours(host, segment) & hoursIn(host, this.#range) };
-      if (place.hours === 0) continue;
-      wanted ??= { first: index, byOffset: [] };
-      while (wanted.first + wanted.byOffset.length < index) wanted.byOffset.push(undefined);
-      wanted.byOffset.push({ place, number: this.#targets.numberOf(target), found: undefined });
     }
-    return wanted;
+    return wanted.byOffset.length === 0 ? undefined : wanted;
+  }
+
+  /** Adds a target of a segment if it matches and has visible hours in the range. The indexes must ascend from call to call. */
+  #addTarget(wanted: WantedTargets, index: number): void {
+    const { segment, directory, byOffset } = wanted;
+    const target = directory.targets[index]!;
+    const host = directory.hostOfTarget[index];
+    if (host === undefined || !this.#filter.wantsHost(host.hostId) || !this.#filter.wantsTarget(target))
+      return;
+    let place = byOffset.at(-1)?.place;
+    if (place?.host !== host) {
+      const range = this.#range;
+      place = { segment, directory, host, range, hours: visibleHours(host, segment) & hoursIn(host, range) };
+    }
+    if (place.hours === 0) return;
+    if (byOffset.length === 0) wanted.first = index;
+    while (wanted.first + byOffset.length < index) byOffset.push(undefined);
+    byOffset.push({ place, number: this.#targets.numberOf(target), found: undefined });
   }
 
   /** @returns the work that it took */
@@ -266,14 +292,21 @@ export class Search {
         if (ranges.some((range) => (hours & hoursIn(place.host, range)) !== 0)) deleted = ranges;
       }
       if (shape < 0) shape = this.#shapes.numberOf(part);
-      if (target.found === undefined) {
-        target.found = this.#hostOf(place.host.hostId);
-        this.#foundTargets.add(number);
-      }
+      target.found ??= this.#hostOfTarget(number);
       target.found.extents.push({ place, group, index, shape, target: number, deleted });
       this.#extents++;
     }
     return end - first + shapeWork * (this.#extents - known);
+  }
+
+  /** Records that a target has matching series, and returns its host. */
+  #hostOfTarget(number: number): FoundHost {
+    let host = this.#foundTargets.get(number);
+    if (host === undefined) {
+      host = this.#hostOf(this.#targets.parts[number]!.name);
+      this.#foundTargets.set(number, host);
+    }
+    return host;
   }
 
   #hostOf(hostId: string): FoundHost {
@@ -298,18 +331,24 @@ export class Search {
   }
 }
 
-/** Lists, ascending, the indexes of the targets that may match. A query for few hosts does not look at the others. */
-function candidatesIn(directory: Directory, { hostIds, targetValues }: PartFilter): Iterable<number> {
+function seriesTargetOf({ name, labels }: SeriesPart): SeriesTarget {
+  return { hostId: name, labels };
+}
+
+/** Lists, ascending, the indexes of the targets that may match, or returns undefined if all of them may. */
+function candidatesIn(directory: Directory, { hostIds, targetValues }: PartFilter): number[] | undefined {
   const lists = hostIds
     ? [...hostIds].map((hostId) => directory.hosts.get(hostId)?.targets ?? [])
     : targetValues &&
       [...targetValues.values].map((value) => directory.targetsWith(targetValues.label, value));
-  return lists === undefined ? directory.targets.keys() : lists.flat().sort((a, b) => a - b);
+  return lists?.flat().sort((a, b) => a - b);
 }
 
 /** The targets of a segment from the first wanted one to the last. */
 interface WantedTargets {
-  readonly first: number;
+  readonly segment: Segment;
+  readonly directory: Directory;
+  first: number;
   readonly byOffset: (WantedTarget | undefined)[];
 }
 

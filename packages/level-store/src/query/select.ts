@@ -6,6 +6,7 @@ import {
   type Series,
   type SeriesRun,
   type SeriesSelector,
+  type SeriesTarget,
   seriesKey,
   type TimeRange,
 } from "@mon/store";
@@ -47,6 +48,18 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
     await nextTurn();
     selector.signal?.throwIfAborted();
   }
+}
+
+/** Lists the targets of {@link listSeries}. @returns undefined while there are tombstones, which may hide all samples of a series */
+export async function listTargets(
+  deps: SelectDeps,
+  selector: RangeSelector,
+): Promise<SeriesTarget[] | undefined> {
+  using view = pinView(deps, selector.range);
+  if (view.segments.some(({ tombstones }) => tombstones.length > 0)) return undefined;
+  const search = await searchIn(view, selector);
+  for (const reason of search.missing) deps.noteUnreadable(reason);
+  return await search.targetsInRange();
 }
 
 export function mayBeDeleted({ extents, heads }: FoundSeries): boolean {
@@ -141,12 +154,17 @@ function* wantedOf(search: Search, hosts: readonly FoundHost[]): Generator<Wante
  */
 function byCoverage(series: readonly FoundSeries[]): readonly FoundSeries[] {
   if (series.length < 3) return series;
-  const groups = Map.groupBy(series, ({ extents }) => {
-    let hash = 0;
-    for (const { group, index } of extents) hash = (31 * hash + group.hours[index]!) | 0;
-    return hash;
-  });
-  return groups.size === 1 ? series : [...groups.values()].flat();
+  const first = coverageOf(series[0]!);
+  if (series.every((one) => coverageOf(one) === first)) return series;
+  return [...Map.groupBy(series, coverageOf).values()].flat();
+}
+
+/** Returns a hash of the hours in which a series has pages. */
+function coverageOf({ extents }: FoundSeries): number {
+  let hash = 0;
+  for (let i = 0; i < extents.length; i++)
+    hash = (Math.imul(31, hash) + extents[i]!.group.hours[extents[i]!.index]!) | 0;
+  return hash;
 }
 
 function inOrderOfKeys(series: readonly Series[]): readonly Series[] {

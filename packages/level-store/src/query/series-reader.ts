@@ -101,27 +101,30 @@ export class SeriesReader {
 
   async #load(batch: readonly WantedHost[]): Promise<ReadonlyMap<Segment, Blocks>> {
     const spans = new Map<Segment, Set<Span>>();
-    const places = new Set<HostInSegment>();
-    for (const { series } of batch) {
-      for (const { extents } of series) {
-        for (const { place, group, index } of extents) {
-          const { segment, directory, host } = place;
-          let wanted = spans.get(segment);
-          if (wanted === undefined) {
-            wanted = new Set();
-            spans.set(segment, wanted);
-          }
-          if ((group.hours[index]! & hoursIn(host, this.#range)) !== 0)
-            wanted.add(group.layout.blockOf(index));
-          if (!places.has(place)) wanted.add(directory.times.blockOf(host.index));
-          places.add(place);
-        }
-      }
-    }
+    for (const { series } of batch) for (let i = 0; i < series.length; i++) this.#addSpans(series[i]!, spans);
     const blocks = new Map<Segment, Blocks>();
     for (const [segment, wanted] of spans) blocks.set(segment, await segment.file.blocks(wanted));
     this.#signal?.throwIfAborted();
     return blocks;
+  }
+
+  /** Adds the blocks that have the pages and the time sets of a series. */
+  #addSpans({ extents }: FoundSeries, spans: Map<Segment, Set<Span>>): void {
+    for (let i = 0; i < extents.length; i++) {
+      const { place, group, index } = extents[i]!;
+      if ((group.hours[index]! & this.#hoursOf(place)) === 0) continue;
+      let wanted = spans.get(place.segment);
+      if (wanted === undefined) {
+        wanted = new Set();
+        spans.set(place.segment, wanted);
+      }
+      wanted.add(group.layout.blockOf(index)).add(place.directory.times.blockOf(place.host.index));
+    }
+  }
+
+  /** Returns one bit for each hour that is to be read. The reader's range may be a part of the range that was searched. */
+  #hoursOf({ range, host, hours }: HostInSegment): number {
+    return range === this.#range ? hours : hours & hoursIn(host, this.#range);
   }
 
   #open(host: FoundHost): OpenHost {
@@ -133,9 +136,10 @@ export class SeriesReader {
 
   #pagesOf(found: FoundSeries, timesOf: OpenHost["times"], loaded: ReadonlyMap<Segment, Blocks>): Page[] {
     const pages: Page[] = [];
-    for (const { place, group, index, deleted } of found.extents) {
+    for (let i = 0; i < found.extents.length; i++) {
+      const { place, group, index, deleted } = found.extents[i]!;
       const { segment, directory, host } = place;
-      const hours = place.hours & hoursIn(host, this.#range);
+      const hours = this.#hoursOf(place);
       if ((group.hours[index]! & hours) === 0) continue;
       const blocks = loaded.get(segment)!;
       let times = timesOf.get(place);
@@ -193,9 +197,9 @@ function* batchesOf(hosts: Iterable<WantedHost>): Generator<(WantedHost & { read
   let extents = 0;
   for (const { host, series } of hosts) {
     let begin = 0;
-    for (const [i, one] of series.entries()) {
-      for (const { group, index } of one.extents) bytes += group.layout.lengths[index]!;
-      extents += Math.max(1, one.extents.length);
+    for (let i = 0; i < series.length; i++) {
+      bytes += bytesOf(series[i]!);
+      extents += Math.max(1, series[i]!.extents.length);
       if (bytes < batchMax.bytes && extents < batchMax.extents) continue;
       yield [...batch, { host, series: series.slice(begin, i + 1), isLast: false }];
       batch = [];
@@ -205,4 +209,10 @@ function* batchesOf(hosts: Iterable<WantedHost>): Generator<(WantedHost & { read
     batch.push({ host, series: begin === 0 ? series : series.slice(begin), isLast: true });
   }
   yield batch;
+}
+
+function bytesOf({ extents }: FoundSeries): number {
+  let bytes = 0;
+  for (let i = 0; i < extents.length; i++) bytes += extents[i]!.group.layout.lengths[extents[i]!.index]!;
+  return bytes;
 }

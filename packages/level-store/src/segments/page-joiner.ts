@@ -12,8 +12,8 @@ type Allocator = (length: number) => Float64Array;
 export class PageJoiner {
   readonly #allocate: Allocator;
   readonly #allocateTimestamps: Allocator;
-  #lastSets: readonly TimeSet[] = [];
-  #lastTails: readonly Float64Array[] = [];
+  readonly #lastSets: TimeSet[] = [];
+  readonly #lastTails: Float64Array[] = [];
   /** The timestamps of those parts, or undefined when the parts overlap. */
   #lastTimestampsMs: Float64Array | undefined;
 
@@ -37,12 +37,14 @@ export class PageJoiner {
     const values = this.#allocate(timestampsMs.length);
     let flags: Uint32Array | undefined;
     let at = 0;
-    for (const { times, memory, start, end } of pages) {
+    for (let i = 0; i < pages.length; i++) {
+      const { times, memory, start, end } = pages[i]!;
       const own = decodeColumn(memory, start, end, times.count, values, at);
       if (own !== undefined) flags = withFlags(flags ?? new Uint32Array(values.length), own, at);
       at += times.count;
     }
-    for (const tail of tails) {
+    for (let i = 0; i < tails.length; i++) {
+      const tail = tails[i]!;
       values.set(tail.values, at);
       if (tail.flags !== undefined)
         flags = withFlags(flags ?? new Uint32Array(values.length), tail.flags, at);
@@ -53,20 +55,29 @@ export class PageJoiner {
 
   #timestampsOf(pages: readonly Page[], tails: readonly Samples[]): Float64Array | undefined {
     if (this.#isRepeated(pages, tails)) return this.#lastTimestampsMs;
-    this.#lastSets = pages.map(({ times }) => times);
-    this.#lastTails = tails.map(({ timestampsMs }) => timestampsMs);
+    const sets = this.#lastSets;
     let length = 0;
-    for (const { count } of this.#lastSets) length += count;
-    for (const tail of this.#lastTails) length += tail.length;
+    for (let i = 0; i < pages.length; i++) {
+      sets[i] = pages[i]!.times;
+      length += sets[i]!.count;
+    }
+    for (let i = 0; i < tails.length; i++) {
+      this.#lastTails[i] = tails[i]!.timestampsMs;
+      length += tails[i]!.timestampsMs.length;
+    }
+    if (sets.length > pages.length) sets.length = pages.length;
+    if (this.#lastTails.length > tails.length) this.#lastTails.length = tails.length;
     const all = this.#allocateTimestamps(length);
     let isAscending = true;
     let at = 0;
-    for (const set of this.#lastSets) {
+    for (let i = 0; i < sets.length; i++) {
+      const set = sets[i]!;
       set.decodeInto(all, at);
       isAscending &&= at === 0 || all[at - 1]! < all[at]!;
       at += set.count;
     }
-    for (const tail of this.#lastTails) {
+    for (let i = 0; i < tails.length; i++) {
+      const tail = tails[i]!.timestampsMs;
       all.set(tail, at);
       isAscending &&= at === 0 || all[at - 1]! < all[at]!;
       at += tail.length;

@@ -135,8 +135,9 @@ export function readPages(
   const reader = new ByteReader(memory.bytes, start, end);
   while (reader.remaining > 0) {
     const head = reader.varint();
-    const block = blocks[head % hourRadix];
     const set = Math.floor(head / hourRadix);
+    // `%` would call a library function, because a varint need not be a small integer.
+    const block = blocks[head & (hourRadix - 1)];
     const times = set === 0 ? TimeSet.read(reader, memory, block?.blockStartMs ?? 0) : block?.sets[set - 1];
     const body = reader.skip(reader.varint());
     if (block === undefined) continue;

@@ -31,6 +31,8 @@ export class Directory implements Window {
   readonly level: number;
   readonly targets: readonly SeriesPart[];
   readonly hosts: Map<string, SegmentHost> = new Map();
+  /** The host of each target, by the index of the target. */
+  readonly hostOfTarget: readonly (SegmentHost | undefined)[];
   readonly times: ExtentLayout;
   readonly groups: readonly GroupRecord[];
   /** Maps a metric name to the indexes in `groups` that have series of it. */
@@ -56,7 +58,8 @@ export class Directory implements Window {
       const firstBlockMs = new HostBlocks(hostId).startOf(windowMs + blockMs - 1);
       this.hosts.set(hostId, { hostId, index, hours, firstBlockMs, minMs, maxMs, targets: [] });
     }
-    for (const [index, { name }] of this.targets.entries()) this.hosts.get(name)?.targets.push(index);
+    this.hostOfTarget = this.targets.map(({ name }) => this.hosts.get(name));
+    for (const [index, host] of this.hostOfTarget.entries()) host?.targets.push(index);
     this.times = new ExtentLayout(
       record.timesAt,
       Uint32Array.from(record.hosts, (host) => host[4]),

@@ -63,15 +63,14 @@ export function targetOf(hostId: string, labels: readonly Label[]): SeriesPart {
 
 /** Joins the parts of a series. The names of target labels are ASCII, so string order puts them where byte order does. */
 export function seriesOf(shape: SeriesPart, target: SeriesPart, kind: Kind): Series {
-  if (target.labels.length === 0) return { name: shape.name, labels: shape.labels, kind };
-  const labels: Label[] = [];
-  let next = 0;
-  for (const label of target.labels) {
-    while (next < shape.labels.length && shape.labels[next]!.name < label.name)
-      labels.push(shape.labels[next++]!);
-    labels.push(label);
+  const ofShape = shape.labels;
+  const ofTarget = target.labels;
+  if (ofTarget.length === 0) return { name: shape.name, labels: ofShape, kind };
+  const labels = new Array<Label>(ofShape.length + ofTarget.length);
+  for (let s = 0, t = 0; s + t < labels.length; ) {
+    const isOfShape = t === ofTarget.length || (s < ofShape.length && ofShape[s]!.name < ofTarget[t]!.name);
+    labels[s + t] = isOfShape ? ofShape[s++]! : ofTarget[t++]!;
   }
-  while (next < shape.labels.length) labels.push(shape.labels[next++]!);
   return { name: shape.name, labels, kind };
 }
 

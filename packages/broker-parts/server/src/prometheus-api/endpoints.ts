@@ -116,7 +116,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     const label = unescapedName(call.key);
     const values = new Set<string>();
     if (label === "__name__") for await (const { name } of eachMetric(call)) values.add(name);
-    else {
+    else if (label !== "instance" || !(await addInstances(call, values))) {
       const visit = ({ hostId, series }: HostSeries): boolean => {
         for (const one of series) values.add(hostLabels(hostId, one).get(label));
         return true;
@@ -301,6 +301,19 @@ function selectorsOf({ parameters, signal }: Call) {
   return (chosen.length === 0 ? [[]] : chosen)
     .flatMap(hostMatchers)
     .map((matchers) => ({ matchers, signal, ...(!isWhole && { range }) }));
+}
+
+/** Adds the values of `instance` without listing series. @returns false if the store cannot find them that way */
+async function addInstances(call: Call, values: Set<string>): Promise<boolean> {
+  const view = call.deps.source.view();
+  for (const selector of selectorsOf(call)) {
+    const targets = await view.targets?.(selector);
+    if (targets === undefined) return false;
+    for (const { hostId, labels } of targets)
+      values.add(hostLabels(hostId, { name: "", labels }).get("instance"));
+  }
+  for (const reason of view.missing) call.missing.add(reason);
+  return true;
 }
 
 /**
