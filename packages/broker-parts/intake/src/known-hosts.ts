@@ -32,7 +32,8 @@ export class KnownHosts {
     return this.#hosts.add({
       hostId,
       hash: hostHash(hostId),
-      text: bytes.slice(start, end),
+      // The bytes may be a `Buffer`, whose `slice` does not copy.
+      text: new Uint8Array(bytes.subarray(start, end)),
       slot: 0,
       scrapeBytes: 0,
     });

@@ -7,6 +7,14 @@ import { hostIdPattern } from "./support/patterns.ts";
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe("known hosts", () => {
+  it("stay known after the buffer of their first report has been reused", () => {
+    const hosts = new KnownHosts(4);
+    const request = Buffer.from("web-1");
+    const host = hosts.find(request, 0, 5);
+    request.fill(0);
+    expect(hosts.find(bytesOf("web-1"), 0, 5)).toBe(host);
+  });
+
   it("are those of their bytes, also when hashes collide, when bytes change and when there are too many", () => {
     // FNV-1a gives both of a pair the same 32 bits.
     const colliding = ["costarring", "liquid", "declinate", "macallums", "altarage", "zinke"];
