@@ -237,6 +237,8 @@ export class BatchReader {
       this.#lastScrape = undefined;
       return 0;
     }
+    // A host that sends history needs no cached layout, because only the first scrape of each batch is validated.
+    sent.host.scrapeBytes = 0;
     const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
     if (timestampMs === undefined) return series.samples;
     if (this.#hasLazyIds && bytes.length >= lazyIdBytesMin) {

@@ -250,6 +250,13 @@ describe("a reader that knows layouts", () => {
     expect(layouts.map((layout) => layout !== undefined)).toEqual([false, false, false, true, true]);
   });
 
+  it("learns no layout from history, which repeats a scrape within each batch", () => {
+    const scrape = report("h", { name: "a", value: 1, labels: { instance: "h" } });
+    const reader = new BatchReader(defaultRules);
+    for (let batch = 0; batch < 3; batch++)
+      expect(layoutsOf(reader, scrape, scrape)).toEqual([undefined, undefined]);
+  });
+
   it("makes fragments that stay as they are when later reports are read", () => {
     const reader = new BatchReader(defaultRules);
     const reports = Array.from({ length: 3_000 }, (_, i) =>
