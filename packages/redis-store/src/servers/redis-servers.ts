@@ -253,22 +253,22 @@ class RedisServers implements Servers {
     const before = new Map(this.#shards.map((shard) => [nameOf(shard.primary), shard.epoch]));
     this.#shards = shards;
     this.#owners.fill(undefined);
+    this.#writeOwners.fill(undefined);
     for (const { primary, slots, epoch } of shards) {
       const known = before.get(nameOf(primary));
       const links = this.#linksTo(this.#writeLinks, primary, "write");
       this.#linksTo(this.#readLinks, primary, "read");
       if (known !== undefined && known !== epoch) links.forget();
-      for (const [first, last] of slots) this.#owners.fill(primary, first, last + 1);
+      for (const [first, last] of slots) {
+        this.#owners.fill(primary, first, last + 1);
+        this.#writeOwners.fill(links, first, last + 1);
+      }
     }
     const primaries = new Set(shards.map(({ primary }) => nameOf(primary)));
     // A former primary may still acknowledge writes that would then be lost, so its links are closed.
     closeOthers(this.#writeLinks, primaries);
     closeOthers(this.#readLinks, primaries);
     closeOthers(this.#replicaLinks, new Set(shards.flatMap(({ replicas }) => replicas.map(nameOf))));
-    for (let slot = 0; slot < slotCount; slot++) {
-      const owner = this.#owners[slot];
-      this.#writeOwners[slot] = owner && this.#writeLinks.get(nameOf(owner));
-    }
     this.#primaries = shards.map((shard) => this.#primaryOf(shard));
     this.#changed();
     if (shards.some(({ primary }) => !before.has(nameOf(primary))) && before.size > 0)
