@@ -1,3 +1,4 @@
 import { defineTests } from "../../tools/harness/define-tests.ts";
 
-export default defineTests();
+// The tests wait for Redis half of the time, so they use more workers than Vitest's default of one less than the cores.
+export default defineTests({ maxWorkers: "100%" });
