@@ -30,7 +30,7 @@ export class DiskMetrics {
     addDurationHistograms(
       registry,
       "mon_disk_sync_duration_seconds",
-      "Duration of disk syncs, by log: the journal of reports, or the Raft log of the cluster.",
+      "Duration of disk syncs, by log: the journal of reports (including the write), or the Raft log of the cluster.",
       () => this.#syncs.map(({ log, latency }) => [{ log }, latency] as const),
     );
     // These counters exist only on Linux, because other systems count in other units.
