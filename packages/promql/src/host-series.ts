@@ -7,7 +7,7 @@ import type { LabelMatcher } from "./syntax/expression.ts";
  * unless the series has that label. A series marked with `noInstance`, because it arrived without the label, gets none.
  */
 export function hostLabels(hostId: string, { name, labels }: Pick<Series, "name" | "labels">): Labels {
-  const all = Labels.of(labels, name);
+  const all = Labels.named(name, labels);
   const instance = all.get("instance") || hostId;
   return all.with("instance", instance === noInstance ? "" : instance);
 }

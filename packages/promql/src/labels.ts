@@ -19,12 +19,16 @@ export class Labels {
     return new Labels(pairs);
   }
 
-  /**
-   * Like {@link Labels.from}, for the `{ name, value }` objects that stores use.
-   *
-   * @param metricName - the value of `__name__`, if that is not among the labels
-   */
-  static of(labels: readonly { readonly name: string; readonly value: string }[], metricName = ""): Labels {
+  /** Like {@link Labels.from}, for the `{ name, value }` objects that stores use. */
+  static of(labels: readonly { readonly name: string; readonly value: string }[]): Labels {
+    return Labels.named("", labels);
+  }
+
+  /** Like {@link Labels.of}, and adds the metric name as `__name__`. */
+  static named(
+    metricName: string,
+    labels: readonly { readonly name: string; readonly value: string }[],
+  ): Labels {
     const pairs: string[] = [];
     insert(pairs, "__name__", metricName);
     for (let i = 0; i < labels.length; i++) insert(pairs, labels[i]!.name, labels[i]!.value);
