@@ -6,6 +6,7 @@ import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts"
 import { EncodeBuffer } from "./encode-buffer.ts";
 import { type KnownHost, KnownHosts } from "./known-hosts.ts";
 import { type CheckedSamples, type KnownLayout, KnownLayouts } from "./known-layouts.ts";
+import { KnownScrapes } from "./known-scrapes.ts";
 import { lazyIdBytesMin, withLazyId } from "./lazy-fragment.ts";
 import type { Refusal } from "./outcome.ts";
 import { type PlainReport, wireTimestampOf } from "./plain-report.ts";
@@ -78,6 +79,7 @@ export class BatchReader {
   readonly #scanner: RunScanner;
   readonly #cleaner: ReportCleaner;
   readonly #layouts: KnownLayouts;
+  readonly #scrapes: KnownScrapes;
   readonly #hosts: KnownHosts;
   readonly #words = new WordBuffer();
   readonly #pool = new BatchBuffers();
@@ -97,6 +99,7 @@ export class BatchReader {
     this.#scanner = new RunScanner(rules, ranges);
     this.#cleaner = new ReportCleaner(rules, ranges, this.#pool);
     this.#layouts = new KnownLayouts(layoutBytesMax, rules, ranges);
+    this.#scrapes = new KnownScrapes(ranges.isEmpty ? layoutBytesMax / 2 : 0, rules);
     const hosts = layoutBytesMax / cachedHosts.layoutBytes;
     this.#hosts = new KnownHosts(Math.min(cachedHosts.max, Math.max(cachedHosts.min, hosts)));
   }
@@ -279,7 +282,7 @@ export class BatchReader {
   /**
    * Reads a Prometheus scrape. It skips the fast scan, which would fail only at the end, where series such as `up` are out of
    * order. Senders split scrapes at arbitrary points, so the layout is cached only if the host's previous scrape had the same
-   * size.
+   * size. Other scrapes are looked up in {@link KnownScrapes}.
    *
    * @returns the same as {@link BatchReader.#take}
    */
@@ -287,14 +290,22 @@ export class BatchReader {
     const { host, samples } = sent;
     const isRepeated = samples.length === host.scrapeBytes && samples.length <= scrapeBytesMax;
     host.scrapeBytes = samples.length;
+    const known = isRepeated ? undefined : this.#scrapes.find(samples, this.#pool);
+    if (known !== undefined) {
+      this.#lastScrape = { host, checked: known };
+      this.#words.put(known.canonical);
+      const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
+      if (timestampMs !== undefined)
+        this.#push(batch, reportIndex, host, timestampMs, known.canonical, known);
+      return known.samples;
+    }
     const index = batch.fragments.length;
     const count = this.#takeIrregular(batch, reportIndex, sent, nowMs, isRepeated ? host : undefined);
     if (batch.sampleCounts[index] === count && this.#rules.ranges.length === 0) {
       const canonical = batch.fragments[index]!.bytes;
-      this.#lastScrape = {
-        host,
-        checked: { sent: samples, canonical, samples: count, places: batch.places[index]! },
-      };
+      const checked = { sent: samples, canonical, samples: count, places: batch.places[index]! };
+      this.#lastScrape = { host, checked };
+      if (!isRepeated) this.#scrapes.learn(checked);
     }
     return count;
   }

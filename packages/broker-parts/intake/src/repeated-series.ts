@@ -1,12 +1,9 @@
-import { copyWords } from "@mon/base";
 import { fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
 import type { BatchBuffers } from "./batch-buffers.ts";
 import { isKeptValueAt } from "./check-sample.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
+import { reorderSamples, viewOf } from "./reorder-samples.ts";
 import type { IntakeRules } from "./rules.ts";
-
-/** Runs up to this length are copied word by word, which is faster for them than a call of `set`. */
-const shortBytesMax = 192;
 
 /** Indexes of the four numbers that are kept per sample: offset and size of its name field, and of the fields after its value. */
 const field = { name: 0, nameBytes: 1, rest: 2, restBytes: 3 } as const;
@@ -66,7 +63,9 @@ export class RepeatedSeries {
   /** The canonical bytes of samples; undefined unless they have these series in the same order, and valid values. O(bytes). */
   canonicalOf(sent: Uint8Array, pool: BatchBuffers): Uint8Array | undefined {
     if (!this.#matches(sent)) return undefined;
-    return this.places === undefined ? sent : this.#sorted(sent, this.places, pool.take(sent.length));
+    return this.places === undefined
+      ? sent
+      : reorderSamples(sent, this.#starts, this.places, pool.take(sent.length));
   }
 
   #matches(sent: Uint8Array): boolean {
@@ -99,25 +98,4 @@ export class RepeatedSeries {
     }
     return at === sent.length;
   }
-
-  /** Copies the samples that were matched last to `target`, in canonical order. */
-  #sorted(sent: Uint8Array, places: readonly number[], target: Uint8Array): Uint8Array {
-    const read = viewOf(sent);
-    const written = viewOf(target);
-    for (let i = 0, to = 0; i < places.length; ) {
-      const from = this.#starts[places[i]!]!;
-      for (i++; i < places.length && places[i] === places[i - 1]! + 1; ) i++;
-      const size = this.#starts[places[i - 1]! + 1]! - from;
-      // `copyWords` may read and write up to seven bytes past the end.
-      const isShort = size <= shortBytesMax && Math.max(from, to) + size + 7 <= sent.length;
-      if (isShort) copyWords(read, from, written, to, size);
-      else target.set(sent.subarray(from, from + size), to);
-      to += size;
-    }
-    return target;
-  }
-}
-
-function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
-  return new DataView(buffer, byteOffset, length);
 }

@@ -1,20 +1,13 @@
-import { decodeSamples, type Fragment } from "@mon/store";
-import { Catalogue } from "@mon/store/driver";
+import { decodeSamples } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { BatchReader, type ReadBatch } from "../src/index.ts";
-import { resolveRules } from "../src/rules.ts";
+import { BatchReader } from "../src/index.ts";
 import { mutate, mutations } from "./support/mutations.ts";
 import { encodeReport } from "./support/reports.ts";
+import { admitted, allRules, contentsOf } from "./support/scrapes.ts";
 
 const now = 1_767_225_600_000;
 const seed = Number(process.env.SEED ?? 20261226);
-
-const allRules = [
-  resolveRules({}),
-  resolveRules({ nan: "keep", infinite: "keep", utf8Names: true, exactRepeats: true }),
-  resolveRules({ ranges: [{ metric: "a", min: 1, max: 100, action: "drop" }] }),
-];
 
 const series = fc.record({
   name: fc.constantFrom("a", "b", "cpu", "cpu_total", "up", "disk.bytes"),
@@ -41,26 +34,6 @@ const scrapes = fc.array(series, { minLength: 1, maxLength: 6 }).chain((all) => 
     }),
   );
 });
-
-/** What a batch has of each fragment, and its rejections. */
-function contentsOf({ fragments, places, sampleCounts, rejections }: ReadBatch) {
-  return {
-    fragments: fragments.map(({ hostId, timestampMs, idHigh, idLow, bytes }, i) => {
-      const sentAt = places[i] ?? [...Array(sampleCounts[i]).keys()];
-      return [hostId, timestampMs, idHigh, idLow, Buffer.from(bytes).toString("hex"), sentAt];
-    }),
-    rejections: rejections.map(({ reason, sampleIndex }) => [reason, sampleIndex]),
-  };
-}
-
-/** The values that a catalogue finds in fragments, with the slots of their series. */
-function admitted(fragments: readonly Fragment[]): number[][] {
-  const catalogue = new Catalogue();
-  return fragments.map((fragment) => {
-    const { count, slots, words } = catalogue.admitBySeries(fragment, true).found;
-    return [...slots.subarray(0, count), ...words.subarray(0, 2 * count)];
-  });
-}
 
 describe("scrapes of a batch that repeat their series", () => {
   it("are read and admitted as they are one by one", () => {

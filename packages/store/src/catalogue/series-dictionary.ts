@@ -49,8 +49,6 @@ const recalledSlotsMax = 2_048;
 
 let foundSlots = new Int32Array(1_024);
 let foundWords = new Int32Array(2 * foundSlots.length);
-/** The last lookup, if its fragment had a series identity and only known series. Its slots are still in {@link foundSlots}. */
-let lastFound: { readonly seriesIdentity: object; readonly found: SampleSlots } | undefined;
 
 /**
  * Maps the encoded series of one host to slots, and keeps their last values, in typed arrays without an object per series. It
@@ -69,6 +67,8 @@ export class SeriesDictionary {
   #nameHashes = new Int32Array(0);
   /** An open-addressing hash table that holds slot + 1, or 0 if empty. It is never more than half full. */
   #table = new Int32Array(2);
+  /** Maps a series identity to the slots of its samples, as pairs of the first slot and the end of each consecutive run. */
+  #runsOfIdentity: WeakMap<object, readonly number[]> | undefined;
 
   get size(): number {
     return this.#size;
@@ -115,29 +115,36 @@ export class SeriesDictionary {
    * Looks up the slots of a fragment's samples; the bytes may be invalid. O(bytes). A sample whose slot follows that of the
    * previous sample costs one comparison and no hashing.
    *
-   * @param seriesIdentity - see `Fragment.seriesIdentity`; if the last lookup had the same, only the values are read
+   * @param seriesIdentity - see `Fragment.seriesIdentity`; if an earlier lookup had the same, only the values are read
    */
   find(bytes: Uint8Array, seriesIdentity?: object): SampleSlots {
-    if (lastFound?.found.dictionary === this && lastFound.seriesIdentity === seriesIdentity) {
-      this.#readValues(bytes, lastFound.found);
-      return lastFound.found;
-    }
+    const runs = seriesIdentity && this.#runsOfIdentity?.get(seriesIdentity);
+    if (runs !== undefined) return this.#readValues(bytes, runs);
     const found = this.#lookUp(bytes);
-    lastFound = seriesIdentity !== undefined && found.isKnown ? { seriesIdentity, found } : undefined;
+    if (seriesIdentity !== undefined && found.isKnown) {
+      this.#runsOfIdentity ??= new WeakMap();
+      this.#runsOfIdentity.set(seriesIdentity, runsOf(found));
+    }
     return found;
   }
 
   /** Reads the values of canonical samples whose slots are known. */
-  #readValues(bytes: Uint8Array, { count, slots, words }: SampleSlots): void {
+  #readValues(bytes: Uint8Array, runs: readonly number[]): SampleSlots {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    for (let i = 0, at = 0; i < count; i++) {
-      const own = fields * slots[i]!;
-      const nameEnd = varintEnd(bytes, at + 1) + this.#slots[own + field.nameBytes]!;
-      at = fieldEnd(bytes, at);
-      const hasValue = nameEnd < at - this.#slots[own + field.restBytes]!;
-      words[2 * i] = hasValue ? view.getInt32(nameEnd + 1, true) : 0;
-      words[2 * i + 1] = hasValue ? view.getInt32(nameEnd + 5, true) : 0;
+    const slots = foundSlots;
+    const words = foundWords;
+    let count = 0;
+    for (let run = 0, at = 0; run < runs.length; run += 2) {
+      for (let slot = runs[run]!; slot < runs[run + 1]!; slot++, count++) {
+        const nameEnd = fieldEnd(bytes, varintEnd(bytes, at + 1));
+        at = fieldEnd(bytes, at);
+        const hasValue = nameEnd < at && bytes[nameEnd] === tag.value;
+        slots[count] = slot;
+        words[2 * count] = hasValue ? view.getInt32(nameEnd + 1, true) : 0;
+        words[2 * count + 1] = hasValue ? view.getInt32(nameEnd + 5, true) : 0;
+      }
     }
+    return this.#found(count, true);
   }
 
   #lookUp({ buffer, byteOffset, length }: Uint8Array): SampleSlots {
@@ -362,6 +369,16 @@ export class SeriesDictionary {
 
 /** What a value adds to a sample: its tag, its bits, and one byte of the sample's length. */
 const valueBytesMax = 10;
+
+function runsOf({ count, slots }: SampleSlots): readonly number[] {
+  const runs: number[] = [];
+  for (const slot of slots.subarray(0, count)) {
+    if (runs.at(-1) === slot) runs[runs.length - 1] = slot + 1;
+    else runs.push(slot, slot + 1);
+  }
+  // A copy has no spare capacity.
+  return runs.slice();
+}
 
 function growFound(): void {
   foundSlots = grown(foundSlots, new Int32Array(2 * foundSlots.length));
