@@ -71,6 +71,8 @@ const shapeWork = 8;
 const extentsMax = 8_000_000;
 /** The number of group indexes that are loaded at a time. */
 const groupsAtOnce = 32;
+/** The extents that are examined between two checks of the work. Each may run a regular expression on its target. */
+const extentsAtOnce = 256;
 
 /** Finds the series of a selector in segments and in the head, without reading samples. */
 export class Search {
@@ -161,8 +163,10 @@ export class Search {
 
   async addSegments(segments: readonly Segment[]): Promise<void> {
     const onDamage = (reason: string): void => void this.missing.add(reason);
+    const { names } = this.#filter;
     // In order of windows, the pages of a series are nearly always found in order of time.
     for (const segment of segments.toSorted((a, b) => a.info.startHour - b.info.startHour)) {
+      if (names !== undefined && !segment.isDamaged && segment.file.lacksAll(names)) continue;
       const directory = await segment.readableDirectory(onDamage);
       if (directory !== undefined) await this.#addSegment(segment, directory);
     }
@@ -229,8 +233,16 @@ export class Search {
     for (let begin = 0; begin < spans.length; begin += groupsAtOnce) {
       for (const group of await segment.file.groups(spans.slice(begin, begin + groupsAtOnce))) {
         if (group === undefined) this.missing.add(segment.noteDamagedBlock());
-        for (let shape = 0; group !== undefined && shape < group.shapeCount; shape++)
-          if (this.#isSpent(shapeWork + this.#addShape(group, shape, targets))) await this.#breathe();
+        for (let shape = 0; group !== undefined && shape < group.shapeCount; shape++) {
+          if (this.#isSpent(shapeWork)) await this.#breathe();
+          const part = group.shape(shape);
+          if (!filter.wantsShape(part)) continue;
+          const end = group.firstExtentFrom(shape, targets.first + targets.byOffset.length);
+          for (let from = group.firstExtentFrom(shape, targets.first); from < end; from += extentsAtOnce) {
+            const work = this.#addExtents(group, part, from, Math.min(from + extentsAtOnce, end), targets);
+            if (this.#isSpent(work)) await this.#breathe();
+          }
+        }
       }
       if (this.#extents > extentsMax) {
         const remedy = "ask for a shorter range or fewer series";
@@ -242,47 +254,49 @@ export class Search {
     }
   }
 
-  /** @returns undefined when the segment has none of the wanted targets */
+  /** @returns undefined when the selector lists its targets, and the segment has none of them */
   async #targetsIn(segment: Segment, directory: Directory): Promise<WantedTargets | undefined> {
     const candidates = candidatesIn(directory, this.#filter);
-    const count = candidates?.length ?? directory.targets.length;
-    const wanted: WantedTargets = { segment, directory, first: 0, byOffset: [] };
-    for (let i = 0; i < count; i++) {
-      this.#addTarget(wanted, candidates === undefined ? i : candidates[i]!);
+    if (candidates?.length === 0) return undefined;
+    const first = candidates?.[0] ?? 0;
+    const end = candidates === undefined ? directory.targets.length : candidates.at(-1)! + 1;
+    const byOffset: WantedTargets["byOffset"] = new Array(end - first);
+    const wanted: WantedTargets = { segment, directory, first, byOffset, places: new Map() };
+    if (candidates === undefined) return wanted;
+    byOffset.fill(false);
+    for (const index of candidates) {
+      byOffset[index - first] = this.#testTarget(wanted, index);
       if (this.#isSpent(shapeWork)) await this.#breathe();
     }
-    return wanted.byOffset.length === 0 ? undefined : wanted;
+    return wanted.places.size === 0 ? undefined : wanted;
   }
 
-  /** Adds a target of a segment if it matches and has visible hours in the range. The indexes must ascend from call to call. */
-  #addTarget(wanted: WantedTargets, index: number): void {
-    const { segment, directory, byOffset } = wanted;
+  /** Returns false unless a target of a segment matches and has visible hours in the range. */
+  #testTarget({ segment, directory, places }: WantedTargets, index: number): WantedTarget | false {
     const target = directory.targets[index]!;
     const host = directory.hostOfTarget[index];
-    if (host === undefined || !this.#filter.wantsHost(host.hostId) || !this.#filter.wantsTarget(target))
-      return;
-    let place = byOffset.at(-1)?.place;
-    if (place?.host !== host) {
-      const range = this.#range;
-      place = { segment, directory, host, range, hours: visibleHours(host, segment) & hoursIn(host, range) };
+    if (host === undefined) return false;
+    const range = this.#range;
+    const hours = visibleHours(host, segment) & hoursIn(host, range);
+    if (hours === 0 || !this.#filter.wantsHost(host.hostId) || !this.#filter.wantsTarget(target))
+      return false;
+    let place = places.get(host.index);
+    if (place === undefined) {
+      place = { segment, directory, host, range, hours };
+      places.set(host.index, place);
     }
-    if (place.hours === 0) return;
-    if (byOffset.length === 0) wanted.first = index;
-    while (wanted.first + byOffset.length < index) byOffset.push(undefined);
-    byOffset.push({ place, number: this.#targets.numberOf(target), found: undefined });
+    return { place, number: this.#targets.numberOf(target), found: undefined };
   }
 
-  /** @returns the work that it took */
-  #addShape(group: Group, shapeIndex: number, targets: WantedTargets): number {
-    const part = group.shape(shapeIndex);
-    if (!this.#filter.wantsShape(part)) return 0;
-    const first = group.firstExtentFrom(shapeIndex, targets.first);
-    const end = group.firstExtentFrom(shapeIndex, targets.first + targets.byOffset.length);
+  /** Adds those of a shape's extents in [`first`, `end`) whose targets are wanted. @returns the work that it took */
+  #addExtents(group: Group, part: SeriesPart, first: number, end: number, targets: WantedTargets): number {
     const known = this.#extents;
     let shape = -1;
     for (let index = first; index < end; index++) {
-      const target = targets.byOffset[group.targets[index]! - targets.first];
-      if (target === undefined || (target.place.hours & group.hours[index]!) === 0) continue;
+      const offset = group.targets[index]! - targets.first;
+      targets.byOffset[offset] ??= this.#testTarget(targets, group.targets[index]!);
+      const target = targets.byOffset[offset];
+      if (target === false || (target.place.hours & group.hours[index]!) === 0) continue;
       const { place, number } = target;
       let deleted: readonly TimeRange[] | undefined;
       if (place.segment.tombstones.length > 0) {
@@ -344,12 +358,18 @@ function candidatesIn(directory: Directory, { hostIds, targetValues }: PartFilte
   return lists?.flat().sort((a, b) => a - b);
 }
 
-/** The targets of a segment from the first wanted one to the last. */
+/** The targets of a segment, from the first that may match to the last. */
 interface WantedTargets {
   readonly segment: Segment;
   readonly directory: Directory;
-  first: number;
-  readonly byOffset: (WantedTarget | undefined)[];
+  readonly first: number;
+  /**
+   * A target is tested when the first extent refers to it, and is undefined until then. Where hosts come and go, most targets have
+   * only the series of alerts and of the hosts' history, which other queries never reach.
+   */
+  readonly byOffset: (WantedTarget | false | undefined)[];
+  /** The hosts of the wanted targets, by their index. */
+  readonly places: Map<number, HostInSegment>;
 }
 
 interface WantedTarget {

@@ -1,5 +1,6 @@
 import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
+import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
 import type { ColumnMemory } from "@mon/store/driver";
 import { viewOf } from "../database/key.ts";
@@ -46,6 +47,10 @@ export class SegmentFile {
   readonly #blocks = new Map<number, ColumnMemory>();
   readonly #groups = new Map<number, Group>();
   #directory: Promise<Directory> | undefined;
+  /** The last directory that was loaded. While a query still holds it after its eviction, others must not load a second copy. */
+  #loaded: WeakRef<Directory> | undefined;
+  /** The hashes of the metric names, once the directory has been loaded. They stay when it is evicted. */
+  #nameHashes: Uint32Array | undefined;
 
   constructor(folder: string, info: SegmentInfo, caches: SegmentCaches) {
     this.info = info;
@@ -98,12 +103,35 @@ export class SegmentFile {
   }
 
   async #loadDirectory(): Promise<Directory> {
+    const known = this.#loaded?.deref();
+    if (known !== undefined) return known;
     for (const span of this.trailers) {
       const trailer = (await this.readSpans([span])).get(span.at)?.bytes;
-      if (trailer !== undefined)
-        return this.#parsed(() => new Directory(decompressIndex(trailer.subarray(0, -4))));
+      if (trailer === undefined) continue;
+      const directory = this.#parsed(() => new Directory(decompressIndex(trailer.subarray(0, -4))));
+      this.#nameHashes ??= this.#parsed(() =>
+        Uint32Array.from(directory.groupsOfName.keys(), (name) => crc32(name)),
+      );
+      this.#loaded = new WeakRef(directory);
+      return directory;
     }
     throw unreadableFile(this.info.name);
+  }
+
+  /**
+   * Whether an evicted directory is known to have none of some metrics. A rule with a long range would otherwise load all
+   * directories of that range at each evaluation, even if nothing reports its metric.
+   */
+  lacksAll(names: ReadonlySet<string>): boolean {
+    const hashes = this.#directory === undefined ? this.#nameHashes : undefined;
+    return hashes !== undefined && [...names].every((name) => !hashes.includes(crc32(name)));
+  }
+
+  /** Drops what is cached of a file that will not be read again. */
+  evict(): void {
+    this.#directory = undefined;
+    this.#groups.clear();
+    this.#blocks.clear();
   }
 
   /** Loads the indexes of groups. @returns them in the order given; undefined for one that is damaged */
@@ -118,7 +146,7 @@ export class SegmentFile {
       if (known !== undefined || bytes === undefined) return known;
       const group = this.#parsed(() => new Group(decompressIndex(bytes), bytes.length));
       this.#groups.set(at, group);
-      this.#caches.indexes.add(group.memoryBytes, () => this.#groups.delete(at));
+      this.#caches.indexes.add(group.memoryBytes, deleting(this.#groups, [at]));
       return group;
     });
   }
@@ -138,10 +166,7 @@ export class SegmentFile {
         this.#blocks.set(at, block);
       }
       // The blocks of one read share its buffer, so they are evicted together.
-      const positions = [...blocks.keys()];
-      this.#caches.blocks.add(bytes, () => {
-        for (const at of positions) this.#blocks.delete(at);
-      });
+      this.#caches.blocks.add(bytes, deleting(this.#blocks, [...blocks.keys()]));
     });
     return found;
   }
@@ -188,6 +213,13 @@ export class SegmentFile {
       throw segmentDamage(this.info.name, "an index cannot be decoded", cause);
     }
   }
+}
+
+/** Creates an eviction callback. A closure in the caller would keep everything that the caller has read alive. */
+function deleting(cached: Map<number, unknown>, positions: readonly number[]): () => void {
+  return () => {
+    for (const at of positions) cached.delete(at);
+  };
 }
 
 export function unreadableFile(name: string): StoreError {

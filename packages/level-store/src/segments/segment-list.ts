@@ -210,6 +210,7 @@ export class SegmentList {
     for (const segment of this.#retired) {
       if (segment.pins > 0) continue;
       this.#retired.delete(segment);
+      segment.file.evict();
       // A file that cannot be deleted now is not in the list, so the next open deletes it.
       rm(join(this.folder, segment.info.name), { force: true }).catch(() => {});
     }

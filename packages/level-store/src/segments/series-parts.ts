@@ -24,8 +24,8 @@ export function partOf(name: string, labels: readonly Label[]): SeriesPart {
 
 export function partFromKey(key: string): SeriesPart {
   const texts: string[] = JSON.parse(key);
-  const labels: Label[] = [];
-  for (let i = 1; i < texts.length; i += 2) labels.push({ name: texts[i]!, value: texts[i + 1]! });
+  const labels = new Array<Label>(texts.length >> 1);
+  for (let i = 0; i < labels.length; i++) labels[i] = { name: texts[2 * i + 1]!, value: texts[2 * i + 2]! };
   return { key, name: texts[0]!, labels };
 }
 
