@@ -69,36 +69,49 @@ const beyond = 0x7fffffff;
 
 /**
  * A non-empty postings list: ascending integers, or a plain number if there is only one. With labels such as a container id,
- * most values have one series and most series one host, and a list object would take ten times the memory.
+ * most values have one series and most series one host, and a list object would take ten times the memory. For the same reason,
+ * up to {@link fewMax} integers are a plain array.
  */
-export type Postings = number | IntList;
+export type Postings = number | readonly number[] | IntList;
+
+const fewMax = 8;
 
 export function countOf(postings: Postings): number {
   return typeof postings === "number" ? 1 : postings.length;
 }
 
 export function hasPosting(postings: Postings, item: number): boolean {
-  return typeof postings === "number" ? postings === item : postings.has(item);
+  if (typeof postings === "number") return postings === item;
+  return postings instanceof IntList ? postings.has(item) : postings.includes(item);
 }
 
 /** Returns a view of the numbers, valid until they change. */
 export function itemsOf(postings: Postings): Int32Array {
-  return typeof postings === "number" ? Int32Array.of(postings) : postings.items;
+  if (typeof postings === "number") return Int32Array.of(postings);
+  return postings instanceof IntList ? postings.items : new Int32Array(postings);
 }
 
-/** Adds a number that is not in the postings yet. A list is changed in place. */
+/** Adds a number that is not in the postings yet. An {@link IntList} is changed in place. */
 export function withPosting(postings: Postings | undefined, item: number): Postings {
   if (postings === undefined) return item;
-  if (typeof postings !== "number") {
+  if (typeof postings === "number") return postings < item ? [postings, item] : [item, postings];
+  if (postings instanceof IntList) {
     postings.add(item);
     return postings;
   }
-  return new IntList(postings < item ? Int32Array.of(postings, item) : Int32Array.of(item, postings));
+  const items = postings.toSpliced(postings.findLastIndex((other) => other < item) + 1, 0, item);
+  return items.length > fewMax ? new IntList(new Int32Array(items)) : items;
 }
 
-/** Removes `removed`, which must be a subset of `postings`. It changes a list in place, and returns undefined if nothing is left. */
+/**
+ * Removes `removed`, which must be a subset of `postings`. It changes an {@link IntList} in place, and returns undefined if nothing
+ * is left.
+ */
 export function withoutPostings(postings: Postings, removed: Postings): Postings | undefined {
   if (typeof postings === "number") return undefined;
-  postings.removeAll(itemsOf(removed));
-  return postings.length < 2 ? postings.items[0] : postings;
+  const list = postings instanceof IntList ? postings : new IntList(itemsOf(postings));
+  list.removeAll(itemsOf(removed));
+  if (list.length > fewMax) return list;
+  // `slice` drops the spare capacity.
+  return list.length < 2 ? list.items[0] : Array.from(list.items).slice();
 }

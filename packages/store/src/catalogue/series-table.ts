@@ -157,7 +157,8 @@ export class SeriesTable {
     let last = -1;
     for (let i = 0; i < numbers.length; i++) {
       const hosts = all[numbers[i]!];
-      if (typeof hosts !== "number") for (const host of hosts?.items ?? []) found.add(host);
+      if (hosts === undefined) continue;
+      if (typeof hosts !== "number") for (const host of itemsOf(hosts)) found.add(host);
       else if (hosts !== last) {
         found.add(hosts);
         last = hosts;
