@@ -19,6 +19,7 @@ import {
   seriesKey,
   type TimeRange,
 } from "@mon/store";
+import { Slabs } from "@mon/store/driver";
 import {
   type Position,
   SeriesMerger,
@@ -209,6 +210,9 @@ export class HostSeriesSource implements SeriesSource {
   ): AsyncGenerator<StoredBatch> {
     const control = { breathe: this.#breathe, ...(signal && { signal }) };
     const newer = new Map<string, Set<string>>();
+    const slabs = new Slabs();
+    // The series of a report share one array for their timestamp.
+    let timestampsMs = slabs.allocate(1);
     for (let after: string | undefined; ; ) {
       const { hosts, next } = await queryLatest(
         this.#view,
@@ -222,9 +226,13 @@ export class HostSeriesSource implements SeriesSource {
             const keys = newer.get(hostId) ?? new Set();
             newer.set(hostId, keys.add(seriesKey(sample)));
           } else if (sample.timestampMs > afterMs) {
-            const timestampsMs = arrayOf(sample.timestampMs);
+            if (timestampsMs[0] !== sample.timestampMs) timestampsMs = arrayOf(sample.timestampMs, slabs);
             shared.add(hostId, sample);
-            found.push({ labels: hostLabels(hostId, sample), timestampsMs, values: lastValueOf(sample) });
+            found.push({
+              labels: hostLabels(hostId, sample),
+              timestampsMs,
+              values: lastValueOf(sample, slabs),
+            });
           }
           if (found.length < seriesAtOnce) continue;
           yield { position: undefined, series: found };
@@ -319,13 +327,15 @@ async function* gathered(
 }
 
 /** Returns a sample's value as an array. A NaN keeps its exact bits, because Prometheus's stale marker is a NaN. */
-function lastValueOf({ value, nan }: LatestSample): Float64Array {
-  return nan === undefined ? arrayOf(value) : new Float64Array(Uint32Array.of(nan.low, nan.high).buffer);
+function lastValueOf({ value, nan }: LatestSample, slabs: Slabs): Float64Array {
+  return nan === undefined
+    ? arrayOf(value, slabs)
+    : new Float64Array(Uint32Array.of(nan.low, nan.high).buffer);
 }
 
-/** Several times as fast as `Float64Array.of`. */
-function arrayOf(value: number): Float64Array {
-  const array = new Float64Array(1);
+/** A view of a slab takes half the memory of an array with its own buffer. */
+function arrayOf(value: number, slabs: Slabs): Float64Array {
+  const array = slabs.allocate(1);
   array[0] = value;
   return array;
 }

@@ -14,8 +14,8 @@ export interface KnownResult {
   readonly change: number;
 }
 
-/** Estimated size of a series without its values, in bytes. */
-const seriesBytes = 512;
+/** Estimated size of a series without its values, in bytes: its labels with their key, and two typed arrays. */
+const seriesBytes = 1_024;
 
 /**
  * Caches the results of range queries, so that a later query evaluates only the steps that are new or whose samples have
