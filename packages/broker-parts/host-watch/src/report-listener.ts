@@ -184,7 +184,8 @@ export class ReportListener {
     host.layoutSerial = layout?.serial ?? 0;
     const signature = signatureOf(bytes);
     if (host.signatures.includes(signature)) return;
-    host.signatures.push(signature);
+    // `push` would reserve 17 elements, and most hosts have one signature.
+    host.signatures = host.signatures.concat(signature);
     const found = inspect(bytes);
     if (found === undefined) return;
     if (strongerKind(host.kind, found.kind) !== host.kind) this.#see(host, found.kind, monotonicMs);
