@@ -38,12 +38,15 @@ export class PreferenceWalk {
    * @returns the number of picks: `n`, or the number of members if that is smaller
    */
   from(start: number, n: number): number {
-    this.#taken.fill(0);
-    this.#picksOfZone.fill(0);
     const goal = Math.min(n, this.picked.length);
     let count = 0;
     for (let limit = 1; count < goal; limit++) {
       count = this.#round(start, count, Math.min(goal, this.#reachable[limit]!), limit);
+    }
+    // Undoing the few picks is much faster than clearing both arrays.
+    for (let i = 0; i < count; i++) {
+      this.#taken[this.picked[i]!] = 0;
+      this.#picksOfZone[this.#zoneOf[this.picked[i]!]!] = 0;
     }
     return count;
   }

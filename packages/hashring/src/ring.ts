@@ -317,8 +317,8 @@ export class HashRing {
     if (this.#points.length === 0) return [];
     const walk = this.#preferenceWalk();
     const count = walk.from(this.#points.at(position), n);
-    const owners: string[] = [];
-    for (let i = 0; i < count; i++) owners.push(this.#ids[walk.picked[i]!]!);
+    const owners = new Array<string>(count);
+    for (let i = 0; i < count; i++) owners[i] = this.#ids[walk.picked[i]!]!;
     return owners;
   }
 
