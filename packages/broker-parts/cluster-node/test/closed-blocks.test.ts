@@ -4,7 +4,7 @@ import { LevelStore } from "@mon/level-store";
 import { ReplicaService } from "@mon/proto";
 import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "@mon/replication";
 import { steadyClock as clock } from "@mon/runtime";
-import { blockMs, blockStart, fragmentFromSamples, samplesIn } from "@mon/store";
+import { blockMs, blockStart, fragmentFromSamples, type Reduction, samplesIn } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
@@ -38,6 +38,7 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
   const directory = await TempDirectory.create();
   onTestFinished(() => directory[Symbol.asyncDispose]());
   const servers = new Map<string, ReplicaServer>();
+  const stores = new Map<string, LevelStore>();
   for (const id of ids) {
     const store = new LevelStore({ directory: join(directory.path, id), now: () => range.endMs + blockMs });
     await store.open();
@@ -51,6 +52,7 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
       );
     }
     await store.pack(range.endMs + 1);
+    stores.set(id, store);
     servers.set(id, new ReplicaServer({ store, book, clock }));
     servers.get(id)!.serve();
   }
@@ -74,8 +76,19 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     const sum = run.values.reduce((total, value) => total + value);
     return { samples: samplesIn(run), sum, missing: host!.missing };
   }
-  async function scanLastValues() {
+  function scan(reduction?: Reduction) {
     const equalCopies = { nodeId: "a", beforeMs: () => range.endMs + blockMs };
+    const reader = new UnionReader({ book, peers, clock }, { equalCopies });
+    return collect(
+      reader.scan(
+        { range, reduction },
+        { series: hosts },
+        () => {},
+        async () => {},
+      ),
+    );
+  }
+  async function scanLastValues() {
     const last = {
       keep: "ends",
       isLastOnly: true,
@@ -83,16 +96,9 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
       stepMs: blockMs,
       rangeMs: blockMs,
     } as const;
-    const reader = new UnionReader({ book, peers, clock }, { equalCopies });
-    const scan = reader.scan(
-      { range, reduction: last },
-      { series: hosts },
-      () => {},
-      async () => {},
-    );
-    return (await collect(scan))[0]!.runs[0]!;
+    return (await scan(last))[0]!.runs[0]!;
   }
-  return { read, scanLastValues, absent };
+  return { read, scan, scanLastValues, absent, stores, book };
 }
 
 it("R23: each sample of a closed block counts once, though two owners have it", async () => {
@@ -118,4 +124,25 @@ it("R23: a scan for the last value of each step receives only those, and counts 
   const run = await (await cluster()).scanLastValues();
   expect([...run.values]).toEqual(blocks.map(() => 59));
   expect(samplesIn(run)).toBe(totals.samples);
+});
+
+it("R23: the hosts of a scan keep their samples while later batches reuse the members' buffers", async () => {
+  const { scan, stores, book } = await cluster();
+  const valuesOf = (host: number) => Array.from({ length: 200 }, (_, i) => 1_000 * host + i + 1);
+  const names = Array.from({ length: 100 }, (_, i) => `m${i}`);
+  for (let host = 10; host < 26; host++) {
+    const atMs = blockStart(`db-${host}`, blocks[3]!);
+    const fragments = valuesOf(host).map((value, i) =>
+      fragmentFromSamples(
+        `db-${host}`,
+        atMs + i,
+        names.map((name) => ({ name, value })),
+      ),
+    );
+    for (const id of book.topology.inForce.owners(`db-${host}`, atMs)) await stores.get(id)!.write(fragments);
+  }
+  const found = (await scan())
+    .slice(0, -1)
+    .map(({ runs }) => [...new Set(runs.map(({ values }) => values.join()))]);
+  expect(found).toEqual(Array.from({ length: 16 }, (_, i) => [valuesOf(10 + i).join()]));
 });

@@ -3,18 +3,23 @@
  * block. One member sends the samples, and the others send only their digests, which show the reader that they hold the same
  * data. Because a block with a digest is never merged with another copy, its sender can also apply the query's reduction to it.
  */
-import { blockMs, blockStart, type ReducedBlock, type Series, type SeriesRun } from "@mon/store";
+import { blockMs, blockStart, type Series, type SeriesRun } from "@mon/store";
 import type { SamplePicker, SampleSpan } from "@mon/store/driver";
 import type { PeerRuns } from "./peer.ts";
 
 type MemberHost = PeerRuns["hosts"][number];
+
+/** The offsets of a block's integers in `digests`. A query has thousands of blocks, and an object for each would cost more than its hash. */
+const field = { hour: 0, high: 1, low: 2, isOmitted: 3 } as const;
+const fields = 4;
 
 /** The samples of one block in an array of timestamps. */
 interface Slice {
   readonly from: number;
   readonly to: number;
   readonly timesHash: Hash;
-  readonly digest: { blockStartMs: number; idHigh: number; idLow: number; isOmitted: boolean };
+  /** The offset of the block in `digests`. */
+  readonly at: number;
 }
 
 /** How runs that share one array of timestamps are split into blocks. */
@@ -25,100 +30,134 @@ interface Cut {
   readonly spans: readonly SampleSpan[];
 }
 
-/**
- * Computes the digests of a host's blocks, and leaves out the samples of some. The result shares no memory with the host. O(samples).
- *
- * @param endMs - only blocks that end at or before this time get a digest
- * @param omits - returns whether to leave out the samples of a block; called once for each block that gets a digest
- * @param picker - copies the samples that are sent
- */
-export function withDigests(
-  { hostId, runs }: MemberHost,
-  endMs: number,
-  omits: (blockStartMs: number) => boolean,
-  picker: SamplePicker,
-): MemberHost {
-  const originMs = blockStart(hostId, 0);
-  const digests = new Map<number, Slice["digest"]>();
-  const digestOf = (blockStartMs: number): Slice["digest"] => {
-    const number = numberOf(blockStartMs);
-    let digest = digests.get(number);
-    if (digest === undefined) {
-      digest = { blockStartMs, idHigh: 0, idLow: 0, isOmitted: omits(blockStartMs) };
-      digests.set(number, digest);
-    }
-    return digest;
-  };
-  const sent: SeriesRun[] = [];
-  let cut: Cut | undefined;
-  for (const run of runs) {
-    const { series, timestampsMs, values } = run;
-    if (cut?.whole !== timestampsMs) cut = cutOf(timestampsMs, originMs, endMs, digestOf);
-    const words = wordsOf(values);
-    const seed = cut.slices.length === 0 ? noHash : hashOfSeries(series);
-    for (const { from, to, timesHash, digest } of cut.slices) {
-      const { high, low } = hashOf(words, from, to, seed.high ^ timesHash.high, seed.low ^ timesHash.low);
-      // A sum does not depend on the order of the series.
-      digest.idHigh = (digest.idHigh + high) >>> 0;
-      digest.idLow = (digest.idLow + low) >>> 0;
-    }
-    if (cut.spans.length > 0) sent.push(picker.pick(run, cut.spans));
+/** Computes the digests of the hosts of one scan, and leaves out the samples of some blocks. */
+export class BlockDigester {
+  readonly #endMs: number;
+  readonly #omits: (hostId: string, blockStartMs: number) => boolean;
+  readonly #picker: SamplePicker;
+  /** The name and the labels of the last series, with their hashes. The next series mostly differs in one label. */
+  readonly #hashed: { readonly name: string; readonly value: string; readonly hash: Hash }[] = [];
+
+  /**
+   * @param endMs - only blocks that end at or before this time get a digest
+   * @param omits - returns whether to leave out the samples of a block; called once for each block that gets a digest
+   * @param picker - copies the samples that are sent
+   */
+  constructor(endMs: number, omits: (hostId: string, blockStartMs: number) => boolean, picker: SamplePicker) {
+    this.#endMs = endMs;
+    this.#omits = omits;
+    this.#picker = picker;
   }
-  return { hostId, runs: sent, reduced: [...digests.values()] };
+
+  /** Returns what is sent of a host. The result shares no memory with the host. O(samples). */
+  digest({ hostId, runs }: MemberHost): MemberHost {
+    const digests: number[] = [];
+    const sent: SeriesRun[] = [];
+    let cut: Cut | undefined;
+    for (let i = 0; i < runs.length; i++) {
+      const run = runs[i]!;
+      if (cut?.whole !== run.timestampsMs) cut = this.#cutOf(hostId, run.timestampsMs, digests);
+      if (cut.slices.length > 0) addHashes(wordsOf(run.values), this.#hashOfSeries(run.series), cut, digests);
+      if (cut.spans.length > 0) sent.push(this.#picker.pick(run, cut.spans));
+    }
+    return { hostId, runs: sent, digests };
+  }
+
+  /** @param digests - blocks that it lacks are inserted */
+  #cutOf(hostId: string, whole: Float64Array, digests: number[]): Cut {
+    const originMs = blockStart(hostId, 0);
+    const words = wordsOf(whole);
+    const slices: Slice[] = [];
+    const spans: { from: number; to: number; isReduced: boolean }[] = [];
+    let sentUntilMs = Number.NaN;
+    for (let from = 0, to = 0, at = 0, count = 1; from < whole.length; from = to) {
+      const blockStartMs = originMs + Math.floor((whole[from]! - originMs) / blockMs) * blockMs;
+      to = firstFrom(whole, blockStartMs + blockMs, from + count);
+      count = to - from;
+      const isReduced = blockStartMs + blockMs <= this.#endMs;
+      if (isReduced) {
+        const hour = Math.floor(blockStartMs / blockMs) | 0;
+        while (at < digests.length && digests[at + field.hour]! < hour) at += fields;
+        if (at === digests.length) digests.push(hour, 0, 0, Number(this.#omits(hostId, blockStartMs)));
+        else if (digests[at + field.hour] !== hour)
+          digests.splice(at, 0, hour, 0, 0, Number(this.#omits(hostId, blockStartMs)));
+        slices.push({ from, to, at, timesHash: hashOf(words, from, to, 0, 0) });
+        if (digests[at + field.isOmitted] === 1) continue;
+      }
+      const last = spans.at(-1);
+      // Another member may send a block in between, of which this one has nothing. No cell may then span both sides of it.
+      if (last?.isReduced === isReduced && blockStartMs === sentUntilMs) last.to = to;
+      else spans.push({ from, to, isReduced });
+      sentUntilMs = blockStartMs + blockMs;
+    }
+    return { whole, slices, spans };
+  }
+
+  /** Returns the sum of the hashes of the name and of each label. */
+  #hashOfSeries({ name, labels }: Series): Hash {
+    let { high, low } = this.#hashOfLabel(0, "", name);
+    for (let i = 0; i < labels.length; i++) {
+      const hash = this.#hashOfLabel(i + 1, labels[i]!.name, labels[i]!.value);
+      high = (high + hash.high) | 0;
+      low = (low + hash.low) | 0;
+    }
+    return { high, low };
+  }
+
+  #hashOfLabel(index: number, name: string, value: string): Hash {
+    const known = this.#hashed[index];
+    if (known?.value === value && known.name === name) return known.hash;
+    const hash = hashOfText(value, hashOfText(name, noHash));
+    this.#hashed[index] = { name, value, hash };
+    return hash;
+  }
+}
+
+/** Adds the hashes of a series' values to the digests of their blocks. A sum does not depend on the order of the series. */
+function addHashes(words: Int32Array, seed: Hash, { slices }: Cut, digests: number[]): void {
+  for (let i = 0; i < slices.length; i++) {
+    const { from, to, timesHash, at } = slices[i]!;
+    const { high, low } = hashOf(words, from, to, seed.high ^ timesHash.high, seed.low ^ timesHash.low);
+    digests[at + field.high] = (digests[at + field.high]! + high) | 0;
+    digests[at + field.low] = (digests[at + field.low]! + low) | 0;
+  }
+}
+
+/** Returns the index of the first timestamp from `startMs` on, searching from a guess. An earlier timestamp must exist. */
+function firstFrom(timestampsMs: Float64Array, startMs: number, guess: number): number {
+  let index = Math.min(guess, timestampsMs.length);
+  while (timestampsMs[index - 1]! >= startMs) index--;
+  while (index < timestampsMs.length && timestampsMs[index]! < startMs) index++;
+  return index;
 }
 
 /**
- * Whether the copies of a host can be joined: no block with a digest was sent twice, since reduced samples cannot be merged, and each
- * block that a member has left out was sent by another with the same digest.
+ * Whether the copies of a host can be joined: all members that have a block have the same digest for it, and exactly one has sent its
+ * samples, since reduced samples cannot be merged.
  */
 export function areJoinable(copies: readonly MemberHost[]): boolean {
-  const sent = new Map<number, ReducedBlock>();
-  for (const { reduced = [] } of copies) {
-    for (const block of reduced) {
-      if (block.isOmitted) continue;
-      if (sent.has(numberOf(block.blockStartMs))) return false;
-      sent.set(numberOf(block.blockStartMs), block);
+  const cursors = copies.map(({ digests = [] }) => ({ digests, at: 0 }));
+  for (;;) {
+    let first: (typeof cursors)[number] | undefined;
+    for (let i = 0; i < cursors.length; i++) {
+      const { digests, at } = cursors[i]!;
+      if (at < digests.length && (first === undefined || digests[at]! < first.digests[first.at]!))
+        first = cursors[i];
     }
-  }
-  for (const { reduced = [] } of copies) {
-    for (const { isOmitted, blockStartMs, idHigh, idLow } of reduced) {
-      if (!isOmitted) continue;
-      const other = sent.get(numberOf(blockStartMs));
-      if (other?.idHigh !== idHigh || other.idLow !== idLow) return false;
+    if (first === undefined) return true;
+    const hour = first.digests[first.at + field.hour];
+    const high = first.digests[first.at + field.high];
+    const low = first.digests[first.at + field.low];
+    let senders = 0;
+    for (let i = 0; i < cursors.length; i++) {
+      const { digests, at } = cursors[i]!;
+      if (at >= digests.length || digests[at + field.hour] !== hour) continue;
+      if (digests[at + field.high] !== high || digests[at + field.low] !== low) return false;
+      if (digests[at + field.isOmitted] === 0) senders++;
+      cursors[i]!.at += fields;
     }
+    if (senders !== 1) return false;
   }
-  return true;
-}
-
-/** Numbers the blocks of a host. As the key of a map, a small integer is much faster than a timestamp. */
-function numberOf(blockStartMs: number): number {
-  return Math.floor(blockStartMs / blockMs) | 0;
-}
-
-function cutOf(
-  whole: Float64Array,
-  originMs: number,
-  endMs: number,
-  digestOf: (blockStartMs: number) => Slice["digest"],
-): Cut {
-  const words = wordsOf(whole);
-  const slices: Slice[] = [];
-  const spans: { from: number; to: number; isReduced: boolean }[] = [];
-  let sentUntilMs = Number.NaN;
-  for (let from = 0, to = 0; from < whole.length; from = to) {
-    const blockStartMs = originMs + Math.floor((whole[from]! - originMs) / blockMs) * blockMs;
-    while (to < whole.length && whole[to]! < blockStartMs + blockMs) to++;
-    const digest = blockStartMs + blockMs <= endMs ? digestOf(blockStartMs) : undefined;
-    if (digest !== undefined) slices.push({ from, to, digest, timesHash: hashOf(words, from, to, 0, 0) });
-    if (digest?.isOmitted === true) continue;
-    const isReduced = digest !== undefined;
-    const last = spans.at(-1);
-    // Another member may send a block in between, of which this one has nothing. No cell may then span both sides of it.
-    if (last?.isReduced === isReduced && blockStartMs === sentUntilMs) last.to = to;
-    else spans.push({ from, to, isReduced });
-    sentUntilMs = blockStartMs + blockMs;
-  }
-  return { whole, slices, spans };
 }
 
 interface Hash {
@@ -132,29 +171,16 @@ function wordsOf({ buffer, byteOffset, length }: Float64Array): Int32Array {
   return new Int32Array(buffer, byteOffset, 2 * length);
 }
 
-/** Scratch buffer for the characters of a series, reused between calls. */
+/** Scratch buffer for the characters of a text, reused between calls. */
 let characters = new Int32Array(256);
 
-function hashOfSeries({ name, labels }: Series): Hash {
-  let length = 0;
-  const add = (text: string): void => {
-    if (length + text.length + 2 > characters.length) {
-      const grown = new Int32Array(2 * (length + text.length + 2));
-      grown.set(characters);
-      characters = grown;
-    }
-    characters[length++] = text.length;
-    // Past the end of the string, `charCodeAt` returns NaN, which the shift turns into 0.
-    for (let i = 0; i < text.length; i += 2)
-      characters[length++] = text.charCodeAt(i) | (text.charCodeAt(i + 1) << 16);
-  };
-  add(name);
-  for (const label of labels) {
-    add(label.name);
-    add(label.value);
-  }
-  characters[length] = 0;
-  return hashOf(characters, 0, Math.ceil(length / 2), 0, 0);
+function hashOfText(text: string, { high, low }: Hash): Hash {
+  const { length } = text;
+  if (length >= characters.length) characters = new Int32Array(2 * length);
+  for (let i = 0; i < length; i++) characters[i] = text.charCodeAt(i);
+  // No character has this value, which completes the last pair of a text of odd length.
+  characters[length] = -1;
+  return hashOf(characters, 0, (length + 1) >> 1, high, low);
 }
 
 /**

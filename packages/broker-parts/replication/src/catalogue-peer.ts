@@ -4,6 +4,8 @@ import type { OfEpoch, PeerReply } from "./peer.ts";
 /** Requests the series that match a selector. */
 export interface PeerSeriesRequest extends OfEpoch {
   readonly selector: SeriesSelector;
+  /** Lets the member list each target once, as a series without a name, instead of the series of that target. */
+  readonly acceptsTargets?: boolean;
 }
 
 /** Requests the latest values of some hosts. */

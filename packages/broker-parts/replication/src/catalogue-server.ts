@@ -1,4 +1,10 @@
-import { compileMatchers, type HostLatest, type HostSeries, type MetricStore } from "@mon/store";
+import {
+  compileMatchers,
+  type HostLatest,
+  type HostSeries,
+  type MetricStore,
+  type SeriesTarget,
+} from "@mon/store";
 import type {
   CataloguePeer,
   HostPage,
@@ -10,7 +16,7 @@ import type { PeerReply } from "./peer.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 
 export interface CatalogueServerDeps {
-  readonly store: Pick<MetricStore, "series" | "latest" | "hosts" | "stats">;
+  readonly store: Pick<MetricStore, "series" | "targets" | "latest" | "hosts" | "stats">;
   /** Checks the epoch of each request. */
   readonly server: ReplicaServer;
 }
@@ -23,9 +29,16 @@ export class CatalogueServer implements CataloguePeer {
     this.#deps = deps;
   }
 
-  series({ epoch, selector }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
+  series({
+    epoch,
+    selector,
+    acceptsTargets,
+  }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
     const { server, store } = this.#deps;
-    return server.answer(epoch, async () => store.series(selector));
+    return server.answer(epoch, async () => {
+      const targets = acceptsTargets === true ? await store.targets?.(selector) : undefined;
+      return targets === undefined ? store.series(selector) : asSeries(targets);
+    });
   }
 
   latest({ epoch, hostIds, matchers = [] }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
@@ -40,4 +53,11 @@ export class CatalogueServer implements CataloguePeer {
       return { hosts, total: (await store.stats()).hosts };
     });
   }
+}
+
+/** Lists targets as series without a name, host by host in order of id. */
+async function* asSeries(targets: readonly SeriesTarget[]): AsyncGenerator<HostSeries> {
+  const byHost = Map.groupBy(targets, ({ hostId }) => hostId);
+  for (const hostId of [...byHost.keys()].sort())
+    yield { hostId, series: byHost.get(hostId)!.map(({ labels }) => ({ name: "", labels, kind: 0 })) };
 }

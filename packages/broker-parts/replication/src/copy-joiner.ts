@@ -29,7 +29,7 @@ interface Plan {
 /**
  * Merges the copies that members have of a host (R4). Each member owns different hours, so the copies of a series interleave. The
  * series of one scrape share their timestamps, which are therefore merged once for all of them. Copies must not overlap where they are
- * reduced.
+ * reduced. The result shares no memory with them.
  */
 export class CopyJoiner {
   readonly #breathe: () => Promise<void>;
@@ -46,7 +46,7 @@ export class CopyJoiner {
   async join(members: readonly (readonly SeriesRun[])[]): Promise<SeriesRun[]> {
     const joined: SeriesRun[] = [];
     for (const copies of alignedCopies(members) ?? (await this.#group(members))) {
-      joined.push(copies.length === 1 ? copies[0]! : this.#joinSeries(copies));
+      joined.push(this.#joinSeries(copies));
       if (this.#shouldYield(copies.length * (samplesPerRun + copies[0]!.values.length)))
         await this.#breathe();
     }
@@ -73,7 +73,8 @@ export class CopyJoiner {
     const values = this.#slabs.allocate(timestampsMs.length);
     for (const stretch of taken) copyStretch(copies[stretch.copy]!.values, values, stretch);
     for (const stretch of repeated)
-      if (!isRepeated(copies[stretch.copy]!.values, values, stretch)) return joinRuns([copies])[0]!;
+      if (!isRepeated(copies[stretch.copy]!.values, values, stretch))
+        return joinRuns([copies.map(cloneOf)])[0]!;
     let { series } = copies[0]!;
     for (const run of copies) if (run.series.kind < series.kind) series = run.series;
     return skipped === undefined
@@ -102,6 +103,15 @@ function alignedCopies(members: readonly (readonly SeriesRun[])[]): SeriesRun[][
     groups.push(members.map((runs) => runs[i]!));
   }
   return groups;
+}
+
+function cloneOf({ series, timestampsMs, values, skipped }: SeriesRun): SeriesRun {
+  return {
+    series,
+    timestampsMs: timestampsMs.slice(),
+    values: values.slice(),
+    ...(skipped && { skipped: skipped.slice() }),
+  };
 }
 
 function haveSameTimes(a: readonly SeriesRun[], b: readonly SeriesRun[]): boolean {

@@ -72,7 +72,13 @@ export interface DigestRequest {
 /** The samples that one member holds of many hosts. */
 export interface PeerRuns {
   /** A host, and a series of a host, may appear several times. Their samples do not overlap. */
-  readonly hosts: readonly Pick<HostRuns, "hostId" | "runs" | "reduced">[];
+  readonly hosts: readonly (Pick<HostRuns, "hostId" | "runs" | "reduced"> & {
+    /**
+     * In a scan with digests, four signed 32-bit integers for each block, in order of time: the hour since the Unix epoch in which it
+     * starts, the two halves of its digest, and 1 if its samples are omitted or else 0.
+     */
+    readonly digests?: readonly number[];
+  })[];
   /** Human-readable descriptions of data that the member knows to be lost. */
   readonly missing: readonly string[];
 }
@@ -150,7 +156,7 @@ export interface ReadPeer {
   select?(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>>;
   /**
    * Streams batches of whole hosts, in order of id. A reply that is not `ok` ends the stream. A broker that does not support this
-   * call sends a single undefined value.
+   * call sends a single undefined value. The samples of a batch are valid only until the next batch is requested.
    */
   scan?(request: PeerScanRequest): AsyncIterable<PeerReply<PeerRuns | undefined>>;
 }

@@ -9,7 +9,7 @@ import {
   type WriteFate,
 } from "@mon/store";
 import { type Piece, SamplePicker } from "@mon/store/driver";
-import { withDigests } from "./block-digests.ts";
+import { BlockDigester } from "./block-digests.ts";
 import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
 import type {
@@ -139,14 +139,19 @@ export class ReplicaServer implements Peer, ReadPeer {
     }
     const { inForce } = this.#book.topology;
     const picker = new SamplePicker(digests?.reduction);
+    const digester =
+      digests &&
+      new BlockDigester(
+        digests.endMs,
+        (hostId, blockStartMs) => {
+          const owners = inForce.owners(hostId, blockStartMs);
+          return digests.nodeId !== (owners.includes(digests.readerId) ? digests.readerId : owners[0]);
+        },
+        picker,
+      );
     const prepare = (host: HostRuns): SentHost => {
-      if (digests === undefined) return { hostId: host.hostId, runs: host.runs };
-      const { readerId, nodeId, endMs } = digests;
-      const omits = (blockStartMs: number): boolean => {
-        const owners = inForce.owners(host.hostId, blockStartMs);
-        return nodeId !== (owners.includes(readerId) ? readerId : owners[0]);
-      };
-      const sent = withDigests(host, endMs, omits, picker);
+      if (digester === undefined) return { hostId: host.hostId, runs: host.runs };
+      const sent = digester.digest(host);
       host.release?.();
       return sent;
     };
@@ -157,6 +162,7 @@ export class ReplicaServer implements Peer, ReadPeer {
         return;
       }
       yield this.#ok(batch);
+      picker.reuseMemory();
     }
   }
 

@@ -8,11 +8,12 @@ import {
   type LatestSample,
   type Matcher,
   type SeriesSelector,
+  type SeriesTarget,
   seriesKey,
 } from "@mon/store";
 import { isSameSeries } from "@mon/store/driver";
 import { callWithin, valueIn } from "./call.ts";
-import type { CataloguePeer, CataloguePeersById, HostPage } from "./catalogue-peer.ts";
+import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "./catalogue-peer.ts";
 import { ReplicationError } from "./errors.ts";
 import type { PeerReply } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";
@@ -57,8 +58,24 @@ export class UnionCatalogue {
   }
 
   /** Streams the matching series host by host, in order of id. It buffers one batch for each member. */
-  async *series(selector: SeriesSelector, complain: Complain): AsyncGenerator<HostSeries> {
-    const { values, absent, quorum } = await this.#ask((peer, epoch) => peer.series({ epoch, selector }));
+  series(selector: SeriesSelector, complain: Complain): AsyncGenerator<HostSeries> {
+    return this.#list({ selector }, complain);
+  }
+
+  /** Returns the targets of the matching series, or undefined if a member can only list the series themselves. */
+  async targets(selector: SeriesSelector, complain: Complain): Promise<SeriesTarget[] | undefined> {
+    const targets: SeriesTarget[] = [];
+    for await (const { hostId, series } of this.#list({ selector, acceptsTargets: true }, complain)) {
+      for (const { name, labels } of series) {
+        if (name !== "") return undefined;
+        targets.push({ hostId, labels });
+      }
+    }
+    return targets;
+  }
+
+  async *#list(request: Omit<PeerSeriesRequest, "epoch">, complain: Complain): AsyncGenerator<HostSeries> {
+    const { values, absent, quorum } = await this.#ask((peer, epoch) => peer.series({ epoch, ...request }));
     const lost = [...absent];
     const streams: Stream[] = [];
     try {

@@ -61,6 +61,30 @@ it("R23: names the series of all members, each once, host by host in order", asy
   expect(missing).toEqual([]);
 });
 
+it("R23: names the targets of all members once, unless a member can only list series", async () => {
+  const { catalogue, complain, peers } = await members(spread, abc);
+  const target = (hostId: string, port: number) => ({
+    hostId,
+    labels: [{ name: "instance", value: `${hostId}:${port}` }],
+  });
+  const give = (nodeId: string, ...targets: ReturnType<typeof target>[]) => {
+    const store = Object.assign(new MemoryStore(), { targets: async () => targets });
+    const server = new ReplicaServer({ store, book: new RingView(abc), clock });
+    server.serve();
+    peers.set(nodeId, new CatalogueServer({ store, server }));
+  };
+  give("a", target("y", 1), target("x", 2), target("x", 1));
+  give("b", target("x", 1), target("z", 1));
+  expect(await catalogue.targets({}, complain)).toBeUndefined();
+  give("c", target("y", 1));
+  expect(await catalogue.targets({}, complain)).toEqual([
+    target("x", 1),
+    target("x", 2),
+    target("y", 1),
+    target("z", 1),
+  ]);
+});
+
 it("R19: gives the newest value of each series; of one instant, that which the fold chooses", async () => {
   const { catalogue, complain } = await members(spread, abc);
   const [web1, web3] = await catalogue.latest(["web-1", "web-9", "web-3"], complain);

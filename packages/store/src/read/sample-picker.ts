@@ -64,6 +64,12 @@ export class SamplePicker {
     return { series, timestampsMs: plan.timestampsMs, values: this.#copy(values, plan) };
   }
 
+  /** Lets the picker overwrite the arrays of all runs that it has returned. */
+  reuseMemory(): void {
+    this.#plan = undefined;
+    this.#slabs.reuse();
+  }
+
   #isReducible(values: Float64Array, spans: readonly SampleSpan[]): boolean {
     const { keep, isLastOnly } = this.#reduction!;
     if (keep === "ends") return isLastOnly === true || !values.includes(Number.NaN);

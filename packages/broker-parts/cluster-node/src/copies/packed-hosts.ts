@@ -124,9 +124,14 @@ export class HostPacker {
 /**
  * Appends the hosts of a message to a list. The last host of the list may be continued.
  *
+ * @param allocate - provides the memory for the samples
  * @throws {Error} when the message is malformed
  */
-export function unpackHosts(packed: PackedHosts, hosts: PackedHost[]): void {
+export function unpackHosts(
+  packed: PackedHosts,
+  hosts: PackedHost[],
+  allocate: (length: number) => Float64Array = (length) => new Float64Array(length),
+): void {
   const texts: unknown = JSON.parse(packed.texts);
   if (!Array.isArray(texts)) throw new RangeError("texts: expected a JSON array");
   const index = new ByteReader(packed.index);
@@ -137,13 +142,15 @@ export function unpackHosts(packed: PackedHosts, hosts: PackedHost[]): void {
     return text;
   };
   // The copy is aligned for doubles, which the bytes of a message are not.
-  const memory = Buffer.allocUnsafeSlow(packed.numbers.length);
-  memory.set(packed.numbers);
+  const numbers = allocate(Math.floor(packed.numbers.length / 8));
+  new Uint8Array(numbers.buffer, numbers.byteOffset, numbers.byteLength).set(packed.numbers);
   let at = 0;
   const nextNumbers = (count: number): Float64Array => {
     if (count === 0) return noNumbers;
-    at += 8 * count;
-    return new Float64Array(memory.buffer, at - 8 * count, count);
+    at += count;
+    if (at > numbers.length)
+      throw new RangeError(`the index needs ${at} numbers, but there are ${numbers.length}`);
+    return numbers.subarray(at - count, at);
   };
   let timestampsMs: Float64Array = noNumbers;
   let skipped: Float64Array | undefined;

@@ -113,7 +113,11 @@ export class RemotePeer implements Peer, CataloguePeer {
     return replyOf(status, () => losses.map(({ startMs, endMs }) => ({ startMs, endMs })));
   }
 
-  async series({ epoch, selector }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
+  async series({
+    epoch,
+    selector,
+    acceptsTargets = false,
+  }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
     const { hostIds = [], matchers, range, signal } = selector;
     const responses = this.#client.listSeries(
       {
@@ -122,6 +126,7 @@ export class RemotePeer implements Peer, CataloguePeer {
         matchers: matcherMessages(matchers),
         ...(range !== undefined && { startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) }),
         acceptsPacked: true,
+        acceptsTargets,
       },
       { timeoutMs: listTimeoutMs, ...(signal !== undefined && { signal }) },
     );

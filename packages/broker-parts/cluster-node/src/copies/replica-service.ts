@@ -142,10 +142,11 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       return reply.status === "ok" ? { status, receipt: receiptMessage(reply.value) } : { status };
     },
 
-    async *listSeries({ caller, hosts, matchers, startMs, endMs, acceptsPacked }, context) {
+    async *listSeries({ caller, hosts, matchers, startMs, endMs, acceptsPacked, acceptsTargets }, context) {
       const epoch = epochOf(caller, gate, context);
       const reply = await catalogue.series({
         epoch,
+        acceptsTargets,
         selector: {
           ...(hosts.length > 0 && { hostIds: hosts }),
           matchers: matchersOf(matchers),

@@ -1,10 +1,10 @@
 /** The client and server sides of `ScanReplicas`. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError } from "@connectrpc/connect";
-import type { ReplicaHostDigests, ReplicaService, ScanReplicasResponseSchema } from "@mon/proto";
+import type { ReplicaBatchDigests, ReplicaService, ScanReplicasResponseSchema } from "@mon/proto";
 import type { PeerReply, PeerRuns, PeerScanRequest } from "@mon/replication";
 import { matcherMessages } from "@mon/rpc";
-import type { ReducedBlock } from "@mon/store";
+import { Slabs } from "@mon/store/driver";
 import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
 import { reductionMessage } from "./selections.ts";
@@ -36,18 +36,20 @@ export async function* scanOf(
       },
     }),
   };
+  const slabs = new Slabs();
   let hosts: PackedHost[] = [];
   try {
     for await (const { packed, status, missing, digests } of client.scanReplicas(request, {
       ...(signal && { signal }),
     })) {
-      if (packed !== undefined) unpackHosts(packed, hosts);
+      if (packed !== undefined) unpackHosts(packed, hosts, slabs.allocate);
       if (status === undefined) continue;
       yield replyOf(status, () => ({
-        hosts: digests.length === 0 ? hosts : withDigests(hosts, digests),
+        hosts: digests === undefined ? hosts : withDigests(hosts, digests),
         missing,
       }));
       hosts = [];
+      slabs.reuse();
     }
   } catch (error) {
     if (!(error instanceof ConnectError && error.code === Code.Unimplemented)) throw error;
@@ -69,52 +71,38 @@ export async function* scanMessages(
     if (batch.value === undefined) throw new ConnectError("this store cannot be scanned", Code.Unimplemented);
     for (const { hostId, runs } of batch.value.hosts)
       for (const packed of packer.addRuns(hostId, runs)) yield { packed };
-    const digests = batch.value.hosts.flatMap(({ hostId, reduced }) =>
-      reduced ? [{ hostId, blocks: encodeDigests(reduced) }] : [],
-    );
-    yield { packed: packer.take(), status, digests, missing: [...batch.value.missing] };
+    const { hosts, missing } = batch.value;
+    const digests = hosts[0]?.digests && digestsMessage(hosts);
+    yield { packed: packer.take(), status, ...(digests && { digests }), missing: [...missing] };
   }
 }
 
-/** Joins hosts with their digests. The digests drive the result, because a host whose samples are all omitted has no runs. */
+function digestsMessage(hosts: PeerRuns["hosts"]): Pick<ReplicaBatchDigests, "hostIds" | "blocks"> {
+  const integers = new Int32Array(hosts.reduce((sum, { digests = [] }) => sum + 1 + digests.length, 0));
+  let at = 0;
+  for (const { digests = [] } of hosts) {
+    integers[at++] = digests.length;
+    for (let i = 0; i < digests.length; i++) integers[at++] = digests[i]!;
+  }
+  return { hostIds: hosts.map(({ hostId }) => hostId).join(" "), blocks: new Uint8Array(integers.buffer) };
+}
+
+/**
+ * Joins hosts with their digests. The digests drive the result, because a host whose samples are all omitted has no runs.
+ *
+ * @throws {RangeError} if the digests are truncated
+ */
 function withDigests(
   hosts: readonly PackedHost[],
-  digests: readonly ReplicaHostDigests[],
+  { hostIds, blocks }: ReplicaBatchDigests,
 ): PeerRuns["hosts"] {
-  const runs = new Map(hosts.map((host) => [host.hostId, host.runs]));
-  return digests.map(({ hostId, blocks }) => ({
-    hostId,
-    runs: runs.get(hostId) ?? [],
-    reduced: decodeDigests(blocks),
-  }));
-}
-
-const digestBytes = 17;
-
-function encodeDigests(blocks: readonly ReducedBlock[]): Uint8Array {
-  const bytes = Buffer.allocUnsafe(digestBytes * blocks.length);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let i = 0, at = 0; i < blocks.length; i++, at += digestBytes) {
-    const { blockStartMs, idHigh, idLow, isOmitted } = blocks[i]!;
-    view.setFloat64(at, blockStartMs, true);
-    view.setUint32(at + 8, idHigh, true);
-    view.setUint32(at + 12, idLow, true);
-    view.setUint8(at + 16, isOmitted === true ? 1 : 0);
-  }
-  return bytes;
-}
-
-/** Decodes the digests of a host's blocks. @throws {RangeError} if the bytes are truncated */
-function decodeDigests({ buffer, byteOffset, length }: Uint8Array): ReducedBlock[] {
-  const view = new DataView(buffer, byteOffset, length);
-  const blocks: ReducedBlock[] = [];
-  for (let at = 0; at < length; at += digestBytes) {
-    blocks.push({
-      blockStartMs: view.getFloat64(at, true),
-      idHigh: view.getUint32(at + 8, true),
-      idLow: view.getUint32(at + 12, true),
-      isOmitted: view.getUint8(at + 16) === 1,
-    });
-  }
-  return blocks;
+  const view = new DataView(blocks.buffer, blocks.byteOffset, blocks.length);
+  let at = 0;
+  let next = 0;
+  return hostIds.split(" ").map((hostId) => {
+    const digests: number[] = [];
+    for (let left = view.getInt32(4 * at++, true); left > 0; left--)
+      digests.push(view.getInt32(4 * at++, true));
+    return { hostId, runs: hosts[next]?.hostId === hostId ? hosts[next++]!.runs : [], digests };
+  });
 }

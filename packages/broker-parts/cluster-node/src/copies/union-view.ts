@@ -15,6 +15,7 @@ import type {
   ReadRequest,
   SampleSelector,
   SeriesSelector,
+  SeriesTarget,
 } from "@mon/store";
 
 /** What a view reads from. */
@@ -55,6 +56,11 @@ export class UnionView implements QueryView {
     } finally {
       this.#deps.readAll();
     }
+  }
+
+  async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+    await this.#begin();
+    return this.#deps.catalogue.targets(selector, this.#complain);
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
