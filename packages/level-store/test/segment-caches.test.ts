@@ -1,9 +1,11 @@
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { Search } from "../src/query/search.ts";
 import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
 import { Segment } from "../src/segments/segment-list.ts";
+import { partOf } from "../src/segments/series-parts.ts";
+import { TargetList, targetsOf } from "../src/segments/target-list.ts";
 import { report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -34,13 +36,9 @@ async function segmentWith(cacheBytes: number) {
 
 it("a search examines only the targets that have its metric", async () => {
   const { file, hostsWith } = await segmentWith(1e9);
-  let examined = 0;
-  const get = () => {
-    examined++;
-    return [];
-  };
-  for (const target of (await file.directory()).targets) Object.defineProperty(target, "labels", { get });
-  expect([await hostsWith("up"), examined]).toEqual([1, 1]);
+  const decode = vi.spyOn((await file.directory()).targets, "at");
+  expect(await hostsWith("up")).toBe(1);
+  expect(decode).toHaveBeenCalledTimes(1);
   expect(await hostsWith("load")).toBe(600);
 });
 
@@ -65,4 +63,23 @@ it("a file that was evicted has no cached indexes", async () => {
   expect(await file.groups(groups)).not.toContain(undefined);
   file.evict();
   expect(await file.groups(groups)).toEqual(groups.map(() => undefined));
+});
+
+it("a list of targets restores their keys, and caches only those of hosts with few", () => {
+  const many = Array.from({ length: 20 }, (_, i) =>
+    partOf("a", [{ name: "instance", value: `"é${10 + i}` }]),
+  );
+  const parts = [...many, partOf("a.b", []), partOf("gone", [])];
+  const hosts = new Map(["a", "a.b"].map((hostId) => [hostId, { hostId, firstTarget: 0, endTarget: 0 }]));
+  const list = new TargetList(
+    parts.map(({ key }) => key),
+    hosts,
+  );
+  const found = [...hosts.values()].flatMap(targetsOf).map((index) => list.at(index));
+  expect(found.map(({ key, name, labels }) => ({ key, name, labels }))).toEqual(parts.slice(0, 21));
+  expect([list.at(0) === found[0], list.at(20) === found[20], list.hostOf(21)]).toEqual([
+    false,
+    true,
+    undefined,
+  ]);
 });

@@ -108,7 +108,9 @@ export class StoredHosts implements HostArchive {
     const range = { gte: hostKey(first, hostIds[begin]!), lt: hostKey(first, `${hostIds.at(-1)!}\u0001`) };
     let next = begin;
     let passed = 0;
-    for await (const entries of database.scan(range, { onDamage: noteUnreadable, page: "short" })) {
+    // The system's page cache has the tables. LevelDB's own cache would fill with hosts that have left, and never shrinks.
+    const options = { onDamage: noteUnreadable, page: "short", fillCache: false } as const;
+    for await (const entries of database.scan(range, options)) {
       for (const [key, value] of entries) {
         const hostId = hostOfKey(key);
         while (next < hostIds.length && hostIds[next]! < hostId) next++;

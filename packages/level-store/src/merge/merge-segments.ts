@@ -135,9 +135,9 @@ class Input {
       const encoded = this.#checked(extentIn(blocks, directory.times, host.index));
       if (encoded === undefined) continue;
       const times = readTimes(host, encoded, hours);
-      for (const target of host.targets) {
+      for (let target = host.firstTarget; target < host.endTarget; target++) {
         this.#times[target] = times;
-        this.#numbers[target] = numbers.numberOf(directory.targets[target]!);
+        this.#numbers[target] = numbers.numberOf(directory.targets.at(target));
       }
     }
   }
@@ -174,7 +174,11 @@ class Input {
     const known = pages.length;
     if (encoded !== undefined) readPages(encoded, kinds[extent]!, this.#times[targets[extent]!]!, pages);
     if (this.#tombstones.length > 0) {
-      const ranges = deletedRanges(this.#tombstones, this.shape!, this.#directory.targets[targets[extent]!]!);
+      const ranges = deletedRanges(
+        this.#tombstones,
+        this.shape!,
+        this.#directory.targets.at(targets[extent]!),
+      );
       if (ranges.length > 0) cutPages(pages, known, ranges);
     }
     this.#skipHidden();

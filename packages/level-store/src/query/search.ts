@@ -5,6 +5,7 @@ import { GenerationIndex, type HeadSelection, HostIndex } from "../head/generati
 import type { Directory, Group, SegmentHost } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
+import { targetsOf } from "../segments/target-list.ts";
 import { deletedRanges } from "../segments/tombstone.ts";
 import { hoursIn, hoursWithin, visibleHours } from "../segments/visibility.ts";
 import { PartFilter } from "./part-filter.ts";
@@ -273,13 +274,13 @@ export class Search {
 
   /** Returns false unless a target of a segment matches and has visible hours in the range. */
   #testTarget({ segment, directory, places }: WantedTargets, index: number): WantedTarget | false {
-    const target = directory.targets[index]!;
-    const host = directory.hostOfTarget[index];
+    const host = directory.targets.hostOf(index);
     if (host === undefined) return false;
     const range = this.#range;
     const hours = visibleHours(host, segment) & hoursIn(host, range);
-    if (hours === 0 || !this.#filter.wantsHost(host.hostId) || !this.#filter.wantsTarget(target))
-      return false;
+    if (hours === 0 || !this.#filter.wantsHost(host.hostId)) return false;
+    const target = directory.targets.at(index);
+    if (!this.#filter.wantsTarget(target)) return false;
     let place = places.get(host.index);
     if (place === undefined) {
       place = { segment, directory, host, range, hours };
@@ -352,7 +353,7 @@ function seriesTargetOf({ name, labels }: SeriesPart): SeriesTarget {
 /** Lists, ascending, the indexes of the targets that may match, or returns undefined if all of them may. */
 function candidatesIn(directory: Directory, { hostIds, targetValues }: PartFilter): number[] | undefined {
   const lists = hostIds
-    ? [...hostIds].map((hostId) => directory.hosts.get(hostId)?.targets ?? [])
+    ? [...hostIds].flatMap((hostId) => directory.hosts.get(hostId) ?? []).map(targetsOf)
     : targetValues &&
       [...targetValues.values].map((value) => directory.targetsWith(targetValues.label, value));
   return lists?.flat().sort((a, b) => a - b);

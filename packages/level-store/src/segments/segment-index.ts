@@ -5,11 +5,11 @@ import { HostBlocks } from "../host-blocks.ts";
 import { ExtentLayout } from "./extent-layout.ts";
 import { type DirectoryRecord, type GroupRecord, segmentVersion, type Window } from "./format.ts";
 import { type BlockTimes, type Encoded, TimeSet } from "./page.ts";
-import { partFromKey, type SeriesPart, StoredTarget } from "./series-parts.ts";
+import { partFromKey, type SeriesPart } from "./series-parts.ts";
+import { type TargetHost, TargetList, targetsOf } from "./target-list.ts";
 
 /** A host in a segment. */
-export interface SegmentHost {
-  readonly hostId: string;
+export interface SegmentHost extends TargetHost {
   /** The index of its time sets in {@link Directory.times}. */
   readonly index: number;
   /** It has one bit for each hour of the window in which the host has samples. */
@@ -18,21 +18,17 @@ export interface SegmentHost {
   readonly firstBlockMs: number;
   readonly minMs: number;
   readonly maxMs: number;
-  /** The indexes of its targets. */
-  readonly targets: number[];
 }
 
-/** The approximate memory of a decoded target, host or shape, beyond its text. */
+/** The approximate memory of a decoded host, metric name or shape. */
 const partBytes = 250;
 
 export class Directory implements Window {
   readonly startHour: number;
   readonly hours: number;
   readonly level: number;
-  readonly targets: readonly SeriesPart[];
+  readonly targets: TargetList<SegmentHost>;
   readonly hosts: Map<string, SegmentHost> = new Map();
-  /** The host of each target, by the index of the target. */
-  readonly hostOfTarget: readonly (SegmentHost | undefined)[];
   readonly times: ExtentLayout;
   readonly groups: readonly GroupRecord[];
   /** Maps a metric name to the indexes in `groups` that have series of it. */
@@ -52,14 +48,21 @@ export class Directory implements Window {
     this.hours = record.hours;
     this.level = record.level;
     this.groups = record.groups;
-    this.targets = record.targets.map((key) => new StoredTarget(key));
     const windowMs = record.startHour * blockMs;
     for (const [index, [hostId, hours, minMs, maxMs]] of record.hosts.entries()) {
       const firstBlockMs = new HostBlocks(hostId).startOf(windowMs + blockMs - 1);
-      this.hosts.set(hostId, { hostId, index, hours, firstBlockMs, minMs, maxMs, targets: [] });
+      this.hosts.set(hostId, {
+        hostId,
+        index,
+        hours,
+        firstBlockMs,
+        minMs,
+        maxMs,
+        firstTarget: 0,
+        endTarget: 0,
+      });
     }
-    this.hostOfTarget = this.targets.map(({ name }) => this.hosts.get(name));
-    for (const [index, host] of this.hostOfTarget.entries()) host?.targets.push(index);
+    this.targets = new TargetList(record.targets, this.hosts);
     this.times = new ExtentLayout(
       record.timesAt,
       Uint32Array.from(record.hosts, (host) => host[4]),
@@ -71,7 +74,8 @@ export class Directory implements Window {
         else groups.push(index);
       }
     }
-    this.memoryBytes = 2 * json.length + partBytes * (this.targets.length + this.hosts.size);
+    this.memoryBytes =
+      this.targets.memoryBytes + partBytes * (this.hosts.size + this.groups.length + this.groupsOfName.size);
   }
 
   /** Returns the indexes of the targets whose label has a value. */
@@ -79,8 +83,8 @@ export class Directory implements Window {
     let byValue = this.#targetsOfLabel.get(label);
     if (byValue === undefined) {
       const labelOf = (index: number): string | undefined =>
-        this.targets[index]!.labels.find(({ name }) => name === label)?.value;
-      byValue = Map.groupBy(this.targets.keys(), labelOf);
+        this.targets.at(index).labels.find(({ name }) => name === label)?.value;
+      byValue = Map.groupBy([...this.hosts.values()].flatMap(targetsOf), labelOf);
       this.#targetsOfLabel.set(label, byValue);
     }
     return byValue.get(value) ?? [];

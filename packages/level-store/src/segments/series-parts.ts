@@ -35,10 +35,9 @@ export class StoredTarget implements SeriesPart {
   readonly name: string;
   #labels: readonly Label[] | undefined;
 
-  constructor(key: string) {
+  constructor(key: string, hostId: string) {
     this.key = key;
-    // A host id has no character that JSON escapes.
-    this.name = key.slice(2, key.indexOf('"', 2));
+    this.name = hostId;
   }
 
   get labels(): readonly Label[] {
