@@ -54,6 +54,8 @@ const generationFactor = 1.4;
 
 /** Total cache memory per byte of `cacheBytes`: 1 for LevelDB's block cache, plus 1.5 for the segment caches. */
 const segmentCacheFactor = 2.5;
+/** Each of the intake's three readers has a layout cache, and a cache of scrapes of half that size. */
+const layoutCacheFactor = 4.5;
 
 /**
  * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes the threads that flush
@@ -69,6 +71,6 @@ export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlig
         segmentCacheFactor * cacheBytes +
         2 * writeBufferBytes
       : 0;
-  const ofIntake = inFlightBytesMax + intake.dedupBytesMax + 3 * layoutBytesMax();
+  const ofIntake = inFlightBytesMax + intake.dedupBytesMax + layoutCacheFactor * layoutBytesMax();
   return Math.round(getHeapStatistics().heap_size_limit + ofIntake + ofStore + query.cacheBytesMax);
 }

@@ -26,7 +26,10 @@ export interface IntakeOptions extends Partial<BatcherOptions> {
   readonly rules?: Partial<IntakeRules>;
   /** Memory for the ids of recent fragments, in bytes. Default 32 MiB; 0 turns deduplication off. */
   readonly dedupBytesMax?: number;
-  /** Approximate size of the layout cache, in bytes. Default 32 MiB; 0 disables it, and every report is validated in full. */
+  /**
+   * Approximate size of the layout cache, in bytes. The cache of scrapes takes up to half as much again. Default 32 MiB; 0 disables
+   * both, and every report is validated in full.
+   */
   readonly layoutBytesMax?: number;
 }
 

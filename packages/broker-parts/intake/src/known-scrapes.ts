@@ -5,7 +5,7 @@
  * This cache holds no text. It identifies a list of series by the SHA-256 digest of the samples without their values, and keeps only
  * the list's canonical order. The digest must be cryptographic, because a report with a known digest is not validated again.
  */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { copyWords } from "@mon/base";
 import { fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
 import type { BatchBuffers } from "./batch-buffers.ts";
@@ -61,9 +61,7 @@ export class KnownScrapes {
     this.#candidate = undefined;
     const length = sent.length < scrapeBytesMin || this.#bytesMax === 0 ? 0 : this.#copySeries(sent);
     if (length === 0) return undefined;
-    const digest = createHash("sha256")
-      .update(new Uint8Array(this.#series.buffer, 0, length))
-      .digest("binary");
+    const digest = hash("sha256", new Uint8Array(this.#series.buffer, 0, length), "binary");
     const order = this.#orders.get(digest);
     if (order === undefined) {
       if (this.#wasSeen(digest)) this.#candidate = digest;
