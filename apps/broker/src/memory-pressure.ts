@@ -10,6 +10,11 @@ const headroomShare = 1 / 4;
 /** The minimum growth between two collections, as a fraction of the limit. It keeps a full process from collecting continuously. */
 const growthShareMin = 1 / 64;
 const checkMs = 250;
+/**
+ * Under pressure, a collection is also repeated without growth, after one check for each of this many bytes in use: 11 s for 350 MiB.
+ * The last one may have met a large query, or a collection that was already running, and then returned nothing.
+ */
+const repeatBytesPerCheck = 8 * 1024 * 1024;
 
 /**
  * Decides when to start a collection that returns memory to the operating system. V8 sees only its own heap, so it lets garbage
@@ -19,19 +24,25 @@ export class MemoryPressure {
   readonly #limitBytes: number;
   /** The lowest memory usage since the last collection began. */
   #leastBytes = 0;
+  /** The checks since the last collection began. */
+  #checks = 0;
 
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes;
   }
 
-  /** Returns whether to start a collection now. Call it several times a second. */
+  /** Returns whether to start a collection now. Call it four times a second. */
   shouldCollect(privateBytes: number): boolean {
     const limitBytes = this.#limitBytes;
     const growthBytes = Math.max(
       growthShareMin * limitBytes,
       Math.min(growthShare * limitBytes, headroomShare * (limitBytes - this.#leastBytes)),
     );
-    const isDue = privateBytes > pressureShare * limitBytes && privateBytes > this.#leastBytes + growthBytes;
+    const isRepeatDue = ++this.#checks * repeatBytesPerCheck >= privateBytes;
+    const isDue =
+      privateBytes > pressureShare * limitBytes &&
+      (isRepeatDue || privateBytes > this.#leastBytes + growthBytes);
+    if (isDue) this.#checks = 0;
     if (isDue || privateBytes < this.#leastBytes) this.#leastBytes = privateBytes;
     return isDue;
   }

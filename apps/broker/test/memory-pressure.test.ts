@@ -25,6 +25,12 @@ it("does not collect again and again when all of the memory is in use", () => {
   expect(collectionsAt([500, 501, 504, 508])).toEqual([500]);
 });
 
+it("tries again after a while when a collection has returned nothing", () => {
+  const counts = [50, 51, 101].map((checks) => collectionsAt(Array(checks).fill(400)).length);
+  expect(counts).toEqual([1, 2, 3]);
+  expect(collectionsAt([400, ...Array(200).fill(340)])).toEqual([400]);
+});
+
 it("collects sooner when little memory is left", () => {
   expect(collectionsAt([460, 470, 474, 480, 484])).toEqual([460, 474, 484]);
 });
