@@ -58,6 +58,7 @@ import {
   storedChecksum,
 } from "./partitions/partition-export.ts";
 import { listPartitions } from "./partitions/partition-list.ts";
+import { literalsOf } from "./query/part-filter.ts";
 import { Reads } from "./reads.ts";
 import { type LevelStoreStats, statsOf } from "./stats.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
@@ -309,7 +310,12 @@ export class LevelStore implements MetricStore {
 
   async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
     const { catalogue, stored } = this.#readable();
-    return latestOfHosts(catalogue, hostIds, nextTurn, stored, matchers);
+    const { evicted } = catalogue;
+    const names = literalsOf(matchers?.onSeries.filter(({ label }) => label === "__name__") ?? []);
+    // Rules select the metrics of several kinds of senders. For most of them, no evicted host needs to be read.
+    const mayMatch = names === undefined || [...names].some((name) => evicted.metrics.has(name));
+    const wanted = mayMatch ? hostIds : hostIds.filter((hostId) => !evicted.has(hostId));
+    return latestOfHosts(catalogue, wanted, nextTurn, stored, matchers);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

@@ -1,5 +1,5 @@
 import type { LevelStore } from "@mon/level-store";
-import { type Fragment, fragmentFromSamples } from "@mon/store";
+import { compileMatchers, type Fragment, fragmentFromSamples } from "@mon/store";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { collect, contentsOf, report } from "./contents.ts";
@@ -72,6 +72,9 @@ async function answersOf(store: LevelStore): Promise<unknown> {
     matching: await collect(store.series({ matchers })),
     recent: await collect(store.series({ range })),
     named: await collect(store.series({ hostIds: ["c", "a", "unknown"], matchers, range })),
+    latest: (
+      await store.latest(hostIds, compileMatchers([{ label: "__name__", type: "=", value: "m1" }]))
+    ).flatMap(({ samples }) => samples),
     metrics: await store.metrics({ matchers }),
     otherMetrics: await store.metrics({ matchers: [{ label: "__name__", type: "!=", value: "m1" }] }),
     page: await store.hosts({ after: "a", prefix: "a", limit: 1 }),

@@ -89,6 +89,7 @@ function cached(condition: Condition): CachedCondition {
   return { condition, results: condition.size > 0 ? new Map() : undefined };
 }
 
-function literalsOf(conditions: readonly Condition[]): ReadonlySet<string> | undefined {
+/** Returns the only texts that can meet some conditions on one label, if a condition lists them. */
+export function literalsOf(conditions: readonly Condition[]): ReadonlySet<string> | undefined {
   return conditions.find(({ literals, isNegated }) => literals !== undefined && !isNegated)?.literals;
 }
