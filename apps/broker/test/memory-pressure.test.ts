@@ -41,9 +41,13 @@ it("returns free pages to the system with its collection", async () => {
   let kept: object[] = [];
   while (newSpace().space_size < 8 * MiB) kept.push(Array.from({ length: 100 }, () => ({})));
   kept = [];
-  beginReturningCollection();
+  // A collection that is already running returns nothing, so the test tries again, as the broker does.
+  const collect = () => {
+    beginReturningCollection();
+    return newSpace().space_size;
+  };
   // V8 would shrink the young generation by itself after eight idle seconds, so the timeout is shorter.
-  await expect.poll(() => newSpace().space_size, { timeout: 5_000 }).toBeLessThan(4 * MiB);
+  await expect.poll(collect, { interval: 250, timeout: 5_000 }).toBeLessThan(4 * MiB);
   expect(kept).toEqual([]);
 });
 
