@@ -111,7 +111,7 @@ it("evaluates what is new since the last query, and says how much was known", as
 
 it("keeps the results that were used last, within its bytes", () => {
   const { changes } = new MemoryStore();
-  const results = new ResultCache(40_000);
+  const results = new ResultCache(42_000);
   const one = { startMs: 0, endMs: 0, series: [], changes, change: 0 };
   const values = new Float64Array(500);
   const large = {
