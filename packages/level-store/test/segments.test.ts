@@ -383,3 +383,26 @@ it("rewrites a sample at most four times and keeps few segments, also under a tr
   }
   expect(rewrittenBytes).toBeLessThanOrEqual(4 * 300_300);
 });
+
+it("keeps few segments of a window that has ended while a long import fills it", () => {
+  const segment = (bytes: number, level: number) => ({
+    info: { name: "", startHour: 0, hours: 24, level, bytes, partitions: 1, trailerBytes: 0 },
+    removedPartitions: 0,
+  });
+  const flushes = 200;
+  let segments: ReturnType<typeof segment>[] = [];
+  let rewrittenBytes = 0;
+  for (let flush = 1; flush <= flushes; flush++) {
+    segments.push(segment(1_000, 0));
+    // The store is packed after every third flush.
+    const next = () => nextMerge(segments, flush % 3 === 0 ? Number.POSITIVE_INFINITY : 0, 1);
+    for (let plan = next(); plan; plan = next()) {
+      const { inputs, level } = plan;
+      const bytes = inputs.reduce((sum, { info }) => sum + info.bytes, 0);
+      segments = [...segments.filter((one) => !inputs.includes(one)), segment(bytes, level)];
+      rewrittenBytes += bytes;
+    }
+    expect(segments.filter(({ info }) => info.level === levelMax).length).toBeLessThanOrEqual(3);
+  }
+  expect(rewrittenBytes / (1_000 * flushes)).toBeLessThan(7);
+});

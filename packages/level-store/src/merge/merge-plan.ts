@@ -13,19 +13,21 @@ export interface PlannedMerge<T> {
   readonly level: number;
 }
 
-/** A sample is rewritten at most this often, apart from rewrites that drop removed partitions. */
+/** The last level. Its segments are merged by size, as {@link growthMin} says. */
 export const levelMax = 4;
 /** The number of segments of one level that are merged into one segment of the next. */
 const fanIn = { min: 4, max: 16 } as const;
 /** A window gets no final merge when its largest segment is more than this many times as large as what would be added. */
 const sizeRatioMax = 16;
+/** A segment of the last level is merged only into one that is this many times as large, so its rewrites are logarithmic in number. */
+const growthMin = 1.5;
 /** A segment is rewritten when this share of its partitions has been removed. */
 const removedShareMin = 0.25;
 
 /**
  * Chooses the next merge. Segments are merged level by level within their window, and a window that has ended is merged into one
  * segment. Late samples then make small segments, which are merged level by level again, so a trickle of them does not rewrite the
- * large one.
+ * large one. A long import gives a window many final merges, and thereby many segments of the last level. Those are merged by size.
  *
  * A merge holds the targets of all its inputs in memory, and a query those of each segment that it reads. Where hosts come and go,
  * their number grows with every level, so a segment with many targets is not merged any further.
@@ -50,6 +52,8 @@ export function nextMerge<T extends Mergeable>(
     if (!(rangeOfWindow(window[0]!.info).endMs < closedBeforeMs)) continue;
     const inputs = finalInputs(window, targetsMax);
     if (inputs.length > 1) return { inputs, level: Math.max(...inputs.map(({ info }) => info.level)) + 1 };
+    const similar = lastLevelInputs(window, targetsMax);
+    if (similar.length > 1) return { inputs: similar, level: levelMax };
   }
   const sparse = segments.find(
     ({ info, removedPartitions }) => removedPartitions >= removedShareMin * info.partitions,
@@ -97,4 +101,16 @@ function finalInputs<T extends Mergeable>(window: readonly T[], targetsMax: numb
   const sizes = eligible.map(({ info }) => info.bytes);
   const addedBytes = sizes.reduce((sum, bytes) => sum + bytes, 0) - Math.max(...sizes);
   return sizeRatioMax * addedBytes >= largestBytes ? eligible : [];
+}
+
+/** Returns the largest segment of the last level that smaller ones would enlarge enough, together with those. */
+function lastLevelInputs<T extends Mergeable>(window: readonly T[], targetsMax: number): T[] {
+  const descending = window.toSorted((a, b) => b.info.bytes - a.info.bytes);
+  for (const [index, { info }] of descending.entries()) {
+    if (info.level < levelMax) continue;
+    const inputs = oneMergeOf(descending.slice(index), targetsMax);
+    const bytes = inputs.reduce((sum, input) => sum + input.info.bytes, 0);
+    if (bytes >= growthMin * info.bytes) return window.filter((segment) => inputs.includes(segment));
+  }
+  return [];
 }
