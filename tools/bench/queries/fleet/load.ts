@@ -11,7 +11,12 @@ const retry = { tries: 600, delayMs: 200 } as const;
 export function* requestsOf(fleet: Fleet, scrapesAtOnce = scrapesPerRequest): Generator<Buffer> {
   const hosts = Array.from({ length: fleet.hosts }, (_, host) => ({
     timestampsMs: timestampsOf(fleet, host),
-    series: seriesOf(fleet, host).map((series) => ({ ...series, head: encodeLabels(series) })),
+    series: seriesOf(fleet, host).map(({ labels, first, end, next }) => ({
+      head: encodeLabels(labels),
+      first,
+      end,
+      next,
+    })),
   }));
   const body = Buffer.alloc(4 << 20);
   for (let from = 0; from < fleet.scrapes; from += scrapesAtOnce) {
@@ -75,7 +80,7 @@ async function send(url: string, body: Buffer): Promise<void> {
   throw new Error(`${url} stays unavailable`);
 }
 
-function encodeLabels({ labels }: FleetSeries): Buffer {
+function encodeLabels(labels: FleetSeries["labels"]): Buffer {
   const field = (tag: number, content: Buffer): Buffer =>
     Buffer.concat([Buffer.of(tag), varint(content.length), content]);
   return Buffer.concat(

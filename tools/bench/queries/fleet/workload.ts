@@ -107,12 +107,14 @@ function valuesOf(template: Template, intervalMs: number, seed: number): () => n
   // Exporters print whole numbers, hundredths of a second, or pages of memory.
   const scale = Number.isInteger(usual) && Number.isInteger(changeIn15s) ? 1 : 100;
   const unit = /memory.*bytes/.test(labels.get("__name__")) ? 4_096 : 1;
-  let value = usual;
+  // V8 updates a number in a field in place, whereas it would allocate each value of a captured variable.
+  const state = { current: usual };
   return () => {
-    value =
+    const value = state.current;
+    state.current =
       behaviour === "counter"
         ? value + change * (0.7 + 0.6 * random())
         : Math.abs(value + change * (random() - 0.5) + (usual - value) / 50);
-    return (Math.round((value * scale) / unit) * unit) / scale;
+    return (Math.round((state.current * scale) / unit) * unit) / scale;
   };
 }
