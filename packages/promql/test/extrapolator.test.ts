@@ -6,14 +6,18 @@ import { extrapolated, Window } from "../src/windows.ts";
 const change = fc.oneof(
   { weight: 40, arbitrary: fc.double({ min: 0, max: 100, noNaN: true }) },
   { weight: 40, arbitrary: fc.nat(100) },
-  { weight: 1, arbitrary: fc.constantFrom(-50, Number.NaN, Number.POSITIVE_INFINITY) },
+  { weight: 8, arbitrary: fc.integer({ min: -200, max: -1 }) },
+  { weight: 1, arbitrary: fc.constantFrom(Number.NaN, Number.POSITIVE_INFINITY) },
 );
 const host = fc.record({
   gapsMs: fc.array(fc.integer({ min: 1, max: 40_000 }), { minLength: 1, maxLength: 20, size: "max" }),
   series: fc.array(
     fc.record({
       first: fc.constantFrom(0, 30, -200, 1e9),
-      changes: fc.array(change, { minLength: 20, maxLength: 20 }),
+      changes: fc.oneof(
+        { weight: 9, arbitrary: fc.array(change, { minLength: 20, maxLength: 20 }) },
+        { weight: 1, arbitrary: fc.constant(new Array(20).fill(-1)) },
+      ),
     }),
     { minLength: 1, maxLength: 3 },
   ),

@@ -1,4 +1,3 @@
-import { neverFalls } from "@mon/store/driver";
 import { firstAfter } from "../window/cursor.ts";
 import { factorOfSpan } from "../window/functions.ts";
 import { extrapolationFactor, type SampleRun, Window } from "../windows.ts";
@@ -10,6 +9,9 @@ export interface Extrapolation {
   readonly isCounter: boolean;
   readonly isPerSecond: boolean;
 }
+
+/** A window with a reset examines all resets of its series, so a counter with more is left to the general path. */
+const resetsMax = 16;
 
 /**
  * The fast path of `rate`, `increase` and `delta`, with the same results as `extrapolated`. The bounds of a window and its extrapolation
@@ -31,6 +33,8 @@ export class Extrapolator {
   readonly #starts: Int32Array;
   readonly #ends: Int32Array;
   readonly #factors: Float64Array;
+  /** The windows of the current series that have a reset, or whose values could be extrapolated to below 0. */
+  readonly #inexact: Int32Array;
 
   constructor({ isCounter, isPerSecond }: Extrapolation, windowEnds: Grid, rangeMs: number) {
     this.#isCounter = isCounter;
@@ -41,49 +45,75 @@ export class Extrapolator {
     this.#starts = new Int32Array(windowEnds.count);
     this.#ends = new Int32Array(windowEnds.count);
     this.#factors = new Float64Array(windowEnds.count);
+    this.#inexact = new Int32Array(windowEnds.count);
   }
 
   /**
    * Computes the value of each window, in O(samples + windows).
    *
-   * @returns false, without a result, for a series that has a NaN such as the stale marker, or is a counter with a reset
+   * @returns false, without a result, for a series that has a NaN such as the stale marker, or is a counter with many resets
    */
   tryFill(result: SteppedSeries, run: SampleRun): boolean {
     const { timestampsMs, values, skipped } = run;
-    if (!(this.#isCounter ? neverFalls(values, 0, values.length) : hasNoNaN(values))) return false;
+    if (!this.#isCounter && values.includes(Number.NaN)) return false;
+    const resets = this.#isCounter ? resetsOf(values) : [];
+    if (resets === undefined) return false;
     if (timestampsMs !== this.#timestampsMs || skipped !== this.#skipped)
       this.#measureWindows(timestampsMs, skipped);
-    const nearZero = this.#fill(result, values);
-    if (this.#isCounter && nearZero > 0) this.#limitToZero(result, run, nearZero);
+    const inexact = this.#fill(result, values, resets);
+    if (this.#isCounter && inexact > 0) this.#correctCounter(result, run, resets, inexact);
     return true;
   }
 
-  /** @returns the number of leading windows that include all those whose values could be extrapolated to below 0 */
-  #fill({ values: results, present }: SteppedSeries, values: Float64Array): number {
+  /** @returns the number of windows that it has listed in `#inexact` */
+  #fill(
+    { values: results, present }: SteppedSeries,
+    values: Float64Array,
+    resets: readonly number[],
+  ): number {
     const steps = this.#steps;
     const starts = this.#starts;
     const ends = this.#ends;
     const factors = this.#factors;
-    let nearZero = 0;
+    let inexact = 0;
+    let passedResets = 0;
+    /** The index of the first reset after the window's first sample. */
+    let resetAt = 0;
     for (let i = 0, count = this.#count; i < count; i++) {
-      const first = values[starts[i]!]!;
-      const change = values[ends[i]! - 1]! - first;
+      const start = starts[i]!;
+      const end = ends[i]!;
+      const first = values[start]!;
+      const change = values[end - 1]! - first;
       results[steps[i]!] = change * factors[i]!;
       present[steps[i]!] = 1;
-      if (first < 2 * change) nearZero = i + 1;
+      while (resetAt <= start)
+        resetAt = passedResets < resets.length ? resets[passedResets++]! : values.length | 0;
+      if (resetAt < end || first < 2 * change) this.#inexact[inexact++] = i;
     }
-    return nearZero;
+    return inexact;
   }
 
-  /** Computes the first `count` windows again, because a counter that has only just started is not extrapolated to below 0. */
-  #limitToZero(result: SteppedSeries, run: SampleRun, count: number): void {
+  /**
+   * Corrects the inexact windows of a counter. The value before each reset is added to the change, and a counter that has only
+   * just started is not extrapolated to below 0.
+   */
+  #correctCounter(result: SteppedSeries, run: SampleRun, resets: readonly number[], count: number): void {
+    const { values } = run;
     const window = new Window(run, this.#rangeMs);
-    for (const step of this.#steps.subarray(0, count)) {
-      window.moveTo(instantAt(this.#windowEnds, step));
-      const first = run.values[window.start]!;
-      const change = run.values[window.end - 1]! - first;
-      if (first >= 0 && first < 2 * change)
-        put(result, step, change * extrapolationFactor(window, first / change, this.#divisor));
+    for (let listed = 0; listed < count; listed++) {
+      const i = this.#inexact[listed]!;
+      const step = this.#steps[i]!;
+      const start = this.#starts[i]!;
+      const end = this.#ends[i]!;
+      const first = values[start]!;
+      let change = values[end - 1]! - first;
+      for (const at of resets) if (at > start && at < end) change += values[at - 1]!;
+      let factor = this.#factors[i]!;
+      if (first >= 0 && first < 2 * change) {
+        window.moveTo(instantAt(this.#windowEnds, step));
+        factor = extrapolationFactor(window, first / change, this.#divisor);
+      }
+      put(result, step, change * factor);
     }
   }
 
@@ -132,6 +162,25 @@ function sumOf(counts: Float64Array, from: number, to: number): number {
   return sum;
 }
 
-function hasNoNaN(values: Float64Array): boolean {
-  return !values.includes(Number.NaN);
+/** Returns the indexes of the values that are below their predecessor, or undefined if there are too many or a value is NaN. */
+function resetsOf(values: Float64Array): number[] | undefined {
+  const resets: number[] = [];
+  for (let at = nextFall(values, 0); at < values.length; at = nextFall(values, at)) {
+    if (Number.isNaN(values[at]) || resets.length === resetsMax) return undefined;
+    resets.push(at);
+  }
+  return resets;
+}
+
+/** Returns the index at which the rise that starts at `from` ends with a smaller value or a NaN, or else the length. */
+function nextFall(values: Float64Array, from: number): number {
+  const end = values.length | 0;
+  if (from >= end) return end;
+  let previous = values[from]!;
+  for (let i = from | 0; i < end; i = (i + 1) | 0) {
+    const value = values[i]!;
+    if (!(value >= previous)) return i;
+    previous = value;
+  }
+  return end;
 }

@@ -116,7 +116,9 @@ export async function* applyToWindows(
       extrapolator ??= extrapolation && new Extrapolator(extrapolation, ends, rangeMs);
       if (budget.shouldYield(samples.values.length)) await budget.yield();
       if (extrapolator?.tryFill(result, samples)) continue;
-      const window = new Window(withoutStaleMarkers(samples), rangeMs);
+      const live = withoutStaleMarkers(samples);
+      if (live !== samples && extrapolator?.tryFill(result, live)) continue;
+      const window = new Window(live, rangeMs);
       const pass = { apply, window, result, windows, budget };
       for (let next = applyFrom(0, pass); next < grid.count; next = applyFrom(next, pass))
         await budget.yield();

@@ -156,7 +156,7 @@ function gather(numbers: Float64Array, indexes: Int32Array, target: Float64Array
 }
 
 /** Returns whether the values in [`from`, `to`) never decrease. A NaN counts as a decrease. */
-export function neverFalls(values: Float64Array, from: number, to: number): boolean {
+function neverFalls(values: Float64Array, from: number, to: number): boolean {
   if (from >= to) return true;
   // With a constant as the initial value, V8's mid-tier compiler would allocate a number in each iteration.
   let previous = values[from]!;
