@@ -65,6 +65,15 @@ it("a file that was evicted has no cached indexes", async () => {
   expect(await file.groups(groups)).toEqual(groups.map(() => undefined));
 });
 
+it("a query that reads more than the cache holds caches only its first blocks", async () => {
+  const { file, folder } = await segmentWith(1e6);
+  const [first, second] = file.trailers;
+  expect((await file.blocks([first!], 500_000)).size).toBe(1);
+  expect((await file.blocks([second!], 900_000)).size).toBe(1);
+  await rm(folder, { recursive: true });
+  expect([...(await file.blocks(file.trailers)).keys()]).toEqual([first!.at]);
+});
+
 it("a list of targets restores their keys, and caches only those of hosts with few", () => {
   const many = Array.from({ length: 20 }, (_, i) =>
     partOf("a", [{ name: "instance", value: `"é${10 + i}` }]),

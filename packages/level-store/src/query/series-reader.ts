@@ -51,6 +51,7 @@ export class SeriesReader {
     timestampsMs: new Float64Array(0) as Float64Array,
   };
   #work = 0;
+  #scannedBytes = 0;
 
   /** @param missing - receives descriptions of unreadable data */
   constructor(range: TimeRange, missing: Set<string>, signal?: AbortSignal) {
@@ -103,7 +104,10 @@ export class SeriesReader {
     const spans = new Map<Segment, Set<Span>>();
     for (const { series } of batch) for (let i = 0; i < series.length; i++) this.#addSpans(series[i]!, spans);
     const blocks = new Map<Segment, Blocks>();
-    for (const [segment, wanted] of spans) blocks.set(segment, await segment.file.blocks(wanted));
+    for (const [segment, wanted] of spans) {
+      for (const { size } of wanted) this.#scannedBytes += size;
+      blocks.set(segment, await segment.file.blocks(wanted, this.#scannedBytes));
+    }
     this.#signal?.throwIfAborted();
     return blocks;
   }

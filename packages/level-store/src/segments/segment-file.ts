@@ -36,6 +36,8 @@ const gapBytesMax = 8_192;
 const readBytesMax = 512 * 1024;
 /** Node's thread pool has four threads, and the journal's syncs need one of them. */
 const readsAtOnce = 2;
+/** One query fills at most this share of the block cache. Otherwise a large one would evict its own blocks before it is repeated. */
+const scanShareMax = 0.75;
 /** The directory is followed by its length and a checksum. */
 const footerBytes = 4 + checksumBytes;
 
@@ -151,8 +153,13 @@ export class SegmentFile {
     });
   }
 
-  /** Loads blocks, from the cache where it has them. */
-  async blocks(spans: Iterable<Span>): Promise<Blocks> {
+  /**
+   * Loads blocks, from the cache where it has them.
+   *
+   * @param scannedBytes - the size of all blocks that the caller's query has asked for, including these
+   */
+  async blocks(spans: Iterable<Span>, scannedBytes = 0): Promise<Blocks> {
+    const fillsCache = scannedBytes <= scanShareMax * this.#caches.blocks.bytesMax;
     const found = new Map<number, ColumnMemory>();
     const absent: Span[] = [];
     for (const span of spans) {
@@ -161,10 +168,9 @@ export class SegmentFile {
       else found.set(span.at, cached);
     }
     await this.#read(absent, (blocks, bytes) => {
-      for (const [at, block] of blocks) {
-        found.set(at, block);
-        this.#blocks.set(at, block);
-      }
+      for (const [at, block] of blocks) found.set(at, block);
+      if (!fillsCache) return;
+      for (const [at, block] of blocks) this.#blocks.set(at, block);
       // The blocks of one read share its buffer, so they are evicted together.
       this.#caches.blocks.add(bytes, deleting(this.#blocks, [...blocks.keys()]));
     });
