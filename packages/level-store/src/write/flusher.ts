@@ -154,10 +154,12 @@ export class Flusher {
   }
 
   /** Copies the values that the catalogue refers to in the generation, whose memory is reused. */
-  async #detach({ buffers, hosts }: Generation): Promise<void> {
+  async #detach(generation: Generation): Promise<void> {
+    const { buffers, hosts } = generation;
     const memory = new Set<ArrayBufferLike>(buffers.map(({ bytes }) => bytes.buffer));
     let looked = 0;
     for (const hostId of hosts.keys()) {
+      this.#deps.hosts.get(hostId)?.leave(generation);
       for (const shape of this.#deps.catalogue.host(hostId)?.seriesLists ?? []) {
         if (shape.isIn(memory)) shape.detach();
       }

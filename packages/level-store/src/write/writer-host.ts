@@ -79,6 +79,12 @@ export class WriterHost {
     generation.push(this.inGeneration!, timestampMs, fragment, number, this.#blockStartMs + blockMs);
   }
 
+  /** Drops what refers to a flushed generation. A host that has left would otherwise keep its layout, a few KiB, until it is evicted. */
+  leave(generation: Generation): void {
+    if (this.#ordinal !== generation.ordinal) return;
+    this.#ordinal = this.#layout = this.inGeneration = undefined;
+  }
+
   /** Returns, for each slot of the dictionary, the position of its definition in the current journal file, or 0. */
   definitionsOf(dictionary: SeriesDictionary): Uint32Array {
     const known = this.#definitions?.dictionary === dictionary ? this.#definitions.positions : undefined;

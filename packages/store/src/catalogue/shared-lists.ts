@@ -1,8 +1,8 @@
 /**
- * The maximum total weight of the cached lists, about 4 MiB. Above it the cache is cleared, and hosts keep the lists that they
+ * The maximum total weight of the cached lists, about 1 MiB. Above it the cache is cleared, and hosts keep the lists that they
  * have. The limit is needed because a host that gains series leaves an obsolete list behind each time.
  */
-const weightMax = 524_288;
+const weightMax = 131_072;
 
 /** A list's weight is its length plus a fixed overhead. */
 function weightOf(list: Int32Array): number {
