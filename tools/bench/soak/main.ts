@@ -66,7 +66,7 @@ async function main(): Promise<void> {
   const { acked, rejected, dropped } = workload.samples;
   const text = `# Memory under churn
 
-Written by \`npm run bench:soak -- --cgroup DIR --write\`. The code is in \`tools/bench/soak\`.
+Written by \`npm run bench:soak -- --cgroup DIR --minutes ${values.minutes} --write\`. The code is in \`tools/bench/soak\`.
 
 ${machineLine(machine)}
 
