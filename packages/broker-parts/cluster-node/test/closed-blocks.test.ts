@@ -76,18 +76,17 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     const sum = run.values.reduce((total, value) => total + value);
     return { samples: samplesIn(run), sum, missing: host!.missing };
   }
-  function scan(reduction?: Reduction) {
+  function stream(reduction?: Reduction) {
     const equalCopies = { nodeId: "a", beforeMs: () => range.endMs + blockMs };
     const reader = new UnionReader({ book, peers, clock }, { equalCopies });
-    return collect(
-      reader.scan(
-        { range, reduction },
-        { series: hosts },
-        () => {},
-        async () => {},
-      ),
+    return reader.scan(
+      { range, reduction },
+      { series: hosts },
+      () => {},
+      async () => {},
     );
   }
+  const scan = (reduction?: Reduction) => collect(stream(reduction));
   async function scanLastValues() {
     const last = {
       keep: "ends",
@@ -98,7 +97,7 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     } as const;
     return (await scan(last))[0]!.runs[0]!;
   }
-  return { read, scan, scanLastValues, absent, stores, book };
+  return { read, stream, scan, scanLastValues, absent, stores, book };
 }
 
 it("R23: each sample of a closed block counts once, though two owners have it", async () => {
@@ -145,4 +144,62 @@ it("R23: the hosts of a scan keep their samples while later batches reuse the me
     .slice(0, -1)
     .map(({ runs }) => [...new Set(runs.map(({ values }) => values.join()))]);
   expect(found).toEqual(Array.from({ length: 16 }, (_, i) => [valuesOf(10 + i).join()]));
+});
+
+it("R23: the first host of a scan lists the targets of all members, unless one does not know its own", async () => {
+  const { scan, stores, absent } = await cluster();
+  const labels = [{ name: "instance", value: '"é' }];
+  await stores
+    .get("c")!
+    .write([fragmentFromSamples("web-2", blocks[3]!, [{ name: "load", labels, value: 1 }])]);
+  const targets = async () =>
+    (await scan()).map(
+      (host) => host.targets && Object.fromEntries(host.targets.map((one) => [one.hostId, one.labels])),
+    );
+  expect(await targets()).toEqual([{ "web-1": [], "web-2": labels }, undefined]);
+  absent.add("c");
+  expect(await targets()).toEqual([{ "web-1": [] }]);
+  absent.clear();
+  const store = stores.get("c")!;
+  const select = store.select.bind(store);
+  store.select = async function* (selector) {
+    for await (const host of select(selector)) yield { ...host, targets: undefined };
+  };
+  expect(await targets()).toEqual([undefined, undefined]);
+});
+
+it("R23: a scan whose hosts are released gives the same samples in less memory", async () => {
+  const { scan, stream, stores, book } = await cluster();
+  for (let host = 10; host < 20; host++) {
+    for (let block = 1; block < 9; block++) {
+      const atMs = blockStart(`db-${host}`, blocks[block]!);
+      // A copy with a counter reset is not reduced, so reduced and whole copies are joined.
+      const fragments = Array.from({ length: host }, (_, i) =>
+        fragmentFromSamples(`db-${host}`, atMs + i, [
+          { name: "m", value: block === 4 ? -i : 100 * block + i },
+        ]),
+      );
+      for (const id of book.topology.inForce.owners(`db-${host}`, atMs))
+        await stores.get(id)!.write(fragments);
+    }
+  }
+  const counter = { keep: "counter", endMs: range.endMs, stepMs: blockMs, rangeMs: blockMs } as const;
+  const found = [];
+  const places = new Set();
+  let releaseEarlier: (() => void) | undefined;
+  for await (const { runs, release } of stream(counter)) {
+    found.push(structuredClone(runs));
+    places.add(runs[0]!.timestampsMs.byteOffset);
+    release!();
+  }
+  expect(found).toEqual((await scan(counter)).map(({ runs }) => runs));
+  expect([...places]).toEqual([0]);
+
+  const kept = [];
+  for await (const { runs, release } of stream(counter)) {
+    kept.push(runs);
+    releaseEarlier?.();
+    releaseEarlier = release;
+  }
+  expect(kept).toEqual(found);
 });

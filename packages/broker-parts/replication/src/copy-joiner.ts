@@ -53,6 +53,12 @@ export class CopyJoiner {
     return joined;
   }
 
+  /** Lets the joiner overwrite the arrays of all runs that it has returned. */
+  reuseMemory(): void {
+    this.#plan = undefined;
+    this.#slabs.reuse();
+  }
+
   /** Groups runs by the keys of their series. */
   async #group(members: readonly (readonly SeriesRun[])[]): Promise<Iterable<readonly SeriesRun[]>> {
     const byKey = new Map<string, SeriesRun[]>();
@@ -158,7 +164,7 @@ function planOf(copies: readonly SeriesRun[], { allocate }: Slabs): Plan {
     at += length;
   }
   const timestampsMs = allocate(at);
-  const skipped = copies.some((run) => run.skipped !== undefined) ? allocate(at) : undefined;
+  const skipped = copies.some((run) => run.skipped !== undefined) ? allocate(at).fill(0) : undefined;
   for (const stretch of taken) {
     const copy = copies[stretch.copy]!;
     copyStretch(copy.timestampsMs, timestampsMs, stretch);

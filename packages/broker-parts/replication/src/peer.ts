@@ -79,6 +79,8 @@ export interface PeerRuns {
      */
     readonly digests?: readonly number[];
   })[];
+  /** In the first batch of a scan, the targets of all batches, if the member knows them. */
+  readonly targets?: HostRuns["targets"];
   /** Human-readable descriptions of data that the member knows to be lost. */
   readonly missing: readonly string[];
 }

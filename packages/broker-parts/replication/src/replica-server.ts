@@ -350,7 +350,11 @@ async function* batchesOf(
 ): AsyncGenerator<PeerRuns> {
   let batch = { hosts: [] as SentHost[], missing: [] as string[] };
   let [read, sent] = [0, 0];
+  let targets: HostRuns["targets"] = [];
+  let isFirst = true;
   for await (const host of selected) {
+    if (isFirst) targets = host.targets;
+    isFirst = false;
     batch.missing.push(...host.missing);
     if (host.runs.length === 0) continue;
     const prepared = prepare(host);
@@ -358,11 +362,12 @@ async function* batchesOf(
     read += sizeOf(host);
     sent += sizeOf(prepared);
     if (read < batchSize.readMax && sent < batchSize.sentMax) continue;
-    yield batch;
+    yield { ...batch, targets };
+    targets = undefined;
     batch = { hosts: [], missing: [] };
     [read, sent] = [0, 0];
   }
-  yield batch;
+  yield { ...batch, targets };
 }
 
 function sizeOf({ runs }: SentHost): number {

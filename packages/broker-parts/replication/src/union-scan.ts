@@ -62,9 +62,15 @@ export async function* unionScan(
         digests = undefined;
         break;
       }
+      const targets = lastHostId === "" ? scan.targets() : undefined;
       lastHostId = hostId;
       const parts = copies.flatMap(({ runs }) => (runs.length === 0 ? [] : [runs]));
-      yield { hostId, runs: await joiner.join(parts), missing: [] };
+      let isCurrent = true;
+      const release = (): void => {
+        if (isCurrent) joiner.reuseMemory();
+      };
+      yield { hostId, runs: await joiner.join(parts), missing: [], targets, release };
+      isCurrent = false;
     }
   }
 }
@@ -123,6 +129,12 @@ class Round implements Disposable {
     await Promise.all(filling);
   }
 
+  /** Returns the targets of all members that have responded, or undefined unless each has listed them. Copies repeat a target. */
+  targets(): HostRuns["targets"] {
+    const lists = this.#members.map(({ targets }) => targets);
+    return lists.every((list) => list !== undefined) ? lists.flat() : undefined;
+  }
+
   /** Removes and returns the copies of the host with the smallest id. The result is empty at the end of the scan. */
   takeHost(): MemberHost[] {
     let least: string | undefined;
@@ -160,10 +172,13 @@ class MemberScan {
   isFinished = false;
   /** Whether the member does not support scans. */
   isUnsupported = false;
+  /** The targets that the first batch has listed. A member that has sent no batch contributes none. */
+  targets: PeerRuns["targets"] = [];
   readonly #deps: UnionReaderDeps;
   readonly #timeoutMs: number;
   readonly #batches: AsyncGenerator<PeerRuns | undefined, void>;
   #isOpen = true;
+  #isFirst = true;
   #hosts: readonly MemberHost[] = [];
   #next = 0;
 
@@ -195,6 +210,8 @@ class MemberScan {
     this.isUnsupported = done !== true && value === undefined;
     if (done === true || value === undefined) return;
     this.#isOpen = true;
+    if (this.#isFirst) this.targets = value.targets;
+    this.#isFirst = false;
     this.#hosts = value.hosts;
     this.#next = 0;
     for (const reason of value.missing) this.missing.add(reason);

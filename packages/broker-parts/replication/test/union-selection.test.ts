@@ -82,7 +82,8 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
   }
   const gather = async (hosts: AsyncIterable<HostRuns>): Promise<HostRuns[]> => {
     const all: HostRuns[] = [];
-    for await (const host of hosts) all.push({ ...host, missing: [...new Set(host.missing)].sort() });
+    for await (const { release: _, ...host } of hosts)
+      all.push({ ...host, missing: [...new Set(host.missing)].sort() });
     return all;
   };
   return {

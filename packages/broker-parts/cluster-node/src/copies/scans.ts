@@ -10,6 +10,10 @@ import { replyOf, statusMessage } from "./replica-messages.ts";
 import { reductionMessage } from "./selections.ts";
 
 type Batch = PeerReply<PeerRuns | undefined>;
+type SentTarget = [hostId: string, instance: string | null];
+
+/** More targets are not sent, because they have to fit into one message. The reader then lists the series instead. */
+const targetsMax = { count: 20_000, bytes: 1024 * 1024 } as const;
 
 /**
  * Streams another broker's samples that match a selector.
@@ -39,13 +43,14 @@ export async function* scanOf(
   const slabs = new Slabs();
   let hosts: PackedHost[] = [];
   try {
-    for await (const { packed, status, missing, digests } of client.scanReplicas(request, {
+    for await (const { packed, status, missing, digests, targets } of client.scanReplicas(request, {
       ...(signal && { signal }),
     })) {
       if (packed !== undefined) unpackHosts(packed, hosts, slabs.allocate);
       if (status === undefined) continue;
       yield replyOf(status, () => ({
         hosts: digests === undefined ? hosts : withDigests(hosts, digests),
+        targets: parseTargets(targets),
         missing,
       }));
       hosts = [];
@@ -73,8 +78,31 @@ export async function* scanMessages(
       for (const packed of packer.addRuns(hostId, runs)) yield { packed };
     const { hosts, missing } = batch.value;
     const digests = hosts[0]?.digests && digestsMessage(hosts);
-    yield { packed: packer.take(), status, ...(digests && { digests }), missing: [...missing] };
+    const targets = formatTargets(batch.value.targets);
+    yield { packed: packer.take(), status, ...(digests && { digests }), targets, missing: [...missing] };
   }
+}
+
+function formatTargets(targets: PeerRuns["targets"]): string {
+  if (targets === undefined || targets.length > targetsMax.count) return "";
+  const text = JSON.stringify(
+    targets.map(
+      ({ hostId, labels }): SentTarget => [
+        hostId,
+        labels.find(({ name }) => name === "instance")?.value ?? null,
+      ],
+    ),
+  );
+  return Buffer.byteLength(text) > targetsMax.bytes ? "" : text;
+}
+
+function parseTargets(text: string): PeerRuns["targets"] {
+  if (text === "") return undefined;
+  const targets: SentTarget[] = JSON.parse(text);
+  return targets.map(([hostId, value]) => ({
+    hostId,
+    labels: value === null ? [] : [{ name: "instance", value }],
+  }));
 }
 
 function digestsMessage(hosts: PeerRuns["hosts"]): Pick<ReplicaBatchDigests, "hostIds" | "blocks"> {
