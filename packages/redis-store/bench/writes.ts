@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { blockMs, blockStart, type Fragment } from "@mon/store";
 import { Redis } from "ioredis";
 import { atLeast, type Goal } from "../../../tools/bench/goal.ts";
@@ -198,12 +199,17 @@ function fragmentsAlone(prefix: string, fragments: readonly Fragment[]): RawBatc
 
 const field = Buffer.alloc(fragmentFieldBytes);
 
-/** Records the commands of flushes without sending them. The store gets fabricated replies. */
+/**
+ * Records the commands of flushes without sending them, and fabricates their replies. The store's periodic checks still reach the
+ * server.
+ */
 async function record(store: RedisStore, flushes: readonly Fragment[][]): Promise<SlotBatch[]> {
   const servers = store.servers!;
   const { send } = servers;
   const batches: SlotBatch[] = [];
-  servers.send = async (given) => {
+  const isFlushing = new AsyncLocalStorage<boolean>();
+  servers.send = async (given, options) => {
+    if (isFlushing.getStore() !== true) return await send.call(servers, given, options);
     batches.push(...given);
     return given.map((batch) => ({
       replies: commandUnits(batch.commands).flatMap(repliesTo),
@@ -211,7 +217,7 @@ async function record(store: RedisStore, flushes: readonly Fragment[][]): Promis
       incarnation: servers.incarnation(batch.slot),
     }));
   };
-  for (const flush of flushes) assertStored(await store.write(flush));
+  for (const flush of flushes) assertStored(await isFlushing.run(true, () => store.write(flush)));
   servers.send = send;
   return batches;
 }
