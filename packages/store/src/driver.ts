@@ -61,7 +61,7 @@ export { ColumnBuilder } from "./read/columns.ts";
 export { joinRuns } from "./read/join-runs.ts";
 export { type ReducedRun, Reducer } from "./read/reduction.ts";
 export { RunJoiner } from "./read/run-joiner.ts";
-export { SamplePicker, type SampleSpan } from "./read/sample-picker.ts";
+export { nextFall, SamplePicker, type SampleSpan } from "./read/sample-picker.ts";
 export { readRuns } from "./read/select-by-host.ts";
 export { type BatchReader, selectInBatches } from "./read/select-in-batches.ts";
 export { Slabs } from "./read/slabs.ts";

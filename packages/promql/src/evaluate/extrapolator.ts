@@ -1,3 +1,4 @@
+import { nextFall } from "@mon/store/driver";
 import { firstAfter } from "../window/cursor.ts";
 import { factorOfSpan } from "../window/functions.ts";
 import { extrapolationFactor, type SampleRun, Window } from "../windows.ts";
@@ -165,22 +166,10 @@ function sumOf(counts: Float64Array, from: number, to: number): number {
 /** Returns the indexes of the values that are below their predecessor, or undefined if there are too many or a value is NaN. */
 function resetsOf(values: Float64Array): number[] | undefined {
   const resets: number[] = [];
-  for (let at = nextFall(values, 0); at < values.length; at = nextFall(values, at)) {
+  const { length } = values;
+  for (let at = nextFall(values, 0, length); at < length; at = nextFall(values, at, length)) {
     if (Number.isNaN(values[at]) || resets.length === resetsMax) return undefined;
     resets.push(at);
   }
   return resets;
-}
-
-/** Returns the index at which the rise that starts at `from` ends with a smaller value or a NaN, or else the length. */
-function nextFall(values: Float64Array, from: number): number {
-  const end = values.length | 0;
-  if (from >= end) return end;
-  let previous = values[from]!;
-  for (let i = from | 0; i < end; i = (i + 1) | 0) {
-    const value = values[i]!;
-    if (!(value >= previous)) return i;
-    previous = value;
-  }
-  return end;
 }

@@ -73,7 +73,7 @@ export class SamplePicker {
   #isReducible(values: Float64Array, spans: readonly SampleSpan[]): boolean {
     const { keep, isLastOnly } = this.#reduction!;
     if (keep === "ends") return isLastOnly === true || !values.includes(Number.NaN);
-    for (const { from, to } of spans) if (!neverFalls(values, from, to)) return false;
+    for (const { from, to } of spans) if (nextFall(values, from, to) < to) return false;
     return true;
   }
 
@@ -155,15 +155,15 @@ function gather(numbers: Float64Array, indexes: Int32Array, target: Float64Array
   return true;
 }
 
-/** Returns whether the values in [`from`, `to`) never decrease. A NaN counts as a decrease. */
-function neverFalls(values: Float64Array, from: number, to: number): boolean {
-  if (from >= to) return true;
+/** Returns the first index in [`from`, `to`) whose value is NaN or less than the one before it, or `to` if there is none. */
+export function nextFall(values: Float64Array, from: number, to: number): number {
+  if (from >= to) return to;
   // With a constant as the initial value, V8's mid-tier compiler would allocate a number in each iteration.
   let previous = values[from]!;
   for (let i = from | 0, end = to | 0; i < end; i = (i + 1) | 0) {
     const value = values[i]!;
-    if (!(value >= previous)) return false;
+    if (!(value >= previous)) return i;
     previous = value;
   }
-  return true;
+  return to;
 }
