@@ -28,6 +28,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
   const brokers: BrokerProcess[] = [];
   /** What was acknowledged: `host:instant`, and the value. */
   const acked = new Map<string, number>();
+  const refusals: unknown[] = [];
 
   beforeAll(async () => {
     deployment = await startDeployment(kind);
@@ -55,6 +56,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     const timestampMs = Date.now();
     const reports = hosts.map((hostId) => reportOf(hostId, timestampMs, [{ name: "v", value }]));
     const { outcome } = await broker.monitor.push({ reports });
+    refusals.push(...outcome!.refusals.slice(0, 1));
     const refused = new Set(outcome!.refusals.map(({ reportIndex }) => reportIndex));
     for (const [i, hostId] of hosts.entries())
       if (!refused.has(i)) acked.set(`${hostId}:${timestampMs}`, value);
@@ -99,6 +101,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     }
     await killed;
     // Another broker stores the dead one's reports at once.
+    expect(refusals).toEqual([]);
     expect(taken).toBe(60 * hosts.length);
     for (const broker of [a, b]) {
       const found = await answered(broker, startMs);

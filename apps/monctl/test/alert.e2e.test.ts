@@ -78,7 +78,8 @@ describe.each(deployments)("alert on %s", (deployment) => {
     const listed = async (): Promise<string> => (await alert("ls", "--firing")).stdout;
     await vi.waitFor(async () => expect(await listed()).toMatch(/^firing +Always .* as expected$/m), waiting);
     expect((await alert("show", "Always")).stdout).toMatch(/^summary +as expected$/m);
-    expect((await alert("rules")).stdout).toMatch(/^Always +a .* ok$/m);
+    // On a busy machine, the group can be late for a moment.
+    await expect.poll(async () => (await alert("rules")).stdout).toMatch(/^Always +a .* ok$/m);
     expect(await alert("remove", "shop")).toMatchObject({ code: 0, stdout: "removed shop\n" });
     await writeFile(file, "groups: [{name: a, rules: [{alert: A}, {alert: B}]}]");
     expect(await alert("apply", "shop", file)).toMatchObject({
