@@ -20,7 +20,7 @@ export interface Machine {
   readonly date: string;
   /** The abbreviated commit, followed by `+` if there are uncommitted changes. */
   readonly commit: string;
-  /** The one-minute load average. */
+  /** The number of cores that were busy when the machine was described. */
   readonly load: number;
 }
 
@@ -49,8 +49,18 @@ export function describeMachine(others: readonly string[] = []): Machine {
     libraries: [...libraries.map((name) => `${name} ${versionOf(name)}`), ...others],
     date: new Date().toISOString().slice(0, 10),
     commit: commit(),
-    load: os.loadavg()[0] ?? 0,
+    load: busyCores(),
   };
+}
+
+/** Measures for a second. The load average would still include a benchmark that has just ended. */
+function busyCores(): number {
+  const periodMs = 1_000;
+  const busyMs = (): number =>
+    os.cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
+  const before = busyMs();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, periodMs);
+  return (busyMs() - before) / periodMs;
 }
 
 /** Describes a machine in one sentence, for the top of a page. */
@@ -63,8 +73,7 @@ export function machineLine(machine: Machine): string {
 /** Returns warnings about conditions that make measurements unreliable. */
 export function machineDoubts({ load, fileSystem }: Machine): string[] {
   const doubts: string[] = [];
-  if (load > 0.5)
-    doubts.push(`the machine was busy over the past minute (load ${load.toFixed(1)}): figures will suffer`);
+  if (load > 0.5) doubts.push(`other processes kept ${load.toFixed(1)} cores busy: figures will suffer`);
   if (fileSystem === "tmpfs")
     doubts.push("the temporary directory is a tmpfs, where an fsync is free: set TMPDIR");
   return doubts;
