@@ -15,6 +15,7 @@ import { type MetricStore, StoreError } from "@mon/store";
 import type { CreatedStore } from "./create-store.ts";
 import { MigrationFile, type NotedMigration } from "./migration-file.ts";
 import { configPhraseOf, configTextOf, configWithStore } from "./migration-target.ts";
+import { ReconnectingStore } from "./reconnecting-store.ts";
 import type { KeptStore } from "./upkeep.ts";
 
 /** What migrations work with. */
@@ -404,6 +405,7 @@ function unexpected({ phase, from, to }: MigrationRecord, got: string, path: str
 async function openNow({ store, storeId, location, grace }: CreatedStore, idInUse: string): Promise<void> {
   try {
     await store.open();
+    if (store instanceof ReconnectingStore) await store.waitForFirstAttempt();
     const { unavailable } = await store.stats();
     if (unavailable !== undefined) throw new StoreError("STORE_UNAVAILABLE", unavailable);
     if (idInUse !== "" && storeId() === idInUse)

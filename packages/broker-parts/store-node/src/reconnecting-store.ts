@@ -69,6 +69,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   #store: S | undefined;
   #limits: StoreLimits = {};
   #unavailableReason = "it is not open yet";
+  #firstAttempt: Promise<boolean> | undefined;
   #opening: Promise<void> = Promise.resolve();
 
   constructor(deps: LateStoreDeps<S>) {
@@ -89,17 +90,26 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
    */
   async open(): Promise<void> {
     const first = this.#attempt(await this.#deps.create());
+    this.#firstAttempt = first;
+    let isLate = false;
     this.#opening = first.then(
       (isOpen) => (isOpen ? undefined : this.#retryOpen()),
-      () => {},
+      async (error: Error) => {
+        if (!isLate) return;
+        // The broker is already serving, so this failure is treated like that of any later attempt.
+        this.#noteFailure(error, retryDelayMsMin);
+        await this.#retryOpen();
+      },
     );
-    const patience = this.#deps.sleep(patienceMs, this.#closed.signal).then(
-      () => "late" as const,
-      () => "late" as const,
-    );
-    // The caller no longer waits for the first attempt, so its failure is logged here.
-    if ((await Promise.race([first, patience])) === "late")
-      first.catch((error: Error) => this.#noteFailure(error, 0));
+    const giveUp = (): void => {
+      isLate = true;
+    };
+    await Promise.race([first, this.#deps.sleep(patienceMs, this.#closed.signal).then(giveUp, giveUp)]);
+  }
+
+  /** Waits for the end of the attempt that {@link open} has started. @throws {StoreError} for a permanent failure */
+  async waitForFirstAttempt(): Promise<void> {
+    await this.#firstAttempt;
   }
 
   async close(): Promise<void> {

@@ -1,12 +1,14 @@
 import { relative } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { type BrokerConfig, brokerSchema, loadConfig } from "@mon/config";
 import { Intake } from "@mon/intake";
 import { createLogger, type Logger, systemClock } from "@mon/runtime";
-import { fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
+import { fragmentFromSamples, Kind, MemoryStore, type MetricStore, StoreError } from "@mon/store";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { type CreatedStore, createStore } from "../src/create-store.ts";
 import { Migrations, type MigrationsUse } from "../src/migrations.ts";
+import { ReconnectingStore } from "../src/reconnecting-store.ts";
 import { Retention } from "../src/retention.ts";
 
 type Start = Parameters<Migrations["start"]>[0];
@@ -16,7 +18,7 @@ const toA: Start = { to: "redis://a:1", order: "newest", bytesPerSecondMax: unde
 function migrationsOf(
   dataDir: string,
   url: string | undefined,
-  stores: Record<string, MemoryStore> = {},
+  stores: Record<string, MetricStore> = {},
   idOf: (location: string) => string = () => "",
   writeTo: MigrationsUse["writeTo"] = async () => {},
 ) {
@@ -81,6 +83,26 @@ it("a migration is begun by a broker that has kept nothing in its directory yet"
   const again = migrationsOf(`${temp.path}/not/yet`, undefined).migrations;
   expect(again.state?.config).toContain("url: redis://a:1");
   expect(await again.cancel()).toBe(false);
+});
+
+it("a migration waits for a target that takes longer to open than a broker's start would wait", async () => {
+  await using temp = await TempDirectory.create();
+  const target = new ReconnectingStore({
+    kind: "redis",
+    durability: "process",
+    create: async () => new MemoryStore(),
+    prepare: () => setImmediate(),
+    sleep: async () => {},
+    opened() {},
+    closing: async () => {},
+    logger: { info() {}, warn() {} },
+    random: () => 0,
+  });
+  const stores = { memory: await opened(new MemoryStore()), "redis://a:1": target };
+  const { migrations } = migrationsOf(temp.path, undefined, stores);
+  await migrations.start(toA);
+  await expect.poll(() => migrations.state).toMatchObject({ progress: { record: { phase: "switched" } } });
+  expect(await target.latest(["h"])).toHaveLength(1);
 });
 
 it("a migration waits for reports on their way to its source, and loses none before, during or after it", async () => {

@@ -94,6 +94,26 @@ test("a start does not wait for a store that hangs", async () => {
   await store.close();
 });
 
+test("a first attempt that fails permanently after the start is repeated", async () => {
+  const slow = Promise.withResolvers<void>();
+  const { store, made } = late(slow.promise);
+  await Promise.all([store.open(), vi.advanceTimersByTimeAsync(2_000)]);
+  slow.reject(wrong);
+  await expect(store.waitForFirstAttempt()).rejects.toBe(wrong);
+  expect((await store.stats()).unavailable).toBe(wrong.message);
+  await vi.advanceTimersByTimeAsync(250);
+  expect(made).toHaveLength(2);
+  expect(store.current).toBe(made[1]);
+  await store.close();
+});
+
+test("a first attempt that fails the start is not repeated", async () => {
+  const { store, made } = late(wrong);
+  await expect(store.open()).rejects.toBe(wrong);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(made).toHaveLength(1);
+});
+
 test("limits set before it opens hold then; closed while it waits, it opens no more", async () => {
   const limited = late(away);
   await limited.store.open();
