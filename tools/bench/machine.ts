@@ -20,7 +20,7 @@ export interface Machine {
   readonly date: string;
   /** The abbreviated commit, followed by `+` if there are uncommitted changes. */
   readonly commit: string;
-  /** The number of cores that were busy when the machine was described. */
+  /** The one-minute load average. */
   readonly load: number;
 }
 
@@ -49,11 +49,11 @@ export function describeMachine(others: readonly string[] = []): Machine {
     libraries: [...libraries.map((name) => `${name} ${versionOf(name)}`), ...others],
     date: new Date().toISOString().slice(0, 10),
     commit: commit(),
-    load: busyCores(),
+    load: os.loadavg()[0] ?? 0,
   };
 }
 
-/** Measures for a second. The load average would still include a benchmark that has just ended. */
+/** Measures how many cores are busy for one second. The load average would still include a benchmark that has just ended. */
 function busyCores(): number {
   const periodMs = 1_000;
   const busyMs = (): number =>
@@ -70,10 +70,11 @@ export function machineLine(machine: Machine): string {
   return `${date}, commit ${commit}: ${processor}, ${cores} cores, ${memory}, ${system}, data on ${fileSystem}, Node ${node}.`;
 }
 
-/** Returns warnings about conditions that make measurements unreliable. */
-export function machineDoubts({ load, fileSystem }: Machine): string[] {
+/** Returns warnings about conditions that make measurements unreliable. Call it before the benchmark starts. */
+export function machineDoubts({ fileSystem }: Machine): string[] {
   const doubts: string[] = [];
-  if (load > 0.5) doubts.push(`other processes kept ${load.toFixed(1)} cores busy: figures will suffer`);
+  const busy = busyCores();
+  if (busy > 0.5) doubts.push(`other processes kept ${busy.toFixed(1)} cores busy: figures will suffer`);
   if (fileSystem === "tmpfs")
     doubts.push("the temporary directory is a tmpfs, where an fsync is free: set TMPDIR");
   return doubts;
