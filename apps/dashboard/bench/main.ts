@@ -52,6 +52,7 @@ async function run(hosts: number): Promise<void> {
   if (!Number.isInteger(hosts) || hosts < 1)
     throw new RangeError(`--hosts: expected a positive integer, got ${values.hosts}`);
   const machine = describeMachine();
+  const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
   await buildPage();
   await using broker = await BrokerProcess.start();
   await using visitor = await Visitor.start();
@@ -65,7 +66,6 @@ async function run(hosts: number): Promise<void> {
     fleet.run(done.signal),
   ]);
   if (!results.isMet) process.exitCode = 1;
-  const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
   const page = `${machineLine(machine)}${doubts.join("")}
 
 ${hosts.toLocaleString("en")} hosts report every ${reportIntervalMs / 1_000} s, a third each under the metric names of mon-agent, node_exporter and the OpenTelemetry Collector.

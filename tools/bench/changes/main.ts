@@ -62,6 +62,7 @@ async function run(): Promise<void> {
   const [hosts, runs] = [Math.ceil(Number(values.series) / seriesPerHost), Number(values.runs)];
   if (!(hosts >= 1 && runs >= 1)) throw new UsageError("changes: expected at least 1 series and 1 run");
   const machine = describeMachine();
+  const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
   await using temp = await TempDirectory.create();
   const folder = values.dir ?? path.join(temp.path, "mon");
   if (!fs.existsSync(folder)) await fill(folder, hosts);
@@ -72,7 +73,6 @@ async function run(): Promise<void> {
   const { response } = asked;
   const row = (title: string, { seconds, cpuSeconds: cpu }: Cost): string =>
     `| ${title} | ${seconds.toFixed(2)} | ${cpu.toFixed(2)} | ${(seconds / read.both.seconds).toFixed(2)} |`;
-  const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
   const page = `${machineLine(machine)}${doubts.join("")}
 
 ${hosts} hosts have the ${seriesPerHost} series of a node_exporter, scraped every 15 s, as in the [fleet](fleet.md). The window is their last hour, and
