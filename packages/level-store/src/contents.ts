@@ -375,6 +375,7 @@ export class Contents {
     await this.upgrade.attempt();
     const result = await this.merger.pack(closedBeforeMs);
     await this.#cache.evictIdle();
+    for (const { file } of this.segments.all) file.evictIfIdle(this.#deps.now());
     this.partitionCache.dropPages();
     return result;
   }

@@ -65,6 +65,17 @@ it("a file that was evicted has no cached indexes", async () => {
   expect(await file.groups(groups)).toEqual(groups.map(() => undefined));
 });
 
+it("a file is evicted after two minutes without a search for one of its metrics", async () => {
+  const { file, hostsWith } = await segmentWith(1e9);
+  const evict = vi.spyOn(file, "evict");
+  for (const [minute, metric] of ["up", "up", "up", "absent", "absent"].entries()) {
+    await hostsWith(metric);
+    file.evictIfIdle(minute * 60_000);
+    expect(evict).toHaveBeenCalledTimes(minute < 4 ? 0 : 1);
+  }
+  expect(await hostsWith("load")).toBe(600);
+});
+
 it("a query that reads more than the cache holds caches only its first blocks", async () => {
   const { file, folder } = await segmentWith(1e6);
   const [first, second] = file.trailers;

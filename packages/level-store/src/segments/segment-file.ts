@@ -38,6 +38,8 @@ const readBytesMax = 512 * 1024;
 const readsAtOnce = 2;
 /** One query fills at most this share of the block cache. Otherwise a large one would evict its own blocks before it is repeated. */
 const scanShareMax = 0.75;
+/** The caches drop a segment that nothing has read for this long. They would otherwise stay full of hosts that have left. */
+const idleMsMax = 120_000;
 /** The directory is followed by its length and a checksum. */
 const footerBytes = 4 + checksumBytes;
 
@@ -53,6 +55,8 @@ export class SegmentFile {
   #loaded: WeakRef<Directory> | undefined;
   /** The hashes of the metric names, once the directory has been loaded. They stay when it is evicted. */
   #nameHashes: Uint32Array | undefined;
+  /** The time of the first call of {@link evictIfIdle} since the last read. */
+  #idleSinceMs: number | undefined;
 
   constructor(folder: string, info: SegmentInfo, caches: SegmentCaches) {
     this.info = info;
@@ -94,6 +98,7 @@ export class SegmentFile {
 
   /** @throws {StoreError} STORE_CORRUPT when the file is missing, or both copies are damaged */
   directory(): Promise<Directory> {
+    this.#idleSinceMs = undefined;
     if (this.#directory !== undefined) return this.#directory;
     const loading = this.#loadDirectory();
     this.#directory = loading;
@@ -121,15 +126,22 @@ export class SegmentFile {
   }
 
   /**
-   * Whether an evicted directory is known to have none of some metrics. A rule with a long range would otherwise load all
+   * Whether the segment is known to have none of some metrics. A rule with a long range would otherwise need all
    * directories of that range at each evaluation, even if nothing reports its metric.
    */
   lacksAll(names: ReadonlySet<string>): boolean {
-    const hashes = this.#directory === undefined ? this.#nameHashes : undefined;
+    const hashes = this.#nameHashes;
     return hashes !== undefined && [...names].every((name) => !hashes.includes(crc32(name)));
   }
 
-  /** Drops what is cached of a file that will not be read again. */
+  /** Evicts the file if it has not been read for a while. The idle time is measured between calls, so call this regularly. */
+  evictIfIdle(nowMs: number): void {
+    this.#idleSinceMs ??= nowMs;
+    // The absolute value also covers a clock that was set back.
+    if (Math.abs(nowMs - this.#idleSinceMs) >= idleMsMax) this.evict();
+  }
+
+  /** Drops what is cached of the file. */
   evict(): void {
     this.#directory = undefined;
     this.#groups.clear();
