@@ -52,7 +52,7 @@ export function nextMembershipChange(situation: MembershipSituation): ClusterCom
       if (command !== undefined) return command;
     }
   }
-  return unblock(situation) ?? abortStale(situation);
+  return unblock(situation) ?? abortStale(situation) ?? restoreCopies(situation);
 }
 
 type Rule = (member: Member, situation: MembershipSituation) => ClusterCommand | undefined;
@@ -82,29 +82,31 @@ const activate: Rule = ({ nodeId, state, incarnation }, situation) => {
  * Takes the share of a member that has been down for `replaceAfterMs`, if the others can restore its copies: they are all up, and
  * enough for the replication factor. The member gets a share again when it returns. All other cases are left to operators.
  */
-const replace: Rule = (
-  { nodeId, state, sinceMs },
-  { state: cluster, healthOf, silentMsOf, leaderId, replaceAfterMs, nowMs },
-) => {
+const replace: Rule = ({ nodeId, state, sinceMs }, situation) => {
+  const { state: cluster, silentMsOf, replaceAfterMs, nowMs } = situation;
   const downMs = silentMsOf?.(nodeId) ?? nowMs - sinceMs;
   if (state !== "down" || replaceAfterMs === 0 || downMs < replaceAfterMs) return undefined;
-  const { scope, ring, change, wishes, members } = cluster;
+  const { scope, ring, change, wishes } = cluster;
   if (scope !== "local" || change !== undefined || wishes.length > 0) return undefined;
   const others = ring.members.filter(({ id }) => id !== nodeId);
-  const isThere = (id: string): boolean =>
-    members.get(id)?.state === "active" && (id === leaderId || healthOf(id) === "alive");
   const isFirstVersion = agreedCommandVersion(cluster) === 1;
   const { replicationFactor } = ring.parameters;
   const isSafe =
     others.length < ring.members.length &&
     others.length >= (isFirstVersion ? replicatedFrom : replicationFactor) &&
     replicationFactor > 1 &&
-    others.every(({ id }) => isThere(id));
+    others.every(({ id }) => isUp(situation, id));
   return isSafe ? { kind: isFirstVersion ? "remove" : "evict", nodeId, atMs: nowMs } : undefined;
 };
 
 /** Under command version 1, a ring needs this many members to keep more than one copy. */
 const replicatedFrom = 3;
+
+function isUp({ state, leaderId, healthOf }: MembershipSituation, nodeId: string): boolean {
+  return (
+    state.members.get(nodeId)?.state === "active" && (nodeId === leaderId || healthOf(nodeId) === "alive")
+  );
+}
 
 /** Whether a member is down and about to lose its share, so that a change of the ring need not wait for it. */
 function isGivenUp({ state, silentMsOf }: MembershipSituation, nodeId: string): boolean {
@@ -147,8 +149,26 @@ function abortStale(situation: MembershipSituation): ClusterCommand | undefined 
   return { kind: "abort", epoch: change.ring.epoch, reason, atMs: nowMs };
 }
 
+/**
+ * Requests the copies that the ring lacks, once all its members are up. A cluster of two gets its second copy by a hand-over when
+ * it leaves command version 1, and that hand-over may have been aborted.
+ */
+function restoreCopies(situation: MembershipSituation): ClusterCommand | undefined {
+  const { state, nowMs: atMs } = situation;
+  const { ring, change, parameters } = state;
+  if (change !== undefined || agreedCommandVersion(state) === 1) return undefined;
+  const wanted = Math.min(parameters.replicationFactor, ring.members.length);
+  const isDue =
+    ring.parameters.replicationFactor < wanted && ring.members.every(({ id }) => isUp(situation, id));
+  // The command names no number, so it cannot undo one that an operator sets at the same moment.
+  return isDue ? { kind: "setRing", members: [], atMs } : undefined;
+}
+
 /** Raises the agreed command version once all members support a newer one. */
 function raise({ state, nowMs: atMs }: MembershipSituation): ClusterCommand | undefined {
+  // Raising queues a ring change with the current parameters, which would undo a pending change of the number of copies.
+  const pending = [state.change?.wish, ...state.wishes];
+  if (pending.some((wish) => wish?.kind === "set" && wish.copies !== undefined)) return undefined;
   const version = commonCommandVersion(state);
   return version > agreedCommandVersion(state) ? { kind: "raiseCommandVersion", version, atMs } : undefined;
 }

@@ -7,6 +7,8 @@ import {
   ClusterRefusal,
   type ClusterState,
   emptyClusterState,
+  encodeCommand,
+  nextMembershipChange,
 } from "../../src/index.ts";
 
 const today = announcedVersion("0.1.0");
@@ -65,6 +67,26 @@ class Cluster {
     return this.do({ kind: "raiseCommandVersion", version: 2 });
   }
 
+  /** Applies what the leader proposes, until it has nothing left to do. */
+  lead(down = ""): void {
+    for (let step = 0; step < 20; step++) {
+      const command = nextMembershipChange({
+        state: this.state,
+        leaderId: "a",
+        healthOf: (nodeId) => (nodeId === down ? "down" : "alive"),
+        answeringAs: (nodeId) => (nodeId === down ? undefined : `${nodeId}1`),
+        caughtUp: new Set(),
+        mayActivate: false,
+        replaceAfterMs: 600_000,
+        nowMs: 700_000,
+      });
+      if (command === undefined) return;
+      encodeCommand(command);
+      expect(this.do(command)).toBe("ok");
+    }
+    throw new Error("the leader keeps proposing commands");
+  }
+
   handOver(): void {
     const { change } = this.state;
     if (change === undefined) return;
@@ -86,6 +108,30 @@ describe("copies, where brokers have stores of their own", () => {
       "ab ×2",
       "abc ×2",
     ]);
+  });
+
+  it("are made when a broker returns whose absence aborted the hand-over of an upgrade", () => {
+    const cluster = new Cluster("ab", "0.1.0");
+    for (const nodeId of "ab") cluster.do({ kind: "update", member: facts(nodeId) });
+    cluster.lead();
+    cluster.lead("b");
+    expect([cluster.state.change, cluster.ring]).toEqual([undefined, "ab ×1"]);
+    cluster.lead();
+    cluster.handOver();
+    cluster.lead();
+    expect([cluster.state.change, cluster.ring]).toEqual([undefined, "ab ×2"]);
+  });
+
+  it("stay as they were set when the brokers are upgraded during that hand-over", () => {
+    const cluster = new Cluster("abc");
+    cluster.do({ kind: "setRing", copies: 3, members: [] });
+    const version = announcedVersion("0.2.0", 3);
+    for (const nodeId of "abc") cluster.do({ kind: "update", member: facts(nodeId, { version }) });
+    for (let round = 0; round < 2; round++) {
+      cluster.lead();
+      cluster.handOver();
+    }
+    expect([cluster.state.commandVersion, cluster.ring]).toEqual([3, "abc ×3"]);
   });
 
   it("are made by an ordinary hand-over when the last of two brokers is upgraded", () => {
@@ -198,7 +244,9 @@ describe("after any commands", () => {
         const cluster = new Cluster("ab", version);
         for (const each of told) {
           if (each === "hand over") cluster.handOver();
-          else cluster.do(each);
+          // The leader repeats the hand-over of an upgrade if it was aborted.
+          else if (cluster.do(each) === "ok" && each.kind === "abort")
+            cluster.do({ kind: "setRing", members: [] });
           const { ring, change, parameters, commandVersion, members } = cluster.state;
           if (commandVersion === undefined) continue;
           const knowing = [...members.values()].filter(({ state }) => state !== "left");
