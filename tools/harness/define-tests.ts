@@ -1,6 +1,7 @@
 import path from "node:path";
 import { defaultServerConditions } from "vite";
 import { defaultExclude, defineConfig, type ViteUserConfig } from "vitest/config";
+import { shareProcessorByWorkers } from "./processor-share.ts";
 import { progressTo } from "./test-progress.ts";
 import { reportsTo } from "./test-report.ts";
 
@@ -30,6 +31,8 @@ const nativeSources =
  * @param test - the package's overrides
  */
 export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
+  // Outside the runner's tasks, the autogroup is that of the developer's terminal.
+  if (suite && process.env.NX_TASK_TARGET_PROJECT) shareProcessorByWorkers(Number(test.maxWorkers ?? 1));
   const resolve = { conditions: ["@mon/source", ...defaultServerConditions] };
   return defineConfig({
     ssr: { resolve },
@@ -45,7 +48,7 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
         FORCE_COLOR: "0",
       },
       environment: "node",
-      setupFiles: [path.join(import.meta.dirname, "equal-bytes.ts")],
+      setupFiles: ["equal-bytes.ts", "property-seed.ts"].map((file) => path.join(import.meta.dirname, file)),
       // Test files share imported modules, because reloading them for each file took as long as the tests.
       isolate: false,
       server: { deps: { external: nativeSources } },

@@ -1,7 +1,7 @@
 import { type BrokerConfig, brokerSchema, describeSchema, type Origin } from "@mon/config";
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { configErrorOf, load, yamlOf } from "./broker-config.ts";
-import { fc } from "./seeded.ts";
 
 /** Keys of every type that have a flag or none, and texts that each takes. */
 const samples: Record<string, readonly [text: string, value: unknown][]> = {

@@ -10,10 +10,10 @@ import {
   printConfig,
   text,
 } from "@mon/config";
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { load, loadYaml } from "./broker-config.ts";
-import { fc } from "./seeded.ts";
 
 const word = fc
   .stringMatching(/^[A-Za-z0-9_:*?][A-Za-z0-9_:*?]{0,20}$/)

@@ -1,6 +1,6 @@
 import { formatBytes, formatDuration, parseBytes, parseDuration } from "@mon/config";
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { fc } from "./seeded.ts";
 
 const kinds = [
   {
