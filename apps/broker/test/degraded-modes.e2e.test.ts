@@ -219,8 +219,12 @@ describe.runIf(hasSmallDisks)("with a full disk", { timeout }, () => {
     }, waiting);
     await disk.fill();
     const hosts = Array.from({ length: 12 }, (_, i) => `web-${10 + i}`);
-    // Space that existing files have already allocated is used up first.
-    for (let value = 0; (await readiness(c))[0] === 200 && value < 2_000; value++)
+    // Space that existing files have already allocated is used up first. Meanwhile, a stall may make the broker unready too.
+    const isFull = async (): Promise<boolean> => {
+      const [status, , problems] = await readiness(c);
+      return status === 503 && /no space left/i.test(problems.join());
+    };
+    for (let value = 0; !(await isFull()) && value < 2_000; value++)
       await push(c, hosts[value % hosts.length]!, value, 1_000);
     expect((await readiness(c)).slice(0, 2)).toEqual([503, BrokerState.DEGRADED]);
     await vi.waitFor(async () => {

@@ -30,12 +30,15 @@ let owned: string[];
 let kept: readonly string[];
 
 async function push(nodeId: string, pushed: typeof reports): Promise<void> {
-  const { outcome } = await cluster.broker(nodeId).monitor.push({
-    reports: pushed.map(({ hostId, timestampMs, value }) =>
-      reportOf(hostId, timestampMs, [{ name: "load", value }]),
-    ),
-  });
-  expect(outcome?.refusals).toEqual([]);
+  // On a busy machine a broker may stall, and then refuses reports for a moment. An agent would send them again too.
+  await vi.waitFor(async () => {
+    const { outcome } = await cluster.broker(nodeId).monitor.push({
+      reports: pushed.map(({ hostId, timestampMs, value }) =>
+        reportOf(hostId, timestampMs, [{ name: "load", value }]),
+      ),
+    });
+    expect(outcome?.refusals).toEqual([]);
+  }, waiting);
 }
 
 async function readBy(nodeId: string) {

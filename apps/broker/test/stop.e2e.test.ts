@@ -106,7 +106,7 @@ describe("a broker that is asked to stop", { timeout }, () => {
       ...agents.map(pushJson),
     ]);
     await enough.promise;
-    expect(await stopping.stop()).toEqual({ code: 0, signal: null });
+    expect(await stopping.stop(), stopping.stdout + stopping.stderr).toEqual({ code: 0, signal: null });
     await calls;
     expect(failures).toEqual([]);
     // A busy machine may stall any broker. One that stops takes no copies itself, so it then rightly tells its callers to send again.
