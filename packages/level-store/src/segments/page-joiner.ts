@@ -1,12 +1,10 @@
 import { decodeColumn } from "@mon/store/driver";
-import { decodePage, foldSamples, type Page, type Samples, type TimeSet } from "./page.ts";
-
-/** Samples of a series, and the number of timestamps at which its parts disagreed. */
-export interface JoinedSamples extends Samples {
-  readonly conflicts: number;
-}
+import { type JoinedSamples, Overlap } from "./overlap.ts";
+import type { Page, Samples, TimeSet } from "./page.ts";
 
 type Allocator = (length: number) => Float64Array;
+
+const noTimestamps: Float64Array = new Float64Array(0);
 
 /** Decodes the parts of a series into one run. Consecutive series with the same time sets share one array of timestamps. */
 export class PageJoiner {
@@ -14,8 +12,10 @@ export class PageJoiner {
   readonly #allocateTimestamps: Allocator;
   readonly #lastSets: TimeSet[] = [];
   readonly #lastTails: Float64Array[] = [];
-  /** The timestamps of those parts, or undefined when the parts overlap. */
-  #lastTimestampsMs: Float64Array | undefined;
+  /** The concatenated timestamps of those parts. */
+  #lastTimestampsMs = noTimestamps;
+  /** Undefined when those timestamps ascend. */
+  #overlap: Overlap | undefined;
 
   /**
    * @param allocate - provides the memory for the values of a series
@@ -33,7 +33,6 @@ export class PageJoiner {
   join(pages: Page[], tails: readonly Samples[]): JoinedSamples {
     if (!areAscending(pages)) pages.sort(comparePages);
     const timestampsMs = this.#timestampsOf(pages, tails);
-    if (timestampsMs === undefined) return foldSamples([...pages.map(decodePage), ...tails]);
     const values = this.#allocate(timestampsMs.length);
     let flags: Uint32Array | undefined;
     let at = 0;
@@ -50,10 +49,10 @@ export class PageJoiner {
         flags = withFlags(flags ?? new Uint32Array(values.length), tail.flags, at);
       at += tail.values.length;
     }
-    return { timestampsMs, values, flags, conflicts: 0 };
+    return this.#overlap?.fold(values, flags) ?? { timestampsMs, values, flags, conflicts: 0 };
   }
 
-  #timestampsOf(pages: readonly Page[], tails: readonly Samples[]): Float64Array | undefined {
+  #timestampsOf(pages: readonly Page[], tails: readonly Samples[]): Float64Array {
     if (this.#isRepeated(pages, tails)) return this.#lastTimestampsMs;
     const sets = this.#lastSets;
     let length = 0;
@@ -82,8 +81,9 @@ export class PageJoiner {
       isAscending &&= at === 0 || all[at - 1]! < all[at]!;
       at += tail.length;
     }
-    this.#lastTimestampsMs = isAscending ? all : undefined;
-    return this.#lastTimestampsMs;
+    this.#lastTimestampsMs = all;
+    this.#overlap = isAscending ? undefined : new Overlap(all, this.#allocateTimestamps);
+    return all;
   }
 
   #isRepeated(pages: readonly Page[], tails: readonly Samples[]): boolean {
@@ -94,7 +94,7 @@ export class PageJoiner {
   }
 }
 
-/** Whether pages are in block order. Pages of one block keep the order of their segments, which is nearly always time order. */
+/** Whether pages are in block order. Pages of one block keep the order of their segments, which need not be time order. */
 function areAscending(pages: readonly Page[]): boolean {
   for (let i = 1; i < pages.length; i++)
     if (pages[i]!.times.blockStartMs < pages[i - 1]!.times.blockStartMs) return false;

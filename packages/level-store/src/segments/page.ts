@@ -1,5 +1,5 @@
 /** A page holds the samples of one series in one block. An extent is a sequence of pages of one series. */
-import { type Kind, mergeColumns, type SeriesColumn, type TimeRange } from "@mon/store";
+import type { Kind, TimeRange } from "@mon/store";
 import {
   ByteReader,
   ByteWriter,
@@ -154,7 +154,7 @@ export function kindOf(pages: readonly Page[]): Kind {
   return least;
 }
 
-export function decodePage({ times, memory, start, end }: Page): Samples {
+function decodePage({ times, memory, start, end }: Page): Samples {
   const values = new Float64Array(times.count);
   const flags = decodeColumn(memory, start, end, times.count, values, 0);
   return { timestampsMs: times.timestampsMs, values, flags };
@@ -175,20 +175,4 @@ function cutPage(page: Page, ranges: readonly TimeRange[]): Page | undefined {
 /** Replaces the pages of a list, from an index on, by what is left of them without some ranges. */
 export function cutPages(pages: Page[], from: number, ranges: readonly TimeRange[]): void {
   pages.push(...pages.splice(from).flatMap((page) => cutPage(page, ranges) ?? []));
-}
-
-const anySeries = { name: "", labels: [], kind: 0 } as const;
-
-/** Folds parts of one series, which may overlap (R4). */
-export function foldSamples(parts: readonly Samples[]): Samples & { readonly conflicts: number } {
-  const columns = parts.map(
-    ({ timestampsMs, values, flags }): SeriesColumn => ({
-      series: anySeries,
-      timestampsMs,
-      values,
-      flags: flags ?? new Uint32Array(values.length),
-    }),
-  );
-  const { column, conflicts } = mergeColumns(columns);
-  return { timestampsMs: column.timestampsMs, values: column.values, flags: column.flags, conflicts };
 }

@@ -96,7 +96,7 @@ const fileName = /^(\d+)_-?\d+\.seg$/;
 export class SegmentList {
   readonly folder: string;
   readonly #caches: SegmentCaches;
-  /** The oldest first. It is replaced, never changed. */
+  /** Roughly the oldest first: after opening, a merged segment follows those flushed before its merge. It is replaced, never changed. */
   #segments: readonly Segment[] = [];
   /** Segments that have left the list, and still have readers. */
   readonly #retired = new Set<Segment>();
