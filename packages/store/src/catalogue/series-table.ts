@@ -249,9 +249,7 @@ export class SeriesTable {
   }
 
   #growSlots(): void {
-    let length = this.#slots.length;
-    while (length < 4 * this.#size) length *= 2;
-    this.#slots = new Int32Array(length);
+    this.#slots = new Int32Array(2 * this.#slots.length);
     for (let number = 0; number < this.#series.length; number++)
       if (this.#series[number] !== undefined) this.#occupy(number);
   }
