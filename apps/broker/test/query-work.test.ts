@@ -43,6 +43,8 @@ describe("an expression", { timeout }, () => {
         .map((path) => ({ name: "load", value: 1, labels: { path } }));
       await broker.monitor.push({ reports: [reportOf("rx", now + begin, samples)] });
     }
+    // The first call loads Node's HTTP client, which would use up much of a query's timeout on a busy machine.
+    await broker.isReady();
   }, timeout);
 
   const calls: [name: string, call: (value: string) => Promise<unknown>][] = [

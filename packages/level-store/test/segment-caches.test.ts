@@ -6,7 +6,7 @@ import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
 import { Segment } from "../src/segments/segment-list.ts";
 import { partOf } from "../src/segments/series-parts.ts";
 import { TargetList, targetsOf } from "../src/segments/target-list.ts";
-import { report } from "./contents.ts";
+import { collect, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
 /** A segment in which each of 600 hosts has `load`, and the first also has `up`. */
@@ -74,6 +74,36 @@ it("a file is evicted after two minutes without a search for one of its metrics"
     expect(evict).toHaveBeenCalledTimes(minute < 4 ? 0 : 1);
   }
   expect(await hostsWith("load")).toBe(600);
+});
+
+it("packing evicts the segments that have been idle", async () => {
+  let nowMs = t0;
+  const store = await openStore(await temporaryDirectory(), { now: () => nowMs });
+  await store.write([report("a", t0, { load: 1 })]);
+  using evict = vi.spyOn(SegmentFile.prototype, "evict");
+  await store.pack(Number.POSITIVE_INFINITY);
+  expect(evict).not.toHaveBeenCalled();
+  nowMs += 120_000;
+  await store.pack(Number.POSITIVE_INFINITY);
+  expect(evict).toHaveBeenCalledOnce();
+});
+
+it("a search of the head pauses sooner when the series are long", async () => {
+  const turnsFor = async (length: number) => {
+    const store = await openStore(await temporaryDirectory());
+    const values = (batch: number) =>
+      Array.from({ length: 100 }, (_, i) => [`m${batch}_${i}`.padEnd(length, "x"), 1]);
+    await store.write(
+      Array.from({ length: 10 }, (_, i) => report("a", t0 + i, Object.fromEntries(values(i)))),
+    );
+    // A search checks the signal after each pause.
+    const { signal } = new AbortController();
+    const check = vi.spyOn(signal, "throwIfAborted");
+    const matchers = [{ label: "absent", type: "=", value: "1" } as const];
+    await collect(store.select({ matchers, range: { startMs: t0, endMs: t0 + 10 }, signal }));
+    return check.mock.calls.length;
+  };
+  expect(await turnsFor(2_000)).toBeGreaterThan(await turnsFor(20));
 });
 
 it("a query that reads more than the cache holds caches only its first blocks", async () => {

@@ -52,6 +52,9 @@ export interface HeadSelection {
   readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
 }
 
+/** Indexing reads every byte, so a longer series counts as the work of several. */
+const usualSeriesBytes = 128;
+
 /** Indexes the hosts of one generation. */
 export class GenerationIndex {
   readonly shapes: PartNumbers;
@@ -85,7 +88,9 @@ export class GenerationIndex {
       const known = host.listedSeries;
       this.#addEntry(host, entries, entry);
       host.lastEntry = entry;
-      yield 1 + host.listedSeries - known;
+      const listed = host.listedSeries - known;
+      const bytes = listed === 0 ? 0 : entries.places[placeNumbers * entry + 2]!;
+      yield 1 + Math.max(listed, bytes / usualSeriesBytes);
     }
   }
 
