@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
 import { packFolders } from "../build/tarballs.ts";
 import { type Block, blocksOf, scriptOf } from "../harness/docs-walk/blocks.ts";
-import { resolveNode, root } from "../setup.mjs";
+import { ensureTestPrograms, resolveNode, root } from "../setup.mjs";
 
 const pages = [
   "api",
@@ -37,6 +37,8 @@ const sandbox = path.join(root, "tools/harness/docs-walk/sandbox.sh");
 let unpacked: string;
 
 beforeAll(async () => {
+  // A direct call of Vitest skips the set-up, and a page would wait for minutes for a program that is missing.
+  await ensureTestPrograms(["node-exporter", "promtool", "vmagent"]);
   unpacked = await mkdtemp(path.join(os.tmpdir(), "mon-docs-package-"));
   const [tarball] = await packFolders(["apps/mon/dist"], unpacked);
   await promisify(execFile)("tar", ["-xzf", tarball!.filename], { cwd: unpacked });

@@ -130,25 +130,21 @@ function workMs(): number {
 }
 
 describe(`whatever a message holds (SEED=${seed})`, () => {
-  it(
-    "its call is answered, and the answer is no internal error",
-    async () => {
-      const unexpected: string[] = [];
-      for (const { title, method, call } of routes) {
-        const calls = Array.from({ length: 2 * messagesPerMethod }, async (_, i) => {
-          const isJson = i % 2 === 0;
-          const message = anyBytes(method.input, isJson, below);
-          const code = await call(isJson, message);
-          if (code === Code.Internal || code === Code.Unknown)
-            unexpected.push(`${title}: ${Code[code]} for ${message.toString(isJson ? "utf8" : "hex")}`);
-        });
-        await Promise.all(calls);
-      }
-      expect(unexpected).toEqual([]);
-      expect(await broker.health.check({})).toMatchObject({ status: 1 });
-    },
-    isFull ? 3_600_000 : 60_000,
-  );
+  it("its call is answered, and the answer is no internal error", async () => {
+    const unexpected: string[] = [];
+    for (const { title, method, call } of routes) {
+      const calls = Array.from({ length: 2 * messagesPerMethod }, async (_, i) => {
+        const isJson = i % 2 === 0;
+        const message = anyBytes(method.input, isJson, below);
+        const code = await call(isJson, message);
+        if (code === Code.Internal || code === Code.Unknown)
+          unexpected.push(`${title}: ${Code[code]} for ${message.toString(isJson ? "utf8" : "hex")}`);
+      });
+      await Promise.all(calls);
+    }
+    expect(unexpected).toEqual([]);
+    expect(await broker.health.check({})).toMatchObject({ status: 1 });
+  });
 
   it("the work for it is bounded, as long as its lists and maps may be (P6)", async () => {
     const tooMuch: string[] = [];
