@@ -21,6 +21,8 @@ const nothing = new Int32Array(0);
 
 /** The initial capacity of the arrays, in hosts. */
 const capacityMin = 64;
+/** Up to this share of the hosts, sorting some ids is cheaper than looking for them among all. */
+const sortedShareMax = 1 / 16;
 
 /**
  * The hosts whose state is in the store and not in memory. Each takes a few hundred bytes, regardless of its series: its id,
@@ -46,6 +48,8 @@ export class EvictedHosts {
   #oldestMs = new Float64Array(capacityMin);
   #seriesCounts = new Uint32Array(capacityMin);
   #series = 0;
+  /** No host was seen after this time. It does not decrease when a host is removed. */
+  #seenMsMax = Number.NEGATIVE_INFINITY;
 
   get size(): number {
     return this.#places.size;
@@ -110,6 +114,7 @@ export class EvictedHosts {
     this.#places.set(hostId, place);
     this.#ids[place] = hostId;
     this.#lastSeenMs[place] = lastSeenMs;
+    this.#seenMsMax = Math.max(this.#seenMsMax, lastSeenMs);
     this.#firstSeenMs[place] = firstSeenMs;
     this.#oldestMs[place] = oldestMs;
     this.#seriesCounts[place] = series;
@@ -141,6 +146,7 @@ export class EvictedHosts {
   see(hostId: string, lastSeenMs: number): void {
     const place = this.#places.get(hostId)!;
     this.#lastSeenMs[place] = Math.max(this.#lastSeenMs[place]!, lastSeenMs);
+    this.#seenMsMax = Math.max(this.#seenMsMax, lastSeenMs);
   }
 
   /** Removes a host, which must be present, and subtracts its series from the counts. */
@@ -170,7 +176,15 @@ export class EvictedHosts {
 
   /** Returns the unsorted ids of the hosts that may have samples in a range. O(hosts), at a few nanoseconds each. */
   within(range: TimeRange): string[] {
+    // Most queries ask for the last minutes, and most hosts are evicted because they have been silent for longer.
+    if (range.startMs > this.#seenMsMax) return [];
     return this.#idsWhere((place) => this.#overlaps(place, range));
+  }
+
+  /** Returns sorted ids that include those of {@link within}. If many hosts are in the range, these are all ids. */
+  candidates(range: TimeRange): readonly string[] {
+    const ids = this.within(range);
+    return ids.length <= sortedShareMax * this.size ? ids.sort() : this.ids();
   }
 
   /** Returns the unsorted ids of the hosts from which a trim up to this time would remove something. */

@@ -28,7 +28,8 @@ export function listHosts(
     seenSinceMs === undefined ? undefined : { startMs: seenSinceMs, endMs: Number.MAX_SAFE_INTEGER };
   const isRecent = since && ((hostId: string): boolean => catalogue.evicted.isWithin(hostId, since));
   const inMemory = pageOf(catalogue.hostIds(), skipped && ((hostId) => !skipped.has(hostId)));
-  const page = merged(inMemory, pageOf(catalogue.evicted.ids(), isRecent)).slice(0, limit);
+  const evicted = since === undefined ? catalogue.evicted.ids() : catalogue.evicted.candidates(since);
+  const page = merged(inMemory, pageOf(evicted, isRecent)).slice(0, limit);
   return page.map((hostId) => {
     const host = catalogue.host(hostId);
     if (host === undefined) {

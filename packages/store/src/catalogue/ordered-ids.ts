@@ -1,3 +1,6 @@
+/** By how many the unsorted ids may outnumber the sorted ones before those that were removed are dropped. */
+const pendingSlack = 1_024;
+
 /** Keeps the ids of a set sorted by code unit, and applies changes lazily. */
 export class OrderedIds {
   readonly #isKnown: (id: string) => boolean;
@@ -19,6 +22,8 @@ export class OrderedIds {
 
   /** Records that ids were removed from the set. */
   drop(): void {
+    // Ids that come and go would accumulate for as long as nothing asks for the list.
+    if (this.#hasDropped && this.#added.length > this.#ordered.length + pendingSlack) this.all();
     this.#hasDropped = true;
   }
 
