@@ -171,8 +171,11 @@ export class RemotePeer implements Peer, CataloguePeer {
 
   async hosts({ epoch, request }: PeerHostsRequest): Promise<PeerReply<HostPage>> {
     const { prefix = "", after = "", limit } = request;
+    // The range of a query can lie beyond the range of the field.
+    const sinceMs = Math.floor(request.seenSinceMs ?? 0);
+    const seenSinceMs = Number.isSafeInteger(sinceMs) ? BigInt(sinceMs) : 0n;
     const { status, hosts, hostsTotal } = await this.#client.listReplicaHosts(
-      { caller: this.#caller(epoch), prefix, after, limit },
+      { caller: this.#caller(epoch), prefix, after, limit, seenSinceMs },
       { timeoutMs },
     );
     return replyOf(status, () => ({

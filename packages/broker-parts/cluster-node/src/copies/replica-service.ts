@@ -190,9 +190,14 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       return { ...found, change: BigInt(found.change), timestampsMs: found.timestampsMs.map(BigInt) };
     },
 
-    async listReplicaHosts({ caller, prefix, after, limit }, context) {
+    async listReplicaHosts({ caller, prefix, after, limit, seenSinceMs }, context) {
       const epoch = epochOf(caller, gate, context);
-      const request = { prefix, limit, ...(after !== "" && { after }) };
+      const request = {
+        prefix,
+        limit,
+        ...(after !== "" && { after }),
+        ...(seenSinceMs > 0n && { seenSinceMs: Number(seenSinceMs) }),
+      };
       const reply = await catalogue.hosts({ epoch, request });
       const status = statusMessage(reply);
       if (reply.status !== "ok") return { status };
