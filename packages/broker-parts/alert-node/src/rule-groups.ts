@@ -63,6 +63,11 @@ const removedKey = "removed rules";
 const collectIntervals = 4;
 /** How far back the search looks. The first one after startup looks further, because it may follow an outage. */
 const collectBackMs = { first: 86_400_000, later: 3_600_000 } as const;
+/**
+ * For this long after a start or a change of rules, searches repeat their whole range, because other brokers may not have responded
+ * yet. Later ones continue from the previous search. Where hosts come and go, an hour has tens of thousands of ended alerts.
+ */
+const collectRepeatMs = 600_000;
 
 /** Runs the groups of all rule files. When the files change, alerts continue under the rules with their name and labels, or are resolved. */
 export class RuleGroups {
@@ -76,6 +81,8 @@ export class RuleGroups {
   #stopping: Promise<unknown> = Promise.resolve();
   #rules: readonly Rule[] = [];
   #collectedAtMs: number | undefined;
+  /** The time of the first search since the start, or since a group was removed or edited. */
+  #firstCollectedAtMs: number | undefined;
   #isEvaluating = false;
 
   constructor(deps: RuleGroupsDeps) {
@@ -132,6 +139,7 @@ export class RuleGroups {
       this.#running.set(key, running);
     }
     this.#rules = [...this.#running.values()].flatMap(({ group }) => group.rules);
+    if (gone.size > 0) this.#firstCollectedAtMs = undefined;
     for (const evaluator of previous) this.#removed.add(evaluator);
     this.#removedRunner.setInterval(this.#deps.config().everyMs);
   }
@@ -212,8 +220,17 @@ export class RuleGroups {
     const idleMs = collectIntervals * config().everyMs;
     const isDue = this.#collectedAtMs === undefined || atMs - this.#collectedAtMs >= idleMs;
     if (!isDue || !isOwn(removedKey) || !hasAllRules()) return;
-    const backMs = this.#collectedAtMs === undefined ? collectBackMs.first : collectBackMs.later;
+    this.#firstCollectedAtMs ??= atMs;
+    const backMs = searchBackMs(atMs, this.#firstCollectedAtMs, this.#collectedAtMs);
     await this.#removed.collect({ afterMs: atMs - idleMs - backMs, untilMs: atMs - idleMs }, atMs);
     this.#collectedAtMs = atMs;
   }
+}
+
+/** Returns how far a search for orphaned alerts looks back, given the times of the first search with these rules and of the last one. */
+function searchBackMs(atMs: number, firstMs: number, lastMs: number | undefined): number {
+  if (lastMs === undefined) return collectBackMs.first;
+  if (lastMs < firstMs + collectRepeatMs) return collectBackMs.later;
+  // Consecutive ranges overlap, because a sample may be stored late.
+  return Math.min(collectBackMs.later, 2 * (atMs - lastMs));
 }

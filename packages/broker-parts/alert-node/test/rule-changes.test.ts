@@ -2,7 +2,7 @@ import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { AlertState } from "@mon/proto";
 import { Gauge } from "prom-client";
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import type { AlertCluster } from "../src/index.ts";
 import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
@@ -155,6 +155,30 @@ describe.each([
       settings,
     );
     expect(toldBefore.toSorted()).toEqual(expected.toSorted());
+  });
+});
+
+it("the search for orphaned alerts reads a whole hour only after a start or an edit", async () => {
+  setQueue("a", 99);
+  const select = vi.spyOn(store, "select");
+  const searchedMs = () => {
+    const [request] = select.mock.calls.findLast(
+      ([{ matchers }]) => matchers[0]?.value === "mon_alert_notified_seconds",
+    )!;
+    return request.untilMs - request.afterMs;
+  };
+  await run(file(group("g", rule("a"))), async (test) => {
+    await untilTold(test, ["firing Long"]);
+    const pass = async (ms: number) => {
+      for (const endMs = test.clock.now() + ms; test.clock.now() < endMs; ) await steps(test, 1);
+    };
+    await pass(5 * minute);
+    expect(searchedMs()).toBeGreaterThan(hour);
+    await pass(10 * minute);
+    expect(searchedMs()).toBeLessThan(5 * minute);
+    await edit(test, file(group("g", rule("b"))));
+    await pass(5 * minute);
+    expect(searchedMs()).toBeGreaterThan(hour);
   });
 });
 
