@@ -12,6 +12,7 @@ if (folder === undefined) console.log("Queries are not compared with Prometheus:
 
 /** The range is half a second off whole minutes, so that no subquery window starts exactly at one of the subquery's steps. */
 const range = { startMs: dataStartMs + 1_800_500, endMs: dataStartMs + 5_400_500, stepMs: 120_000 };
+const filteringComparison = / (==|!=|[<>]=?) (?!bool)/;
 
 describe.runIf(folder !== undefined)("beside Prometheus", () => {
   const series = sampleSeries();
@@ -30,8 +31,10 @@ describe.runIf(folder !== undefined)("beside Prometheus", () => {
       fc.asyncProperty(randomQuery, async (query) => {
         const theirs = await prometheus.queryRange(query, range);
         const ours = await queryRange(source, query, range).catch((error: unknown) => {
-          if (error instanceof PromqlError) return undefined;
-          throw error;
+          if (!(error instanceof PromqlError)) throw error;
+          // Prometheus 2 looks for multiple matches only among the pairs that a comparison keeps, and Prometheus 3 among all.
+          fc.pre(!(error.message.includes("multiple matches") && filteringComparison.test(query)));
+          return undefined;
         });
         expect(difference(theirs, ours?.series)).toBeUndefined();
       }),
