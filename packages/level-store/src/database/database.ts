@@ -154,10 +154,10 @@ export class Database {
   async entriesOf(
     keys: readonly Uint8Array[],
     onDamage: (reason: string) => void,
-    snapshot?: Snapshot,
+    options: Pick<ScanOptions, "snapshot" | "fillCache"> = {},
   ): Promise<Entry[]> {
     try {
-      const values = await this.#level.getMany([...keys], snapshot === undefined ? {} : { snapshot });
+      const values = await this.#level.getMany([...keys], options);
       return keys.flatMap((key, index): Entry[] => {
         const value = values[index];
         return value === undefined ? [] : [[key, value]];

@@ -1,5 +1,5 @@
 import { Catalogue, type HostArchive, type HostState, type StoredSeries } from "@mon/store/driver";
-import type { Database } from "../database/database.ts";
+import type { Database, Entry } from "../database/database.ts";
 import { hostKey, hostOfKey, space } from "../database/key.ts";
 import { jsonOfPayload, unseal } from "../database/record.ts";
 import { outlineOf, restoreHostState, restoreSeries } from "./host-record.ts";
@@ -16,6 +16,8 @@ export type Fill = (catalogue: Catalogue, host: HostState) => void;
 
 /** After skipping this many records of other hosts, it is cheaper to start a new scan at the next wanted host. */
 const passedMax = 32;
+/** The system's page cache has the tables. LevelDB's own cache would fill with hosts that have left, and never shrinks. */
+const uncached = { fillCache: false } as const;
 
 /** Yields the series in hosts' `l` records, and skips the records that do not contain all of `texts`. */
 function* withTexts(
@@ -91,9 +93,35 @@ export class StoredHosts implements HostArchive {
    */
   async #payloadsOf(first: number, hostIds: readonly string[]): Promise<Map<string, Uint8Array[]>> {
     const found = new Map<string, Uint8Array[]>();
+    if (first === space.latest && (await this.#getLatest(hostIds, found))) return found;
     let next = 0;
     while (next < hostIds.length) next = await this.#scan(first, hostIds, next, found);
     return found;
+  }
+
+  /**
+   * Reads records of last values by key. One can take a megabyte, so a scan would spend most of its time on other hosts.
+   *
+   * @returns false if a table is damaged; a scan then reads what is left, and reports the damage
+   */
+  async #getLatest(hostIds: readonly string[], found: Map<string, Uint8Array[]>): Promise<boolean> {
+    const keys = hostIds.map((hostId) => hostKey(space.latest, hostId));
+    let isWhole = true;
+    const onDamage = (): void => {
+      isWhole = false;
+    };
+    for (const entry of await this.#deps.database.entriesOf(keys, onDamage, uncached))
+      this.#add(hostOfKey(entry[0]), entry, found);
+    return isWhole;
+  }
+
+  #add(hostId: string, [key, value]: Entry, found: Map<string, Uint8Array[]>): void {
+    const payload = unseal(key, value);
+    const payloads = found.get(hostId);
+    if (payload === undefined)
+      this.#deps.noteUnreadable(`a record of host ${hostId} does not pass its checksum`);
+    else if (payloads === undefined) found.set(hostId, [payload]);
+    else payloads.push(payload);
   }
 
   /** @returns the index in `hostIds` at which the next scan starts */
@@ -108,25 +136,17 @@ export class StoredHosts implements HostArchive {
     const range = { gte: hostKey(first, hostIds[begin]!), lt: hostKey(first, `${hostIds.at(-1)!}\u0001`) };
     let next = begin;
     let passed = 0;
-    // The system's page cache has the tables. LevelDB's own cache would fill with hosts that have left, and never shrinks.
-    const options = { onDamage: noteUnreadable, page: "short", fillCache: false } as const;
+    const options = { onDamage: noteUnreadable, page: "short", ...uncached } as const;
     for await (const entries of database.scan(range, options)) {
-      for (const [key, value] of entries) {
-        const hostId = hostOfKey(key);
+      for (const entry of entries) {
+        const hostId = hostOfKey(entry[0]);
         while (next < hostIds.length && hostIds[next]! < hostId) next++;
         if (hostIds[next] !== hostId) {
           passed++;
           continue;
         }
         passed = 0;
-        const payload = unseal(key, value);
-        if (payload === undefined) {
-          noteUnreadable(`a record of host ${hostId} does not pass its checksum`);
-          continue;
-        }
-        const payloads = found.get(hostId);
-        if (payloads === undefined) found.set(hostId, [payload]);
-        else payloads.push(payload);
+        this.#add(hostId, entry, found);
       }
       if (passed >= passedMax) return next;
     }

@@ -33,7 +33,7 @@ export async function chunksOfPartition(
   // note.
   const noteKeys = entries.map(([key]) => noteKeyOf(key));
   const unpacked = new Set<string>();
-  for (const [key, value] of await database.entriesOf(noteKeys, onDamage, snapshot)) {
+  for (const [key, value] of await database.entriesOf(noteKeys, onDamage, { snapshot })) {
     const note = unseal(key, value);
     if (note === undefined || decodeUnpacked(note).fragments > 0) unpacked.add(textOf(key));
   }
