@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
-import { openSeries } from "@mon/server/prometheus-api";
+import { openRuleSeries, openSeries } from "@mon/server/prometheus-api";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Metrics } from "./metrics.ts";
@@ -30,6 +30,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     isRestart: existsSync(fileOf("clock.json") ?? ""),
     keepsNames,
     series: () => openSeries(storage.source),
+    ruleSeries: () => openRuleSeries(storage.source),
     queryLimits: queries.deps,
     pageUrl: () => pageUrl(context, portNames),
     hostStates: () => hosts.node.watch.upByKey(),

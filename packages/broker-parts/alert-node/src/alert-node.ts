@@ -32,7 +32,8 @@ import type { Senders } from "./sender-series.ts";
 import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
 /** The dependencies that the broker provides to an {@link AlertNode}. */
-export interface AlertNodeDeps extends Pick<StoredRuleStoreDeps, "series" | "submit" | "keepsNames"> {
+export interface AlertNodeDeps
+  extends Pick<StoredRuleStoreDeps, "series" | "ruleSeries" | "submit" | "keepsNames"> {
   readonly config: Pick<BrokerConfig, "alerts" | "nodeId" | "query">;
   /** Undefined for a standalone broker. */
   readonly cluster: AlertCluster | undefined;
@@ -243,10 +244,11 @@ export class AlertNode {
         now: () => clock.now(),
       });
     const isOwn = (key: string): boolean => owners?.isOwn(key) ?? true;
-    const { keepsNames } = this.#deps;
+    const { keepsNames, ruleSeries } = this.#deps;
     const stored = {
       submit,
       keepsNames,
+      ruleSeries,
       samplesMax: query.samplesMax,
       timeoutMs: query.timeoutMs,
       signal: draining,

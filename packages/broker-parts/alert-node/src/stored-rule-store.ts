@@ -11,6 +11,8 @@ import { originalLabels, storedLabels } from "./stored-names.ts";
 /** The dependencies of a {@link StoredRuleStore}. */
 export interface StoredRuleStoreDeps {
   readonly series: () => Promise<StoredSeries>;
+  /** The last samples that rules wrote, from which their state is restored. By default all of `series` is searched. */
+  readonly ruleSeries?: (() => Promise<StoredSeries>) | undefined;
   /** Stores reports without filtering out NaN or infinite values. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
   /** Whether names are stored as the rules give them. By default they are translated. */
@@ -64,8 +66,9 @@ export class StoredRuleStore implements RuleStore {
   }
 
   async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
-    const { source } = await this.#deps.series();
-    for await (const batch of source.select(request))
+    const { series: all, ruleSeries = all, signal } = this.#deps;
+    const { source } = await (request.lastOnly ? ruleSeries() : all());
+    for await (const batch of source.select({ signal, ...request }))
       yield batch.map((series) => ({ ...series, labels: originalLabels(series.labels) }));
   }
 

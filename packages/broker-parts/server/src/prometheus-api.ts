@@ -14,5 +14,5 @@ export { prometheusRoutes } from "./prometheus-api/prometheus-routes.ts";
 export { createPromqlService } from "./prometheus-api/promql-service.ts";
 export { readAccess } from "./prometheus-api/read-access.ts";
 export { type KnownResult, ResultCache } from "./prometheus-api/result-cache.ts";
-export { openSeries, type StoredSeries } from "./prometheus-api/stored-series.ts";
+export { openRuleSeries, openSeries, type StoredSeries } from "./prometheus-api/stored-series.ts";
 export { UsageNode } from "./usage/usage-node.ts";

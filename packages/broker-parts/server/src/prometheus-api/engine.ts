@@ -10,3 +10,4 @@ export { answer } from "./answer.ts";
 export { evaluate } from "./evaluate-call.ts";
 export { answerFederation } from "./federation.ts";
 export { HostSeriesSource } from "./host-series-source.ts";
+export { RuleSeriesSource } from "./rule-series-source.ts";

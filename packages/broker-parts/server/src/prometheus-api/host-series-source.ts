@@ -60,9 +60,19 @@ export class HostSeriesSource implements SeriesSource {
   readonly #view: QueryView;
   readonly #breathe: () => Promise<void>;
   readonly #missing: Set<string>;
+  readonly #scope: Pick<SampleSelector, "hostIds">;
 
-  /** @param missing - collects readable reasons why the data may be incomplete */
-  constructor(view: QueryView, breathe: () => Promise<void>, missing: Set<string>) {
+  /**
+   * @param missing - collects readable reasons why the data may be incomplete
+   * @param hostIds - the hosts to read, sorted; by default all
+   */
+  constructor(
+    view: QueryView,
+    breathe: () => Promise<void>,
+    missing: Set<string>,
+    hostIds?: readonly string[],
+  ) {
+    this.#scope = hostIds === undefined ? {} : { hostIds };
     this.#view = view;
     this.#breathe = breathe;
     this.#missing = missing;
@@ -216,7 +226,12 @@ export class HostSeriesSource implements SeriesSource {
     for (let after: string | undefined; ; ) {
       const { hosts, next } = await queryLatest(
         this.#view,
-        { matchers, seenSinceMs: rangeOf(afterMs, untilMs).startMs, ...(after !== undefined && { after }) },
+        {
+          ...this.#scope,
+          matchers,
+          seenSinceMs: rangeOf(afterMs, untilMs).startMs,
+          ...(after !== undefined && { after }),
+        },
         control,
       );
       let found: SeriesSamples[] = [];
@@ -257,7 +272,13 @@ export class HostSeriesSource implements SeriesSource {
     matchers: readonly Matcher[],
     { afterMs, untilMs, reduction, signal }: Omit<SelectRequest, "matchers" | "lastOnly">,
   ): SampleSelector {
-    return { matchers, range: rangeOf(afterMs, untilMs), reduction, ...(signal && { signal }) };
+    return {
+      ...this.#scope,
+      matchers,
+      range: rangeOf(afterMs, untilMs),
+      reduction,
+      ...(signal && { signal }),
+    };
   }
 
   *#samplesOf(

@@ -10,13 +10,22 @@ export interface StoredSeries {
 }
 
 /** Opens a view of the stored series as PromQL sees them. */
-export async function openSeries(from: QuerySource): Promise<StoredSeries> {
+export function openSeries(from: QuerySource): Promise<StoredSeries> {
+  return open(from, "HostSeriesSource");
+}
+
+/** Opens a view of the last samples that rules wrote, from which their state is restored. */
+export function openRuleSeries(from: QuerySource): Promise<StoredSeries> {
+  return open(from, "RuleSeriesSource");
+}
+
+async function open(from: QuerySource, kind: "HostSeriesSource" | "RuleSeriesSource"): Promise<StoredSeries> {
   // The import is dynamic, because a broker starts faster without the engine.
-  const { HostSeriesSource } = await import("./engine.ts");
+  const engine = await import("./engine.ts");
   const view = from.view();
   const missing = new Set<string>();
   return {
-    source: new HostSeriesSource(view, nextTurn, missing),
+    source: new engine[kind](view, nextTurn, missing),
     missing: () => [...missing, ...view.missing],
   };
 }
