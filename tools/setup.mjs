@@ -37,12 +37,15 @@ const oldestTestedNode = [22, 18];
 /** Set by CI, to test on the Node it was started by. */
 const usesOwnNode = process.env.MON_TOOLS_NODE === "own";
 
+/** Debian packages Chromium's headless shell, with which the console's tests take a quarter less processor time. */
+const isDebian =
+  fs.existsSync("/etc/os-release") && /^ID=debian$/m.test(fs.readFileSync("/etc/os-release", "utf8"));
+
 /** The system packages that tests use: the commands by which each is detected, and its apt packages. */
 const systemPackages = {
-  chromium: {
-    commands: ["chromium", "chromium-browser", "google-chrome"],
-    apt: ["chromium", "fonts-liberation"],
-  },
+  chromium: isDebian
+    ? { commands: ["chromium-headless-shell"], apt: ["chromium-headless-shell", "fonts-liberation"] }
+    : { commands: ["chromium", "chromium-browser", "google-chrome"], apt: ["chromium", "fonts-liberation"] },
   redis: {
     commands: ["redis-server"],
     apt: ["redis-server"],

@@ -23,7 +23,7 @@ usage: npm run bench -- console [options]
   --write       also writes docs/benchmarks/console.md
   --help        shows this
 
-Needs Chromium: /usr/bin/chromium, or MON_CHROMIUM.`;
+Needs Chromium in /usr/bin, or at MON_CHROMIUM.`;
 
 const options = {
   hosts: { type: "string", default: "10000" },

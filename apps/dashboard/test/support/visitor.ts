@@ -1,4 +1,10 @@
+import { existsSync } from "node:fs";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+
+/** The first one that is installed is used. */
+const browsers = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"].map(
+  (name) => `/usr/bin/${name}`,
+);
 
 /** Chromium reads only one such list, so this one replaces Playwright's. */
 const disabledFeatures = [
@@ -25,7 +31,7 @@ export class Visitor {
 
   static async start(): Promise<Visitor> {
     const browser = await chromium.launch({
-      executablePath: process.env.MON_CHROMIUM ?? "/usr/bin/chromium",
+      executablePath: process.env.MON_CHROMIUM ?? browsers.find(existsSync) ?? browsers[0]!,
       args: [
         "--headless",
         "--no-sandbox",
