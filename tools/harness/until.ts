@@ -6,9 +6,11 @@ export async function until(
   holds: () => Promise<boolean> | boolean,
   withinMs = 60_000,
 ): Promise<void> {
-  const endMs = performance.now() + withinMs;
+  const startMs = performance.now();
   while (!(await holds())) {
-    if (performance.now() > endMs) throw new Error(`waited ${withinMs} ms for ${what}`);
-    await delay(10);
+    const waitedMs = performance.now() - startMs;
+    if (waitedMs > withinMs) throw new Error(`waited ${withinMs} ms for ${what}`);
+    // Most conditions send requests, so frequent polls would slow the processes that the test waits for.
+    await delay(Math.min(10 + waitedMs / 8, 250));
   }
 }

@@ -136,7 +136,7 @@ async function runNx(projects, limits) {
   const targets = suite === "all" ? "test,build,test-first" : "test,test-first";
   // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. nx starts with tasks that have
   // dependants, so an empty task `test-first` depends on the long suites. Builds and short suites fill the cores at the end.
-  const options = ["--parallel=4", "--outputStyle=static-failures-only", ...chosen];
+  const options = ["--parallel=3", "--outputStyle=static-failures-only", ...chosen];
   const { stop } = await runTool("nx", ["run-many", "-t", targets, ...options], root, limits);
   const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
   if (stop !== undefined) console.log(`\n== ${describeStop({ run, stop })}`);
