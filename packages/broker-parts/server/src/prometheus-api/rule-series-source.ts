@@ -33,7 +33,7 @@ export class RuleSeriesSource implements SeriesSource {
     const newest = new Map<string, SeriesSamples>();
     let { afterMs } = request;
     const ended = { series: 0, oldestMs: Number.POSITIVE_INFINITY };
-    for (const hosts of inReads(await this.#hostsNewestFirst(afterMs))) {
+    for (const hosts of inReads(await this.#hostsNewestFirst(request))) {
       if (hosts[0]!.lastSeenMs <= afterMs) break;
       const hostIds = hosts.map(({ hostId }) => hostId).sort();
       const source = new HostSeriesSource(this.#view, this.#breathe, this.#missing, hostIds);
@@ -53,8 +53,14 @@ export class RuleSeriesSource implements SeriesSource {
     yield [...newest.values()].filter((series) => lastMsOf(series) > afterMs);
   }
 
-  async #hostsNewestFirst(afterMs: number): Promise<HostEntry[]> {
-    const request = { prefix: ruleHostPrefix, limit: readMax.hosts, seenSinceMs: Math.floor(afterMs) + 1 };
+  async #hostsNewestFirst({ matchers, afterMs }: SelectRequest): Promise<HostEntry[]> {
+    const request = {
+      prefix: ruleHostPrefix,
+      limit: readMax.hosts,
+      seenSinceMs: Math.floor(afterMs) + 1,
+      // PromQL's `instance` is not always the stored label.
+      matchers: matchers.filter(({ label }) => label !== "instance"),
+    };
     let page = await this.#view.hosts(request);
     const hosts = [...page];
     while (page.length === request.limit) {
