@@ -64,8 +64,7 @@ export class SeriesReader {
   /** Yields the series that have samples in the range, in the order given. */
   async *read(hosts: Iterable<WantedHost>): AsyncGenerator<ReadPart> {
     let open: OpenHost | undefined;
-    for (const batch of batchesOf(hosts)) {
-      const blocks = await this.#load(batch);
+    for await (const { batch, blocks } of this.#loaded(batchesOf(hosts))) {
       for (const { host, series, isLast } of batch) {
         if (open?.host !== host) open = this.#open(host);
         let read: ReadSeries[] = [];
@@ -98,6 +97,24 @@ export class SeriesReader {
       const blocks = await this.#load(batch);
       for (const found of batch.flatMap(({ series }) => series))
         yield { found, sets: this.#pagesOf(found, times, blocks).map((page) => page.times) };
+    }
+  }
+
+  /** Yields batches with their blocks. The next batch is loaded while the caller decodes one. */
+  async *#loaded(batches: Iterable<Batch>): AsyncGenerator<LoadedBatch> {
+    let loading: Promise<LoadedBatch> | undefined;
+    let settled: Promise<unknown> | undefined;
+    try {
+      for (const batch of batches) {
+        const loaded = await loading;
+        loading = this.#load(batch).then((blocks) => ({ batch, blocks }));
+        settled = Promise.allSettled([loading]);
+        if (loaded !== undefined) yield loaded;
+      }
+      if (loading !== undefined) yield await loading;
+    } finally {
+      // A caller that stops early may release the segments next.
+      await settled;
     }
   }
 
@@ -196,8 +213,15 @@ interface OpenHost {
   readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined>;
 }
 
-function* batchesOf(hosts: Iterable<WantedHost>): Generator<(WantedHost & { readonly isLast: boolean })[]> {
-  let batch: (WantedHost & { readonly isLast: boolean })[] = [];
+type Batch = (WantedHost & { readonly isLast: boolean })[];
+
+interface LoadedBatch {
+  readonly batch: Batch;
+  readonly blocks: ReadonlyMap<Segment, Blocks>;
+}
+
+function* batchesOf(hosts: Iterable<WantedHost>): Generator<Batch> {
+  let batch: Batch = [];
   let bytes = 0;
   let extents = 0;
   for (const { host, series } of hosts) {
