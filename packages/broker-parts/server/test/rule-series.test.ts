@@ -1,6 +1,7 @@
 import { StoreSource } from "@mon/query";
 import { fragmentFromSamples, hourlyRuleHostId, MemoryStore, ruleHostPrefix } from "@mon/store";
 import { beforeEach, expect, it, vi } from "vitest";
+import { collect } from "../../../../tools/harness/collect.ts";
 import { openRuleSeries } from "../src/prometheus-api/stored-series.ts";
 
 const nowMs = Date.UTC(2026, 0, 5, 7);
@@ -36,7 +37,7 @@ async function write(
 async function activeInstances(alertname = "Down") {
   const { source } = await openRuleSeries(new StoreSource(store));
   const matchers = [{ label: "alertname", type: "=", value: alertname }] as const;
-  const batches = await Array.fromAsync(
+  const batches = await collect(
     source.select({ matchers, afterMs: nowMs - 24 * hourMs, untilMs: nowMs, lastOnly: true }),
   );
   return batches
