@@ -214,8 +214,9 @@ test("sentinels that are set up again restart their epochs, and the next primary
   const old = primary();
   const folder = mkdtempSync(path.join(tmpdir(), "mon-redis-sentinels-"));
   onTestFinished(() => removeFolder(folder));
-  for (const before of own.sentinels) {
-    const { port } = before;
+  // A sentinel that still ran would announce its id and its epoch to the new ones.
+  await Promise.all(own.sentinels.map((sentinel) => sentinel.kill()));
+  for (const { port } of own.sentinels) {
     const directives = {
       "sentinel monitor": `mon 127.0.0.1 ${old.port} 2`,
       "sentinel down-after-milliseconds": "mon 1000",
@@ -227,7 +228,6 @@ test("sentinels that are set up again restart their epochs, and the next primary
       port,
       directives,
     });
-    await before.kill();
     await sentinel.start();
     onTestFinished(() => sentinel.stop());
   }
