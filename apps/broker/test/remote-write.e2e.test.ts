@@ -50,6 +50,10 @@ it("has what Prometheus writes, sample for sample and label for label, though it
   await first.kill();
   const ports = ["--grpc-port", grpcPort, "--http-port", httpPort, "--peer-port", peerPort!].map(String);
   await using broker = await BrokerProcess.start({ dataDir, args: ["--node-id", "a", ...ports] });
+  // The senders stop before this broker does. Prometheus would otherwise retry its last samples for a minute.
+  await using senders = new AsyncDisposableStack();
+  senders.use(prometheus);
+  senders.use(agent.program);
   await upSince(5);
 
   const query = '{__name__=~"up|job:up:sum|scrape_.*|mon_intake_.*"}[1m]';
