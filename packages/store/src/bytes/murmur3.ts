@@ -26,7 +26,15 @@ export function murmur3(bytes: Uint8Array): Hash64 {
 const wordBuffer = new WordBuffer();
 
 /** {@link murmur3} of a word buffer. Its words are little-endian, as on all machines that Node runs on. */
-export function murmur3Of({ words, length }: WordBuffer): Hash64 {
+export function murmur3Of(buffer: WordBuffer): Hash64 {
+  murmur3Into(buffer, result);
+  return { high: result[0]!, low: result[1]! };
+}
+
+const result = new Uint32Array(2);
+
+/** Like {@link murmur3Of}, but writes `high` and `low` to an array, and allocates nothing. */
+export function murmur3Into({ words, length }: WordBuffer, hash: Uint32Array): void {
   const end = (length >>> 4) << 2;
   let h1 = 0;
   let h2 = 0;
@@ -100,7 +108,8 @@ export function murmur3Of({ words, length }: WordBuffer): Hash64 {
   h4 = avalanche(h4);
   h1 = (h1 + h2 + h3 + h4) | 0;
   h2 = (h2 + h1) | 0;
-  return { high: h1 >>> 0, low: h2 >>> 0 };
+  hash[0] = h1;
+  hash[1] = h2;
 }
 
 /** Keeps the lowest `bytes` bytes of a word and clears the others. */

@@ -1,5 +1,5 @@
 import { IdSum } from "../backup/id-sum.ts";
-import { type Hash64, murmur3, murmur3Of } from "../bytes/murmur3.ts";
+import { type Hash64, murmur3, murmur3Into } from "../bytes/murmur3.ts";
 import { WordBuffer } from "../bytes/word-buffer.ts";
 import type { SeriesColumn } from "../read/columns.ts";
 import { type Series, seriesKey } from "../sample/sample.ts";
@@ -10,6 +10,7 @@ const encoder = new TextEncoder();
 const record = new WordBuffer();
 record.put(new Uint8Array(28));
 const view = new DataView(record.words.buffer);
+const recordHash = new Uint32Array(2);
 
 /** Caches series hashes. Consecutive blocks of a host are usually summed with the same series objects. */
 const hashes = new WeakMap<Series, Hash64>();
@@ -39,14 +40,21 @@ export class FoldedSum {
     const words = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
     view.setUint32(0, key.high);
     view.setUint32(4, key.low);
+    let high = 0;
+    let low = 0;
     for (let i = 0; i < timestampsMs.length; i++) {
       view.setFloat64(8, timestampsMs[i]!);
       view.setUint32(16, words[2 * i + 1]!);
       view.setUint32(20, words[2 * i]!);
       view.setUint32(24, flags[i]!);
-      const { high, low } = murmur3Of(record);
-      this.#sum.add({ idHigh: high, idLow: low });
+      murmur3Into(record, recordHash);
+      const added = recordHash[1]! | 0;
+      const sum = (low + added) | 0;
+      // The carry is computed without a branch, which would be mispredicted half of the time.
+      high = (high + (recordHash[0]! | 0) + (((low & added) | ((low | added) & ~sum)) >>> 31)) | 0;
+      low = sum;
     }
+    this.#sum.add({ idHigh: high >>> 0, idLow: low >>> 0 });
     this.samples += timestampsMs.length;
   }
 
