@@ -6,6 +6,8 @@ const samplesPerTurn = 1_048_576;
 /** The fixed cost of a run, expressed in samples. */
 const samplesPerRun = 256;
 const loopLengthMax = 64;
+/** Up to this many runs of a host, comparing their series is cheaper than building their keys. */
+const comparedRunsMax = 96;
 
 /** Consecutive samples of one copy, and their position in the joined series. */
 interface Stretch {
@@ -45,7 +47,7 @@ export class CopyJoiner {
   /** @param members - the runs of each member that has the host; a long series may come in several runs */
   async join(members: readonly (readonly SeriesRun[])[]): Promise<SeriesRun[]> {
     const joined: SeriesRun[] = [];
-    for (const copies of alignedCopies(members) ?? (await this.#group(members))) {
+    for (const copies of alignedCopies(members) ?? comparedCopies(members) ?? (await this.#group(members))) {
       joined.push(this.#joinSeries(copies));
       if (this.#shouldYield(copies.length * (samplesPerRun + copies[0]!.values.length)))
         await this.#breathe();
@@ -107,6 +109,20 @@ function alignedCopies(members: readonly (readonly SeriesRun[])[]): SeriesRun[][
     for (let member = 1; member < members.length; member++)
       if (!isSameSeries(series, members[member]![i]!.series)) return undefined;
     groups.push(members.map((runs) => runs[i]!));
+  }
+  return groups;
+}
+
+/** Groups a few runs by series. A short-lived series is missing from the members that own none of its hours. O(runs × series). */
+function comparedCopies(members: readonly (readonly SeriesRun[])[]): SeriesRun[][] | undefined {
+  if (members.reduce((sum, { length }) => sum + length, 0) > comparedRunsMax) return undefined;
+  const groups: SeriesRun[][] = [];
+  for (const runs of members) {
+    for (const run of runs) {
+      const known = groups.find((group) => isSameSeries(group[0]!.series, run.series));
+      if (known === undefined) groups.push([run]);
+      else known.push(run);
+    }
   }
   return groups;
 }

@@ -20,11 +20,12 @@ it("R4: copies that interleave, overlap or disagree are folded as any runs are",
   const joiner = new CopyJoiner(breathe);
   for (let round = 0; round < 300; round++) {
     const oddness = round % 3 === 0 ? 0.05 : 0;
+    const names = Array.from({ length: round % 5 === 0 ? 60 : 3 }, (_, i) => `metric_${i}`);
     const members = Array.from({ length: 1 + (round % 4) }, () => {
       const owned = Array.from({ length: 6 }, () => random() < 0.6);
       const all = Float64Array.from({ length: 30 }, (_, i) => i);
       const timestampsMs = all.filter((ms) => owned[Math.floor(ms / 5)]! && random() >= oddness);
-      return ["a", "b", "c"].flatMap((name, index): SeriesRun[] => {
+      return names.flatMap((name, index): SeriesRun[] => {
         const series = { name, labels: [], kind: random() < oddness ? 0 : 1 } as const;
         const values = timestampsMs.map((ms) =>
           random() < oddness ? [-0, Number.NaN][ms % 2]! : ms * index,
