@@ -26,7 +26,7 @@ export interface RepairOptions {
    * always differ.
    */
   readonly closedAfterMs?: number;
-  /** Partitions that are compared in one request. Default 20, because the peer computes their checksums before it replies. */
+  /** The most partitions that are compared in one request. Default 20, because the peer computes their checksums before it replies. */
   readonly pageSize?: number;
 }
 
@@ -54,6 +54,8 @@ type Scope = TimeRange & CopyOptions;
 
 /** Differing partitions are collected up to this number before they are copied, so that those of one host can be read together. */
 const differingMax = 16_384;
+/** Pages start with one partition, and double while the peer replies within this many milliseconds. A slower reply resets them. */
+const pageMsMax = 1_000;
 
 /**
  * Anti-entropy repair (R26). It compares closed partitions with those of the other members, by checksums that do not depend on
@@ -144,14 +146,16 @@ export class Repair {
       owner: nodeId,
       keptFromMs: Math.max(clusterTimeMs() - this.#retentionMs(), scope.startMs + blockMs - 1),
       closedBeforeMs: scope.endMs + blockMs,
-      limit: this.#pageSize,
     };
     const differing: Partition[] = [];
     // A made-up cursor just before the scope lets the source skip all earlier partitions.
     let after = Number.isFinite(scope.startMs) ? { hostId: "0", blockStartMs: scope.startMs - 1 } : undefined;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false, limit = 1; !isLast; ) {
       const from = after === undefined ? {} : { after };
-      const page = await copier.ask(source, (peer) => peer.partitions({ ...request, ...from }));
+      const askedMs = clusterTimeMs();
+      const page = await copier.ask(source, (peer) => peer.partitions({ ...request, ...from, limit }));
+      isLast = page.length < limit;
+      limit = clusterTimeMs() - askedMs > pageMsMax ? 1 : Math.min(2 * limit, this.#pageSize);
       for (const { hostId, blockStartMs, checksum } of page) {
         scope.signal?.throwIfAborted();
         const partition = { hostId, blockStartMs };
@@ -159,7 +163,6 @@ export class Repair {
         if ((await partitionChecksum(store, partition, breathe)) !== checksum) differing.push(partition);
       }
       after = page.at(-1);
-      isLast = page.length < this.#pageSize;
       if (isLast || differing.length >= differingMax)
         await this.#copy(source, differing.splice(0), scope, total);
     }

@@ -1,3 +1,4 @@
+import { sleep } from "@mon/base";
 import { blockMs, blockStart, fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
@@ -131,3 +132,30 @@ it("R26: a checksum is of what readers see, however it is packed", async () => {
   const checksums = await Promise.all(others.map((fragment) => checksum(fragment)));
   expect(new Set([both, ...checksums]).size).toBe(4);
 });
+
+it.each([
+  { checksumMs: 1, limits: [1, 2, 4, 8, 16, 20] },
+  { checksumMs: 2_000, limits: Array(41).fill(1) },
+])(
+  "asks for as many checksums as a peer computes in time, at $checksumMs ms each",
+  async ({ checksumMs, limits }) => {
+    const bench = new Bench("ab", rings);
+    const source = bench.broker("b");
+    await bench.settle(source.store.write(Array.from({ length: 40 }, (_, i) => report(`web-${i}`, startMs))));
+    const asked: number[] = [];
+    bench.instead.set("b", {
+      async partitions(request) {
+        asked.push(request.limit);
+        await sleep(source.clock, checksumMs * request.limit);
+        return await source.server.partitions(request);
+      },
+    });
+    const repair = new Repair({
+      ...bench.broker("a"),
+      nodeId: "a",
+      clusterTimeMs: () => atMs + bench.loop.now,
+    });
+    expect(await bench.settle(repair.round(), 600_000)).toMatchObject({ pieces: 40, absent: [] });
+    expect(asked).toEqual(limits);
+  },
+);

@@ -10,7 +10,7 @@ import { HostPages } from "./host-pages.ts";
 const pagesBytesMax = 32 * 1024 * 1024;
 /** Neighbouring hosts share blocks, so they are read together, up to this many hosts and bytes of the file. */
 const neighboursMax = { hosts: 8, bytes: 3 * 1024 * 1024 } as const;
-/** Checksums of later hours are precomputed up to this many samples. A peer waits for twenty checksums at a time. */
+/** Checksums of later hours are precomputed up to this many samples. A peer waits for up to twenty checksums at a time. */
 const checksumSamplesMax = 500_000;
 /** The fixed size of a cache entry, which also counts if no host could be loaded. */
 const entryBytes = 1_024;
