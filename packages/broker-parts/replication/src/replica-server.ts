@@ -31,6 +31,7 @@ import type {
   Receipt,
   WriteRequest,
 } from "./peer.ts";
+import { QueryPriority } from "./query-priority.ts";
 import { type ReplicaStore, readablePart } from "./replica-store.ts";
 import type { RingView } from "./ring-view.ts";
 
@@ -56,6 +57,8 @@ export interface ReplicaServerOptions {
 const selectedSamplesMax = 8_388_608;
 /** A reply about partitions is cut off after this many milliseconds, because a caller that timed out would have to start over. */
 const partsMsMax = 2_000;
+/** A request for checksums yields to queries for at most this many milliseconds, which is a third of its caller's timeout. */
+const yieldMsMax = 10_000;
 /** A scan batch ends after `readMax` samples were read or `sentMax` were added to it. Each series counts as `perSeries` extra samples. */
 const batchSize = { readMax: 262_144, sentMax: 49_152, perSeries: 32 } as const;
 
@@ -70,6 +73,7 @@ export class ReplicaServer implements Peer, ReadPeer {
   readonly #book: RingView;
   readonly #clock: Clock;
   readonly #breathe: (() => Promise<void>) | undefined;
+  readonly #priority: QueryPriority;
   readonly #catchUpMs: number;
   readonly #waitersMax: number;
   #waiters = 0;
@@ -80,6 +84,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     this.#book = deps.book;
     this.#clock = deps.clock;
     this.#breathe = deps.breathe;
+    this.#priority = new QueryPriority(deps.clock);
     this.#catchUpMs = options.catchUpMs ?? 2_000;
     this.#waitersMax = options.waitersMax ?? 1_024;
   }
@@ -96,6 +101,11 @@ export class ReplicaServer implements Peer, ReadPeer {
   /** Resolves when all writes that were accepted under older epochs have finished. */
   drained(epoch: number): Promise<void> {
     return this.#book.underWay.drained(epoch);
+  }
+
+  /** Background work calls this between its steps. While queries read from this broker, it pauses that work for 95% of the time. */
+  yieldToQueries(): Promise<void> {
+    return this.#priority.yieldToQueries();
   }
 
   async write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>> {
@@ -130,6 +140,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     selector,
     digests,
   }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+    this.#priority.noteRead();
     // The reader's requests to the other members are sent when the event loop runs. They must not wait for its own first batch.
     if (digests !== undefined && digests.nodeId === digests.readerId) await this.#breathe?.();
     const refusal = await this.#refusal(epoch, true);
@@ -161,6 +172,7 @@ export class ReplicaServer implements Peer, ReadPeer {
         yield this.#wrongEpoch();
         return;
       }
+      this.#priority.noteRead();
       yield this.#ok(batch);
       picker.reuseMemory();
     }
@@ -181,12 +193,7 @@ export class ReplicaServer implements Peer, ReadPeer {
       if (forWrites.owners(hostId, blockStartMs).includes(owner)) page.push(partition);
       if (page.length === limit) break;
     }
-    if (closedBeforeMs === undefined) return this.#ok(page);
-    const held: HeldPartition[] = [];
-    for (const partition of page) {
-      held.push({ ...partition, checksum: await partitionChecksum(this.#store, partition, this.#breathe) });
-    }
-    return this.#ok(held);
+    return this.#ok(closedBeforeMs === undefined ? page : await this.#withChecksums(page));
   }
 
   async losses({ epoch }: OfEpoch): Promise<PeerReply<readonly TimeRange[]>> {
@@ -224,7 +231,20 @@ export class ReplicaServer implements Peer, ReadPeer {
 
   /** Replies with the result of `value`, or with a refusal if this broker cannot serve the epoch now. */
   async answer<Value>(epoch: number, value: () => Promise<Value>): Promise<PeerReply<Value>> {
+    this.#priority.noteRead();
     return (await this.#refusal(epoch, true)) ?? this.#ok(await value());
+  }
+
+  async #withChecksums(partitions: readonly Partition[]): Promise<HeldPartition[]> {
+    const yieldUntilMs = this.#clock.now() + yieldMsMax;
+    const breathe = async (): Promise<void> => {
+      await this.#breathe?.();
+      if (this.#clock.now() < yieldUntilMs) await this.yieldToQueries();
+    };
+    const held: HeldPartition[] = [];
+    for (const partition of partitions)
+      held.push({ ...partition, checksum: await partitionChecksum(this.#store, partition, breathe) });
+    return held;
   }
 
   /** Answers for each partition in order, until the bytes read fill a message or `partsMsMax` has passed. */

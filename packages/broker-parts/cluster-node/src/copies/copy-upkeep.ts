@@ -83,7 +83,7 @@ export class CopyUpkeep {
     this.#handOver = new HandOver(shared, { retentionMs });
     this.#handoff = new PartitionHandoff(shared, { retentionMs });
     const repairOptions = { retentionMs, closedAfterMs: repairClosedAfterMs };
-    this.#repair = new Repair({ ...shared, breathe: breatheSlowly() }, repairOptions);
+    this.#repair = new Repair({ ...shared, breathe: breatheSlowly(server) }, repairOptions);
   }
 
   /** The progress of the current or most recent hand-over. */
@@ -212,8 +212,8 @@ export class CopyUpkeep {
   }
 }
 
-/** Returns a function that yields to the event loop, and rests after each `repairWorkMs` of work. */
-function breatheSlowly(): () => Promise<void> {
+/** Returns a function that yields to the event loop and to queries, and rests after each `repairWorkMs` of work. */
+function breatheSlowly(server: ReplicaServer): () => Promise<void> {
   let sinceMs = performance.now();
   return async () => {
     if (performance.now() - sinceMs < repairWorkMs) {
@@ -221,6 +221,7 @@ function breatheSlowly(): () => Promise<void> {
       return;
     }
     await rest(repairRestMs, undefined, { ref: false });
+    await server.yieldToQueries();
     sinceMs = performance.now();
   };
 }
