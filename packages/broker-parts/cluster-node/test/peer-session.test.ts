@@ -63,6 +63,19 @@ it("lets a broker send a megabyte without waiting for this one", async () => {
   expect(Math.min(remoteSettings.initialWindowSize, state.remoteWindowSize)).toBeGreaterThanOrEqual(2 ** 20);
 });
 
+it("still gets responses after many large requests were refused before they were sent", async () => {
+  const broker = createHttp2Server();
+  broker.on("stream", (stream) => stream.respond({ ":status": 429 }, { endStream: true }));
+  const session = new PeerSession(`http://127.0.0.1:${await listen(broker)}`, () => ({}));
+  onTestFinished(() => session.close());
+  for (let i = 0; i < 20; i++) {
+    const stream = await session.request("POST", "/", {}, {});
+    const [headers] = await once(stream.end(Buffer.alloc(2_000_000)), "response");
+    expect(headers[":status"]).toBe(429);
+    stream.destroy();
+  }
+});
+
 it("survives being closed while it connects", async () => {
   const broker = createHttp2Server();
   broker.on("stream", (stream) => stream.respond({ ":status": 200 }, { endStream: true }));

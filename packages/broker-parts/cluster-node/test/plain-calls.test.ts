@@ -141,6 +141,31 @@ it("a member sends only a few megabytes ahead of the reader, and stops when the 
   await vi.waitFor(() => expect(state.hasEnded).toBe(true), waiting);
 });
 
+/** Sends a short response and then one that exceeds the flow-control window. */
+const overflowing: Scan = async function* ({ hosts }) {
+  yield { missing: ["first"] };
+  if (hosts.length === 0) yield { missing: Array(10).fill(large) };
+};
+
+it("a member still responds after many scans were cancelled in the middle of a response", async () => {
+  const client = ownClient(await ownServer(overflowing));
+  for (let i = 0; i < 20; i++) for await (const _ of client.scanReplicas({})) break;
+  expect(await outcomeOf(client.scanReplicas({ hosts: ["a"] }))).toEqual(["first"]);
+});
+
+it("a member responds while hundreds of other calls stay open, as those of watchers do", async () => {
+  const client = ownClient(
+    await ownServer(async function* (_, { signal }) {
+      yield { missing: ["first"] };
+      await once(signal, "abort");
+    }),
+  );
+  for (let i = 0; i < 300; i++) {
+    const { value } = await client.scanReplicas({})[Symbol.asyncIterator]().next();
+    expect(value.missing).toEqual(["first"]);
+  }
+});
+
 it("a member knows the address of its caller", async () => {
   const scan: Scan = async function* (_, { values }) {
     yield { missing: [values.get(addressKey)] };

@@ -7,6 +7,7 @@ import {
   type Http2ServerResponse,
   type Http2Session,
   type ServerHttp2Stream,
+  type ServerOptions,
 } from "node:http2";
 import type { SecureContextOptions, Server, TLSSocket } from "node:tls";
 import { Code, ConnectError, type ConnectRouter, createConnectRouter } from "@connectrpc/connect";
@@ -46,8 +47,19 @@ const peerLimits = {
   ...sessionLimits,
   pingIntervalMs: defaults.pingIntervalMs,
   pingTimeoutMs: defaults.pingTimeoutMs,
+  // The stream of flushes never ends by itself, and a closing connection cannot be pinged.
+  ageGraceMs: defaults.pingTimeoutMs,
   connectionsPerAddressMax: 4_096,
 } as const;
+
+/** Raft's options, adjusted for the connection that carries all other calls of a broker, including its heartbeats. */
+const peerServerOptions: ServerOptions = {
+  ...serverOptions,
+  // Each watcher and each running query holds a stream. At the limit, heartbeats would wait for one of them to end.
+  settings: { ...serverOptions.settings, maxConcurrentStreams: 4_096 },
+  // Node never stops counting the unsent bytes of a cancelled scan, so any limit would be reached. Each call buffers one message.
+  maxSessionMemory: Number.MAX_SAFE_INTEGER,
+};
 
 /**
  * The size limits of a peer's message. A flush holds at most 100,000 reports. A Raft message may reach the peer limit, plus a
@@ -90,7 +102,7 @@ export class PeerServer {
   constructor({ tls, routes, gate, logger }: PeerServerDeps) {
     this.#gate = gate;
     this.#logger = logger;
-    const options = withHeaderLimits(serverOptions);
+    const options = withHeaderLimits(peerServerOptions);
     this.#server =
       tls === undefined
         ? createServer(options)

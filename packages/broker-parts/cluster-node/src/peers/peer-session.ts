@@ -75,6 +75,8 @@ export class PeerSession implements SessionManager {
       session = connect(this.authority, {
         ...this.#options(),
         settings: { initialWindowSize: streamWindowBytes },
+        // Node never stops counting the unsent bytes of a cancelled request, and refuses every response at its limit.
+        maxSessionMemory: Number.MAX_SAFE_INTEGER,
       });
       this.#session = session;
       session.once("connect", (connected) => {
