@@ -165,6 +165,36 @@ describe("SessionGuard", { timeout }, () => {
     await once(stream, "close");
   });
 
+  it("lets the streams of an old connection use the whole grace period, although pings are due (R31)", async () => {
+    const { server, port } = await guarded({ pingIntervalMs: 5, ageMs: 50 }, false);
+    const accepted = once(server, "stream");
+    (await connected(port)).request({ ":path": "/" }).on("error", () => {});
+    const [{ session }] = await accepted;
+    await expect.poll(() => session.closed).toBe(true);
+    // A second connection ages only after ten more ping intervals.
+    await once(await connected(port), "goaway");
+    expect(session.destroyed).toBe(false);
+  });
+
+  it("asks for a new connection before cancelled responses use up the memory limit of the old one", async () => {
+    const { server, port } = await guarded({ unsentBytesMax: 3_000_000 }, false);
+    let cancelled: Promise<unknown> | undefined;
+    server.on("stream", (stream) => {
+      cancelled = once(stream, "close");
+      stream.respond({ ":status": 200 });
+      stream.write(Buffer.alloc(2_000_000));
+    });
+    const session = await connected(port);
+    const goaway = once(session, "goaway");
+    for (let i = 0; i < 2; i++) {
+      const stream = session.request({ ":path": "/" });
+      expect(await once(stream, "response")).toHaveProperty([0, ":status"], 200);
+      stream.close(constants.NGHTTP2_CANCEL);
+      await cancelled;
+    }
+    expect((await goaway)[0]).toBe(constants.NGHTTP2_NO_ERROR);
+  });
+
   it("serves a call that was begun before its caller had heard that the port closes (D6, R33)", async () => {
     const { guard, server, port } = await guarded({});
     const session = await connected(port);

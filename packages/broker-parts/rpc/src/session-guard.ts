@@ -26,6 +26,11 @@ export interface SessionLimits {
   readonly lingerMs: number;
   /** Streams that may end abnormally within ten seconds. */
   readonly resetsMax: number;
+  /**
+   * The bytes that cancelled streams may leave unsent before the peer gets a GOAWAY. Node keeps counting them against
+   * `maxSessionMemory`, and refuses every stream once that is reached. By default there is no limit.
+   */
+  readonly unsentBytesMax?: number;
 }
 
 /** The default limits (R31). Well-behaved clients never reach `resetsMax`. */
@@ -117,18 +122,19 @@ export class SessionGuard {
     this.#sessions.set(session, remoteEnd(session.socket));
     this.#sweep ??= setInterval(() => this.#endLingering(), lingerMs).unref();
     const ping = setInterval(() => this.#ping(session), pingIntervalMs).unref();
-    let age = setTimeout(
-      () => {
-        closeGracefully(session);
-        age = setTimeout(() => session.destroy(), ageGraceMs).unref();
-      },
-      ageMs * (0.9 + 0.2 * this.#random()),
-    ).unref();
-    const watched = new WatchedStreams(session, this.#limits);
+    let grace: NodeJS.Timeout | undefined;
+    const retire = (): void => {
+      if (grace !== undefined || session.destroyed) return;
+      grace = setTimeout(() => session.destroy(), ageGraceMs).unref();
+      closeGracefully(session);
+    };
+    const age = setTimeout(retire, ageMs * (0.9 + 0.2 * this.#random())).unref();
+    const watched = new WatchedStreams(session, this.#limits, retire);
     session.on("stream", (stream) => watched.opened(stream));
     session.once("close", () => {
       clearInterval(ping);
       clearTimeout(age);
+      clearTimeout(grace);
       watched.close();
       this.#sessions.delete(session);
       if (this.#sessions.size > 0) return;
@@ -150,7 +156,8 @@ export class SessionGuard {
   }
 
   #ping(session: Http2Session): void {
-    if (session.destroyed) return;
+    // Node sends no pings after the last GOAWAY. The grace period limits the remaining streams.
+    if (session.closed || session.destroyed) return;
     // After an event-loop stall, an expired timer runs before the ping responses that have arrived are read. So the timeout is
     // split into two steps, and a stall uses up only one.
     const stepMs = this.#limits.pingTimeoutMs / 2;
@@ -192,14 +199,18 @@ function remoteEnd({ remoteAddress, remotePort }: Pick<Socket, "remoteAddress" |
 class WatchedStreams {
   readonly #session: ServerHttp2Session;
   readonly #limits: SessionLimits;
+  readonly #retire: () => void;
   #open = 0;
+  #unsentBytes = 0;
   #idle: NodeJS.Timeout | undefined;
   #resets = 0;
   #resetsSinceMs = 0;
 
-  constructor(session: ServerHttp2Session, limits: SessionLimits) {
+  /** @param retire - sends a GOAWAY, and ends the session after the grace period */
+  constructor(session: ServerHttp2Session, limits: SessionLimits, retire: () => void) {
     this.#session = session;
     this.#limits = limits;
+    this.#retire = retire;
     this.#startIdle();
   }
 
@@ -217,6 +228,8 @@ class WatchedStreams {
 
   #closed(stream: ServerHttp2Stream): void {
     if (--this.#open === 0) this.#startIdle();
+    this.#unsentBytes += stream.writableLength;
+    if (this.#unsentBytes > (this.#limits.unsentBytesMax ?? Number.POSITIVE_INFINITY)) this.#retire();
     if (stream.rstCode === 0) return;
     const nowMs = performance.now();
     if (nowMs - this.#resetsSinceMs > resetWindowMs) {
@@ -228,6 +241,6 @@ class WatchedStreams {
 
   #startIdle(): void {
     clearTimeout(this.#idle);
-    this.#idle = setTimeout(() => closeGracefully(this.#session), this.#limits.idleMs).unref();
+    this.#idle = setTimeout(this.#retire, this.#limits.idleMs).unref();
   }
 }

@@ -13,6 +13,9 @@ export interface SocketLimits {
 /** The flow-control windows of a stream and of a connection, in bytes. */
 const streamWindowBytes = 1_048_576;
 const sessionWindowBytes = 8_388_608;
+/** A connection gets no further streams while Node counts this many MB for it, most of which are unsent responses. */
+const maxSessionMemory = 10;
+const unsentBytesMax = (maxSessionMemory * 1_000_000) / 2;
 
 /** The server of the gRPC port, 7400: gRPC, gRPC-web and Connect over HTTP/2, with or without TLS. */
 export class GrpcServer {
@@ -27,7 +30,7 @@ export class GrpcServer {
       maxSessionInvalidFrames: 100,
       maxSessionRejectedStreams: 50,
       maxOutstandingPings: 10,
-      maxSessionMemory: 10,
+      maxSessionMemory,
       unknownProtocolTimeout: 5_000,
     });
     this.#server =
@@ -44,7 +47,7 @@ export class GrpcServer {
     );
     this.#server.on("session", (session) => session.setLocalWindowSize(sessionWindowBytes));
     this.#guard = new SessionGuard(
-      { ...sessionLimits, connectionsPerAddressMax: limits.connectionsPerAddressMax },
+      { ...sessionLimits, unsentBytesMax, connectionsPerAddressMax: limits.connectionsPerAddressMax },
       Math.random,
     );
     this.#guard.guard(this.#server);
