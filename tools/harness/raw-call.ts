@@ -28,7 +28,11 @@ export class RawConnection implements AsyncDisposable {
   }
 
   static async open(url: string): Promise<RawConnection> {
-    const session = connect(url, { maxSendHeaderBlockLength: 2 ** 24 });
+    // Node never stops counting the unsent bytes of a cancelled request, and refuses every response at its limit.
+    const session = connect(url, {
+      maxSendHeaderBlockLength: 2 ** 24,
+      maxSessionMemory: Number.MAX_SAFE_INTEGER,
+    });
     // A connection error also fails the calls on it, where tests observe it.
     session.on("error", () => {});
     await once(session, "connect");

@@ -92,7 +92,8 @@ function openSession(
   tls: SecureClientSessionOptions,
 ): Promise<ClientHttp2Session> {
   return new Promise((resolve, reject) => {
-    const session = connect(authority, tls);
+    // Node never stops counting the unsent bytes of a cancelled request, and refuses every response at its limit.
+    const session = connect(authority, { ...tls, maxSessionMemory: Number.MAX_SAFE_INTEGER });
     const fail = (why: string, cause?: unknown): void => {
       session.destroy();
       reject(
