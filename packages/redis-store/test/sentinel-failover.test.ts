@@ -216,6 +216,11 @@ test("sentinels that are set up again restart their epochs, and the next primary
   onTestFinished(() => removeFolder(folder));
   // A sentinel that still ran would announce its id and its epoch to the new ones.
   await Promise.all(own.sentinels.map((sentinel) => sentinel.kill()));
+  // So would its announcements that are still being replicated.
+  await until("replicas that have caught up", async () => {
+    const { error } = await send(servers, "a", ["SET barrier:{a} 1"], { copies: 3 });
+    return error === undefined;
+  });
   for (const { port } of own.sentinels) {
     const directives = {
       "sentinel monitor": `mon 127.0.0.1 ${old.port} 2`,
