@@ -97,6 +97,13 @@ describe("brokers with stores of their own", { timeout }, () => {
 
   it("show watchers of one of them what any of them receives, once", async () => {
     const ended = new AbortController();
+    // Each watcher holds a stream to every other broker, which must not keep further calls waiting.
+    for (let i = 0; i < 40; i++) {
+      const idle = cluster.broker("c").query.watch({ hosts: ["silent"] }, { signal: ended.signal });
+      idle[Symbol.asyncIterator]()
+        .next()
+        .catch(() => {});
+    }
     const watching = cluster.broker("c").query.watch({ hosts: ["watched"] }, { signal: ended.signal });
     const shown: bigint[] = [];
     const takers = new Set<number>();
