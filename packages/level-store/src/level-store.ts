@@ -308,13 +308,20 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
+  async latest(
+    hostIds: readonly string[],
+    matchers?: CompiledMatchers,
+    sinceMs?: number,
+  ): Promise<readonly HostLatest[]> {
     const { catalogue, stored } = this.#readable();
     const { evicted } = catalogue;
     const names = literalsOf(matchers?.onSeries.filter(({ label }) => label === "__name__") ?? []);
     // Rules select the metrics of several kinds of senders. For most of them, no evicted host needs to be read.
     const mayMatch = names === undefined || [...names].some((name) => evicted.metrics.has(name));
-    const wanted = mayMatch ? hostIds : hostIds.filter((hostId) => !evicted.has(hostId));
+    const range = sinceMs === undefined ? undefined : { startMs: sinceMs, endMs: Number.POSITIVE_INFINITY };
+    const wanted = hostIds.filter(
+      (hostId) => !evicted.has(hostId) || (mayMatch && evicted.isWithin(hostId, range)),
+    );
     return latestOfHosts(catalogue, wanted, nextTurn, stored, matchers);
   }
 

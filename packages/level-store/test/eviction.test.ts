@@ -117,6 +117,17 @@ it("answers the same whether hosts are in memory or not", async () => {
   );
 });
 
+it("does not load an evicted host whose last values are older than the caller needs", async () => {
+  let clockMs = t0;
+  const store = await openStore(await temporaryDirectory(), { now: () => clockMs });
+  await store.write([report("a", t0, { m: 1 }), report("b", t0 + 1, { m: 2 })]);
+  clockMs += 2 * hourMs;
+  await store.pack(Number.NEGATIVE_INFINITY);
+  expect(await store.stats()).toMatchObject({ hostsInMemory: 0 });
+  expect(await store.latest(["a", "b"], undefined, t0 + 1)).toMatchObject([{ hostId: "b" }]);
+  expect(await store.latest(["a", "b"])).toHaveLength(2);
+});
+
 it("has room for many times the hosts that fit into memory", async () => {
   let clockMs = t0;
   const store = await openStore(await temporaryDirectory(), {

@@ -381,8 +381,13 @@ export interface MetricStore extends AsyncDisposable {
    * Returns the last values of hosts from an index, in the given order. Hosts without data are omitted.
    *
    * @param matchers - a hint: the store may omit series that do not match, and hosts without a matching series
+   * @param sinceMs - a hint: the store may ignore values older than this, and omit hosts that have no others
    */
-  latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]>;
+  latest(
+    hostIds: readonly string[],
+    matchers?: CompiledMatchers,
+    sinceMs?: number,
+  ): Promise<readonly HostLatest[]>;
   /** Hosts by id. */
   hosts(request: HostsRequest): Promise<readonly HostEntry[]>;
   /** Metrics by name. @throws {StoreError} STORE_MATCHER_INVALID */

@@ -9,10 +9,9 @@ import {
 import { type ClusterState, emptyClusterState } from "@mon/cluster";
 import { ByteBudget } from "@mon/intake";
 import { ReplicaService } from "@mon/proto";
-import { queryRange } from "@mon/query";
+import { queryLatest, queryRange } from "@mon/query";
 import { WatchHub } from "@mon/rpc";
 import {
-  compileMatchers,
   fragmentFromSamples,
   type HostRuns,
   Kind,
@@ -167,8 +166,8 @@ it("a selection of many hosts whose copies differ is two requests to each other 
   expect(selected).toEqual(await bitsOf(selectByHost(pair.brokers.a.view(), selector)));
 
   const latest = vi.spyOn(pair.stores.b, "latest");
-  await view.latest(["web-1"], compileMatchers(matchers));
-  expect(latest).toHaveBeenCalledWith(["web-1"], expect.objectContaining({ source: matchers }));
+  await queryLatest(view, { hostIds: ["web-1"], matchers, valuesSinceMs: startMs });
+  expect(latest).toHaveBeenCalledWith(["web-1"], expect.objectContaining({ source: matchers }), startMs);
 });
 
 it("a broker of the released version is seen not to have read a selection", async () => {

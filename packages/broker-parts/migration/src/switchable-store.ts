@@ -168,8 +168,12 @@ export class SwitchableStore implements MetricStore {
     return this.#held.use(async (store) => store.labelCounts?.(signal));
   }
 
-  latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
-    return this.#held.use((store) => store.latest(hostIds, matchers));
+  latest(
+    hostIds: readonly string[],
+    matchers?: CompiledMatchers,
+    sinceMs?: number,
+  ): Promise<readonly HostLatest[]> {
+    return this.#held.use((store) => store.latest(hostIds, matchers, sinceMs));
   }
 
   hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

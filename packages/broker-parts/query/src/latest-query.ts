@@ -16,6 +16,8 @@ export interface LatestRequest extends Selection {
   readonly after?: string;
   /** Skips hosts whose newest sample is older than this, without reading them. It is ignored if `hostIds` is given. */
   readonly seenSinceMs?: number;
+  /** A hint that the caller discards older values. Those may then be missing from the result, or not be the last ones. */
+  readonly valuesSinceMs?: number;
 }
 
 /** Last values of some hosts. */
@@ -75,7 +77,7 @@ export async function queryLatest(
       if (compiled.matchesHost(hostId)) chosen.push(hostId);
       if (budget.isSpent(1 + compiled.lastCost / costPerSample)) await budget.breathe();
     }
-    for (const host of await store.latest(chosen, compiled)) {
+    for (const host of await store.latest(chosen, compiled, request.valuesSinceMs)) {
       const matching: LatestSample[] = [];
       for (const sample of host.samples) {
         if (compiled.matchesSeries(sample)) matching.push(sample);

@@ -61,7 +61,8 @@ export class StoreSource implements QuerySource {
       targets: async (selector) => store.targets?.(selector),
       read: (request) => store.read(request),
       ...(store.select && { select: (selector): AsyncIterable<HostRuns> => store.select!(selector) }),
-      latest: (hostIds, matchers): Promise<readonly HostLatest[]> => store.latest(hostIds, matchers),
+      latest: (hostIds, matchers, sinceMs): Promise<readonly HostLatest[]> =>
+        store.latest(hostIds, matchers, sinceMs),
       hosts: (request) => store.hosts(request),
       metrics: (selector): Promise<readonly MetricEntry[]> => store.metrics(selector),
       labelCounts: async (signal) => store.labelCounts?.(signal),

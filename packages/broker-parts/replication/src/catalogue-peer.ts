@@ -13,6 +13,8 @@ export interface PeerLatestRequest extends OfEpoch {
   readonly hostIds: readonly string[];
   /** Series that do not match may be left out. */
   readonly matchers?: readonly Matcher[];
+  /** Older values may be ignored. A member that has not owned a host for a while then need not load it from disk. */
+  readonly sinceMs?: number | undefined;
 }
 
 /** Requests a page of hosts. */

@@ -41,9 +41,14 @@ export class CatalogueServer implements CataloguePeer {
     });
   }
 
-  latest({ epoch, hostIds, matchers = [] }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
+  latest({
+    epoch,
+    hostIds,
+    matchers = [],
+    sinceMs,
+  }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
     const { server, store } = this.#deps;
-    return server.answer(epoch, () => store.latest(hostIds, compileMatchers(matchers)));
+    return server.answer(epoch, () => store.latest(hostIds, compileMatchers(matchers), sinceMs));
   }
 
   hosts({ epoch, request }: PeerHostsRequest): Promise<PeerReply<HostPage>> {

@@ -97,14 +97,20 @@ export class UnionCatalogue {
     if (lost.length >= quorum) complain(lost);
   }
 
-  /** The last values of hosts, in the order asked (R19). @param matchers - series that do not match may be left out */
+  /**
+   * Returns the last values of hosts, in the order asked (R19).
+   *
+   * @param matchers - series that do not match may be left out
+   * @param sinceMs - older values may be ignored
+   */
   async latest(
     hostIds: readonly string[],
     complain: Complain,
     matchers: readonly Matcher[] = [],
+    sinceMs?: number,
   ): Promise<readonly HostLatest[]> {
     if (hostIds.length === 0) return [];
-    const answers = await this.#ask((peer, epoch) => peer.latest({ epoch, hostIds, matchers }));
+    const answers = await this.#ask((peer, epoch) => peer.latest({ epoch, hostIds, matchers, sinceMs }));
     this.#complain(answers, complain);
     const byHost = new Map<string, HostLatest[]>();
     for (const { value } of answers.values) {

@@ -202,8 +202,12 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     return this.#opened().labelCounts?.(signal);
   }
 
-  async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
-    return this.#opened().latest(hostIds, matchers);
+  async latest(
+    hostIds: readonly string[],
+    matchers?: CompiledMatchers,
+    sinceMs?: number,
+  ): Promise<readonly HostLatest[]> {
+    return this.#opened().latest(hostIds, matchers, sinceMs);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

@@ -155,9 +155,19 @@ export class RemotePeer implements Peer, CataloguePeer {
     return replyOf(status, hosts);
   }
 
-  async latest({ epoch, hostIds, matchers }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
+  async latest({
+    epoch,
+    hostIds,
+    matchers,
+    sinceMs,
+  }: PeerLatestRequest): Promise<PeerReply<readonly HostLatest[]>> {
     const { status, hosts } = await this.#client.getLatest(
-      { caller: this.#caller(epoch), hosts: [...hostIds], matchers: matcherMessages(matchers) },
+      {
+        caller: this.#caller(epoch),
+        hosts: [...hostIds],
+        matchers: matcherMessages(matchers),
+        ...(sinceMs !== undefined && { sinceMs: BigInt(Math.floor(sinceMs)) }),
+      },
       { timeoutMs },
     );
     return replyOf(status, () =>

@@ -177,9 +177,14 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       yield { hosts: batch };
     },
 
-    async getLatest({ caller, hosts, matchers }, context) {
+    async getLatest({ caller, hosts, matchers, sinceMs }, context) {
       const epoch = epochOf(caller, gate, context);
-      const reply = await catalogue.latest({ epoch, hostIds: hosts, matchers: matchersOf(matchers) });
+      const reply = await catalogue.latest({
+        epoch,
+        hostIds: hosts,
+        matchers: matchersOf(matchers),
+        ...(sinceMs !== undefined && { sinceMs: Number(sinceMs) }),
+      });
       const status = statusMessage(reply);
       return reply.status === "ok" ? { status, hosts: reply.value.map(hostLatestMessage) } : { status };
     },

@@ -80,9 +80,13 @@ export class UnionView implements QueryView {
     }
   }
 
-  async latest(hostIds: readonly string[], matchers?: CompiledMatchers): Promise<readonly HostLatest[]> {
+  async latest(
+    hostIds: readonly string[],
+    matchers?: CompiledMatchers,
+    sinceMs?: number,
+  ): Promise<readonly HostLatest[]> {
     await this.#begin();
-    return this.#deps.catalogue.latest(hostIds, this.#complain, matchers?.source);
+    return this.#deps.catalogue.latest(hostIds, this.#complain, matchers?.source, sinceMs);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

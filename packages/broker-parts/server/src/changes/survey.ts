@@ -115,7 +115,7 @@ export function sampledView(view: QueryView, { instances }: Survey, count: numbe
       }
     },
     read: (request) => view.read(request),
-    latest: (hostIds, matchers) => view.latest(hostIds, matchers),
+    latest: (hostIds, matchers, sinceMs) => view.latest(hostIds, matchers, sinceMs),
     metrics: (selector) => view.metrics(selector),
     hosts: (request) => view.hosts(request),
     hostsPage: (request) => view.hostsPage(request),

@@ -219,6 +219,7 @@ export class HostSeriesSource implements SeriesSource {
     shared: SharedInstances,
   ): AsyncGenerator<StoredBatch> {
     const control = { breathe: this.#breathe, ...(signal && { signal }) };
+    const { startMs } = rangeOf(afterMs, untilMs);
     const newer = new Map<string, Set<string>>();
     const slabs = new Slabs();
     // The series of a report share one array for their timestamp.
@@ -229,7 +230,8 @@ export class HostSeriesSource implements SeriesSource {
         {
           ...this.#scope,
           matchers,
-          seenSinceMs: rangeOf(afterMs, untilMs).startMs,
+          seenSinceMs: startMs,
+          valuesSinceMs: startMs,
           ...(after !== undefined && { after }),
         },
         control,
