@@ -8,8 +8,15 @@ import {
   type SeriesSource,
 } from "@mon/promql";
 import { hostResourceGauges, hostResourceQueries } from "@mon/promql/host-resources";
-import { QueryError, type QueryView, queryLatest } from "@mon/query";
-import { compileMatchers, type LatestSample, type Series, selectSamples, type TimeRange } from "@mon/store";
+import { type LatestRequest, QueryError, type QueryView, queryLatest } from "@mon/query";
+import {
+  compileMatchers,
+  type HostLatest,
+  type LatestSample,
+  type Series,
+  selectSamples,
+  type TimeRange,
+} from "@mon/store";
 
 /** The current use of a host's resources. A value is absent when the host has no metric for it. */
 export interface HostResources {
@@ -129,8 +136,9 @@ class HostsSource implements SeriesSource {
   }
 
   /** Selects the last samples. The lookback is counted from each host's last report, so a silent host keeps its last values. */
-  async *#selectLast({ matchers, afterMs, untilMs, signal }: SelectRequest): AsyncGenerator<SeriesSamples[]> {
-    this.#gauges ??= this.#readGauges(signal);
+  async *#selectLast(request: SelectRequest): AsyncGenerator<SeriesSamples[]> {
+    const { matchers, afterMs, untilMs } = request;
+    this.#gauges ??= this.#readGauges(request);
     const name = matchers.find(({ label }) => label === "__name__")?.value ?? "";
     const named = (await this.#gauges).get(name) ?? [];
     const compiled = compileMatchers(matchers);
@@ -144,24 +152,39 @@ class HostsSource implements SeriesSource {
       }));
   }
 
-  /** Reads the gauges of all queries in one pass, because most of the cost of a pass is that of finding each host. */
-  async #readGauges(signal: AbortSignal | undefined): Promise<ReadonlyMap<string, readonly Gauge[]>> {
-    const control = { breathe: nextTurn, ...(signal && { signal }) };
+  /** Reads the gauges of all queries together, because most of the cost is that of finding each host. */
+  async #readGauges({
+    afterMs,
+    untilMs,
+    signal,
+  }: SelectRequest): Promise<ReadonlyMap<string, readonly Gauge[]>> {
     const byName = new Map<string, Gauge[]>(gaugeNames.map((name) => [name, []]));
+    const unread = new Set(this.#hostIds);
+    const add = ({ hostId, lastSeenMs, samples }: HostLatest): void => {
+      unread.delete(hostId);
+      this.#seen(hostId, lastSeenMs);
+      for (const sample of samples)
+        if (!Number.isNaN(sample.value))
+          byName.get(sample.name)!.push({ hostId, sample, ageMs: lastSeenMs - sample.timestampMs });
+    };
+    // Hosts that still report need only recent values. Their former owners in a cluster would load older ones from disk.
+    const valuesSinceMs = afterMs - (untilMs - afterMs);
+    for await (const host of this.#latest({ hostIds: this.#hostIds, valuesSinceMs }, signal))
+      if (host.lastSeenMs > afterMs) add(host);
+    for await (const host of this.#latest({ hostIds: [...unread] }, signal)) add(host);
+    return byName;
+  }
+
+  async *#latest(scope: LatestRequest, signal: AbortSignal | undefined): AsyncGenerator<HostLatest> {
+    const control = { breathe: nextTurn, ...(signal && { signal }) };
     const matchers = [{ label: "__name__", type: "=~", value: gaugeNames.join("|") }] as const;
     let after: string | undefined;
     do {
-      const request = { hostIds: this.#hostIds, matchers, ...(after !== undefined && { after }) };
+      const request = { ...scope, matchers, ...(after !== undefined && { after }) };
       const page = await queryLatest(this.#view, request, control);
-      for (const { hostId, lastSeenMs, samples } of page.hosts) {
-        this.#seen(hostId, lastSeenMs);
-        for (const sample of samples)
-          if (!Number.isNaN(sample.value))
-            byName.get(sample.name)!.push({ hostId, sample, ageMs: lastSeenMs - sample.timestampMs });
-      }
+      yield* page.hosts;
       after = page.next;
     } while (after !== undefined);
-    return byName;
   }
 
   async *#selectRange({
