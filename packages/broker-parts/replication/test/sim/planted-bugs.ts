@@ -61,7 +61,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     rule: "R21",
     name: "a copy is acknowledged before it is on disk",
-    seed: 12,
+    seed: 33,
     plant: () =>
       method(
         SimStore,
