@@ -47,11 +47,18 @@ beforeAll(async () => {
   ];
   broker = await BrokerProcess.start({ args });
   ({ token } = await broker.admin.createToken({ role: mon.AccessRole.ADMIN }));
+  await reconnect();
+});
+
+/** Replaces both connections. The broker closes one that is idle, or misses a ping, while this process builds large messages. */
+async function reconnect(): Promise<void> {
+  for (const old of [overGrpc, overPeer]) old?.session.destroy();
   overGrpc = await RawConnection.open(broker.grpcUrl);
   overPeer = await RawConnection.open(`http://127.0.0.1:${broker.peerPort}`);
   // Wait for the broker's SETTINGS frame. Without it, a client opens more streams than the broker allows.
   for (const { session } of [overGrpc, overPeer]) await new Promise((resolve) => session.ping(resolve));
-});
+}
+
 afterAll(async () => {
   await overGrpc[Symbol.asyncDispose]();
   await overPeer[Symbol.asyncDispose]();
@@ -154,6 +161,7 @@ describe(`whatever a message holds (SEED=${seed})`, () => {
       for (const flood of floodsOf(method.input)) {
         for (const isJson of isFull ? [false, true] : [below(2) === 1]) {
           const message = isJson ? flood.json(floodBytes) : flood.binary(floodBytes);
+          await reconnect();
           const startedMs = workMs();
           const code = await call(isJson, message);
           const costMs = workMs() - startedMs;
