@@ -7,7 +7,7 @@ import type { Database } from "./database/database.ts";
 import { FormatUpgrade } from "./database/format-upgrade.ts";
 import { endOfSpace, hostKey, numberKey, singleKey, space } from "./database/key.ts";
 import { jsonPayload } from "./database/record.ts";
-import { type DirectoryFormat, encodeVersion, versionKey } from "./database/version.ts";
+import { type DirectoryFormat, encodeVersion, formatVersion, versionKey } from "./database/version.ts";
 import { Deleter } from "./deletes/deleter.ts";
 import { failureOf } from "./failure.ts";
 import { Generation } from "./head/generation.ts";
@@ -19,6 +19,7 @@ import { StoredHosts } from "./hosts/stored-hosts.ts";
 import { BufferPool, bufferBytes } from "./journal/buffer-pool.ts";
 import { HighWaterFile } from "./journal/high-water.ts";
 import { Journal } from "./journal/journal.ts";
+import { compatibleJournalVersion, journalVersion } from "./journal/journal-file.ts";
 import { JournalFiles } from "./journal/journal-files.ts";
 import { Merger } from "./merge/merger.ts";
 import type { LevelStoreOptions } from "./options.ts";
@@ -219,17 +220,22 @@ export class Contents {
   }
 
   /**
-   * Builds the head. Writing continues in the last recovered generation, unless the journal had failed or has an older version.
+   * Builds the head. Writing continues in the last recovered generation, unless the journal had failed or its version is no longer
+   * written.
    */
-  #headOf({ generations, isTailOld, journal }: Recovered): Head {
+  #headOf({ generations, journal }: Recovered): Head {
     const isGivenUp = this.#deps.acknowledged !== undefined;
-    if (generations.length > 0 && !isGivenUp && !isTailOld) return new Head(generations);
+    const tail = generations.at(-1);
+    if (tail !== undefined && !isGivenUp && tail.version >= compatibleJournalVersion)
+      return new Head(generations);
     return new Head([...generations, this.#newGeneration(journal.lastSequence + 1)]);
   }
 
   /** @param entries - the entry count of the previous generation, as an estimate of the capacity */
   #newGeneration(firstSequence: number, entries?: number): Generation {
+    const format = Math.max(this.#recovered.version.format, this.#deps.allowedFormat());
     const origin = {
+      version: format < formatVersion ? compatibleJournalVersion : journalVersion,
       ordinal: ++this.#lastOrdinal,
       firstSequence,
       file: this.#files.acquire(),

@@ -17,7 +17,6 @@ import { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { BufferPool } from "./journal/buffer-pool.ts";
 import { type HighWater, readHighWater } from "./journal/high-water.ts";
 import type { JournalPosition } from "./journal/journal.ts";
-import { journalVersion } from "./journal/journal-file.ts";
 import type { JournalFiles } from "./journal/journal-files.ts";
 import { type JournalScan, scanJournal } from "./journal/journal-scan.ts";
 import { noInstants, widen } from "./journal/sequence-record.ts";
@@ -40,8 +39,6 @@ export interface Recovered {
   readonly flushedSequence: number;
   /** The unflushed generations of the journal, in order of sequence. */
   readonly generations: readonly Generation[];
-  /** Whether the last generation's file has an older journal format. */
-  readonly isTailOld: boolean;
   readonly segments: SegmentList;
   readonly deletes: DeleteRecord;
   readonly hosts: HostRecords<WriterHost>;
@@ -141,7 +138,6 @@ class Recovery {
       highWater,
       flushedSequence: position.settled,
       generations,
-      isTailOld: (journal.files.at(-1)?.head.version ?? journalVersion) < journalVersion,
       segments,
       deletes,
       hosts: this.#hosts,

@@ -157,9 +157,56 @@ describe("series with a label instance", () => {
     }
   });
 
-  it("are read from a journal of version 3", async () => {
+  it("take less than half of their text in the journal, unless the previous release must be able to read it", async () => {
+    const labels = { instance: "a:9100", job: "node_exporter", region: "eu-west-1" };
+    const fragment = fragmentFromSamples(
+      "a",
+      t0,
+      Array.from({ length: 1_000 }, (_, i) => ({ name: `node_${i}_total`, labels, value: 1 })),
+    );
+    const journalIn = async (format: 2 | 3) => {
+      const directory = await temporaryDirectory();
+      const store = await openStore(directory, { directoryFormat: () => format });
+      await store.write([fragment]);
+      const version = (await readFile(join(directory, "journal", "0"))).readUInt32LE(8);
+      return { version, isShort: (await store.stats()).headBytes < fragment.bytes.length / 2 };
+    };
+    expect(await journalIn(2)).toEqual({ version: 3, isShort: false });
+    expect(await journalIn(3)).toEqual({ version: 4, isShort: true });
+  });
+
+  it.each([1, 2, 3])("keep their text, however much of it they share (seed %i)", async (seed) => {
+    const random = createRandom(seed);
+    const pick = (values: number[]) => values[Math.floor(values.length * random())]!;
+    const text = (length: number) =>
+      Array.from({ length }, () => (random() < 1 / length ? "y" : "x")).join("");
     const directory = await temporaryDirectory();
-    const fixture = join(import.meta.dirname, "fixtures", "journal-3.bin");
+    const store = await openStore(directory);
+    // The last host has so many similar series that the first one is too far back to be copied from.
+    const fragments = [...Array(30).fill(40), 5_000].flatMap((count, host) => {
+      const [name, first, last] = [0, 1, 2].map(() => pick([1, 20, 100, 127, 250, 300]));
+      const samples = Array.from({ length: count }, (_, i) => ({
+        name: count > 40 ? "n".repeat(80) : text(name!),
+        labels: { instance: `${i}`, ...(count === 40 && { a: text(first!), z: text(last! + pick([0, 1])) }) },
+        value: pick([0, i]),
+      }));
+      const parts = [samples, samples.filter(() => random() < 0.5)];
+      return parts.map((part, i) => fragmentFromSamples(`h${host}`, t0 + i, part));
+    });
+    expect(new Set((await store.write(fragments)).map(({ status }) => status))).toEqual(new Set(["stored"]));
+    await store.close();
+    const again = await openStore(directory);
+    const pieces = [];
+    for await (const partition of again.partitions())
+      pieces.push(...(await collect(again.pieces(partition))));
+    const texts = (all: { bytes: Uint8Array }[]) =>
+      all.map(({ bytes }) => Buffer.from(bytes).toString("latin1")).sort();
+    expect(texts(pieces)).toEqual(texts(fragments));
+  });
+
+  it.each([3, 4])("are read from a journal of version %i", async (version) => {
+    const directory = await temporaryDirectory();
+    const fixture = join(import.meta.dirname, "fixtures", `journal-${version}.bin`);
     const fragments = [scrape("a", t0, 3), scrape("a", t0 + 1, 5, 2), scrape("a", t0 + 2, 2, 0)];
     await mkdir(join(directory, "journal"));
     await cp(fixture, join(directory, "journal", "0"));

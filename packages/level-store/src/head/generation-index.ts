@@ -7,7 +7,13 @@ import { type Layout, Layouts } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { viewOf } from "../database/key.ts";
 import { blockEnd } from "../host-blocks.ts";
-import { definitionsOf, type JournalMemory, runsOf, type SampleRun } from "../journal/referenced-samples.ts";
+import {
+  definitionOffsets,
+  definitionsOf,
+  type JournalMemory,
+  runsOf,
+  type SampleRun,
+} from "../journal/referenced-samples.ts";
 import { byReference, placeNumbers } from "../journal/written-fragment.ts";
 import type { Samples } from "../segments/page.ts";
 import { areEqual } from "../segments/segment-builder.ts";
@@ -198,17 +204,18 @@ export class GenerationIndex {
 
   /** Finds the list that has the definitions of a run, or makes one. */
   #definitionsOf(host: HostIndex, memory: JournalMemory, run: SampleRun): { list: number; first: number } {
-    const { positions, lists } = host.definitions;
+    const { positions, lists, offsets } = host.definitions;
     const next = firstFrom(positions, run.position + 1);
     if (next > 0) {
       const list = lists[next - 1]!;
-      const { starts } = host.lists[list]!;
+      const starts = offsets[next - 1]!;
       const offset = run.position - positions[next - 1]!;
       if (offset + run.length <= starts.at(-1)!) return { list, first: firstFrom(starts, offset) };
     }
     const list = host.indexOf(this.#lists.listOf(definitionsOf(memory, run)));
     positions.splice(next, 0, run.position);
     lists.splice(next, 0, list);
+    offsets.splice(next, 0, definitionOffsets(memory, run));
     return { list, first: 0 };
   }
 }
@@ -217,10 +224,15 @@ export class GenerationIndex {
 export class HostIndex {
   readonly hostId: string;
   readonly lists: SeriesList[] = [];
-  /** The lists that were made from definitions, ascending by their position in the journal's file. */
-  readonly definitions: { readonly positions: number[]; readonly lists: number[] } = {
+  /** The lists that were made from definitions, ascending by their position in the journal's file, with their `definitionOffsets`. */
+  readonly definitions: {
+    readonly positions: number[];
+    readonly lists: number[];
+    readonly offsets: Int32Array[];
+  } = {
     positions: [],
     lists: [],
+    offsets: [],
   };
   /** The numbers of its targets, by the number of their labels. */
   readonly targets: Map<number, number> = new Map();

@@ -1,6 +1,7 @@
 import type { Layout } from "@mon/store/driver";
 import type { RecordBuffer } from "../journal/buffer-pool.ts";
 import type { JournalFile } from "../journal/journal-file.ts";
+import { definedBytesAt, definedSeriesAt } from "../journal/referenced-samples.ts";
 import { placeNumbers, putPlace, type WrittenFragment } from "../journal/written-fragment.ts";
 
 /** Where the next record of a file goes. */
@@ -20,7 +21,7 @@ const layoutsMax = 0xffff;
 const none = -1;
 
 /** The fields that a new generation starts with. */
-export type GenerationOrigin = Pick<Generation, "ordinal" | "firstSequence" | "file" | "begunMs">;
+export type GenerationOrigin = Pick<Generation, "ordinal" | "firstSequence" | "file" | "version" | "begunMs">;
 
 /** A host in one generation, with the index of its newest entry. */
 export interface GenerationHost {
@@ -41,6 +42,8 @@ export class Generation {
   readonly firstSequence: number;
   /** The journal file. It is a promise, so that starting a generation does not wait for the disk. */
   readonly file: Promise<JournalFile>;
+  /** The journal format of the file. */
+  readonly version: number;
   /** When its first record was written, by the writer's clock. */
   readonly begunMs: number;
   readonly buffers: RecordBuffer[] = [];
@@ -58,8 +61,9 @@ export class Generation {
   durableCount = 0;
   /** The total size of the entries. */
   bytes = 0;
-  /** The part of {@link bytes} that series definitions take. */
+  /** The part of {@link bytes} that series definitions take, and their number. */
   definedBytes = 0;
+  definedSeries = 0;
   minMs: number = Number.POSITIVE_INFINITY;
   /** The earliest and the latest end among the blocks that it has samples of. */
   minBlockEndMs: number = Number.POSITIVE_INFINITY;
@@ -86,6 +90,7 @@ export class Generation {
     this.firstSequence = origin.firstSequence;
     this.lastSequence = origin.firstSequence - 1;
     this.file = origin.file;
+    this.version = origin.version;
     this.begunMs = origin.begunMs;
     // Writers that await the file handle the error.
     this.file.catch(() => {});
@@ -150,6 +155,13 @@ export class Generation {
     if (timestampMs < this.minMs) this.minMs = timestampMs;
     if (blockEndMs < this.minBlockEndMs) this.minBlockEndMs = blockEndMs;
     if (blockEndMs > this.maxBlockEndMs) this.maxBlockEndMs = blockEndMs;
+  }
+
+  /** Counts the definitions of the fragment of references at an offset in the last buffer. */
+  countDefinitions(offset: number): void {
+    const buffer = this.buffers.at(-1)!;
+    this.definedBytes += definedBytesAt(buffer.view, offset);
+    this.definedSeries += definedSeriesAt(buffer, offset);
   }
 
   /** Removes the last entry, which must belong to this host. */

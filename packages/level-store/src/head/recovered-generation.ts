@@ -6,7 +6,7 @@ import type { BufferPool, RecordBuffer } from "../journal/buffer-pool.ts";
 import { seedOf } from "../journal/journal-file.ts";
 import { entriesAt, recordHeadBytes } from "../journal/journal-record.ts";
 import type { FoundFile } from "../journal/journal-scan.ts";
-import { definedBytesAt, runsOf, type SampleRun } from "../journal/referenced-samples.ts";
+import { runsOf, type SampleRun } from "../journal/referenced-samples.ts";
 import { byReference, FragmentReader } from "../journal/written-fragment.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import { Generation } from "./generation.ts";
@@ -39,6 +39,7 @@ export function recoverGeneration(
     ordinal: head.ordinal,
     firstSequence: head.firstSequence,
     file: Promise.resolve(file),
+    version: head.version,
     begunMs: head.createdMs,
   });
   generation.tail = { position: end, seed: seedOf(head) };
@@ -65,7 +66,7 @@ export function recoverGeneration(
       const offset = position + entry.offset;
       const whole = entry.whole === byReference ? byReference : position + entry.whole;
       if (whole === byReference) {
-        generation.definedBytes += definedBytesAt(view, start + entry.offset);
+        generation.countDefinitions(offset);
         if (!runsOf(memory, buffer, offset).every(isThere)) {
           onLost(timestampMs);
           continue;

@@ -10,8 +10,6 @@ export interface SeriesList {
   readonly kinds: Uint32Array;
   /** Undefined when no sample has flags. */
   readonly flags: Uint32Array | undefined;
-  /** Where each sample starts in the bytes. One more entry has their length. */
-  readonly starts: Int32Array;
   /** The offset of each value in the whole fragment, and in its values-only form; −1 for +0. Undefined if all values are +0. */
   readonly values: { readonly whole: Int32Array; readonly alone: Int32Array } | undefined;
 }
@@ -88,7 +86,7 @@ export class SeriesLists {
           : this.#targetNumber(target.toString("latin1", 0, targetLength), bytes, start, end);
       lastTargetLength = targetLength;
     }
-    return { shapes, targetLabels: targets, kinds, flags, starts: Int32Array.from(offsets), values };
+    return { shapes, targetLabels: targets, kinds, flags, values };
   }
 
   #shapeNumber(fields: string, bytes: Uint8Array, start: number, end: number): number {

@@ -7,10 +7,12 @@ import { StoreError } from "@mon/store";
 import { viewOf } from "../database/key.ts";
 
 /**
- * The journal format that this code writes, and the newest that it reads. Version 1 stored every fragment whole, version 2
- * added values-only entries, and version 3 added references to series definitions.
+ * The newest journal format. Version 1 stored every fragment whole, version 2 added values-only entries, version 3 references to
+ * series definitions, and version 4 short definitions.
  */
-export const journalVersion = 3;
+export const journalVersion = 4;
+/** The format that is written while mon 0.2.0 must still be able to open the directory. */
+export const compatibleJournalVersion = 3;
 
 /** The size of the file header. It has two copies, so that one flipped byte does not lose the whole file. */
 export const fileHeadBytes = 1024;
@@ -34,8 +36,13 @@ export interface FileHead {
 }
 
 /** Creates the header for a new use of a file. */
-export function newFileHead(ordinal: number, firstSequence: number, createdMs: number): FileHead {
-  return { version: journalVersion, ordinal, firstSequence, salt: randomBytes(8), createdMs };
+export function newFileHead(
+  version: number,
+  ordinal: number,
+  firstSequence: number,
+  createdMs: number,
+): FileHead {
+  return { version, ordinal, firstSequence, salt: randomBytes(8), createdMs };
 }
 
 /** Returns the initial value for the checksums of a file's records. */

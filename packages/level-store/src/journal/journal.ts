@@ -6,7 +6,7 @@ import type { Head } from "../head/head.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import type { BufferPool, RecordBuffer } from "./buffer-pool.ts";
 import type { HighWaterFile } from "./high-water.ts";
-import { fileHeadBytes, newFileHead, putFileHead, seedOf } from "./journal-file.ts";
+import { compatibleJournalVersion, fileHeadBytes, newFileHead, putFileHead, seedOf } from "./journal-file.ts";
 import {
   aligned,
   alignment,
@@ -18,7 +18,7 @@ import {
   putWhole,
   recordHeadBytes,
 } from "./journal-record.ts";
-import { definedBytesAt, putReferences, referencesSizeMax } from "./referenced-samples.ts";
+import { putReferences, referencesSizeMax } from "./referenced-samples.ts";
 import { type InstantRange, noInstants, type RecentInstants } from "./sequence-record.ts";
 import { byReference } from "./written-fragment.ts";
 
@@ -157,8 +157,9 @@ export class Journal {
     markReferences(buffer, start);
     host.push(generation, timestampMs, { offset, length, whole: byReference }, undefined);
     const positions = host.definitionsOf(found.dictionary);
-    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions);
-    generation.definedBytes += definedBytesAt(buffer.view, offset);
+    const mayShorten = generation.version > compatibleJournalVersion;
+    const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions, mayShorten);
+    generation.countDefinitions(offset);
     this.#extend(commit, end, timestampMs);
   }
 
@@ -292,7 +293,7 @@ export class Journal {
   async #commit(commit: Commit, wallMs: number, recent: InstantRange): Promise<void> {
     const { generation, buffer, start, hasFileHead, sequence } = commit;
     if (hasFileHead) {
-      const head = newFileHead(generation.ordinal, sequence, wallMs);
+      const head = newFileHead(generation.version, generation.ordinal, sequence, wallMs);
       putFileHead(buffer.bytes.subarray(start, start + fileHeadBytes), head);
       generation.tail = { position: 0, seed: seedOf(head) };
     }

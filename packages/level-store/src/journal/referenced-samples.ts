@@ -1,16 +1,18 @@
 /**
  * The journal form for scrapes, whose fragments have no stable layout. Each series is defined once in a file, as a canonical
- * sample without a value, and fragments refer to these definitions.
+ * sample without a value or in the form of `short-definitions.ts`, and fragments refer to these definitions.
  *
  * Such a fragment starts with three u32: the number of samples, the size of its new definitions, and the number of runs. Then
  * come the new definitions, the values (8 bytes each) and the runs. A run refers to consecutive definitions with three u32:
  * their position in the file, their size and their count.
  */
 
+import { Memory } from "@mon/base";
 import { copySample, fieldEnd, type SampleSlots } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { viewOf } from "../database/key.ts";
 import type { RecordBuffer } from "./buffer-pool.ts";
+import { DefinitionExpander, shortenDefinition } from "./short-definitions.ts";
 
 const headBytes = 12;
 const runBytes = 12;
@@ -44,7 +46,8 @@ export function referencesSizeMax(fragment: Uint8Array, { count }: SampleSlots):
  * Writes a fragment as references, and defines the series that its file does not have yet.
  *
  * @param bufferStart - the position of the buffer's first byte in the file
- * @param positions - the file position of each slot's definition, or 0; new definitions are added to it
+ * @param positions - the start and the end of each slot's definition in the file, or zeros; new definitions are added to it
+ * @param mayShorten - whether the file's version has short definitions
  * @returns where it ends
  */
 export function putReferences(
@@ -53,13 +56,21 @@ export function putReferences(
   bufferStart: number,
   { dictionary, count, slots, words }: SampleSlots,
   positions: Uint32Array,
+  mayShorten: boolean,
 ): number {
   let at = start + headBytes;
+  let memory: Memory | undefined;
+  let lastWhole = -1;
   for (let i = 0; i < count; i++) {
     const slot = slots[i]!;
-    if (positions[slot] !== 0) continue;
-    positions[slot] = bufferStart + at;
-    at = dictionary.write(slot, view, at);
+    if (positions[2 * slot] !== 0) continue;
+    memory ??= new Memory(bytes);
+    const wholeEnd = dictionary.write(slot, view, at);
+    const end = mayShorten && lastWhole >= 0 ? shortenDefinition(memory, lastWhole, at, wholeEnd) : wholeEnd;
+    if (end === wholeEnd) lastWhole = at;
+    positions[2 * slot] = bufferStart + at;
+    positions[2 * slot + 1] = bufferStart + end;
+    at = end;
   }
   view.setUint32(start, count, true);
   view.setUint32(start + 4, at - start - headBytes, true);
@@ -68,12 +79,11 @@ export function putReferences(
   const runsAt = at;
   for (let i = 0; i < count; at += runBytes) {
     const first = i;
-    const position = positions[slots[i]!]!;
-    let length = 0;
-    for (; i < count && positions[slots[i]!] === position + length; i++)
-      length += dictionary.sizeOf(slots[i]!);
+    const position = positions[2 * slots[i]!]!;
+    let end = position;
+    for (; i < count && positions[2 * slots[i]!] === end; i++) end = positions[2 * slots[i]! + 1]!;
     view.setUint32(at, position, true);
-    view.setUint32(at + 4, length, true);
+    view.setUint32(at + 4, end - position, true);
     view.setUint32(at + 8, i - first, true);
   }
   view.setUint32(start + 8, (at - runsAt) / runBytes, true);
@@ -83,6 +93,14 @@ export function putReferences(
 /** Bytes of the definitions of the fragment that begins at `start`. */
 export function definedBytesAt(view: DataView, start: number): number {
   return view.getUint32(start + 4, true);
+}
+
+/** Counts the definitions of the fragment that begins at `start`. */
+export function definedSeriesAt({ bytes, view }: RecordBuffer, start: number): number {
+  const end = start + headBytes + definedBytesAt(view, start);
+  let count = 0;
+  for (let at = start + headBytes; at < end; at = fieldEnd(bytes, at)) count++;
+  return count;
 }
 
 /** Returns the end of the fragment that begins at `start`. */
@@ -114,14 +132,25 @@ function bufferAt({ starts }: JournalMemory, position: number): number {
   return firstFrom(starts, position + 1) - 1;
 }
 
-/** Returns a view of a run's definitions, which form a canonical fragment. */
+const expander = new DefinitionExpander();
+
+/** Returns a run's definitions as a canonical fragment, which is valid until the next call. */
 export function definitionsOf(
   memory: JournalMemory,
   { position, length }: Pick<SampleRun, "position" | "length">,
 ): Uint8Array {
   const buffer = bufferAt(memory, position);
   const start = position - memory.starts[buffer]!;
-  return memory.buffers[buffer]!.subarray(start, start + length);
+  return expander.expand(memory.buffers[buffer]!, start, start + length);
+}
+
+/** Returns the offset of each stored definition from the position of its run, followed by the run's length. */
+export function definitionOffsets(memory: JournalMemory, { position, count }: SampleRun): Int32Array {
+  const buffer = bufferAt(memory, position);
+  const bytes = memory.buffers[buffer]!.subarray(position - memory.starts[buffer]!);
+  const offsets = new Int32Array(count + 1);
+  for (let i = 0; i < count; i++) offsets[i + 1] = fieldEnd(bytes, offsets[i]!);
+  return offsets;
 }
 
 /** Rebuilds the canonical bytes, of size `length`, of the fragment at `offset` in a buffer. O(bytes). */
@@ -136,7 +165,11 @@ export function fragmentOf(
   let end = 0;
   for (const run of runsOf(memory, buffer, offset)) {
     const definitions = definitionsOf(memory, run);
-    for (let at = 0, value = run.valuesAt; at < run.length; at = fieldEnd(definitions, at), value += 8)
+    for (
+      let at = 0, value = run.valuesAt;
+      at < definitions.length;
+      at = fieldEnd(definitions, at), value += 8
+    )
       end = copySample(
         definitions,
         at,

@@ -24,7 +24,7 @@ export class WriterHost {
   /** The last layout and its number in the generation. */
   #layout: Layout | undefined;
   #layoutNumber = 0;
-  /** For each series of the dictionary, the offset in the current journal file at which its name and labels were written. */
+  /** For each series of the dictionary, where its name and labels were written in the current journal file. */
   #definitions: { readonly dictionary: SeriesDictionary; readonly positions: Uint32Array } | undefined;
 
   /** @throws {RangeError} if `hostId` is invalid */
@@ -85,11 +85,11 @@ export class WriterHost {
     this.#ordinal = this.#layout = this.inGeneration = undefined;
   }
 
-  /** Returns, for each slot of the dictionary, the position of its definition in the current journal file, or 0. */
+  /** Returns, for each slot of the dictionary, the start and the end of its definition in the current journal file, or zeros. */
   definitionsOf(dictionary: SeriesDictionary): Uint32Array {
     const known = this.#definitions?.dictionary === dictionary ? this.#definitions.positions : undefined;
-    if (known !== undefined && known.length >= dictionary.size) return known;
-    const positions = new Uint32Array(dictionary.size + (dictionary.size >> 2));
+    if (known !== undefined && known.length >= 2 * dictionary.size) return known;
+    const positions = new Uint32Array(2 * (dictionary.size + (dictionary.size >> 2)));
     if (known !== undefined) positions.set(known);
     this.#definitions = { dictionary, positions };
     return positions;

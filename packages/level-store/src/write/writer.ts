@@ -32,6 +32,8 @@ const stored = Object.freeze({ status: "stored", durability: "fsync", copies: 1 
 const generationsMax = 3;
 /** The most that series definitions may enlarge a generation. Its file is read whole, and positions in it have 32 bits. */
 const definedRoomMax = 2 ** 30;
+/** A generation has room for this many values of each series that it defines. */
+const scrapesPerGeneration = 15;
 
 /** Adds writes to the catalogue and the journal, applies back-pressure, and starts a new generation when one is full or old. */
 export class Writer {
@@ -137,12 +139,13 @@ export class Writer {
 
   /**
    * Each generation defines its series again, and each flush decodes these definitions. To amortize that, the limit grows by
-   * the definitions plus as many bytes of values (about fifteen scrapes), but by at most half of the catalogue's memory.
+   * the definitions plus the values of some scrapes, but by at most half of the catalogue's memory.
    */
   get #isActiveFull(): boolean {
     const { journal, catalogue, generationBytes } = this.#deps;
-    const { bytes, definedBytes } = journal.head.active;
-    return bytes >= generationBytes + Math.min(2 * definedBytes, catalogue.memoryBytes / 2, definedRoomMax);
+    const { bytes, definedBytes, definedSeries } = journal.head.active;
+    const room = definedBytes + scrapesPerGeneration * Float64Array.BYTES_PER_ELEMENT * definedSeries;
+    return bytes >= generationBytes + Math.min(room, catalogue.memoryBytes / 2, definedRoomMax);
   }
 
   #rollWhenDue(): void {
