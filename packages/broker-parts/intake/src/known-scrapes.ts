@@ -2,14 +2,14 @@
  * Prometheus sends the same series of a host in the same order at every scrape, and validating and sorting them takes a quarter of
  * the time of a write. A layout cannot save that work, because it holds the text of its series, and every host has its own.
  *
- * This cache holds no text. It identifies a list of series by the SHA-256 digest of the samples without their values, and keeps only
- * the list's canonical order. The digest must be cryptographic, because a report with a known digest is not validated again.
+ * This cache holds no text. It identifies a list of series by a digest of the samples without their values, and keeps only the
+ * list's canonical order. Senders must not be able to cause a collision, because a report with a known digest is not validated again.
  */
-import { hash } from "node:crypto";
 import { copyWords } from "@mon/base";
 import { fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
 import type { BatchBuffers } from "./batch-buffers.ts";
 import { isKeptValueAt } from "./check-sample.ts";
+import { keyedDigest } from "./keyed-digest.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
 import { reorderSamples, viewOf } from "./reorder-samples.ts";
 import type { IntakeRules } from "./rules.ts";
@@ -61,7 +61,7 @@ export class KnownScrapes {
     this.#candidate = undefined;
     const length = sent.length < scrapeBytesMin || this.#bytesMax === 0 ? 0 : this.#copySeries(sent);
     if (length === 0) return undefined;
-    const digest = hash("sha256", new Uint8Array(this.#series.buffer, 0, length), "binary");
+    const digest = keyedDigest(new Uint8Array(this.#series.buffer, 0, length));
     const order = this.#orders.get(digest);
     if (order === undefined) {
       if (this.#wasSeen(digest)) this.#candidate = digest;
