@@ -14,6 +14,7 @@ const hourMs = 3_600_000;
 /** A generation without reports; its file is not read. */
 const nothing: GenerationOrigin = {
   ordinal: 1,
+  version: 4,
   firstSequence: 1,
   file: new Promise<never>(() => {}),
   begunMs: t0,
