@@ -2,6 +2,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
 import { Search } from "../src/query/search.ts";
+import { scrub } from "../src/segments/scrub.ts";
 import { createCaches, SegmentFile } from "../src/segments/segment-file.ts";
 import { Segment } from "../src/segments/segment-list.ts";
 import { partOf } from "../src/segments/series-parts.ts";
@@ -31,7 +32,7 @@ async function segmentWith(cacheBytes: number) {
     await search.addSegments([segment]);
     return search.hosts().length;
   };
-  return { file: segment.file, hostsWith, folder };
+  return { segment, file: segment.file, hostsWith, folder };
 }
 
 it("a search examines only the targets that have its metric", async () => {
@@ -53,6 +54,14 @@ it("an evicted directory is not loaded again for a metric that it lacks", async 
   expect([await hostsWith("absent"), await hostsWith("up")]).toEqual([0, 1]);
   file.directory = () => Promise.reject(new Error("the directory was loaded"));
   expect(await hostsWith("absent")).toBe(0);
+});
+
+it("a verification caches no indexes", async () => {
+  const { segment, file, folder } = await segmentWith(1e9);
+  expect(await scrub(segment, async () => {})).toBeUndefined();
+  const { groups } = await file.directory();
+  await rm(folder, { recursive: true });
+  expect(await file.groups(groups)).toEqual(groups.map(() => undefined));
 });
 
 it("a file that was evicted has no cached indexes", async () => {

@@ -24,7 +24,8 @@ export async function scrub(
   };
   if (!(await areSound(directory.times.blocks))) return segment.noteDamagedBlock();
   for (const span of directory.groups) {
-    const [group] = await file.groups([span]);
+    // Caching every index would evict those that queries use.
+    const group = await file.readGroup(span);
     if (group === undefined || !(await areSound([...group.layout.blocks, span])))
       return segment.noteDamagedBlock();
   }

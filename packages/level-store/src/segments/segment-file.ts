@@ -158,11 +158,21 @@ export class SegmentFile {
       // A concurrent read may have decoded the index meanwhile.
       const known = found[i] ?? this.#groups.get(at);
       if (known !== undefined || bytes === undefined) return known;
-      const group = this.#parsed(() => new Group(decompressIndex(bytes), bytes.length));
+      const group = this.#groupOf(bytes);
       this.#groups.set(at, group);
       this.#caches.indexes.add(group.memoryBytes, deleting(this.#groups, [at]));
       return group;
     });
+  }
+
+  /** Reads the index of a group from the disk, and does not cache it. @returns undefined when it is damaged */
+  async readGroup(span: Span): Promise<Group | undefined> {
+    const bytes = (await this.readSpans([span])).get(span.at)?.bytes;
+    return bytes && this.#groupOf(bytes);
+  }
+
+  #groupOf(stored: Uint8Array): Group {
+    return this.#parsed(() => new Group(decompressIndex(stored), stored.length));
   }
 
   /**
