@@ -1,4 +1,5 @@
 import { compareBits } from "@mon/store";
+import { firstFrom } from "../chunks/block-walk.ts";
 import type { Samples } from "./page.ts";
 
 /** Samples of a series, and the number of timestamps at which its parts disagreed. */
@@ -13,16 +14,21 @@ export interface JoinedSamples extends Samples {
 export class Overlap {
   /** The distinct timestamps, ascending. */
   readonly #timestampsMs: Float64Array;
-  /** The indexes of the samples in time order. An index is complemented (`~`) if its timestamp repeats the previous one. */
+  /** The number of samples at the start that stay as they are. Usually only the newest parts overlap. */
+  readonly #kept: number;
+  /** The indexes of the other samples in time order. An index is complemented (`~`) if its timestamp repeats the previous one. */
   readonly #order: Int32Array;
 
   /** @param given - the concatenated timestamps of the parts, each of which is ascending */
   constructor(given: Float64Array, allocate: (length: number) => Float64Array) {
-    const order = timeOrderOf(given);
+    this.#kept = orderedPrefixLength(given);
+    const rest = given.subarray(this.#kept);
+    const order = timeOrderOf(rest);
     const distinct = allocate(given.length);
-    let length = 0;
+    distinct.set(given);
+    let length = this.#kept;
     for (let i = 0; i < order.length; i++) {
-      const timestampMs = given[order[i]!]!;
+      const timestampMs = rest[order[i]!]!;
       if (length > 0 && distinct[length - 1] === timestampMs) order[i] = ~order[i]!;
       else distinct[length++] = timestampMs;
     }
@@ -34,12 +40,12 @@ export class Overlap {
   fold(values: Float64Array, flags: Uint32Array | undefined): JoinedSamples {
     // Values are copied as bits, because a number may lose the payload of a NaN.
     const words = new Int32Array(values.buffer, values.byteOffset, 2 * values.length);
-    const givenWords = copyOf(words);
-    const givenFlags = flags?.slice();
+    const givenWords = copyOf(words.subarray(2 * this.#kept));
+    const givenFlags = flags?.slice(this.#kept);
     const order = this.#order;
     let conflicts = 0;
     let lastConflict = -1;
-    let at = -1;
+    let at = this.#kept - 1;
     for (let i = 0; i < order.length; i++) {
       const isRepeat = order[i]! < 0;
       const from = isRepeat ? ~order[i]! : order[i]!;
@@ -62,6 +68,15 @@ export class Overlap {
     const { length } = timestampsMs;
     return { timestampsMs, values: values.subarray(0, length), flags: flags?.subarray(0, length), conflicts };
   }
+}
+
+/** Counts the timestamps at the start that are smaller than all that follow them. */
+function orderedPrefixLength(timestampsMs: Float64Array): number {
+  let end = 1;
+  while (end < timestampsMs.length && timestampsMs[end - 1]! < timestampsMs[end]!) end++;
+  let leastMs = Number.POSITIVE_INFINITY;
+  for (let i = end; i < timestampsMs.length; i++) leastMs = Math.min(leastMs, timestampsMs[i]!);
+  return firstFrom(timestampsMs.subarray(0, end), leastMs);
 }
 
 /**
