@@ -218,3 +218,11 @@ it("gives no targets while LevelDB has chunks, which no index covers", async () 
   const store = await storeOfHosts(2, openChunkStore);
   expect(await store.targets({ range })).toBeUndefined();
 });
+
+it("selects a short range of more hosts than one batch has", async () => {
+  const store = await storeOfHosts(200);
+  const selector = { range: { startMs: t0, endMs: t0 + hourMs / 2 } };
+  const found = plain(await collect(store.select(selector)));
+  expect(found).toHaveLength(200);
+  expect(found).toEqual(plain(await collect(selectByHost(store, selector))));
+});

@@ -32,6 +32,12 @@ export interface ReadPart {
 
 /** The limits of a batch of series, which is loaded with few reads. */
 const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
+/**
+ * For a short range, a batch also ends when it has reached both of these sizes. In a larger one, the objects of the series would survive
+ * collections of the young generation. For a long range, the additional reads would cost more than that.
+ */
+const batchEnough = { hosts: 64, series: 512 } as const;
+const shortRangeMsMax = 3_600_000;
 /** The samples that are decoded between two turns of the event loop: a few milliseconds. */
 const samplesPerTurn = 400_000;
 /** The fixed cost of a series, in samples. */
@@ -64,7 +70,7 @@ export class SeriesReader {
   /** Yields the series that have samples in the range, in the order given. */
   async *read(hosts: Iterable<WantedHost>): AsyncGenerator<ReadPart> {
     let open: OpenHost | undefined;
-    for await (const { batch, blocks } of this.#loaded(batchesOf(hosts))) {
+    for await (const { batch, blocks } of this.#loaded(batchesOf(hosts, this.#range))) {
       for (const { host, series, isLast } of batch) {
         if (open?.host !== host) open = this.#open(host);
         let read: ReadSeries[] = [];
@@ -93,7 +99,7 @@ export class SeriesReader {
     wanted: WantedHost,
   ): AsyncGenerator<{ readonly found: FoundSeries; readonly sets: readonly TimeSet[] }> {
     const times: OpenHost["times"] = new Map();
-    for (const batch of batchesOf([wanted])) {
+    for (const batch of batchesOf([wanted], this.#range)) {
       const blocks = await this.#load(batch);
       for (const found of batch.flatMap(({ series }) => series))
         yield { found, sets: this.#pagesOf(found, times, blocks).map((page) => page.times) };
@@ -220,19 +226,27 @@ interface LoadedBatch {
   readonly blocks: ReadonlyMap<Segment, Blocks>;
 }
 
-function* batchesOf(hosts: Iterable<WantedHost>): Generator<Batch> {
+function* batchesOf(hosts: Iterable<WantedHost>, { startMs, endMs }: TimeRange): Generator<Batch> {
+  const isShort = endMs - startMs <= shortRangeMsMax;
   let batch: Batch = [];
   let bytes = 0;
   let extents = 0;
+  let count = 0;
   for (const { host, series } of hosts) {
+    if (isShort && batch.length >= batchEnough.hosts && count >= batchEnough.series) {
+      yield batch;
+      batch = [];
+      bytes = extents = count = 0;
+    }
     let begin = 0;
     for (let i = 0; i < series.length; i++) {
+      count++;
       bytes += bytesOf(series[i]!);
       extents += Math.max(1, series[i]!.extents.length);
       if (bytes < batchMax.bytes && extents < batchMax.extents) continue;
       yield [...batch, { host, series: series.slice(begin, i + 1), isLast: false }];
       batch = [];
-      bytes = extents = 0;
+      bytes = extents = count = 0;
       begin = i + 1;
     }
     batch.push({ host, series: begin === 0 ? series : series.slice(begin), isLast: true });
