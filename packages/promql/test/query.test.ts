@@ -20,6 +20,16 @@ describe("a range query", () => {
     expect([...series[0]!.values]).toEqual([1, 2, 4, 4]);
   });
 
+  it("ranks series at each step, with a k that changes", async () => {
+    const steps = Array.from({ length: 150 }, (_, step) => step);
+    const all = steps.slice(0, 80).map((i) => [`s${i}`, steps.map((step) => (i + 7 * step) % 80)] as const);
+    const source = sourceOf({ ...Object.fromEntries(all), k: steps.map((step) => step % 70) });
+    const { series } = await queryRange(source, 'bottomk(scalar(k), {__name__=~"s.*"})', minutes(149));
+    expect(new Map(series.map(({ labels, values }) => [labels.get("__name__"), [...values]]))).toEqual(
+      new Map(all.map(([name, values]) => [name, values.filter((value, step) => value < step % 70)])),
+    );
+  });
+
   it("leaves out the sample at the start of a window", async () => {
     const { series } = await queryRange(
       sourceOf({ up: [1, 1, 1, 1] }),

@@ -235,29 +235,31 @@ async function choose(
 ): Promise<SteppedSeries[]> {
   /** The steps at which each series was chosen. */
   const chosen = new Map<SteppedSeries, Uint8Array>();
-  for (let i = 0; i < count; i++) {
-    const size = sizeOf(parameter[i]!);
-    const first =
-      size > insertionSortMax
-        ? (
-            await sorted(
-              series.filter(({ present }) => present[i] === 1),
-              orderAt(i, direction),
-              budget,
-            )
-          ).slice(0, size)
-        : firstAt(series, i, size, direction);
-    for (const one of first) {
-      if (!chosen.has(one)) chosen.set(one, pooledBytes(count));
-      chosen.get(one)![i] = 1;
+  for (let from = 0; from < count; from += stepsAtOnce) {
+    const sizes = Array.from({ length: Math.min(stepsAtOnce, count - from) }, (_, i) =>
+      sizeOf(parameter[from + i]!),
+    );
+    const firsts = await firstAt(series, from, sizes, direction, budget);
+    for (let i = from; i < from + sizes.length; i++) {
+      let first = firsts[i - from];
+      if (first === undefined) {
+        const there = series.filter(({ present }) => present[i] === 1);
+        first = (await sorted(there, orderAt(i, direction), budget)).slice(0, sizes[i - from]);
+        if (budget.shouldYield(series.length * 16)) await budget.yield();
+      }
+      for (const one of first) {
+        if (!chosen.has(one)) chosen.set(one, pooledBytes(count));
+        chosen.get(one)![i] = 1;
+      }
     }
-    if (budget.shouldYield(series.length * 16)) await budget.yield();
   }
   return Array.from(chosen, ([{ labels, values }, present]) => ({ labels, values, present }));
 }
 
 /** Up to this k, the top k series are found by insertion. For a larger k, all series are sorted. */
 const insertionSortMax = 64;
+/** Steps are ranked together, because reading a single value of each of many series would miss the processor's cache every time. */
+const stepsAtOnce = 64;
 
 function orderAt(index: number, direction: number): (a: SteppedSeries, b: SteppedSeries) => number {
   return (a, b) => {
@@ -268,26 +270,40 @@ function orderAt(index: number, direction: number): (a: SteppedSeries, b: Steppe
   };
 }
 
-/** Returns the first `size` series at a step, in order. */
-function firstAt(
+/**
+ * Returns the first series, in order, at each of some consecutive steps.
+ *
+ * @param sizes - how many are wanted at each step; above {@link insertionSortMax}, the step's result is undefined
+ */
+async function firstAt(
   series: readonly SteppedSeries[],
-  index: number,
-  size: number,
+  from: number,
+  sizes: readonly number[],
   direction: number,
-): SteppedSeries[] {
-  if (size === 0) return [];
-  const compare = orderAt(index, direction);
-  const first: SteppedSeries[] = [];
+  budget: AggregationContext["budget"],
+): Promise<(SteppedSeries[] | undefined)[]> {
+  const firsts = sizes.map((size): SteppedSeries[] | undefined => (size > insertionSortMax ? undefined : []));
+  const orders = sizes.map((_, i) => orderAt(from + i, direction));
   // Nearly all series are rejected by their value alone.
-  let bound = Number.POSITIVE_INFINITY;
+  const bounds = sizes.map(() => Number.POSITIVE_INFINITY);
+  const insert = (one: SteppedSeries): void => {
+    const { values, present } = one;
+    for (let i = 0; i < sizes.length; i++) {
+      if (present[from + i] === 0 || direction * values[from + i]! > bounds[i]!) continue;
+      const first = firsts[i];
+      const size = sizes[i]!;
+      if (first === undefined || size === 0) continue;
+      let at = first.length;
+      for (; at > 0 && orders[i]!(one, first[at - 1]!) < 0; at--) if (at < size) first[at] = first[at - 1]!;
+      if (at < size) first[at] = one;
+      if (first.length === size) bounds[i] = direction * first[size - 1]!.values[from + i]!;
+    }
+  };
   for (const one of series) {
-    if (one.present[index] === 0 || direction * one.values[index]! > bound) continue;
-    let at = first.length;
-    for (; at > 0 && compare(one, first[at - 1]!) < 0; at--) if (at < size) first[at] = first[at - 1]!;
-    if (at < size) first[at] = one;
-    if (first.length === size) bound = direction * first[size - 1]!.values[index]!;
+    insert(one);
+    if (budget.shouldYield(sizes.length * 16)) await budget.yield();
   }
-  return first;
+  return firsts;
 }
 
 /** Converts the parameter of `topk`, `bottomk` or `limitk` to a number of series. */
