@@ -2,7 +2,7 @@ import { memoryLimitBytes, privateMemoryBytes } from "@mon/runtime";
 import { beginReturningCollection } from "./garbage-collection.ts";
 
 /** The process is under pressure above this fraction of its memory limit. The rest is for peaks and the page cache. */
-const pressureShare = 2 / 3;
+const pressureShare = 3 / 5;
 /** Under pressure, a collection starts each time the process has grown by this fraction of its limit. */
 const growthShare = 1 / 16;
 /** Close to the limit, a collection starts sooner: when the process has used this fraction of its remaining memory. */

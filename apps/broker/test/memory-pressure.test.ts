@@ -12,8 +12,8 @@ function collectionsAt(readings: readonly number[]): number[] {
   return readings.filter((reading) => pressure.shouldCollect(reading * MiB));
 }
 
-it("leaves a process alone below two thirds of its limit", () => {
-  expect(collectionsAt([100, 340, 200, 341])).toEqual([]);
+it("leaves a process alone below three fifths of its limit", () => {
+  expect(collectionsAt([100, 306, 200, 307])).toEqual([]);
 });
 
 it("collects each time that garbage has piled up again", () => {
@@ -28,7 +28,7 @@ it("does not collect again and again when all of the memory is in use", () => {
 it("tries again after a while when a collection has returned nothing", () => {
   const counts = [50, 51, 101].map((checks) => collectionsAt(Array(checks).fill(400)).length);
   expect(counts).toEqual([1, 2, 3]);
-  expect(collectionsAt([400, ...Array(200).fill(340)])).toEqual([400]);
+  expect(collectionsAt([400, ...Array(200).fill(306)])).toEqual([400]);
 });
 
 it("collects sooner when little memory is left", () => {

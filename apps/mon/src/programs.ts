@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { constants } from "node:os";
 import { fileURLToPath } from "node:url";
-import { allocatorSettings, brokerFlags } from "@mon/runtime/allocator";
+import { allocatorSettingsFor, brokerFlags } from "@mon/runtime/allocator";
 
 /** A broker or agent that runs as a child process. */
 export interface RunningProgram {
@@ -35,7 +35,7 @@ export function startProgram(
   const child = spawn(process.execPath, [...flags, ...process.execArgv, "--import", preload, file, ...args], {
     stdio: ["ignore", output, output, "ipc"],
     detached: true,
-    env: { ...allocatorSettings, ...env },
+    env: { ...allocatorSettingsFor(), ...env },
   });
   const { promise: exited, resolve, reject } = Promise.withResolvers<number>();
   child.once("error", reject);

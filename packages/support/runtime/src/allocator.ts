@@ -12,6 +12,20 @@ export const allocatorSettings: Readonly<Record<string, string>> = {
   MALLOC_TRIM_THRESHOLD_: "1048576",
 };
 
+/** Up to this memory limit, the allocator is tuned for size. */
+const smallLimitBytesMax = 2 ** 30;
+
+/**
+ * Returns the {@link allocatorSettings} for a memory limit. An arena rarely shrinks, so each peak of short-lived buffers stays
+ * resident. With a small limit there is therefore one arena, and it does not grow for buffers of 16 KiB or more.
+ */
+export function allocatorSettingsFor(
+  limitBytes: number = memoryLimitBytes(),
+): Readonly<Record<string, string>> {
+  if (limitBytes > smallLimitBytesMax) return allocatorSettings;
+  return { ...allocatorSettings, MALLOC_ARENA_MAX: "1", MALLOC_MMAP_THRESHOLD_: "16384" };
+}
+
 /**
  * Returns the Node flags that size V8's young generation for a broker; it takes twice the semi-space size. By default it grows
  * to 128 MiB on a large machine, and has only 2 MiB in a small container, where most requests then survive into the old

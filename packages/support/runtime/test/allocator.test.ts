@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { heapFlags, threadFlags } from "../src/allocator.ts";
+import { allocatorSettings, allocatorSettingsFor, heapFlags, threadFlags } from "../src/allocator.ts";
 
 const MiB = 2 ** 20;
 
@@ -26,4 +26,9 @@ it.each([
 
 it("leaves the number of threads to a user who has set it in NODE_OPTIONS", () => {
   expect(threadFlags(2, "--v8-pool-size=4")).toEqual([]);
+});
+
+it("tunes the allocator for size only when memory is scarce", () => {
+  expect(allocatorSettingsFor(512 * MiB).MALLOC_ARENA_MAX).toBe("1");
+  expect(allocatorSettingsFor(2_048 * MiB)).toEqual(allocatorSettings);
 });
