@@ -3,6 +3,7 @@ import { ByteBudget, Intake, type ProtocolIntake } from "@mon/intake";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
+import { keyedDigest } from "../keyed-digest.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Storage } from "./storage.ts";
@@ -43,6 +44,7 @@ export function composeIngestion(
   const { storeNode, replication, router, source, stored } = storage;
   const intake = new Intake(
     {
+      digest: keyedDigest,
       store: created.store,
       queue: storeNode.queue,
       routes: replication ?? router,

@@ -6,7 +6,7 @@ import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts"
 import { EncodeBuffer } from "./encode-buffer.ts";
 import { type KnownHost, KnownHosts } from "./known-hosts.ts";
 import { type CheckedSamples, type KnownLayout, KnownLayouts } from "./known-layouts.ts";
-import { KnownScrapes } from "./known-scrapes.ts";
+import { type Digest, KnownScrapes } from "./known-scrapes.ts";
 import { lazyIdBytesMin, withLazyId } from "./lazy-fragment.ts";
 import type { Refusal } from "./outcome.ts";
 import { type PlainReport, wireTimestampOf } from "./plain-report.ts";
@@ -93,13 +93,13 @@ export class BatchReader {
   #samplesLeft = 0;
 
   /** @param layoutBytesMax - approximate size of the layout cache, in bytes; 0 disables it */
-  constructor(rules: IntakeRules, layoutBytesMax = 33_554_432) {
+  constructor(rules: IntakeRules, layoutBytesMax = 33_554_432, digest?: Digest) {
     this.#rules = rules;
     const ranges = new RangeRules(rules.ranges);
     this.#scanner = new RunScanner(rules, ranges);
     this.#cleaner = new ReportCleaner(rules, ranges, this.#pool);
     this.#layouts = new KnownLayouts(layoutBytesMax, rules, ranges);
-    this.#scrapes = new KnownScrapes(ranges.isEmpty ? layoutBytesMax / 2 : 0, rules);
+    this.#scrapes = new KnownScrapes(ranges.isEmpty ? layoutBytesMax / 2 : 0, rules, digest);
     const hosts = layoutBytesMax / cachedHosts.layoutBytes;
     this.#hosts = new KnownHosts(Math.min(cachedHosts.max, Math.max(cachedHosts.min, hosts)));
   }

@@ -27,6 +27,7 @@ export {
   type IntakeRoutes,
   type ProtocolIntake,
 } from "./intake.ts";
+export type { Digest } from "./known-scrapes.ts";
 export { type LimitedSeries, LimitedSeriesLog } from "./limited-series.ts";
 export {
   type DescribeMetrics,

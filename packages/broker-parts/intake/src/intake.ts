@@ -10,6 +10,7 @@ import { FragmentWrite } from "./fragment-write.ts";
 import { guardedWrite } from "./guarded-write.ts";
 import { type HostLookup, InstanceGuard } from "./instance-guard.ts";
 import { assertIntegers } from "./integer-bounds.ts";
+import type { Digest } from "./known-scrapes.ts";
 import { LimitedSeriesLog } from "./limited-series.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PlainReport } from "./plain-report.ts";
@@ -54,6 +55,8 @@ export interface IntakeQueue extends Pick<MetricStore, "write"> {
 export interface IntakeDeps {
   readonly store: Pick<MetricStore, "write">;
   readonly clock: Clock;
+  /** Identifies the series of a scrape, so that they are validated only once. Default SHA-256. */
+  readonly digest?: Digest;
   /** Called with newly submitted fragments, before they are written. It must not throw or retain their bytes. */
   readonly received?: (fragments: readonly Fragment[]) => void;
   /** Called instead of `received` with the fragments of {@link Intake.forHistory}. */
@@ -127,6 +130,7 @@ export class Intake {
   readonly limited: LimitedSeriesLog = new LimitedSeriesLog(() => monotonicNow(this.#clock));
   /** Recent rejections. Like {@link counters}, it leaves out imports and the broker's own reports. */
   readonly rejected: RejectionLog = new RejectionLog(() => this.#clock.now());
+  readonly #digest: Digest | undefined;
   readonly #layoutBytesMax: number;
   readonly #judge: TimeJudge | undefined;
   readonly #received: ((fragments: readonly Fragment[]) => void) | undefined;
@@ -164,6 +168,7 @@ export class Intake {
     const bounds = [0, Number.MAX_SAFE_INTEGER] as const;
     assertIntegers({ dedupBytesMax, layoutBytesMax }, { dedupBytesMax: bounds, layoutBytesMax: bounds });
     this.#clock = clock;
+    this.#digest = deps.digest;
     this.#judge = judge;
     this.#received = received;
     this.#receivedHistory = deps.receivedHistory;
@@ -175,7 +180,7 @@ export class Intake {
     this.#batcherOptions = { ...defaultBatcherOptions, ...batcherOptions };
     this.#layoutBytesMax = layoutBytesMax;
     this.#rules = rules;
-    this.#reader = new BatchReader(resolveRules(rules), layoutBytesMax);
+    this.#reader = new BatchReader(resolveRules(rules), layoutBytesMax, this.#digest);
     this.#deduplicator = new Deduplicator(dedupBytesMax);
     this.#batcher = this.#batcherFor(store);
     this.#queuedRepeats = new Deduplicator(queue === undefined ? 0 : dedupBytesMax / 4);
@@ -196,7 +201,7 @@ export class Intake {
    * @throws {RangeError} and changes nothing when a rule is out of range
    */
   configure(rules: Partial<IntakeRules>): void {
-    this.#reader = new BatchReader(resolveRules(rules), this.#layoutBytesMax);
+    this.#reader = new BatchReader(resolveRules(rules), this.#layoutBytesMax, this.#digest);
     this.#rules = rules;
     for (const protocol of this.#protocols.keys())
       this.#protocols.set(protocol, this.#readerOf(protocol.rules));
@@ -386,7 +391,7 @@ export class Intake {
   }
 
   #readerOf(rules: Partial<IntakeRules>): BatchReader {
-    return new BatchReader(resolveRules({ ...this.#rules, ...rules }), this.#layoutBytesMax);
+    return new BatchReader(resolveRules({ ...this.#rules, ...rules }), this.#layoutBytesMax, this.#digest);
   }
 
   /** Drops duplicates, and adds the other fragments to the batcher of their lane. */

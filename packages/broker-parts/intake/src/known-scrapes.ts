@@ -5,11 +5,11 @@
  * This cache holds no text. It identifies a list of series by a digest of the samples without their values, and keeps only the
  * list's canonical order. Senders must not be able to cause a collision, because a report with a known digest is not validated again.
  */
+import { hash } from "node:crypto";
 import { copyWords } from "@mon/base";
 import { fieldEnd, isSameBytes, tag, varintEnd } from "@mon/store/driver";
 import type { BatchBuffers } from "./batch-buffers.ts";
 import { isKeptValueAt } from "./check-sample.ts";
-import { keyedDigest } from "./keyed-digest.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
 import { reorderSamples, viewOf } from "./reorder-samples.ts";
 import type { IntakeRules } from "./rules.ts";
@@ -19,6 +19,11 @@ export interface RecognisedScrape extends CheckedSamples {
   /** See `Fragment.seriesIdentity`. */
   readonly seriesIdentity: object;
 }
+
+/** Returns a collision-resistant digest of bytes, with one character for each byte of the digest. */
+export type Digest = (bytes: Uint8Array) => string;
+
+const sha256: Digest = (bytes) => hash("sha256", bytes, "binary");
 
 /** Smaller reports are validated faster than they are hashed and looked up. */
 const scrapeBytesMin = 2_048;
@@ -34,6 +39,7 @@ const lengthBytes = 4;
 /** Recognises reports whose series are those of an earlier, valid report. The rules must have no range rules. */
 export class KnownScrapes {
   readonly #rules: IntakeRules;
+  readonly #digest: Digest;
   readonly #bytesMax: number;
   /** Maps a digest to the report's index of each sample in canonical order. */
   readonly #orders = new Map<string, Uint16Array>();
@@ -51,7 +57,8 @@ export class KnownScrapes {
   #candidate: string | undefined;
 
   /** @param bytesMax - the approximate size at which the cache is cleared; 0 disables it */
-  constructor(bytesMax: number, rules: IntakeRules) {
+  constructor(bytesMax: number, rules: IntakeRules, digest: Digest = sha256) {
+    this.#digest = digest;
     this.#bytesMax = bytesMax;
     this.#rules = rules;
   }
@@ -61,7 +68,7 @@ export class KnownScrapes {
     this.#candidate = undefined;
     const length = sent.length < scrapeBytesMin || this.#bytesMax === 0 ? 0 : this.#copySeries(sent);
     if (length === 0) return undefined;
-    const digest = keyedDigest(new Uint8Array(this.#series.buffer, 0, length));
+    const digest = this.#digest(new Uint8Array(this.#series.buffer, 0, length));
     const order = this.#orders.get(digest);
     if (order === undefined) {
       if (this.#wasSeen(digest)) this.#candidate = digest;
