@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { allocatorSettings, brokerFlags } from "@mon/runtime/allocator";
+import { allocatorSettingsFor, brokerFlags } from "@mon/runtime/allocator";
 import { type RedisDeployment, startDeployment } from "../harness/redis/deployment.ts";
 import { redisSettings } from "../harness/redis/settings.ts";
 import { root } from "../setup.mjs";
@@ -141,7 +141,7 @@ export async function startBroker(start: BrokerStart = {}): Promise<RunningBroke
         args: ["--data-dir", dataDir, "--grpc-port", "0", "--http-port", "0", ...args],
         // The installed command has the same flags and environment.
         nodeFlags: [...brokerFlags(), ...nodeFlags, ...(hasLoopDelay ? ["--import", loopDelayPreload] : [])],
-        env: allocatorSettings,
+        env: allocatorSettingsFor(),
       }),
     async (child) => ({
       pid: child.pid,
