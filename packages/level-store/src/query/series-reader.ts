@@ -36,7 +36,7 @@ const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
  * For a short range, a batch also ends when it has reached both of these sizes. In a larger one, the objects of the series would survive
  * collections of the young generation. For a long range, the additional reads would cost more than that.
  */
-const batchEnough = { hosts: 64, series: 512 } as const;
+const shortBatch = { hosts: 64, series: 512 } as const;
 const shortRangeMsMax = 3_600_000;
 /** The samples that are decoded between two turns of the event loop: a few milliseconds. */
 const samplesPerTurn = 400_000;
@@ -233,7 +233,7 @@ function* batchesOf(hosts: Iterable<WantedHost>, { startMs, endMs }: TimeRange):
   let extents = 0;
   let count = 0;
   for (const { host, series } of hosts) {
-    if (isShort && batch.length >= batchEnough.hosts && count >= batchEnough.series) {
+    if (isShort && batch.length >= shortBatch.hosts && count >= shortBatch.series) {
       yield batch;
       batch = [];
       bytes = extents = count = 0;
