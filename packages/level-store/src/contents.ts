@@ -203,7 +203,8 @@ export class Contents {
       ...options,
       ...shared,
       flusher: this.#flusher,
-      newGeneration: (firstSequence, entries) => this.#newGeneration(firstSequence, entries),
+      newGeneration: (firstSequence, entries) =>
+        this.#newGeneration(this.upgrade.format, firstSequence, entries),
       signal: this.#end.signal,
     });
     this.deleter = new Deleter(
@@ -223,17 +224,18 @@ export class Contents {
    * Builds the head. Writing continues in the last recovered generation, unless the journal had failed or its version is no longer
    * written.
    */
-  #headOf({ generations, journal }: Recovered): Head {
+  #headOf({ generations, journal, version }: Recovered): Head {
     const isGivenUp = this.#deps.acknowledged !== undefined;
     const tail = generations.at(-1);
     if (tail !== undefined && !isGivenUp && tail.version >= compatibleJournalVersion)
       return new Head(generations);
-    return new Head([...generations, this.#newGeneration(journal.lastSequence + 1)]);
+    // `begin` records this format before it writes to the journal.
+    const format = Math.max(version.format, this.#deps.allowedFormat());
+    return new Head([...generations, this.#newGeneration(format, journal.lastSequence + 1)]);
   }
 
   /** @param entries - the entry count of the previous generation, as an estimate of the capacity */
-  #newGeneration(firstSequence: number, entries?: number): Generation {
-    const format = Math.max(this.#recovered.version.format, this.#deps.allowedFormat());
+  #newGeneration(format: number, firstSequence: number, entries?: number): Generation {
     const origin = {
       version: format < formatVersion ? compatibleJournalVersion : journalVersion,
       ordinal: ++this.#lastOrdinal,
@@ -288,12 +290,12 @@ export class Contents {
         if (wasDamaged) for (const segment of this.segments.all) putSegment(batch, segment);
         for (const loss of found) batch.put(lossKey(loss), jsonPayload(loss));
       });
+      await this.upgrade.attempt();
       await this.journal.prove();
       if (wasDamaged) {
         await this.#writeHosts(this.catalogue.hostIds());
         await tableLosses.markCompleted();
       }
-      await this.upgrade.attempt();
       await this.merger.begin();
       await this.deleter.finish();
     } catch (error) {

@@ -1,4 +1,4 @@
-import { cp, mkdir, readFile, writeFile } from "node:fs/promises";
+import { cp, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type Fragment,
@@ -173,6 +173,23 @@ describe("series with a label instance", () => {
     };
     expect(await journalIn(2)).toEqual({ version: 3, isShort: false });
     expect(await journalIn(3)).toEqual({ version: 4, isShort: true });
+  });
+
+  it("stay in a journal that the previous release reads until the upgrade has been recorded", async () => {
+    const directory = await temporaryDirectory();
+    let format: 2 | 3 = 2;
+    const store = await openStore(directory, { directoryFormat: () => format });
+    const newestAfterFlush = async (timestampMs: number): Promise<number> => {
+      await flushAll(store);
+      await store.write([scrape("a", timestampMs, 3)]);
+      const names = await readdir(join(directory, "journal"));
+      const files = await Promise.all(names.map((name) => readFile(join(directory, "journal", name))));
+      return Math.max(...files.filter(({ length }) => length > 0).map((file) => file.readUInt32LE(8)));
+    };
+    await store.write([scrape("a", t0, 3)]);
+    format = 3;
+    // The flush records the upgrade after the second file has been started.
+    expect([await newestAfterFlush(t0 - 1), await newestAfterFlush(t0 - 2)]).toEqual([3, 4]);
   });
 
   it.each([1, 2, 3])("keep their text, however much of it they share (seed %i)", async (seed) => {
