@@ -219,10 +219,16 @@ it("gives no targets while LevelDB has chunks, which no index covers", async () 
   expect(await store.targets({ range })).toBeUndefined();
 });
 
-it("selects a short range of more hosts than one batch has", async () => {
-  const store = await storeOfHosts(200);
-  const selector = { range: { startMs: t0, endMs: t0 + hourMs / 2 } };
-  const found = plain(await collect(store.select(selector)));
-  expect(found).toHaveLength(200);
-  expect(found).toEqual(plain(await collect(selectByHost(store, selector))));
+it("selects more extents than one batch has, where a host spans two batches", async () => {
+  const store = await openStore(await temporaryDirectory());
+  const values = (host: number) => Array.from({ length: 1_000 }, (_, i) => 1_000 * host + i);
+  const hosts = Array.from({ length: 40 }, (_, host) => 10 + host);
+  const metrics = (host: number) =>
+    Object.fromEntries(values(host).map((value, i) => [`m${1_000 + i}`, value]));
+  await store.write(hosts.map((host) => report(`h${host}`, t0 + hourMs, metrics(host))));
+  await flushAll(store);
+  const found = await collect(store.select({ range }));
+  expect(found.map(({ hostId, runs }) => [hostId, runs.flatMap((run) => [...run.values])])).toEqual(
+    hosts.map((host) => [`h${host}`, values(host)]),
+  );
 });

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type SeriesColumn, seriesKey } from "@mon/store";
 import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/driver";
+import type { FoundExtent } from "../query/found-extents.ts";
 import { pieceMax } from "../query/host-segments.ts";
 import { type FoundHost, Search } from "../query/search.ts";
 import { checksumBytes, rangeOfWindow, type Span } from "../segments/format.ts";
@@ -47,12 +48,13 @@ export class HostPages {
     const spans = new Set<Span>();
     let bytesLeft = memoryBytesMax;
     const fitting = search.hosts().filter((found) => {
-      const bytes = sizeOf(found) + extentBytes * found.extents.length;
+      const extents = search.extentsOf(found);
+      const bytes = sizeOf(extents) + extentBytes * extents.length;
       if (bytes > bytesLeft) return false;
       bytesLeft -= bytes;
-      const { directory, host } = found.extents[0]!.place;
+      const { directory, host } = extents[0]!.place;
       spans.add(directory.times.blockOf(host.index));
-      for (const { group, index } of found.extents) spans.add(group.layout.blockOf(index));
+      for (const { group, index } of extents) spans.add(group.layout.blockOf(index));
       return true;
     });
     const blocks = await segment.file.readSpans([...spans]);
@@ -65,8 +67,9 @@ export class HostPages {
   }
 
   static #copy(search: Search, found: FoundHost, blocks: Blocks): HostPages | undefined {
-    const { directory, host, hours } = found.extents[0]!.place;
-    const size = sizeOf(found);
+    const all = search.extentsOf(found);
+    const { directory, host, hours } = all[0]!.place;
+    const size = sizeOf(all);
     // The blocks have the extents of other hosts too, so they are not kept.
     const memory = memoryOf(new Uint8Array(size + checksumBytes));
     let end = 0;
@@ -134,7 +137,7 @@ export class HostPages {
 }
 
 /** Returns the bytes of a host's extents and time sets. */
-function sizeOf({ extents }: FoundHost): number {
+function sizeOf(extents: readonly FoundExtent[]): number {
   const { directory, host } = extents[0]!.place;
   let size = directory.times.lengths[host.index]!;
   for (const { group, index } of extents) size += group.layout.lengths[index]!;

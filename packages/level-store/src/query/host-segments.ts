@@ -5,7 +5,8 @@ import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import { blockStartsOf, hoursIn } from "../segments/visibility.ts";
-import { type FoundHost, type FoundSeries, type HostInSegment, Search } from "./search.ts";
+import type { HostInSegment } from "./found-extents.ts";
+import { emptyHost, type FoundHost, type FoundSeries, Search } from "./search.ts";
 import { type ReadSeries, SeriesReader } from "./series-reader.ts";
 
 /** The maximum samples and series of a piece, which keep it below the size limit of a message. */
@@ -29,7 +30,7 @@ export class HostSegments {
 
   private constructor(search: Search, hostId: string, wants: (series: Series) => boolean) {
     this.missing = search.missing;
-    this.#host = search.hosts()[0] ?? { hostId, extents: [], heads: [] };
+    this.#host = search.hosts()[0] ?? emptyHost(hostId);
     this.#series = search
       .seriesOf(this.#host)
       .map((found) => ({ found, series: seriesOf(found.shape, found.target, found.kind) }))
@@ -37,7 +38,7 @@ export class HostSegments {
       .map(({ found, series }) => ({ found, key: seriesKey(series) }))
       .sort((a, b) => (a.key < b.key ? -1 : 1))
       .map(({ found }) => found);
-    this.#places = new Set(this.#host.extents.map(({ place }) => place));
+    this.#places = new Set(search.extentsOf(this.#host).map(({ place }) => place));
     const starts = [...this.#places].flatMap(({ host, hours }) => blockStartsOf(host, hours));
     this.blockStartsMs = [...new Set(starts)].sort((a, b) => a - b);
   }
@@ -70,7 +71,7 @@ export class HostSegments {
   /** Yields the series that have samples in a range, in order of key. The arrays are the caller's. */
   async *columns(range: TimeRange): AsyncGenerator<SeriesColumn & { readonly conflicts: number }> {
     const reader = new SeriesReader(range, this.missing);
-    for await (const { series } of reader.read([{ host: this.#host, series: this.#seriesIn(range) }]))
+    for await (const { series } of reader.read([{ host: this.#host, series: () => this.#seriesIn(range) }]))
       for (const one of series) yield ownColumn(one);
   }
 

@@ -2,35 +2,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Kind, type SeriesSelector, type SeriesTarget, StoreError, type TimeRange } from "@mon/store";
 import type { Generation } from "../head/generation.ts";
 import { GenerationIndex, type HeadSelection, HostIndex } from "../head/generation-index.ts";
-import type { Directory, Group, SegmentHost } from "../segments/segment-index.ts";
+import type { Directory, Group } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
 import { targetsOf } from "../segments/target-list.ts";
 import { deletedRanges } from "../segments/tombstone.ts";
 import { hoursIn, hoursWithin, visibleHours } from "../segments/visibility.ts";
+import { type ExtentChain, type FoundExtent, FoundExtents } from "./found-extents.ts";
 import { PartFilter } from "./part-filter.ts";
-
-/** A host in a segment, as one query sees it. */
-export interface HostInSegment {
-  readonly segment: Segment;
-  readonly directory: Directory;
-  readonly host: SegmentHost;
-  /** The range that was searched. */
-  readonly range: TimeRange;
-  /** One bit for each hour that is visible and may have samples of the range. */
-  readonly hours: number;
-}
-
-/** Where a segment has pages of a series. */
-export interface FoundExtent {
-  readonly place: HostInSegment;
-  readonly group: Group;
-  readonly index: number;
-  readonly shape: number;
-  readonly target: number;
-  /** The ranges in which tombstones hide some of its samples; undefined when there are none. */
-  readonly deleted: readonly TimeRange[] | undefined;
-}
 
 /** The selected series of a host in one generation. */
 export interface HostInHead {
@@ -41,9 +20,8 @@ export interface HostInHead {
   readonly entries: number;
 }
 
-export interface FoundHost {
+export interface FoundHost extends ExtentChain {
   readonly hostId: string;
-  readonly extents: FoundExtent[];
   readonly heads: HostInHead[];
 }
 
@@ -68,7 +46,7 @@ const workPerTurn = 200_000;
 /** What indexing a series of the head and testing a shape cost, in the same unit. */
 const indexWork = 50;
 const shapeWork = 8;
-/** A query holds about 60 bytes for each extent that it has found. */
+/** A query holds 24 bytes for each extent that it has found. */
 const extentsMax = 8_000_000;
 /** The number of group indexes that are loaded at a time. */
 const groupsAtOnce = 32;
@@ -87,7 +65,7 @@ export class Search {
   readonly #hosts = new Map<string, FoundHost>();
   /** Maps the number of each target that has matching series to its host. */
   readonly #foundTargets = new Map<number, FoundHost>();
-  #extents = 0;
+  readonly #extents = new FoundExtents();
   #work = 0;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
@@ -123,8 +101,13 @@ export class Search {
     return Array.from(targets, seriesTargetOf);
   }
 
+  extentsOf(host: FoundHost): FoundExtent[] {
+    return this.#extents.of(host);
+  }
+
   /** Groups what was found of a host by series. */
-  seriesOf({ extents, heads }: FoundHost): FoundSeries[] {
+  seriesOf(foundHost: FoundHost): FoundSeries[] {
+    const { heads } = foundHost;
     const found = new Map<number, FoundSeries>();
     let firstTarget = -1;
     const seriesAt = (shape: number, target: number, kind: Kind): FoundSeries => {
@@ -144,7 +127,7 @@ export class Search {
       } else if (kind < series.kind) series.kind = kind;
       return series;
     };
-    for (const extent of extents) {
+    for (const extent of this.extentsOf(foundHost)) {
       // The array holds only valid kinds.
       seriesAt(extent.shape, extent.target, extent.group.kinds[extent.index] as Kind).extents.push(extent);
     }
@@ -245,7 +228,7 @@ export class Search {
           }
         }
       }
-      if (this.#extents > extentsMax) {
+      if (this.#extents.size > extentsMax) {
         const remedy = "ask for a shorter range or fewer series";
         throw new StoreError(
           "STORE_UNAVAILABLE",
@@ -283,7 +266,7 @@ export class Search {
     if (!this.#filter.wantsTarget(target)) return false;
     let place = places.get(host.index);
     if (place === undefined) {
-      place = { segment, directory, host, range, hours };
+      place = this.#extents.addPlace({ segment, directory, host, range, hours });
       places.set(host.index, place);
     }
     return { place, number: this.#targets.numberOf(target), found: undefined };
@@ -291,27 +274,28 @@ export class Search {
 
   /** Adds those of a shape's extents in [`first`, `end`) whose targets are wanted. @returns the work that it took */
   #addExtents(group: Group, part: SeriesPart, first: number, end: number, targets: WantedTargets): number {
-    const known = this.#extents;
+    const known = this.#extents.size;
     let shape = -1;
     for (let index = first; index < end; index++) {
       const offset = group.targets[index]! - targets.first;
       targets.byOffset[offset] ??= this.#testTarget(targets, group.targets[index]!);
       const target = targets.byOffset[offset];
-      if (target === false || (target.place.hours & group.hours[index]!) === 0) continue;
-      const { place, number } = target;
+      if (target === false) continue;
+      const { number } = target;
+      const place = this.#extents.place(target.place);
+      const hours = place.hours & group.hours[index]!;
+      if (hours === 0) continue;
       let deleted: readonly TimeRange[] | undefined;
       if (place.segment.tombstones.length > 0) {
         const ranges = deletedRanges(place.segment.tombstones, part, this.#targets.parts[number]!);
-        const hours = place.hours & group.hours[index]!;
         if (ranges.some((range) => (hours & ~hoursWithin(place.host, range)) === 0)) continue;
         if (ranges.some((range) => (hours & hoursIn(place.host, range)) !== 0)) deleted = ranges;
       }
       if (shape < 0) shape = this.#shapes.numberOf(part);
       target.found ??= this.#hostOfTarget(number);
-      target.found.extents.push({ place, group, index, shape, target: number, deleted });
-      this.#extents++;
+      this.#extents.add(target.found, { place: target.place, group, index, shape, target: number, deleted });
     }
-    return end - first + shapeWork * (this.#extents - known);
+    return end - first + shapeWork * (this.#extents.size - known);
   }
 
   /** Records that a target has matching series, and returns its host. */
@@ -327,7 +311,7 @@ export class Search {
   #hostOf(hostId: string): FoundHost {
     let host = this.#hosts.get(hostId);
     if (host === undefined) {
-      host = { hostId, extents: [], heads: [] };
+      host = emptyHost(hostId);
       this.#hosts.set(hostId, host);
     }
     return host;
@@ -344,6 +328,10 @@ export class Search {
     await nextTurn();
     this.#signal?.throwIfAborted();
   }
+}
+
+export function emptyHost(hostId: string): FoundHost {
+  return { hostId, extentCount: 0, lastExtent: 0, heads: [] };
 }
 
 function seriesTargetOf({ name, labels }: SeriesPart): SeriesTarget {
@@ -369,12 +357,12 @@ interface WantedTargets {
    * only the series of alerts and of the hosts' history, which other queries never reach.
    */
   readonly byOffset: (WantedTarget | false | undefined)[];
-  /** The hosts of the wanted targets, by their index. */
-  readonly places: Map<number, HostInSegment>;
+  /** Maps the index of each wanted target's host to the number of its place. */
+  readonly places: Map<number, number>;
 }
 
 interface WantedTarget {
-  readonly place: HostInSegment;
+  readonly place: number;
   /** Its number in this search. */
   readonly number: number;
   found: FoundHost | undefined;

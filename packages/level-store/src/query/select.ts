@@ -14,8 +14,9 @@ import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
+import type { WantedHost } from "./read-batches.ts";
 import { type FoundHost, type FoundSeries, type PinnedGeneration, Search } from "./search.ts";
-import { SeriesReader, type WantedHost } from "./series-reader.ts";
+import { SeriesReader } from "./series-reader.ts";
 
 export interface SelectDeps {
   readonly segments: SegmentList;
@@ -76,7 +77,7 @@ async function withoutDeleted(
     .filter((one) => !mayBeDeleted(one))
     .map(({ shape, target, kind }) => seriesOf(shape, target, kind));
   const reader = new SeriesReader(range, new Set(), signal);
-  for await (const part of reader.read([{ host, series: found.filter(mayBeDeleted) }]))
+  for await (const part of reader.read([{ host, series: () => found.filter(mayBeDeleted) }]))
     for (const one of part.series) series.push(one.series);
   return series;
 }
@@ -145,7 +146,8 @@ async function searchIn({ segments, generations }: View, selector: RangeSelector
 }
 
 function* wantedOf(search: Search, hosts: readonly FoundHost[]): Generator<WantedHost> {
-  for (const host of hosts) yield { host, series: byCoverage(search.seriesOf(host)) };
+  for (const host of hosts)
+    yield { host, extents: search.extentsOf(host), series: () => byCoverage(search.seriesOf(host)) };
 }
 
 /**

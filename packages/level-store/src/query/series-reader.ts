@@ -2,7 +2,6 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Series, TimeRange } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
-import type { Span } from "../segments/format.ts";
 import type { JoinedSamples } from "../segments/overlap.ts";
 import { cutPages, kindOf, type Page, readPages, type Samples, type TimeSet } from "../segments/page.ts";
 import { PageJoiner } from "../segments/page-joiner.ts";
@@ -10,14 +9,9 @@ import { type Blocks, extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
-import { hoursIn } from "../segments/visibility.ts";
-import type { FoundHost, FoundSeries, HostInSegment } from "./search.ts";
-
-/** Some series of a host that are to be read. */
-export interface WantedHost {
-  readonly host: FoundHost;
-  readonly series: readonly FoundSeries[];
-}
+import type { HostInSegment } from "./found-extents.ts";
+import { batchesOf, hoursToRead, type ReadBatch, type WantedHost } from "./read-batches.ts";
+import type { FoundHost, FoundSeries } from "./search.ts";
 
 export interface ReadSeries extends JoinedSamples {
   readonly series: Series;
@@ -30,14 +24,6 @@ export interface ReadPart {
   readonly isLast: boolean;
 }
 
-/** The limits of a batch of series, which is loaded with few reads. */
-const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
-/**
- * For a short range, a batch also ends when it has reached both of these sizes. In a larger one, the objects of the series would survive
- * collections of the young generation. For a long range, the additional reads would cost more than that.
- */
-const shortBatch = { hosts: 64, series: 512 } as const;
-const shortRangeMsMax = 3_600_000;
 /** The samples that are decoded between two turns of the event loop: a few milliseconds. */
 const samplesPerTurn = 400_000;
 /** The fixed cost of a series, in samples. */
@@ -71,10 +57,10 @@ export class SeriesReader {
   async *read(hosts: Iterable<WantedHost>): AsyncGenerator<ReadPart> {
     let open: OpenHost | undefined;
     for await (const { batch, blocks } of this.#loaded(batchesOf(hosts, this.#range))) {
-      for (const { host, series, isLast } of batch) {
+      for (const { host, series, isLast } of batch.parts) {
         if (open?.host !== host) open = this.#open(host);
         let read: ReadSeries[] = [];
-        for (const one of series) {
+        for (const one of series()) {
           const decoded = this.#decode(one, open, blocks);
           if (decoded !== undefined) read.push(decoded);
           if (this.#work < samplesPerTurn) continue;
@@ -101,13 +87,13 @@ export class SeriesReader {
     const times: OpenHost["times"] = new Map();
     for (const batch of batchesOf([wanted], this.#range)) {
       const blocks = await this.#load(batch);
-      for (const found of batch.flatMap(({ series }) => series))
+      for (const found of batch.parts.flatMap(({ series }) => series()))
         yield { found, sets: this.#pagesOf(found, times, blocks).map((page) => page.times) };
     }
   }
 
   /** Yields batches with their blocks. The next batch is loaded while the caller decodes one. */
-  async *#loaded(batches: Iterable<Batch>): AsyncGenerator<LoadedBatch> {
+  async *#loaded(batches: Iterable<ReadBatch>): AsyncGenerator<LoadedBatch> {
     let loading: Promise<LoadedBatch> | undefined;
     let settled: Promise<unknown> | undefined;
     try {
@@ -124,9 +110,7 @@ export class SeriesReader {
     }
   }
 
-  async #load(batch: readonly WantedHost[]): Promise<ReadonlyMap<Segment, Blocks>> {
-    const spans = new Map<Segment, Set<Span>>();
-    for (const { series } of batch) for (let i = 0; i < series.length; i++) this.#addSpans(series[i]!, spans);
+  async #load({ spans }: ReadBatch): Promise<ReadonlyMap<Segment, Blocks>> {
     const blocks = new Map<Segment, Blocks>();
     for (const [segment, wanted] of spans) {
       for (const { size } of wanted) this.#scannedBytes += size;
@@ -134,25 +118,6 @@ export class SeriesReader {
     }
     this.#signal?.throwIfAborted();
     return blocks;
-  }
-
-  /** Adds the blocks that have the pages and the time sets of a series. */
-  #addSpans({ extents }: FoundSeries, spans: Map<Segment, Set<Span>>): void {
-    for (let i = 0; i < extents.length; i++) {
-      const { place, group, index } = extents[i]!;
-      if ((group.hours[index]! & this.#hoursOf(place)) === 0) continue;
-      let wanted = spans.get(place.segment);
-      if (wanted === undefined) {
-        wanted = new Set();
-        spans.set(place.segment, wanted);
-      }
-      wanted.add(group.layout.blockOf(index)).add(place.directory.times.blockOf(place.host.index));
-    }
-  }
-
-  /** Returns one bit for each hour that is to be read. The reader's range may be a part of the range that was searched. */
-  #hoursOf({ range, host, hours }: HostInSegment): number {
-    return range === this.#range ? hours : hours & hoursIn(host, this.#range);
   }
 
   #open(host: FoundHost): OpenHost {
@@ -167,7 +132,7 @@ export class SeriesReader {
     for (let i = 0; i < found.extents.length; i++) {
       const { place, group, index, deleted } = found.extents[i]!;
       const { segment, directory, host } = place;
-      const hours = this.#hoursOf(place);
+      const hours = hoursToRead(place, this.#range);
       if ((group.hours[index]! & hours) === 0) continue;
       const blocks = loaded.get(segment)!;
       let times = timesOf.get(place);
@@ -219,43 +184,7 @@ interface OpenHost {
   readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined>;
 }
 
-type Batch = (WantedHost & { readonly isLast: boolean })[];
-
 interface LoadedBatch {
-  readonly batch: Batch;
+  readonly batch: ReadBatch;
   readonly blocks: ReadonlyMap<Segment, Blocks>;
-}
-
-function* batchesOf(hosts: Iterable<WantedHost>, { startMs, endMs }: TimeRange): Generator<Batch> {
-  const isShort = endMs - startMs <= shortRangeMsMax;
-  let batch: Batch = [];
-  let bytes = 0;
-  let extents = 0;
-  let count = 0;
-  for (const { host, series } of hosts) {
-    if (isShort && batch.length >= shortBatch.hosts && count >= shortBatch.series) {
-      yield batch;
-      batch = [];
-      bytes = extents = count = 0;
-    }
-    let begin = 0;
-    for (let i = 0; i < series.length; i++) {
-      count++;
-      bytes += bytesOf(series[i]!);
-      extents += Math.max(1, series[i]!.extents.length);
-      if (bytes < batchMax.bytes && extents < batchMax.extents) continue;
-      yield [...batch, { host, series: series.slice(begin, i + 1), isLast: false }];
-      batch = [];
-      bytes = extents = count = 0;
-      begin = i + 1;
-    }
-    batch.push({ host, series: begin === 0 ? series : series.slice(begin), isLast: true });
-  }
-  yield batch;
-}
-
-function bytesOf({ extents }: FoundSeries): number {
-  let bytes = 0;
-  for (let i = 0; i < extents.length; i++) bytes += extents[i]!.group.layout.lengths[extents[i]!.index]!;
-  return bytes;
 }

@@ -15,8 +15,9 @@ import { describeLoss } from "../database/damage.ts";
 import type { TimeSet } from "../segments/page.ts";
 import { PartNumbers, seriesOf, shapeOf, targetOf } from "../segments/series-parts.ts";
 import { hoursIn } from "../segments/visibility.ts";
+import type { FoundExtent } from "./found-extents.ts";
 import { PartFilter } from "./part-filter.ts";
-import { type FoundExtent, type FoundHost, type FoundSeries, Search } from "./search.ts";
+import { type FoundHost, type FoundSeries, Search } from "./search.ts";
 import { mayBeDeleted, pinView } from "./select.ts";
 import { SeriesReader } from "./series-reader.ts";
 
@@ -89,7 +90,7 @@ class UsageTally {
       this.#addIndexes(tally, host, series);
       const current = series.filter(({ extents }) => extents.some((extent) => overlaps(extent, recent)));
       const counts = new Map<TimeSet, number>();
-      for await (const { found, sets } of reader.timeSets({ host, series: current })) {
+      for await (const { found, sets } of reader.timeSets({ host, series: () => current })) {
         for (const set of sets) {
           if (!counts.has(set)) counts.set(set, tally.times.add(set.timestampsMs));
           this.#rowOf(tally, found).recentSamples += counts.get(set)!;
@@ -131,7 +132,7 @@ class UsageTally {
     const all = search.seriesOf(host);
     const series = all.filter((one) => !mayBeDeleted(one));
     const reader = new SeriesReader(this.#periods.all, search.missing, signal);
-    for await (const { found, sets } of reader.timeSets({ host, series: all.filter(mayBeDeleted) }))
+    for await (const { found, sets } of reader.timeSets({ host, series: () => all.filter(mayBeDeleted) }))
       if (sets.length > 0) series.push(found);
     return series;
   }

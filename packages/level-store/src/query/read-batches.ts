@@ -1,0 +1,100 @@
+import type { TimeRange } from "@mon/store";
+import type { Span } from "../segments/format.ts";
+import type { Segment } from "../segments/segment-list.ts";
+import { hoursIn } from "../segments/visibility.ts";
+import type { FoundExtent, HostInSegment } from "./found-extents.ts";
+import type { FoundHost, FoundSeries } from "./search.ts";
+
+/** Some series of a host that are to be read. */
+export interface WantedHost {
+  readonly host: FoundHost;
+  /** It is called once. */
+  readonly series: () => readonly FoundSeries[];
+  /**
+   * The extents of all these series. If they are given, the series are listed only when they are decoded, so that their objects are
+   * short-lived.
+   */
+  readonly extents?: readonly FoundExtent[];
+}
+
+interface BatchPart extends Omit<WantedHost, "extents"> {
+  /** False if the next batch continues the host. */
+  readonly isLast: boolean;
+}
+
+/** A batch ends when it has reached one of these sizes. */
+const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
+
+/** Series whose blocks are loaded together, with few reads. */
+export class ReadBatch {
+  readonly parts: BatchPart[] = [];
+  /** The blocks that have the pages and the time sets. */
+  readonly spans: Map<Segment, Set<Span>> = new Map();
+  #bytes = 0;
+  #extents = 0;
+
+  get isFull(): boolean {
+    return this.#bytes >= batchMax.bytes || this.#extents >= batchMax.extents;
+  }
+
+  hasRoomFor(extents: readonly FoundExtent[]): boolean {
+    return (
+      this.#extents + extents.length < batchMax.extents && this.#bytes + bytesOf(extents) < batchMax.bytes
+    );
+  }
+
+  addExtents(extents: readonly FoundExtent[], range: TimeRange): void {
+    this.#bytes += bytesOf(extents);
+    this.#extents += Math.max(1, extents.length);
+    let last: HostInSegment | undefined;
+    let spans: Set<Span> | undefined;
+    for (let i = 0; i < extents.length; i++) {
+      const { place, group, index } = extents[i]!;
+      if ((group.hours[index]! & hoursToRead(place, range)) === 0) continue;
+      if (spans === undefined || place !== last) {
+        spans = this.spans.get(place.segment) ?? new Set();
+        this.spans.set(place.segment, spans.add(place.directory.times.blockOf(place.host.index)));
+        last = place;
+      }
+      spans.add(group.layout.blockOf(index));
+    }
+  }
+}
+
+export function* batchesOf(hosts: Iterable<WantedHost>, range: TimeRange): Generator<ReadBatch> {
+  let batch = new ReadBatch();
+  for (const { host, series, extents } of hosts) {
+    if (extents !== undefined && batch.hasRoomFor(extents)) {
+      batch.addExtents(extents, range);
+      batch.parts.push({ host, series, isLast: true });
+      continue;
+    }
+    let listed: FoundSeries[] = [];
+    for (const one of series()) {
+      listed.push(one);
+      batch.addExtents(one.extents, range);
+      if (!batch.isFull) continue;
+      batch.parts.push(partOf(host, listed, false));
+      yield batch;
+      batch = new ReadBatch();
+      listed = [];
+    }
+    batch.parts.push(partOf(host, listed, true));
+  }
+  yield batch;
+}
+
+/** Returns one bit for each hour that is to be read. `range` may be a part of the range that was searched. */
+export function hoursToRead(place: HostInSegment, range: TimeRange): number {
+  return place.range === range ? place.hours : place.hours & hoursIn(place.host, range);
+}
+
+function partOf(host: FoundHost, series: readonly FoundSeries[], isLast: boolean): BatchPart {
+  return { host, series: () => series, isLast };
+}
+
+function bytesOf(extents: readonly FoundExtent[]): number {
+  let bytes = 0;
+  for (let i = 0; i < extents.length; i++) bytes += extents[i]!.group.layout.lengths[extents[i]!.index]!;
+  return bytes;
+}
