@@ -5,6 +5,8 @@ import type { Clock, Timer } from "@mon/raft";
 export interface PingTimes {
   readonly pingIntervalMs: number;
   readonly pingTimeoutMs: number;
+  /** How long open streams may continue after a GOAWAY. Default `pingTimeoutMs`. */
+  readonly sessionAgeGraceMs?: number;
 }
 
 /**
@@ -14,7 +16,7 @@ export interface PingTimes {
  */
 export function keepPinging(
   session: Http2Session,
-  { pingIntervalMs, pingTimeoutMs }: PingTimes,
+  { pingIntervalMs, pingTimeoutMs, sessionAgeGraceMs = pingTimeoutMs }: PingTimes,
   clock: Clock,
 ): void {
   let timer: Timer;
@@ -24,6 +26,12 @@ export function keepPinging(
   const ping = (): void => {
     // The session is already shutting down and only waits for its socket to close.
     if (session.destroyed) return;
+    if (session.closed) {
+      // Node sends no pings after a GOAWAY, so only a deadline can end the session of a dead peer.
+      const expired = new Error(`streams were still open ${sessionAgeGraceMs} ms after a GOAWAY`);
+      timer = clock.setTimeout(() => session.destroy(expired), sessionAgeGraceMs);
+      return;
+    }
     const error = new Error(`no answer to a ping within ${pingTimeoutMs} ms`);
     timer = clock.setTimeout(() => {
       timer = clock.setImmediate(() => session.destroy(error));

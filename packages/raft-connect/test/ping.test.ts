@@ -29,3 +29,23 @@ it("a process that was stalled reads the waiting answer to its ping, and keeps t
   session.destroy();
   await worker.terminate();
 });
+
+it("leaves the open streams of a closing session their grace period", async () => {
+  const clock = new HandClock();
+  const worker = new Worker(server, { eval: true });
+  const [port] = await once(worker, "message");
+  const session = connect(`http://127.0.0.1:${port}`).on("error", () => {});
+  await once(session, "remoteSettings");
+  session.request({ ":method": "POST" }).on("error", () => {});
+  await new Promise((resolve) => session.ping(resolve));
+  keepPinging(session, { pingIntervalMs: 2_000, pingTimeoutMs: 3_000, sessionAgeGraceMs: 30_000 }, clock);
+  session.close();
+  const destroyed: boolean[] = [];
+  for (const ms of [2_000, 29_000, 1_000]) {
+    clock.jump(ms);
+    await new Promise((resolve) => setImmediate(resolve));
+    destroyed.push(session.destroyed);
+  }
+  await worker.terminate();
+  expect(destroyed).toEqual([false, false, true]);
+});

@@ -16,6 +16,8 @@ import { systemClock } from "@mon/runtime";
  */
 const streamWindowBytes = 1024 * 1024;
 const sessionWindowBytes = 4 * streamWindowBytes;
+/** The stream of flushes never ends by itself, so the grace period after a GOAWAY is as short as that of the peer port. */
+const pingTimes = { ...defaults, sessionAgeGraceMs: defaults.pingTimeoutMs } as const;
 
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
 
@@ -85,7 +87,7 @@ export class PeerSession implements SessionManager {
       });
       // The requests receive the error, and the next request opens a new session.
       session.on("error", () => {});
-      keepPinging(session, defaults, systemClock);
+      keepPinging(session, pingTimes, systemClock);
     }
     if (!session.connecting) return session;
     const opening = session;
