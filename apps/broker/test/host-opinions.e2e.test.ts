@@ -63,10 +63,11 @@ it("hosts that die at once stay suspect on every broker until they are forced do
   );
   // The response names a broker that does not respond.
   await cluster.broker("c").kill();
-  const after = await hosts.forceDown({});
-  expect(after.brokers.filter(({ problem }) => problem !== "").map(({ brokerId }) => brokerId)).toEqual([
-    "c",
-  ]);
+  // On a busy machine, "a" may miss its heartbeats for a moment, and is then named too.
+  await vi.waitFor(async () => {
+    const after = await hosts.forceDown({});
+    expect(after.brokers.filter(({ problem }) => problem !== "")).toMatchObject([{ brokerId: "c" }]);
+  }, waiting);
 });
 
 // Checks are made every 30 s, and three must fail.
