@@ -37,7 +37,10 @@ export function setUpSite({ args = [], hasFleet = true }: SiteOptions = {}): Sit
     if (hasFleet) site.fleet = await Fleet.create(site.broker);
   });
   beforeEach(() => (hasFleet ? site.fleet.report() : undefined));
-  afterEach(async () => expect(await site.visitor.leave()).toEqual([]));
+  afterEach(async ({ task }) => {
+    if (task.result?.state === "fail") console.error(await site.visitor.describePages());
+    expect(await site.visitor.leave()).toEqual([]);
+  });
   afterAll(async () => {
     await site.visitor?.[Symbol.asyncDispose]();
     await site.broker?.[Symbol.asyncDispose]();

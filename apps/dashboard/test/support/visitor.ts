@@ -77,6 +77,16 @@ export class Visitor {
     this.complaints = this.complaints.filter((text) => !pattern.test(text));
   }
 
+  /** Returns the address and the text of each open page, to explain a failed test. */
+  async describePages(): Promise<string> {
+    const pages = this.#browser.contexts().flatMap((context) => context.pages());
+    const texts = pages.map(async (page) => {
+      const text = await page.locator("body").ariaSnapshot({ timeout: 5_000 }).catch(String);
+      return `${page.url()} shows: ${text.replace(/\s+/g, " ").slice(0, 4_000)}`;
+    });
+    return (await Promise.all(texts)).join("\n");
+  }
+
   /** Closes all pages. @returns their complaints */
   async leave(): Promise<string[]> {
     for (const context of this.#browser.contexts()) await context.close();
