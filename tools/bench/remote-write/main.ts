@@ -21,6 +21,7 @@ usage: npm run bench -- remote-write [options]
 
   --hosts <n>       hosts (default 300)
   --scrapes <n>     scrapes after the first, which creates the series (default 60); they end after 90 s
+  --rounds <n>      measurements of each server, which take turns (default 1)
   --sender <names>  whose requests, with commas: vmagent,prometheus
   --only <names>    servers, with commas: mon,victoria-metrics
   --write           writes docs/benchmarks/remote-write.md, too
@@ -49,6 +50,7 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
     options: {
       hosts: { type: "string", default: "300" },
       scrapes: { type: "string", default: "60" },
+      rounds: { type: "string", default: "1" },
       sender: { type: "string", default: "vmagent,prometheus" },
       only: { type: "string", default: "mon,victoria-metrics" },
       write: { type: "boolean", default: false },
@@ -59,14 +61,15 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
     console.log(help);
     return;
   }
-  const [hosts, scrapes] = [Number(values.hosts), Number(values.scrapes)];
+  const countOf = (name: "hosts" | "scrapes" | "rounds"): number => {
+    const count = Number(values[name]);
+    if (Number.isInteger(count) && count >= 1) return count;
+    throw new UsageError(`--${name}: expected an integer from 1, got ${values[name]}`);
+  };
+  const [hosts, scrapes, rounds] = [countOf("hosts"), countOf("scrapes"), countOf("rounds")];
   const chosen = values.sender.split(",");
   if (!chosen.every((name): name is Sender => name in senders))
     throw new UsageError(`--sender: expected vmagent or prometheus, got ${values.sender}`);
-  if (!(Number.isInteger(hosts) && hosts >= 1))
-    throw new UsageError(`--hosts: expected an integer from 1, got ${values.hosts}`);
-  if (!(Number.isInteger(scrapes) && scrapes >= 1))
-    throw new UsageError(`--scrapes: expected an integer from 1, got ${values.scrapes}`);
   const names = values.only.split(",");
   const targets = queryTargets.filter(
     ({ name }) => ["mon", "victoria-metrics"].includes(name) && names.includes(name),
@@ -81,10 +84,13 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
   const results = new Map<string, Result>();
   for (const sender of chosen) {
     const requests = createRequests(sender, hosts, scrapes + 1, Date.now() - (scrapes + 1) * intervalMs);
-    for (const target of targets) {
-      console.error(`bench: sending as ${sender} to ${target.name}`);
-      const name = target.name === "mon" ? target.name : describeVictoriaMetrics();
-      results.set(`${sender} to ${name}`, await measure(target, requests));
+    for (let round = 1; round <= rounds; round++) {
+      for (const target of targets) {
+        console.error(`bench: sending as ${sender} to ${target.name}`);
+        const name = target.name === "mon" ? target.name : describeVictoriaMetrics();
+        const suffix = rounds === 1 ? "" : `, round ${round}`;
+        results.set(`${sender} to ${name}${suffix}`, await measure(target, requests));
+      }
     }
   }
   const page = pageOf(argv, machineLine(machine), hosts, results);
