@@ -7,8 +7,9 @@ import {
   seriesKey,
 } from "@mon/store";
 import { Level } from "level";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
+import { LevelStore } from "../src/index.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -220,12 +221,18 @@ it("gives no targets while LevelDB has chunks, which no index covers", async () 
 });
 
 it("selects more extents than one batch has, where a host spans two batches", async () => {
-  const store = await openStore(await temporaryDirectory());
+  const store = new LevelStore({ directory: await temporaryDirectory(), now: () => t0 }, { cacheBytes: 0 });
+  await store.open();
+  onTestFinished(() => store.close());
   const values = (host: number) => Array.from({ length: 1_000 }, (_, i) => 1_000 * host + i);
   const hosts = Array.from({ length: 40 }, (_, host) => 10 + host);
-  const metrics = (host: number) =>
-    Object.fromEntries(values(host).map((value, i) => [`m${1_000 + i}`, value]));
-  await store.write(hosts.map((host) => report(`h${host}`, t0 + hourMs, metrics(host))));
+  // Neighbouring series have different timestamps, so the second batch has to decode the host's time sets again.
+  const reportOf = (host: number, parity: number) => {
+    const own = values(host).filter((value) => value % 2 === parity);
+    const metrics = own.map((value) => [`m${1_000 + (value % 1_000)}`, value]);
+    return report(`h${host}`, t0 + hourMs + parity, Object.fromEntries(metrics));
+  };
+  await store.write(hosts.flatMap((host) => [reportOf(host, 0), reportOf(host, 1)]));
   await flushAll(store);
   const found = await collect(store.select({ range }));
   expect(found.map(({ hostId, runs }) => [hostId, runs.flatMap((run) => [...run.values])])).toEqual(

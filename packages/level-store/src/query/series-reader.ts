@@ -56,7 +56,7 @@ export class SeriesReader {
   /** Yields the series that have samples in the range, in the order given. */
   async *read(hosts: Iterable<WantedHost>): AsyncGenerator<ReadPart> {
     let open: OpenHost | undefined;
-    for await (const { batch, blocks } of this.#loaded(batchesOf(hosts, this.#range))) {
+    for await (const { batch, blocks, uncached } of this.#loaded(batchesOf(hosts, this.#range))) {
       for (const { host, series, isLast } of batch.parts) {
         if (open?.host !== host) open = this.#open(host);
         let read: ReadSeries[] = [];
@@ -72,6 +72,9 @@ export class SeriesReader {
         }
         yield { hostId: host.hostId, series: read, isLast };
       }
+      // The buffers have reached the old generation by now, where they would accumulate until they cause a full collection.
+      for (const buffer of uncached) buffer.transfer(0);
+      open?.times.clear();
     }
   }
 
@@ -86,7 +89,7 @@ export class SeriesReader {
   ): AsyncGenerator<{ readonly found: FoundSeries; readonly sets: readonly TimeSet[] }> {
     const times: OpenHost["times"] = new Map();
     for (const batch of batchesOf([wanted], this.#range)) {
-      const blocks = await this.#load(batch);
+      const { blocks } = await this.#load(batch);
       for (const found of batch.parts.flatMap(({ series }) => series()))
         yield { found, sets: this.#pagesOf(found, times, blocks).map((page) => page.times) };
     }
@@ -99,7 +102,7 @@ export class SeriesReader {
     try {
       for (const batch of batches) {
         const loaded = await loading;
-        loading = this.#load(batch).then((blocks) => ({ batch, blocks }));
+        loading = this.#load(batch);
         settled = Promise.allSettled([loading]);
         if (loaded !== undefined) yield loaded;
       }
@@ -110,14 +113,15 @@ export class SeriesReader {
     }
   }
 
-  async #load({ spans }: ReadBatch): Promise<ReadonlyMap<Segment, Blocks>> {
+  async #load(batch: ReadBatch): Promise<LoadedBatch> {
+    const uncached: ArrayBuffer[] = [];
     const blocks = new Map<Segment, Blocks>();
-    for (const [segment, wanted] of spans) {
+    for (const [segment, wanted] of batch.spans) {
       for (const { size } of wanted) this.#scannedBytes += size;
-      blocks.set(segment, await segment.file.blocks(wanted, this.#scannedBytes));
+      blocks.set(segment, await segment.file.blocks(wanted, this.#scannedBytes, uncached));
     }
     this.#signal?.throwIfAborted();
-    return blocks;
+    return { batch, blocks, uncached };
   }
 
   #open(host: FoundHost): OpenHost {
@@ -187,4 +191,6 @@ interface OpenHost {
 interface LoadedBatch {
   readonly batch: ReadBatch;
   readonly blocks: ReadonlyMap<Segment, Blocks>;
+  /** The buffers of those blocks that only this batch uses. */
+  readonly uncached: readonly ArrayBuffer[];
 }

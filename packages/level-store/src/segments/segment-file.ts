@@ -179,8 +179,9 @@ export class SegmentFile {
    * Loads blocks, from the cache where it has them.
    *
    * @param scannedBytes - the size of all blocks that the caller's query has asked for, including these
+   * @param uncached - receives the buffers that were read and not cached, which belong to the caller
    */
-  async blocks(spans: Iterable<Span>, scannedBytes = 0): Promise<Blocks> {
+  async blocks(spans: Iterable<Span>, scannedBytes = 0, uncached?: ArrayBuffer[]): Promise<Blocks> {
     const fillsCache = scannedBytes <= scanShareMax * this.#caches.blocks.bytesMax;
     const found = new Map<number, ColumnMemory>();
     const absent: Span[] = [];
@@ -189,12 +190,15 @@ export class SegmentFile {
       if (cached === undefined) absent.push(span);
       else found.set(span.at, cached);
     }
-    await this.#read(absent, (blocks, bytes) => {
+    await this.#read(absent, (blocks, buffer) => {
       for (const [at, block] of blocks) found.set(at, block);
-      if (!fillsCache) return;
+      if (!fillsCache) {
+        uncached?.push(buffer);
+        return;
+      }
       for (const [at, block] of blocks) this.#blocks.set(at, block);
       // The blocks of one read share its buffer, so they are evicted together.
-      this.#caches.blocks.add(bytes, deleting(this.#blocks, [...blocks.keys()]));
+      this.#caches.blocks.add(buffer.byteLength, deleting(this.#blocks, [...blocks.keys()]));
     });
     return found;
   }
@@ -208,7 +212,7 @@ export class SegmentFile {
     return found;
   }
 
-  async #read(spans: readonly Span[], onRead: (blocks: Blocks, bytes: number) => void): Promise<void> {
+  async #read(spans: readonly Span[], onRead: (blocks: Blocks, buffer: ArrayBuffer) => void): Promise<void> {
     if (spans.length === 0) return;
     await using file = await open(this.#path, "r").catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;
@@ -227,7 +231,7 @@ export class SegmentFile {
           const block = bytes.subarray(at - first, at - first + size);
           if (block.length === size && hasChecksum(block, at)) blocks.set(at, memoryOf(block));
         }
-        onRead(blocks, bytes.length);
+        onRead(blocks, bytes.buffer);
       }
     };
     await Promise.all(Array.from({ length: readsAtOnce }, work));
@@ -285,7 +289,7 @@ function* coalesced(spans: readonly Span[]): Generator<readonly Span[]> {
 }
 
 /** Returns fewer bytes than `size` when the file ends before. */
-async function readAt(file: FileHandle, at: number, size: number): Promise<Uint8Array> {
+async function readAt(file: FileHandle, at: number, size: number): Promise<Uint8Array<ArrayBuffer>> {
   const bytes = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
   for (let length = 0; length < size; ) {
     const { bytesRead } = await file.read(bytes, length, size - length, at + length);
