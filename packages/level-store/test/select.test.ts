@@ -7,9 +7,8 @@ import {
   seriesKey,
 } from "@mon/store";
 import { Level } from "level";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
-import { LevelStore } from "../src/index.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -221,9 +220,7 @@ it("gives no targets while LevelDB has chunks, which no index covers", async () 
 });
 
 it("selects more extents than one batch has, where a host spans two batches", async () => {
-  const store = new LevelStore({ directory: await temporaryDirectory(), now: () => t0 }, { cacheBytes: 0 });
-  await store.open();
-  onTestFinished(() => store.close());
+  const store = await openStore(await temporaryDirectory(), { options: { cacheBytes: 0 } });
   const values = (host: number) => Array.from({ length: 1_000 }, (_, i) => 1_000 * host + i);
   const hosts = Array.from({ length: 40 }, (_, host) => 10 + host);
   // Neighbouring series have different timestamps, so the second batch has to decode the host's time sets again.
