@@ -412,6 +412,8 @@ export class HostWatch {
   follow(state: ClusterState): void {
     if (this.#peers?.follow(state) !== true) return;
     this.#monitor.reshare((key) => this.#owners.ownerOf(key));
+    // A previous owner drops the changes that it has not replicated yet, such as a new address.
+    this.#listed?.repeat();
     this.#listener.repeat();
   }
 

@@ -69,8 +69,13 @@ export class ListedHosts {
 
   /** Resolves when the first read of the file has succeeded or failed. */
   async start(): Promise<void> {
-    this.#timer = setInterval(() => this.#read(this.#listed, false), repeatMs).unref();
+    this.#timer = setInterval(() => this.repeat(), repeatMs).unref();
     await this.#file.start();
+  }
+
+  /** Announces all listed hosts again, which renews their leases. */
+  repeat(): void {
+    this.#read(this.#listed, false);
   }
 
   /** Rereads the unchanged file, for use after the allowed addresses have changed. Does nothing before the start. */
