@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Series, TimeRange } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
+import { free } from "../memory.ts";
 import type { JoinedSamples } from "../segments/overlap.ts";
 import { cutPages, kindOf, type Page, readPages, type Samples, type TimeSet } from "../segments/page.ts";
 import { PageJoiner } from "../segments/page-joiner.ts";
@@ -73,7 +74,7 @@ export class SeriesReader {
         yield { hostId: host.hostId, series: read, isLast };
       }
       // The buffers have reached the old generation by now, where they would accumulate until they cause a full collection.
-      for (const buffer of uncached) buffer.transfer(0);
+      for (const buffer of uncached) free(buffer);
       open?.times.clear();
     }
   }
