@@ -11,9 +11,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { agentOf, LoopbackServer } from "./support/identity-server.ts";
 
-it("hosts that die at once stay suspect on every broker until they are forced down", {
-  timeout: 120_000,
-}, async () => {
+it("hosts that die at once stay suspect on every broker until they are forced down", async () => {
   await using temp = await TempDirectory.create();
   const ids = ["a", "b", "c"];
   await using lasting = await LoopbackServer.start("127.0.0.1", 0, agentOf("lasting"));
