@@ -75,6 +75,7 @@ export class SeriesReader {
       }
       // The buffers have reached the old generation by now, where they would accumulate until they cause a full collection.
       for (const buffer of uncached) free(buffer);
+      // A host may continue in the next batch, and its time sets refer to the freed buffers.
       open?.times.clear();
     }
   }
