@@ -8,6 +8,8 @@ import { HandClock } from "./support.ts";
 const server = `
   const { parentPort } = require("node:worker_threads");
   const server = require("node:http2").createServer();
+  // A client that destroys its session fails the open streams.
+  server.on("stream", (stream) => stream.on("error", () => {}));
   server.listen(0, "127.0.0.1", () => parentPort.postMessage(server.address().port));
 `;
 
