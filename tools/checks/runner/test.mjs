@@ -61,7 +61,7 @@ await main(async () => {
 
   console.log();
   for (const failure of total.failures) console.log(`failed: ${failure}`);
-  if (total.flaky.length > 0) console.log(`flaky:\n${total.flaky.map((file) => `  ${file}`).join("\n")}`);
+  for (const file of total.flaky) console.log(`flaky: ${file}`);
   if (total.skipped > 0) console.log(`${total.skipped} skipped`);
   console.log(`${total.passed} passed, ${total.failed} failed`);
   return total.failed === 0 && total.passed > 0 ? 0 : 1;
