@@ -57,6 +57,7 @@ export interface HealthChange {
 
 interface Peer {
   health: PeerHealth;
+  /** When it last answered, plus the time for which this process has been late since. */
   heardMs: number;
   /** Since when it has answered without a gap. */
   steadySinceMs: number;
@@ -70,8 +71,10 @@ interface Peer {
  * Detects failed members by their heartbeats. It does no I/O: the caller reports each received message with a monotonic time, and
  * calls {@link judge} every {@link FailureDetectorOptions.heartbeatMs}.
  *
- * Three rules prevent false alarms:
+ * Four rules prevent false alarms:
  *
+ * - The time by which a call of `judge` is late does not count as silence, because this process neither sent pings nor read
+ * responses meanwhile.
  * - If the gap between two calls of `judge` is long enough to make a peer suspect, this process has stalled, and the others may
  * consider it down. All silence timers restart, and {@link isDoubtful} is true until a peer has {@link confirmed} this member
  * (R11).
@@ -123,7 +126,7 @@ export class FailureDetector {
   heard(nodeId: string, nowMs: number, skewMs?: number): void {
     const peer = this.#peers.get(nodeId);
     if (peer === undefined) return;
-    if (nowMs - peer.heardMs > this.#suspectAfterMs) peer.steadySinceMs = nowMs;
+    if (this.#silentMsOf(peer, nowMs) > this.#suspectAfterMs) peer.steadySinceMs = nowMs;
     peer.heardMs = Math.max(peer.heardMs, nowMs);
     if (skewMs !== undefined) peer.skewMs = skewMs;
   }
@@ -131,6 +134,7 @@ export class FailureDetector {
   /** Updates the health of all peers. O(peers). @returns the changes, the longest silent first */
   judge(nowMs: number): HealthChange[] {
     if (nowMs - this.#askedMs > this.#suspectAfterMs) this.#startOver(nowMs);
+    for (const peer of this.#peers.values()) peer.heardMs = nowMs - this.#silentMsOf(peer, nowMs);
     this.#askedMs = nowMs;
     const changes: HealthChange[] = [];
     const bySilence = [...this.#peers].sort(([, a], [, b]) => a.heardMs - b.heardMs);
@@ -153,7 +157,7 @@ export class FailureDetector {
   /** How long a peer has been silent, in milliseconds, or undefined for an unknown peer. */
   silentMsOf(nodeId: string, nowMs: number): number | undefined {
     const peer = this.#peers.get(nodeId);
-    return peer === undefined ? undefined : Math.max(0, nowMs - peer.heardMs);
+    return peer === undefined ? undefined : this.#silentMsOf(peer, nowMs);
   }
 
   /**
@@ -198,6 +202,14 @@ export class FailureDetector {
 
   get #suspectAfterMs(): number {
     return this.#options.heartbeatMs * this.#options.missedMax;
+  }
+
+  #silentMsOf({ heardMs }: Peer, nowMs: number): number {
+    const dueMs = this.#askedMs + this.#options.heartbeatMs;
+    // The limit lets the silence grow again if the caller has stopped judging.
+    const lateUntilMs = Math.min(nowMs, this.#askedMs + this.#suspectAfterMs);
+    const lateMs = heardMs <= dueMs ? Math.max(0, lateUntilMs - dueMs) : 0;
+    return Math.max(0, nowMs - heardMs - lateMs);
   }
 
   #startOver(nowMs: number): void {

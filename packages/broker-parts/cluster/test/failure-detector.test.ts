@@ -47,6 +47,21 @@ describe("a peer", () => {
     expect([detector.silentMsOf("b", 1_000), detector.silentMsOf("c", 1_000)]).toEqual([300, undefined]);
   });
 
+  it("is not suspect because this process stalled before it read the last response", () => {
+    const watch = new Watch(4).run(10_000);
+    const { detector, peers } = watch.run(500, watch.peers);
+    const afterStallMs = watch.nowMs + 1_400;
+    expect(peers.filter((peer) => detector.isHeard(peer, afterStallMs))).toEqual(peers);
+    expect(detector.judge(afterStallMs)).toEqual([]);
+    expect(detector.silentMsOf("b1", afterStallMs)).toBe(1_000);
+  });
+
+  it("is suspect after three missed heartbeats, even if each of them is sent late", () => {
+    const { detector, nowMs } = new Watch(2).run(10_000);
+    const changes = [1, 2, 3, 4].map((beats) => detector.judge(nowMs + beats * 1_400).map(({ to }) => to));
+    expect(changes).toEqual([[], [], [], ["suspect"]]);
+  });
+
   it("can be asked as soon as it answers again, while it still counts as down", () => {
     const watch = new Watch(3).run(20_000, ["b2"]);
     const isHeard = (): boolean => watch.detector.isHeard("b2", watch.nowMs);
