@@ -51,6 +51,15 @@ beforeEach(async () => {
   await pass(heartbeatMs);
 });
 
+it("chooses no member for reports whose calls would be refused as unheard", async () => {
+  answer = undefined;
+  await pass(3 * heartbeatMs);
+  expect(heartbeats.takesReports("b")).toBe(true);
+  nowMs += 1;
+  expect(heartbeats.healthOf("b")).toBe("alive");
+  expect([heartbeats.isHeard("b"), heartbeats.takesReports("b")]).toEqual([false, false]);
+});
+
 describe("a member that was down", () => {
   beforeEach(async () => {
     expect(heartbeats.takesReports("b")).toBe(true);

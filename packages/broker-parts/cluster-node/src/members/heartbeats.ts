@@ -136,7 +136,8 @@ export class Heartbeats {
    */
   takesReports(nodeId: string): boolean {
     if (this.#answers.get(nodeId)?.refusesCopies === true) return false;
-    if (this.#detector.healthOf(nodeId) === "alive") return true;
+    // Health changes only at a heartbeat, while calls to a member are refused as soon as it is not heard.
+    if (this.#detector.healthOf(nodeId) === "alive") return this.isHeard(nodeId);
     const answer = this.#freshAnswerOf(nodeId);
     return answer !== undefined && answer.epoch >= this.#deps.epoch();
   }
