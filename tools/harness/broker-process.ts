@@ -98,11 +98,22 @@ export class BrokerProcess implements AsyncDisposable {
       options,
     );
     try {
-      return new BrokerProcess(child, await child.serving, temp, options);
+      const broker = new BrokerProcess(child, await child.serving, temp, options);
+      if (authority === undefined && args.includes("store.kind=redis")) await broker.#waitForStore();
+      return broker;
     } catch (error) {
+      child.process.kill("SIGKILL");
       await temp[Symbol.asyncDispose]();
       throw error;
     }
+  }
+
+  /** On a busy machine, a broker serves before its first attempt to open Redis has succeeded or failed. */
+  async #waitForStore(): Promise<void> {
+    await until("the first attempt to open the store to end", async () => {
+      const readiness = await fetch(`${this.httpUrl}/readyz`);
+      return !(await readiness.text()).includes("not open yet");
+    });
   }
 
   /** The gRPC port with its host, as `monctl --broker` takes it. */

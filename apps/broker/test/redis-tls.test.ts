@@ -66,10 +66,7 @@ afterAll(async () => {
 async function brokerOn(others: Readonly<Record<string, string>> = {}): Promise<BrokerProcess> {
   const redis = Object.entries({ ...settings, ...others });
   const args = redis.flatMap(([name, value]) => ["--set", `store.redis.${name}=${value}`]);
-  const broker = await BrokerProcess.start({ args: ["--set", "store.kind=redis", ...args] });
-  // On a busy machine the broker serves before its first attempt to open the store has ended.
-  await expect.poll(() => readiness(broker), { timeout: 60_000 }).not.toContain("not open yet");
-  return broker;
+  return await BrokerProcess.start({ args: ["--set", "store.kind=redis", ...args] });
 }
 
 async function readiness(broker: BrokerProcess): Promise<string> {

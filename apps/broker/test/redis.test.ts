@@ -25,10 +25,7 @@ async function timeLeftOf(key: string, { servers }: RedisDeployment): Promise<nu
 
 async function brokerOn(deployment: RedisDeployment, ...settings: string[]): Promise<BrokerProcess> {
   const args = [...redisSettings(deployment), ...settings].flatMap((setting) => ["--set", setting]);
-  const broker = await BrokerProcess.start({ args });
-  // On a busy machine, the broker serves before its first attempt to open the store has ended.
-  await vi.waitFor(async () => expect((await readiness(broker))[1]).not.toContain("not open yet"), waiting);
-  return broker;
+  return await BrokerProcess.start({ args });
 }
 
 /** The outcome of a report that may be sent again. */
