@@ -39,7 +39,7 @@ it("a search examines only the targets that have its metric", async () => {
   const { file, hostsWith } = await segmentWith(1e9);
   const decode = vi.spyOn((await file.directory()).targets, "at");
   expect(await hostsWith("up")).toBe(1);
-  expect(decode).toHaveBeenCalledTimes(1);
+  expect(new Set(decode.mock.calls.flat()).size).toBe(1);
   expect(await hostsWith("load")).toBe(600);
 });
 
@@ -77,7 +77,7 @@ it("a file that was evicted has no cached indexes", async () => {
 it("a file is evicted after two minutes without a search for one of its metrics", async () => {
   const { file, hostsWith } = await segmentWith(1e9);
   const evict = vi.spyOn(file, "evict");
-  for (const [minute, metric] of ["up", "up", "up", "absent", "absent"].entries()) {
+  for (const [minute, metric] of ["load", "load", "load", "absent", "absent"].entries()) {
     await hostsWith(metric);
     file.evictIfIdle(minute * 60_000);
     expect(evict).toHaveBeenCalledTimes(minute < 4 ? 0 : 1);

@@ -1,11 +1,11 @@
 import type { TimeRange } from "@mon/store";
-import type { Directory, Group, SegmentHost } from "../segments/segment-index.ts";
+import type { Group, SegmentHost, TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 
 /** A host in a segment, as one query sees it. */
 export interface HostInSegment {
   readonly segment: Segment;
-  readonly directory: Directory;
+  readonly directory: TargetDirectory;
   readonly host: SegmentHost;
   /** The range that was searched. */
   readonly range: TimeRange;

@@ -2,7 +2,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Kind, type SeriesSelector, type SeriesTarget, StoreError, type TimeRange } from "@mon/store";
 import type { Generation } from "../head/generation.ts";
 import { GenerationIndex, type HeadSelection, HostIndex } from "../head/generation-index.ts";
-import type { Directory, Group } from "../segments/segment-index.ts";
+import type { Span } from "../segments/format.ts";
+import type { Directory, Group, TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
 import { targetsOf } from "../segments/target-list.ts";
@@ -150,7 +151,15 @@ export class Search {
     const { names } = this.#filter;
     // In order of windows, the pages of a series are nearly always found in order of time.
     for (const segment of segments.toSorted((a, b) => a.info.startHour - b.info.startHour)) {
-      if (names !== undefined && !segment.isDamaged && segment.file.lacksAll(names)) continue;
+      if (names !== undefined && !segment.isDamaged) {
+        if (segment.file.lacksAll(names)) continue;
+        const excerpt = segment.file.excerptOf(names);
+        if (excerpt !== undefined) {
+          const targets = await this.#targetsIn(segment, excerpt, excerpt.targetIndexes);
+          if (targets !== undefined) await this.#addGroups(excerpt.groups, targets);
+          continue;
+        }
+      }
       const directory = await segment.readableDirectory(onDamage);
       if (directory !== undefined) await this.#addSegment(segment, directory);
     }
@@ -206,14 +215,22 @@ export class Search {
     const filter = this.#filter;
     const indexes = new Set<number>();
     for (const name of filter.names ?? directory.groupsOfName.keys()) {
-      if (filter.wantsName(name))
+      // An excerpt must have all listed names, even those that another condition of this selector excludes.
+      if (filter.names !== undefined || filter.wantsName(name))
         for (const index of directory.groupsOfName.get(name) ?? []) indexes.add(index);
       if (this.#isSpent(shapeWork)) await this.#breathe();
     }
     if (indexes.size === 0) return;
-    const targets = await this.#targetsIn(segment, directory);
+    const targets = await this.#targetsIn(segment, directory, candidatesIn(directory, filter));
     if (targets === undefined) return;
     const spans = [...indexes].map((index) => directory.groups[index]!);
+    await this.#addGroups(spans, targets);
+    if (filter.names !== undefined) await segment.file.cacheExcerpt(directory, filter.names, spans);
+  }
+
+  async #addGroups(spans: readonly Span[], targets: WantedTargets): Promise<void> {
+    const filter = this.#filter;
+    const { segment } = targets;
     for (let begin = 0; begin < spans.length; begin += groupsAtOnce) {
       for (const group of await segment.file.groups(spans.slice(begin, begin + groupsAtOnce))) {
         if (group === undefined) this.missing.add(segment.noteDamagedBlock());
@@ -238,9 +255,15 @@ export class Search {
     }
   }
 
-  /** @returns undefined when the selector lists its targets, and the segment has none of them */
-  async #targetsIn(segment: Segment, directory: Directory): Promise<WantedTargets | undefined> {
-    const candidates = candidatesIn(directory, this.#filter);
+  /**
+   * @param candidates - the ascending indexes of the targets that may match; undefined if all of them may
+   * @returns undefined if none of the candidates matches
+   */
+  async #targetsIn(
+    segment: Segment,
+    directory: TargetDirectory,
+    candidates: readonly number[] | undefined,
+  ): Promise<WantedTargets | undefined> {
     if (candidates?.length === 0) return undefined;
     const first = candidates?.[0] ?? 0;
     const end = candidates === undefined ? directory.targets.length : candidates.at(-1)! + 1;
@@ -350,7 +373,7 @@ function candidatesIn(directory: Directory, { hostIds, targetValues }: PartFilte
 /** The targets of a segment, from the first that may match to the last. */
 interface WantedTargets {
   readonly segment: Segment;
-  readonly directory: Directory;
+  readonly directory: TargetDirectory;
   readonly first: number;
   /**
    * A target is tested when the first extent refers to it, and is undefined until then. Where hosts come and go, most targets have

@@ -26,6 +26,18 @@ export class ExtentLayout {
     }
   }
 
+  /** Returns the layout of some extents, which are numbered in the order given. */
+  pick(extents: readonly number[]): ExtentLayout {
+    const picked = new ExtentLayout(0, new Uint32Array(extents.length));
+    for (const [index, extent] of extents.entries()) {
+      picked.blocks[index] = this.blockOf(extent);
+      picked.blockIndexes[index] = index;
+      picked.offsets[index] = this.offsets[extent]!;
+      picked.lengths[index] = this.lengths[extent]!;
+    }
+    return picked;
+  }
+
   blockOf(extent: number): Span {
     return this.blocks[this.blockIndexes[extent]!]!;
   }

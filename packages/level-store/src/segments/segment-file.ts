@@ -4,6 +4,7 @@ import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
 import type { ColumnMemory } from "@mon/store/driver";
 import { viewOf } from "../database/key.ts";
+import { DirectoryExcerpt, excerptMax, fewTargetsOf } from "./directory-excerpt.ts";
 import type { ExtentLayout } from "./extent-layout.ts";
 import { FifoCache } from "./fifo-cache.ts";
 import {
@@ -22,10 +23,16 @@ import { Directory, Group } from "./segment-index.ts";
 export interface SegmentCaches {
   readonly blocks: FifoCache;
   readonly indexes: FifoCache;
+  readonly excerpts: FifoCache;
 }
 
 export function createCaches(blockBytes: number, indexBytes: number): SegmentCaches {
-  return { blocks: new FifoCache(blockBytes), indexes: new FifoCache(indexBytes) };
+  const excerptBytes = indexBytes / 8;
+  return {
+    blocks: new FifoCache(blockBytes),
+    indexes: new FifoCache(indexBytes - excerptBytes),
+    excerpts: new FifoCache(excerptBytes),
+  };
 }
 
 /** Blocks by their position in the file. One that is damaged is absent. */
@@ -40,6 +47,8 @@ const readsAtOnce = 2;
 const scanShareMax = 0.75;
 /** The caches drop a segment that nothing has read for this long. They would otherwise stay full of hosts that have left. */
 const idleMsMax = 120_000;
+/** A directory with fewer targets is so small that excerpts would save little. */
+const excerptedTargetsMin = 512;
 /** The directory is followed by its length and a checksum. */
 const footerBytes = 4 + checksumBytes;
 
@@ -50,6 +59,8 @@ export class SegmentFile {
   readonly #caches: SegmentCaches;
   readonly #blocks = new Map<number, ColumnMemory>();
   readonly #groups = new Map<number, Group>();
+  /** By metric names. Using one does not count as a read, so the rest of the file's cached data is still evicted when idle. */
+  readonly #excerpts = new Map<string, DirectoryExcerpt>();
   #directory: Promise<Directory> | undefined;
   /** The last directory that was loaded. While a query still holds it after its eviction, others must not load a second copy. */
   #loaded: WeakRef<Directory> | undefined;
@@ -134,6 +145,26 @@ export class SegmentFile {
     return hashes !== undefined && [...names].every((name) => !hashes.includes(crc32(name)));
   }
 
+  /** Returns the excerpt that {@link cacheExcerpt} has made for these metrics, if it is still cached. */
+  excerptOf(names: ReadonlySet<string>): DirectoryExcerpt | undefined {
+    return this.#excerpts.size === 0 ? undefined : this.#excerpts.get(excerptKey(names));
+  }
+
+  /** Caches an excerpt of the directory, if few of its targets have the metrics. @param spans - all groups that have them */
+  async cacheExcerpt(
+    directory: Directory,
+    names: ReadonlySet<string>,
+    spans: readonly Span[],
+  ): Promise<void> {
+    if (directory.targets.length < excerptedTargetsMin || spans.length > excerptMax.groups) return;
+    const targets = fewTargetsOf(names, await this.groups(spans));
+    const key = excerptKey(names);
+    if (targets === undefined || this.#excerpts.has(key)) return;
+    const excerpt = new DirectoryExcerpt(directory, spans, targets);
+    this.#excerpts.set(key, excerpt);
+    this.#caches.excerpts.add(excerpt.memoryBytes + key.length, deleting(this.#excerpts, [key]));
+  }
+
   /** Evicts the file if it has not been read for a while. The idle time is measured between calls, so call this regularly. */
   evictIfIdle(nowMs: number): void {
     this.#idleSinceMs ??= nowMs;
@@ -141,7 +172,7 @@ export class SegmentFile {
     if (Math.abs(nowMs - this.#idleSinceMs) >= idleMsMax) this.evict();
   }
 
-  /** Drops what is cached of the file. */
+  /** Drops what is cached of the file, except for the excerpts. */
   evict(): void {
     this.#directory = undefined;
     this.#groups.clear();
@@ -248,9 +279,9 @@ export class SegmentFile {
 }
 
 /** Creates an eviction callback. A closure in the caller would keep everything that the caller has read alive. */
-function deleting(cached: Map<number, unknown>, positions: readonly number[]): () => void {
+function deleting<Key>(cached: Map<Key, unknown>, keys: readonly Key[]): () => void {
   return () => {
-    for (const at of positions) cached.delete(at);
+    for (const key of keys) cached.delete(key);
   };
 }
 
@@ -297,4 +328,8 @@ async function readAt(file: FileHandle, at: number, size: number): Promise<Uint8
     length += bytesRead;
   }
   return bytes;
+}
+
+function excerptKey(names: ReadonlySet<string>): string {
+  return JSON.stringify([...names]);
 }

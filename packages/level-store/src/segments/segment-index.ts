@@ -23,7 +23,13 @@ export interface SegmentHost extends TargetHost {
 /** The approximate memory of a decoded host, metric name or shape. */
 const partBytes = 250;
 
-export class Directory implements Window {
+/** What a query needs of a directory to resolve the targets of extents, and to read their timestamps. */
+export interface TargetDirectory {
+  readonly targets: Pick<TargetList<SegmentHost>, "at" | "hostOf" | "length">;
+  readonly times: ExtentLayout;
+}
+
+export class Directory implements TargetDirectory, Window {
   readonly startHour: number;
   readonly hours: number;
   readonly level: number;
