@@ -98,7 +98,7 @@ export class Catalogue {
   readonly #numbered: (HostState | undefined)[] = [];
   /** The numbers of removed hosts, which new hosts reuse. */
   readonly #free: number[] = [];
-  readonly #layouts = new Layouts();
+  #layouts = new Layouts();
   readonly #ordered = new OrderedIds((hostId) => this.#hosts.has(hostId));
   #series = 0;
   #evictions = 0;
@@ -230,6 +230,8 @@ export class Catalogue {
       this.evicted.add(host.outline(), host.series.all(), host.endedSeries());
     }
     this.forget(known);
+    // The cache would keep the layouts that only these hosts had. The others stay in their series lists.
+    this.#layouts = new Layouts();
     this.#evictions++;
   }
 
