@@ -144,6 +144,23 @@ it("has room for many times the hosts that fit into memory", async () => {
 });
 
 it.each([
+  { silentMs: 320_000, inMemory: 37 },
+  { silentMs: 290_000, inMemory: 30 },
+])(
+  "at the limit, keeps $inMemory of 40 hosts when three have been silent for $silentMs ms",
+  async ({ silentMs, inMemory }) => {
+    let clockMs = t0;
+    const options = { hostBytesMax: 120_000 };
+    const store = await openStore(await temporaryDirectory(), { now: () => clockMs, options });
+    await store.write(Array.from({ length: 3 }, (_, i) => report(`gone-${i}`, t0, { m: 1 })));
+    clockMs += silentMs;
+    await store.write(Array.from({ length: 37 }, (_, i) => report(`live-${i}`, clockMs, { m: 1 })));
+    await store.write([report("live-9", clockMs + 1, { m: 2 })]);
+    expect(await store.stats()).toMatchObject({ hosts: 40, hostsInMemory: inMemory });
+  },
+);
+
+it.each([
   { hostBytesMax: 40_000, inMemory: 1 },
   { hostBytesMax: 400_000, inMemory: 6 },
 ])(

@@ -22,6 +22,10 @@ const hostsAtOnce = 256;
 const crowdedShare = 1 / 4;
 /** A little more than the five minutes for which instant queries still read a host's last values. */
 const crowdedIdleMs = 360_000;
+/** The same at the limit, with a margin only for queries that are evaluated late. */
+const fullIdleMs = 315_000;
+/** The shares of the hosts that are evicted at the limit. The minimum amortises the cost of sorting them. */
+const evictedShare = { min: 1 / 64, max: 1 / 4 } as const;
 
 /**
  * Keeps the hosts that are being written to in memory, and evicts idle ones. For an evicted host the catalogue keeps an
@@ -88,12 +92,18 @@ export class HostCache {
     return this.#deps.catalogue.memoryBytes > this.#deps.hostBytesMax;
   }
 
-  /** Evicts a quarter of the hosts, the least recently written first. */
+  /**
+   * Evicts up to a quarter of the hosts, the least recently written first. If enough hosts are idle, only those are evicted, because
+   * every instant query would read the others back from LevelDB.
+   */
   makeRoom(): Promise<void> {
-    const { catalogue } = this.#deps;
+    const { catalogue, now } = this.#deps;
     const evict = (): Promise<void> => {
       const ordered = catalogue.hostIds().toSorted((a, b) => this.#usedMs(a) - this.#usedMs(b));
-      return this.#evict(ordered.slice(0, Math.ceil(ordered.length / 4)));
+      const oldest = ordered.slice(0, Math.ceil(evictedShare.max * ordered.length));
+      const idleSinceMs = now() - fullIdleMs;
+      const idle = oldest.filter((hostId) => this.#usedMs(hostId) <= idleSinceMs);
+      return this.#evict(idle.length >= evictedShare.min * ordered.length ? idle : oldest);
     };
     this.#makingRoom ??= evict().finally(() => {
       this.#makingRoom = undefined;
