@@ -47,11 +47,23 @@ describe("an expression", { timeout }, () => {
     await broker.isReady();
   }, timeout);
 
-  const calls: [name: string, call: (value: string) => Promise<unknown>][] = [
-    ["QueryRange", (value) => queryRange(broker.query, { startMs: BigInt(now), matchers: matching(value) })],
-    ["QueryLatest", (value) => broker.query.queryLatest({ matchers: matching(value) })],
-    ["ListMetrics", (value) => broker.query.listMetrics({ matchers: matching(value) })],
+  const calls: [name: string, call: (value: string, of?: BrokerProcess) => Promise<unknown>][] = [
+    [
+      "QueryRange",
+      (value, { query } = broker) => queryRange(query, { startMs: BigInt(now), matchers: matching(value) }),
+    ],
+    ["QueryLatest", (value, { query } = broker) => query.queryLatest({ matchers: matching(value) })],
+    ["ListMetrics", (value, { query } = broker) => query.listMetrics({ matchers: matching(value) })],
   ];
+
+  /** It has the default timeout, because a busy machine may need more than a second to reach the limit of steps. */
+  let patient: BrokerProcess;
+  beforeAll(async () => {
+    patient = await BrokerProcess.start();
+    const samples = [{ name: "load", value: 1, labels: { path: paths[0]! } }];
+    await patient.monitor.push({ reports: [reportOf("rx", now, samples)] });
+    return () => patient[Symbol.asyncDispose]();
+  }, timeout);
 
   it.each(calls)("%s ends at the timeout of queries, and others are served meanwhile", async (_, call) => {
     let hasEnded = false;
@@ -72,7 +84,7 @@ describe("an expression", { timeout }, () => {
   it.each(calls)(
     "%s refuses one that takes too long for a single value, and names the cost",
     async (_, call) => {
-      await expect(call("(a?){1000}a*")).rejects.toMatchObject({
+      await expect(call("(a?){1000}a*", patient)).rejects.toMatchObject({
         code: Code.InvalidArgument,
         rawMessage: expect.stringMatching(
           /for path, got \(a\?\)\{1000\}a\*: with 4004 instructions .* more than 1000000 steps/,
