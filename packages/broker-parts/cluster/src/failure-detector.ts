@@ -57,8 +57,9 @@ export interface HealthChange {
 
 interface Peer {
   health: PeerHealth;
-  /** When it last answered, plus the time for which this process has been late since. */
   heardMs: number;
+  /** The part of its silence during which this process was stalled, as of the last call of `judge`. */
+  stalledMs: number;
   /** Since when it has answered without a gap. */
   steadySinceMs: number;
   /** The times at which it recently went down. */
@@ -73,7 +74,7 @@ interface Peer {
  *
  * Four rules prevent false alarms:
  *
- * - The time by which a call of `judge` is late does not count as silence, because this process neither sent pings nor read
+ * - The time by which a call of `judge` is late does not count against a peer, because this process neither sent pings nor read
  * responses meanwhile.
  * - If the gap between two calls of `judge` is long enough to make a peer suspect, this process has stalled, and the others may
  * consider it down. All silence timers restart, and {@link isDoubtful} is true until a peer has {@link confirmed} this member
@@ -110,6 +111,7 @@ export class FailureDetector {
       const peer: Peer = {
         health: "alive",
         heardMs: nowMs,
+        stalledMs: 0,
         steadySinceMs: nowMs,
         failuresMs: [],
         skewMs: undefined,
@@ -126,15 +128,16 @@ export class FailureDetector {
   heard(nodeId: string, nowMs: number, skewMs?: number): void {
     const peer = this.#peers.get(nodeId);
     if (peer === undefined) return;
-    if (this.#silentMsOf(peer, nowMs) > this.#suspectAfterMs) peer.steadySinceMs = nowMs;
+    if (this.#countedSilenceMs(peer, nowMs) > this.#suspectAfterMs) peer.steadySinceMs = nowMs;
     peer.heardMs = Math.max(peer.heardMs, nowMs);
+    peer.stalledMs = 0;
     if (skewMs !== undefined) peer.skewMs = skewMs;
   }
 
   /** Updates the health of all peers. O(peers). @returns the changes, the longest silent first */
   judge(nowMs: number): HealthChange[] {
     if (nowMs - this.#askedMs > this.#suspectAfterMs) this.#startOver(nowMs);
-    for (const peer of this.#peers.values()) peer.heardMs = nowMs - this.#silentMsOf(peer, nowMs);
+    for (const peer of this.#peers.values()) peer.stalledMs = this.#stalledMsOf(peer, nowMs);
     this.#askedMs = nowMs;
     const changes: HealthChange[] = [];
     const bySilence = [...this.#peers].sort(([, a], [, b]) => a.heardMs - b.heardMs);
@@ -157,7 +160,7 @@ export class FailureDetector {
   /** How long a peer has been silent, in milliseconds, or undefined for an unknown peer. */
   silentMsOf(nodeId: string, nowMs: number): number | undefined {
     const peer = this.#peers.get(nodeId);
-    return peer === undefined ? undefined : this.#silentMsOf(peer, nowMs);
+    return peer === undefined ? undefined : Math.max(0, nowMs - peer.heardMs);
   }
 
   /**
@@ -165,7 +168,8 @@ export class FailureDetector {
    * can already be asked for its data.
    */
   isHeard(nodeId: string, nowMs: number): boolean {
-    return (this.silentMsOf(nodeId, nowMs) ?? Number.POSITIVE_INFINITY) <= this.#suspectAfterMs;
+    const peer = this.#peers.get(nodeId);
+    return peer !== undefined && this.#countedSilenceMs(peer, nowMs) <= this.#suspectAfterMs;
   }
 
   /** Whether this process stalled, and no peer has confirmed since that it is still a member (R11). */
@@ -204,24 +208,30 @@ export class FailureDetector {
     return this.#options.heartbeatMs * this.#options.missedMax;
   }
 
-  #silentMsOf({ heardMs }: Peer, nowMs: number): number {
+  /** Returns the silence that counts against a peer, which excludes the stalls of this process. */
+  #countedSilenceMs(peer: Peer, nowMs: number): number {
+    return nowMs - peer.heardMs - this.#stalledMsOf(peer, nowMs);
+  }
+
+  #stalledMsOf({ heardMs, stalledMs }: Peer, nowMs: number): number {
     const dueMs = this.#askedMs + this.#options.heartbeatMs;
     // The limit lets the silence grow again if the caller has stopped judging.
     const lateUntilMs = Math.min(nowMs, this.#askedMs + this.#suspectAfterMs);
     const lateMs = heardMs <= dueMs ? Math.max(0, lateUntilMs - dueMs) : 0;
-    return Math.max(0, nowMs - heardMs - lateMs);
+    return stalledMs + lateMs;
   }
 
   #startOver(nowMs: number): void {
     this.#isDoubtful = this.#peers.size > 0;
     for (const peer of this.#peers.values()) {
       peer.heardMs = nowMs;
+      peer.stalledMs = 0;
       peer.steadySinceMs = nowMs;
     }
   }
 
   #healthOf(peer: Peer, nowMs: number): PeerHealth {
-    const silentMs = nowMs - peer.heardMs;
+    const silentMs = this.#countedSilenceMs(peer, nowMs);
     if (peer.health === "down") {
       if (silentMs > this.#suspectAfterMs) return "down";
       return nowMs - peer.steadySinceMs >= this.#steadyMsOf(peer, nowMs) ? "alive" : "down";

@@ -53,7 +53,7 @@ describe("a peer", () => {
     const afterStallMs = watch.nowMs + 1_400;
     expect(peers.filter((peer) => detector.isHeard(peer, afterStallMs))).toEqual(peers);
     expect(detector.judge(afterStallMs)).toEqual([]);
-    expect(detector.silentMsOf("b1", afterStallMs)).toBe(1_000);
+    expect(detector.silentMsOf("b1", afterStallMs)).toBe(1_900);
   });
 
   it("is suspect after three missed heartbeats, even if each of them is sent late", () => {
