@@ -22,7 +22,7 @@ const hostsAtOnce = 256;
 const crowdedShare = 1 / 4;
 /** A little more than the five minutes for which instant queries still read a host's last values. */
 const crowdedIdleMs = 360_000;
-/** The same at the limit, with a margin only for queries that are evaluated late. */
+/** At the limit, a host counts as idle after those five minutes and a margin for queries that are evaluated late. */
 const fullIdleMs = 315_000;
 /** The shares of the hosts that are evicted at the limit. The minimum amortises the cost of sorting them. */
 const evictedShare = { min: 1 / 64, max: 1 / 4 } as const;
