@@ -42,6 +42,11 @@ export interface PinnedGeneration {
   readonly entries: number;
 }
 
+export interface SearchOptions {
+  /** Ignores the other series of a target once a segment has one. Only the lists of targets are then complete. */
+  readonly isForTargets?: boolean;
+}
+
 /** The work between two turns of the event loop, where examining one extent counts 1. It takes a few milliseconds. */
 const workPerTurn = 200_000;
 /** What indexing a series of the head and testing a shape cost, in the same unit. */
@@ -67,10 +72,16 @@ export class Search {
   /** Maps the number of each target that has matching series to its host. */
   readonly #foundTargets = new Map<number, FoundHost>();
   readonly #extents = new FoundExtents();
+  /** The keys of the targets that need no more extents; undefined if the search is for series. */
+  readonly #settledTargets: Set<string> | undefined;
   #work = 0;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
-  constructor(selector: SeriesSelector & { readonly range: TimeRange }) {
+  constructor(
+    selector: SeriesSelector & { readonly range: TimeRange },
+    { isForTargets }: SearchOptions = {},
+  ) {
+    this.#settledTargets = isForTargets ? new Set() : undefined;
     this.#filter = new PartFilter(selector);
     this.#range = selector.range;
     this.#signal = selector.signal;
@@ -197,7 +208,10 @@ export class Search {
       if (this.#isSpent(shapeWork)) await this.#breathe();
     }
     if (!shapes.includes(1)) return;
-    const wantsTarget = (target: number): boolean => filter.wantsTarget(index.targets.parts[target]!);
+    const wantsTarget = (target: number): boolean => {
+      const part = index.targets.parts[target]!;
+      return !this.#settledTargets?.has(part.key) && filter.wantsTarget(part);
+    };
     for (const host of wanted) {
       const selection = index.select(host, shapes, wantsTarget);
       if (selection.series.length > 0)
@@ -221,7 +235,11 @@ export class Search {
       if (this.#isSpent(shapeWork)) await this.#breathe();
     }
     if (indexes.size === 0) return;
-    const targets = await this.#targetsIn(segment, directory, candidatesIn(directory, filter));
+    let candidates = candidatesIn(directory, filter);
+    // Testing all targets first avoids loading the indexes of a segment that has no new target.
+    if (this.#settledTargets !== undefined && filter.names === undefined)
+      candidates ??= Array.from({ length: directory.targets.length }, (_, index) => index);
+    const targets = await this.#targetsIn(segment, directory, candidates);
     if (targets === undefined) return;
     const spans = [...indexes].map((index) => directory.groups[index]!);
     await this.#addGroups(spans, targets);
@@ -281,7 +299,7 @@ export class Search {
   /** Returns false unless a target of a segment matches and has visible hours in the range. */
   #testTarget({ segment, directory, places }: WantedTargets, index: number): WantedTarget | false {
     const host = directory.targets.hostOf(index);
-    if (host === undefined) return false;
+    if (host === undefined || this.#settledTargets?.has(directory.targets.at(index).key)) return false;
     const range = this.#range;
     const hours = visibleHours(host, segment) & hoursIn(host, range);
     if (hours === 0 || !this.#filter.wantsHost(host.hostId)) return false;
@@ -317,6 +335,9 @@ export class Search {
       if (shape < 0) shape = this.#shapes.numberOf(part);
       target.found ??= this.#hostOfTarget(number);
       this.#extents.add(target.found, { place: target.place, group, index, shape, target: number, deleted });
+      if (this.#settledTargets === undefined) continue;
+      this.#settledTargets.add(this.#targets.parts[number]!.key);
+      targets.byOffset[offset] = false;
     }
     return end - first + shapeWork * (this.#extents.size - known);
   }

@@ -15,7 +15,13 @@ import type { Head } from "../head/head.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import type { WantedHost } from "./read-batches.ts";
-import { type FoundHost, type FoundSeries, type PinnedGeneration, Search } from "./search.ts";
+import {
+  type FoundHost,
+  type FoundSeries,
+  type PinnedGeneration,
+  Search,
+  type SearchOptions,
+} from "./search.ts";
 import { SeriesReader } from "./series-reader.ts";
 
 export interface SelectDeps {
@@ -58,7 +64,7 @@ export async function listTargets(
 ): Promise<SeriesTarget[] | undefined> {
   using view = pinView(deps, selector.range);
   if (view.segments.some(({ tombstones }) => tombstones.length > 0)) return undefined;
-  const search = await searchIn(view, selector);
+  const search = await searchIn(view, selector, { isForTargets: true });
   for (const reason of search.missing) deps.noteUnreadable(reason);
   return await search.targetsInRange();
 }
@@ -135,8 +141,12 @@ export function pinView({ segments, head }: SelectDeps, range: TimeRange): View 
   };
 }
 
-async function searchIn({ segments, generations }: View, selector: RangeSelector): Promise<Search> {
-  const search = new Search(selector);
+async function searchIn(
+  { segments, generations }: View,
+  selector: RangeSelector,
+  options?: SearchOptions,
+): Promise<Search> {
+  const search = new Search(selector, options);
   selector.signal?.throwIfAborted();
   // The negation also catches NaN.
   if (!(selector.range.startMs <= selector.range.endMs)) return search;
