@@ -1,7 +1,6 @@
 /** The constants and records of segment files. docs/formats/segments.md describes the layout. */
 import { crc32, zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import { blockMs, StoreError } from "@mon/store";
-import { viewOf } from "../database/key.ts";
 
 export const segmentVersion = 1;
 /** A block of extents is closed when it has at least this many bytes. */
@@ -100,11 +99,6 @@ export function summaryOf(targets: number, hosts: Iterable<Omit<SegmentSummary, 
 /** Returns the checksum of a span. It covers the position too, so that bytes which were written to the wrong place do not pass. */
 export function checksumOf(content: Uint8Array, at: number): number {
   return crc32(content, at % 2 ** 32);
-}
-
-export function hasChecksum(span: Uint8Array, at: number): boolean {
-  const length = span.length - checksumBytes;
-  return length >= 0 && viewOf(span).getUint32(length, true) === checksumOf(span.subarray(0, length), at);
 }
 
 export function compressIndex(bytes: Uint8Array): Uint8Array {

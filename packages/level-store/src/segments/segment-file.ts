@@ -2,15 +2,14 @@ import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
-import type { ColumnMemory } from "@mon/store/driver";
 import { viewOf } from "../database/key.ts";
 import { DirectoryExcerpt, excerptMax, fewTargetsOf } from "./directory-excerpt.ts";
 import type { ExtentLayout } from "./extent-layout.ts";
 import { FifoCache } from "./fifo-cache.ts";
 import {
   checksumBytes,
+  checksumOf,
   decompressIndex,
-  hasChecksum,
   type SegmentInfo,
   type Span,
   segmentDamage,
@@ -35,8 +34,8 @@ export function createCaches(blockBytes: number, indexBytes: number): SegmentCac
   };
 }
 
-/** Blocks by their position in the file. One that is damaged is absent. */
-export type Blocks = ReadonlyMap<number, ColumnMemory>;
+/** Blocks, with their checksums, by their position in the file. Those of one read share their memory. One that is damaged is absent. */
+export type Blocks = ReadonlyMap<number, Encoded>;
 
 /** Two spans are read together when the gap between them is at most this long, up to a size. */
 const gapBytesMax = 8_192;
@@ -57,7 +56,7 @@ export class SegmentFile {
   readonly info: SegmentInfo;
   readonly #path: string;
   readonly #caches: SegmentCaches;
-  readonly #blocks = new Map<number, ColumnMemory>();
+  readonly #blocks = new Map<number, Encoded>();
   readonly #groups = new Map<number, Group>();
   /** By metric names. Using one does not count as a read, so the rest of the file's cached data is still evicted when idle. */
   readonly #excerpts = new Map<string, DirectoryExcerpt>();
@@ -124,7 +123,7 @@ export class SegmentFile {
     const known = this.#loaded?.deref();
     if (known !== undefined) return known;
     for (const span of this.trailers) {
-      const trailer = (await this.readSpans([span])).get(span.at)?.bytes;
+      const trailer = bytesOf((await this.readSpans([span])).get(span.at));
       if (trailer === undefined) continue;
       const directory = this.#parsed(() => new Directory(decompressIndex(trailer.subarray(0, -4))));
       this.#nameHashes ??= this.#parsed(() =>
@@ -185,7 +184,7 @@ export class SegmentFile {
     if (!found.includes(undefined)) return found;
     const read = await this.readSpans(spans.filter((_, i) => found[i] === undefined));
     return spans.map(({ at }, i) => {
-      const bytes = read.get(at)?.bytes;
+      const bytes = bytesOf(read.get(at));
       // A concurrent read may have decoded the index meanwhile.
       const known = found[i] ?? this.#groups.get(at);
       if (known !== undefined || bytes === undefined) return known;
@@ -198,7 +197,7 @@ export class SegmentFile {
 
   /** Reads the index of a group from the disk, and does not cache it. @returns undefined when it is damaged */
   async readGroup(span: Span): Promise<Group | undefined> {
-    const bytes = (await this.readSpans([span])).get(span.at)?.bytes;
+    const bytes = bytesOf((await this.readSpans([span])).get(span.at));
     return bytes && this.#groupOf(bytes);
   }
 
@@ -214,7 +213,7 @@ export class SegmentFile {
    */
   async blocks(spans: Iterable<Span>, scannedBytes = 0, uncached?: ArrayBuffer[]): Promise<Blocks> {
     const fillsCache = scannedBytes <= scanShareMax * this.#caches.blocks.bytesMax;
-    const found = new Map<number, ColumnMemory>();
+    const found = new Map<number, Encoded>();
     const absent: Span[] = [];
     for (const span of spans) {
       const cached = this.#blocks.get(span.at);
@@ -236,7 +235,7 @@ export class SegmentFile {
 
   /** Reads spans from the disk, and verifies their checksums. */
   async readSpans(spans: readonly Span[]): Promise<Blocks> {
-    const found = new Map<number, ColumnMemory>();
+    const found = new Map<number, Encoded>();
     await this.#read(spans, (blocks) => {
       for (const [at, block] of blocks) found.set(at, block);
     });
@@ -257,10 +256,11 @@ export class SegmentFile {
         const first = together[0]!.at;
         const last = together.at(-1)!;
         const bytes = await readAt(file, first, last.at + last.size - first);
-        const blocks = new Map<number, ColumnMemory>();
+        const memory = memoryOf(bytes);
+        const blocks = new Map<number, Encoded>();
         for (const { at, size } of together) {
-          const block = bytes.subarray(at - first, at - first + size);
-          if (block.length === size && hasChecksum(block, at)) blocks.set(at, memoryOf(block));
+          const block = { memory, start: at - first, end: at - first + size };
+          if (isIntact(block, at)) blocks.set(at, block);
         }
         onRead(blocks, bytes.buffer);
       }
@@ -291,10 +291,21 @@ export function unreadableFile(name: string): StoreError {
 
 /** Returns the bytes of an extent, or undefined when its block is damaged. */
 export function extentIn(blocks: Blocks, layout: ExtentLayout, extent: number): Encoded | undefined {
-  const memory = blocks.get(layout.blockOf(extent).at);
-  if (memory === undefined) return undefined;
-  const start = layout.offsets[extent]!;
-  return { memory, start, end: start + layout.lengths[extent]! };
+  const block = blocks.get(layout.blockOf(extent).at);
+  if (block === undefined) return undefined;
+  const start = block.start + layout.offsets[extent]!;
+  return { memory: block.memory, start, end: start + layout.lengths[extent]! };
+}
+
+function bytesOf(block: Encoded | undefined): Uint8Array | undefined {
+  return block?.memory.bytes.subarray(block.start, block.end);
+}
+
+/** Whether a block was read completely, and has the right checksum for its position in the file. */
+function isIntact({ memory: { bytes, view }, start, end }: Encoded, at: number): boolean {
+  if (end > bytes.length) return false;
+  const contentEnd = end - checksumBytes;
+  return view.getUint32(contentEnd, true) === checksumOf(bytes.subarray(start, contentEnd), at);
 }
 
 /** Spans come from the file, so a malformed directory can give them any value. */
