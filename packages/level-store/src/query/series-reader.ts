@@ -27,6 +27,8 @@ export interface ReadPart {
 
 /** The samples that are decoded between two turns of the event loop: a few milliseconds. */
 const samplesPerTurn = 400_000;
+/** The same while the next batch is loading. Each of its reads needs a turn, and all should end before the batch is needed. */
+const samplesPerLoadingTurn = 50_000;
 /** The fixed cost of a series, in samples. */
 const samplesPerSeries = 200;
 
@@ -46,6 +48,7 @@ export class SeriesReader {
   };
   #work = 0;
   #scannedBytes = 0;
+  #isLoading = false;
 
   /** @param missing - receives descriptions of unreadable data */
   constructor(range: TimeRange, missing: Set<string>, signal?: AbortSignal) {
@@ -64,7 +67,7 @@ export class SeriesReader {
         for (const one of series()) {
           const decoded = this.#decode(one, open, blocks);
           if (decoded !== undefined) read.push(decoded);
-          if (this.#work < samplesPerTurn) continue;
+          if (this.#work < (this.#isLoading ? samplesPerLoadingTurn : samplesPerTurn)) continue;
           yield { hostId: host.hostId, series: read, isLast: false };
           read = [];
           this.#work = 0;
@@ -118,10 +121,12 @@ export class SeriesReader {
   async #load(batch: ReadBatch): Promise<LoadedBatch> {
     const uncached: ArrayBuffer[] = [];
     const blocks = new Map<Segment, Blocks>();
+    this.#isLoading = true;
     for (const [segment, wanted] of batch.spans) {
       for (const { size } of wanted) this.#scannedBytes += size;
       blocks.set(segment, await segment.file.blocks(wanted, this.#scannedBytes, uncached));
     }
+    this.#isLoading = false;
     this.#signal?.throwIfAborted();
     return { batch, blocks, uncached };
   }
