@@ -77,7 +77,7 @@ export async function connectBroker(
   { tls, token }: { readonly tls: SecureClientSessionOptions; readonly token?: string | undefined },
   deps: BrokerDeps,
 ): Promise<Broker> {
-  const session = new BrokerSession(new URL(settings.brokerUrl).origin, settings.timeoutMs, tls);
+  const session = new BrokerSession(new URL(settings.brokerUrl).origin, settings.timeoutMs, tls, deps.now);
   await session.connect();
   const transport = createGrpcTransport({
     baseUrl: settings.brokerUrl,

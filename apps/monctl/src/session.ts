@@ -12,12 +12,17 @@ import { MonctlError } from "./errors.ts";
 /** An unresponsive broker is detected within the ping interval plus the ping timeout (R31). */
 const pingIntervalMs = 20_000;
 const pingTimeoutMs = 10_000;
+/**
+ * A connection that has been idle for this long is replaced. The broker closes it after 10 s (R31), and Node fails a request that
+ * begins while that GOAWAY is in flight.
+ */
+const idleMsMax = 5_000;
 
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
 
 /**
  * Manages the HTTP/2 connection to one broker. The connection counts as open once the peer has sent its SETTINGS frame, which
- * distinguishes a broker from a server that speaks another protocol. A lost connection is reopened by the next request, and
+ * distinguishes a broker from a server that speaks another protocol. A lost or idle connection is reopened by the next request, and
  * concurrent requests share the attempt.
  */
 export class BrokerSession implements SessionManager {
@@ -26,18 +31,23 @@ export class BrokerSession implements SessionManager {
   readonly #host: string;
   readonly #timeoutMs: number;
   readonly #tls: SecureClientSessionOptions;
+  readonly #now: () => number;
   #opening: Promise<ClientHttp2Session> | undefined;
+  #openStreams = 0;
+  #lastUsedMs = 0;
 
   /**
    * @param authority - `http://host:port` or `https://host:port`
    * @param timeoutMs - the connection timeout
    * @param tls - the CA of the broker's certificate, by default the system's CAs, and the client certificate, if any
+   * @param now - returns the current time in milliseconds
    */
-  constructor(authority: string, timeoutMs: number, tls: SecureClientSessionOptions) {
+  constructor(authority: string, timeoutMs: number, tls: SecureClientSessionOptions, now: () => number) {
     this.authority = authority;
     this.#host = new URL(authority).host;
     this.#timeoutMs = timeoutMs;
     this.#tls = tls;
+    this.#now = now;
   }
 
   /**
@@ -56,10 +66,15 @@ export class BrokerSession implements SessionManager {
     options: Omit<ClientSessionRequestOptions, "signal">,
   ): Promise<ClientHttp2Stream> {
     const session = await this.#session();
-    return session.request(
+    const stream = session.request(
       { ...headers, ":method": method, ":authority": this.#host, ":path": path },
       options,
     );
+    this.#openStreams++;
+    return stream.once("close", () => {
+      this.#openStreams--;
+      this.#lastUsedMs = this.#now();
+    });
   }
 
   /** Does nothing, because pings are sent at a fixed interval regardless of traffic. */
@@ -75,13 +90,25 @@ export class BrokerSession implements SessionManager {
   }
 
   async #session(): Promise<ClientHttp2Session> {
-    const known = await this.#opening;
-    if (known !== undefined && !known.closed && !known.destroyed) return known;
+    const previous = this.#opening;
+    const known = await previous;
+    // A concurrent request may have begun to replace the connection.
+    if (this.#opening !== undefined && this.#opening !== previous) return await this.#opening;
+    if (this.#openStreams === 0 && this.#now() - this.#lastUsedMs > idleMsMax) known?.destroy();
+    if (known !== undefined && !known.closed && !known.destroyed) {
+      this.#lastUsedMs = this.#now();
+      return known;
+    }
     const opening = openSession(this.authority, this.#timeoutMs, this.#tls);
     this.#opening = opening;
-    opening.catch(() => {
-      if (this.#opening === opening) this.#opening = undefined;
-    });
+    opening.then(
+      () => {
+        this.#lastUsedMs = this.#now();
+      },
+      () => {
+        if (this.#opening === opening) this.#opening = undefined;
+      },
+    );
     return await opening;
   }
 }
