@@ -66,6 +66,8 @@ export class BrokerProcess implements AsyncDisposable {
     this.peerPort = line.peerPort;
     this.transport = createGrpcTransport({
       baseUrl: this.grpcUrl,
+      // The broker closes a connection that is idle for 10 s, and Connect does not retry a call that begins at that moment.
+      idleConnectionTimeoutMs: 5_000,
       interceptors: token === undefined ? [] : [bearer(token)],
       ...(authority !== undefined && { nodeOptions: { ca: authority.certificate } }),
     });
