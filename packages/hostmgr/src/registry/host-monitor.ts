@@ -287,6 +287,14 @@ export class HostMonitor {
     return true;
   }
 
+  /**
+   * Replicates a host's record at once if it has changed. Use it before acknowledging a change that the next owner could not detect
+   * itself, such as maintenance. It never rejects: after a failure, the record is written with a later batch.
+   */
+  async replicate(key: string): Promise<void> {
+    await this.#writer.writeNow(key, this.#clock.now());
+  }
+
   /** Changes two options at run time; see {@link HostRegistry.setHeartbeatMs} and `SilenceDetectorOptions.shortLivedMs`. */
   configure({
     heartbeatMs,

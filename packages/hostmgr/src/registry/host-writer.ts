@@ -97,10 +97,21 @@ export class HostWriter {
     this.#fill(nowMs);
     for (const key of this.#damping.calm(nowMs)) this.#behind.add(key);
     if (this.#isWriting || this.#tokens < 1) return;
-    const command = this.#next(atMs);
+    const command = this.#commandFor(this.#behind, atMs);
     if (command === undefined) return;
     this.#tokens--;
     this.#isWriting = true;
+    await this.#propose(command);
+    this.#isWriting = false;
+  }
+
+  /** Like {@link write} for one host, but regardless of the limit and of other commands in flight. */
+  async writeNow(key: string, atMs: number): Promise<void> {
+    const command = this.#commandFor([key], atMs);
+    if (command !== undefined) await this.#propose(command);
+  }
+
+  async #propose(command: HostsCommand): Promise<void> {
     try {
       await this.#deps.propose(command);
       this.#writes++;
@@ -108,7 +119,6 @@ export class HostWriter {
       // No leader, or no majority: the next command tries again.
       this.#failures++;
     } finally {
-      this.#isWriting = false;
       // Compare these hosts again. Even a successful command has no effect on a record that has a later time, which a broker with
       // a fast clock may have written.
       for (const { key } of command.put) this.#behind.add(key);
@@ -131,11 +141,12 @@ export class HostWriter {
     this.#filledMs = nowMs;
   }
 
-  #next(atMs: number): HostsCommand | undefined {
+  /** Takes hosts off the queue, and returns the command for those whose records differ. */
+  #commandFor(keys: Iterable<string>, atMs: number): HostsCommand | undefined {
     const put: HostRecord[] = [];
     const forget: string[] = [];
     let compared = 0;
-    for (const key of this.#behind) {
+    for (const key of keys) {
       if (put.length + forget.length >= this.#hostsPerWrite || compared++ >= comparedMax) break;
       this.#behind.delete(key);
       const agreed = this.#deps.agreed(key);

@@ -53,6 +53,26 @@ function setUp(options: HostWriterOptions = {}) {
 }
 
 describe("a writer", () => {
+  it("writes one host at once beyond its limit, unless the record is current", async () => {
+    const { fsm, writes, writer, see } = setUp({ burst: 1 });
+    see("a");
+    await writer.write(0);
+    for (const key of ["b", "c"]) see(key);
+    for (const key of ["a", "b", "b"]) await writer.writeNow(key, 1);
+    expect([...fsm.records()].map(({ key }) => key)).toEqual(["a", "b"]);
+    expect(writes).toHaveLength(2);
+  });
+
+  it("repeats a failed immediate write with the next batch", async () => {
+    const { fsm, writer, see, world } = setUp();
+    see("a");
+    world.fails = true;
+    await writer.writeNow("a", 1);
+    world.fails = false;
+    await writer.write(1_000);
+    expect(fsm.record("a")).toBeDefined();
+  });
+
   it("writes a change once, and nothing without changes", async () => {
     const { fsm, writes, writer, see, turn } = setUp();
     for (const key of ["a", "b"]) see(key);
