@@ -14,6 +14,8 @@ export interface HostOwnersDeps {
   readonly peers: HostPeers | undefined;
   /** Applies an event on this broker. */
   readonly apply: (event: HostEvent) => HostEventOutcome;
+  /** Applies an event at once, and resolves when it may be acknowledged. */
+  readonly accept: (event: HostEvent) => Promise<HostEventOutcome>;
   /** A host as this broker knows it. */
   readonly host: (key: string) => Host | undefined;
   readonly now: () => number;
@@ -126,10 +128,10 @@ export class HostOwners {
   }
 
   async #send(owner: string, events: readonly HostEvent[]): Promise<readonly HostEventOutcome[]> {
-    const { nodeId, peers, apply } = this.#deps;
+    const { nodeId, peers, accept } = this.#deps;
     if (owner !== nodeId && peers !== undefined) return await peers.send(owner, events);
     // Lets the event loop run between two batches.
     if (events.length > 1) await setImmediate();
-    return events.map(apply);
+    return await Promise.all(events.map(accept));
   }
 }

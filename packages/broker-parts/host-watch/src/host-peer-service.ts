@@ -12,7 +12,8 @@ export interface HostPeerServiceDeps {
   readonly nodeId: string;
   /** @throws {ConnectError} when the caller is not the member with this id */
   readonly assertMember: (context: HandlerContext, nodeId: string) => void;
-  readonly apply: (event: HostEvent) => HostEventOutcome;
+  /** Applies an event at once, and resolves when it may be acknowledged. */
+  readonly accept: (event: HostEvent) => Promise<HostEventOutcome>;
   readonly host: (key: string) => Host | undefined;
   /** Whether a host is alive; undefined when this broker cannot tell. */
   readonly look: (key: string, signal: AbortSignal) => Promise<boolean | undefined>;
@@ -28,17 +29,17 @@ const lookMs = 5_000;
 
 /** `mon.v1.HostPeerService`. */
 export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<typeof HostPeerService> {
-  const { nodeId: brokerId, assertMember, apply, host, look, guards, rejections, now } = deps;
+  const { nodeId: brokerId, assertMember, accept, host, look, guards, rejections, now } = deps;
   return {
-    tellOfHosts({ nodeId, words, timeMs }, context) {
+    async tellOfHosts({ nodeId, words, timeMs }, context) {
       assertMember(context, nodeId);
       assertCount("events", words);
       const aheadMs = now() - Number(timeMs);
-      const fates = words.map((message) => {
+      const fates = words.map(async (message) => {
         const event = eventOf(message, aheadMs);
-        return outcomeMessage(event === undefined ? "refused" : apply(event));
+        return outcomeMessage(event === undefined ? "refused" : await accept(event));
       });
-      return { fates };
+      return { fates: await Promise.all(fates) };
     },
 
     askForHost({ nodeId, key }, context) {

@@ -41,6 +41,7 @@ import type { HostSilence } from "./host-silence.ts";
 import { ListedHosts } from "./listed-hosts.ts";
 import type { OwnHosts } from "./own-hosts.ts";
 import { ReportListener } from "./report-listener.ts";
+import { isRequestedChange, replicateChange } from "./requested-changes.ts";
 import { RhythmFile } from "./rhythm-file.ts";
 import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 
@@ -132,6 +133,7 @@ export class HostWatch {
       peers: this.#peers,
       now: () => monotonicNow(clock),
       apply: (event) => this.#apply(event),
+      accept: (event) => this.#accept(event),
       host: (key) => this.#monitor.host(key),
       sendEveryMs: sendPeriodMs(heartbeatMs),
     });
@@ -400,7 +402,7 @@ export class HostWatch {
       nodeId: this.#deps.nodeId,
       assertMember: (context, nodeId) => gate.assertMember(context, nodeId),
       now: () => this.#deps.clock.now(),
-      apply: (event) => this.#apply(event),
+      accept: (event) => this.#accept(event),
       host: (key) => this.#monitor.host(key),
       look: (key, signal) => this.#look(key, signal),
       guards: this.guards,
@@ -505,6 +507,13 @@ export class HostWatch {
   /** While its monitor is not running, this broker owns no host, even if the ring says so. */
   #apply(event: HostEvent): HostEventOutcome {
     return this.#monitor.state === "running" ? applyHostEvent(this.#monitor, event) : "not owner";
+  }
+
+  /** Applies an event whose sender waits for the outcome. In a cluster, a requested change is replicated first. */
+  async #accept(event: HostEvent): Promise<HostEventOutcome> {
+    const outcome = this.#apply(event);
+    if (outcome !== "applied" || this.#peers === undefined || !isRequestedChange(event)) return outcome;
+    return await replicateChange(this.#monitor, event.key, this.#deps.clock);
   }
 
   /** Checks from this broker whether a host is alive. Returns undefined if it cannot tell. */

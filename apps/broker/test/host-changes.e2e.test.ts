@@ -1,0 +1,25 @@
+import { expect, it, vi } from "vitest";
+import { waiting } from "../../../tools/harness/waiting.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
+
+const ids = ["a", "b", "c"];
+
+it("acknowledged changes of hosts survive when all brokers are killed at once", async () => {
+  await using cluster = await BrokerCluster.start(ids);
+  await cluster.settled(ids);
+  // The hosts have different owners, so this broker applies some changes itself and forwards the others.
+  const { hosts } = cluster.broker("a");
+  const keys = Array.from({ length: 9 }, (_, i) => `web-${i}`);
+  for (const hostId of [...keys, "web-gone"]) await vi.waitFor(() => hosts.registerHost({ hostId }), waiting);
+  const change = { maintenance: { reason: "new disk" }, labels: { values: { rack: "7" } } };
+  await Promise.all([
+    ...keys.map((key) => vi.waitFor(() => hosts.updateHost({ key, ...change }), waiting)),
+    vi.waitFor(() => hosts.unregisterHost({ key: "web-gone" }), waiting),
+  ]);
+  await Promise.all(ids.map((nodeId) => cluster.broker(nodeId).kill()));
+
+  await Promise.all(["b", "c"].map((nodeId) => cluster.restart(nodeId)));
+  await expect
+    .poll(async () => (await cluster.broker("b").hosts.findHosts({ text: "web-" })).hosts)
+    .toMatchObject(keys.map((key) => ({ key, maintenance: change.maintenance, labels: { rack: "7" } })));
+});

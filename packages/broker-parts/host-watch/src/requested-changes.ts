@@ -1,0 +1,33 @@
+import type { Clock } from "@mon/base";
+import type { HostMonitor } from "@mon/hostmgr/hosts";
+import type { HostEvent, HostEventOutcome } from "./host-event.ts";
+
+/**
+ * A change is acknowledged after this long even if it is not replicated, so that hosts can still be changed without a majority. It is
+ * shorter than the timeout of the broker that has forwarded the change.
+ */
+const replicationMsMax = 3_000;
+
+/** Whether an event is a change that a user has requested. Its source does not repeat it, so the next owner would not learn of it. */
+export function isRequestedChange(event: HostEvent): boolean {
+  if (event.is === "sighting") return event.sighting.source === "api";
+  if (event.is === "unseen") return event.source !== "file";
+  return event.is === "labels" || event.is === "maintenance";
+}
+
+/**
+ * Waits until the cluster has the record of a host that was just changed.
+ *
+ * @returns "not owner" if the host has moved meanwhile, because its new owner may have started from the previous record
+ */
+export async function replicateChange(
+  monitor: Pick<HostMonitor, "replicate" | "owns">,
+  key: string,
+  clock: Clock,
+): Promise<HostEventOutcome> {
+  const timeout = Promise.withResolvers<void>();
+  const timer = clock.setTimeout(timeout.resolve, replicationMsMax);
+  await Promise.race([monitor.replicate(key), timeout.promise]);
+  timer.cancel();
+  return monitor.owns(key) ? "applied" : "not owner";
+}
