@@ -37,6 +37,7 @@ import {
 import type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
 import { deleteSamples } from "./delete/delete-samples.ts";
 import * as deleteScripts from "./delete/scripts.ts";
+import { TrimCutoff } from "./delete/trim-cutoff.ts";
 import { isHostId, KeySpace } from "./keys/key-space.ts";
 import * as queueScripts from "./queue/queue-scripts.ts";
 import type { ReportQueue } from "./queue/report-queue.ts";
@@ -334,7 +335,8 @@ export class RedisStore implements MetricStore {
 
   async trim(beforeMs: number): Promise<TrimResult> {
     const before = (): number => beforeMs;
-    const { trimmer } = this.#usable();
+    const { trimmer, servers } = this.#usable();
+    await new TrimCutoff(commandsOf(servers), this.#keys.trimmed()).raise(beforeMs);
     const { hosts, series } = await trimmer.trim({ blocksBefore: before, seriesBefore: before });
     return { beforeMs, hostsRemoved: hosts, seriesRemoved: series };
   }

@@ -26,9 +26,10 @@ import type { WriterHosts } from "../write/writer-hosts.ts";
 import { DataCutter, type DataCutterDeps } from "./data-cutter.ts";
 import { deleteByHost } from "./delete-by-host.ts";
 import { forgetScript } from "./scripts.ts";
+import { TrimCutoff } from "./trim-cutoff.ts";
 
 export interface DeleteDeps extends DataCutterDeps {
-  readonly store: Pick<MetricStore, "series" | "read">;
+  readonly store: Pick<MetricStore, "series" | "read" | "partitions">;
   readonly registry: Registry;
   readonly writerHosts: WriterHosts;
   readonly now: () => number;
@@ -44,7 +45,8 @@ export interface DeleteDeps extends DataCutterDeps {
  */
 export async function deleteSamples(deps: DeleteDeps, deletion: Deletion): Promise<void> {
   let damage: string | undefined;
-  await deleteByHost(deps.store, deletion, async (hostId, filter) => {
+  const cutoff = new TrimCutoff(commandsOf(deps.servers), deps.keys.trimmed());
+  await deleteByHost(deps.store, cutoff, deletion, async (hostId, filter) => {
     const cutter = new DataCutter(deps, hostId, filter);
     await cutter.run();
     damage ??= cutter.damage;

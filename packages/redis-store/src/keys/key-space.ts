@@ -56,6 +56,11 @@ export class KeySpace {
     return `${this.prefix}:retention:{0}`;
   }
 
+  /** Hash: the latest cutoff of a trim. */
+  trimmed(): string {
+    return `${this.prefix}:trimmed:{0}`;
+  }
+
   /** Hash: fragments of one bucket. */
   metrics(hostId: string, bucketStartMs: number): string {
     return `${this.prefix}:metrics:{${hostId}}:${bucketStartMs}`;

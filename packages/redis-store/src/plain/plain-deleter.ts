@@ -1,6 +1,7 @@
 import { type Deletion, type LatestSample, type MetricStore, type Series, seriesKey } from "@mon/store";
 import { type DeletionFilter, readLastValues } from "@mon/store/driver";
 import { deleteByHost } from "../delete/delete-by-host.ts";
+import { TrimCutoff } from "../delete/trim-cutoff.ts";
 import { type Command, pairsOf } from "../servers/server-commands.ts";
 import type { PlainContext } from "./context.ts";
 import { expiryOf } from "./expiry.ts";
@@ -21,10 +22,11 @@ const keysPerPage = 64;
  */
 export async function deletePlainSamples(
   context: PlainContext,
-  store: Pick<MetricStore, "series" | "read">,
+  store: Pick<MetricStore, "series" | "read" | "partitions">,
   deletion: Deletion,
 ): Promise<void> {
-  await deleteByHost(store, deletion, async (hostId, filter) => {
+  const cutoff = new TrimCutoff(context.servers, context.keys.shared.trimmed());
+  await deleteByHost(store, cutoff, deletion, async (hostId, filter) => {
     await cutReports(context, hostId, filter);
     await updateLastValues(context, store, hostId, filter);
     await updateHost(context, hostId, filter);

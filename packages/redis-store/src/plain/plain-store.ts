@@ -26,6 +26,7 @@ import {
 } from "@mon/store";
 import { MetricTally, murmur3 } from "@mon/store/driver";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
+import { TrimCutoff } from "../delete/trim-cutoff.ts";
 import { isHostId } from "../keys/key-space.ts";
 import { resolveServersOptions, type ServersOptions } from "../options.ts";
 import { warningsOf } from "../servers/facts.ts";
@@ -234,6 +235,8 @@ export class PlainRedisStore implements MetricStore {
 
   async trim(beforeMs: number): Promise<TrimResult> {
     this.#assertOpen();
+    const { servers, keys } = this.#context;
+    await new TrimCutoff(servers, keys.shared.trimmed()).raise(beforeMs);
     return await new PlainCleaner(this.#context, { signal: this.#closed.signal })
       .trim(beforeMs)
       .finally(() => this.forgetSeries());

@@ -118,6 +118,16 @@ export function deleteClaims(subject: Subject): void {
     expect((await store.latest(["h"]))[0]!.samples).toMatchObject([{ value: 3 }, { value: 3 }]);
   });
 
+  claim("deletes the samples that a trim has kept of a removed series or host", async (store) => {
+    const cutoffMs = t0 + 1;
+    await subject.write(report("gone", t0, gauge("a", 1)), report("h", t0, gauge("a", 1)));
+    await subject.write(report("h", cutoffMs, gauge("b", 2)));
+    expect(await store.trim(cutoffMs)).toMatchObject({ hostsRemoved: 1, seriesRemoved: 2 });
+    await store.deleteSamples({ selectors: [[named("a")]], range: allTime });
+    expect(await readPoints(store, { hostId: "gone", ...allTime })).toEqual({});
+    expect(await readPoints(store, { hostId: "h", ...allTime })).toEqual({ b: [[cutoffMs, 2, 0]] });
+  });
+
   claim("does not count deleted series against the limit of a host", async () => {
     const store = await subject.open({ maxSeriesPerHost: 2 });
     await writeTo(store, [report("h", t0, gauge("a", 1), gauge("b", 1))]);
