@@ -55,11 +55,12 @@ function conformance({
     expect(denied).toEqual([]);
   });
 
-  const open = async (all: RedisStoreOptions): Promise<MetricStore> => {
+  const open = async (all: RedisStoreOptions, cluster = ""): Promise<MetricStore> => {
     const deps = {
       servers: { ...optionsOf(deployment), ...(hasLeastAcl && leastUsers) },
       now: Date.now,
       options: all,
+      cluster: () => cluster,
     };
     const store =
       layout === "plain" ? new PlainRedisStore(deps) : new RedisStore({ ...deps, chunkVersion: () => 2 });
@@ -74,7 +75,8 @@ function conformance({
       open({ ...options, ...setup, retentionMs: Number.POSITIVE_INFINITY, prefix: `monitor:t${prefixes++}` }),
     reopen: async (store) => {
       await store.close();
-      return open(origins.get(store)!.options);
+      // Outside a cluster, the next delete would wait 12 s for the closed store to notice it.
+      return open(origins.get(store)!.options, "reopened");
     },
     now: Date.now,
     seed: Number(process.env.SEED ?? 1),
