@@ -49,6 +49,8 @@ export class HostWriter {
   readonly #burst: number;
   readonly #hostsPerWrite: number;
   readonly #behind = new Set<string>();
+  /** For each host, the last command that changes it and has no outcome yet. */
+  readonly #inFlight = new Map<string, Promise<void>>();
   #tokens: number;
   #filledMs: number;
   #isWriting = false;
@@ -105,24 +107,35 @@ export class HostWriter {
     this.#isWriting = false;
   }
 
-  /** Like {@link write} for one host, but regardless of the limit and of other commands in flight. */
+  /** Like {@link write} for one host, but regardless of the limit and of commands in flight for other hosts. */
   async writeNow(key: string, atMs: number): Promise<void> {
+    // A change that undoes a command in flight equals the replicated record until that command is applied.
+    const earlier = this.#inFlight.get(key);
+    if (earlier !== undefined) await earlier;
     const command = this.#commandFor([key], atMs);
     if (command !== undefined) await this.#propose(command);
   }
 
   async #propose(command: HostsCommand): Promise<void> {
+    const keys = [...command.put.map(({ key }) => key), ...command.forget];
+    const sent = this.#send(command);
+    for (const key of keys) this.#inFlight.set(key, sent);
+    await sent;
+    for (const key of keys) {
+      if (this.#inFlight.get(key) === sent) this.#inFlight.delete(key);
+      // Compare the host again. Even a successful command has no effect on a record that has a later time, which a broker with
+      // a fast clock may have written.
+      this.#behind.add(key);
+    }
+  }
+
+  async #send(command: HostsCommand): Promise<void> {
     try {
       await this.#deps.propose(command);
       this.#writes++;
     } catch {
       // No leader, or no majority: the next command tries again.
       this.#failures++;
-    } finally {
-      // Compare these hosts again. Even a successful command has no effect on a record that has a later time, which a broker with
-      // a fast clock may have written.
-      for (const { key } of command.put) this.#behind.add(key);
-      for (const key of command.forget) this.#behind.add(key);
     }
   }
 

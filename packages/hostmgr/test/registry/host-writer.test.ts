@@ -17,7 +17,7 @@ function setUp(options: HostWriterOptions = {}) {
   const registry = new HostRegistry();
   const fsm = new HostsFsm();
   const writes: { readonly command: HostsCommand; readonly bytes: number }[] = [];
-  const world = { fails: false, isOwn: true };
+  const world = { fails: false, isOwn: true, committed: Promise.resolve() };
   const writer = new HostWriter(
     {
       isOwn: () => world.isOwn,
@@ -25,6 +25,7 @@ function setUp(options: HostWriterOptions = {}) {
       agreed: (key) => fsm.record(key),
       propose: async (command) => {
         if (world.fails) throw new Error("no leader");
+        await world.committed;
         const data = encodeHostsCommand(command);
         writes.push({ command, bytes: data.length });
         fsm.apply([{ index: 1, term: 1, type: "command", data }] as never);
@@ -62,6 +63,33 @@ describe("a writer", () => {
     expect([...fsm.records()].map(({ key }) => key)).toEqual(["a", "b"]);
     expect(writes).toHaveLength(2);
   });
+
+  it.for([
+    { first: "immediate", isKnown: false },
+    { first: "immediate", isKnown: true },
+    { first: "batched", isKnown: false },
+    { first: "batched", isKnown: true },
+  ])(
+    "writes a change that undoes a command in flight: $first, known host $isKnown",
+    async ({ first, isKnown }) => {
+      const { registry, fsm, writer, see, world } = setUp();
+      const setExists = (exists: boolean) => (exists ? see("a") : registry.disinherit("a"));
+      setExists(isKnown);
+      await writer.writeNow("a", 0);
+      const commit = Promise.withResolvers<void>();
+      world.committed = commit.promise;
+
+      setExists(!isKnown);
+      writer.touched("a");
+      const change = first === "immediate" ? writer.writeNow("a", 1) : writer.write(1);
+      setExists(isKnown);
+      const undo = writer.writeNow("a", 2);
+      commit.resolve();
+      await Promise.all([change, undo]);
+
+      expect(fsm.record("a") !== undefined).toBe(isKnown);
+    },
+  );
 
   it("repeats a failed immediate write with the next batch", async () => {
     const { fsm, writer, see, world } = setUp();
