@@ -23,6 +23,14 @@ export interface HostOwnersDeps {
   readonly sendEveryMs: number;
 }
 
+/** Connect reports a connection that was reset as ABORTED or CANCELED. */
+const unansweredCodes: readonly Code[] = [
+  Code.Unavailable,
+  Code.DeadlineExceeded,
+  Code.Aborted,
+  Code.Canceled,
+];
+
 /** Routes events and lookups to a host's owner, the broker that watches it. The owner may be this broker. */
 export class HostOwners {
   readonly #deps: HostOwnersDeps;
@@ -88,7 +96,7 @@ export class HostOwners {
    */
   async send(event: HostEvent): Promise<boolean> {
     const owner = this.ownerOf(event.key);
-    const [outcome] = owner === undefined ? [] : await this.#send(owner, [event]);
+    const [outcome] = owner === undefined ? [] : await askOwner(owner, this.#send(owner, [event]));
     if (outcome === "applied" || outcome === "refused") return outcome === "applied";
     throw new ConnectError("the host is moving to another broker: try again in a second", Code.Unavailable);
   }
@@ -104,7 +112,7 @@ export class HostOwners {
     const known = host(key);
     if (peers === undefined || owner === undefined || !this.#isRemote(key)) return known;
     try {
-      return await peers.find(owner, key);
+      return await askOwner(owner, peers.find(owner, key));
     } catch (error) {
       if (known === undefined) throw error;
       return known;
@@ -133,5 +141,17 @@ export class HostOwners {
     // Lets the event loop run between two batches.
     if (events.length > 1) await setImmediate();
     return await Promise.all(events.map(accept));
+  }
+}
+
+/** Awaits a call to a host's owner. A bare connection error or timeout would read as a failure of the user's own connection. */
+async function askOwner<T>(owner: string, call: Promise<T>): Promise<T> {
+  try {
+    return await call;
+  } catch (error) {
+    if (!(error instanceof ConnectError && unansweredCodes.includes(error.code))) throw error;
+    const remedy = "try again when it is back, or when another broker has taken over";
+    const message = `broker ${owner}, which watches this host, does not respond (${error.rawMessage}): ${remedy}`;
+    throw new ConnectError(message, Code.Unavailable, undefined, undefined, error);
   }
 }
