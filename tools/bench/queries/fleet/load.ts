@@ -1,9 +1,11 @@
+import http from "node:http";
+import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { fetchAgain } from "./fetch-again.ts";
 import { type Fleet, type FleetSeries, seriesOf, timestampsOf } from "./workload.ts";
 
 const scrapesPerRequest = 30;
 const requestsInFlight = 4;
+const timeoutMs = 300_000;
 /** How long a server may refuse a request for overload, and the wait between tries. */
 const retry = { tries: 600, delayMs: 200 } as const;
 
@@ -43,9 +45,14 @@ export function* requestsOf(fleet: Fleet, scrapesAtOnce = scrapesPerRequest): Ge
   }
 }
 
-/** Sends a fleet's history as fast as a server takes it. */
-export async function load(url: string, fleet: Fleet): Promise<void> {
-  const requests = requestsOf(fleet);
+/** Sends a fleet's history as fast as a server takes it, and then copies of it under names that no question selects. */
+export async function load(url: string, fleet: Fleet, unrelatedCopies = 0): Promise<void> {
+  await sendAll(url, requestsOf(fleet));
+  for (let copy = 1; copy <= unrelatedCopies; copy++)
+    await sendAll(url, requestsOf({ ...fleet, prefix: `unrelated${copy}_` }));
+}
+
+async function sendAll(url: string, requests: Generator<Buffer>): Promise<void> {
   const work = async (): Promise<void> => {
     for (const request of requests) await send(url, request);
   };
@@ -64,20 +71,36 @@ export async function scrapeLive(url: string, fleet: Fleet, signal: AbortSignal)
 }
 
 async function send(url: string, body: Buffer): Promise<void> {
+  for (let tries = 0; tries < retry.tries; tries++) {
+    const response = await post(`${url}/api/v1/write`, body);
+    if (response === undefined) continue;
+    const status = response.statusCode!;
+    const message = await text(response);
+    if (status < 300) return;
+    if (status < 500 && status !== 429) throw new Error(`${url} refused a write: ${status} ${message}`);
+    await delay(retry.delayMs);
+  }
+  throw new Error(`${url} stays unavailable`);
+}
+
+/**
+ * Sends one request. It avoids `fetch`, whose copies of the body last until a full garbage collection. With the generator's large
+ * heap, those collections would take most of its CPU time.
+ *
+ * @returns undefined if a connection failed that had been idle, which the server may have closed
+ */
+function post(url: string, body: Buffer): Promise<http.IncomingMessage | undefined> {
   const headers = {
     "content-type": "application/x-protobuf",
     "content-encoding": "snappy",
     "x-prometheus-remote-write-version": "0.1.0",
   };
-  for (let tries = 0; tries < retry.tries; tries++) {
-    const response = await fetchAgain(`${url}/api/v1/write`, { method: "POST", headers, body });
-    const text = await response.text();
-    if (response.ok) return;
-    if (response.status < 500 && response.status !== 429)
-      throw new Error(`${url} refused a write: ${response.status} ${text}`);
-    await delay(retry.delayMs);
-  }
-  throw new Error(`${url} stays unavailable`);
+  return new Promise((resolve, reject) => {
+    const request = http.request(url, { method: "POST", headers, timeout: timeoutMs }, resolve);
+    request.on("timeout", () => request.destroy(new Error(`${url} did not respond within ${timeoutMs} ms`)));
+    request.on("error", (error) => (request.reusedSocket ? resolve(undefined) : reject(error)));
+    request.end(body);
+  });
 }
 
 function encodeLabels(labels: FleetSeries["labels"]): Buffer {
