@@ -5,11 +5,19 @@ import { packEveryMs } from "./packing-log.ts";
 /** A server has ended its background work when it has been idle for longer than the time between two packings of a broker. */
 const idle = { forMs: packEveryMs + 5_000, sampleMs: 5_000, coresMax: 0.05, waitMsMax: 3_600_000 } as const;
 
-/** Waits until the processes of a server have ended their background work. @returns their processor time up to then, in seconds */
-export async function cpuSecondsUntilIdle(pids: readonly number[]): Promise<number> {
+/**
+ * Waits until the processes of a server have ended their background work.
+ *
+ * @param idleCores - the share of a core up to which a single process counts as idle
+ * @returns their processor time up to then, in seconds
+ */
+export async function cpuSecondsUntilIdle(
+  pids: readonly number[],
+  idleCores: number = idle.coresMax,
+): Promise<number> {
   const total = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
   // The members of an idle cluster still exchange heartbeats, and store their own series.
-  const coresMax = idle.coresMax * (1 + 4 * (pids.length - 1));
+  const coresMax = idleCores * (1 + 4 * (pids.length - 1));
   let busyUntil = total();
   for (let idleMs = 0, waitedMs = 0; idleMs < idle.forMs; waitedMs += idle.sampleMs) {
     if (waitedMs > idle.waitMsMax)

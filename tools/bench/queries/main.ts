@@ -11,6 +11,7 @@ import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
 import { runCardinality } from "./fleet/cardinality.ts";
 import { clusterContender } from "./fleet/cluster.ts";
+import { type GrowthRun, isGrowth, runGrowth } from "./fleet/growth.ts";
 import { renderFleet } from "./fleet/page.ts";
 import { redisContender } from "./fleet/redis.ts";
 import { type Contender, runFleet } from "./fleet/run.ts";
@@ -30,7 +31,9 @@ usage: npm run bench -- queries [options]
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
   --set <key=value> a setting of the broker; may be repeated
   --cardinality     times /api/v1/status/tsdb instead of the questions
-  --write           also writes docs/benchmarks/fleet.md, fleet-cluster.md with --brokers, fleet-redis.md or cardinality.md
+  --grow <names>    compares a broker with brokers that hold more data, with commas: days,hosts (ten times as many), unrelated
+  --keep <folder>   with --grow: keeps the data there, and reuses it in later runs, because loading it takes over an hour
+  --write           also writes the page of the run in docs/benchmarks, such as fleet.md
   --help            shows this
 
 With --series or --only it runs the narrow case instead: few series a host, every 15 s, with and without the caches of results. It
@@ -52,6 +55,8 @@ const options = {
   series: { type: "string" },
   only: { type: "string" },
   cardinality: { type: "boolean", default: false },
+  grow: { type: "string" },
+  keep: { type: "string" },
   write: { type: "boolean", default: false },
   help: { type: "boolean", default: false },
 } as const;
@@ -65,7 +70,8 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     return;
   }
   const isNarrow = values.series !== undefined || values.only !== undefined;
-  const hasVictoria = values.only?.includes("victoria-metrics") ?? values.brokers === undefined;
+  const hasVictoria =
+    values.only?.includes("victoria-metrics") ?? (values.brokers ?? values.grow) === undefined;
   if (hasVictoria) findVictoriaMetrics();
   const peers = hasVictoria ? [describeVictoriaMetrics()] : [];
   const machine = describeMachine(peers);
@@ -78,21 +84,18 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   const text = `${[machineLine(machine).slice(0, -1), ...peers].join(", ")}.\n\n${results}`;
   console.log(text);
   if (!values.write) return;
-  const fleetPage =
-    values.brokers === undefined
-      ? values.store === "redis"
-        ? ["Queries of a fleet in Redis", "fleet-redis"]
-        : ["Queries of a fleet", "fleet"]
-      : ["Queries of a fleet in a cluster", "fleet-cluster"];
-  const [title, name] = isNarrow
-    ? ["Queries", "queries"]
-    : values.cardinality
-      ? ["Cardinality", "cardinality"]
-      : fleetPage;
+  const [title, name] = isNarrow ? ["Queries", "queries"] : fleetPageOf(values);
   const file = path.join("docs", "benchmarks", `${name}.md`);
   const command = `npm run bench -- queries ${argv.join(" ")}`;
   fs.writeFileSync(path.join(root, file), `# ${title}\n\nWritten by \`${command}\`.\n\n${text}\n`);
   progress(`written to ${file}`);
+}
+
+function fleetPageOf({ grow, cardinality, brokers, store }: Values): [title: string, name: string] {
+  if (grow !== undefined) return ["Queries of a growing fleet", "fleet-growth"];
+  if (cardinality) return ["Cardinality", "cardinality"];
+  if (brokers !== undefined) return ["Queries of a fleet in a cluster", "fleet-cluster"];
+  return store === "redis" ? ["Queries of a fleet in Redis", "fleet-redis"] : ["Queries of a fleet", "fleet"];
 }
 
 async function fleetCase(values: Values, parent: string): Promise<string> {
@@ -104,6 +107,10 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
   ].map(Number) as [number, number, number, number];
   if (!(hosts >= 8 && hours >= 2 && unrelatedCopies >= 0 && rounds >= 1))
     throw new UsageError("queries: expected at least 8 hosts, 2 hours, 0 unrelated copies and 1 round");
+  const fleet = { hosts, scrapes: Math.round(hours * 60), intervalMs: 60_000, endMs: Date.now(), prefix: "" };
+  if (values.grow !== undefined)
+    return await growthCase(values, { fleet, rounds, parent: values.keep ?? parent });
+  if (values.keep !== undefined) throw new UsageError("--keep: expected --grow too");
   const [monFolder, peerFolder] = [path.join(parent, "mon"), path.join(parent, "victoria-metrics")];
   const days = Math.max(7, Math.ceil(hours / 24) + 1);
   const settings = ["query.cacheBytesMax=0", `store.retentionMs=${days}d`, ...(values.set ?? [])];
@@ -127,7 +134,6 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
     const single = { ...contenders[0]!, name: "1 broker" };
     contenders.splice(0, 2, clusterContender(path.join(parent, "cluster"), brokers, settings), single);
   }
-  const fleet = { hosts, scrapes: Math.round(hours * 60), intervalMs: 60_000, endMs: Date.now(), prefix: "" };
   const run = { fleet, unrelatedCopies, rounds, contenders, progress };
   if (values.cardinality) return await runCardinality(run);
   const results = await runFleet(run);
@@ -140,6 +146,25 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
     process.exitCode = 1;
   }
   return renderFleet(run, results);
+}
+
+async function growthCase(
+  values: Values,
+  run: Pick<GrowthRun, "fleet" | "rounds" | "parent">,
+): Promise<string> {
+  const growths = [...new Set(values.grow?.split(","))];
+  if (!growths.every(isGrowth))
+    throw new UsageError(`--grow: expected days, hosts or unrelated, got ${values.grow}`);
+  if (
+    values.brokers !== undefined ||
+    values.store !== "level" ||
+    values.unrelated !== "0" ||
+    values.cardinality
+  )
+    throw new UsageError("--grow: expected none of --brokers, --store, --unrelated and --cardinality");
+  // Data that is kept must not expire between runs.
+  const settings = ["query.cacheBytesMax=0", "store.retentionMs=365d", ...(values.set ?? [])];
+  return await runGrowth({ ...run, growths, settings, progress });
 }
 
 async function narrowCase(values: Values, parent: string): Promise<string> {

@@ -1,4 +1,8 @@
 import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { buffer } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import {
   differenceOf,
@@ -6,7 +10,8 @@ import {
   sourceOf,
   valuesOfResponse,
 } from "../../bench/queries/fleet/answers.ts";
-import { requestsOf } from "../../bench/queries/fleet/load.ts";
+import { checkedQuestionsOf } from "../../bench/queries/fleet/growth.ts";
+import { load, requestsOf } from "../../bench/queries/fleet/load.ts";
 import { questionsOf } from "../../bench/queries/fleet/questions.ts";
 import { seriesOf, timestampsOf } from "../../bench/queries/fleet/workload.ts";
 
@@ -44,4 +49,29 @@ it("a wrong, a missing and an additional value each count as a difference", asyn
   }));
   const got = valuesOfResponse(JSON.stringify({ data: { result } }));
   expect(differenceOf(reference, got, 1e-9)).toEqual({ values: 6, different: 3 });
+});
+
+it("counts the samples that a question selects", async () => {
+  const questions = await checkedQuestionsOf({ ...fleet, hosts: 2 });
+  // Two hosts have eight processors each, and the window covers five scrapes.
+  expect(questions.find(({ name }) => name === "rule: CPU now")?.samples).toBe(2 * 8 * 5);
+});
+
+it("loading repeats requests after an overload and after a closed connection, and stops at a refusal", async () => {
+  const small = { ...fleet, hosts: 1, scrapes: 2 };
+  const statuses = [503, undefined, 204, 400];
+  const bodies: Buffer[] = [];
+  await using server = createServer(async (request, response) => {
+    bodies.push(await buffer(request));
+    const status = statuses.shift();
+    if (status === undefined) request.socket.destroy();
+    else response.writeHead(status).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+
+  await load(url, small);
+  const [body] = requestsOf(small);
+  expect(bodies).toEqual([body, body, body]);
+  await expect(load(url, small)).rejects.toThrow("refused a write: 400");
 });

@@ -78,6 +78,7 @@ export function sourceOf(fleet: Fleet): SeriesSource {
   return {
     async *select({ matchers, afterMs, untilMs }) {
       const compiled = compileMatchers(matchers);
+      const metric = matchers.find(({ label, type }) => label === "__name__" && type === "=")?.value;
       const matches = (labels: Labels): boolean =>
         compiled.matchesSeries({
           name: labels.get("__name__"),
@@ -87,7 +88,7 @@ export function sourceOf(fleet: Fleet): SeriesSource {
         const times = timestampsOf(fleet, host);
         const countUntil = (timeMs: number): number => times.findLastIndex((each) => each <= timeMs) + 1;
         const [from, to] = [countUntil(afterMs), countUntil(untilMs)];
-        yield seriesOf(fleet, host)
+        yield seriesOf(fleet, host, metric)
           .filter(({ labels, first, end }) => Math.max(first, from) < Math.min(end, to) && matches(labels))
           .map(({ labels, first, end, next }): SeriesSamples => {
             const [start, stop] = [Math.max(first, from), Math.min(end, to)];

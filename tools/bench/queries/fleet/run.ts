@@ -87,8 +87,15 @@ export async function runFleet(run: FleetRun): Promise<FleetResults> {
   const ask = async (phase: string, servers: readonly QueryServer[]): Promise<Timings> => {
     progress(`asking ${phase}`);
     const timings: Timing[][] = [];
-    for (const [i, question] of questions.entries())
-      timings.push(await timeQuestion(run, servers, question, references[i]!));
+    for (const [at, { requests }] of questions.entries()) {
+      const visits = contenders.map(({ tolerance }, i) => ({
+        server: servers[i]!,
+        requests,
+        references: references[at]!,
+        tolerance,
+      }));
+      timings.push(await timeInTurns(visits, run.rounds));
+    }
     return timings;
   };
 
@@ -96,8 +103,7 @@ export async function runFleet(run: FleetRun): Promise<FleetResults> {
   const servers = await startAll(contenders, first);
   for (const [i, server] of servers.entries()) {
     progress(`loading ${contenders[i]!.name}`);
-    for (let copy = 0; copy <= unrelatedCopies; copy++)
-      await load(urlOf(server), { ...fleet, prefix: copy === 0 ? "" : `unrelated${copy}_` });
+    await load(urlOf(server), fleet, unrelatedCopies);
   }
   progress("waiting until merging has ended");
   const loads = await Promise.all(servers.map((server, i) => loadCost(server, contenders[i]!.folder)));
@@ -136,26 +142,24 @@ export async function startAll(
   return servers;
 }
 
+/** The requests of one question to one server, and the values that each must return. */
+export interface Visit extends Pick<Question, "requests">, Pick<Contender, "tolerance"> {
+  readonly server: QueryServer;
+  readonly references: readonly Values[];
+}
+
 /** Each round visits the servers in turn, so that a change of the machine's speed affects all of them alike. */
-async function timeQuestion(
-  { rounds, contenders }: FleetRun,
-  servers: readonly QueryServer[],
-  { requests }: Question,
-  references: readonly Values[],
-): Promise<Timing[]> {
-  const visits = servers.map(() => ({ timesMs: [] as number[], bodies: [] as string[] }));
+export async function timeInTurns(visits: readonly Visit[], rounds: number): Promise<Timing[]> {
+  const records = visits.map((visit) => ({ ...visit, timesMs: [] as number[], bodies: [] as string[] }));
   for (let round = 0; round < rounds; round++) {
-    for (const [i, visit] of visits.entries()) {
+    for (const { server, requests, timesMs, bodies } of records) {
       const startMs = performance.now();
-      for (const [at, request] of requests.entries())
-        visit.bodies[at] = await get(urlOf(servers[i]!) + pathOf(request));
-      visit.timesMs.push(performance.now() - startMs);
+      for (const [at, request] of requests.entries()) bodies[at] = await get(urlOf(server) + pathOf(request));
+      timesMs.push(performance.now() - startMs);
     }
   }
-  return visits.map(({ timesMs, bodies }, i) => {
-    const parts = bodies.map((body, at) =>
-      differenceOf(references[at]!, valuesOfResponse(body), contenders[i]!.tolerance),
-    );
+  return records.map(({ references, tolerance, timesMs, bodies }) => {
+    const parts = bodies.map((body, at) => differenceOf(references[at]!, valuesOfResponse(body), tolerance));
     const sum = (field: keyof Difference): number => parts.reduce((total, part) => total + part[field], 0);
     return {
       firstMs: timesMs[0]!,
@@ -168,9 +172,14 @@ async function timeQuestion(
   });
 }
 
-async function loadCost({ pid, otherPids = [] }: QueryServer, folder: string): Promise<LoadCost> {
+/** Waits until a server has ended its background work, and returns what it has used since its start. */
+export async function loadCost(
+  { pid, otherPids = [] }: QueryServer,
+  folder: string,
+  idleCores?: number,
+): Promise<LoadCost> {
   const pids = [pid, ...otherPids];
-  const cpuSeconds = await cpuSecondsUntilIdle(pids);
+  const cpuSeconds = await cpuSecondsUntilIdle(pids, idleCores);
   const diskBytes = fs
     .readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((name) => fs.statSync(path.join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0)

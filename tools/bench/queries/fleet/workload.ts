@@ -71,8 +71,8 @@ export function timestampsOf({ scrapes, intervalMs, endMs }: Fleet, host: number
   });
 }
 
-/** All series that a host ever has. Each has its own seed, so that one can be computed without the others. */
-export function seriesOf(fleet: Fleet, host: number): FleetSeries[] {
+/** All series that a host ever has, or those of one metric. Each has its own seed, so that one can be computed without the others. */
+export function seriesOf(fleet: Fleet, host: number, metric?: string): FleetSeries[] {
   const { scrapes, intervalMs, prefix } = fleet;
   const replacedAt = host % replacedHostEvery === replacedHostEvery - 1 ? scrapes >> 1 : scrapes;
   const deviceScrapes = Math.round(churn.everyMs / intervalMs);
@@ -81,6 +81,7 @@ export function seriesOf(fleet: Fleet, host: number): FleetSeries[] {
     (scrape) => scrape === 0 || scrape === replacedAt || deviceOf(scrape) !== deviceOf(scrape - 1),
   );
   return templates.flatMap((template, index) => {
+    if (metric !== undefined && metric !== prefix + template.labels.get("__name__")) return [];
     const isChurning = template.labels.get("device") === churn.device;
     const firsts = isChurning ? starts : starts.filter((scrape) => scrape === 0 || scrape === replacedAt);
     return firsts.map((first, i): FleetSeries => {
