@@ -89,8 +89,9 @@ export class Upkeep {
   async #verify(): Promise<void> {
     const { store, logger } = this.#deps;
     try {
-      const result = await store.verify?.({ signal: this.#stopped.signal });
-      if (result !== undefined && result.damage.length > 0) logger.error(result, "stored data is damaged");
+      const { bytes = 0, damage = [] } = (await store.verify?.({ signal: this.#stopped.signal })) ?? {};
+      if (damage.length > 0) logger.error({ bytes, damage }, "stored data is damaged");
+      else if (bytes > 0) logger.info({ bytes }, "verified the stored data");
     } catch (error) {
       if (this.#isStopped) return;
       // The next round tries again; until then damage is found where it is read.

@@ -27,9 +27,11 @@ function watched(pack: () => Promise<void> = async () => {}, mayDelete = () => t
       return nothingPacked;
     },
   };
-  const logger = pino({ level: "silent" });
+  const logged: unknown[] = [];
+  const logger = pino({}, { write: (line) => void logged.push(JSON.parse(line)) });
   return {
     calls,
+    logged,
     store,
     upkeep: new Upkeep({ store, retentionMs: () => retentionMs, now: Date.now, mayDelete, logger }),
   };
@@ -99,4 +101,18 @@ test("a store is verified a minute after the start and then once a day, beside t
   await vi.advanceTimersByTimeAsync(2 * dayMs);
   expect(signals).toHaveLength(2);
   await upkeep.idle();
+});
+
+test.each([
+  [{ bytes: 4_096, damage: [] }, [{ msg: "verified the stored data", bytes: 4_096 }]],
+  [{ bytes: 4_096, damage: ["a.seg"] }, [{ msg: "stored data is damaged", damage: ["a.seg"] }]],
+  [{ bytes: 0, damage: [] }, []],
+])("a verification with the result %j logs %j", async (result, expected) => {
+  const { store, upkeep, logged } = watched();
+  store.verify = async () => result;
+  upkeep.start();
+  await vi.advanceTimersByTimeAsync(60_000);
+  upkeep.stop();
+  await upkeep.idle();
+  expect(logged).toMatchObject(expected);
 });
