@@ -36,6 +36,9 @@ export interface QueryTarget {
 }
 
 const startTimeoutMs = 60_000;
+/** What a broker logs at the end of a verification. */
+const verifiedMessage = "verified the stored data";
+const notVerifiedMessages = ["stored data is damaged", "could not verify what is stored"];
 const storeDeps = { now: Date.now, chunkVersion: () => newestChunkVersion };
 
 export const queryTargets: readonly QueryTarget[] = [
@@ -104,16 +107,32 @@ export function startVictoriaMetrics(folder: string, flags: readonly string[]): 
   ]);
 }
 
-export async function startMon(folder: string, settings: readonly string[]): Promise<QueryServer> {
+/** A broker that answers queries. */
+export interface MonServer extends QueryServer {
+  /** Resolves when the verification of the embedded store, which follows each start, has ended. Rejects if it has failed. */
+  verified(): Promise<void>;
+}
+
+export async function startMon(folder: string, settings: readonly string[]): Promise<MonServer> {
   const { promise: port, resolve } = Promise.withResolvers<number>();
+  const verification = Promise.withResolvers<string>();
   const broker = await startBroker({
     dataDir: folder,
     args: settings.flatMap((setting) => ["--set", setting]),
     logged: ({ msg, httpPort }) => {
       if (msg === "serving") resolve(Number(httpPort));
+      if (msg === verifiedMessage || notVerifiedMessages.includes(msg)) verification.resolve(msg);
     },
   });
-  return { pid: broker.pid, port: await port, [Symbol.asyncDispose]: () => broker[Symbol.asyncDispose]() };
+  return {
+    pid: broker.pid,
+    port: await port,
+    async verified() {
+      const message = await Promise.race([verification.promise, broker.ended()]);
+      if (message !== verifiedMessage) throw new Error(`${folder}: ${message}`);
+    },
+    [Symbol.asyncDispose]: () => broker[Symbol.asyncDispose](),
+  };
 }
 
 /** Starts a program on a free port, and waits until it is ready. */

@@ -3,10 +3,10 @@ import fs from "node:fs";
 import path from "node:path";
 import type { SeriesSource } from "@mon/promql";
 import { memoryBytes } from "../../cpu-time.ts";
-import { whole } from "../../figures.ts";
+import { twoDigits, whole } from "../../figures.ts";
 import { cpuSecondsUntilIdle } from "../../idle.ts";
 import { markdownTable } from "../../table.ts";
-import { type QueryServer, startMon } from "../servers.ts";
+import { type MonServer, startMon } from "../servers.ts";
 import { referenceValues, sourceOf, type Values } from "./answers.ts";
 import { load } from "./load.ts";
 import { type Question, questionsOf } from "./questions.ts";
@@ -20,16 +20,17 @@ const idleCores = 0.3;
 /** Each size multiplies the fleet's hosts and scrapes, and adds copies of its series under other names. */
 const sizes = {
   fleet: { title: "the fleet", hosts: 1, scrapes: 1, unrelatedCopies: 0 },
+  copy: { title: "a copy of it", hosts: 1, scrapes: 1, unrelatedCopies: 0 },
   days: { title: "10 × the days", hosts: 1, scrapes: 10, unrelatedCopies: 0 },
   hosts: { title: "10 × the hosts", hosts: 10, scrapes: 1, unrelatedCopies: 0 },
   unrelated: { title: "4 × as many unrelated series", hosts: 1, scrapes: 1, unrelatedCopies: 4 },
 } as const;
 
 type Size = keyof typeof sizes;
-export type Growth = Exclude<Size, "fleet">;
+export type Growth = Exclude<Size, "fleet" | "copy">;
 
 export function isGrowth(name: string): name is Growth {
-  return name !== "fleet" && Object.hasOwn(sizes, name);
+  return name !== "fleet" && name !== "copy" && Object.hasOwn(sizes, name);
 }
 
 /** What to run. */
@@ -64,16 +65,22 @@ interface Outcome extends Loaded {
 
 /** Loads each size into its own broker, restarts them, and asks the questions. @throws when a value is wrong */
 export async function runGrowth(run: GrowthRun): Promise<string> {
-  const chosen: Size[] = ["fleet", ...run.growths];
-  const loaded: Loaded[] = [];
+  const chosen: Size[] = ["fleet", "copy", ...run.growths];
+  const base = await loadOnce(run, "fleet", run.fleet.endMs);
+  fs.rmSync(folderOf(run, "copy"), { recursive: true, force: true });
+  fs.cpSync(folderOf(run, "fleet"), folderOf(run, "copy"), { recursive: true });
+  const loaded = [base, base];
   // All histories end at the same time, also if an earlier run has loaded the first.
-  for (const size of chosen) loaded.push(await loadOnce(run, size, (loaded[0] ?? run).fleet.endMs));
+  for (const size of run.growths) loaded.push(await loadOnce(run, size, base.fleet.endMs));
 
+  await using stack = new AsyncDisposableStack();
+  const servers: MonServer[] = [];
+  for (const size of chosen) servers.push(stack.use(await startMon(folderOf(run, size), run.settings)));
   run.progress("computing the reference answers");
   const questions = await Promise.all(loaded.map(({ fleet }) => checkedQuestionsOf(fleet)));
-  await using stack = new AsyncDisposableStack();
-  const servers: QueryServer[] = [];
-  for (const size of chosen) servers.push(stack.use(await startMon(folderOf(run, size), run.settings)));
+  run.progress("waiting until the brokers have verified their data");
+  // The verification takes too little CPU time to count as work, and only the large brokers would still run it during the questions.
+  await Promise.all(servers.map((server) => server.verified()));
   await Promise.all(servers.map(({ pid }) => cpuSecondsUntilIdle([pid], idleCores)));
   // Resets the peak of resident memory, so that it does not include the replay of the journal.
   for (const { pid } of servers) fs.writeFileSync(`/proc/${pid}/clear_refs`, "5");
@@ -142,7 +149,7 @@ export async function checkedQuestionsOf(fleet: Fleet): Promise<CheckedQuestion[
 function render({ fleet, rounds }: GrowthRun, outcomes: readonly Outcome[]): string {
   const [base, ...larger] = outcomes as [Outcome, ...Outcome[]];
   const titles = outcomes.map(({ size }) => sizes[size].title);
-  const times = (own: number, other: number): string => `${(own / other).toFixed(1)} ×`;
+  const times = (own: number, other: number): string => `${twoDigits(own / other)} ×`;
   const timeRows = questionsOf(fleet).map(({ name }, at) => {
     const { medianMs, samples } = base.answers[at]!;
     const others = larger.map(({ answers }) => answers[at]!);
@@ -161,6 +168,7 @@ function render({ fleet, rounds }: GrowthRun, outcomes: readonly Outcome[]): str
   return [
     `The [fleet](fleet.md) has ${fleet.hosts} hosts with ${seriesPerHost} series each, scraped every ${fleet.intervalMs / 1_000} s for ${hours} h. Each column is a broker that got its`,
     "history by remote write, merged it, and was restarted. Result caches are off, and no host reports. Ratios refer to the first column.",
+    "The second broker has a copy of the first one's data, so its ratios show the noise of the measurement.",
     "",
     markdownTable(["time (samples selected)", ...titles], timeRows),
     "",
@@ -172,8 +180,6 @@ function render({ fleet, rounds }: GrowthRun, outcomes: readonly Outcome[]): str
       [
         costRow("peak resident MiB during the questions", ({ residentBytesMax }) => residentBytesMax / MiB),
         costRow("peak resident MiB during loading", ({ cost }) => cost.residentBytesMax / MiB),
-        costRow("CPU seconds of loading and merging", ({ cost }) => cost.cpuSeconds),
-        costRow("disk MiB", ({ cost }) => cost.diskBytes / MiB),
       ],
     ),
   ].join("\n");
