@@ -242,15 +242,25 @@ export class Search {
     const targets = await this.#targetsIn(segment, directory, candidates);
     if (targets === undefined) return;
     const spans = [...indexes].map((index) => directory.groups[index]!);
-    await this.#addGroups(spans, targets);
+    // A search without metric names reads all groups of a segment, and is rarely repeated for the same hosts.
+    await this.#addGroups(spans, targets, filter.names && candidates);
     if (filter.names !== undefined) await segment.file.cacheExcerpt(directory, filter.names, spans);
   }
 
-  async #addGroups(spans: readonly Span[], targets: WantedTargets): Promise<void> {
+  /** @param candidates - the ascending indexes of the targets whose extents are worth caching on their own */
+  async #addGroups(
+    spans: readonly Span[],
+    targets: WantedTargets,
+    candidates?: readonly number[],
+  ): Promise<void> {
     const filter = this.#filter;
-    const { segment } = targets;
+    const { segment, directory } = targets;
+    const { file } = segment;
     for (let begin = 0; begin < spans.length; begin += groupsAtOnce) {
-      for (const group of await segment.file.groups(spans.slice(begin, begin + groupsAtOnce))) {
+      const some = spans.slice(begin, begin + groupsAtOnce);
+      for (const group of await (candidates
+        ? file.groupsOf(directory, some, candidates)
+        : file.groups(some))) {
         if (group === undefined) this.missing.add(segment.noteDamagedBlock());
         for (let shape = 0; group !== undefined && shape < group.shapeCount; shape++) {
           if (this.#isSpent(shapeWork)) await this.#breathe();

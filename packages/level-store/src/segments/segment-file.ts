@@ -16,7 +16,7 @@ import {
   summaryOf,
 } from "./format.ts";
 import { type Encoded, memoryOf } from "./page.ts";
-import { Directory, Group } from "./segment-index.ts";
+import { Directory, Group, type TargetDirectory } from "./segment-index.ts";
 
 /** The caches that the segments of a store share. They are separate, so that a large read does not evict the indexes. */
 export interface SegmentCaches {
@@ -48,6 +48,8 @@ const scanShareMax = 0.75;
 const idleMsMax = 120_000;
 /** A directory with fewer targets is so small that excerpts would save little. */
 const excerptedTargetsMin = 512;
+/** The approximate memory of a cache entry without a value. */
+const entryBytes = 250;
 /** The directory is followed by its length and a checksum. */
 const footerBytes = 4 + checksumBytes;
 
@@ -58,8 +60,13 @@ export class SegmentFile {
   readonly #caches: SegmentCaches;
   readonly #blocks = new Map<number, Encoded>();
   readonly #groups = new Map<number, Group>();
-  /** By metric names. Using one does not count as a read, so the rest of the file's cached data is still evicted when idle. */
-  readonly #excerpts = new Map<string, DirectoryExcerpt>();
+  /** The results of {@link groupsOf}, by position and targets. */
+  readonly #pickedGroups = new Map<string, Group>();
+  /**
+   * By metric names; undefined for those that too many targets have. Using one does not count as a read, so the rest of the file's
+   * cached data is still evicted when idle.
+   */
+  readonly #excerpts = new Map<string, DirectoryExcerpt | undefined>();
   #directory: Promise<Directory> | undefined;
   /** The last directory that was loaded. While a query still holds it after its eviction, others must not load a second copy. */
   #loaded: WeakRef<Directory> | undefined;
@@ -156,12 +163,16 @@ export class SegmentFile {
     spans: readonly Span[],
   ): Promise<void> {
     if (directory.targets.length < excerptedTargetsMin || spans.length > excerptMax.groups) return;
-    const targets = fewTargetsOf(names, await this.groups(spans));
     const key = excerptKey(names);
-    if (targets === undefined || this.#excerpts.has(key)) return;
-    const excerpt = new DirectoryExcerpt(directory, spans, targets);
+    if (this.#excerpts.has(key)) return;
+    const targets = fewTargetsOf(names, await this.groups(spans));
+    // A concurrent search may have made the excerpt meanwhile.
+    if (this.#excerpts.has(key)) return;
+    const excerpt = targets && new DirectoryExcerpt(directory, spans, targets);
     this.#excerpts.set(key, excerpt);
-    this.#caches.excerpts.add(excerpt.memoryBytes + key.length, deleting(this.#excerpts, [key]));
+    if (excerpt === undefined)
+      this.#caches.indexes.add(entryBytes + key.length, deleting(this.#excerpts, [key]));
+    else this.#caches.excerpts.add(excerpt.memoryBytes + key.length, deleting(this.#excerpts, [key]));
   }
 
   /** Evicts the file if it has not been read for a while. The idle time is measured between calls, so call this regularly. */
@@ -175,6 +186,7 @@ export class SegmentFile {
   evict(): void {
     this.#directory = undefined;
     this.#groups.clear();
+    this.#pickedGroups.clear();
     this.#blocks.clear();
   }
 
@@ -195,6 +207,34 @@ export class SegmentFile {
     });
   }
 
+  /**
+   * Like {@link groups}, but the result may have only the extents of some targets. In a large fleet, the whole indexes that the
+   * dashboard of one host needs exceed the cache, so each refresh would decode them again. The extents of few targets are therefore
+   * cached on their own, in the cache of the blocks that they refer to.
+   *
+   * @param targets - ascending indexes in `directory.targets`
+   */
+  async groupsOf(
+    directory: TargetDirectory,
+    spans: readonly Span[],
+    targets: readonly number[],
+  ): Promise<(Group | undefined)[]> {
+    if (directory.targets.length < excerptedTargetsMin || targets.length > excerptMax.targets)
+      return await this.groups(spans);
+    const suffix = targets.join();
+    const keys = spans.map(({ at }) => `${at} ${suffix}`);
+    const found = keys.map((key) => this.#pickedGroups.get(key));
+    const whole = await this.groups(spans.filter((_, i) => found[i] === undefined));
+    return keys.map((key, i) => {
+      if (found[i] !== undefined) return found[i];
+      const picked = whole.shift()?.pick(targets);
+      if (picked === undefined) return undefined;
+      this.#pickedGroups.set(key, picked);
+      this.#caches.blocks.add(picked.memoryBytes + key.length, deleting(this.#pickedGroups, [key]));
+      return picked;
+    });
+  }
+
   /** Reads the index of a group from the disk, and does not cache it. @returns undefined when it is damaged */
   async readGroup(span: Span): Promise<Group | undefined> {
     const bytes = bytesOf((await this.readSpans([span])).get(span.at));
@@ -202,7 +242,7 @@ export class SegmentFile {
   }
 
   #groupOf(stored: Uint8Array): Group {
-    return this.#parsed(() => new Group(decompressIndex(stored), stored.length));
+    return this.#parsed(() => Group.decode(decompressIndex(stored), stored.length));
   }
 
   /**

@@ -121,6 +121,11 @@ export function readTimes(
   return blocks;
 }
 
+/** The approximate memory of a picked group with its empty arrays, and of each extent with the span of its block. */
+const pickedBytes = { group: 2_000, extent: 80 } as const;
+
+type GroupFields = Omit<Group, "shapeCount" | "pick" | "firstExtentFrom" | "shape">;
+
 /** The index of consecutive series: their shapes, and for each shape its extents in order of target. */
 export class Group {
   readonly shapeCount: number;
@@ -136,41 +141,80 @@ export class Group {
   /** A key is replaced by its shape when that is first needed. */
   readonly #shapes: (string | SeriesPart)[];
 
+  private constructor(fields: GroupFields, shapes: (string | SeriesPart)[]) {
+    this.shapeCount = shapes.length;
+    this.firstExtents = fields.firstExtents;
+    this.targets = fields.targets;
+    this.kinds = fields.kinds;
+    this.hours = fields.hours;
+    this.layout = fields.layout;
+    this.indexBytesPerExtent = fields.indexBytesPerExtent;
+    this.memoryBytes = fields.memoryBytes;
+    this.#shapes = shapes;
+  }
+
   /** @param storedBytes - the size of the index in the file */
-  constructor(index: Buffer, storedBytes = 0) {
+  static decode(index: Buffer, storedBytes = 0): Group {
     // The Buffer is wrapped, because passing both Buffers and Uint8Arrays would make ByteReader polymorphic and slower
     // everywhere.
     const reader = new ByteReader(new Uint8Array(index.buffer, index.byteOffset, index.length));
     const dataAt = reader.varint();
-    this.shapeCount = reader.count();
-    this.firstExtents = new Uint32Array(this.shapeCount + 1);
+    const shapeCount = reader.count();
+    const firstExtents = new Uint32Array(shapeCount + 1);
     let count = 0;
-    for (let shape = 1; shape <= this.shapeCount; shape++) {
+    for (let shape = 1; shape <= shapeCount; shape++) {
       count += reader.count();
-      this.firstExtents[shape] = count;
+      firstExtents[shape] = count;
     }
     if (count > reader.remaining)
       throw new RangeError(`${count} extents do not fit into ${reader.remaining} bytes`);
-    this.targets = new Uint32Array(count);
-    this.kinds = new Uint32Array(count);
-    this.hours = new Int32Array(count);
+    const targets = new Uint32Array(count);
+    const kinds = new Uint32Array(count);
+    const hours = new Int32Array(count);
     const lengths = new Uint32Array(count);
-    for (let shape = 0, extent = 0; shape < this.shapeCount; shape++) {
-      for (let target = 0; extent < this.firstExtents[shape + 1]!; extent++) {
+    for (let shape = 0, extent = 0; shape < shapeCount; shape++) {
+      for (let target = 0; extent < firstExtents[shape + 1]!; extent++) {
         target += reader.varint();
-        this.targets[extent] = target;
-        this.kinds[extent] = reader.varint();
+        targets[extent] = target;
+        kinds[extent] = reader.varint();
         const first = reader.byte();
-        this.hours[extent] = (2 << reader.byte()) - (1 << first);
+        hours[extent] = (2 << reader.byte()) - (1 << first);
         lengths[extent] = reader.varint();
       }
     }
-    this.layout = new ExtentLayout(dataAt, lengths);
-    this.indexBytesPerExtent = storedBytes / Math.max(count, 1);
-    this.#shapes = index.toString("utf8", reader.position).split("\n");
-    if (this.#shapes.length !== this.shapeCount)
-      throw new RangeError(`expected the keys of ${this.shapeCount} shapes, got ${this.#shapes.length}`);
-    this.memoryBytes = 2 * index.length + 32 * count + partBytes * this.shapeCount;
+    const shapes = index.toString("utf8", reader.position).split("\n");
+    if (shapes.length !== shapeCount)
+      throw new RangeError(`expected the keys of ${shapeCount} shapes, got ${shapes.length}`);
+    const layout = new ExtentLayout(dataAt, lengths);
+    const indexBytesPerExtent = storedBytes / Math.max(count, 1);
+    const memoryBytes = 2 * index.length + 32 * count + partBytes * shapeCount;
+    return new Group(
+      { firstExtents, targets, kinds, hours, layout, indexBytesPerExtent, memoryBytes },
+      shapes,
+    );
+  }
+
+  /** Returns a group with the same shapes, and only the extents of some targets. @param targets - ascending */
+  pick(targets: readonly number[]): Group {
+    const firstExtents = new Uint32Array(this.shapeCount + 1);
+    const extents: number[] = [];
+    for (let shape = 0; shape < this.shapeCount; shape++) {
+      for (const target of targets) {
+        const end = this.firstExtentFrom(shape, target + 1);
+        for (let extent = this.firstExtentFrom(shape, target); extent < end; extent++) extents.push(extent);
+      }
+      firstExtents[shape + 1] = extents.length;
+    }
+    const fields = {
+      firstExtents,
+      targets: Uint32Array.from(extents, (extent) => this.targets[extent]!),
+      kinds: Uint32Array.from(extents, (extent) => this.kinds[extent]!),
+      hours: Int32Array.from(extents, (extent) => this.hours[extent]!),
+      layout: this.layout.pick(extents),
+      indexBytesPerExtent: this.indexBytesPerExtent,
+      memoryBytes: pickedBytes.group + pickedBytes.extent * extents.length + partBytes * this.shapeCount,
+    };
+    return new Group(fields, this.#shapes);
   }
 
   /** Returns the index of a shape's first extent whose target is not below `target`, or the index after its last extent. */
