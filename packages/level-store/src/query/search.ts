@@ -258,9 +258,8 @@ export class Search {
     const { file } = segment;
     for (let begin = 0; begin < spans.length; begin += groupsAtOnce) {
       const some = spans.slice(begin, begin + groupsAtOnce);
-      for (const group of await (candidates
-        ? file.groupsOf(directory, some, candidates)
-        : file.groups(some))) {
+      const groups = candidates ? await file.groupsOf(directory, some, candidates) : await file.groups(some);
+      for (const group of groups) {
         if (group === undefined) this.missing.add(segment.noteDamagedBlock());
         for (let shape = 0; group !== undefined && shape < group.shapeCount; shape++) {
           if (this.#isSpent(shapeWork)) await this.#breathe();
