@@ -86,7 +86,9 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   if (!values.write) return;
   const [title, name] = isNarrow ? ["Queries", "queries"] : fleetPageOf(values);
   const file = path.join("docs", "benchmarks", `${name}.md`);
-  const command = `npm run bench -- queries ${argv.join(" ")}`;
+  // The page must not name a folder of the machine.
+  const given = argv.join(" ");
+  const command = `npm run bench -- queries ${values.keep === undefined ? given : given.replace(values.keep, "DIR")}`;
   fs.writeFileSync(path.join(root, file), `# ${title}\n\nWritten by \`${command}\`.\n\n${text}\n`);
   progress(`written to ${file}`);
 }
