@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type SeriesColumn, seriesKey } from "@mon/store";
 import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/driver";
-import type { FoundExtent } from "../query/found-extents.ts";
+import { bytesAt, type FoundExtent } from "../query/found-extents.ts";
 import { pieceMax } from "../query/host-segments.ts";
 import { type FoundHost, Search } from "../query/search.ts";
 import { checksumBytes, rangeOfWindow, type Span } from "../segments/format.ts";
 import { type BlockTimes, type Encoded, memoryOf, type Page, readPages } from "../segments/page.ts";
-import { type Blocks, extentIn } from "../segments/segment-file.ts";
+import type { Blocks } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
@@ -52,9 +52,8 @@ export class HostPages {
       const bytes = sizeOf(extents) + extentBytes * extents.length;
       if (bytes > bytesLeft) return false;
       bytesLeft -= bytes;
-      const { directory, host } = extents[0]!.place;
-      spans.add(directory.times.blockOf(host.index));
-      for (const { group, index } of extents) spans.add(group.layout.blockOf(index));
+      spans.add(extents[0]!.place.block);
+      for (const { block } of extents) spans.add(block);
       return true;
     });
     const blocks = await segment.file.readSpans([...spans]);
@@ -68,7 +67,7 @@ export class HostPages {
 
   static #copy(search: Search, found: FoundHost, blocks: Blocks): HostPages | undefined {
     const all = search.extentsOf(found);
-    const { directory, host, hours } = all[0]!.place;
+    const { place } = all[0]!;
     const size = sizeOf(all);
     // The blocks have the extents of other hosts too, so they are not kept.
     const memory = memoryOf(new Uint8Array(size + checksumBytes));
@@ -79,20 +78,23 @@ export class HostPages {
       end += source.end - source.start;
       return { memory, start, end };
     };
-    const times = extentIn(blocks, directory.times, host.index);
+    const times = bytesAt(place, blocks.get(place.block.at));
     if (times === undefined) return undefined;
     const keyed: (readonly [string, Extent])[] = [];
     for (const { shape, target, extents } of search.seriesOf(found)) {
-      for (const { group, index } of extents) {
-        const source = extentIn(blocks, group.layout, index);
+      for (const extent of extents) {
+        const source = bytesAt(extent, blocks.get(extent.block.at));
         if (source === undefined) return undefined;
-        // The array holds only valid kinds.
-        const series = seriesOf(shape, target, group.kinds[index] as Extent["series"]["kind"]);
-        keyed.push([seriesKey(series), { ...keep(source), series, hours: group.hours[index]! }]);
+        const series = seriesOf(shape, target, extent.kind);
+        keyed.push([seriesKey(series), { ...keep(source), series, hours: extent.hours }]);
       }
     }
     const extents = keyed.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, extent]) => extent);
-    return new HostPages(extents, readTimes(host, keep(times), hours), size + extentBytes * extents.length);
+    return new HostPages(
+      extents,
+      readTimes(place.host, keep(times), place.hours),
+      size + extentBytes * extents.length,
+    );
   }
 
   /** Makes the chunk of an hour of the window by copying its pages. @returns undefined when it needs several chunks */
@@ -138,8 +140,5 @@ export class HostPages {
 
 /** Returns the bytes of a host's extents and time sets. */
 function sizeOf(extents: readonly FoundExtent[]): number {
-  const { directory, host } = extents[0]!.place;
-  let size = directory.times.lengths[host.index]!;
-  for (const { group, index } of extents) size += group.layout.lengths[index]!;
-  return size;
+  return extents.reduce((size, { length }) => size + length, extents[0]!.place.length);
 }

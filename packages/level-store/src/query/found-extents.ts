@@ -1,11 +1,21 @@
-import type { TimeRange } from "@mon/store";
+import type { Kind, TimeRange } from "@mon/store";
+import type { Span } from "../segments/format.ts";
+import type { Encoded } from "../segments/page.ts";
 import type { Group, SegmentHost, TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 
-/** A host in a segment, as one query sees it. */
-export interface HostInSegment {
+/** A range of bytes within a block of a segment. */
+export interface Location {
+  readonly block: Span;
+  /** Identifies the block within one search. A block may have several ids. */
+  readonly blockId: number;
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** A host in a segment, as one query sees it. The location is that of its time sets. */
+export interface HostInSegment extends Location {
   readonly segment: Segment;
-  readonly directory: TargetDirectory;
   readonly host: SegmentHost;
   /** The range that was searched. */
   readonly range: TimeRange;
@@ -14,14 +24,23 @@ export interface HostInSegment {
 }
 
 /** Where a segment has pages of a series. */
-export interface FoundExtent {
+export interface FoundExtent extends Location {
   readonly place: HostInSegment;
-  readonly group: Group;
-  readonly index: number;
   readonly shape: number;
   readonly target: number;
+  readonly kind: Kind;
+  /** One bit for each hour from its first to its last page. */
+  readonly hours: number;
   /** The ranges in which tombstones hide some of its samples; undefined when there are none. */
   readonly deleted: readonly TimeRange[] | undefined;
+}
+
+/** An entry of a group's index, with what the search has found out about it. */
+interface IndexEntry extends Pick<FoundExtent, "shape" | "target" | "deleted"> {
+  /** The result of {@link FoundExtents.addPlace}. */
+  readonly place: number;
+  readonly group: Group;
+  readonly index: number;
 }
 
 /** The extents of one host, as a linked list of rows in {@link FoundExtents}. */
@@ -31,19 +50,38 @@ export interface ExtentChain {
 }
 
 /** The columns of a row. `previous` is the row of the host's preceding extent. */
-const column = { place: 0, target: 1, group: 2, shape: 3, index: 4, previous: 5 } as const;
-const columns = 6;
+const column = {
+  place: 0,
+  target: 1,
+  shape: 2,
+  kind: 3,
+  hours: 4,
+  blockId: 5,
+  offset: 6,
+  length: 7,
+  previous: 8,
+} as const;
+const columns = 9;
+/** A host's rows are reserved this many at a time, so that they are adjacent in memory. It divides `rowsPerChunk`. */
+const rowsPerRun = 8;
 const rowsPerChunk = 512;
 
 /**
  * The extents that a search has found, as rows of numbers. They live as long as the query, so objects would be copied to the old
  * generation, and a large query would take more time for each series than a small one.
+ *
+ * Indexes are ordered by metric, but series are read by host. A row is therefore a complete copy of its index entry, made while the
+ * search passes over the index in order. Looking the entry up again would miss the processor's cache in each of the index's arrays.
  */
 export class FoundExtents {
   readonly #chunks: Int32Array[] = [];
   readonly #places: HostInSegment[] = [];
-  readonly #groups: Group[] = [];
+  /** These two are indexed by block id. */
+  readonly #blocks: Span[] = [];
+  readonly #indexBytes: number[] = [];
   readonly #deleted = new Map<number, readonly TimeRange[]>();
+  #lastBlockId = 0;
+  #reservedRows = 0;
   #size = 0;
 
   get size(): number {
@@ -51,8 +89,16 @@ export class FoundExtents {
   }
 
   /** Returns the number by which extents refer to a place. */
-  addPlace(place: HostInSegment): number {
-    return this.#places.push(place) - 1;
+  addPlace(
+    { segment, host, range, hours }: Omit<HostInSegment, keyof Location>,
+    { times }: TargetDirectory,
+  ): number {
+    const block = times.blockOf(host.index);
+    const last = this.#places.at(-1);
+    const blockId = last?.block === block ? last.blockId : this.#addBlock(block, 0);
+    const offset = times.offsets[host.index]!;
+    const length = times.lengths[host.index]!;
+    return this.#places.push({ block, blockId, offset, length, segment, host, range, hours }) - 1;
   }
 
   place(number: number): HostInSegment {
@@ -60,21 +106,27 @@ export class FoundExtents {
   }
 
   /** Appends an extent to those of a host. */
-  add(chain: ExtentChain, extent: Omit<FoundExtent, "place"> & { readonly place: number }): void {
-    const row = this.#size++;
+  add(chain: ExtentChain, { place, group, index, shape, target, deleted }: IndexEntry): void {
+    const { layout } = group;
+    const block = layout.blockOf(index);
+    if (this.#blocks[this.#lastBlockId] !== block)
+      this.#lastBlockId = this.#addBlock(block, group.indexBytesPerExtent);
+    const row = chain.extentCount % rowsPerRun === 0 ? this.#reserveRun() : chain.lastExtent + 1;
+    if (deleted !== undefined) this.#deleted.set(row, deleted);
+    const chunk = this.#chunks[Math.floor(row / rowsPerChunk)]!;
     const at = (row % rowsPerChunk) * columns;
-    if (at === 0) this.#chunks.push(new Int32Array(rowsPerChunk * columns));
-    if (this.#groups.at(-1) !== extent.group) this.#groups.push(extent.group);
-    if (extent.deleted !== undefined) this.#deleted.set(row, extent.deleted);
-    const chunk = this.#chunks.at(-1)!;
-    chunk[at + column.place] = extent.place;
-    chunk[at + column.target] = extent.target;
-    chunk[at + column.group] = this.#groups.length - 1;
-    chunk[at + column.shape] = extent.shape;
-    chunk[at + column.index] = extent.index;
+    chunk[at + column.place] = place;
+    chunk[at + column.target] = target;
+    chunk[at + column.shape] = shape;
+    chunk[at + column.kind] = group.kinds[index]!;
+    chunk[at + column.hours] = group.hours[index]!;
+    chunk[at + column.blockId] = this.#lastBlockId;
+    chunk[at + column.offset] = layout.offsets[index]!;
+    chunk[at + column.length] = layout.lengths[index]!;
     chunk[at + column.previous] = chain.lastExtent;
     chain.lastExtent = row;
     chain.extentCount++;
+    this.#size++;
   }
 
   /** Returns new objects for the extents of a host, in the order in which they were added. */
@@ -83,16 +135,45 @@ export class FoundExtents {
     for (let i = extentCount - 1, row = lastExtent; i >= 0; i--) {
       const chunk = this.#chunks[Math.floor(row / rowsPerChunk)]!;
       const at = (row % rowsPerChunk) * columns;
+      const blockId = chunk[at + column.blockId]!;
       extents[i] = {
+        block: this.#blocks[blockId]!,
+        blockId,
+        offset: chunk[at + column.offset]!,
+        length: chunk[at + column.length]! >>> 0,
         place: this.#places[chunk[at + column.place]!]!,
-        group: this.#groups[chunk[at + column.group]!]!,
-        index: chunk[at + column.index]!,
         shape: chunk[at + column.shape]!,
         target: chunk[at + column.target]!,
+        // An index holds only valid kinds.
+        kind: (chunk[at + column.kind]! >>> 0) as Kind,
+        hours: chunk[at + column.hours]!,
         deleted: this.#deleted.size === 0 ? undefined : this.#deleted.get(row),
       };
       row = chunk[at + column.previous]!;
     }
     return extents;
   }
+
+  /** Returns the size of an extent in its file, with its share of the index. */
+  storedBytesOf({ length, blockId }: FoundExtent): number {
+    return length + this.#indexBytes[blockId]!;
+  }
+
+  #addBlock(block: Span, indexBytesPerExtent: number): number {
+    this.#indexBytes.push(indexBytesPerExtent);
+    return this.#blocks.push(block) - 1;
+  }
+
+  /** Returns the first row of a new run. */
+  #reserveRun(): number {
+    const row = this.#reservedRows;
+    if (row % rowsPerChunk === 0) this.#chunks.push(new Int32Array(rowsPerChunk * columns));
+    this.#reservedRows += rowsPerRun;
+    return row;
+  }
+}
+
+/** Returns the bytes at a location. @param block - undefined when it is damaged */
+export function bytesAt({ offset, length }: Location, block: Encoded | undefined): Encoded | undefined {
+  return block && { memory: block.memory, start: block.start + offset, end: block.start + offset + length };
 }

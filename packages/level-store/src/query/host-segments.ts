@@ -1,11 +1,10 @@
 import { encodeChunk, type Series, type SeriesColumn, seriesKey, type TimeRange } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
-import { extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import { blockStartsOf, hoursIn } from "../segments/visibility.ts";
-import type { HostInSegment } from "./found-extents.ts";
+import { bytesAt, type HostInSegment } from "./found-extents.ts";
 import { emptyHost, type FoundHost, type FoundSeries, Search } from "./search.ts";
 import { type ReadSeries, SeriesReader } from "./series-reader.ts";
 
@@ -57,11 +56,12 @@ export class HostSegments {
   /** Estimates the samples of the blocks that overlap a range. */
   async estimate(range: TimeRange): Promise<number> {
     let rows = 0;
-    for (const { segment, directory, host, hours } of this.#places) {
+    for (const place of this.#places) {
+      const { segment, host, hours } = place;
       const wanted = hours & hoursIn(host, range);
       if (wanted === 0) continue;
-      const blocks = await segment.file.blocks([directory.times.blockOf(host.index)]);
-      const encoded = extentIn(blocks, directory.times, host.index);
+      const blocks = await segment.file.blocks([place.block]);
+      const encoded = bytesAt(place, blocks.get(place.block.at));
       for (const block of encoded === undefined ? [] : readTimes(host, encoded, wanted))
         rows += Math.max(0, ...(block?.sets ?? []).map(({ count }) => count));
     }

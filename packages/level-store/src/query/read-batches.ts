@@ -28,8 +28,8 @@ const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
 /** Series whose blocks are loaded together, with few reads. */
 export class ReadBatch {
   readonly parts: BatchPart[] = [];
-  /** The blocks that have the pages and the time sets. */
-  readonly spans: Map<Segment, Set<Span>> = new Map();
+  /** The blocks that have the pages and the time sets, by segment and block id. */
+  readonly spans: Map<Segment, Map<number, Span>> = new Map();
   #bytes = 0;
   #extents = 0;
 
@@ -47,16 +47,16 @@ export class ReadBatch {
     this.#bytes += bytesOf(extents);
     this.#extents += Math.max(1, extents.length);
     let last: HostInSegment | undefined;
-    let spans: Set<Span> | undefined;
+    let spans: Map<number, Span> | undefined;
     for (let i = 0; i < extents.length; i++) {
-      const { place, group, index } = extents[i]!;
-      if ((group.hours[index]! & hoursToRead(place, range)) === 0) continue;
+      const { place, hours, blockId, block } = extents[i]!;
+      if ((hours & hoursToRead(place, range)) === 0) continue;
       if (spans === undefined || place !== last) {
-        spans = this.spans.get(place.segment) ?? new Set();
-        this.spans.set(place.segment, spans.add(place.directory.times.blockOf(place.host.index)));
+        spans = this.spans.get(place.segment) ?? new Map();
+        this.spans.set(place.segment, spans.set(place.blockId, place.block));
         last = place;
       }
-      spans.add(group.layout.blockOf(index));
+      spans.set(blockId, block);
     }
   }
 }
@@ -95,6 +95,6 @@ function partOf(host: FoundHost, series: readonly FoundSeries[], isLast: boolean
 
 function bytesOf(extents: readonly FoundExtent[]): number {
   let bytes = 0;
-  for (let i = 0; i < extents.length; i++) bytes += extents[i]!.group.layout.lengths[extents[i]!.index]!;
+  for (let i = 0; i < extents.length; i++) bytes += extents[i]!.length;
   return bytes;
 }

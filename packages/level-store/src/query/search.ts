@@ -52,7 +52,7 @@ const workPerTurn = 200_000;
 /** What indexing a series of the head and testing a shape cost, in the same unit. */
 const indexWork = 50;
 const shapeWork = 8;
-/** A query holds 24 bytes for each extent that it has found. */
+/** A query holds 36 bytes for each extent that it has found. */
 const extentsMax = 8_000_000;
 /** The number of group indexes that are loaded at a time. */
 const groupsAtOnce = 32;
@@ -117,6 +117,10 @@ export class Search {
     return this.#extents.of(host);
   }
 
+  storedBytesOf(extent: FoundExtent): number {
+    return this.#extents.storedBytesOf(extent);
+  }
+
   /** Groups what was found of a host by series. */
   seriesOf(foundHost: FoundHost): FoundSeries[] {
     const { heads } = foundHost;
@@ -139,10 +143,8 @@ export class Search {
       } else if (kind < series.kind) series.kind = kind;
       return series;
     };
-    for (const extent of this.extentsOf(foundHost)) {
-      // The array holds only valid kinds.
-      seriesAt(extent.shape, extent.target, extent.group.kinds[extent.index] as Kind).extents.push(extent);
-    }
+    for (const extent of this.extentsOf(foundHost))
+      seriesAt(extent.shape, extent.target, extent.kind).extents.push(extent);
     for (let head = 0; head < heads.length; head++) {
       const { index, host, selection, entries } = heads[head]!;
       const counts = host.count(selection, this.#range, entries);
@@ -316,15 +318,16 @@ export class Search {
     if (!this.#filter.wantsTarget(target)) return false;
     let place = places.get(host.index);
     if (place === undefined) {
-      place = this.#extents.addPlace({ segment, directory, host, range, hours });
+      place = this.#extents.addPlace({ segment, host, range, hours }, directory);
       places.set(host.index, place);
     }
-    return { place, number: this.#targets.numberOf(target), found: undefined };
+    return { place, hours, number: this.#targets.numberOf(target), found: undefined };
   }
 
   /** Adds those of a shape's extents in [`first`, `end`) whose targets are wanted. @returns the work that it took */
   #addExtents(group: Group, part: SeriesPart, first: number, end: number, targets: WantedTargets): number {
     const known = this.#extents.size;
+    const { tombstones } = targets.segment;
     let shape = -1;
     for (let index = first; index < end; index++) {
       const offset = group.targets[index]! - targets.first;
@@ -332,12 +335,12 @@ export class Search {
       const target = targets.byOffset[offset];
       if (target === false) continue;
       const { number } = target;
-      const place = this.#extents.place(target.place);
-      const hours = place.hours & group.hours[index]!;
+      const hours = target.hours & group.hours[index]!;
       if (hours === 0) continue;
       let deleted: readonly TimeRange[] | undefined;
-      if (place.segment.tombstones.length > 0) {
-        const ranges = deletedRanges(place.segment.tombstones, part, this.#targets.parts[number]!);
+      if (tombstones.length > 0) {
+        const place = this.#extents.place(target.place);
+        const ranges = deletedRanges(tombstones, part, this.#targets.parts[number]!);
         if (ranges.some((range) => (hours & ~hoursWithin(place.host, range)) === 0)) continue;
         if (ranges.some((range) => (hours & hoursIn(place.host, range)) !== 0)) deleted = ranges;
       }
@@ -416,6 +419,8 @@ interface WantedTargets {
 
 interface WantedTarget {
   readonly place: number;
+  /** The hours of that place. */
+  readonly hours: number;
   /** Its number in this search. */
   readonly number: number;
   found: FoundHost | undefined;

@@ -174,8 +174,7 @@ function byCoverage(series: readonly FoundSeries[]): readonly FoundSeries[] {
 /** Returns a hash of the hours in which a series has pages. */
 function coverageOf({ extents }: FoundSeries): number {
   let hash = 0;
-  for (let i = 0; i < extents.length; i++)
-    hash = (Math.imul(31, hash) + extents[i]!.group.hours[extents[i]!.index]!) | 0;
+  for (let i = 0; i < extents.length; i++) hash = (Math.imul(31, hash) + extents[i]!.hours) | 0;
   return hash;
 }
 

@@ -4,13 +4,19 @@ import { Slabs } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { free } from "../memory.ts";
 import type { JoinedSamples } from "../segments/overlap.ts";
-import { cutPages, kindOf, type Page, readPages, type Samples, type TimeSet } from "../segments/page.ts";
+import {
+  cutPages,
+  type Encoded,
+  kindOf,
+  type Page,
+  readPages,
+  type Samples,
+  type TimeSet,
+} from "../segments/page.ts";
 import { PageJoiner } from "../segments/page-joiner.ts";
-import { type Blocks, extentIn } from "../segments/segment-file.ts";
 import { readTimes } from "../segments/segment-index.ts";
-import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
-import type { HostInSegment } from "./found-extents.ts";
+import { bytesAt, type HostInSegment } from "./found-extents.ts";
 import { batchesOf, hoursToRead, type ReadBatch, type WantedHost } from "./read-batches.ts";
 import type { FoundHost, FoundSeries } from "./search.ts";
 
@@ -120,11 +126,13 @@ export class SeriesReader {
 
   async #load(batch: ReadBatch): Promise<LoadedBatch> {
     const uncached: ArrayBuffer[] = [];
-    const blocks = new Map<Segment, Blocks>();
+    const blocks = new Map<number, Encoded | undefined>();
     this.#isLoading = true;
-    for (const [segment, wanted] of batch.spans) {
+    for (const [segment, spans] of batch.spans) {
+      const wanted = new Set(spans.values());
       for (const { size } of wanted) this.#scannedBytes += size;
-      blocks.set(segment, await segment.file.blocks(wanted, this.#scannedBytes, uncached));
+      const loaded = await segment.file.blocks(wanted, this.#scannedBytes, uncached);
+      for (const [blockId, { at }] of spans) blocks.set(blockId, loaded.get(at));
     }
     this.#isLoading = false;
     this.#signal?.throwIfAborted();
@@ -138,31 +146,30 @@ export class SeriesReader {
     return { host, heads, times: new Map() };
   }
 
-  #pagesOf(found: FoundSeries, timesOf: OpenHost["times"], loaded: ReadonlyMap<Segment, Blocks>): Page[] {
+  #pagesOf(found: FoundSeries, timesOf: OpenHost["times"], blocks: BlocksById): Page[] {
     const pages: Page[] = [];
     for (let i = 0; i < found.extents.length; i++) {
-      const { place, group, index, deleted } = found.extents[i]!;
-      const { segment, directory, host } = place;
+      const extent = found.extents[i]!;
+      const { place, deleted } = extent;
       const hours = hoursToRead(place, this.#range);
-      if ((group.hours[index]! & hours) === 0) continue;
-      const blocks = loaded.get(segment)!;
+      if ((extent.hours & hours) === 0) continue;
       let times = timesOf.get(place);
       if (times === undefined) {
-        const encoded = extentIn(blocks, directory.times, host.index);
-        times = encoded && readTimes(host, encoded, hours);
+        const encoded = bytesAt(place, blocks.get(place.blockId));
+        times = encoded && readTimes(place.host, encoded, hours);
         timesOf.set(place, times);
       }
-      const extent = extentIn(blocks, group.layout, index);
+      const bytes = bytesAt(extent, blocks.get(extent.blockId));
       const known = pages.length;
-      if (times === undefined || extent === undefined) this.#missing.add(segment.noteDamagedBlock());
-      else readPages(extent, group.kinds[index]!, times, pages);
+      if (times === undefined || bytes === undefined) this.#missing.add(place.segment.noteDamagedBlock());
+      else readPages(bytes, extent.kind, times, pages);
       if (deleted !== undefined) cutPages(pages, known, deleted);
     }
     return pages;
   }
 
-  #decode(found: FoundSeries, open: OpenHost, loaded: ReadonlyMap<Segment, Blocks>): ReadSeries | undefined {
-    const pages = this.#pagesOf(found, open.times, loaded);
+  #decode(found: FoundSeries, open: OpenHost, blocks: BlocksById): ReadSeries | undefined {
+    const pages = this.#pagesOf(found, open.times, blocks);
     const tails: Samples[] = [];
     for (let i = 0; i < found.heads.length; i += 2)
       tails.push(open.heads[found.heads[i]!]![found.heads[i + 1]!]!);
@@ -195,9 +202,12 @@ interface OpenHost {
   readonly times: Map<HostInSegment, ReturnType<typeof readTimes> | undefined>;
 }
 
+/** A block that is damaged is undefined. */
+type BlocksById = ReadonlyMap<number, Encoded | undefined>;
+
 interface LoadedBatch {
   readonly batch: ReadBatch;
-  readonly blocks: ReadonlyMap<Segment, Blocks>;
+  readonly blocks: BlocksById;
   /** The buffers of those blocks that only this batch uses. */
   readonly uncached: readonly ArrayBuffer[];
 }

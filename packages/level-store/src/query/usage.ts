@@ -87,7 +87,7 @@ class UsageTally {
     for (const host of search.hosts()) {
       const tally = this.#hostOf(host.hostId);
       const series = await this.#withoutDeleted(search, host, signal);
-      this.#addIndexes(tally, host, series);
+      this.#addIndexes(search, tally, host, series);
       const current = series.filter(({ extents }) => extents.some((extent) => overlaps(extent, recent)));
       const counts = new Map<TimeSet, number>();
       for await (const { found, sets } of reader.timeSets({ host, series: () => current })) {
@@ -137,7 +137,7 @@ class UsageTally {
     return series;
   }
 
-  #addIndexes(tally: HostTally, { heads }: FoundHost, series: readonly FoundSeries[]): void {
+  #addIndexes(search: Search, tally: HostTally, { heads }: FoundHost, series: readonly FoundSeries[]): void {
     const { all, today, yesterday, recent } = this.#periods;
     const counts = heads.map(({ host, selection, entries }) => {
       tally.times.add(host.timestamps(selection, recent, entries));
@@ -152,7 +152,7 @@ class UsageTally {
     for (const found of series) {
       const row = this.#rowOf(tally, found);
       for (const extent of found.extents) {
-        row.bytes += extent.group.layout.lengths[extent.index]! + extent.group.indexBytesPerExtent;
+        row.bytes += search.storedBytesOf(extent);
         row.hasToday ||= overlaps(extent, today);
         row.hasYesterday ||= overlaps(extent, yesterday);
       }
@@ -188,6 +188,6 @@ class UsageTally {
 }
 
 /** Whether an extent may have samples of a range, to within an hour. */
-function overlaps({ place, group, index }: FoundExtent, range: TimeRange): boolean {
-  return (group.hours[index]! & place.hours & hoursIn(place.host, range)) !== 0;
+function overlaps({ place, hours }: FoundExtent, range: TimeRange): boolean {
+  return (hours & place.hours & hoursIn(place.host, range)) !== 0;
 }
