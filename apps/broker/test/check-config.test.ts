@@ -71,7 +71,7 @@ it("prints a file that is valid, with a secret as the reference to its file", { 
   const tokenFile = await file("admin.token", token);
   const { stdout } = await runBroker(["--print-config", "--set", `access.adminTokenFile=${tokenFile}`]);
   expect(stdout).toContain(`adminTokenFile: ${tokenFile}`);
-  expect(stdout).toContain("# cacheBytes: 64MiB");
+  expect(stdout).toContain("# cacheBytes: 128MiB");
   expect(stdout).not.toContain(token);
   expect(await check("--config", await file("printed.yaml", stdout))).toEqual(valid);
 });

@@ -14,11 +14,12 @@ function sizesIn(limitBytes: number, env: Readonly<Record<string, string>> = {})
 
 describe("caches and buffers", () => {
   it("have their defaults from 4 GiB on", () => {
-    expect(sizesIn(4_096 * MiB)).toEqual([32, 32, 64, 16]);
-    expect(sizesIn(65_536 * MiB)).toEqual([32, 32, 64, 16]);
+    expect(sizesIn(4_096 * MiB)).toEqual([32, 32, 128, 16]);
+    expect(sizesIn(65_536 * MiB)).toEqual([32, 32, 128, 16]);
   });
 
   it("are smaller where there is less memory, and leave most of it", () => {
+    expect(sizesIn(2_048 * MiB)).toEqual([32, 32, 64, 16]);
     expect(sizesIn(512 * MiB)).toEqual([8, 8, 16, 4]);
     expect(sizesIn(10 * MiB)).toEqual([1, 1, 1, 1]);
   });
@@ -32,6 +33,6 @@ describe("caches and buffers", () => {
     const loaded = loadConfig(brokerSchema, { defaults });
     const [large, small] = [65_536, 512].map((size) => memoryBoundsBytes(fitToMemory(loaded, size * MiB), 0));
     // The terms are: deduplicator, three generations, LevelDB and segment caches, two write buffers, and the query cache.
-    expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.4 * 24 + 2.5 * 48 + 2 * 12 + 56, 3);
+    expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.4 * 24 + 2.5 * 112 + 2 * 12 + 56, 3);
   });
 });

@@ -39,7 +39,7 @@ describe("the broker's configuration", () => {
           generationBytes: 32 * 2 ** 20,
           generationAgeMs: 1_800_000,
           writeBufferBytes: 16 * 2 ** 20,
-          cacheBytes: 64 * 2 ** 20,
+          cacheBytes: 128 * 2 ** 20,
           openCheckBytes: 64 * 2 ** 20,
           compression: false,
         },

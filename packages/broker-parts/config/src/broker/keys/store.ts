@@ -25,9 +25,10 @@ const levelKeys: Keys<BrokerConfig["store"]["level"]> = {
     description: "Size of LevelDB's write buffer. A larger one makes writes faster and startup slower.",
   }),
   cacheBytes: key(bytes({ min: MiB, max: GiB }), {
-    default: 64 * MiB,
+    default: 128 * MiB,
     restart: true,
-    description: "Size of the read cache, which is outside the JavaScript heap.",
+    description:
+      "Size of the cache for indexes of segments, and of LevelDB's cache. Blocks of samples get half as much in addition.",
   }),
   openCheckBytes: key(bytes({ min: 0, max: 1_024 * GiB }), {
     default: 64 * MiB,
