@@ -12,6 +12,8 @@ export interface OwnLoadDeps {
   readonly connections: () => number;
 }
 
+type LoadMessage = MessageInitShape<typeof BrokerLoadSchema>;
+
 const windowMs = 60_000;
 const readEveryMs = 1_000;
 /** Readings that are needed before CPU use is reported, so that the work of starting up does not count as load. */
@@ -24,6 +26,8 @@ export class OwnLoad {
   readonly #processor = new RollingRate(windowMs);
   readonly #mainThread = new RollingRate(windowMs);
   #readings = 0;
+  /** Every ping from a peer asks for the message, and measuring it reads several files, so it is kept until the next reading. */
+  #message: LoadMessage | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(deps: OwnLoadDeps) {
@@ -39,8 +43,13 @@ export class OwnLoad {
     clearInterval(this.#timer);
   }
 
-  /** The load in its wire form. Values that are not known yet are omitted. */
-  get message(): MessageInitShape<typeof BrokerLoadSchema> {
+  /** The load in its wire form, up to a second old. Values that are not known yet are omitted. */
+  get message(): LoadMessage {
+    this.#message ??= this.#measure();
+    return this.#message;
+  }
+
+  #measure(): LoadMessage {
     const { ackLatency, connections } = this.#deps;
     const { count, p95Ms } = ackLatency.summary();
     const { cpu } = this;
@@ -68,5 +77,6 @@ export class OwnLoad {
     this.#processor.read((user + system) / 1_000, nowMs);
     this.#mainThread.read(performance.eventLoopUtilization().active, nowMs);
     this.#readings++;
+    this.#message = undefined;
   }
 }
