@@ -11,6 +11,8 @@ export interface Bundle {
   /** The bundled file of each module that may be preloaded, by the URL of its source. */
   readonly preloads: Readonly<Record<string, string>>;
   readonly compileCache: string;
+  /** The flags of Node, for which the compile cache is valid. */
+  readonly flags: readonly string[];
 }
 
 /** The variable that holds the bundles of a test run, by app, as JSON. */
@@ -43,7 +45,10 @@ export function appCommand(name: AppName, { preload = [], sources }: AppCommandO
   const PATH = process.env.PATH ?? "";
   if (bundle !== undefined && preload.every((url) => url in bundle.preloads)) {
     const imports = preload.flatMap((url) => ["--import", bundle.preloads[url]!]);
-    return { args: [...imports, bundle.main], env: { PATH, NODE_COMPILE_CACHE: bundle.compileCache } };
+    return {
+      args: [...bundle.flags, ...imports, bundle.main],
+      env: { PATH, NODE_COMPILE_CACHE: bundle.compileCache },
+    };
   }
   const imports = preload.flatMap((url) => ["--import", fileURLToPath(url)]);
   const main = path.join(sources ?? root, "apps", name, "src", "main.ts");

@@ -4,12 +4,19 @@ import { mkdtemp, rm } from "node:fs/promises";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { brokerFlags } from "@mon/runtime/allocator";
 import { build } from "esbuild";
 import { commonJsNames, requiredBuiltins } from "../build/bundling.ts";
 import { packageFolders } from "../build/workspaces.mjs";
 import { type AppName, type Bundle, bundlesVariable } from "./app-command.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
+
+/**
+ * V8 starts with a small heap, and collects garbage about ten times while it grows, twice fully. Most brokers of a test live for
+ * seconds, so they start with a heap of its working size instead.
+ */
+const initialHeapFlags = ["--min-semi-space-size=16", "--initial-old-space-size=96"];
 
 /** A Vitest global set-up, which returns its teardown. */
 export type SetUp = () => Promise<() => Promise<void>>;
@@ -59,14 +66,16 @@ async function bundle(name: string, preloads: readonly URL[]): Promise<Bundle> {
   });
   const main = path.join(directory, "main.js");
   const compileCache = path.join(directory, "compiled");
+  const flags = name === "broker" ? [...brokerFlags(), ...initialHeapFlags] : [];
   // Fills the compile cache now, because a process that is killed never writes it.
-  await promisify(execFile)(process.execPath, [main, "--help"], {
+  await promisify(execFile)(process.execPath, [...flags, main, "--help"], {
     env: { NODE_COMPILE_CACHE: compileCache },
   });
   const outputOf = (url: URL): string => path.join(directory, `${path.basename(url.pathname, ".ts")}.js`);
   return {
     main,
     compileCache,
+    flags,
     preloads: Object.fromEntries(preloads.map((url) => [url.href, outputOf(url)])),
   };
 }
