@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
@@ -33,7 +33,7 @@ const pages = [
   .concat("README.md", "README.zh-CN.md");
 const sandbox = path.join(root, "tools/harness/docs-walk/sandbox.sh");
 
-/** The folder with the product's tarball and its unpacked contents. */
+/** The folder with the product's tarball, its unpacked contents, and their compile cache. */
 let unpacked: string;
 
 beforeAll(async () => {
@@ -42,6 +42,7 @@ beforeAll(async () => {
   unpacked = await mkdtemp(path.join(os.tmpdir(), "mon-docs-package-"));
   const [tarball] = await packFolders(["apps/mon/dist"], unpacked);
   await promisify(execFile)("tar", ["-xzf", tarball!.filename], { cwd: unpacked });
+  await mkdir(path.join(unpacked, "compiled"));
   return () => rm(unpacked, { recursive: true });
 });
 
@@ -60,7 +61,12 @@ async function walk(page: string): Promise<string> {
     const script = path.join(directory, "page.sh");
     const machine = path.join(directory, "machine");
     await writeFile(script, scriptOf(page, await readBlocks(page)));
-    const env = { ...process.env, DOCS_NODE: resolveNode(), DOCS_PACKAGE: path.join(unpacked, "package") };
+    const env = {
+      ...process.env,
+      DOCS_NODE: resolveNode(),
+      DOCS_PACKAGE: path.join(unpacked, "package"),
+      DOCS_COMPILE_CACHE: path.join(unpacked, "compiled"),
+    };
     await promisify(execFile)(sandbox, [machine, script], { env });
     return "";
   } catch (error) {
