@@ -1,11 +1,15 @@
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
-import axe from "axe-core";
+import type axe from "axe-core";
 import type { Locator, Page } from "playwright-core";
+
+const axeSource = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /** Returns the serious and critical findings of axe, each with the elements that it concerns. */
 export async function accessibilityProblems(page: Page): Promise<string[]> {
   // An evaluated script is not subject to the content security policy.
-  await page.evaluate(axe.source);
+  if (await page.evaluate(() => !("axe" in window))) await page.evaluate(axeSource);
   const { violations } = await page.evaluate<axe.AxeResults>(
     `axe.run({ preload: false, resultTypes: ["violations"] })`,
   );
