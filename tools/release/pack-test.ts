@@ -6,7 +6,7 @@
  *
  * `--no-build` uses the existing builds. The last line is `N passed, M failed`.
  */
-import { spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
@@ -71,7 +71,7 @@ async function checkPackages(cwd: string): Promise<void> {
   fs.writeFileSync(path.join(cwd, "package.json"), JSON.stringify(consumer(packages, tarballs)));
   // A new project does not inherit the repository's npm configuration, so install scripts are disabled explicitly.
   const install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
-  if (!check("install the tarballs in an empty project", install, cwd)) return;
+  if (!(await check("install the tarballs in an empty project", install, cwd))) return;
   count("every range on a sibling starts at the version that is tested here", rangeFlaws(packages, cwd));
   printInstalls(packages, cwd);
 
@@ -84,23 +84,30 @@ async function checkPackages(cwd: string): Promise<void> {
   const file = path.join(cwd, "consumer.ts");
   fs.writeFileSync(file, `${lines.join("\n")}\n`);
   fs.writeFileSync(path.join(cwd, "tsconfig.json"), JSON.stringify(consumerTsconfig));
-  check("type-check a file that imports every subpath", [...tsc, "-p", cwd], cwd);
+  // The demos mostly wait for elections and timers.
+  await Promise.all([checkExamples(cwd, count), checkDeclarations(cwd), checkImports(file, cwd)]);
+}
+
+async function checkDeclarations(cwd: string): Promise<void> {
+  await check("type-check a file that imports every subpath", [...tsc, "-p", cwd], cwd);
 
   fs.cpSync(path.join(root, "tools/test/fixtures/declarations"), path.join(cwd, "released"), {
     recursive: true,
   });
   const compilerOptions = { ...consumerTsconfig.compilerOptions, skipLibCheck: true };
   fs.writeFileSync(path.join(cwd, "released/tsconfig.json"), JSON.stringify({ compilerOptions }));
-  check("the tarballs have all that released ones declared", [...tsc, "-p", "released"], cwd);
+  await check("the tarballs have all that released ones declared", [...tsc, "-p", "released"], cwd);
+}
 
+/** Imports each subpath of a file in a process of its own, so that none relies on what another has loaded. */
+async function checkImports(file: string, cwd: string): Promise<void> {
   for (const [subpath, values] of declaredValues(file)) {
     const script = `import * as module from ${JSON.stringify(subpath)};
       const missing = ${JSON.stringify(values)}.filter((name) => !(name in module));
       if (missing.length > 0) throw new Error("declared as values, and not there: " + missing);
       if (Object.keys(module).length === 0) throw new Error("exports nothing");`;
-    check(`import ${subpath}`, [process.execPath, "--input-type=module", "-e", script], cwd);
+    await check(`import ${subpath}`, [process.execPath, "--input-type=module", "-e", script], cwd);
   }
-  await checkExamples(cwd, count);
 }
 
 /** Reads the installed manifests. A range that starts lower would admit versions that this test has not seen. */
@@ -155,9 +162,13 @@ async function flawsOf(tarball: Buffer, manifest: Manifest): Promise<string[]> {
 }
 
 /** Runs one command, shows what it printed when it fails, and counts it. */
-function check(title: string, [command = "", ...args]: string[], cwd: string): boolean {
-  const { status, stdout, stderr, error } = spawnSync(command, args, { cwd, encoding: "utf8" });
-  return count(title, status === 0 ? [] : [stdout, stderr, error?.message ?? ""]);
+function check(title: string, [command = "", ...args]: string[], cwd: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    // The message of the error includes standard error.
+    execFile(command, args, { cwd }, (error, stdout) =>
+      resolve(count(title, error === null ? [] : [stdout, error.message])),
+    );
+  });
 }
 
 function count(title: string, complaints: readonly string[]): boolean {
