@@ -72,16 +72,21 @@ export class Search {
   /** Maps the number of each target that has matching series to its host. */
   readonly #foundTargets = new Map<number, FoundHost>();
   readonly #extents = new FoundExtents();
-  /** The keys of the targets that need no more extents; undefined if the search is for series. */
-  readonly #settledTargets: Set<string> | undefined;
+  /**
+   * The loops over extents only test this flag. An operation that only a search for targets ran there would make V8 discard their
+   * optimized code at the first such search.
+   */
+  readonly #isForTargets: boolean;
+  /** The numbers of the targets that only the head has, possibly without samples in the range. */
+  readonly #headTargets = new Set<number>();
   #work = 0;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
   constructor(
     selector: SeriesSelector & { readonly range: TimeRange },
-    { isForTargets }: SearchOptions = {},
+    { isForTargets = false }: SearchOptions = {},
   ) {
-    this.#settledTargets = isForTargets ? new Set() : undefined;
+    this.#isForTargets = isForTargets;
     this.#filter = new PartFilter(selector);
     this.#range = selector.range;
     this.#signal = selector.signal;
@@ -212,7 +217,7 @@ export class Search {
     if (!shapes.includes(1)) return;
     const wantsTarget = (target: number): boolean => {
       const part = index.targets.parts[target]!;
-      return !this.#settledTargets?.has(part.key) && filter.wantsTarget(part);
+      return filter.wantsTarget(part) && !(this.#isForTargets && this.#isInSegments(part));
     };
     for (const host of wanted) {
       const selection = index.select(host, shapes, wantsTarget);
@@ -220,7 +225,7 @@ export class Search {
         this.#hostOf(host.hostId).heads.push({ index, host, selection, entries });
       let previous = -1;
       for (const { target } of selection.series) {
-        if (target !== previous) this.#hostOfTarget(this.#targets.numberOf(index.targets.parts[target]!));
+        if (target !== previous) this.#addHeadTarget(index.targets.parts[target]!);
         previous = target;
       }
       if (this.#isSpent(host.listedSeries / 4 + shapeWork * selection.series.length)) await this.#breathe();
@@ -239,7 +244,7 @@ export class Search {
     if (indexes.size === 0) return;
     let candidates = candidatesIn(directory, filter);
     // Testing all targets first avoids loading the indexes of a segment that has no new target.
-    if (this.#settledTargets !== undefined && filter.names === undefined)
+    if (this.#isForTargets && filter.names === undefined)
       candidates ??= Array.from({ length: directory.targets.length }, (_, index) => index);
     const targets = await this.#targetsIn(segment, directory, candidates);
     if (targets === undefined) return;
@@ -310,18 +315,21 @@ export class Search {
   /** Returns false unless a target of a segment matches and has visible hours in the range. */
   #testTarget({ segment, directory, places }: WantedTargets, index: number): WantedTarget | false {
     const host = directory.targets.hostOf(index);
-    if (host === undefined || this.#settledTargets?.has(directory.targets.at(index).key)) return false;
+    if (host === undefined) return false;
     const range = this.#range;
     const hours = visibleHours(host, segment) & hoursIn(host, range);
     if (hours === 0 || !this.#filter.wantsHost(host.hostId)) return false;
     const target = directory.targets.at(index);
     if (!this.#filter.wantsTarget(target)) return false;
+    const number = this.#targets.numberOf(target);
+    const found = this.#foundTargets.get(number);
+    if (found !== undefined && this.#isForTargets) return false;
     let place = places.get(host.index);
     if (place === undefined) {
       place = this.#extents.addPlace({ segment, host, range, hours }, directory);
       places.set(host.index, place);
     }
-    return { place, hours, number: this.#targets.numberOf(target), found: undefined };
+    return { place, hours, number, found };
   }
 
   /** Adds those of a shape's extents in [`first`, `end`) whose targets are wanted. @returns the work that it took */
@@ -333,7 +341,7 @@ export class Search {
       const offset = group.targets[index]! - targets.first;
       targets.byOffset[offset] ??= this.#testTarget(targets, group.targets[index]!);
       const target = targets.byOffset[offset];
-      if (target === false) continue;
+      if (target === false || (target.found !== undefined && this.#isForTargets)) continue;
       const { number } = target;
       const hours = target.hours & group.hours[index]!;
       if (hours === 0) continue;
@@ -347,11 +355,19 @@ export class Search {
       if (shape < 0) shape = this.#shapes.numberOf(part);
       target.found ??= this.#hostOfTarget(number);
       this.#extents.add(target.found, { place: target.place, group, index, shape, target: number, deleted });
-      if (this.#settledTargets === undefined) continue;
-      this.#settledTargets.add(this.#targets.parts[number]!.key);
-      targets.byOffset[offset] = false;
     }
     return end - first + shapeWork * (this.#extents.size - known);
+  }
+
+  #addHeadTarget(target: SeriesPart): void {
+    const number = this.#targets.numberOf(target);
+    if (!this.#foundTargets.has(number)) this.#headTargets.add(number);
+    this.#hostOfTarget(number);
+  }
+
+  #isInSegments(target: SeriesPart): boolean {
+    const number = this.#targets.numberOf(target);
+    return this.#foundTargets.has(number) && !this.#headTargets.has(number);
   }
 
   /** Records that a target has matching series, and returns its host. */
