@@ -10,7 +10,14 @@ import {
   queryInstant,
   typeOf,
 } from "@mon/promql";
-import type { HostSeries, Matcher, MetricEntry, TimeRange } from "@mon/store";
+import {
+  type HostSeries,
+  type Label,
+  type Matcher,
+  type MetricEntry,
+  noInstance,
+  type TimeRange,
+} from "@mon/store";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { ApiError } from "./api-error.ts";
 import type { Endpoint, EndpointDeps } from "./endpoint.ts";
@@ -303,14 +310,18 @@ function selectorsOf({ parameters, signal }: Call) {
     .map((matchers) => ({ matchers, signal, ...(!isWhole && { range }) }));
 }
 
+function isInstance({ name }: Label): boolean {
+  return name === "instance";
+}
+
 /** Adds the values of `instance` without listing series. @returns false if the store cannot find them that way */
 async function addInstances(call: Call, values: Set<string>): Promise<boolean> {
   const view = call.deps.source.view();
   for (const selector of selectorsOf(call)) {
     const targets = await view.targets?.(selector);
     if (targets === undefined) return false;
-    for (const { hostId, labels } of targets)
-      values.add(hostLabels(hostId, { name: "", labels }).get("instance"));
+    for (const { hostId, labels } of targets) values.add(labels.find(isInstance)?.value || hostId);
+    values.delete(noInstance);
   }
   for (const reason of view.missing) call.missing.add(reason);
   return true;
