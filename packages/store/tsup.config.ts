@@ -1,3 +1,3 @@
 import { definePackage } from "../../tools/build/define-package.ts";
 
-export default definePackage(["src/index.ts", "src/driver.ts", "src/backup.ts", "src/conformance.ts"]);
+export default definePackage();

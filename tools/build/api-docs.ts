@@ -2,6 +2,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Application, Converter, OptionDefaults, ReflectionKind } from "typedoc";
+import { publicExports } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { publicLibraryFolders } from "./workspaces.mjs";
@@ -9,10 +10,10 @@ import { publicLibraryFolders } from "./workspaces.mjs";
 /** The import path of each entry point, by its source file. */
 const entries = new Map(
   publicLibraryFolders(root).flatMap((folder) => {
-    const { name, exports = {} } = readManifest(path.join(root, folder));
-    return Object.entries(exports).map(
+    const manifest = readManifest(path.join(root, folder));
+    return Object.entries(publicExports(manifest)).map(
       ([subpath, targets]) =>
-        [path.join(root, folder, targets["@mon/source"]!), path.posix.join(name, subpath)] as const,
+        [path.join(root, folder, targets["@mon/source"]!), path.posix.join(manifest.name, subpath)] as const,
     );
   }),
 );

@@ -17,17 +17,25 @@ const shared = {
 /**
  * Returns the tsup configuration that all packages share: ESM, declarations and source maps, with one output per subpath.
  *
- * @param entry - source files, one for each subpath in the package's `exports`
+ * @param workers - source files of worker threads, which need their own outputs but are not in the package's `exports`
  */
-export function definePackage(entry: string[] = ["src/index.ts"]): ReturnType<typeof defineConfig> {
-  return defineConfig(
-    (): Options => ({
+export function definePackage(workers: readonly string[] = []): ReturnType<typeof defineConfig> {
+  return defineConfig((): Options => {
+    const entry = [...new Set([...exportedSources(), ...workers])];
+    return {
       ...shared,
       entry,
       // tsup sets `baseUrl`, which TypeScript 6 deprecates.
       dts: { entry: emitDeclarations(entry), compilerOptions: { ignoreDeprecations: "6.0" } },
-    }),
-  );
+    };
+  });
+}
+
+function exportedSources(): string[] {
+  const { exports } = JSON.parse(fs.readFileSync("package.json", "utf8"));
+  return Object.values<Record<string, string>>(exports)
+    .flatMap((targets) => targets["@mon/source"] ?? [])
+    .map((file) => path.posix.normalize(file));
 }
 
 /**

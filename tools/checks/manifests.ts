@@ -12,10 +12,15 @@ type DependencyGroup = (typeof dependencyGroups)[number];
 
 /**
  * Returns the range with which other workspaces depend on a sibling of this version. It starts at that version, the lowest
- * that they are tested with, and admits later ones, because releases never remove exports.
+ * that they are tested with, and admits only patch releases, because a minor release may change `/internal`.
  */
 export function siblingRange(version: string): string {
-  return `>=${version} <${Number.parseInt(version, 10) + 1}.0.0`;
+  return `~${version}`;
+}
+
+/** Returns a package's `exports` without `./internal`, which is only for its siblings and is not part of the API. */
+export function publicExports({ exports = {} }: Manifest): NonNullable<Manifest["exports"]> {
+  return Object.fromEntries(Object.entries(exports).filter(([subpath]) => subpath !== "./internal"));
 }
 
 /**

@@ -3,13 +3,14 @@
  * `npm run build && node tools/run.mjs tools/release/keep-declarations.ts NAME` writes
  * `tools/test/fixtures/declarations/NAME`.
  *
- * Next to the declarations of each subpath is a program that uses all of them against the current package. A deliberate change
+ * Next to the declarations of each public subpath is a program that uses all of them against the current package. A deliberate change
  * gets a `@ts-expect-error` with the reason in that program.
  */
 import fs from "node:fs";
 import path from "node:path";
 import ts from "typescript";
 import { packageFolders } from "../build/workspaces.mjs";
+import { publicExports } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { KeptDeclarations } from "./kept-declarations.ts";
@@ -22,12 +23,12 @@ const target = path.join(import.meta.dirname, "../test/fixtures/declarations", n
 
 const packages = packageFolders(source).map((folder) => {
   const dist = path.join(source, folder, "dist");
-  const { name, exports = {} } = readManifest(path.join(source, folder));
+  const manifest = readManifest(path.join(source, folder));
   const files = fs.globSync("*.d.ts", { cwd: dist }).map((file) => {
     const text = fs.readFileSync(path.join(dist, file), "utf8");
     return ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
   });
-  return { name, subpaths: Object.keys(exports), files };
+  return { name: manifest.name, subpaths: Object.keys(publicExports(manifest)), files };
 });
 
 const declarations = new KeptDeclarations(packages);

@@ -7,7 +7,7 @@ const printer = ts.createPrinter({ removeComments: true });
 /** One published package as it was built. */
 export interface BuiltPackage {
   readonly name: string;
-  /** The keys of its `exports`. */
+  /** The keys of its `exports`, without `./internal`. */
   readonly subpaths: readonly string[];
   /** Its declaration files, including the chunks that several subpaths share. */
   readonly files: readonly ts.SourceFile[];

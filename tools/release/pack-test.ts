@@ -102,10 +102,12 @@ async function checkDeclarations(cwd: string): Promise<void> {
 /** Imports each subpath of a file in a process of its own, so that none relies on what another has loaded. */
 async function checkImports(file: string, cwd: string): Promise<void> {
   for (const [subpath, values] of declaredValues(file)) {
+    // Siblings may need only types from `/internal`.
+    const needsValues = !subpath.endsWith("/internal");
     const script = `import * as module from ${JSON.stringify(subpath)};
       const missing = ${JSON.stringify(values)}.filter((name) => !(name in module));
       if (missing.length > 0) throw new Error("declared as values, and not there: " + missing);
-      if (Object.keys(module).length === 0) throw new Error("exports nothing");`;
+      if (${needsValues} && Object.keys(module).length === 0) throw new Error("exports nothing");`;
     await check(`import ${subpath}`, [process.execPath, "--input-type=module", "-e", script], cwd);
   }
 }

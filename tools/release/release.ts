@@ -1,24 +1,24 @@
 /**
- * Releases what changed since each package's last tag: versions from conventional commits, changelogs, tags, npm.
+ * Releases what changed since each package's last tag: versions from conventional commits, tags, npm.
  *
  *     npm run release                         shows what would happen, changes nothing
  *     npm run release -- --publish            does it; meant for the release workflow, which can prove provenance
- *     npm run release -- --first-release      takes the versions and changelogs that are there already
- *     npm run release -- --prepare 0.2.0      only writes this version and the changelogs of all packages into the files
+ *     npm run release -- --first-release      takes the versions that are there already
+ *     npm run release -- --prepare 0.4.0      only writes this version of all packages into the files
  *
- * Changelogs begin at a package's last tag, or at `--from <commit>`.
+ * Contributors write the changelogs. A release only replaces their heading "Unreleased" with the new version.
  *
  * Every range on a sibling is raised to that sibling's new version. A package may use what a sibling has not released yet: the
  * commit that added it gives the sibling a new version in the same release.
  *
- * Apps get versions, changelogs and tags as well; being private, they are not published.
+ * Apps get versions and tags as well; being private, they are not published.
  */
 import { execFileSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
-import { releaseChangelog, releasePublish, releaseVersion } from "nx/release/index.js";
-import { workspaceFolders } from "../build/workspaces.mjs";
+import { releasePublish, releaseVersion } from "nx/release/index.js";
+import { publicLibraryFolders, workspaceFolders } from "../build/workspaces.mjs";
 import { withSiblingRanges } from "../checks/manifests.ts";
 import { readManifest, readWorkspaces } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
@@ -28,7 +28,6 @@ const { values } = parseArgs({
     publish: { type: "boolean", default: false },
     "first-release": { type: "boolean", default: false },
     prepare: { type: "string" },
-    from: { type: "string" },
   },
 });
 process.chdir(root);
@@ -36,43 +35,46 @@ process.chdir(root);
 if (values.publish && values.prepare !== undefined)
   throw new Error("--prepare publishes nothing: commit what it writes, then use --publish --first-release");
 const dryRun = !values.publish && values.prepare === undefined;
-const from = values.from === undefined ? {} : { from: values.from };
 if (dryRun) console.log("dry run: nothing is written, tagged or published (--publish does)\n");
 
 const nx = path.join(root, "node_modules", ".bin", "nx");
 if (values.prepare === undefined)
   execFileSync(nx, ["run-many", "-t", "build", "--parallel=2"], { stdio: "inherit" });
 
+const withoutGit = { gitCommit: false, gitTag: false, gitPush: false, stageChanges: false };
 if (values.prepare !== undefined) {
-  const local = { gitCommit: false, gitTag: false, gitPush: false, stageChanges: false, firstRelease: true };
-  const { projectsVersionData, releaseGraph } = await releaseVersion({ ...local, specifier: values.prepare });
+  await releaseVersion({ ...withoutGit, firstRelease: true, specifier: values.prepare });
   writeVersions();
-  await releaseChangelog({ ...local, ...from, versionData: projectsVersionData, releaseGraph });
-  tidyChangelogs();
+  writeChangelogHeadings();
 } else if (values["first-release"]) {
-  const tags = readWorkspaces(root).map(({ manifest }) => `${manifest.name}@${manifest.version}`);
-  for (const tag of tags) {
-    if (dryRun) console.log(`would tag ${tag}`);
-    else execFileSync("git", ["tag", "--annotate", tag, "--message", tag]);
-  }
+  tag(readWorkspaces(root).map(({ manifest }) => `${manifest.name}@${manifest.version}`));
   await publish();
 } else {
-  const { projectsVersionData, releaseGraph } = await releaseVersion({
-    dryRun,
-    gitCommit: false,
-    stageChanges: true,
-  });
-  if (Object.values(projectsVersionData).every(({ newVersion }) => newVersion === null)) {
+  const { projectsVersionData, releaseGraph } = await releaseVersion({ ...withoutGit, dryRun });
+  const tags = Object.entries(projectsVersionData).flatMap(([name, { newVersion }]) =>
+    newVersion === null ? [] : [`${name}@${newVersion}`],
+  );
+  if (tags.length === 0) {
     console.log("nothing to release");
   } else {
-    if (!dryRun) execFileSync("git", ["add", ...writeVersions()]);
-    await releaseChangelog({ dryRun, ...from, versionData: projectsVersionData, releaseGraph });
+    if (!dryRun) {
+      const files = [...writeVersions(), ...writeChangelogHeadings()];
+      execFileSync("git", ["commit", "--message", "chore(release): publish", "--", ...files]);
+    }
+    tag(tags);
     await publish({ versionData: projectsVersionData, releaseGraph });
   }
 }
 
+function tag(names: readonly string[]): void {
+  for (const name of names) {
+    if (dryRun) console.log(`would tag ${name}`);
+    else execFileSync("git", ["tag", "--annotate", name, "--message", name]);
+  }
+}
+
 /**
- * Copies the manifests' versions into the ranges on siblings, the Helm chart, the manual and the lockfile. npm would
+ * Copies the manifests' versions into the ranges on siblings, the examples, the Helm chart, the manual and the lockfile. npm would
  * also add packages of other platforms to the lockfile, without their checksums where a mirror lacks them.
  *
  * @returns the files
@@ -97,13 +99,23 @@ function writeVersions(): string[] {
     return file;
   });
   writeJson("package-lock.json", lock);
-  return [chart, page, "package-lock.json", ...manifests];
+  const examples = globSync("examples/*/package.json");
+  for (const file of examples) writeJson(file, withSiblingRanges(readManifest(path.dirname(file)), versions));
+  return [chart, page, "package-lock.json", ...manifests, ...examples];
 }
 
-/** Moves the title back to the top of each changelog, because nx inserts new entries above it. */
-function tidyChangelogs(): void {
-  for (const file of globSync("{packages,packages/broker-parts,packages/support,apps}/*/CHANGELOG.md"))
-    rewrite(file, (text) => `# Changelog\n\n${text.replace(/^# Changelog\n+/m, "").trim()}\n`);
+/**
+ * Replaces the heading "Unreleased" in the changelog of each package that has a new version. The product has the broker's version.
+ *
+ * @returns the files
+ */
+function writeChangelogHeadings(): string[] {
+  return [".", ...publicLibraryFolders(root)].map((folder) => {
+    const heading = `## ${readManifest(folder === "." ? "apps/broker" : folder).version}\n`;
+    const file = path.join(folder, "CHANGELOG.md");
+    rewrite(file, (text) => (text.includes(heading) ? text : text.replace("## Unreleased\n", heading)));
+    return file;
+  });
 }
 
 function writeJson(file: string, value: unknown): void {

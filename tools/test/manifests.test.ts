@@ -2,8 +2,9 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
+import { publicLibraryFolders } from "../build/workspaces.mjs";
 import { type Lockfile, lockfileViolations } from "../checks/lockfile.ts";
-import { manifestViolations, withSiblingRanges } from "../checks/manifests.ts";
+import { manifestViolations, publicExports, withSiblingRanges } from "../checks/manifests.ts";
 import { type Manifest, readWorkspaces } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 
@@ -81,7 +82,7 @@ test("siblings that disagree about a version: caught", () => {
   ]);
   expect(found).toEqual([
     expect.stringContaining("has yaml 2.0.1 where another has 2.0.0"),
-    expect.stringContaining("expected @mon/b >=1.2.3 <2.0.0, got 1.0.0"),
+    expect.stringContaining("expected @mon/b ~1.2.3, got 1.0.0"),
   ]);
 });
 
@@ -92,10 +93,10 @@ test("a range that admits an older sibling is caught, and a release raises it", 
       { folder: "packages/b", manifest: sibling, sources: [], others: [] },
       { folder: "packages/ring", manifest, sources: [], others: [] },
     ]);
-  const outdated = { ...good, dependencies: { "@mon/b": ">=0.2.0 <1.0.0", yaml: "2.0.0" } };
-  expect(found(outdated)).toEqual([expect.stringContaining("expected @mon/b >=0.3.0 <1.0.0")]);
+  const outdated = { ...good, dependencies: { "@mon/b": "~0.2.0", yaml: "2.0.0" } };
+  expect(found(outdated)).toEqual([expect.stringContaining("expected @mon/b ~0.3.0")]);
   const raised = withSiblingRanges(outdated, new Map([["@mon/b", "0.3.0"]]));
-  expect(raised).toEqual({ ...good, dependencies: { "@mon/b": ">=0.3.0 <1.0.0", yaml: "2.0.0" } });
+  expect(raised).toEqual({ ...good, dependencies: { "@mon/b": "~0.3.0", yaml: "2.0.0" } });
   expect(found(raised)).toEqual([]);
 });
 
@@ -109,15 +110,32 @@ test("every manifest of the repository is complete and agrees with the others", 
   expect(manifestViolations(workspaces)).toEqual([]);
 });
 
-test("every published package carries the licence, a README and a CHANGELOG", () => {
+test("every published package carries the licence and a README", () => {
   const missing = workspaces
     .filter(({ folder }) => folder.startsWith("packages/"))
-    .flatMap(({ folder }) => ["LICENSE", "README.md", "CHANGELOG.md"].map((name) => path.join(folder, name)))
+    .flatMap(({ folder }) => ["LICENSE", "README.md"].map((name) => path.join(folder, name)))
     .filter(
       (file) =>
         !fs.existsSync(path.join(root, file)) || (file.endsWith("LICENSE") && read(file) !== read("LICENSE")),
     );
   expect(missing).toEqual([]);
+});
+
+test("the libraries have changelogs, and the other workspaces share that of the product", () => {
+  const folders = [".", ...workspaces.map(({ folder }) => folder)];
+  const found = folders.filter((folder) => fs.existsSync(path.join(root, folder, "CHANGELOG.md")));
+  expect(found.sort()).toEqual([".", ...publicLibraryFolders(root)].sort());
+});
+
+test("the subpath ./internal is allowed, and is not part of the API", () => {
+  const internal = {
+    "@mon/source": "./src/internal.ts",
+    types: "./dist/internal.d.ts",
+    default: "./dist/internal.js",
+  };
+  const manifest = { ...good, exports: { ...good.exports, "./internal": internal } };
+  expect(violations(manifest)).toEqual([]);
+  expect(publicExports(manifest)).toEqual(good.exports);
 });
 
 test("a lockfile that names a download address, or leaves out an integrity: caught", () => {
