@@ -105,7 +105,10 @@ export function layerOf({ manifest }: Workspace): Layer | undefined {
 const exportedClock = "packages/raft/src/node/system-clock.ts";
 
 /** `@mon/base` is core, but this subpath of it, with the folder of the same name, belongs to the layer runtime. */
-const baseOnNode = { specifier: "@mon/base/node", files: /^packages\/support\/base\/src\/node(\.ts$|\/)/ };
+const baseOnNode = {
+  specifiers: ["@mon/base/node", "@mon/base/internal"],
+  files: /^packages\/support\/base\/src\/(node|internal)(\.ts$|\/)/,
+};
 
 /**
  * Checks the imports of every file, and the use of globals such as `Date.now` in the pure layers.
@@ -212,7 +215,7 @@ function layerViolations(
 ): string[] {
   const isPure = isPureLayer(layer);
   const target = specifier.startsWith(".") ? path.posix.join(path.posix.dirname(file.path), specifier) : "";
-  if (isPure && (specifier === baseOnNode.specifier || baseOnNode.files.test(target)))
+  if (isPure && (baseOnNode.specifiers.includes(specifier) || baseOnNode.files.test(target)))
     return [`${file.path}: imports ${specifier}: ${layer} may not import runtime`];
   if (specifier.startsWith(".") || layer === "app") {
     const app = byName.get(packageOf(specifier));

@@ -1,0 +1,120 @@
+/**
+ * Schedules the query work of a thread. If each query yielded with `setImmediate`, eight of them would take eight slices of every turn
+ * of the event loop, and a write, which needs several turns, would wait for all of those. Instead, one query runs for each turn, and
+ * only when the loop has nothing else to do.
+ */
+import { setImmediate } from "node:timers";
+
+/** How a query is scheduled. */
+export interface QueryTurnOptions {
+  /** Gives the query precedence over all others, however long it runs. */
+  readonly isRule?: boolean;
+  /** Called once, when the query has used {@link shortTurnsMax} turns. */
+  readonly onLong?: () => void;
+}
+
+export interface QueryTurnsDeps {
+  /** A monotonic clock, in milliseconds. */
+  readonly now: () => number;
+  readonly setImmediate: (callback: () => void) => unknown;
+}
+
+/** A query counts as long after this many turns. Queries yield after about a millisecond of work. */
+export const shortTurnsMax = 24;
+/** A turn of the event loop that took longer than this has done other work, and more of that may be ready. */
+const idleTurnMsMax = 0.1;
+/** Queries get a turn after this long even if the loop is never idle, which leaves them about a tenth of the thread. */
+const waitMsMax = 8;
+/** One in this many turns goes to the query that has waited longest, so that none starves. */
+const oldestEvery = 8;
+
+interface Query extends QueryTurnOptions {
+  turns: number;
+}
+
+interface Waiter {
+  /** Lower ranks run first. */
+  readonly rank: number;
+  readonly resume: () => void;
+}
+
+const ranks = { rule: 0, short: 1, long: 2 } as const;
+
+/** Gives turns to rules, then to short queries, then to long ones. A query is identified by its abort signal. */
+export class QueryTurns {
+  readonly #deps: QueryTurnsDeps;
+  readonly #queries = new WeakMap<AbortSignal, Query>();
+  /** The oldest is first. The callers' limits on concurrent queries bound its length. */
+  readonly #waiting: Waiter[] = [];
+  #isScheduled = false;
+  #given = 0;
+  /** When the last turn of the event loop ended, and since when no query has had a turn. */
+  #turnEndMs = 0;
+  #waitStartMs: number | undefined;
+
+  constructor(deps: QueryTurnsDeps) {
+    this.#deps = deps;
+  }
+
+  register(signal: AbortSignal, options: QueryTurnOptions): void {
+    this.#queries.set(signal, { ...options, turns: 0 });
+  }
+
+  next(signal: AbortSignal | undefined, cost: number): Promise<void> {
+    const rank = signal === undefined ? ranks.long : this.#charge(signal, cost);
+    return new Promise((resume) => {
+      this.#waiting.push({ rank, resume });
+      if (!this.#isScheduled) this.#schedule();
+    });
+  }
+
+  /** Counts turns of a query, and returns its rank. */
+  #charge(signal: AbortSignal, turns: number): number {
+    const query = this.#queries.get(signal) ?? { turns: 0 };
+    this.#queries.set(signal, query);
+    const wasShort = query.turns < shortTurnsMax;
+    query.turns += turns;
+    const isShort = query.turns < shortTurnsMax;
+    if (wasShort && !isShort) query.onLong?.();
+    return query.isRule ? ranks.rule : isShort ? ranks.short : ranks.long;
+  }
+
+  readonly #schedule = (): void => {
+    this.#isScheduled = this.#waiting.length > 0;
+    if (!this.#isScheduled) return;
+    this.#turnEndMs = this.#deps.now();
+    this.#waitStartMs ??= this.#turnEndMs;
+    // Node runs promise callbacks between two immediates, so the second one runs when the resumed query has yielded again.
+    this.#deps.setImmediate(this.#resumeOne);
+    this.#deps.setImmediate(this.#schedule);
+  };
+
+  readonly #resumeOne = (): void => {
+    const nowMs = this.#deps.now();
+    if (nowMs - this.#turnEndMs > idleTurnMsMax && nowMs - this.#waitStartMs! < waitMsMax) return;
+    this.#waitStartMs = undefined;
+    const waiting = this.#waiting;
+    let first = 0;
+    if (++this.#given % oldestEvery !== 0)
+      for (let i = 1; i < waiting.length; i++) if (waiting[i]!.rank < waiting[first]!.rank) first = i;
+    waiting.splice(first, 1)[0]!.resume();
+  };
+}
+
+/** A thread has one event loop, and therefore one scheduler. */
+const turns = new QueryTurns({ now: () => performance.now(), setImmediate });
+
+/**
+ * Yields to the event loop, and resolves when it is the query's turn again. Call it after about a millisecond of work.
+ *
+ * @param signal - identifies the query, and is not checked; work without one is scheduled like a long query
+ * @param cost - the turns to count against the query; 0 for work that all queries share, such as building an index
+ */
+export function nextQueryTurn(signal?: AbortSignal, cost = 1): Promise<void> {
+  return turns.next(signal, cost);
+}
+
+/** Sets how the query with this signal is scheduled on this thread. */
+export function registerQuery(signal: AbortSignal, options: QueryTurnOptions): void {
+  turns.register(signal, options);
+}

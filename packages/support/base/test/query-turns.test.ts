@@ -1,0 +1,82 @@
+import { describe, expect, it, vi } from "vitest";
+import { QueryTurns, shortTurnsMax } from "../src/node/query-turns.ts";
+
+function setUp() {
+  let nowMs = 0;
+  const immediates: (() => void)[] = [];
+  const turns = new QueryTurns({ now: () => nowMs, setImmediate: (callback) => immediates.push(callback) });
+  const ran: string[] = [];
+  return {
+    turns,
+    ran,
+    immediates,
+    /** Starts a query that needs a number of turns. */
+    async start(name: string, count: number, signal?: AbortSignal) {
+      for (let i = 0; i < count; i++) {
+        await turns.next(signal, 1);
+        ran.push(name);
+        nowMs += 1;
+      }
+    },
+    async loop(count: number, otherWorkMs = 0) {
+      for (let i = 0; i < count; i++) {
+        nowMs += otherWorkMs;
+        for (const callback of immediates.splice(0)) await callback();
+      }
+    },
+  };
+}
+
+const newSignal = () => new AbortController().signal;
+
+describe("QueryTurns", () => {
+  it("resumes one query in each turn of the event loop, and then lets the loop sleep", async () => {
+    const { start, loop, ran, immediates } = setUp();
+    for (const name of "abc") void start(name, 2);
+    await loop(4);
+    expect(ran.join("")).toBe("abca");
+    await loop(2);
+    expect(immediates).toEqual([]);
+  });
+
+  it("lets other work go first, for a limited time", async () => {
+    const { start, loop, ran } = setUp();
+    void start("a", 100);
+    await loop(3, 2);
+    expect(ran).toHaveLength(0);
+    await loop(9, 2);
+    expect(ran).toHaveLength(3);
+  });
+
+  it("runs rules, then short queries, then long ones", async () => {
+    const { turns, start, loop, ran } = setUp();
+    void start("long", 100, newSignal());
+    await loop(shortTurnsMax);
+    const rule = newSignal();
+    turns.register(rule, { isRule: true });
+    void start("short", 2, newSignal());
+    void start("rule", 2, rule);
+    await loop(5);
+    expect(ran.slice(-5)).toEqual(["rule", "rule", "short", "short", "long"]);
+  });
+
+  it("does not let a rule starve the other queries", async () => {
+    const { turns, start, loop, ran } = setUp();
+    const rule = newSignal();
+    turns.register(rule, { isRule: true });
+    void start("rule", 100, rule);
+    void start("long", 100);
+    await loop(80);
+    expect(ran.filter((name) => name === "long")).toHaveLength(10);
+  });
+
+  it("reports once that a query is long, and does not count shared work", () => {
+    const { turns } = setUp();
+    const [signal, onLong] = [newSignal(), vi.fn()];
+    turns.register(signal, { onLong });
+    for (let i = 0; i < 2 * shortTurnsMax; i++) void turns.next(signal, 0);
+    expect(onLong).not.toHaveBeenCalled();
+    for (let i = 0; i < 2 * shortTurnsMax; i++) void turns.next(signal, 1);
+    expect(onLong).toHaveBeenCalledOnce();
+  });
+});
