@@ -14,6 +14,12 @@ const config: UserConfig = {
     // Assets are not inlined, because a `data:` URL would need a wider content security policy.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
+    rolldownOptions: {
+      output: {
+        // The libraries that the page loads at its start have their own chunk, which stays cached when only the page changes.
+        codeSplitting: { groups: [{ name: "libraries", test: /node_modules.*\.m?js$/, tags: ["$initial"] }] },
+      },
+    },
   },
 };
 
