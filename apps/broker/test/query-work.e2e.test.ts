@@ -7,7 +7,7 @@ import {
   type MessageInitShape,
   toBinary,
 } from "@bufbuild/protobuf";
-import { Code, ConnectError } from "@connectrpc/connect";
+import { type CallOptions, Code, ConnectError } from "@connectrpc/connect";
 import {
   MatchType,
   QueryLatestRequestSchema,
@@ -17,13 +17,14 @@ import {
 } from "@mon/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
-import { queryRange, reportOf } from "./support/reports.ts";
+import { collect } from "../../../tools/harness/collect.ts";
+import { reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;
 
 let broker: BrokerProcess;
 beforeAll(async () => {
-  broker = await BrokerProcess.start({ env: { MON_QUERY_TIMEOUT_MS: "1s" } });
+  broker = await BrokerProcess.start();
 }, timeout);
 afterAll(() => broker[Symbol.asyncDispose]());
 
@@ -33,58 +34,60 @@ describe("an expression", { timeout }, () => {
   const now = Date.now();
   /** Matching one of these paths takes half a million steps, which is below the limit. */
   const slow = "(a?){250}b";
-  /** Matching all of them takes several times the timeout, also on a fast machine. */
+  /** Matching all of them takes several seconds, also on a fast machine. */
   const paths = Array.from({ length: 3_000 }, (_, i) => `${"a".repeat(1_900)}${i}`);
 
-  beforeAll(async () => {
+  async function pushPaths({ monitor }: BrokerProcess): Promise<void> {
     for (let begin = 0; begin < paths.length; begin += 100) {
       const samples = paths
         .slice(begin, begin + 100)
         .map((path) => ({ name: "load", value: 1, labels: { path } }));
-      await broker.monitor.push({ reports: [reportOf("rx", now + begin, samples)] });
+      await monitor.push({ reports: [reportOf("rx", now + begin, samples)] });
     }
-    // The first call loads Node's HTTP client, which would use up much of a query's timeout on a busy machine.
-    await broker.isReady();
+  }
+
+  /** Only queries that must time out use this broker, because any query may take a second on a busy machine. */
+  let withShortTimeout: BrokerProcess;
+  beforeAll(async () => {
+    withShortTimeout = await BrokerProcess.start({ env: { MON_QUERY_TIMEOUT_MS: "1s" } });
+    await Promise.all([broker, withShortTimeout].map(pushPaths));
+    return () => withShortTimeout[Symbol.asyncDispose]();
   }, timeout);
 
-  const calls: [name: string, call: (value: string, of?: BrokerProcess) => Promise<unknown>][] = [
+  type Call = (value: string, of?: BrokerProcess, options?: CallOptions) => Promise<unknown>;
+  const calls: [name: string, call: Call][] = [
     [
       "QueryRange",
-      (value, { query } = broker) => queryRange(query, { startMs: BigInt(now), matchers: matching(value) }),
+      (value, { query } = broker, options = {}) =>
+        collect(query.queryRange({ startMs: BigInt(now), matchers: matching(value) }, options)),
     ],
-    ["QueryLatest", (value, { query } = broker) => query.queryLatest({ matchers: matching(value) })],
-    ["ListMetrics", (value, { query } = broker) => query.listMetrics({ matchers: matching(value) })],
+    [
+      "QueryLatest",
+      (value, { query } = broker, options = {}) => query.queryLatest({ matchers: matching(value) }, options),
+    ],
+    [
+      "ListMetrics",
+      (value, { query } = broker, options = {}) => query.listMetrics({ matchers: matching(value) }, options),
+    ],
   ];
 
-  /** It has the default timeout, because a busy machine may need more than a second to reach the limit of steps. */
-  let patient: BrokerProcess;
-  beforeAll(async () => {
-    patient = await BrokerProcess.start();
-    const samples = [{ name: "load", value: 1, labels: { path: paths[0]! } }];
-    await patient.monitor.push({ reports: [reportOf("rx", now, samples)] });
-    return () => patient[Symbol.asyncDispose]();
-  }, timeout);
+  it.each(calls)("%s ends at the timeout of queries", async (_, call) => {
+    await expect(call(slow, withShortTimeout)).rejects.toMatchObject({ code: Code.DeadlineExceeded });
+  });
 
-  it.each(calls)("%s ends at the timeout of queries, and others are served meanwhile", async (_, call) => {
-    let hasEnded = false;
-    const answer = call(slow)
-      .catch((error: unknown) => error)
-      .finally(() => {
-        hasEnded = true;
-      });
-    let served = 0;
-    while (!hasEnded) {
-      expect((await fetch(`${broker.httpUrl}/healthz`)).status).toBe(200);
-      served++;
-    }
-    expect(await answer).toMatchObject({ code: Code.DeadlineExceeded });
-    expect(served).toBeGreaterThan(3);
+  it.each(calls)("%s lets the broker serve other calls while it runs", async (_, call) => {
+    const controller = new AbortController();
+    const result = call(slow, broker, { signal: controller.signal }).catch((error: unknown) => error);
+    // These calls follow the query on the same connection. A query that blocked them would end before it is cancelled.
+    for (let i = 0; i < 20; i++) await broker.health.check({});
+    controller.abort();
+    expect(await result).toMatchObject({ code: Code.Canceled });
   });
 
   it.each(calls)(
     "%s refuses one that takes too long for a single value, and names the cost",
     async (_, call) => {
-      await expect(call("(a?){1000}a*", patient)).rejects.toMatchObject({
+      await expect(call("(a?){1000}a*")).rejects.toMatchObject({
         code: Code.InvalidArgument,
         rawMessage: expect.stringMatching(
           /for path, got \(a\?\)\{1000\}a\*: with 4004 instructions .* more than 1000000 steps/,
