@@ -90,3 +90,10 @@ describe.runIf(isRoot)("on a full disk", () => {
     expect((await contentsOf(storageAt(directory))).entries).toEqual(entries(1, 300, 1, 1_000));
   });
 });
+
+it.runIf(isRoot)("refuses a directory that cannot be written", async () => {
+  const directory = await temporaryDirectory();
+  await run("mount", ["-t", "tmpfs", "-o", "size=1m,ro", "tmpfs", directory]);
+  mounts.push(directory);
+  await expect(storageAt(directory).log.open()).rejects.toMatchObject({ code: "RAFT_STORAGE_FAILED" });
+});

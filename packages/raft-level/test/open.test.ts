@@ -1,17 +1,14 @@
-import { execFile, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { formatVersion, LevelStorage, resolveOptions } from "@mon/raft-level";
 import { Level } from "level";
 import { expect, it } from "vitest";
 import { append, conf, contentsOf, entries, entry, hardState } from "./contents.ts";
 import { copyOf, filesOf, flip, storageAt, temporaryDirectory } from "./directory.ts";
-
-const run = promisify(execFile);
 
 /** Opens the underlying LevelDB directly. */
 async function withLevel(
@@ -93,19 +90,6 @@ it("refuses a path that is no directory", async () => {
   await writeFile(directory, "");
   await expect(storageAt(directory).log.open()).rejects.toMatchObject({ code: "RAFT_STORAGE_FAILED" });
 });
-
-it.runIf(process.getuid?.() === 0 && process.platform === "linux")(
-  "refuses a directory that cannot be written",
-  async () => {
-    const directory = await temporaryDirectory();
-    await run("mount", ["-t", "tmpfs", "-o", "size=1m,ro", "tmpfs", directory]);
-    try {
-      await expect(storageAt(directory).log.open()).rejects.toMatchObject({ code: "RAFT_STORAGE_FAILED" });
-    } finally {
-      await run("umount", [directory]);
-    }
-  },
-);
 
 it("refuses a head, a high-water note and a snapshot of a newer release", async () => {
   const directory = await temporaryDirectory();
