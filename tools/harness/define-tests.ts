@@ -44,8 +44,10 @@ export function defineTests(test: ViteUserConfig["test"] = {}): ViteUserConfig {
       env: {
         // Tests that run Vitest themselves select their own files.
         TEST_SUITE: "",
-        // nx forces colours, and tests compare what their child processes print.
+        // nx forces colours, and tests compare what their child processes print. Some libraries enable colours for any value of
+        // FORCE_COLOR, unless NO_COLOR is set.
         FORCE_COLOR: "0",
+        NO_COLOR: "1",
       },
       environment: "node",
       setupFiles: ["equal-bytes.ts", "property-seed.ts"].map((file) => path.join(import.meta.dirname, file)),
