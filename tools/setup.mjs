@@ -170,9 +170,9 @@ export async function ensureSystemPackages(names) {
   const wanted = missing.flatMap((name) => systemPackages[name].apt);
   const apt = aptCommand();
   if (apt === undefined) {
-    throw new SetupError(
-      `install ${missing.join(", ")} first, for example: sudo apt-get install ${wanted.join(" ")}`,
-    );
+    const example =
+      system === "darwin" ? `brew install ${missing.join(" ")}` : `sudo apt-get install ${wanted.join(" ")}`;
+    throw new SetupError(`install ${missing.join(", ")} first, for example: ${example}`);
   }
   await withLock(programsLock, async () => {
     const install = [...apt, "install", "-y", "-qq", "--no-install-recommends", ...wanted];

@@ -22,5 +22,4 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - run: npm run test:ci
       - run: npm run test:full

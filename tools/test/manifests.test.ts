@@ -55,15 +55,6 @@ test.each<[string, Partial<Manifest>, string]>([
   expect(violations({ ...good, ...change })).toContainEqual(expect.stringContaining(message));
 });
 
-test("a project with nightly tests has the script that runs them", () => {
-  const neverRun = workspaces.filter(
-    ({ manifest, others }) =>
-      manifest.scripts?.["test:full"] === undefined &&
-      others.some((file) => read(file.path).includes("MON_TEST")),
-  );
-  expect(neverRun.map(({ folder }) => folder)).toEqual([]);
-});
-
 test("siblings that disagree about a version: caught", () => {
   const other = {
     ...good,

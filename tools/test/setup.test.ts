@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { copyFile, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
+import { copyFile, cp, mkdir, mkdtemp, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
@@ -43,6 +43,18 @@ async function setUp(env: NodeJS.ProcessEnv = {}, call = "ensureValkey()"): Prom
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: { PATH: bin, ...env } });
   return stdout.split("\n").filter((line) => line !== "");
 }
+
+test("npm test names a program that it cannot install, before it installs or checks anything else", async () => {
+  for (const part of ["checks/runner", "build/workspaces.mjs", "harness/children.mjs", "package.json"])
+    await cp(path.join(root, "tools", part), path.join(clone, "tools", part), { recursive: true });
+  await writeFile(path.join(clone, "package.json"), JSON.stringify({ workspaces: ["tools"] }));
+  const args = [path.join(clone, "tools/checks/runner/test.mjs"), "unit"];
+  await expect(promisify(execFile)(process.execPath, args, { env: { PATH: bin } })).rejects.toMatchObject({
+    code: 1,
+    stdout: "",
+    stderr: expect.stringMatching(/^install redis first, for example: .* install redis\S*\n$/),
+  });
+});
 
 test("where nothing can install Valkey, one line says what to install, and CI fails", async () => {
   expect(await setUp()).toEqual([expect.stringMatching(/skipped: install valkey-server, or micromamba/)]);

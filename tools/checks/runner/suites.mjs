@@ -1,9 +1,8 @@
 /** Finds each project's test suites and the programs that they need. Like setup.mjs, this file is plain JavaScript. */
 import fs from "node:fs";
 import path from "node:path";
-import { ensureTestPrograms } from "../../setup.mjs";
 
-/** @typedef {"unit" | "e2e" | "all"} Suite */
+/** @typedef {"unit" | "e2e" | "full"} Suite */
 
 /** @param {string} folder of a project */
 export function hasEndToEndTests(folder) {
@@ -24,15 +23,7 @@ export function hasEndToEndTests(folder) {
 export function declaredPrograms(folders, suite) {
   const programs = folders.flatMap((folder) => {
     const { testPrograms = {} } = JSON.parse(fs.readFileSync(path.join(folder, "package.json"), "utf8"));
-    return suite === "all" ? Object.values(testPrograms).flat() : (testPrograms[suite] ?? []);
+    return suite === "full" ? Object.values(testPrograms).flat() : (testPrograms[suite] ?? []);
   });
   return [...new Set(programs)];
-}
-
-/**
- * @param {readonly string[]} folders of the projects
- * @param {Suite} suite
- */
-export async function setUpPrograms(folders, suite) {
-  await ensureTestPrograms(declaredPrograms(folders, suite));
 }

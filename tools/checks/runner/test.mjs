@@ -1,13 +1,13 @@
 /**
  * Sets up what is missing and runs one suite of tests, of all projects or of those named:
  *
- *     npm test                        types, lint, and the unit and integration tests
+ *     npm test                        types, lint, and all test files except `*.e2e.test.ts`
  *     npm test -- hashring            the same for one project
- *     npm run test:e2e                the files `*.e2e.test.ts`: clusters of processes, and other programs beside mon
- *     npm run test:ci                 both in one run, and the builds
+ *     npm run test:e2e                the files `*.e2e.test.ts`
+ *     npm run test:full               all test files, with long runs and random seeds
  *
  * A failed test file runs once more, alone. If it passes then, it counts as passed and is listed under `flaky:`, to be fixed.
- * The same applies to a task that hangs once.
+ * The same applies to a task that hangs once. The full suite repeats nothing, because other seeds could hide the failure.
  *
  * The last line is `N passed, M failed`. Unchanged projects are counted with their results from nx's cache.
  */
@@ -15,27 +15,37 @@ import fs from "node:fs";
 import path from "node:path";
 import { workspaceFolders } from "../../build/workspaces.mjs";
 import { onStopSignal, startChild } from "../../harness/children.mjs";
-import { ensureDependencies, main, root, SetupError, toolEnvironment } from "../../setup.mjs";
+import {
+  ensureDependencies,
+  ensureTestPrograms,
+  main,
+  root,
+  SetupError,
+  toolEnvironment,
+} from "../../setup.mjs";
 import { runStaticChecks } from "./static-checks.mjs";
-import { hasEndToEndTests, setUpPrograms } from "./suites.mjs";
+import { declaredPrograms, hasEndToEndTests } from "./suites.mjs";
 import { filesToRepeat, slowestFiles, tally } from "./tally.mjs";
 import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
 
-/** A run counts as hung if no test ends for this long. A test that merely waits times out after 5 minutes. */
-const stallMs = 7 * 60_000;
+/** The npm scripts pass `unit`, `e2e` or `full`, and the user adds names of projects. */
+const [suite, ...names] = process.argv.slice(2);
+const isFull = suite === "full";
+
+/** A run counts as hung if no test ends for this long. A test that merely waits times out after 5 minutes, or 3 hours in the full suite. */
+const stallMs = (isFull ? 190 : 7) * 60_000;
 /** The limit of all tasks and repeats together. It leaves room for a machine that is several times slower than usual. */
-const testsTimeoutMs = 80 * 60_000;
+const testsTimeoutMs = (isFull ? 24 * 60 : 80) * 60_000;
+/** Prometheus's PromQL test scripts are not part of this repository. They run if this folder exists. */
+const promqlScripts = path.resolve(root, "../shared/promqltest");
 const runFile = path.join(root, ".nx", "cache", "run.json");
 /** The tool that is running. It has its own process group, so a Ctrl-C does not reach it. */
 let runningTool;
 let isInterrupted = false;
 
-/** The npm scripts pass `unit`, `e2e` or `all`, and the user adds names of projects. */
-const [suite, ...names] = process.argv.slice(2);
-
 await main(async () => {
-  if (!["unit", "e2e", "all"].includes(suite))
-    throw new SetupError(`expected the suite unit, e2e or all, got ${suite}`);
+  if (!["unit", "e2e", "full"].includes(suite))
+    throw new SetupError(`expected the suite unit, e2e or full, got ${suite}`);
   const unknownFlag = names.find((name) => name.startsWith("-"));
   if (unknownFlag !== undefined)
     throw new SetupError(`unknown option ${unknownFlag}: give names of projects`);
@@ -46,14 +56,15 @@ await main(async () => {
   if (projects.size === 0)
     throw new SetupError(`no end-to-end tests in ${names.join(", ")}: run npm test -- ${names.join(" ")}`);
   const folders = [...projects.values()];
-  // Setting up the programs mostly waits for the network, so it runs alongside the checks. The checks run before the tests,
-  // because some tests write temporary source files into the projects.
-  const [checks] = await section(suite === "e2e" ? "set-up" : "set-up, types, lint, and unused code", () =>
-    Promise.all([installAndCheck(folders), setUpPrograms(folders, suite)]),
-  );
+  // The programs come first, so that a user who must install one does not wait for that message.
+  await ensureTestPrograms(declaredPrograms(folders, suite));
+  await ensureDependencies();
+  // The checks run before the tests, because some tests write temporary source files into the projects.
+  const check = () => runStaticChecks(folders, { isAll: names.length === 0, env: testEnvironment() });
+  const checks = suite === "unit" ? await section("types, lint, and unused code", check) : [];
   for (const { title, ok, output } of checks)
     console.log(ok ? `ok  ${title}` : `FAILED  ${title}\n${output}`);
-  const total = await section(suite === "all" ? "test, build" : "test", () => runTasks(projects));
+  const total = await section("test", () => runTasks(projects));
   const failedChecks = checks.filter(({ ok }) => !ok).map(({ title }) => title);
   total.passed += checks.length - failedChecks.length;
   total.failed += failedChecks.length;
@@ -66,12 +77,6 @@ await main(async () => {
   console.log(`${total.passed} passed, ${total.failed} failed`);
   return total.failed === 0 && total.passed > 0 ? 0 : 1;
 });
-
-async function installAndCheck(folders) {
-  await ensureDependencies();
-  if (suite === "e2e") return [];
-  return await runStaticChecks(folders, { isAll: names.length === 0, env: testEnvironment() });
-}
 
 async function section(title, run) {
   console.log(`\n== ${title}`);
@@ -108,7 +113,7 @@ async function runTasks(projects) {
   };
   const first = await runNx(projects, limits);
   // The tasks that have passed come from nx's cache the second time.
-  const last = first.stop?.reason === "stalled" ? await runNx(projects, limits) : first;
+  const last = first.stop?.reason === "stalled" && !isFull ? await runNx(projects, limits) : first;
   if (last.run === undefined && last.stop === undefined)
     return { passed: 0, failed: 1, skipped: 0, failures: ["nx did not run"], flaky: [] };
 
@@ -116,7 +121,7 @@ async function runTasks(projects) {
   const reports = new Map([...projects.keys()].map((name) => [name, readReport(projects, name)]));
   const reportOf = (name) => reports.get(name);
   if (names.length === 0) console.log(`slowest files:\n${slowestFiles([...reports.values()]).join("\n")}`);
-  const files = last.stop === undefined ? filesToRepeat({ tasks }, reportOf) : [];
+  const files = last.stop === undefined && !isFull ? filesToRepeat({ tasks }, reportOf) : [];
   const secondReports = await repeat(projects, files, limits);
   const total = tally({ tasks }, reportOf, (file) => secondReports.get(file));
   if (last.stop !== undefined) {
@@ -133,11 +138,19 @@ async function runNx(projects, limits) {
     fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
   fs.rmSync(runFile, { force: true });
   const chosen = ["-p", [...projects.keys()].join(",")];
-  const targets = suite === "all" ? "test,build,test-first" : "test,test-first";
-  // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. nx starts with tasks that have
-  // dependants, so an empty task `test-first` depends on the long suites. Builds and short suites fill the cores at the end.
-  const options = ["--parallel=3", "--outputStyle=static-failures-only", ...chosen];
-  const { stop } = await runTool("nx", ["run-many", "-t", targets, ...options], root, limits);
+  // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. The full suite runs one project at a
+  // time, because its fuzzers would starve the clusters of other projects.
+  const options = isFull
+    ? ["--parallel=1", "--outputStyle=stream", "--skipNxCache"]
+    : ["--parallel=3", "--outputStyle=static-failures-only"];
+  // nx starts with tasks that have dependants, so an empty task `test-first` depends on the long suites. Short suites fill the
+  // cores at the end.
+  const { stop } = await runTool(
+    "nx",
+    ["run-many", "-t", "test,test-first", ...options, ...chosen],
+    root,
+    limits,
+  );
   const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
   if (stop !== undefined) console.log(`\n== ${describeStop({ run, stop })}`);
   return { run, stop };
@@ -180,8 +193,10 @@ function testEnvironment() {
   if (env.CI === "true") Object.assign(env, { NO_COLOR: "1", FORCE_COLOR: "0" });
   // Otherwise every task would repeat the warnings about the user's npm configuration.
   env.npm_config_loglevel = "error";
-  // A fixed seed makes runs repeatable, so that a new failure is due to the change. `npm run test:full` uses random seeds.
-  env.SEED ??= "20261123";
+  if (isFull) env.MON_TEST = "full";
+  // A fixed seed makes runs repeatable, so that a new failure is due to the change.
+  else env.SEED ??= "20261123";
+  if (fs.existsSync(promqlScripts)) env.PROMQLTEST_DIR ??= promqlScripts;
   // Selects the files in `defineTests`, and is part of nx's hash of each test task.
   env.TEST_SUITE = suite;
   return env;
