@@ -189,7 +189,7 @@ describe.runIf(hasSmallDisks)("with a full disk", { timeout }, () => {
     const [status, state] = await readiness(broker);
     expect([status, state]).toEqual([503, BrokerState.DEGRADED]);
     expect((await answer(broker)).hosts).toEqual(["web-1"]);
-    // The store retries at least every five seconds (see full-disk.test.ts of @mon/level-store; the broker has no setting for this).
+    // The store retries at least every five seconds (see full-disk.e2e.test.ts of @mon/level-store; the broker has no setting for this).
     // It recovers at the first attempt with free space: within ten seconds, five of them for opening.
     const failedTries = (): number => broker.stdout.split("the directory cannot be written yet").length - 1;
     await disk.free();
