@@ -5,8 +5,8 @@
  * @packageDocumentation
  */
 
-export { BlockDecoder, type BlockDecoderOptions } from "./chunks/block-decoder.ts";
 export { type DirectoryFormat, formatVersion } from "./database/version.ts";
+export { BlockDecoder, type BlockDecoderOptions } from "./legacy/block-decoder.ts";
 export {
   LevelStore,
   type LevelStoreDeps,

@@ -1,4 +1,5 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import {
   blockStart,
   ChangeLog,
@@ -42,13 +43,13 @@ import {
   type Piece,
   type PieceName,
 } from "@mon/store/driver";
-import type { BlockDecoder } from "./chunks/block-decoder.ts";
 import type { Contents } from "./contents.ts";
 import { filesOf } from "./database/database.ts";
 import { DirectorySize } from "./database/directory-size.ts";
 import { type DirectoryFormat, formatVersion } from "./database/version.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
+import type { BlockDecoder } from "./legacy/block-decoder.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
 import { damagedSegments, lostRanges } from "./partitions/damaged-parts.ts";
 import {
@@ -283,6 +284,10 @@ export class LevelStore implements MetricStore {
     }
   }
 
+  get selectsFlags(): boolean {
+    return true;
+  }
+
   /** The samples of all series that match, host by host. */
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     const reads = this.#reads();
@@ -290,6 +295,7 @@ export class LevelStore implements MetricStore {
       for await (const host of reads.select(selector)) {
         this.#assertOpen();
         selector.signal?.throwIfAborted();
+        this.#conflicts += host.conflicts ?? 0;
         yield host;
       }
     } catch (error) {
@@ -322,7 +328,7 @@ export class LevelStore implements MetricStore {
     const wanted = hostIds.filter(
       (hostId) => !evicted.has(hostId) || (mayMatch && evicted.isWithin(hostId, range)),
     );
-    return latestOfHosts(catalogue, wanted, nextTurn, stored, matchers);
+    return latestOfHosts(catalogue, wanted, nextQueryTurn, stored, matchers);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
@@ -332,12 +338,12 @@ export class LevelStore implements MetricStore {
 
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
     const { catalogue, stored } = this.#readable();
-    return listMetricsInTurns(catalogue, selector, nextTurn, stored);
+    return listMetricsInTurns(catalogue, selector, () => nextQueryTurn(selector.signal), stored);
   }
 
   async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
     const { catalogue, stored } = this.#readable();
-    return countLabels(catalogue, stored, nextTurn, signal);
+    return countLabels(catalogue, stored, () => nextQueryTurn(signal), signal);
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

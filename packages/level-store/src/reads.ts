@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import type {
   ColumnSlice,
   HostRuns,
@@ -11,8 +11,9 @@ import type {
   UsageSelector,
 } from "@mon/store";
 import { type Catalogue, selectSeriesInTurns } from "@mon/store/driver";
-import { selectWithChunks } from "./chunks/chunk-select.ts";
-import { type ReadDeps, readColumns } from "./chunks/reader.ts";
+import type { ChunkFilter } from "./chunks/chunk-filter.ts";
+import { type ChunkSelectDeps, selectWithChunks, targetsInChunks } from "./chunks/chunk-select.ts";
+import { type ReadDeps, readColumns } from "./chunks/slice-reader.ts";
 import type { Database } from "./database/database.ts";
 import type { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { Journal } from "./journal/journal.ts";
@@ -25,12 +26,12 @@ interface ReadContents extends Omit<SelectDeps, "head"> {
   readonly journal: Journal;
   readonly catalogue: Catalogue;
   readonly stored: StoredHosts;
-  readonly merger: { readonly hasChunks: boolean };
+  readonly merger: { readonly hasChunks: boolean; readonly chunkFilter: ChunkFilter };
 }
 
 /**
- * Chooses how a read is answered. The indexes of the segments and the head find series directly. While LevelDB still has chunks,
- * which no index covers, the catalogue lists the series instead.
+ * Chooses how a read is answered. The indexes of the segments and the head find series directly. No index covers the chunks in
+ * LevelDB, so the catalogue lists the series of the hosts that may have some.
  */
 export class Reads {
   readonly #contents: ReadContents;
@@ -48,16 +49,31 @@ export class Reads {
     };
   }
 
+  /** Whether LevelDB may have chunks of a selector's hosts in its range. Otherwise the segments and the head have all its samples. */
+  mayHaveChunks(selector: SeriesSelector): boolean {
+    return this.#chunkHostIds(selector)?.length !== 0;
+  }
+
   series(selector: SeriesSelector): AsyncIterable<HostSeries> {
     const { range } = selector;
-    if (range === undefined || this.#contents.merger.hasChunks) return this.#catalogueSeries(selector);
-    return listSeries(this.#searchDeps(selector), { ...selector, range });
+    const hostIds = this.#chunkHostIds(selector);
+    if (range === undefined || hostIds === undefined) return this.#catalogueSeries(selector);
+    const indexed = listSeries(this.#searchDeps(selector), { ...selector, range });
+    return hostIds.length === 0
+      ? indexed
+      : replaceHosts(indexed, this.#catalogueSeries({ ...selector, hostIds }));
   }
 
   async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     const { range } = selector;
-    if (range === undefined || this.#contents.merger.hasChunks) return undefined;
-    return await listTargets(this.#searchDeps(selector), { ...selector, range });
+    const deps = this.#chunkDeps(selector);
+    if (range === undefined || deps.chunkHostIds === undefined) return undefined;
+    const indexed = await listTargets(this.#searchDeps(selector), { ...selector, range });
+    if (indexed === undefined || deps.chunkHostIds.length === 0) return indexed;
+    const replaced = new Set(deps.chunkHostIds);
+    return (await targetsInChunks(deps, selector))?.concat(
+      indexed.filter(({ hostId }) => !replaced.has(hostId)),
+    );
   }
 
   columns(request: ReadRequest): AsyncIterable<ColumnSlice> {
@@ -65,20 +81,27 @@ export class Reads {
   }
 
   select(selector: SampleSelector): AsyncIterable<HostRuns> {
-    if (!this.#contents.merger.hasChunks) return selectSeries(this.#searchDeps(selector), selector);
-    return selectWithChunks(
-      { ...this.#deps, listSeries: (listed) => this.#catalogueSeries(listed) },
-      selector,
-    );
+    if (this.mayHaveChunks(selector)) return selectWithChunks(this.#chunkDeps(selector), selector);
+    return selectSeries(this.#searchDeps(selector), selector);
   }
 
   usage(selector: UsageSelector): AsyncIterable<HostUsage> {
     return listUsage(this.#deps, selector);
   }
 
+  #chunkHostIds(selector: SeriesSelector): readonly string[] | undefined {
+    const { hasChunks, chunkFilter } = this.#contents.merger;
+    return hasChunks ? chunkFilter.hostsOf(selector) : [];
+  }
+
+  #chunkDeps(selector: SeriesSelector): ChunkSelectDeps {
+    const chunkHostIds = this.#chunkHostIds(selector);
+    return { ...this.#deps, chunkHostIds, listSeries: (listed) => this.#catalogueSeries(listed) };
+  }
+
   #catalogueSeries(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     const { catalogue, stored } = this.#contents;
-    return selectSeriesInTurns(catalogue, selector, nextTurn, stored);
+    return selectSeriesInTurns(catalogue, selector, () => nextQueryTurn(selector.signal), stored);
   }
 
   /** A search indexes all series of the head. Rules often ask for a metric that no host has, and that needs no index. */
@@ -88,5 +111,23 @@ export class Reads {
         label === "__name__" && type === "=" && !this.#contents.catalogue.hasMetric(value),
     );
     return { ...this.#deps, ...(isAbsent && { head: { generations: [] } }) };
+  }
+}
+
+/** Merges two lists that are in order of host id. A host that is in both is taken from `replacements`. */
+async function* replaceHosts(
+  hosts: AsyncGenerator<HostSeries>,
+  replacements: AsyncIterable<HostSeries>,
+): AsyncGenerator<HostSeries> {
+  try {
+    let next = await hosts.next();
+    for await (const host of replacements) {
+      for (; !next.done && next.value.hostId <= host.hostId; next = await hosts.next())
+        if (next.value.hostId !== host.hostId) yield next.value;
+      yield host;
+    }
+    for (; !next.done; next = await hosts.next()) yield next.value;
+  } finally {
+    await hosts.return(undefined);
   }
 }

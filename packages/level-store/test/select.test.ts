@@ -1,4 +1,6 @@
 import {
+  blockStart,
+  encodeChunk,
   type Fragment,
   fragmentFromSamples,
   type HostRuns,
@@ -7,8 +9,10 @@ import {
   seriesKey,
 } from "@mon/store";
 import { Level } from "level";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
+import { Database } from "../src/database/database.ts";
+import { Merger } from "../src/merge/merger.ts";
 import { collect, report } from "./contents.ts";
 import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -235,4 +239,57 @@ it("selects more extents than one batch has, where a host spans two batches", as
   expect(found.map(({ hostId, runs }) => [hostId, runs.flatMap((run) => [...run.values])])).toEqual(
     hosts.map((host) => [`h${host}`, values(host)]),
   );
+});
+
+it("splits a large host into results of whole series, whose memory can be released", async () => {
+  const store = await openStore(await temporaryDirectory());
+  const values = (at: number) =>
+    Object.fromEntries(Array.from({ length: 1_500 }, (_, i) => [`m${i}`, at + i]));
+  await store.write(Array.from({ length: 400 }, (_, i) => report("h", t0 + hourMs + i, values(i))));
+  await flushAll(store);
+  const results: ReturnType<typeof bitsOf> = [];
+  for await (const result of store.select({ range, splitsHosts: true })) {
+    results.push(...bitsOf([result]));
+    result.release!();
+  }
+  const [whole, ...others] = bitsOf(await collect(store.select({ range })));
+  expect([results.length > 1, others]).toEqual([true, []]);
+  expect(results.flatMap(({ runs }) => Object.entries(runs))).toEqual(Object.entries(whole!.runs));
+});
+
+it("looks for a received chunk only in selections of its host and hour", async () => {
+  const store = await storeOfHosts(3);
+  const blockStartMs = blockStart("h001", t0 + 2 * hourMs);
+  const column = {
+    timestampsMs: Float64Array.of(blockStartMs),
+    values: Float64Array.of(77),
+    flags: Uint32Array.of(1),
+  };
+  const {
+    idHigh,
+    idLow,
+    joined: bytes,
+  } = encodeChunk(["a", "new"].map((name) => ({ ...column, series: { name, labels: [], kind: 1 } })));
+  // The conversion of the chunk never starts.
+  using _ = vi.spyOn(Merger.prototype, "import").mockImplementation(function (this: Merger, write) {
+    this.hasChunks = true;
+    return write();
+  });
+  await store.addPieces({ hostId: "h001", blockStartMs }, [
+    { kind: "packed", timestampMs: blockStartMs, idHigh, idLow, bytes },
+  ]);
+  using snapshots = vi.spyOn(Database.prototype, "snapshot");
+  await collect(store.select({ range, hostIds: ["h000", "h002"] }));
+  await collect(store.select({ range, matchers: [{ label: "__host__", type: "!=", value: "h001" }] }));
+  await collect(store.select({ range: { ...range, startMs: blockStartMs + hourMs } }));
+  expect(snapshots).not.toHaveBeenCalled();
+
+  const hosts = await collect(store.select({ range, withFlags: true }));
+  expect(bitsOf(hosts)).toEqual(bitsOf(await collect(selectByHost(store, { range }))));
+  expect(hosts.map(({ runs }) => runs.filter(({ flags }) => flags?.includes(1)).length)).toEqual([0, 2, 0]);
+  for (const targets of [hosts[0]!.targets, await store.targets({ range })])
+    expect(new Set(targets?.map(({ hostId }) => hostId))).toEqual(new Set(["h000", "h001", "h002"]));
+  const valuesOf = (results: HostRuns[]) =>
+    results.flatMap(({ runs }) => runs.flatMap((run) => [...run.values])).sort();
+  expect(valuesOf(await collect(store.select({ range, openSeriesMax: 2 })))).toEqual(valuesOf(hosts));
 });

@@ -1,4 +1,4 @@
-import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as nextQueryTurn } from "node:timers/promises";
 import {
   type ColumnSlice,
   type CompiledMatchers,
@@ -235,11 +235,20 @@ export class RedisStore implements MetricStore {
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     const { mirror } = this.#usable();
     await mirror.refreshFor(selector);
-    yield* selectSeriesInTurns(mirror.catalogue, selector, nextTurn, mirror.stored);
+    yield* selectSeriesInTurns(
+      mirror.catalogue,
+      selector,
+      () => nextQueryTurn(selector.signal),
+      mirror.stored,
+    );
   }
 
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     yield* this.#usable().reader.read(request);
+  }
+
+  get selectsFlags(): boolean {
+    return true;
   }
 
   /** Reads up to 128 hosts in the round trips that a single host needs. It fetches only the data of the selected series. */
@@ -248,7 +257,7 @@ export class RedisStore implements MetricStore {
     const hosts = selectSeriesInTurns(
       mirror.catalogue,
       await mirror.refreshForSamples(selector),
-      nextTurn,
+      () => nextQueryTurn(selector.signal),
       mirror.stored,
     );
     yield* reader.select(hosts, selector);
@@ -280,7 +289,7 @@ export class RedisStore implements MetricStore {
     const { catalogue, stored } = mirror;
     const latestOf = async (page: readonly string[]): Promise<HostLatest[]> => {
       await mirror.update(page.filter((hostId) => !catalogue.evicted.has(hostId)));
-      return latestOfHosts(catalogue, page, nextTurn, stored, matchers);
+      return latestOfHosts(catalogue, page, nextQueryTurn, stored, matchers);
     };
     const pages: string[][] = [];
     for (let begin = 0; begin < hostIds.length; begin += hostsPerPage)
@@ -311,13 +320,18 @@ export class RedisStore implements MetricStore {
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
     const { mirror } = this.#usable();
     await mirror.refreshFor(selector);
-    return listMetricsInTurns(mirror.catalogue, selector, nextTurn, mirror.stored);
+    return listMetricsInTurns(
+      mirror.catalogue,
+      selector,
+      () => nextQueryTurn(selector.signal),
+      mirror.stored,
+    );
   }
 
   async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
     const { mirror } = this.#usable();
     await mirror.refresh();
-    return countLabels(mirror.catalogue, mirror.stored, nextTurn, signal);
+    return countLabels(mirror.catalogue, mirror.stored, () => nextQueryTurn(signal), signal);
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

@@ -9,6 +9,7 @@ import { deleteClaims } from "./conformance/delete-claims.ts";
 import { modelClaims } from "./conformance/model-claims.ts";
 import { readClaims } from "./conformance/read-claims.ts";
 import { reductionClaims } from "./conformance/reduction-claims.ts";
+import { selectClaims } from "./conformance/select-claims.ts";
 import { type SetupOptions, type StoreFixture, Subject } from "./conformance/subject.ts";
 import { upkeepClaims } from "./conformance/upkeep-claims.ts";
 import { usageClaims } from "./conformance/usage-claims.ts";
@@ -27,6 +28,7 @@ export function storeConformance(name: string, fixture: StoreFixture): void {
     afterEach(() => subject.end());
     writeClaims(subject);
     readClaims(subject);
+    selectClaims(subject);
     reductionClaims(subject);
     catalogueClaims(subject);
     usageClaims(subject);

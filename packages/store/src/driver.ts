@@ -56,14 +56,15 @@ export {
   type ValueLocation,
 } from "./fragment/newest-fragment.ts";
 export { isIntact, type Piece, type PieceName } from "./fragment/piece.ts";
+export { type ReducedRun, Reducer } from "./legacy/reducer.ts";
 export { findsExpression } from "./matcher/expression.ts";
 export { ColumnBuilder } from "./read/columns.ts";
 export { joinRuns } from "./read/join-runs.ts";
-export { type ReducedRun, Reducer } from "./read/reduction.ts";
 export { RunJoiner } from "./read/run-joiner.ts";
 export { nextFall, SamplePicker, type SampleSpan } from "./read/sample-picker.ts";
-export { readRuns } from "./read/select-by-host.ts";
+export { readRuns, selectByTime } from "./read/select-by-host.ts";
 export { type BatchReader, selectInBatches } from "./read/select-in-batches.ts";
+export { instanceOf, isInSubset, listSubset } from "./read/series-subset.ts";
 export { Slabs } from "./read/slabs.ts";
 export {
   addChunkUsage,

@@ -40,6 +40,7 @@ export {
   usefulReduction,
 } from "./read/reduction.ts";
 export { selectByHost, selectSamples } from "./read/select-by-host.ts";
+export type { SeriesSubset } from "./read/series-subset.ts";
 export { selectUsage } from "./read/usage.ts";
 export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export { decodeSamples } from "./sample/decode-samples.ts";

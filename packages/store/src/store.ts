@@ -4,6 +4,7 @@ import type { Fragment } from "./fragment/fragment.ts";
 import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
 import type { SeriesColumn, SeriesRun } from "./read/columns.ts";
 import type { ReducedBlock, Reduction } from "./read/reduction.ts";
+import type { SeriesSubset } from "./read/series-subset.ts";
 import type { Label, Sample, Series } from "./sample/sample.ts";
 import type { TimeRange } from "./sample/time-range.ts";
 
@@ -94,6 +95,19 @@ export interface SampleSelector extends SeriesSelector {
   readonly range: TimeRange;
   /** Allows the store to pre-aggregate samples. A store may ignore it. */
   readonly reduction?: Reduction | undefined;
+  /** Asks for the flags of the samples, and for {@link HostRuns.conflicts}. It cannot be combined with a reduction. */
+  readonly withFlags?: boolean | undefined;
+  /** The acceptable staleness in milliseconds, which allows the store to read from a lagging replica. Default 0. */
+  readonly ageMsMax?: number | undefined;
+  /** Allows the store to bound its memory by yielding a large host as consecutive results, each with different, whole series. */
+  readonly splitsHosts?: boolean | undefined;
+  /**
+   * Allows the store to split series by time, in results that are marked with {@link HostRuns.continues}. At most this many series
+   * are unfinished at once; at least 1. By default each series is whole.
+   */
+  readonly openSeriesMax?: number | undefined;
+  /** Allows the store to omit the series outside this subset. A store may ignore it. */
+  readonly subset?: SeriesSubset | undefined;
   /**
    * Selects the blocks that the caller reads from another copy. If the store could reduce such a block, it may list it in
    * `reduced` and omit its samples.
@@ -101,11 +115,17 @@ export interface SampleSelector extends SeriesSelector {
   readonly omits?: ((block: Partition) => boolean) | undefined;
 }
 
-/** The selected samples of one host. */
+/** The selected samples of one host, or some of them if the selector allows splitting. */
 export interface HostRuns {
   readonly hostId: string;
-  /** One complete run for each series that has samples in the range. */
+  /** One run for each series that has samples in the range. It is complete unless the selector has `openSeriesMax`. */
   readonly runs: readonly SeriesRun[];
+  /** Whether later samples of these series may follow. They end with the host's next result that lacks this mark, which may be empty. */
+  readonly continues?: boolean | undefined;
+  /** The number of timestamps at which the store found different values for a series, if it has counted any. */
+  readonly conflicts?: number | undefined;
+  /** The maximum staleness in milliseconds, if {@link SampleSelector.ageMsMax} was used; absent for the newest data. */
+  readonly ageMs?: number | undefined;
   /**
    * The blocks that may have been reduced, if the store is one of several copies. A reduced block can be merged only with the
    * same block from another copy.
@@ -114,13 +134,14 @@ export interface HostRuns {
   /** What is missing and why, as text; empty when nothing is. */
   readonly missing: readonly string[];
   /**
-   * The targets of the whole selection, from a store that knows them before it reads samples. Only the first host has them. They
+   * The targets of the whole selection, from a store that knows them before it reads samples. Only the first result has them. They
    * show in advance whether series of different hosts can have equal labels.
    */
   readonly targets?: readonly SeriesTarget[] | undefined;
   /**
-   * Tells the store that the caller no longer needs the samples of this host and of the earlier ones, so that it may decode the next
-   * hosts into their memory. It has no effect after the next host has been requested.
+   * The store owns the arrays of the runs, and the caller must not change, transfer or free them. This call tells the store that the
+   * caller no longer needs this result and the earlier ones, so that it may reuse or free their memory. It may have no effect after the
+   * next result has been requested.
    */
   readonly release?: (() => void) | undefined;
 }
@@ -341,6 +362,8 @@ export interface MetricStore extends AsyncDisposable {
   readonly changes?: ChangeLog | undefined;
   /** Whether {@link MetricStore.select} finds the last values of some series with less work than {@link MetricStore.latest}. */
   readonly isLatestCostly?: boolean | undefined;
+  /** Whether {@link MetricStore.select} supports `withFlags`. Otherwise `selectSamples` gets flags from {@link MetricStore.read}. */
+  readonly selectsFlags?: boolean | undefined;
 
   /** @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE */
   open(): Promise<void>;
@@ -364,8 +387,8 @@ export interface MetricStore extends AsyncDisposable {
    */
   read(request: ReadRequest): AsyncIterable<ColumnSlice>;
   /**
-   * Yields the samples of all matching series, with one complete result for each host. For many hosts this is much cheaper than
-   * a {@link MetricStore.read} of each. A store that gains nothing omits the method; `selectSamples` works with any store.
+   * Yields the samples of all matching series in order of host id, by default with one complete result for each host. Queries call it
+   * through `selectSamples`, which falls back to a {@link MetricStore.read} of each host if a store omits the method.
    *
    * @throws {StoreError} STORE_MATCHER_INVALID
    */

@@ -152,6 +152,10 @@ export class SwitchableStore implements MetricStore {
     return this.#stream((store) => store.read(request));
   }
 
+  get selectsFlags(): boolean {
+    return true;
+  }
+
   select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     return this.#stream((store) => selectSamples(store, selector));
   }

@@ -190,6 +190,10 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     yield* this.#opened().read(request);
   }
 
+  get selectsFlags(): boolean {
+    return true;
+  }
+
   async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
     yield* selectSamples(this.#opened(), selector);
   }

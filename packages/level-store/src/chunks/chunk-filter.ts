@@ -1,8 +1,10 @@
-import { blockMs, type Partition } from "@mon/store";
+import { blockMs, compileMatchers, type Partition, type SeriesSelector, type TimeRange } from "@mon/store";
 import { hostHash } from "@mon/store/driver";
 
 /** The filter has 2²³ bits, which is 1 MiB. After 100,000 partitions were added, about 1 % of the others are false positives. */
 const bitsLog2 = 23;
+/** With chunks of more hosts, the filter no longer tells hosts apart. */
+const hostsMax = 100_000;
 
 /**
  * A Bloom filter, with one hash, of the partitions that may have chunks in LevelDB. While a broker copies data, LevelDB has the chunks
@@ -12,6 +14,20 @@ export class ChunkFilter {
   /** Whether any partition may have chunks. This is true until LevelDB has been found to have none. */
   #hasAll = true;
   #bits: Uint8Array | undefined;
+  /** The range from the first to the last added block of each host. */
+  readonly #ranges = new Map<string, TimeRange>();
+
+  /** Returns the sorted ids of a selector's hosts that may have chunks in its range, or undefined if any host may. */
+  hostsOf({ hostIds, matchers = [], range }: SeriesSelector): string[] | undefined {
+    if (this.#hasAll || this.#ranges.size > hostsMax) return undefined;
+    const { matchesHost } = compileMatchers(matchers.filter(({ label }) => label === "__host__"));
+    const found = [...new Set(hostIds ?? this.#ranges.keys())].filter((hostId) => {
+      const added = this.#ranges.get(hostId);
+      if (added === undefined || !matchesHost(hostId)) return false;
+      return range === undefined || (added.startMs <= range.endMs && added.endMs >= range.startMs);
+    });
+    return found.sort();
+  }
 
   mayHave(partition: Partition): boolean {
     const bit = bitOf(partition);
@@ -23,6 +39,13 @@ export class ChunkFilter {
     const bit = bitOf(partition);
     this.#bits ??= new Uint8Array(2 ** bitsLog2 / 8);
     this.#bits[bit >>> 3]! |= 1 << (bit & 7);
+    if (this.#ranges.size > hostsMax) return;
+    const { hostId, blockStartMs } = partition;
+    const { startMs = blockStartMs, endMs = blockStartMs } = this.#ranges.get(hostId) ?? {};
+    this.#ranges.set(hostId, {
+      startMs: Math.min(startMs, blockStartMs),
+      endMs: Math.max(endMs, blockStartMs + blockMs - 1),
+    });
   }
 
   /** Call this before chunks of unknown partitions are written. */
@@ -34,6 +57,7 @@ export class ChunkFilter {
   clear(): void {
     this.#hasAll = false;
     this.#bits = undefined;
+    this.#ranges.clear();
   }
 }
 

@@ -1,10 +1,9 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import {
   type HostRuns,
   type HostSeries,
   type SampleSelector,
   type Series,
-  type SeriesRun,
   type SeriesSelector,
   type SeriesTarget,
   seriesKey,
@@ -14,7 +13,7 @@ import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
-import type { WantedHost } from "./read-batches.ts";
+import { readFound } from "./read-found.ts";
 import {
   type FoundHost,
   type FoundSeries,
@@ -35,9 +34,9 @@ export interface SelectDeps {
 type RangeSelector = SeriesSelector & { readonly range: TimeRange };
 
 /** The series that are listed between two turns of the event loop. */
-const seriesPerTurn = 2_000;
+const seriesPerTurn = 1_000;
 
-/** Lists the series that the segments and the head have in a range. LevelDB must have no chunks. */
+/** Lists the series that the segments and the head have in a range. */
 export async function* listSeries(deps: SelectDeps, selector: RangeSelector): AsyncGenerator<HostSeries> {
   using view = pinView(deps, selector.range);
   const search = await searchIn(view, selector);
@@ -52,7 +51,7 @@ export async function* listSeries(deps: SelectDeps, selector: RangeSelector): As
     listed += series.length;
     if (listed < seriesPerTurn) continue;
     listed = 0;
-    await nextTurn();
+    await nextQueryTurn(selector.signal);
     selector.signal?.throwIfAborted();
   }
 }
@@ -101,21 +100,10 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
     for (const reason of damage) deps.noteUnreadable(reason);
     return [...losses.splice(0), ...damage];
   };
-  const hosts = search.hosts();
-  const reader = new SeriesReader(selector.range, search.missing, selector.signal);
   let targets: HostRuns["targets"] = search.targets();
-  let runs: SeriesRun[] = [];
-  for await (const { hostId, series, isLast } of reader.read(wantedOf(search, hosts))) {
-    for (const { series: one, timestampsMs, values } of series)
-      runs.push({ series: one, timestampsMs, values });
-    if (!isLast) continue;
-    const own = runs;
-    const release = (): void => {
-      if (runs === own) reader.reuseMemory();
-    };
-    yield { hostId, runs, missing: takeMissing(), targets, release };
+  for await (const result of readFound(search, view.segments, selector)) {
+    yield { ...result, missing: takeMissing(), targets };
     targets = undefined;
-    runs = [];
   }
   // A loss may be the reason why nothing was found. Only a host's result has `missing`, so an empty one is yielded.
   const missing = takeMissing();
@@ -153,29 +141,6 @@ async function searchIn(
   await search.addSegments(segments);
   for (const generation of generations) await search.addGeneration(generation);
   return search;
-}
-
-function* wantedOf(search: Search, hosts: readonly FoundHost[]): Generator<WantedHost> {
-  for (const host of hosts)
-    yield { host, extents: search.extentsOf(host), series: () => byCoverage(search.seriesOf(host)) };
-}
-
-/**
- * Puts series that cover the same hours next to each other. Neighbours with equal timestamps share one array, and the PromQL engine
- * finds their windows only once.
- */
-function byCoverage(series: readonly FoundSeries[]): readonly FoundSeries[] {
-  if (series.length < 3) return series;
-  const first = coverageOf(series[0]!);
-  if (series.every((one) => coverageOf(one) === first)) return series;
-  return [...Map.groupBy(series, coverageOf).values()].flat();
-}
-
-/** Returns a hash of the hours in which a series has pages. */
-function coverageOf({ extents }: FoundSeries): number {
-  let hash = 0;
-  for (let i = 0; i < extents.length; i++) hash = (Math.imul(31, hash) + extents[i]!.hours) | 0;
-  return hash;
 }
 
 function inOrderOfKeys(series: readonly Series[]): readonly Series[] {

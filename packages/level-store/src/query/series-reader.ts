@@ -89,8 +89,9 @@ export class SeriesReader {
     }
   }
 
-  /** Lets the reader overwrite the arrays that it has yielded. It must be called between two hosts, which share no timestamps. */
+  /** Lets the reader overwrite the arrays that it has yielded. */
   reuseMemory(): void {
+    this.#joiner.forgetTimestamps();
     this.#slabs.reuse();
   }
 

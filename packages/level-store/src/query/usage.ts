@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { HostUsage, TimeRange, UsageSelector } from "@mon/store";
 import {
   addChunkUsage,
@@ -9,7 +9,7 @@ import {
   usagePeriods,
 } from "@mon/store/driver";
 import { allChunks } from "../chunks/chunk-key.ts";
-import type { ReadDeps } from "../chunks/reader.ts";
+import type { ReadDeps } from "../chunks/slice-reader.ts";
 import { type StoredChunk, scanChunks } from "../chunks/stored-chunk.ts";
 import { describeLoss } from "../database/damage.ts";
 import type { TimeSet } from "../segments/page.ts";
@@ -99,7 +99,7 @@ class UsageTally {
       counted += series.length;
       if (counted < seriesPerTurn) continue;
       counted = 0;
-      await nextTurn();
+      await nextQueryTurn();
       signal?.throwIfAborted();
     }
   }

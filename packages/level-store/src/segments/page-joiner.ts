@@ -52,6 +52,11 @@ export class PageJoiner {
     return this.#overlap?.fold(values, flags) ?? { timestampsMs, values, flags, conflicts: 0 };
   }
 
+  /** Stops sharing the timestamps of earlier series, so that their memory can be reused. */
+  forgetTimestamps(): void {
+    this.#lastTimestampsMs = noTimestamps;
+  }
+
   #timestampsOf(pages: readonly Page[], tails: readonly Samples[]): Float64Array {
     if (this.#isRepeated(pages, tails)) return this.#lastTimestampsMs;
     const sets = this.#lastSets;
@@ -87,6 +92,7 @@ export class PageJoiner {
   }
 
   #isRepeated(pages: readonly Page[], tails: readonly Samples[]): boolean {
+    if (this.#lastTimestampsMs === noTimestamps) return false;
     if (pages.length !== this.#lastSets.length || tails.length !== this.#lastTails.length) return false;
     for (let i = 0; i < pages.length; i++) if (pages[i]!.times !== this.#lastSets[i]) return false;
     for (let i = 0; i < tails.length; i++) if (tails[i]!.timestampsMs !== this.#lastTails[i]) return false;

@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 
-/** Samples decoded in one turn of the event loop: a few milliseconds. */
-const samplesPerTurn = 262_144;
+/** Samples decoded in one turn of the event loop: one or two milliseconds. */
+const samplesPerTurn = 131_072;
 
 /** Keeps concurrent reads from blocking the event loop. They decode one at a time, and yield when a shared budget is spent. */
 export class DecodeTurns {
@@ -29,7 +29,7 @@ export class DecodeTurns {
    */
   async rest(signal: AbortSignal | undefined): Promise<void> {
     this.#samples = 0;
-    await nextTurn();
+    await nextQueryTurn(signal);
     signal?.throwIfAborted();
   }
 }

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { HostsRequest } from "@mon/store";
 import { selectSeriesInTurns } from "@mon/store/driver";
 import type { Mirror } from "./mirror.ts";
@@ -11,7 +11,12 @@ export async function hostsWithoutMatch(
   if (matchers === undefined) return undefined;
   const hostIds = catalogue.hostIds().filter((hostId) => hostId > after && hostId.startsWith(prefix));
   const without = new Set(hostIds);
-  for await (const { hostId } of selectSeriesInTurns(catalogue, { hostIds, matchers }, nextTurn, stored)) {
+  for await (const { hostId } of selectSeriesInTurns(
+    catalogue,
+    { hostIds, matchers },
+    nextQueryTurn,
+    stored,
+  )) {
     without.delete(hostId);
     if (hostIds.length - without.size === limit) return new Set([...without].filter((id) => id < hostId));
   }

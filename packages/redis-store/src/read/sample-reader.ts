@@ -1,14 +1,6 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
-import type {
-  ColumnSlice,
-  HostRuns,
-  HostSeries,
-  ReadRequest,
-  SampleSelector,
-  SeriesRun,
-  TimeRange,
-} from "@mon/store";
-import { RunJoiner, selectInBatches } from "@mon/store/driver";
+import { nextQueryTurn } from "@mon/base/internal";
+import type { ColumnSlice, HostRuns, HostSeries, ReadRequest, SampleSelector, TimeRange } from "@mon/store";
+import { listSubset, RunJoiner, selectByTime, selectInBatches } from "@mon/store/driver";
 import { isHostId } from "../keys/key-space.ts";
 import type { Servers } from "../servers/servers.ts";
 import { DecodeTurns } from "./decode-turns.ts";
@@ -29,6 +21,13 @@ export interface SampleReaderDeps extends HostReadDeps {
   readonly lossesIn: (range: TimeRange & { readonly hostId: string }) => string[];
   /** Returns the number of series that a host has, wanted or not. */
   readonly seriesOf: (hostId: string) => number;
+}
+
+/** What the reads of one selection share. */
+interface Selection {
+  readonly selector: SampleSelector;
+  readonly primaries: JoinedReads;
+  readonly decoder: StretchDecoder;
 }
 
 /** The number of hosts that are read concurrently. */
@@ -69,41 +68,62 @@ export class SampleReader {
   }
 
   /** Reads the listed series of hosts in batches, each in as many round trips as one host takes. */
-  select(hosts: AsyncIterable<HostSeries>, { range, signal }: SampleSelector): AsyncIterable<HostRuns> {
-    const deps = { ...this.#deps, servers: new JoinedReads(this.#deps.servers, signal) };
-    const decoder = new StretchDecoder(new DecodeTurns(), signal);
-    const allowance = new SeriesAllowance(seriesAtOnce);
-    const runsOf = async (
-      { hostId, series }: HostSeries,
-      stretch: TimeRange,
-      mayFetchAll: () => Promise<void>,
-    ): Promise<HostRuns> => {
-      const link = new HostLink(deps, hostId, signal, mayFetchAll);
-      const wanted = new SelectedSeries(series, deps.caches);
-      const parts: (readonly SeriesRun[])[] = [];
-      const missing = deps.lossesIn({ hostId, startMs: stretch.startMs, endMs: stretch.endMs });
-      for await (const decoded of readStretches(deps, link, stretch, wanted, decoder)) {
-        parts.push(
-          decoded.runs.map(({ series, timestampsMs, values }) => ({ series, timestampsMs, values })),
-        );
-        missing.push(...decoded.missing);
-        this.#conflicts += decoded.conflicts;
-      }
-      const runs = parts.length > 1 ? await new RunJoiner(nextTurn).joinAny(parts.flat()) : (parts[0] ?? []);
-      return { hostId, runs, missing };
+  select(hosts: AsyncIterable<HostSeries>, selector: SampleSelector): AsyncIterable<HostRuns> {
+    const { range, splitsHosts, openSeriesMax, subset, signal } = selector;
+    const selection = {
+      selector,
+      primaries: new JoinedReads(this.#deps.servers, signal),
+      decoder: new StretchDecoder(new DecodeTurns(), signal),
     };
-    return selectInBatches(hosts, range, {
+    const allowance = new SeriesAllowance(seriesAtOnce);
+    const breathe = (): Promise<void> => nextQueryTurn(signal);
+    const joiner = new RunJoiner(breathe);
+    const readLarge = (host: HostSeries): AsyncIterable<HostRuns> =>
+      selectByTime(host, openSeriesMax!, (some) => this.#selectHost(selection, some, range));
+    return selectInBatches(listSubset(hosts, subset, breathe), range, {
       samplesPerRead,
-      breathe: nextTurn,
+      splitsHosts,
+      readLarge: openSeriesMax === undefined ? undefined : readLarge,
+      breathe,
       shareOf: () => 1 / hostsPerBatch,
-      async read(batch, stretch) {
+      read: async (batch, batchRange) => {
         const reads = batch.map((host) =>
-          allowance.run(deps.seriesOf(host.hostId), (admitted) => runsOf(host, stretch, admitted)),
+          allowance.run(this.#deps.seriesOf(host.hostId), async (admitted) => {
+            const results: HostRuns[] = [];
+            for await (const result of this.#selectHost(selection, host, batchRange, admitted))
+              results.push(result);
+            return await joiner.joinResults(host.hostId, results);
+          }),
         );
         // Wait for all reads, so that none is still running when an error is thrown.
         await Promise.allSettled(reads);
         return await Promise.all(reads);
       },
     });
+  }
+
+  /** Yields the samples of the listed series of a host in order of time. */
+  async *#selectHost(
+    { selector: { withFlags, ageMsMax = 0, signal }, primaries, decoder }: Selection,
+    { hostId, series }: HostSeries,
+    range: TimeRange,
+    mayFetchAll?: () => Promise<void>,
+  ): AsyncGenerator<HostRuns> {
+    const replica = ageMsMax > 0 ? new ReplicaView(this.#deps.servers, ageMsMax) : undefined;
+    const deps = { ...this.#deps, servers: replica ?? primaries };
+    const link = new HostLink(deps, hostId, signal, mayFetchAll);
+    const wanted = new SelectedSeries(series, deps.caches);
+    const lost = deps.lossesIn({ hostId, startMs: range.startMs, endMs: range.endMs });
+    for await (const { runs, missing, conflicts } of readStretches(deps, link, range, wanted, decoder)) {
+      this.#conflicts += conflicts;
+      if (withFlags) yield { hostId, runs, missing, conflicts };
+      else
+        yield {
+          hostId,
+          runs: runs.map(({ series, timestampsMs, values }) => ({ series, timestampsMs, values })),
+          missing,
+        };
+    }
+    if (lost.length > 0 || replica?.ageMs) yield { hostId, runs: [], missing: lost, ageMs: replica?.ageMs };
   }
 }

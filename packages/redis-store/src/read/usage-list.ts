@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { HostSeries, HostUsage, SeriesSelector, UsageSelector } from "@mon/store";
 import { selectSeriesInTurns, usagePeriods } from "@mon/store/driver";
 import { HostLink } from "./host-link.ts";
@@ -20,7 +20,7 @@ export async function* listUsage(deps: UsageDeps, selector: UsageSelector): Asyn
   const { mirror, caches } = deps;
   const periods = usagePeriods(selector.atMs);
   const list = (listed: SeriesSelector) =>
-    selectSeriesInTurns(mirror.catalogue, listed, nextTurn, mirror.stored);
+    selectSeriesInTurns(mirror.catalogue, listed, nextQueryTurn, mirror.stored);
   const count = async (hosts: readonly HostSeries[]): Promise<HostUsage[]> => {
     const today = new Map<string, HostSeries["series"]>();
     const hostIds = hosts.map(({ hostId }) => hostId);

@@ -133,4 +133,6 @@ export class ColumnBuilder {
 export type SeriesRun = Pick<SeriesColumn, "series" | "timestampsMs" | "values"> & {
   /** After a `Reduction`: by entry, how many samples were left out before it. */
   readonly skipped?: Float64Array | undefined;
+  /** The flags of the samples, if the selector has `withFlags`. They may be absent if all are 0. */
+  readonly flags?: Uint32Array | undefined;
 };

@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import { mergeColumns } from "../chunk/merge-columns.ts";
 import type { Series } from "../sample/sample.ts";
+import type { HostRuns } from "../store.ts";
 import type { SeriesRun } from "./columns.ts";
 
 type Numbers = "timestampsMs" | "values" | "skipped";
@@ -25,7 +26,8 @@ export function joinRuns(partsOfSeries: Iterable<readonly SeriesRun[]>): SeriesR
       last = { parts, numbers: joined(parts, "timestampsMs") };
     const values = joined(parts, "values");
     const run = { series: leastKind(found), timestampsMs: last.numbers, values };
-    if (parts.every(({ skipped }) => skipped === undefined)) runs.push(run);
+    if (parts.every(({ skipped }) => skipped === undefined))
+      runs.push(parts.some(hasFlags) ? { ...run, flags: joinedFlags(parts, values.length) } : run);
     else {
       if (skipped === undefined || !haveSame(skipped.parts, parts, "skipped"))
         skipped = { parts, numbers: joined(parts, "skipped") };
@@ -33,6 +35,32 @@ export function joinRuns(partsOfSeries: Iterable<readonly SeriesRun[]>): SeriesR
     }
   }
   return runs;
+}
+
+/** Returns the result that replaces several of one host, whose runs have been joined into `runs`. */
+export function combinedResult(
+  hostId: string,
+  runs: readonly SeriesRun[],
+  results: readonly HostRuns[],
+): HostRuns {
+  const missing = [...new Set(results.flatMap((result) => result.missing))];
+  const conflicts = results.reduce((sum, result) => sum + (result.conflicts ?? 0), 0);
+  const ageMs = results.reduce((most, result) => Math.max(most, result.ageMs ?? 0), 0);
+  return { hostId, runs, missing, ...(conflicts > 0 && { conflicts }), ...(ageMs > 0 && { ageMs }) };
+}
+
+function hasFlags({ flags }: SeriesRun): boolean {
+  return flags !== undefined;
+}
+
+function joinedFlags(parts: readonly SeriesRun[], length: number): Uint32Array {
+  const all = new Uint32Array(length);
+  let end = 0;
+  for (const { flags, values } of parts) {
+    if (flags !== undefined) all.set(flags, end);
+    end += values.length;
+  }
+  return all;
 }
 
 function joined(parts: readonly SeriesRun[], which: Numbers): Float64Array {
@@ -89,6 +117,14 @@ function haveSame(a: readonly SeriesRun[], b: readonly SeriesRun[], which: Numbe
  * Folds overlapping parts. The `skipped` counts travel through the merge as flags, which only break ties between equal values.
  */
 function folded(parts: readonly SeriesRun[]): SeriesRun {
+  const isReduced = parts.some(({ skipped }) => skipped !== undefined);
+  if (!isReduced && parts.some(hasFlags)) {
+    const columns = parts.map((part) => ({
+      ...part,
+      flags: part.flags ?? new Uint32Array(part.values.length),
+    }));
+    return mergeColumns(columns).column;
+  }
   // The copies on different brokers are usually equal, except for the newest samples.
   const longest = parts.reduce((most, part) => (part.values.length > most.values.length ? part : most));
   if (parts.every((part) => part === longest || beginsWith(longest, part))) return longest;
@@ -99,9 +135,7 @@ function folded(parts: readonly SeriesRun[]): SeriesRun {
     })),
   );
   const { flags, ...run } = column;
-  return parts.some(({ skipped }) => skipped !== undefined)
-    ? { ...run, skipped: new Float64Array(flags) }
-    : run;
+  return isReduced ? { ...run, skipped: new Float64Array(flags) } : run;
 }
 
 /** Whether the second run is a prefix of the first, bit for bit. */

@@ -1,9 +1,10 @@
 import { seriesKey } from "../sample/sample.ts";
+import type { HostRuns } from "../store.ts";
 import type { SeriesRun } from "./columns.ts";
-import { joinRuns } from "./join-runs.ts";
+import { combinedResult, joinRuns } from "./join-runs.ts";
 
-/** The work between two pauses, in samples. It takes a few milliseconds. */
-const samplesPerTurn = 1_048_576;
+/** The work between two pauses, in samples. It takes about a millisecond. */
+const samplesPerTurn = 262_144;
 /** The fixed cost of a run, in samples. */
 const samplesPerRun = 256;
 /** What a series key costs, in samples. */
@@ -17,6 +18,12 @@ export class RunJoiner {
   /** @param breathe - yields to the event loop */
   constructor(breathe: () => Promise<void>) {
     this.#breathe = breathe;
+  }
+
+  /** Joins results of one host, in any order, into a complete one. */
+  async joinResults(hostId: string, results: readonly HostRuns[]): Promise<HostRuns> {
+    const runs = results.flatMap((result) => result.runs);
+    return combinedResult(hostId, results.length > 1 ? await this.joinAny(runs) : runs, results);
   }
 
   /** Joins runs of any series of one host, in any order. */

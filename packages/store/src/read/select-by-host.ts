@@ -1,22 +1,27 @@
-import { seriesKey } from "../sample/sample.ts";
+import { freeBuffer } from "@mon/base";
+import { type Series, seriesKey } from "../sample/sample.ts";
 import type { HostRuns, HostSeries, MetricStore, SampleSelector } from "../store.ts";
-import type { SeriesRun } from "./columns.ts";
-import { joinRuns } from "./join-runs.ts";
+import type { SeriesColumn, SeriesRun } from "./columns.ts";
+import { combinedResult, joinRuns } from "./join-runs.ts";
+import { listSubset } from "./series-subset.ts";
 
+/** V8 stores typed arrays up to this size inside its heap, so they have no separate memory to free. */
+const heapBytesMax = 64;
 /** Hosts that are read at the same time, so that the store is never idle. */
 const hostsAtOnce = 8;
 
 /** Selects samples with the store's `select`, or else with {@link selectByHost}. @throws {StoreError} as that does */
 export function selectSamples(
-  store: Pick<MetricStore, "series" | "read" | "select">,
+  store: Pick<MetricStore, "series" | "read" | "select" | "selectsFlags">,
   selector: SampleSelector,
 ): AsyncIterable<HostRuns> {
+  if (selector.withFlags && !store.selectsFlags) return selectByHost(store, selector);
   return store.select?.(selector) ?? selectByHost(store, selector);
 }
 
 /**
  * Implements `MetricStore.select` for any store, by reading each host with matching series separately. It reads a few hosts
- * ahead, and holds only those in memory.
+ * ahead, and holds only those in memory. With `openSeriesMax`, it holds only one slice.
  *
  * @throws {StoreError} STORE_MATCHER_INVALID; errors of the store pass through
  */
@@ -24,9 +29,15 @@ export async function* selectByHost(
   store: Pick<MetricStore, "series" | "read">,
   selector: SampleSelector,
 ): AsyncGenerator<HostRuns> {
+  const hosts = listSubset(store.series(selector), selector.subset);
+  if (selector.openSeriesMax !== undefined) {
+    for await (const host of hosts)
+      yield* selectByTime(host, selector.openSeriesMax, (some) => readSlices(store, some, selector));
+    return;
+  }
   const ahead: Promise<HostRuns>[] = [];
   try {
-    for await (const host of store.series(selector)) {
+    for await (const host of hosts) {
       const read = readRuns(store, host, selector);
       // The promise is awaited later. This prevents an unhandled rejection until then.
       read.catch(() => {});
@@ -39,18 +50,69 @@ export async function* selectByHost(
   }
 }
 
+/**
+ * Yields a host as `SampleSelector.openSeriesMax` allows, by reading its series in groups of that size.
+ *
+ * @param read - yields the samples of some series in order of time
+ */
+export async function* selectByTime<Listed>(
+  { hostId, series }: { readonly hostId: string; readonly series: readonly Listed[] },
+  openSeriesMax: number,
+  read: (some: { readonly hostId: string; readonly series: readonly Listed[] }) => AsyncIterable<HostRuns>,
+): AsyncGenerator<HostRuns> {
+  if (!(openSeriesMax >= 1))
+    throw new RangeError(`expected openSeriesMax to be at least 1, got ${openSeriesMax}`);
+  for (let start = 0; start < series.length; start += openSeriesMax) {
+    for await (const result of read({ hostId, series: series.slice(start, start + openSeriesMax) }))
+      yield { ...result, continues: true };
+    yield { hostId, runs: [], missing: [] };
+  }
+}
+
 /** Reads the listed series of a host with one call of `read`. Errors of the store pass through. */
 export async function readRuns(
   store: Pick<MetricStore, "read">,
-  { hostId, series }: HostSeries,
-  { range, signal }: SampleSelector,
+  host: HostSeries,
+  selector: SampleSelector,
 ): Promise<HostRuns> {
-  const parts = new Map<string, SeriesRun[]>(series.map((one) => [seriesKey(one), []]));
-  const wants = (one: HostSeries["series"][number]): boolean => parts.has(seriesKey(one));
-  const missing: string[] = [];
-  for await (const slice of store.read({ hostId, ...range, wants, ...(signal && { signal }) })) {
-    for (const reason of slice.missing) missing.push(reason);
-    for (const column of slice.columns) parts.get(seriesKey(column.series))?.push(column);
+  const parts = new Map<string, SeriesRun[]>(host.series.map((one) => [seriesKey(one), []]));
+  const results: HostRuns[] = [];
+  for await (const result of readSlices(store, host, selector)) {
+    results.push(selector.withFlags ? result : { ...result, conflicts: 0 });
+    for (const run of result.runs) parts.get(seriesKey(run.series))!.push(run);
   }
-  return { hostId, runs: joinRuns([...parts.values()].filter(({ length }) => length > 0)), missing };
+  return combinedResult(
+    host.hostId,
+    joinRuns([...parts.values()].filter(({ length }) => length > 0)),
+    results,
+  );
+}
+
+/** Yields one result for each slice of a `read`. */
+async function* readSlices(
+  store: Pick<MetricStore, "read">,
+  { hostId, series }: HostSeries,
+  { range, withFlags, ageMsMax, signal }: SampleSelector,
+): AsyncGenerator<HostRuns> {
+  const listed = new Map(series.map((one) => [seriesKey(one), one]));
+  const wants = (one: Series): boolean => listed.has(seriesKey(one));
+  const request = { hostId, ...range, wants, ...(ageMsMax && { ageMsMax }), ...(signal && { signal }) };
+  for await (const { columns, missing, conflicts, ageMs } of store.read(request)) {
+    const runs: SeriesRun[] = [];
+    for (const { series: stored, timestampsMs, values, flags } of columns) {
+      const known = listed.get(seriesKey(stored));
+      if (known === undefined) continue;
+      // One object for a series in all slices saves the caller from building its key again.
+      const run = { series: known.kind === stored.kind ? known : stored, timestampsMs, values };
+      runs.push(withFlags ? { ...run, flags } : run);
+    }
+    yield { hostId, runs, missing, conflicts, ageMs, release: () => freeColumns(columns) };
+  }
+}
+
+/** Frees the columns of a slice, which belong to the caller of `read`. */
+function freeColumns(columns: readonly SeriesColumn[]): void {
+  for (const { timestampsMs, values, flags } of columns)
+    for (const array of [timestampsMs, values, flags])
+      if (array.byteLength > heapBytesMax) freeBuffer(array.buffer);
 }

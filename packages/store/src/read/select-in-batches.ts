@@ -13,6 +13,10 @@ export interface BatchReader {
   shareOf(host: HostSeries): number;
   /** Reads a range of several hosts, and returns one result for each, in order. */
   read(hosts: readonly HostSeries[], range: TimeRange): Promise<readonly HostRuns[]>;
+  /** Whether a large host may be yielded in several results, as with `SampleSelector.splitsHosts`. */
+  readonly splitsHosts?: boolean | undefined;
+  /** If present, it yields the results of each host that exceeds a batch. */
+  readonly readLarge?: ((host: HostSeries) => AsyncIterable<HostRuns>) | undefined;
 }
 
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
@@ -23,6 +27,9 @@ const firstDensity = 1 / 15_000;
 
 /** One read may lower the estimate by at most this factor, because the next range may have samples even if this one had none. */
 const densityFallMax = 4;
+
+/** A result of a split host has the samples of about this many reads, and at least this many series. Each lists the host's data again. */
+const splitSize = { reads: 4, seriesMin: 16 } as const;
 
 /**
  * Reads hosts in batches, whose size is estimated from the sample density of earlier reads. A host that exceeds a batch is read
@@ -71,14 +78,35 @@ class Batches {
       const fits =
         share + own <= 1 && this.#lengthMs(series + host.series.length) > this.#endMs - this.#startMs;
       if (!fits && batch.length > 0) {
-        yield await this.#readBatch(batch, series);
+        yield* this.#results(batch, series);
         [batch, series, share] = [[], 0, 0];
       }
       batch.push(host);
       series += host.series.length;
       share += own;
     }
-    if (batch.length > 0) yield await this.#readBatch(batch, series);
+    if (batch.length > 0) yield* this.#results(batch, series);
+  }
+
+  async *#results(hosts: readonly HostSeries[], series: number): AsyncGenerator<readonly HostRuns[], void> {
+    const { readLarge, splitsHosts } = this.#reader;
+    // A host that exceeds a batch is alone in it.
+    const isLarge = this.#lengthMs(series) <= this.#endMs - this.#startMs;
+    if (isLarge && readLarge !== undefined) for await (const result of readLarge(hosts[0]!)) yield [result];
+    else if (isLarge && splitsHosts) yield* this.#readBySeries(hosts[0]!);
+    else yield await this.#readBatch(hosts, series);
+  }
+
+  async *#readBySeries({ hostId, series }: HostSeries): AsyncGenerator<readonly HostRuns[], void> {
+    const samplesMax = splitSize.reads * this.#reader.samplesPerRead;
+    let count = samplesMax / (this.#density * (this.#endMs - this.#startMs + 1));
+    for (let start = 0; start < series.length; ) {
+      const some = series.slice(start, start + Math.max(splitSize.seriesMin, Math.floor(count)));
+      const found = await this.#readBatch([{ hostId, series: some }], some.length);
+      count = some.length * Math.min(densityFallMax, samplesMax / samplesOf(found));
+      start += some.length;
+      yield found;
+    }
   }
 
   /** Returns the length of the time range that fills one read with this many series. */
@@ -87,25 +115,31 @@ class Batches {
   }
 
   async #readBatch(hosts: readonly HostSeries[], series: number): Promise<readonly HostRuns[]> {
-    const stretches: (readonly HostRuns[])[] = [];
+    const reads: (readonly HostRuns[])[] = [];
     for (let startMs = this.#startMs; startMs <= this.#endMs; ) {
       const endMs = Math.min(startMs + this.#lengthMs(series) - 1, this.#endMs);
       const found = await this.#reader.read(hosts, { startMs, endMs });
-      let samples = 0;
-      for (const { runs } of found) for (const run of runs) samples += samplesIn(run);
-      const density = samples / (Math.max(series, 1) * (endMs - startMs + 1));
+      const density = samplesOf(found) / (Math.max(series, 1) * (endMs - startMs + 1));
       this.#density = Math.max(density, this.#density / densityFallMax, Number.MIN_VALUE);
-      stretches.push(found);
+      reads.push(found);
       startMs = endMs + 1;
     }
-    if (stretches.length === 1) return stretches[0]!;
+    if (reads.length === 1) return reads[0]!;
     const joiner = new RunJoiner(this.#reader.breathe);
     const joined: HostRuns[] = [];
-    for (const [index, { hostId }] of hosts.entries()) {
-      const parts = stretches.map((found) => found[index]!);
-      const missing = [...new Set(parts.flatMap((part) => part.missing))];
-      joined.push({ hostId, runs: await joiner.joinAny(parts.flatMap(({ runs }) => runs)), missing });
-    }
+    for (const [index, { hostId }] of hosts.entries())
+      joined.push(
+        await joiner.joinResults(
+          hostId,
+          reads.map((found) => found[index]!),
+        ),
+      );
     return joined;
   }
+}
+
+function samplesOf(results: readonly HostRuns[]): number {
+  let samples = 0;
+  for (const { runs } of results) for (const run of runs) samples += samplesIn(run);
+  return samples;
 }

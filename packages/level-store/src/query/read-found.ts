@@ -1,0 +1,117 @@
+import { nextQueryTurn } from "@mon/base/internal";
+import { blockMs, type HostRuns, type SampleSelector, type SeriesRun, type TimeRange } from "@mon/store";
+import { isInSubset, selectByTime } from "@mon/store/driver";
+import type { Segment } from "../segments/segment-list.ts";
+import { seriesOf } from "../segments/series-parts.ts";
+import type { WantedHost } from "./read-batches.ts";
+import type { FoundHost, FoundSeries, Search } from "./search.ts";
+import { SeriesReader } from "./series-reader.ts";
+
+/** A result of a split host ends when it has this many samples. Each series counts as `perSeries` more. */
+const resultSize = { samples: 131_072, perSeries: 64 } as const;
+/** A series that may be split is decoded in ranges of about this length. Each range needs its own disk reads for each host. */
+const rangeMsMax = 32 * 24 * blockMs;
+
+/** Decodes what a search of `segments` has found, as a selector asks. Unreadable data is named in `search.missing`, not in the results. */
+export function readFound(
+  search: Search,
+  segments: readonly Segment[],
+  selector: SampleSelector,
+): AsyncGenerator<HostRuns> {
+  const { range, openSeriesMax } = selector;
+  const hosts = wantedHosts(search, selector);
+  const ranges = openSeriesMax === undefined ? [range] : splitRange(range, segments);
+  if (ranges.length === 1) return readHosts(hosts, search.missing, selector);
+  return readByTime(hosts, ranges, search.missing, selector);
+}
+
+async function* readByTime(
+  hosts: Iterable<WantedHost>,
+  ranges: readonly TimeRange[],
+  missing: Set<string>,
+  selector: SampleSelector,
+): AsyncGenerator<HostRuns> {
+  for (const { host, series } of hosts) {
+    yield* selectByTime(
+      { hostId: host.hostId, series: series() },
+      selector.openSeriesMax!,
+      async function* (some) {
+        for (const range of ranges)
+          yield* readHosts([{ host, series: () => some.series }], missing, { ...selector, range });
+      },
+    );
+    await nextQueryTurn(selector.signal);
+  }
+}
+
+async function* readHosts(
+  hosts: Iterable<WantedHost>,
+  missing: Set<string>,
+  { range, withFlags, splitsHosts, subset, signal }: SampleSelector,
+): AsyncGenerator<HostRuns> {
+  const reader = new SeriesReader(range, missing, signal);
+  let runs: SeriesRun[] = [];
+  let size = 0;
+  let conflicts = 0;
+  for await (const part of reader.read(hosts)) {
+    for (const { series, timestampsMs, values, flags, conflicts: own } of part.series) {
+      runs.push(withFlags ? { series, timestampsMs, values, flags } : { series, timestampsMs, values });
+      size += resultSize.perSeries + values.length;
+      if (withFlags) conflicts += own;
+    }
+    // The reader does not count the work for the series that a subset leaves out.
+    if (subset !== undefined) await nextQueryTurn(signal);
+    if (!part.isLast && !(splitsHosts && size >= resultSize.samples)) continue;
+    const yielded = runs;
+    const release = (): void => {
+      if (runs === yielded) reader.reuseMemory();
+    };
+    yield { hostId: part.hostId, runs, missing: [], conflicts, release };
+    runs = [];
+    size = 0;
+    conflicts = 0;
+  }
+}
+
+/** Splits a range at the starts of segments, so that times without data add no ranges. */
+function splitRange({ startMs, endMs }: TimeRange, segments: readonly Segment[]): TimeRange[] {
+  const startsMs = Float64Array.from(segments, ({ info }) => info.startHour * blockMs).sort();
+  const ranges: TimeRange[] = [];
+  let fromMs = startMs;
+  for (const nextMs of startsMs) {
+    if (nextMs > endMs || nextMs - Math.max(fromMs, startsMs[0]!) < rangeMsMax) continue;
+    ranges.push({ startMs: fromMs, endMs: nextMs - 1 });
+    fromMs = nextMs;
+  }
+  return [...ranges, { startMs: fromMs, endMs }];
+}
+
+function* wantedHosts(search: Search, { subset }: SampleSelector): Generator<WantedHost> {
+  const wantedOf = (host: FoundHost): FoundSeries[] => {
+    const all = search.seriesOf(host);
+    if (subset === undefined) return all;
+    return all.filter(({ shape, target, kind }) =>
+      isInSubset(subset, host.hostId, seriesOf(shape, target, kind)),
+    );
+  };
+  for (const host of search.hosts())
+    yield { host, extents: search.extentsOf(host), series: () => byCoverage(wantedOf(host)) };
+}
+
+/**
+ * Puts series that cover the same hours next to each other. Neighbours with equal timestamps share one array, and the PromQL engine
+ * finds their windows only once.
+ */
+function byCoverage(series: readonly FoundSeries[]): readonly FoundSeries[] {
+  if (series.length < 3) return series;
+  const first = coverageOf(series[0]!);
+  if (series.every((one) => coverageOf(one) === first)) return series;
+  return [...Map.groupBy(series, coverageOf).values()].flat();
+}
+
+/** Returns a hash of the hours in which a series has pages. */
+function coverageOf({ extents }: FoundSeries): number {
+  let hash = 0;
+  for (let i = 0; i < extents.length; i++) hash = (Math.imul(31, hash) + extents[i]!.hours) | 0;
+  return hash;
+}
