@@ -13,7 +13,6 @@ export {
   withoutStaleMarkers,
 } from "@mon/promql/windows";
 export { QueryError, type QueryErrorCode } from "./errors.ts";
-export type { SampleSource } from "./host-samples.ts";
 export {
   hostIdsMax,
   type LatestPage,
@@ -33,6 +32,7 @@ export {
 } from "./metric-list.ts";
 export { type HostsPage, type QuerySource, type QueryView, StoreSource } from "./query-view.ts";
 export type { RangeRequest } from "./range-plan.ts";
+export type { SampleSource } from "./range-query.ts";
 export { type QuerySummary, queryRange, type RangeQueryOptions } from "./range-query.ts";
 export type { Selection } from "./selection.ts";
 export type { SeriesSlice } from "./series-buffer.ts";

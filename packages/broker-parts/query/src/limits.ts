@@ -8,8 +8,8 @@ export interface QueryLimits {
   /** Samples that a query may read. Default 50,000,000; a query that would read more fails with `QUERY_TOO_LARGE`. */
   readonly samplesMax: number;
   /**
-   * Series of a host that are evaluated in one pass. A host with more is read once for each pass. Default 100,000, at about 600
-   * bytes each. With a low value, the time grows quadratically with a host's series.
+   * Series of a host that are evaluated in one pass, if the store splits them by time. The host is read once for each pass.
+   * Default 100,000, at about 600 bytes each. With a low value, the time grows quadratically with a host's series.
    */
   readonly seriesPerPass: number;
   /**

@@ -23,6 +23,7 @@ export interface QueryView
     MetricStore,
     | "changes"
     | "isLatestCostly"
+    | "selectsFlags"
     | "series"
     | "targets"
     | "read"
@@ -57,6 +58,7 @@ export class StoreSource implements QuerySource {
       get isLatestCostly(): boolean | undefined {
         return store.isLatestCostly;
       },
+      selectsFlags: store.selectsFlags,
       series: (selector): AsyncIterable<HostSeries> => store.series(selector),
       targets: async (selector) => store.targets?.(selector),
       read: (request) => store.read(request),

@@ -1,18 +1,27 @@
-import { type Series, type SeriesRun, samplesIn } from "@mon/store";
+import {
+  type HostRuns,
+  type MetricStore,
+  type SeriesRun,
+  samplesIn,
+  selectByHost,
+  selectSamples,
+  usefulReduction,
+} from "@mon/store";
 import { QueryError } from "./errors.ts";
-import { type HostSamples, hostSamples, type SampleSlice, type SampleSource } from "./host-samples.ts";
 import { type QueryLimits, resolveQueryLimits } from "./limits.ts";
-import { free } from "./memory.ts";
 import { planRange, type RangePlan, type RangeRequest } from "./range-plan.ts";
 import type { SeriesSlice } from "./series-buffer.ts";
 import { SeriesPass } from "./series-pass.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
 
+/** Where samples come from: what a range query needs of a store. */
+export type SampleSource = Pick<MetricStore, "series" | "read" | "select" | "selectsFlags">;
+
 /** Control and limits of a range query. */
 export interface RangeQueryOptions extends QueryControl, Partial<QueryLimits> {
   /**
-   * Whether a stepped query reads with the store's `select`, as PromQL does: many hosts at once, with closed blocks reduced to
-   * aggregates. That is several times faster, but holds a whole host in memory and does not count conflicts. Default false.
+   * Whether the store's own `select` is used, as a broker does. That is several times faster than `selectByHost`, but a stepped query
+   * may then count no conflicts. Default false.
    */
   readonly selects?: boolean;
 }
@@ -32,24 +41,27 @@ export interface QuerySummary {
   readonly ageMs: number;
 }
 
-/** The fixed cost of a read, in samples. */
-const workPerRead = 1_000;
+/** The fixed cost of a pass, in samples. */
+const workPerPass = 1_000;
 
-/** The fixed cost of a series, or a column of it, in samples. */
+/** The fixed cost of a series, or a run of it, in samples. */
 const workPerSeries = 16;
 
 /** The cost of encoding a value of the answer, in samples. */
 const workPerValue = 8;
 
+/** A longer run is added in parts, between which the query can yield its values and the event loop. */
+const runSamplesMax = 65_536;
+
 /** How many reasons for missing data a summary lists. */
 const missingMax = 100;
 
 /**
- * Evaluates series over a range of time (R34), reading them slice by slice. Memory does not grow with the range: see
+ * Evaluates series over a range of time (R34), as the store yields them. Memory does not grow with the range: see
  * {@link QueryLimits}.
  *
  * Values are yielded in batches, host by host in order of id. Slices of a host's series may interleave, but those of one series
- * are in time order. A host with more than `seriesPerPass` series is evaluated in consecutive passes. The generator returns the
+ * are in time order. A large host is evaluated in consecutive passes, each with different series. The generator returns the
  * summary, so a result without one was cut off. The store is read as the result is consumed, and its reads are closed if the
  * consumer stops early.
  *
@@ -89,9 +101,14 @@ class RangeQuery {
   async *run(selects = false): AsyncGenerator<SeriesSlice[], QuerySummary, void> {
     try {
       this.#budget.assertNotCancelled();
-      const seriesMax = selects ? this.#limits.seriesPerPass : 0;
-      for await (const host of hostSamples(this.#store, this.#plan, seriesMax, this.#budget.signal))
-        yield* this.#runHost(host);
+      let pass: SeriesPass | undefined;
+      for await (const result of this.#select(selects)) {
+        pass ??= new SeriesPass(result.hostId, this.#plan.createEvaluator);
+        yield* this.#add(result, pass);
+        if (result.continues) continue;
+        yield* this.#finish(pass);
+        pass = undefined;
+      }
       this.#budget.assertNotCancelled();
     } catch (error) {
       throw this.#budget.errorFrom(error);
@@ -99,42 +116,42 @@ class RangeQuery {
     return this.#summary();
   }
 
-  async *#runHost(host: HostSamples): AsyncGenerator<SeriesSlice[], void, void> {
-    const { series } = host;
-    const { seriesPerPass } = this.#limits;
-    for (let start = 0; start < series.length; start += seriesPerPass) {
-      yield* this.#runPass(host, series.slice(start, start + seriesPerPass));
-      if (this.#budget.isSpent(workPerRead)) await this.#budget.breathe();
-    }
+  #select(selects: boolean): AsyncIterable<HostRuns> {
+    const { selector, reduction, ageMsMax } = this.#plan;
+    const { signal } = this.#budget;
+    return (selects ? selectSamples : selectByHost)(this.#store, {
+      ...selector,
+      ...(reduction === undefined ? { withFlags: true } : { reduction: usefulReduction(reduction) }),
+      ageMsMax,
+      splitsHosts: true,
+      openSeriesMax: this.#limits.seriesPerPass,
+      ...(signal && { signal }),
+    });
   }
 
-  async *#runPass(
-    { hostId, read }: HostSamples,
-    series: readonly Series[],
-  ): AsyncGenerator<SeriesSlice[], void, void> {
-    const pass = new SeriesPass(hostId, this.#plan.createEvaluator);
-    for (const one of series) {
-      pass.include(one);
-      if (this.#budget.isSpent(workPerSeries)) await this.#budget.breathe();
-    }
-    const { bufferedValuesMax } = this.#limits;
-    for await (const slice of read((candidate) => pass.has(candidate))) {
-      this.#budget.assertNotCancelled();
-      this.#note(slice);
-      for (const column of slice.columns) {
-        this.#count(column);
-        pass.add(column);
-        if (pass.buffered >= bufferedValuesMax) yield* this.#yieldBatches(pass);
-        if (this.#budget.isSpent(column.values.length + workPerSeries)) await this.#budget.breathe();
+  async *#add(result: HostRuns, pass: SeriesPass): AsyncGenerator<SeriesSlice[], void, void> {
+    this.#budget.assertNotCancelled();
+    this.#note(result);
+    for (const run of result.runs) {
+      this.#count(run);
+      for (const part of splitRun(run)) {
+        pass.add(part);
+        if (pass.buffered >= this.#limits.bufferedValuesMax) yield* this.#yieldBatches(pass);
+        if (this.#budget.isSpent(part.values.length + workPerSeries)) await this.#budget.breathe();
       }
-      freeAll(slice);
     }
+    result.release?.();
+  }
+
+  async *#finish(pass: SeriesPass): AsyncGenerator<SeriesSlice[], void, void> {
+    const { bufferedValuesMax } = this.#limits;
     for (const finished of pass.finish()) {
       if (pass.buffered >= bufferedValuesMax) yield* this.#yieldBatches(pass);
       if (this.#budget.isSpent(finished + 1)) await this.#budget.breathe();
     }
     yield* this.#yieldBatches(pass);
     this.#series += pass.answered;
+    if (this.#budget.isSpent(workPerPass)) await this.#budget.breathe();
   }
 
   async *#yieldBatches(pass: SeriesPass): AsyncGenerator<SeriesSlice[], void, void> {
@@ -146,17 +163,17 @@ class RangeQuery {
     }
   }
 
-  #note(slice: SampleSlice): void {
-    this.#conflicts += slice.conflicts;
-    this.#ageMs = Math.max(this.#ageMs, slice.ageMs ?? 0);
-    for (const reason of slice.missing) {
+  #note({ conflicts = 0, ageMs = 0, missing }: HostRuns): void {
+    this.#conflicts += conflicts;
+    this.#ageMs = Math.max(this.#ageMs, ageMs);
+    for (const reason of missing) {
       if (this.#missing.size < missingMax) this.#missing.add(reason);
       else if (!this.#missing.has(reason)) this.#missing.add("and more");
     }
   }
 
-  #count(column: SeriesRun): void {
-    this.#samplesRead += samplesIn(column);
+  #count(run: SeriesRun): void {
+    this.#samplesRead += samplesIn(run);
     if (this.#samplesRead <= this.#limits.samplesMax) return;
     throw new QueryError(
       "QUERY_TOO_LARGE",
@@ -176,13 +193,17 @@ class RangeQuery {
   }
 }
 
-/** Frees the memory of a slice, which the reader owns. */
-function freeAll({ columns }: SampleSlice): void {
-  for (const { timestampsMs, values, flags } of columns) {
-    // Columns without flags come from `select` and share their memory, so they must not be freed.
-    if (flags === undefined) continue;
-    free(timestampsMs);
-    free(values);
-    free(flags);
-  }
+/** Splits a long run into views. A reduced run stays whole, because the two entries of a cell belong together. */
+function splitRun(run: SeriesRun): SeriesRun[] {
+  const { series, timestampsMs, values, flags, skipped } = run;
+  if (values.length <= runSamplesMax || skipped !== undefined) return [run];
+  return Array.from({ length: Math.ceil(values.length / runSamplesMax) }, (_, index) => {
+    const [from, to] = [index * runSamplesMax, (index + 1) * runSamplesMax];
+    return {
+      series,
+      timestampsMs: timestampsMs.subarray(from, to),
+      values: values.subarray(from, to),
+      flags: flags?.subarray(from, to),
+    };
+  });
 }

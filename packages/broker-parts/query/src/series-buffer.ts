@@ -1,4 +1,4 @@
-import type { Series, SeriesColumn } from "@mon/store";
+import type { Series, SeriesRun } from "@mon/store";
 import { free } from "./memory.ts";
 import type { ValueSink } from "./series-evaluator.ts";
 
@@ -59,7 +59,7 @@ export class SeriesBuffer implements ValueSink {
   }
 
   /** Appends raw samples, preserving their bits. */
-  pushColumn({ timestampsMs, values, flags }: SeriesColumn): void {
+  pushRun({ timestampsMs, values, flags = noFlags }: SeriesRun): void {
     this.#reserve(values.length);
     this.#timestampsMs.set(timestampsMs, this.#end);
     this.#values.set(values, this.#end);

@@ -1,5 +1,4 @@
-import { type Series, seriesKey } from "@mon/store";
-import type { SampleSlice } from "./host-samples.ts";
+import { type Series, type SeriesRun, seriesKey } from "@mon/store";
 import { SeriesBuffer, type SeriesSlice } from "./series-buffer.ts";
 import type { SeriesEvaluator } from "./series-evaluator.ts";
 
@@ -8,6 +7,7 @@ const valueBytes = 16;
 
 /** One series under evaluation. */
 interface SeriesState {
+  readonly key: string;
   readonly buffer: SeriesBuffer;
   /** Absent for samples as stored. */
   readonly evaluator: SeriesEvaluator | undefined;
@@ -16,7 +16,7 @@ interface SeriesState {
 /** Series of one host that are evaluated together, and their values that wait to be taken. */
 export class SeriesPass {
   readonly #states: Map<string, SeriesState> = new Map();
-  /** The same states by series object, as stores use the same object in each slice. */
+  /** The same states by series object, as stores use the same object in each result. */
   readonly #statesByObject: WeakMap<Series, SeriesState> = new WeakMap();
   readonly #hostId: string;
   readonly #createEvaluator: (() => SeriesEvaluator) | undefined;
@@ -26,12 +26,6 @@ export class SeriesPass {
   constructor(hostId: string, createEvaluator: (() => SeriesEvaluator) | undefined) {
     this.#hostId = hostId;
     this.#createEvaluator = createEvaluator;
-  }
-
-  /** Adds a series to this pass. */
-  include(series: Series): void {
-    const state = { buffer: new SeriesBuffer(this.#hostId, series), evaluator: this.#createEvaluator?.() };
-    this.#states.set(seriesKey(series), state);
   }
 
   /** The number of buffered values. */
@@ -46,27 +40,26 @@ export class SeriesPass {
     return answered;
   }
 
-  has(series: Series): boolean {
-    return this.#states.has(seriesKey(series));
-  }
-
-  /** Adds the next samples of a series. Series that are not part of this pass are ignored. */
-  add(column: SampleSlice["columns"][number]): void {
-    const state = this.#stateOf(column.series);
-    if (state === undefined) return;
-    const { buffer, evaluator } = state;
+  /** Adds the next samples of a series. The run is not kept. */
+  add(run: SeriesRun): void {
+    const { buffer, evaluator } = this.#stateOf(run.series);
     const before = buffer.length;
-    if (evaluator === undefined)
-      buffer.pushColumn({ ...column, flags: column.flags ?? new Uint32Array(column.values.length) });
-    else evaluator.add(column, buffer);
+    if (evaluator === undefined) buffer.pushRun(run);
+    else evaluator.add(run, buffer);
     this.#buffered += buffer.length - before;
   }
 
-  #stateOf(series: Series): SeriesState | undefined {
+  #stateOf(series: Series): SeriesState {
     const known = this.#statesByObject.get(series);
     if (known !== undefined) return known;
-    const state = this.#states.get(seriesKey(series));
-    if (state !== undefined) this.#statesByObject.set(series, state);
+    const key = seriesKey(series);
+    const state = this.#states.get(key) ?? {
+      key,
+      buffer: new SeriesBuffer(this.#hostId, series),
+      evaluator: this.#createEvaluator?.(),
+    };
+    this.#states.set(key, state);
+    this.#statesByObject.set(series, state);
     return state;
   }
 
@@ -82,13 +75,14 @@ export class SeriesPass {
   }
 
   /**
-   * Yields all buffered values, series by series, in batches of about `batchBytesMax`. A value counts as 16 bytes, and a
+   * Yields all buffered values, in order of series key, in batches of about `batchBytesMax`. A value counts as 16 bytes, and a
    * character of a series' name and labels as 1.
    */
   *take(batchBytesMax: number): Generator<SeriesSlice[], void, void> {
     let batch: SeriesSlice[] = [];
     let room = batchBytesMax;
-    for (const { buffer } of this.#states.values()) {
+    const filled = [...this.#states.values()].filter(({ buffer }) => buffer.length > 0);
+    for (const { buffer } of filled.sort((a, b) => (a.key < b.key ? -1 : 1))) {
       while (buffer.length > 0) {
         const fitting = Math.floor((room - buffer.identitySize) / valueBytes);
         if (fitting < 1 && batch.length > 0) {

@@ -2,12 +2,14 @@ import { fragmentFromSamples, MemoryStore, type MetricStore, selectByHost } from
 import { expect, it } from "vitest";
 import { aggregations } from "../src/index.ts";
 import { answerOf } from "./answer.ts";
+import { SlicedSource } from "./sliced-source.ts";
 
 class SelectingStore extends MemoryStore {
+  selectsFlags = true;
   readonly selected: unknown[] = [];
   readonly select: NonNullable<MetricStore["select"]> = (wanted) => {
-    this.selected.push(wanted.hostIds);
-    return selectByHost(this, wanted);
+    this.selected.push(wanted);
+    return selectByHost(this, { ...wanted, openSeriesMax: undefined });
   };
 }
 
@@ -28,22 +30,58 @@ async function storeOfHosts(): Promise<SelectingStore> {
 const request = { startMs: 120_000, endMs: 600_000, stepMs: 120_000 };
 
 it.each([undefined, ...aggregations])(
-  "selects small hosts together, with the same answer: %s",
+  "selects all hosts at once, with the same answer: %s",
   async (aggregation) => {
     const store = await storeOfHosts();
     const wanted = { ...request, ...(aggregation && { aggregation }) };
-    const expected = await answerOf(store, wanted, { seriesPerPass: 3 });
-    expect(await answerOf(store, wanted, { seriesPerPass: 3, selects: true })).toEqual(expected);
-    expect(store.selected).toEqual([["a", "b"], ["d"]]);
+    const { points, summary } = await answerOf(store, wanted, { seriesPerPass: 3 });
+    expect(await answerOf(store, wanted, { seriesPerPass: 3, selects: true })).toMatchObject({
+      points,
+      summary,
+    });
+    expect(store.selected).toHaveLength(1);
   },
 );
 
 it.each([
-  ["samples as stored", { stepMs: 0 }],
-  ["what replicas may answer", { ageMsMax: 1_000 }],
-  ["a range that is too long to hold", { endMs: 1e10, stepMs: 1e7 }],
-])("reads host by host for %s", async (_, other) => {
+  ["samples as stored", { stepMs: 0 }, { withFlags: true }],
+  ["what replicas may answer", { ageMsMax: 1_000 }, { ageMsMax: 1_000 }],
+  [
+    "a range that is too long to hold",
+    { endMs: 1e10, stepMs: 1e7 },
+    { splitsHosts: true, openSeriesMax: 100_000 },
+  ],
+])("selects %s", async (_, other, selector) => {
   const store = await storeOfHosts();
   const { summary } = await answerOf(store, { ...request, ...other }, { selects: true });
+  expect([summary.series, store.selected]).toMatchObject([10, [selector]]);
+});
+
+it("reads raw samples host by host from a store whose select has no flags", async () => {
+  const store = await storeOfHosts();
+  store.selectsFlags = false;
+  const { summary } = await answerOf(store, { ...request, stepMs: 0 }, { selects: true });
   expect([summary.series, store.selected]).toEqual([10, []]);
+});
+
+it("evaluates a run of more samples than it adds at once", async () => {
+  const timestampsMs = Array.from({ length: 150_000 }, (_, i) => i + 1);
+  const flags = timestampsMs.map((ms) => Number(ms % 50_000 === 0));
+  const series = { name: "m", labels: [], kind: 1 } as const;
+  const source = new SlicedSource([
+    { hostId: "a", series, timestampsMs, values: Float64Array.from(flags), flags },
+  ]);
+  const range = { startMs: 1, endMs: 150_000 };
+  const { batches } = await answerOf(source, { ...range, stepMs: 0 });
+  const flagged = batches
+    .flat()
+    .flatMap((slice) => [...slice.timestampsMs.filter((_, i) => slice.flags?.[i])]);
+  expect(flagged).toEqual([50_000, 100_000, 150_000]);
+  const { points } = await answerOf(source, {
+    ...range,
+    startMs: 75_000,
+    stepMs: 75_000,
+    aggregation: "count",
+  });
+  expect(points.get("a/m")!.map(([, count]) => count)).toEqual([75_000, 75_000]);
 });

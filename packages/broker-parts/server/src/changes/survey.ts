@@ -1,15 +1,7 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { hostLabels } from "@mon/promql";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { QueryView } from "@mon/query";
-import {
-  type Kind,
-  type Matcher,
-  noInstance,
-  type Series,
-  samplesIn,
-  selectSamples,
-  type TimeRange,
-} from "@mon/store";
+import { type Kind, type Matcher, type Series, samplesIn, selectSamples, type TimeRange } from "@mon/store";
+import { instanceOf, isInSubset, listSubset } from "@mon/store/driver";
 import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
 import { SharedInstances } from "../prometheus-api/shared-instances.ts";
 
@@ -41,8 +33,6 @@ interface Scope {
 const probesMax = 32;
 /** The share of `samplesMax` that the sampled series are planned to use. The rest allows for the error of the estimate. */
 const plannedShare = 0.8;
-/** The number of series that are hashed before yielding to the event loop. */
-const hashesPerTurn = 2_000;
 /** The maximum number of series to examine. A PromQL selector has the same limit. */
 const seriesMax = 1_000_000;
 
@@ -99,20 +89,15 @@ export async function affordableSeries(
  */
 export function sampledView(view: QueryView, { instances }: Survey, count: number): QueryView {
   const quota = evenQuota([...instances.values()], count);
-  const isSampled = (hostId: string, series: Series): boolean =>
-    hashToUnit(hostLabels(hostId, series).key) * (instances.get(instanceOf(hostId, series)) ?? 1) < quota;
-  // This view omits `select`, so that readers list the series of each host first and read only those.
+  const shares = new Map<string, number>();
+  for (const [instance, size] of instances) if (size > quota) shares.set(instance, quota / size);
+  const subset = { shares };
   return {
-    async *series(selector) {
-      let hashed = 0;
-      for await (const { hostId, series: all } of view.series(selector)) {
-        const series: Series[] = [];
-        for (const one of all) {
-          if (isSampled(hostId, one)) series.push(one);
-          if (++hashed % hashesPerTurn === 0) await nextTurn();
-        }
-        if (series.length > 0) yield { hostId, series };
-      }
+    series: (selector) => listSubset(view.series(selector), subset, () => nextQueryTurn(selector.signal)),
+    async *select(selector) {
+      // A store or an older broker may ignore the subset.
+      for await (const host of selectSamples(view, { ...selector, subset }))
+        yield { ...host, runs: host.runs.filter(({ series }) => isInSubset(subset, host.hostId, series)) };
     },
     read: (request) => view.read(request),
     latest: (hostIds, matchers, sinceMs) => view.latest(hostIds, matchers, sinceMs),
@@ -132,17 +117,4 @@ function evenQuota(sizes: readonly number[], total: number): number {
     left -= size;
   }
   return Number.POSITIVE_INFINITY;
-}
-
-function instanceOf(hostId: string, { labels }: Series): string {
-  for (const { name, value } of labels) if (name === "instance") return value === noInstance ? "" : value;
-  return hostId;
-}
-
-/** Hashes a string to [0, 1), with FNV-1a and a final mix. */
-function hashToUnit(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  return ((hash ^ (hash >>> 13)) >>> 0) / 2 ** 32;
 }

@@ -279,6 +279,7 @@ export class HostSeriesSource implements SeriesSource {
       matchers,
       range: rangeOf(afterMs, untilMs),
       reduction,
+      splitsHosts: true,
       ...(signal && { signal }),
     };
   }
