@@ -62,6 +62,10 @@ const systemPackages = {
     commands: ["nmap"],
     apt: ["nmap"],
   },
+  kubectl: {
+    commands: ["kubectl"],
+    apt: ["kubernetes-client"],
+  },
   valkey: {
     commands: ["valkey-server"],
     apt: ["valkey-server"],
