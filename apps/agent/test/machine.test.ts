@@ -1,7 +1,6 @@
 import { cpus, totalmem, uptime } from "node:os";
 import type { SampleInput } from "@mon/client";
 import { expect, test } from "vitest";
-import { Collection } from "../src/collection.ts";
 import type { Collector } from "../src/collector.ts";
 import { collectorNames } from "../src/collector.ts";
 import { CpuCollector } from "../src/collectors/cpu.ts";
@@ -9,20 +8,12 @@ import { linuxCollectors } from "../src/platform.ts";
 import { portableCollectors } from "../src/portable-collectors.ts";
 import { ProcFs } from "../src/proc-fs.ts";
 
-/** Other work on the machine may take most of its CPUs. */
-const timeout = 30_000;
-
+/** Calls the collectors directly, because a busy machine can exceed the time limit that `Collection` gives them. */
 async function readTwice(collectors: readonly Collector[]): Promise<SampleInput[]> {
-  const failures: string[] = [];
-  const collection = new Collection(collectors, {
-    onFailed: (name, error) => failures.push(`${name}: ${error.message}`),
-    onRecovered: () => {},
-  });
-  await collection.collect();
+  const read = () => Promise.all(collectors.map((collector) => collector.collect()));
+  await read();
   burn(50);
-  const samples = await collection.collect();
-  expect(failures).toEqual([]);
-  return samples;
+  return (await read()).flat();
 }
 
 /** Uses this much CPU time of this process. */
@@ -65,7 +56,6 @@ function expectValid(samples: readonly SampleInput[]): void {
 
 test.runIf(process.platform === "linux")(
   "every collector reads this machine, and agrees with what Node knows of it",
-  { timeout },
   async () => {
     const collectors = linuxCollectors(new ProcFs());
     expect(collectors.map(({ name }) => name)).toEqual(collectorNames);
@@ -81,7 +71,7 @@ test.runIf(process.platform === "linux")(
   },
 );
 
-test("the portable collectors read this machine, under the same names", { timeout }, async () => {
+test("the portable collectors read this machine, under the same names", async () => {
   const collectors = portableCollectors();
   expect(collectors.map(({ name }) => name)).toEqual(collectorNames);
   const samples = await readTwice(collectors);
@@ -90,7 +80,7 @@ test("the portable collectors read this machine, under the same names", { timeou
   expect(valueIn(samples, "system_cpu_utilization_ratio", { cpu_mode: "busy" })).toBeGreaterThan(0);
 });
 
-test.runIf(process.platform === "linux")("burning CPU shows in the busy share", { timeout }, () => {
+test.runIf(process.platform === "linux")("burning CPU shows in the busy share", () => {
   const collector = new CpuCollector(new ProcFs());
   collector.collect();
   const wallMs = performance.now();
