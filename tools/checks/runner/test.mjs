@@ -190,7 +190,8 @@ function readReport(projects, name) {
 
 function testEnvironment() {
   const env = toolEnvironment();
-  if (env.CI === "true") Object.assign(env, { NO_COLOR: "1", FORCE_COLOR: "0" });
+  // nx forces colours unless FORCE_COLOR is set, and Node warns if that contradicts NO_COLOR.
+  if (env.CI === "true" || env.NO_COLOR) Object.assign(env, { NO_COLOR: "1", FORCE_COLOR: "0" });
   // Otherwise every task would repeat the warnings about the user's npm configuration.
   env.npm_config_loglevel = "error";
   if (isFull) env.MON_TEST = "full";
