@@ -4,7 +4,15 @@ import { LevelStore } from "@mon/level-store";
 import { ReplicaService } from "@mon/proto";
 import { type ReadPeer, ReplicaServer, RingView, UnionReader } from "@mon/replication";
 import { steadyClock as clock } from "@mon/runtime";
-import { blockMs, blockStart, fragmentFromSamples, type Reduction, samplesIn } from "@mon/store";
+import {
+  blockMs,
+  blockStart,
+  fragmentFromSamples,
+  type HostRuns,
+  type Reduction,
+  type SampleSelector,
+  samplesIn,
+} from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
@@ -57,32 +65,41 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     servers.get(id)!.serve();
   }
   const absent = new Set<string>();
-  const reads = new QueryReads("a", (id) => {
+  /** These brokers ignore the fields of a scan that the previous release does not know. */
+  const older = new Set<string>();
+  const clientOf = (id: string) => {
     if (absent.has(id)) throw new Error("does not answer");
     const deps = { server: servers.get(id), gate: { assertMember() {} } } as unknown as ReplicaServiceDeps;
+    const own = createReplicaService(deps);
+    const unknown = older.has(id) && { withFlags: false, subset: undefined, hostSamplesMax: 0 };
     const transport = createRouterTransport(({ service }) =>
-      service(ReplicaService, createReplicaService(deps)),
+      service(ReplicaService, {
+        ...own,
+        scanReplicas: (request, context) => own.scanReplicas({ ...request, ...unknown }, context),
+      }),
     );
     return createClient(ReplicaService, transport);
-  });
+  };
+  const reads = new QueryReads("a", clientOf);
+  onTestFinished(() => reads.end());
   const peers = (id: string): ReadPeer => reads.of(id);
   async function* hosts() {
     yield { hostId, series: [{ name: "load", labels: [], kind: 0 as const }] };
   }
+  const missing: string[] = [];
   async function read() {
-    const reader = new UnionReader({ book, peers, clock });
-    const [host] = await collect(reader.select(hosts(), { range, reduction }, async () => {}));
+    const [host] = await scan(reduction);
     const run = host!.runs[0]!;
     const sum = run.values.reduce((total, value) => total + value);
-    return { samples: samplesIn(run), sum, missing: host!.missing };
+    return { samples: samplesIn(run), sum, missing: [...host!.missing, ...missing] };
   }
-  function stream(reduction?: Reduction) {
+  function stream(reduction?: Reduction, options?: Omit<SampleSelector, "range">) {
     const equalCopies = { nodeId: "a", beforeMs: () => range.endMs + blockMs };
-    const reader = new UnionReader({ book, peers, clock }, { equalCopies });
+    const reader = new UnionReader({ book, peers, clock }, { equalCopies, batchSamples: 1_000 });
     return reader.scan(
-      { range, reduction },
+      { range, reduction, ...options },
       { series: hosts },
-      () => {},
+      (reasons) => missing.push(...reasons),
       async () => {},
     );
   }
@@ -97,7 +114,7 @@ async function cluster(lacks = (_place: number, _blockStartMs: number) => false)
     } as const;
     return (await scan(last))[0]!.runs[0]!;
   }
-  return { read, stream, scan, scanLastValues, absent, stores, book };
+  return { read, stream, scan, scanLastValues, absent, older, missing, clientOf, stores, book };
 }
 
 it("R23: each sample of a closed block counts once, though two owners have it", async () => {
@@ -202,4 +219,70 @@ it("R23: a scan whose hosts are released gives the same samples in less memory",
     releaseEarlier = release;
   }
   expect(kept).toEqual(found);
+});
+
+it.each([[[]], [["b"]]])(
+  "R23: a scan returns and folds the flags that only one member has; older members: %j",
+  async (olderIds) => {
+    const { stream, stores, older, book } = await cluster();
+    for (const id of olderIds) older.add(id);
+    const atMs = blocks.find((ms) => book.topology.inForce.owners(hostId, ms).includes("b"))!;
+    await stores.get("b")!.write([fragmentFromSamples(hostId, atMs, [{ name: "load", value: 0, flags: 1 }])]);
+    const [host] = await collect(stream(undefined, { withFlags: true }));
+    const { timestampsMs, flags } = host!.runs[0]!;
+    expect(timestampsMs).toHaveLength(totals.samples);
+    expect([...timestampsMs.filter((_, i) => flags?.[i] === 1)]).toEqual([atMs]);
+  },
+);
+
+it("R23: a large host is read in shards of whole series, also with an older or an absent member (P5)", async () => {
+  const { stream, stores, older, absent, missing, book } = await cluster();
+  for (const block of blocks.slice(1, 7)) {
+    const atMs = blockStart("db-1", block);
+    const fragments = Array.from({ length: 300 }, (_, i) =>
+      fragmentFromSamples(
+        "db-1",
+        atMs + i,
+        Array.from({ length: 12 }, (_, n) => ({ name: `m${n}`, value: n * i })),
+      ),
+    );
+    for (const id of book.topology.inForce.owners("db-1", atMs)) await stores.get(id)!.write(fragments);
+  }
+  const textsOf = ({ hostId, runs }: HostRuns): string[] =>
+    runs.map(({ series, timestampsMs, values }) => `${hostId} ${series.name} ${timestampsMs} ${values}`);
+  const whole = await collect(stream());
+  expect(whole.map(({ runs }) => runs.length)).toEqual([12, 1]);
+  for (const change of [() => {}, () => older.add("b"), () => absent.add("c")]) {
+    change();
+    const found: string[] = [];
+    for await (const result of stream(undefined, { splitsHosts: true })) {
+      expect(result.runs.length).toBeLessThan(8);
+      found.push(...textsOf(result));
+      result.release?.();
+    }
+    expect([found.sort(), missing]).toEqual([whole.flatMap(textsOf).sort(), []]);
+  }
+  absent.add("b");
+  await collect(stream(undefined, { splitsHosts: true }));
+  expect(new Set(missing)).toEqual(new Set(["b: does not answer", "c: does not answer"]));
+});
+
+it("members leave out the series outside a subset", async () => {
+  const { stream } = await cluster();
+  const select = (share: number) =>
+    collect(stream(undefined, { subset: { shares: new Map([[hostId, share]]) } }));
+  expect([(await select(0)).length, (await select(1)).length]).toEqual([0, 1]);
+});
+
+it("serves the selections of brokers that cannot scan", async () => {
+  const { clientOf } = await cluster();
+  async function* request() {
+    const selection = { hosts: [hostId], startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) };
+    yield { caller: { nodeId: "a", epoch: 1n }, selection };
+  }
+  let samples = 0;
+  for (const id of ids)
+    for await (const { selected } of clientOf(id).readReplicas(request()))
+      for (const { values } of selected!.hosts.flatMap(({ series }) => series)) samples += values.length / 8;
+  expect(samples).toBe(2 * totals.samples);
 });

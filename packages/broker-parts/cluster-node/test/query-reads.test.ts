@@ -41,6 +41,7 @@ const state: ClusterState = {
 const gate = new PeerGate({ state: () => state, isSecure: false, audit: { refused: () => {} } });
 
 class SelectingStore extends MemoryStore {
+  readonly selectsFlags = true;
   readonly select: NonNullable<MetricStore["select"]> = (selector) => selectByHost(this, selector);
 }
 
@@ -103,7 +104,10 @@ class Pair implements AsyncDisposable {
   }
 }
 
-it("a query over a thousand hosts costs one call for its samples to each other broker", async () => {
+it.each([
+  ["ScanReplicas", true],
+  ["ReadReplicas", false],
+])("a query over a thousand hosts costs one call of %s to each other broker", async (call, selects) => {
   await using pair = new Pair();
   await pair.start();
   const sample = { name: "up", labels: [], kind: Kind.gauge, value: 1, flags: 0 };
@@ -112,7 +116,7 @@ it("a query over a thousand hosts costs one call for its samples to each other b
     await store.write([fragmentFromSamples(`web-${host}`, startMs + host, [sample])]);
   }
   const view = pair.brokers.a.view();
-  const slices = queryRange(view, { name: "up", startMs, endMs: startMs + hosts, stepMs: 0 });
+  const slices = queryRange(view, { name: "up", startMs, endMs: startMs + hosts, stepMs: 0 }, { selects });
   const found = new Set<string>();
   for (let next = await slices.next(); ; next = await slices.next()) {
     if (next.done === true) {
@@ -122,7 +126,7 @@ it("a query over a thousand hosts costs one call for its samples to each other b
     for (const { hostId } of next.value) found.add(hostId);
   }
   expect([found.size, view.missing.size]).toEqual([hosts, 0]);
-  expect(pair.calls.filter((name) => name === "ReadReplicas")).toHaveLength(1);
+  expect(pair.calls.filter((name) => /^(Scan|Read)Replicas$/.test(name))).toEqual([call]);
 });
 
 it("a selection of many hosts whose copies differ is two requests to each other broker, and gives what reads of each host do", async () => {
@@ -168,25 +172,6 @@ it("a selection of many hosts whose copies differ is two requests to each other 
   const latest = vi.spyOn(pair.stores.b, "latest");
   await queryLatest(view, { hostIds: ["web-1"], matchers, valuesSinceMs: startMs });
   expect(latest).toHaveBeenCalledWith(["web-1"], expect.objectContaining({ source: matchers }), startMs);
-});
-
-it("a broker of the released version is seen not to have read a selection", async () => {
-  const transport = createRouterTransport(({ rpc }) => {
-    rpc(ReplicaService.method.readReplicas, async function* (requests) {
-      for await (const _ of requests) yield { status: { epoch: 1n } };
-    });
-  });
-  const peer = new QueryReads("a", () => createClient(ReplicaService, transport)).of("b");
-  const { signal } = new AbortController();
-  const reply = await peer.select!({
-    epoch: 1,
-    hostIds: ["web-1"],
-    startMs: 0,
-    endMs: 1,
-    matchers: [],
-    signal,
-  });
-  expect(reply).toEqual({ status: "ok", epoch: 1, value: undefined });
 });
 
 it("a broker whose call broke off is asked again on another", async () => {

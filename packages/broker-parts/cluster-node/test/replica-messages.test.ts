@@ -4,8 +4,6 @@ import { ReplicaColumnSchema, ReplicaStatusSchema } from "@mon/proto";
 import { Kind, type SeriesColumn } from "@mon/store";
 import { expect, it } from "vitest";
 import {
-  ColumnDecoder,
-  ColumnEncoder,
   decodeIds,
   encodeIds,
   hostLatestMessage,
@@ -13,6 +11,7 @@ import {
   replyOf,
   statusMessage,
 } from "../src/copies/replica-messages.ts";
+import { ColumnDecoder, ColumnEncoder } from "../src/legacy/column-messages.ts";
 
 function column(samples: number, firstMs = 1_700_000_000_000): SeriesColumn {
   return {

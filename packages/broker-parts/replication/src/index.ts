@@ -31,6 +31,7 @@ export {
   type HandOverStep,
   type Propose,
 } from "./hand-over.ts";
+export type { UnionReadRequest } from "./legacy/host-reader.ts";
 export { OwnPart } from "./own-part.ts";
 export {
   PartitionHandoff,
@@ -66,6 +67,14 @@ export type {
   WriteRequest,
 } from "./peer.ts";
 export {
+  type Complain,
+  UnionCatalogue,
+  type UnionCatalogueDeps,
+  type UnionCatalogueOptions,
+} from "./read/union-catalogue.ts";
+export { UnionReader, type UnionReaderOptions } from "./read/union-reader.ts";
+export type { UnionReaderDeps } from "./read/union-reader-deps.ts";
+export {
   Repair,
   type RepairDeps,
   type RepairOptions,
@@ -83,11 +92,3 @@ export { epochOf, type Rings } from "./rings.ts";
 export { TokenBucket } from "./token-bucket.ts";
 export { type Holders, Placement, Topology } from "./topology.ts";
 export { UnderReplicated } from "./under-replicated.ts";
-export {
-  type Complain,
-  UnionCatalogue,
-  type UnionCatalogueDeps,
-  type UnionCatalogueOptions,
-} from "./union-catalogue.ts";
-export { UnionReader, type UnionReaderOptions, type UnionReadRequest } from "./union-reader.ts";
-export type { UnionReaderDeps } from "./union-reader-deps.ts";

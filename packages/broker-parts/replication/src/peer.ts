@@ -54,8 +54,10 @@ export interface PeerSelectRequest extends OfEpoch, TimeRange {
 /** Requests all samples that match a selector. */
 export interface PeerScanRequest extends OfEpoch {
   readonly selector: Omit<SampleSelector, "reduction" | "omits">;
-  /** If set, `reduced` in the reply holds the digests of blocks, and only one owner of a block sends its samples. */
+  /** If set, the reply holds the digests of blocks, and only one owner of a block sends its samples. */
   readonly digests?: DigestRequest | undefined;
+  /** Allows the member to report a host as {@link PeerRuns.largeHost} instead of sending more than this many of its samples. */
+  readonly hostSamplesMax?: number | undefined;
 }
 
 /** Selects the blocks that get a digest. Their samples come from the reader if it is an owner, and otherwise from the first owner. */
@@ -79,6 +81,8 @@ export interface PeerRuns {
      */
     readonly digests?: readonly number[];
   })[];
+  /** In a scan, a host that follows `hosts` and is too large to be sent, with the number of shards in which to request it. */
+  readonly largeHost?: { readonly hostId: string; readonly shards: number } | undefined;
   /** In the first batch of a scan, the targets of all batches, if the member knows them. */
   readonly targets?: HostRuns["targets"];
   /** Human-readable descriptions of data that the member knows to be lost. */
@@ -154,11 +158,12 @@ export type PeerReply<Value> = OfEpoch &
 /** The read calls of a broker. A call rejects if no reply arrives. */
 export interface ReadPeer {
   read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>>;
-  /** The value is undefined if the broker does not support this call or the result is too large. The caller then falls back to `read`. */
+  /** @deprecated Only readers of earlier releases call it. The value is undefined if the call is unsupported or the result too large. */
   select?(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>>;
   /**
    * Streams batches of whole hosts, in order of id. A reply that is not `ok` ends the stream. A broker that does not support this
-   * call sends a single undefined value. The samples of a batch are valid only until the next batch is requested.
+   * call, or the selector's `withFlags`, sends a single undefined value. The samples of a batch are valid only until the next batch is
+   * requested.
    */
   scan?(request: PeerScanRequest): AsyncIterable<PeerReply<PeerRuns | undefined>>;
 }

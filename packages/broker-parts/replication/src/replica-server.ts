@@ -1,17 +1,9 @@
 import type { Clock } from "@mon/base";
-import {
-  blockMs,
-  compileMatchers,
-  type HostRuns,
-  type Partition,
-  type SeriesColumn,
-  type TimeRange,
-  type WriteFate,
-} from "@mon/store";
-import { type Piece, SamplePicker } from "@mon/store/driver";
-import { BlockDigester } from "./block-digests.ts";
+import { blockMs, type Partition, type TimeRange, type WriteFate } from "@mon/store";
+import type { Piece } from "@mon/store/driver";
 import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
+import { readColumns, selectHosts } from "./legacy/peer-reads.ts";
 import type {
   GiveRequest,
   HeldPartition,
@@ -32,6 +24,7 @@ import type {
   WriteRequest,
 } from "./peer.ts";
 import { QueryPriority } from "./query-priority.ts";
+import { scanBatches } from "./read/scan-batches.ts";
 import { type ReplicaStore, readablePart } from "./replica-store.ts";
 import type { RingView } from "./ring-view.ts";
 
@@ -39,8 +32,10 @@ export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
   readonly book: RingView;
   readonly clock: Clock;
-  /** Yields to the event loop while checksums are computed, and before a local scan. Without it, only microtasks run in between. */
+  /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
   readonly breathe?: () => Promise<void>;
+  /** Yields to the event loop before each batch of the scan with this signal. Default `breathe`. */
+  readonly nextQueryTurn?: (signal?: AbortSignal) => Promise<void>;
 }
 
 export interface ReplicaServerOptions {
@@ -53,14 +48,10 @@ export interface ReplicaServerOptions {
   readonly waitersMax?: number;
 }
 
-/** Maximum samples in a reply to `select`: four times a reader's default batch size. */
-const selectedSamplesMax = 8_388_608;
 /** A reply about partitions is cut off after this many milliseconds, because a caller that timed out would have to start over. */
 const partsMsMax = 2_000;
 /** A request for checksums yields to queries for at most this many milliseconds, which is a third of its caller's timeout. */
 const yieldMsMax = 10_000;
-/** A scan batch ends after `readMax` samples were read or `sentMax` were added to it. Each series counts as `perSeries` extra samples. */
-const batchSize = { readMax: 262_144, sentMax: 49_152, perSeries: 32 } as const;
 
 /**
  * Serves the requests of other brokers from the local store: writes, reads and copying. It never forwards a request (R21).
@@ -73,6 +64,7 @@ export class ReplicaServer implements Peer, ReadPeer {
   readonly #book: RingView;
   readonly #clock: Clock;
   readonly #breathe: (() => Promise<void>) | undefined;
+  readonly #nextQueryTurn: (signal?: AbortSignal) => Promise<void>;
   readonly #priority: QueryPriority;
   readonly #catchUpMs: number;
   readonly #waitersMax: number;
@@ -84,6 +76,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     this.#book = deps.book;
     this.#clock = deps.clock;
     this.#breathe = deps.breathe;
+    this.#nextQueryTurn = deps.nextQueryTurn ?? (async () => deps.breathe?.());
     this.#priority = new QueryPriority(deps.clock);
     this.#catchUpMs = options.catchUpMs ?? 2_000;
     this.#waitersMax = options.waitersMax ?? 1_024;
@@ -126,47 +119,31 @@ export class ReplicaServer implements Peer, ReadPeer {
   }
 
   async read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>> {
-    return this.answer(request.epoch, () => this.#columns(request));
+    return this.answer(request.epoch, () => readColumns(this.#store, request));
   }
 
   async select(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>> {
-    const reply = await this.answer(request.epoch, () => this.#runs(request));
+    const reply = await this.answer(request.epoch, () =>
+      selectHosts(this.#store, this.#book.topology.inForce, request),
+    );
     // Under a newer epoch, copies may have been handed over and removed before they were read.
     return reply.status === "ok" && reply.epoch !== request.epoch ? this.#wrongEpoch() : reply;
   }
 
-  async *scan({
-    epoch,
-    selector,
-    digests,
-  }: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+  async *scan(request: PeerScanRequest): AsyncGenerator<PeerReply<PeerRuns | undefined>> {
+    const { epoch, selector } = request;
+    const store = this.#store;
     this.#priority.noteRead();
-    // The reader's requests to the other members are sent when the event loop runs. They must not wait for its own first batch.
-    if (digests !== undefined && digests.nodeId === digests.readerId) await this.#breathe?.();
+    // A local reader's requests to the other members are sent during this turn, and so do not wait for its own first batch.
+    await this.#nextQueryTurn(selector.signal);
     const refusal = await this.#refusal(epoch, true);
-    if (refusal !== undefined || this.#store.select === undefined) {
+    if (refusal !== undefined || store.select === undefined || (selector.withFlags && !store.selectsFlags)) {
       yield refusal ?? this.#ok(undefined);
       return;
     }
-    const { inForce } = this.#book.topology;
-    const picker = new SamplePicker(digests?.reduction);
-    const digester =
-      digests &&
-      new BlockDigester(
-        digests.endMs,
-        (hostId, blockStartMs) => {
-          const owners = inForce.owners(hostId, blockStartMs);
-          return digests.nodeId !== (owners.includes(digests.readerId) ? digests.readerId : owners[0]);
-        },
-        picker,
-      );
-    const prepare = (host: HostRuns): SentHost => {
-      if (digester === undefined) return { hostId: host.hostId, runs: host.runs };
-      const sent = digester.digest(host);
-      host.release?.();
-      return sent;
-    };
-    for await (const batch of batchesOf(this.#store.select(selector), prepare)) {
+    // The digest of a block needs each series whole.
+    const selected = store.select({ ...selector, splitsHosts: true, openSeriesMax: undefined });
+    for await (const batch of scanBatches(selected, request, this.#book.topology.inForce)) {
       // Under a newer epoch, copies may have been handed over and removed before they were read.
       if (this.#book.epoch !== epoch) {
         yield this.#wrongEpoch();
@@ -174,7 +151,7 @@ export class ReplicaServer implements Peer, ReadPeer {
       }
       this.#priority.noteRead();
       yield this.#ok(batch);
-      picker.reuseMemory();
+      await this.#nextQueryTurn(selector.signal);
     }
   }
 
@@ -304,50 +281,6 @@ export class ReplicaServer implements Peer, ReadPeer {
     return this.#ok(await this.#book.underWay.run(epoch, store));
   }
 
-  async #columns({ hostId, startMs, endMs, matchers }: PeerReadRequest): Promise<PeerColumns> {
-    const matches = matchers === undefined ? undefined : compileMatchers(matchers);
-    const wants = matches === undefined ? {} : { wants: matches.matchesSeries };
-    const columns: SeriesColumn[] = [];
-    const missing: string[] = [];
-    let conflicts = 0;
-    for await (const slice of this.#store.read({ hostId, startMs, endMs, ...wants })) {
-      for (const column of slice.columns) columns.push(column);
-      missing.push(...slice.missing);
-      conflicts += slice.conflicts;
-    }
-    return { columns, conflicts, missing };
-  }
-
-  async #runs({
-    hostIds,
-    startMs,
-    endMs,
-    matchers,
-    reduction,
-    owner,
-    signal,
-  }: PeerSelectRequest): Promise<PeerRuns | undefined> {
-    if (this.#store.select === undefined) return undefined;
-    const { inForce } = this.#book.topology;
-    const isOthers = ({ hostId, blockStartMs }: Partition): boolean =>
-      inForce.owners(hostId, blockStartMs)[0] !== owner;
-    const hosts: HostRuns[] = [];
-    let samples = 0;
-    for await (const host of this.#store.select({
-      hostIds,
-      matchers,
-      range: { startMs, endMs },
-      reduction,
-      omits: owner === undefined ? undefined : isOthers,
-      signal,
-    })) {
-      hosts.push(host);
-      for (const { values } of host.runs) samples += values.length;
-      if (samples > selectedSamplesMax) return undefined;
-    }
-    return { hosts, missing: hosts.flatMap(({ missing }) => missing) };
-  }
-
   #ok<Value>(value: Value): PeerReply<Value> {
     return { status: "ok", epoch: this.#book.epoch, value };
   }
@@ -359,37 +292,4 @@ export class ReplicaServer implements Peer, ReadPeer {
   #unavailable(reason: string): PeerReply<never> {
     return { status: "unavailable", epoch: this.#book.epoch, reason, retryDelayMs: 1_000 };
   }
-}
-
-type SentHost = PeerRuns["hosts"][number];
-
-/** Groups hosts into batches. There is at least one. */
-async function* batchesOf(
-  selected: AsyncIterable<HostRuns>,
-  prepare: (host: HostRuns) => SentHost,
-): AsyncGenerator<PeerRuns> {
-  let batch = { hosts: [] as SentHost[], missing: [] as string[] };
-  let [read, sent] = [0, 0];
-  let targets: HostRuns["targets"] = [];
-  let isFirst = true;
-  for await (const host of selected) {
-    if (isFirst) targets = host.targets;
-    isFirst = false;
-    batch.missing.push(...host.missing);
-    if (host.runs.length === 0) continue;
-    const prepared = prepare(host);
-    batch.hosts.push(prepared);
-    read += sizeOf(host);
-    sent += sizeOf(prepared);
-    if (read < batchSize.readMax && sent < batchSize.sentMax) continue;
-    yield { ...batch, targets };
-    targets = undefined;
-    batch = { hosts: [], missing: [] };
-    [read, sent] = [0, 0];
-  }
-  yield { ...batch, targets };
-}
-
-function sizeOf({ runs }: SentHost): number {
-  return runs.reduce((sum, { values }) => sum + batchSize.perSeries + values.length, 0);
 }

@@ -1,7 +1,7 @@
 import { blockMs, blockStart } from "@mon/store";
 import { SamplePicker } from "@mon/store/driver";
 import { expect, it } from "vitest";
-import { areJoinable, BlockDigester } from "../src/block-digests.ts";
+import { areJoinable, BlockDigester } from "../src/read/block-digests.ts";
 import { atMs } from "./support.ts";
 
 function run(labels: Record<string, string>, hours: number[], values = hours) {

@@ -2,7 +2,7 @@ import type { SeriesRun } from "@mon/store";
 import { RunJoiner } from "@mon/store/driver";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
-import { CopyJoiner } from "../src/copy-joiner.ts";
+import { CopyJoiner } from "../src/read/copy-joiner.ts";
 
 const seed = Number(process.env.SEED ?? 1);
 const breathe = async (): Promise<void> => {};

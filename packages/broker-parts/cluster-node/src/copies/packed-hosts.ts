@@ -23,6 +23,9 @@ const runSamplesMax = 65_536;
 /** The empty array that stands for the samples of a series that is only listed. */
 const noNumbers = new Float64Array(0);
 
+/** The arrays that precede the values of a run: none, its timestamps, or those and either its skipped counts or its flags. */
+const forms = { shared: 0, plain: 1, reduced: 2, flagged: 3 } as const;
+
 /** Collects series for messages. */
 export class HostPacker {
   readonly #texts = new Map<string, number>();
@@ -31,11 +34,17 @@ export class HostPacker {
   #timestampsMs: Float64Array | undefined;
   #skipped: Float64Array | undefined;
   #bytes = 0;
+  readonly #withFlags: boolean;
+
+  /** @param withFlags - whether the receiver has asked for flags; earlier releases cannot decode them */
+  constructor(withFlags = false) {
+    this.#withFlags = withFlags;
+  }
 
   /** Adds the runs of a host. @returns the messages that have become full; the host may continue in the next one */
   *addRuns(hostId: string, runs: readonly SeriesRun[]): Generator<PackedHosts> {
-    for (const { series, timestampsMs, values, skipped } of runs) {
-      if (values.length <= runSamplesMax) this.#add(hostId, series, timestampsMs, values, skipped);
+    for (const { series, timestampsMs, values, skipped, flags } of runs) {
+      if (values.length <= runSamplesMax) this.#add(hostId, series, timestampsMs, values, skipped, flags);
       else {
         for (let from = 0; from < values.length; from += runSamplesMax) {
           if (this.#bytes >= messageBytes) yield this.take();
@@ -46,6 +55,7 @@ export class HostPacker {
             timestampsMs.subarray(from, to),
             values.subarray(from, to),
             skipped?.subarray(from, to),
+            flags?.subarray(from, to),
           );
         }
       }
@@ -89,6 +99,7 @@ export class HostPacker {
     timestampsMs: Float64Array,
     values: Float64Array,
     skipped?: Float64Array,
+    flags?: Uint32Array,
   ): void {
     const index = this.#index;
     this.#addText(hostId);
@@ -100,14 +111,16 @@ export class HostPacker {
       this.#addText(label.value);
     }
     const isShared = timestampsMs === this.#timestampsMs && skipped === this.#skipped;
-    const own = isShared ? 0 : skipped === undefined ? 1 : 2;
-    index.varint(4 * values.length + own);
-    if (own > 0) this.#numbers.push(timestampsMs);
-    if (own > 1) this.#numbers.push(skipped!);
+    const hasFlags = this.#withFlags && flags?.some((bits) => bits !== 0);
+    const form = hasFlags ? forms.flagged : isShared ? forms.shared : skipped ? forms.reduced : forms.plain;
+    index.varint(4 * values.length + form);
+    if (form !== forms.shared) this.#numbers.push(timestampsMs);
+    if (form === forms.reduced) this.#numbers.push(skipped!);
+    if (form === forms.flagged) this.#numbers.push(new Float64Array(flags!));
     this.#numbers.push(values);
     this.#timestampsMs = timestampsMs;
     this.#skipped = skipped;
-    this.#bytes += seriesBytes + 2 * labels.length + (1 + own) * values.byteLength;
+    this.#bytes += seriesBytes + 2 * labels.length + (1 + form) * values.byteLength;
   }
 
   #addText(text: string): void {
@@ -163,19 +176,20 @@ export function unpackHosts(
     for (let left = index.count(2); left > 0; left--) labels.push({ name: nextText(), value: nextText() });
     const head = index.varint();
     const count = Math.floor(head / 4);
-    if (head % 4 > 0) {
+    const form = head % 4;
+    if (form !== forms.shared) {
       timestampsMs = nextNumbers(count);
-      skipped = head % 4 > 1 ? nextNumbers(count) : undefined;
+      skipped = form === forms.reduced ? nextNumbers(count) : undefined;
     }
     if (timestampsMs.length !== count)
       throw new RangeError(`${name} has ${timestampsMs.length} timestamps, but ${count} values`);
     if (hosts.at(-1)?.hostId !== hostId) hosts.push({ hostId, runs: [] });
     const series = { name, labels, kind };
+    const flags = form === forms.flagged ? new Uint32Array(nextNumbers(count)) : undefined;
     const values = nextNumbers(count);
-    hosts
-      .at(-1)!
-      .runs.push(
-        skipped === undefined ? { series, timestampsMs, values } : { series, timestampsMs, values, skipped },
-      );
+    const { runs } = hosts.at(-1)!;
+    if (flags !== undefined) runs.push({ series, timestampsMs, values, flags });
+    else if (skipped !== undefined) runs.push({ series, timestampsMs, values, skipped });
+    else runs.push({ series, timestampsMs, values });
   }
 }

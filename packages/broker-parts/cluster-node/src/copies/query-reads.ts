@@ -1,13 +1,11 @@
 import type { Client } from "@connectrpc/connect";
 import type { ReplicaService } from "@mon/proto";
 import type { ReadPeer } from "@mon/replication";
-import { ReadStream } from "./read-stream.ts";
+import { ReadStream } from "../legacy/read-stream.ts";
 import { scanOf } from "./scans.ts";
-import { selectOf } from "./selections.ts";
 
 /**
- * One query's reads from other brokers. Reads of single hosts share one stream to each broker, and each batch of hosts gets its
- * own call.
+ * One query's reads from other brokers. Each scan gets its own call, and reads of single hosts share one stream to each broker.
  */
 export class QueryReads {
   readonly #nodeId: string;
@@ -28,7 +26,6 @@ export class QueryReads {
     const client = this.#replicasOf(nodeId);
     return {
       read: (request) => this.#streamTo(nodeId, client).read(request),
-      select: (request) => selectOf(client, this.#nodeId, request),
       scan: (request) => scanOf(client, this.#nodeId, request),
     };
   }

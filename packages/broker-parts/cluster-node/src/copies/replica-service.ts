@@ -4,43 +4,32 @@ import type { ByteBudget } from "@mon/intake";
 import type {
   GetReceiptsRequest,
   PullPartsRequest,
-  ReadReplicasResponseSchema,
   ReplicaCaller,
   ReplicaService,
   WriteReplicasRequest,
   WriteReplicasResponseSchema,
 } from "@mon/proto";
-import type {
-  CatalogueServer,
-  PartsRequest,
-  PeerColumns,
-  PeerReply,
-  Receipt,
-  ReplicaServer,
-} from "@mon/replication";
+import type { CatalogueServer, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
 import { matchersOf } from "@mon/rpc";
 import type { MetricStore } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
+import { answerRead } from "../legacy/read-replicas.ts";
 import { fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";
 import { changesSince } from "./change-mirror.ts";
 import { HostPacker } from "./packed-hosts.ts";
 import {
-  ColumnEncoder,
-  columnBytes,
   decodeIds,
   encodeIds,
   hostLatestMessage,
   hostSeriesMessage,
-  messageBytes,
   partitionMessage,
   partitionOf,
   pieceMessage,
   pieceOf,
   statusMessage,
 } from "./replica-messages.ts";
-import { scanMessages } from "./scans.ts";
-import { reductionOf, selectedMessages } from "./selections.ts";
+import { scanMessages, scanRequestOf } from "./scans.ts";
 
 export interface ReplicaServiceDeps extends WatchedDeps {
   readonly server: ReplicaServer;
@@ -60,41 +49,13 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
   const { server, catalogue, store, budget, gate } = deps;
   return {
     async *readReplicas(requests, context) {
-      for await (const { caller, hostId, selection, matchers, ...own } of requests) {
-        const { startMs, endMs } = selection ?? own;
-        const asked = {
-          epoch: epochOf(caller, gate, context),
-          startMs: Number(startMs),
-          endMs: Number(endMs),
-          matchers: matchersOf(matchers),
-        };
-        if (selection === undefined) yield* readMessages(await server.read({ ...asked, hostId }));
-        else {
-          const { signal } = context;
-          const reduction = reductionOf(selection.reduction);
-          const owner = selection.ownerNodeId || undefined;
-          yield* selectedMessages(
-            await server.select({ ...asked, hostIds: selection.hosts, reduction, owner, signal }),
-          );
-        }
-      }
+      for await (const request of requests)
+        yield* answerRead(server, request, epochOf(request.caller, gate, context), context.signal);
     },
 
-    scanReplicas({ caller, hosts, matchers, startMs, endMs, digests: wanted }, context) {
-      const epoch = epochOf(caller, gate, context);
-      const selector = {
-        ...(hosts.length > 0 && { hostIds: hosts }),
-        matchers: matchersOf(matchers),
-        range: { startMs: Number(startMs), endMs: Number(endMs) },
-        signal: context.signal,
-      };
-      const digests = wanted && {
-        readerId: caller!.nodeId,
-        nodeId: wanted.nodeId,
-        endMs: Number(wanted.endMs),
-        reduction: reductionOf(wanted.reduction),
-      };
-      return scanMessages(server.scan({ epoch, selector, digests }));
+    scanReplicas(message, context) {
+      const request = scanRequestOf(message, epochOf(message.caller, gate, context), context.signal);
+      return scanMessages(server.scan(request), request.selector);
     },
 
     async listLosses({ caller }, context) {
@@ -225,32 +186,6 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
 
     ...createWatchService(deps),
   };
-}
-
-/** Splits the reply to a read into messages of bounded size. The last one has the status. */
-function* readMessages(
-  reply: PeerReply<PeerColumns>,
-): Generator<MessageInitShape<typeof ReadReplicasResponseSchema>> {
-  const status = statusMessage(reply);
-  if (reply.status !== "ok") {
-    yield { status };
-    return;
-  }
-  const { columns, conflicts, missing } = reply.value;
-  let batch = [];
-  let bytes = 0;
-  const encoder = new ColumnEncoder();
-  for (const column of columns) {
-    for (const message of encoder.encode(column)) {
-      batch.push(message);
-      bytes += columnBytes(message);
-      if (bytes < messageBytes) continue;
-      yield { columns: batch };
-      batch = [];
-      bytes = 0;
-    }
-  }
-  yield { columns: batch, status, conflicts: BigInt(conflicts), missing: [...missing] };
 }
 
 /** The dependencies for storing copies from other brokers. */

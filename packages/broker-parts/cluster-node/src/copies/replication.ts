@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
+import { nextQueryTurn } from "@mon/base/internal";
 import { type ClusterState, originOf } from "@mon/cluster";
 import { type ByteBudget, type IntakeRoutes, storedOf } from "@mon/intake";
 import { type CopyProgressSchema, ReplicaService } from "@mon/proto";
@@ -134,7 +135,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       store,
       book,
     });
-    const server = new ReplicaServer({ store, book, clock, breathe: nextTurn });
+    const server = new ReplicaServer({ store, book, clock, breathe: nextTurn, nextQueryTurn });
     this.#server = server;
     this.receiver = { server, budget };
     const catalogueServer = new CatalogueServer({ store, server });
@@ -154,6 +155,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       { timeoutMs: writeTimeoutMs, retryDelayMs },
     );
     this.#catalogue = new UnionCatalogue({
+      nextQueryTurn,
       book,
       clock,
       peers: (id) => (id === nodeId ? catalogueServer : this.#remote(id)),

@@ -1,19 +1,29 @@
 /** The client and server sides of `ScanReplicas`. */
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError } from "@connectrpc/connect";
-import type { ReplicaBatchDigests, ReplicaService, ScanReplicasResponseSchema } from "@mon/proto";
+import { nextQueryTurn } from "@mon/base/internal";
+import type {
+  ReplicaBatchDigests,
+  ReplicaReduction,
+  ReplicaReductionSchema,
+  ReplicaService,
+  ScanReplicasRequest,
+  ScanReplicasResponseSchema,
+} from "@mon/proto";
 import type { PeerReply, PeerRuns, PeerScanRequest } from "@mon/replication";
-import { matcherMessages } from "@mon/rpc";
+import { matcherMessages, matchersOf } from "@mon/rpc";
+import { type Reduction, reductionKinds, usefulReduction } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
 import { HostPacker, type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import { replyOf, statusMessage } from "./replica-messages.ts";
-import { reductionMessage } from "./selections.ts";
 
 type Batch = PeerReply<PeerRuns | undefined>;
 type SentTarget = [hostId: string, instance: string | null];
 
 /** More targets are not sent, because they have to fit into one message. The reader then lists the series instead. */
 const targetsMax = { count: 20_000, bytes: 1024 * 1024 } as const;
+/** Further shares of a subset are not sent either, so those instances keep all their series. */
+const sharesMax = 10_000;
 
 /**
  * Streams another broker's samples that match a selector.
@@ -23,15 +33,27 @@ const targetsMax = { count: 20_000, bytes: 1024 * 1024 } as const;
 export async function* scanOf(
   client: Client<typeof ReplicaService>,
   nodeId: string,
-  { epoch, selector, digests: wanted }: PeerScanRequest,
+  { epoch, selector, digests: wanted, hostSamplesMax = 0 }: PeerScanRequest,
 ): AsyncGenerator<Batch> {
-  const { hostIds = [], matchers, range, signal } = selector;
+  const { hostIds = [], matchers, range, withFlags = false, subset, signal } = selector;
   const request = {
     caller: { nodeId, epoch: BigInt(epoch) },
     hosts: [...hostIds],
     matchers: matcherMessages(matchers),
     startMs: BigInt(range.startMs),
     endMs: BigInt(range.endMs),
+    withFlags,
+    hostSamplesMax: Math.min(Math.ceil(hostSamplesMax), 2 ** 32 - 1),
+    ...(subset && {
+      subset: {
+        shares: Array.from(subset.shares ?? [], ([instance, share]) => ({ instance, share })).slice(
+          0,
+          sharesMax,
+        ),
+        shardIndex: subset.shard?.index ?? 0,
+        shardCount: subset.shard?.count ?? 0,
+      },
+    }),
     ...(wanted && {
       digests: {
         nodeId: wanted.nodeId,
@@ -43,14 +65,17 @@ export async function* scanOf(
   const slabs = new Slabs();
   let hosts: PackedHost[] = [];
   try {
-    for await (const { packed, status, missing, digests, targets } of client.scanReplicas(request, {
-      ...(signal && { signal }),
-    })) {
+    for await (const response of client.scanReplicas(request, { ...(signal && { signal }) })) {
+      const { packed, status, missing, digests, targets, largeHost } = response;
+      if (withFlags && packed !== undefined && !response.hasFlags)
+        throw new ConnectError("the broker sends no flags", Code.Unimplemented);
+      await nextQueryTurn(signal);
       if (packed !== undefined) unpackHosts(packed, hosts, slabs.allocate);
       if (status === undefined) continue;
       yield replyOf(status, () => ({
         hosts: digests === undefined ? hosts : withDigests(hosts, digests),
         targets: parseTargets(targets),
+        largeHost,
         missing,
       }));
       hosts = [];
@@ -62,11 +87,42 @@ export async function* scanOf(
   }
 }
 
+/** Converts a request from its wire form. Its caller must have been checked. */
+export function scanRequestOf(
+  message: ScanReplicasRequest,
+  epoch: number,
+  signal: AbortSignal,
+): PeerScanRequest {
+  const { caller, hosts, matchers, startMs, endMs, withFlags, subset, digests, hostSamplesMax } = message;
+  return {
+    epoch,
+    selector: {
+      ...(hosts.length > 0 && { hostIds: hosts }),
+      matchers: matchersOf(matchers),
+      range: { startMs: Number(startMs), endMs: Number(endMs) },
+      withFlags,
+      subset: subset && {
+        shares: new Map(subset.shares.map(({ instance, share }) => [instance, share])),
+        shard: subset.shardCount > 0 ? { index: subset.shardIndex, count: subset.shardCount } : undefined,
+      },
+      signal,
+    },
+    digests: digests && {
+      readerId: caller!.nodeId,
+      nodeId: digests.nodeId,
+      endMs: Number(digests.endMs),
+      reduction: reductionOf(digests.reduction),
+    },
+    hostSamplesMax: hostSamplesMax || undefined,
+  };
+}
+
 /** Sends batches in messages of bounded size. The last message of each batch has the status. */
 export async function* scanMessages(
   batches: AsyncIterable<Batch>,
+  { withFlags: hasFlags = false, signal }: Pick<PeerScanRequest["selector"], "withFlags" | "signal"> = {},
 ): AsyncGenerator<MessageInitShape<typeof ScanReplicasResponseSchema>> {
-  const packer = new HostPacker();
+  const packer = new HostPacker(hasFlags);
   for await (const batch of batches) {
     const status = statusMessage(batch);
     if (batch.status !== "ok") {
@@ -74,13 +130,50 @@ export async function* scanMessages(
       return;
     }
     if (batch.value === undefined) throw new ConnectError("this store cannot be scanned", Code.Unimplemented);
-    for (const { hostId, runs } of batch.value.hosts)
-      for (const packed of packer.addRuns(hostId, runs)) yield { packed };
-    const { hosts, missing } = batch.value;
+    const { hosts, largeHost, missing } = batch.value;
+    for (const { hostId, runs } of hosts) {
+      for (const packed of packer.addRuns(hostId, runs)) {
+        yield { packed, hasFlags };
+        await nextQueryTurn(signal);
+      }
+    }
     const digests = hosts[0]?.digests && digestsMessage(hosts);
     const targets = formatTargets(batch.value.targets);
-    yield { packed: packer.take(), status, ...(digests && { digests }), targets, missing: [...missing] };
+    yield {
+      packed: packer.take(),
+      hasFlags,
+      status,
+      ...(largeHost && { largeHost }),
+      ...(digests && { digests }),
+      targets,
+      missing: [...missing],
+    };
   }
+}
+
+/** Converts a reduction to its wire form. */
+function reductionMessage({
+  keep,
+  isLastOnly = false,
+  endMs,
+  stepMs,
+  rangeMs,
+}: Reduction): MessageInitShape<typeof ReplicaReductionSchema> {
+  return { keep, isLastOnly, endMs: BigInt(endMs), stepMs: BigInt(stepMs), rangeMs: BigInt(rangeMs) };
+}
+
+/** The reduction of a request; undefined when it has none that this broker knows. */
+export function reductionOf(message: ReplicaReduction | undefined): Reduction | undefined {
+  const keep = reductionKinds.find((kind) => kind === message?.keep);
+  if (message === undefined || keep === undefined) return undefined;
+  const { isLastOnly, endMs, stepMs, rangeMs } = message;
+  return usefulReduction({
+    keep,
+    ...(isLastOnly && { isLastOnly }),
+    endMs: Number(endMs),
+    stepMs: Number(stepMs),
+    rangeMs: Number(rangeMs),
+  });
 }
 
 function formatTargets(targets: PeerRuns["targets"]): string {

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { HostsPage, QueryView } from "@mon/query";
 import type { UnionCatalogue, UnionReader } from "@mon/replication";
 import type {
@@ -35,6 +35,7 @@ export interface UnionViewDeps {
 /** One query's view of the merged data of all members. */
 export class UnionView implements QueryView {
   readonly missing: Set<string> = new Set<string>();
+  readonly selectsFlags: boolean = true;
   readonly #deps: UnionViewDeps;
   /** The matchers of the query, which are sent to the members with each read. */
   #matchers: readonly Matcher[] | undefined;
@@ -73,7 +74,7 @@ export class UnionView implements QueryView {
     const { catalogue, reader, readAll } = this.#deps;
     await this.#begin();
     try {
-      yield* reader.scan(selector, catalogue, this.#complain, nextTurn);
+      yield* reader.scan(selector, catalogue, this.#complain, () => nextQueryTurn(selector.signal));
       this.#noteDoubt();
     } finally {
       readAll();

@@ -63,7 +63,8 @@ export class SimBroker {
     const isLive = (to: string): boolean => world.isLive(nodeId, to);
     const underReplicated = (fragment: Fragment): void => this.underReplicated.note(fragment);
     this.coordinator = new Coordinator({ book, peers, isLive, clock, underReplicated }, { timeoutMs: 500 });
-    this.reader = new UnionReader({ book, peers, clock }, { timeoutMs: 500 });
+    const equalCopies = { nodeId, beforeMs: clusterTimeMs };
+    this.reader = new UnionReader({ book, peers, clock }, { timeoutMs: 500, equalCopies });
     const throttle = new TokenBucket(100_000, clock.now());
     const copier = new Copier(
       { store, book, peers, clock, throttle },

@@ -1,4 +1,5 @@
 import type { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
+import { collect } from "../../../../../tools/harness/collect.ts";
 import type { Peer, ReadPeer } from "../../src/index.ts";
 
 /** The receiver of simulated calls. */
@@ -16,7 +17,7 @@ export interface NetworkWeather {
   readonly delayMsMax: number;
 }
 
-const calls = ["write", "read", "partitions", "pull", "receipts", "give"] as const;
+const calls = ["write", "read", "scan", "partitions", "pull", "receipts", "give"] as const;
 
 /** Carries calls between processes, late, out of order, or not at all. */
 export class SimNetwork {
@@ -48,8 +49,14 @@ export class SimNetwork {
         return from.id === to ? this.#arrive(from, to, name, request) : this.#travel(from, to, name, request);
       },
     ]);
-    // Each entry has the name and the shape of the method that it stands for.
-    return Object.fromEntries(entries) as Peer & ReadPeer;
+    // Each entry has the shape of the method that it stands for, except that the replies of a scan travel together.
+    const peer = Object.fromEntries(entries);
+    return {
+      ...peer,
+      async *scan(request) {
+        yield* await peer.scan(request);
+      },
+    };
   }
 
   #travel(from: SimProcess, to: string, name: (typeof calls)[number], request: unknown): Promise<unknown> {
@@ -81,6 +88,7 @@ export class SimNetwork {
     const callee = this.#find(to);
     if (callee === undefined || callee.process.state === "dead") throw new Error(`expected ${to} to listen`);
     // The request is what the caller of this name gave.
+    if (name === "scan") return collect(callee.server.scan!(request as never));
     return callee.server[name](this.bend(name, to, request) as never);
   }
 

@@ -6,9 +6,12 @@ import {
   type Deletion,
   encodeChunk,
   type Fragment,
+  type HostRuns,
   MemoryStore,
   type Partition,
   type ReadRequest,
+  type SampleSelector,
+  selectByHost,
   type WriteFate,
 } from "@mon/store";
 import {
@@ -140,6 +143,10 @@ export class SimStore implements ReplicaStore, MarkedStore {
 
   read(request: ReadRequest): AsyncIterable<ColumnSlice> {
     return this.#memory.read(request);
+  }
+
+  select(selector: SampleSelector): AsyncIterable<HostRuns> {
+    return selectByHost(this.#memory, selector);
   }
 
   partitions(after?: Partition): AsyncIterable<Partition> {

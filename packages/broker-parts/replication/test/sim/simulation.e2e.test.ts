@@ -28,6 +28,15 @@ it.each(isFull ? seeds : seeds.slice(0, 3))(
   },
 );
 
+it.each(seeds)(
+  "a scan returns all that was acknowledged, or is partial, under faults drawn by seed %i (P5)",
+  async (seed) => {
+    const result = await simulate({ seed, scans: true, drawsDeletes: seed % 2 === 0 });
+    expect(result.violations).toEqual([]);
+    expect(result.completeReads).toBeGreaterThan(20);
+  },
+);
+
 it("copies from a member that leaves after the change that added it was aborted (R24)", async () => {
   expect((await simulate({ seed: 35, drawsDeletes: true })).violations).toEqual([]);
 });

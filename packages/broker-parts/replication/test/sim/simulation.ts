@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import { announcedVersion, type ClusterCommand, type ClusterState, deletesSince } from "@mon/cluster";
 import { plan } from "@mon/hashring";
 import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
@@ -30,6 +31,8 @@ export interface SimulationOptions {
   readonly upgradeAtMs?: number;
   /** Whether deletes are among the faults that the seed draws. Default false. */
   readonly drawsDeletes?: boolean;
+  /** Whether brokers read with scans, as they do once all are upgraded. By default they read host by host. */
+  readonly scans?: boolean;
   /** Called before anything happens. */
   readonly prepare?: (simulation: Simulation) => void;
 }
@@ -77,6 +80,7 @@ export class Simulation implements SimWorld {
   readonly #runs = new Map<string, number>();
   readonly #faultsMs: number;
   readonly #script: readonly ScriptedEvent[] | undefined;
+  readonly #scans: boolean;
   readonly #drawsDeletes: boolean;
   readonly #members: number;
   readonly #copies: number;
@@ -100,6 +104,7 @@ export class Simulation implements SimWorld {
     this.#faultsMs = options.faultsMs ?? 15_000;
     this.#script = options.script;
     this.#drawsDeletes = options.drawsDeletes ?? false;
+    this.#scans = options.scans ?? false;
     this.#doubt = options.doubt ?? 0.05;
     this.#upgradeAtMs = options.upgradeAtMs ?? 0;
     this.#members = options.members ?? 3;
@@ -360,9 +365,19 @@ export class Simulation implements SimWorld {
     const seen = new Map<number, number>();
     const missing: string[] = [];
     const endMs = blockStart(hostId, epochMs) - 1;
-    for await (const slice of broker.reader.read({ hostId, startMs: endMs + 1 - hours * blockMs, endMs })) {
-      missing.push(...slice.missing);
-      for (const { timestampsMs, values } of slice.columns) {
+    const range = { startMs: endMs + 1 - hours * blockMs, endMs };
+    const noCatalogue = { series: () => assert.fail("all members can scan") };
+    const results = this.#scans
+      ? broker.reader.scan(
+          { hostIds: [hostId], range },
+          noCatalogue,
+          (reasons) => missing.push(...reasons),
+          async () => {},
+        )
+      : broker.reader.read({ hostId, ...range });
+    for await (const result of results) {
+      missing.push(...result.missing);
+      for (const { timestampsMs, values } of "runs" in result ? result.runs : result.columns) {
         for (const [index, timestampMs] of timestampsMs.entries()) {
           if (seen.has(timestampMs)) this.violations.push(`${hostId} ${timestampMs} is doubled`);
           seen.set(timestampMs, values[index]!);

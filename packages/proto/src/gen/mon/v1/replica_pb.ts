@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/replica.proto.
  */
 export const file_mon_v1_replica: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiKHAQoQUmVwbGljYVNlbGVjdGlvbhINCgVob3N0cxgBIAMoCRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSKwoJcmVkdWN0aW9uGAQgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SFQoNb3duZXJfbm9kZV9pZBgFIAEoCSJpChBSZXBsaWNhUmVkdWN0aW9uEgwKBGtlZXAYASABKAkSDgoGZW5kX21zGAIgASgDEg8KB3N0ZXBfbXMYAyABKAQSEAoIcmFuZ2VfbXMYBCABKAQSFAoMaXNfbGFzdF9vbmx5GAUgASgIImIKE1JlcGxpY2FSZWR1Y2VkQmxvY2sSFgoOYmxvY2tfc3RhcnRfbXMYASABKAMSDwoHaWRfaGlnaBgCIAEoBxIOCgZpZF9sb3cYAyABKAcSEgoKaXNfb21pdHRlZBgEIAEoCCJaChFHZXRDaGFuZ2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZsb2dfaWQYAiABKAkSDgoGY2hhbmdlGAMgASgEIlsKEkdldENoYW5nZXNSZXNwb25zZRIOCgZsb2dfaWQYASABKAkSDgoGY2hhbmdlGAIgASgEEg4KBmlzX2FsbBgDIAEoCBIVCg10aW1lc3RhbXBzX21zGAQgAygDIjsKD1JlcGxpY2FTZWxlY3RlZBIoCgVob3N0cxgBIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdFNlcmllcyK0AQoUUmVhZFJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHY29sdW1ucxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEhEKCWNvbmZsaWN0cxgDIAEoBBIPCgdtaXNzaW5nGAQgAygJEikKCHNlbGVjdGVkGAUgASgLMhcubW9uLnYxLlJlcGxpY2FTZWxlY3RlZCKfAQoNUmVwbGljYUNvbHVtbhIMCgRuYW1lGAEgASgJEh0KBmxhYmVscxgCIAMoCzINLm1vbi52MS5MYWJlbBIaCgRraW5kGAMgASgOMgwubW9uLnYxLktpbmQSFQoNdGltZXN0YW1wc19tcxgEIAEoDBIOCgZ2YWx1ZXMYBSABKAwSDQoFZmxhZ3MYBiABKAwSDwoHc2tpcHBlZBgHIAEoDCK5AQoTU2NhblJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAQgASgDEg4KBmVuZF9tcxgFIAEoAxInCgdkaWdlc3RzGAYgASgLMhYubW9uLnYxLlJlcGxpY2FEaWdlc3RzIl4KDlJlcGxpY2FEaWdlc3RzEg8KB25vZGVfaWQYASABKAkSDgoGZW5kX21zGAIgASgDEisKCXJlZHVjdGlvbhgDIAEoCzIYLm1vbi52MS5SZXBsaWNhUmVkdWN0aW9uIjcKE1JlcGxpY2FCYXRjaERpZ2VzdHMSEAoIaG9zdF9pZHMYASABKAkSDgoGYmxvY2tzGAIgASgMIr8BChRTY2FuUmVwbGljYXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIqCgZwYWNrZWQYAiABKAsyGi5tb24udjEuUmVwbGljYVBhY2tlZEhvc3RzEg8KB21pc3NpbmcYAyADKAkSLAoHZGlnZXN0cxgFIAEoCzIbLm1vbi52MS5SZXBsaWNhQmF0Y2hEaWdlc3RzEg8KB3RhcmdldHMYBiABKAlKBAgEEAUiQwoSUmVwbGljYVBhY2tlZEhvc3RzEg0KBXRleHRzGAEgASgJEg0KBWluZGV4GAIgASgMEg8KB251bWJlcnMYAyABKAwiOgoRTGlzdExvc3Nlc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXIiYAoSTGlzdExvc3Nlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiMKBmxvc3NlcxgCIAMoCzITLm1vbi52MS5SZXBsaWNhTG9zcyIvCgtSZXBsaWNhTG9zcxIQCghzdGFydF9tcxgBIAEoARIOCgZlbmRfbXMYAiABKAEi1wEKFUxpc3RQYXJ0aXRpb25zUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIVCg1vd25lcl9ub2RlX2lkGAIgASgJEhQKDGtlcHRfZnJvbV9tcxgDIAEoAxIdChBjbG9zZWRfYmVmb3JlX21zGAQgASgDSACIAQESJwoFYWZ0ZXIYBSABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhINCgVsaW1pdBgGIAEoDUITChFfY2xvc2VkX2JlZm9yZV9tcyJtChZMaXN0UGFydGl0aW9uc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiwKCnBhcnRpdGlvbnMYAiADKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbiJ7CgxSZXBsaWNhUGllY2USEAoIaXNfY2h1bmsYASABKAgSFAoMdGltZXN0YW1wX21zGAIgASgDEg8KB2lkX2hpZ2gYAyABKAcSDgoGaWRfbG93GAQgASgHEg8KB2NvbnRlbnQYBSABKAwSEQoJaXNfcGFja2VkGAYgASgIIkcKC1JlcGxpY2FQYXJ0EisKCXBhcnRpdGlvbhgBIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEgsKA2lkcxgCIAEoDCJwChBQdWxsUGFydHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJdChFQdWxsUGFydHNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIhCgVwYXJ0cxgCIAMoCzISLm1vbi52MS5QdWxsZWRQYXJ0IkQKClB1bGxlZFBhcnQSEAoIbWFuaWZlc3QYASABKAwSJAoGcGllY2VzGAIgAygLMhQubW9uLnYxLlJlcGxpY2FQaWVjZSJyChJHZXRSZWNlaXB0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISIgoFcGFydHMYAiADKAsyEy5tb24udjEuUmVwbGljYVBhcnQSEQoJYnl0ZXNfbWF4GAMgASgNIlIKDlJlcGxpY2FSZWNlaXB0EgwKBGhlbGQYASABKA0SEAoIc3VtX2hpZ2gYAiABKAcSDwoHc3VtX2xvdxgDIAEoBxIPCgdsYWNraW5nGAQgASgMImYKE0dldFJlY2VpcHRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoIcmVjZWlwdHMYAiADKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQijQEKEUdpdmVQaWVjZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEisKCXBhcnRpdGlvbhgCIAEoCzIYLm1vbi52MS5SZXBsaWNhUGFydGl0aW9uEiQKBnBpZWNlcxgDIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UiZAoSR2l2ZVBpZWNlc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEicKB3JlY2VpcHQYAiABKAsyFi5tb24udjEuUmVwbGljYVJlY2VpcHQi4QEKEUxpc3RTZXJpZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISFQoIc3RhcnRfbXMYBCABKANIAIgBARITCgZlbmRfbXMYBSABKANIAYgBARIWCg5hY2NlcHRzX3BhY2tlZBgGIAEoCBIXCg9hY2NlcHRzX3RhcmdldHMYByABKAhCCwoJX3N0YXJ0X21zQgkKB19lbmRfbXMikQEKEkxpc3RTZXJpZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIoCgVob3N0cxgCIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdFNlcmllcxIqCgZwYWNrZWQYAyABKAsyGi5tb24udjEuUmVwbGljYVBhY2tlZEhvc3RzInkKEVJlcGxpY2FIb3N0U2VyaWVzEg8KB2hvc3RfaWQYASABKAkSJQoGc2VyaWVzGAIgAygLMhUubW9uLnYxLlJlcGxpY2FDb2x1bW4SLAoHcmVkdWNlZBgDIAMoCzIbLm1vbi52MS5SZXBsaWNhUmVkdWNlZEJsb2NrIo8BChBHZXRMYXRlc3RSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEg0KBWhvc3RzGAIgAygJEiEKCG1hdGNoZXJzGAMgAygLMg8ubW9uLnYxLk1hdGNoZXISFQoIc2luY2VfbXMYBCABKANIAIgBAUILCglfc2luY2VfbXMiZAoRR2V0TGF0ZXN0UmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RMYXRlc3QiYgoRUmVwbGljYUhvc3RMYXRlc3QSDwoHaG9zdF9pZBgBIAEoCRIUCgxsYXN0X3NlZW5fbXMYAiABKAMSJgoHc2FtcGxlcxgDIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uIoUBChdMaXN0UmVwbGljYUhvc3RzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZwcmVmaXgYAiABKAkSDQoFYWZ0ZXIYAyABKAkSDQoFbGltaXQYBCABKA0SFQoNc2Vlbl9zaW5jZV9tcxgFIAEoAyJzChhMaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSGwoFaG9zdHMYAiADKAsyDC5tb24udjEuSG9zdBITCgtob3N0c190b3RhbBgDIAEoBCLBAQoWU2V0SG9zdE1ldGFkYXRhUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIPCgdob3N0X2lkGAIgASgJEj4KCG1ldGFkYXRhGAMgAygLMiwubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QuTWV0YWRhdGFFbnRyeRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQAoXU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMiYwoUV2F0Y2hSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISJAoGd2FudGVkGAIgASgLMhQubW9uLnYxLldhdGNoUmVxdWVzdCJQChVXYXRjaFJlcGxpY2FzUmVzcG9uc2USHwoHcmVwb3J0cxgBIAMoCzIOLm1vbi52MS5SZXBvcnQSFgoOcmVwb3J0c19taXNzZWQYAiABKA0y2gcKDlJlcGxpY2FTZXJ2aWNlEk0KDFJlYWRSZXBsaWNhcxIbLm1vbi52MS5SZWFkUmVwbGljYXNSZXF1ZXN0GhwubW9uLnYxLlJlYWRSZXBsaWNhc1Jlc3BvbnNlKAEwARJLCgxTY2FuUmVwbGljYXMSGy5tb24udjEuU2NhblJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5TY2FuUmVwbGljYXNSZXNwb25zZTABEkMKCkxpc3RMb3NzZXMSGS5tb24udjEuTGlzdExvc3Nlc1JlcXVlc3QaGi5tb24udjEuTGlzdExvc3Nlc1Jlc3BvbnNlEk8KDkxpc3RQYXJ0aXRpb25zEh0ubW9uLnYxLkxpc3RQYXJ0aXRpb25zUmVxdWVzdBoeLm1vbi52MS5MaXN0UGFydGl0aW9uc1Jlc3BvbnNlEkAKCVB1bGxQYXJ0cxIYLm1vbi52MS5QdWxsUGFydHNSZXF1ZXN0GhkubW9uLnYxLlB1bGxQYXJ0c1Jlc3BvbnNlEkYKC0dldFJlY2VpcHRzEhoubW9uLnYxLkdldFJlY2VpcHRzUmVxdWVzdBobLm1vbi52MS5HZXRSZWNlaXB0c1Jlc3BvbnNlEkMKCkdpdmVQaWVjZXMSGS5tb24udjEuR2l2ZVBpZWNlc1JlcXVlc3QaGi5tb24udjEuR2l2ZVBpZWNlc1Jlc3BvbnNlEkUKCkxpc3RTZXJpZXMSGS5tb24udjEuTGlzdFNlcmllc1JlcXVlc3QaGi5tb24udjEuTGlzdFNlcmllc1Jlc3BvbnNlMAESQAoJR2V0TGF0ZXN0EhgubW9uLnYxLkdldExhdGVzdFJlcXVlc3QaGS5tb24udjEuR2V0TGF0ZXN0UmVzcG9uc2USVQoQTGlzdFJlcGxpY2FIb3N0cxIfLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVxdWVzdBogLm1vbi52MS5MaXN0UmVwbGljYUhvc3RzUmVzcG9uc2USQwoKR2V0Q2hhbmdlcxIZLm1vbi52MS5HZXRDaGFuZ2VzUmVxdWVzdBoaLm1vbi52MS5HZXRDaGFuZ2VzUmVzcG9uc2USUgoPU2V0SG9zdE1ldGFkYXRhEh4ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlcXVlc3QaHy5tb24udjEuU2V0SG9zdE1ldGFkYXRhUmVzcG9uc2USTgoNV2F0Y2hSZXBsaWNhcxIcLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVxdWVzdBodLm1vbi52MS5XYXRjaFJlcGxpY2FzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChRtb24vdjEvcmVwbGljYS5wcm90bxIGbW9uLnYxIi8KDVJlcGxpY2FDYWxsZXISDwoHbm9kZV9pZBgBIAEoCRINCgVlcG9jaBgCIAEoBCJaCg1SZXBsaWNhU3RhdHVzEg0KBWVwb2NoGAEgASgEEg0KBXJpbmdzGAIgASgMEhMKC3VuYXZhaWxhYmxlGAMgASgJEhYKDnJldHJ5X2RlbGF5X21zGAQgASgEIk0KEFJlcGxpY2FQYXJ0aXRpb24SDwoHaG9zdF9pZBgBIAEoCRIWCg5ibG9ja19zdGFydF9tcxgCIAEoAxIQCghjaGVja3N1bRgDIAEoCSJrChRXcml0ZVJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIsCglmcmFnbWVudHMYAiADKAsyGS5tb24udjEuRm9yd2FyZGVkRnJhZ21lbnQiZAoVV3JpdGVSZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEiQKBWZhdGVzGAIgAygLMhUubW9uLnYxLkZvcndhcmRlZEZhdGUivwEKE1JlYWRSZXBsaWNhc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRIQCghzdGFydF9tcxgDIAEoAxIOCgZlbmRfbXMYBCABKAMSIQoIbWF0Y2hlcnMYBSADKAsyDy5tb24udjEuTWF0Y2hlchIrCglzZWxlY3Rpb24YBiABKAsyGC5tb24udjEuUmVwbGljYVNlbGVjdGlvbiKHAQoQUmVwbGljYVNlbGVjdGlvbhINCgVob3N0cxgBIAMoCRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSKwoJcmVkdWN0aW9uGAQgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24SFQoNb3duZXJfbm9kZV9pZBgFIAEoCSJpChBSZXBsaWNhUmVkdWN0aW9uEgwKBGtlZXAYASABKAkSDgoGZW5kX21zGAIgASgDEg8KB3N0ZXBfbXMYAyABKAQSEAoIcmFuZ2VfbXMYBCABKAQSFAoMaXNfbGFzdF9vbmx5GAUgASgIImIKE1JlcGxpY2FSZWR1Y2VkQmxvY2sSFgoOYmxvY2tfc3RhcnRfbXMYASABKAMSDwoHaWRfaGlnaBgCIAEoBxIOCgZpZF9sb3cYAyABKAcSEgoKaXNfb21pdHRlZBgEIAEoCCJaChFHZXRDaGFuZ2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIOCgZsb2dfaWQYAiABKAkSDgoGY2hhbmdlGAMgASgEIlsKEkdldENoYW5nZXNSZXNwb25zZRIOCgZsb2dfaWQYASABKAkSDgoGY2hhbmdlGAIgASgEEg4KBmlzX2FsbBgDIAEoCBIVCg10aW1lc3RhbXBzX21zGAQgAygDIjsKD1JlcGxpY2FTZWxlY3RlZBIoCgVob3N0cxgBIAMoCzIZLm1vbi52MS5SZXBsaWNhSG9zdFNlcmllcyK0AQoUUmVhZFJlcGxpY2FzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSJgoHY29sdW1ucxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEhEKCWNvbmZsaWN0cxgDIAEoBBIPCgdtaXNzaW5nGAQgAygJEikKCHNlbGVjdGVkGAUgASgLMhcubW9uLnYxLlJlcGxpY2FTZWxlY3RlZCKfAQoNUmVwbGljYUNvbHVtbhIMCgRuYW1lGAEgASgJEh0KBmxhYmVscxgCIAMoCzINLm1vbi52MS5MYWJlbBIaCgRraW5kGAMgASgOMgwubW9uLnYxLktpbmQSFQoNdGltZXN0YW1wc19tcxgEIAEoDBIOCgZ2YWx1ZXMYBSABKAwSDQoFZmxhZ3MYBiABKAwSDwoHc2tpcHBlZBgHIAEoDCKOAgoTU2NhblJlcGxpY2FzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhAKCHN0YXJ0X21zGAQgASgDEg4KBmVuZF9tcxgFIAEoAxInCgdkaWdlc3RzGAYgASgLMhYubW9uLnYxLlJlcGxpY2FEaWdlc3RzEhIKCndpdGhfZmxhZ3MYByABKAgSJQoGc3Vic2V0GAggASgLMhUubW9uLnYxLlJlcGxpY2FTdWJzZXQSGAoQaG9zdF9zYW1wbGVzX21heBgJIAEoDSJfCg1SZXBsaWNhU3Vic2V0EiQKBnNoYXJlcxgBIAMoCzIULm1vbi52MS5SZXBsaWNhU2hhcmUSEwoLc2hhcmRfaW5kZXgYAiABKA0SEwoLc2hhcmRfY291bnQYAyABKA0iLwoMUmVwbGljYVNoYXJlEhAKCGluc3RhbmNlGAEgASgJEg0KBXNoYXJlGAIgASgBIjMKEFJlcGxpY2FMYXJnZUhvc3QSDwoHaG9zdF9pZBgBIAEoCRIOCgZzaGFyZHMYAiABKA0iXgoOUmVwbGljYURpZ2VzdHMSDwoHbm9kZV9pZBgBIAEoCRIOCgZlbmRfbXMYAiABKAMSKwoJcmVkdWN0aW9uGAMgASgLMhgubW9uLnYxLlJlcGxpY2FSZWR1Y3Rpb24iNwoTUmVwbGljYUJhdGNoRGlnZXN0cxIQCghob3N0X2lkcxgBIAEoCRIOCgZibG9ja3MYAiABKAwigAIKFFNjYW5SZXBsaWNhc1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEioKBnBhY2tlZBgCIAEoCzIaLm1vbi52MS5SZXBsaWNhUGFja2VkSG9zdHMSDwoHbWlzc2luZxgDIAMoCRIsCgdkaWdlc3RzGAUgASgLMhsubW9uLnYxLlJlcGxpY2FCYXRjaERpZ2VzdHMSDwoHdGFyZ2V0cxgGIAEoCRIRCgloYXNfZmxhZ3MYByABKAgSLAoKbGFyZ2VfaG9zdBgIIAEoCzIYLm1vbi52MS5SZXBsaWNhTGFyZ2VIb3N0SgQIBBAFIkMKElJlcGxpY2FQYWNrZWRIb3N0cxINCgV0ZXh0cxgBIAEoCRINCgVpbmRleBgCIAEoDBIPCgdudW1iZXJzGAMgASgMIjoKEUxpc3RMb3NzZXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyImAKEkxpc3RMb3NzZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIjCgZsb3NzZXMYAiADKAsyEy5tb24udjEuUmVwbGljYUxvc3MiLwoLUmVwbGljYUxvc3MSEAoIc3RhcnRfbXMYASABKAESDgoGZW5kX21zGAIgASgBItcBChVMaXN0UGFydGl0aW9uc1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISFQoNb3duZXJfbm9kZV9pZBgCIAEoCRIUCgxrZXB0X2Zyb21fbXMYAyABKAMSHQoQY2xvc2VkX2JlZm9yZV9tcxgEIAEoA0gAiAEBEicKBWFmdGVyGAUgASgLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24SDQoFbGltaXQYBiABKA1CEwoRX2Nsb3NlZF9iZWZvcmVfbXMibQoWTGlzdFBhcnRpdGlvbnNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxIsCgpwYXJ0aXRpb25zGAIgAygLMhgubW9uLnYxLlJlcGxpY2FQYXJ0aXRpb24iewoMUmVwbGljYVBpZWNlEhAKCGlzX2NodW5rGAEgASgIEhQKDHRpbWVzdGFtcF9tcxgCIAEoAxIPCgdpZF9oaWdoGAMgASgHEg4KBmlkX2xvdxgEIAEoBxIPCgdjb250ZW50GAUgASgMEhEKCWlzX3BhY2tlZBgGIAEoCCJHCgtSZXBsaWNhUGFydBIrCglwYXJ0aXRpb24YASABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhILCgNpZHMYAiABKAwicAoQUHVsbFBhcnRzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIiCgVwYXJ0cxgCIAMoCzITLm1vbi52MS5SZXBsaWNhUGFydBIRCglieXRlc19tYXgYAyABKA0iXQoRUHVsbFBhcnRzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSIQoFcGFydHMYAiADKAsyEi5tb24udjEuUHVsbGVkUGFydCJECgpQdWxsZWRQYXJ0EhAKCG1hbmlmZXN0GAEgASgMEiQKBnBpZWNlcxgCIAMoCzIULm1vbi52MS5SZXBsaWNhUGllY2UicgoSR2V0UmVjZWlwdHNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiIKBXBhcnRzGAIgAygLMhMubW9uLnYxLlJlcGxpY2FQYXJ0EhEKCWJ5dGVzX21heBgDIAEoDSJSCg5SZXBsaWNhUmVjZWlwdBIMCgRoZWxkGAEgASgNEhAKCHN1bV9oaWdoGAIgASgHEg8KB3N1bV9sb3cYAyABKAcSDwoHbGFja2luZxgEIAEoDCJmChNHZXRSZWNlaXB0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKCHJlY2VpcHRzGAIgAygLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0Io0BChFHaXZlUGllY2VzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchIrCglwYXJ0aXRpb24YAiABKAsyGC5tb24udjEuUmVwbGljYVBhcnRpdGlvbhIkCgZwaWVjZXMYAyADKAsyFC5tb24udjEuUmVwbGljYVBpZWNlImQKEkdpdmVQaWVjZXNSZXNwb25zZRIlCgZzdGF0dXMYASABKAsyFS5tb24udjEuUmVwbGljYVN0YXR1cxInCgdyZWNlaXB0GAIgASgLMhYubW9uLnYxLlJlcGxpY2FSZWNlaXB0IuEBChFMaXN0U2VyaWVzUmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhUKCHN0YXJ0X21zGAQgASgDSACIAQESEwoGZW5kX21zGAUgASgDSAGIAQESFgoOYWNjZXB0c19wYWNrZWQYBiABKAgSFwoPYWNjZXB0c190YXJnZXRzGAcgASgIQgsKCV9zdGFydF9tc0IJCgdfZW5kX21zIpEBChJMaXN0U2VyaWVzUmVzcG9uc2USJQoGc3RhdHVzGAEgASgLMhUubW9uLnYxLlJlcGxpY2FTdGF0dXMSKAoFaG9zdHMYAiADKAsyGS5tb24udjEuUmVwbGljYUhvc3RTZXJpZXMSKgoGcGFja2VkGAMgASgLMhoubW9uLnYxLlJlcGxpY2FQYWNrZWRIb3N0cyJ5ChFSZXBsaWNhSG9zdFNlcmllcxIPCgdob3N0X2lkGAEgASgJEiUKBnNlcmllcxgCIAMoCzIVLm1vbi52MS5SZXBsaWNhQ29sdW1uEiwKB3JlZHVjZWQYAyADKAsyGy5tb24udjEuUmVwbGljYVJlZHVjZWRCbG9jayKPAQoQR2V0TGF0ZXN0UmVxdWVzdBIlCgZjYWxsZXIYASABKAsyFS5tb24udjEuUmVwbGljYUNhbGxlchINCgVob3N0cxgCIAMoCRIhCghtYXRjaGVycxgDIAMoCzIPLm1vbi52MS5NYXRjaGVyEhUKCHNpbmNlX21zGAQgASgDSACIAQFCCwoJX3NpbmNlX21zImQKEUdldExhdGVzdFJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEigKBWhvc3RzGAIgAygLMhkubW9uLnYxLlJlcGxpY2FIb3N0TGF0ZXN0ImIKEVJlcGxpY2FIb3N0TGF0ZXN0Eg8KB2hvc3RfaWQYASABKAkSFAoMbGFzdF9zZWVuX21zGAIgASgDEiYKB3NhbXBsZXMYAyADKAsyFS5tb24udjEuUmVwbGljYUNvbHVtbiKFAQoXTGlzdFJlcGxpY2FIb3N0c1JlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDgoGcHJlZml4GAIgASgJEg0KBWFmdGVyGAMgASgJEg0KBWxpbWl0GAQgASgNEhUKDXNlZW5fc2luY2VfbXMYBSABKAMicwoYTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzEhsKBWhvc3RzGAIgAygLMgwubW9uLnYxLkhvc3QSEwoLaG9zdHNfdG90YWwYAyABKAQiwQEKFlNldEhvc3RNZXRhZGF0YVJlcXVlc3QSJQoGY2FsbGVyGAEgASgLMhUubW9uLnYxLlJlcGxpY2FDYWxsZXISDwoHaG9zdF9pZBgCIAEoCRI+CghtZXRhZGF0YRgDIAMoCzIsLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Lk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkAKF1NldEhvc3RNZXRhZGF0YVJlc3BvbnNlEiUKBnN0YXR1cxgBIAEoCzIVLm1vbi52MS5SZXBsaWNhU3RhdHVzImMKFFdhdGNoUmVwbGljYXNSZXF1ZXN0EiUKBmNhbGxlchgBIAEoCzIVLm1vbi52MS5SZXBsaWNhQ2FsbGVyEiQKBndhbnRlZBgCIAEoCzIULm1vbi52MS5XYXRjaFJlcXVlc3QiUAoVV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlEh8KB3JlcG9ydHMYASADKAsyDi5tb24udjEuUmVwb3J0EhYKDnJlcG9ydHNfbWlzc2VkGAIgASgNMtoHCg5SZXBsaWNhU2VydmljZRJNCgxSZWFkUmVwbGljYXMSGy5tb24udjEuUmVhZFJlcGxpY2FzUmVxdWVzdBocLm1vbi52MS5SZWFkUmVwbGljYXNSZXNwb25zZSgBMAESSwoMU2NhblJlcGxpY2FzEhsubW9uLnYxLlNjYW5SZXBsaWNhc1JlcXVlc3QaHC5tb24udjEuU2NhblJlcGxpY2FzUmVzcG9uc2UwARJDCgpMaXN0TG9zc2VzEhkubW9uLnYxLkxpc3RMb3NzZXNSZXF1ZXN0GhoubW9uLnYxLkxpc3RMb3NzZXNSZXNwb25zZRJPCg5MaXN0UGFydGl0aW9ucxIdLm1vbi52MS5MaXN0UGFydGl0aW9uc1JlcXVlc3QaHi5tb24udjEuTGlzdFBhcnRpdGlvbnNSZXNwb25zZRJACglQdWxsUGFydHMSGC5tb24udjEuUHVsbFBhcnRzUmVxdWVzdBoZLm1vbi52MS5QdWxsUGFydHNSZXNwb25zZRJGCgtHZXRSZWNlaXB0cxIaLm1vbi52MS5HZXRSZWNlaXB0c1JlcXVlc3QaGy5tb24udjEuR2V0UmVjZWlwdHNSZXNwb25zZRJDCgpHaXZlUGllY2VzEhkubW9uLnYxLkdpdmVQaWVjZXNSZXF1ZXN0GhoubW9uLnYxLkdpdmVQaWVjZXNSZXNwb25zZRJFCgpMaXN0U2VyaWVzEhkubW9uLnYxLkxpc3RTZXJpZXNSZXF1ZXN0GhoubW9uLnYxLkxpc3RTZXJpZXNSZXNwb25zZTABEkAKCUdldExhdGVzdBIYLm1vbi52MS5HZXRMYXRlc3RSZXF1ZXN0GhkubW9uLnYxLkdldExhdGVzdFJlc3BvbnNlElUKEExpc3RSZXBsaWNhSG9zdHMSHy5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdFJlcGxpY2FIb3N0c1Jlc3BvbnNlEkMKCkdldENoYW5nZXMSGS5tb24udjEuR2V0Q2hhbmdlc1JlcXVlc3QaGi5tb24udjEuR2V0Q2hhbmdlc1Jlc3BvbnNlElIKD1NldEhvc3RNZXRhZGF0YRIeLm1vbi52MS5TZXRIb3N0TWV0YWRhdGFSZXF1ZXN0Gh8ubW9uLnYxLlNldEhvc3RNZXRhZGF0YVJlc3BvbnNlEk4KDVdhdGNoUmVwbGljYXMSHC5tb24udjEuV2F0Y2hSZXBsaWNhc1JlcXVlc3QaHS5tb24udjEuV2F0Y2hSZXBsaWNhc1Jlc3BvbnNlMAFiBnByb3RvMw", [file_mon_v1_peer, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * The caller.
@@ -632,6 +632,27 @@ export type ScanReplicasRequest = Message<"mon.v1.ScanReplicasRequest"> & {
    * @generated from field: mon.v1.ReplicaDigests digests = 6;
    */
   digests?: ReplicaDigests | undefined;
+
+  /**
+   * Asks for the flags of the samples. It cannot be combined with digests.
+   *
+   * @generated from field: bool with_flags = 7;
+   */
+  withFlags: boolean;
+
+  /**
+   * Allows the broker to omit the series outside a subset.
+   *
+   * @generated from field: mon.v1.ReplicaSubset subset = 8;
+   */
+  subset?: ReplicaSubset | undefined;
+
+  /**
+   * Allows the broker to answer with `large_host` instead of sending more than this many samples of a host; 0 for no limit.
+   *
+   * @generated from field: uint32 host_samples_max = 9;
+   */
+  hostSamplesMax: number;
 };
 
 /**
@@ -640,6 +661,97 @@ export type ScanReplicasRequest = Message<"mon.v1.ScanReplicasRequest"> & {
  */
 export const ScanReplicasRequestSchema: GenMessage<ScanReplicasRequest> = /*@__PURE__*/
   messageDesc(file_mon_v1_replica, 14);
+
+/**
+ * A subset of series, chosen by a hash of their labels.
+ *
+ * @generated from message mon.v1.ReplicaSubset
+ */
+export type ReplicaSubset = Message<"mon.v1.ReplicaSubset"> & {
+  /**
+   * The instances of which only some series are kept.
+   *
+   * @generated from field: repeated mon.v1.ReplicaShare shares = 1;
+   */
+  shares: ReplicaShare[];
+
+  /**
+   * The shard to keep, from 0.
+   *
+   * @generated from field: uint32 shard_index = 2;
+   */
+  shardIndex: number;
+
+  /**
+   * The number of shards; 0 to keep all.
+   *
+   * @generated from field: uint32 shard_count = 3;
+   */
+  shardCount: number;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaSubset.
+ * Use `create(ReplicaSubsetSchema)` to create a new message.
+ */
+export const ReplicaSubsetSchema: GenMessage<ReplicaSubset> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 15);
+
+/**
+ * How many series of an instance a subset has.
+ *
+ * @generated from message mon.v1.ReplicaShare
+ */
+export type ReplicaShare = Message<"mon.v1.ReplicaShare"> & {
+  /**
+   * The value of the label `instance`, or the host id for series without it.
+   *
+   * @generated from field: string instance = 1;
+   */
+  instance: string;
+
+  /**
+   * The share of the series, from 0 to 1.
+   *
+   * @generated from field: double share = 2;
+   */
+  share: number;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaShare.
+ * Use `create(ReplicaShareSchema)` to create a new message.
+ */
+export const ReplicaShareSchema: GenMessage<ReplicaShare> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 16);
+
+/**
+ * A host that has too many samples for one batch.
+ *
+ * @generated from message mon.v1.ReplicaLargeHost
+ */
+export type ReplicaLargeHost = Message<"mon.v1.ReplicaLargeHost"> & {
+  /**
+   * Its id.
+   *
+   * @generated from field: string host_id = 1;
+   */
+  hostId: string;
+
+  /**
+   * The number of shards in which to request it.
+   *
+   * @generated from field: uint32 shards = 2;
+   */
+  shards: number;
+};
+
+/**
+ * Describes the message mon.v1.ReplicaLargeHost.
+ * Use `create(ReplicaLargeHostSchema)` to create a new message.
+ */
+export const ReplicaLargeHostSchema: GenMessage<ReplicaLargeHost> = /*@__PURE__*/
+  messageDesc(file_mon_v1_replica, 17);
 
 /**
  * Which blocks get a digest. The samples of such a block are sent by the caller if it is an owner, and otherwise by the first owner.
@@ -674,7 +786,7 @@ export type ReplicaDigests = Message<"mon.v1.ReplicaDigests"> & {
  * Use `create(ReplicaDigestsSchema)` to create a new message.
  */
 export const ReplicaDigestsSchema: GenMessage<ReplicaDigests> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 15);
+  messageDesc(file_mon_v1_replica, 18);
 
 /**
  * The digests of the selected samples of a batch's hosts.
@@ -703,7 +815,7 @@ export type ReplicaBatchDigests = Message<"mon.v1.ReplicaBatchDigests"> & {
  * Use `create(ReplicaBatchDigestsSchema)` to create a new message.
  */
 export const ReplicaBatchDigestsSchema: GenMessage<ReplicaBatchDigests> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 16);
+  messageDesc(file_mon_v1_replica, 19);
 
 /**
  * A part of a batch of hosts.
@@ -746,6 +858,20 @@ export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
    * @generated from field: string targets = 6;
    */
   targets: string;
+
+  /**
+   * In each message with `packed`: confirms `with_flags`, which earlier releases ignore.
+   *
+   * @generated from field: bool has_flags = 7;
+   */
+  hasFlags: boolean;
+
+  /**
+   * In the last message of a batch: a host that follows those of the batch, and whose samples were not sent.
+   *
+   * @generated from field: mon.v1.ReplicaLargeHost large_host = 8;
+   */
+  largeHost?: ReplicaLargeHost | undefined;
 };
 
 /**
@@ -753,7 +879,7 @@ export type ScanReplicasResponse = Message<"mon.v1.ScanReplicasResponse"> & {
  * Use `create(ScanReplicasResponseSchema)` to create a new message.
  */
 export const ScanReplicasResponseSchema: GenMessage<ScanReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 17);
+  messageDesc(file_mon_v1_replica, 20);
 
 /**
  * Series of hosts, in order of host id. The last host may continue in the next message.
@@ -771,6 +897,7 @@ export type ReplicaPackedHosts = Message<"mon.v1.ReplicaPackedHosts"> & {
   /**
    * Varints for each series: its host id, its name, its kind, the number of its labels, the name and value of each label, and four times
    * the number of its samples, plus the number of arrays that precede its values in `numbers`. A text is given as its index in `texts`.
+   * Instead of that number of arrays, 3 means that timestamps and flags precede the values.
    *
    * @generated from field: bytes index = 2;
    */
@@ -790,7 +917,7 @@ export type ReplicaPackedHosts = Message<"mon.v1.ReplicaPackedHosts"> & {
  * Use `create(ReplicaPackedHostsSchema)` to create a new message.
  */
 export const ReplicaPackedHostsSchema: GenMessage<ReplicaPackedHosts> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 18);
+  messageDesc(file_mon_v1_replica, 21);
 
 /**
  * A request for losses.
@@ -811,7 +938,7 @@ export type ListLossesRequest = Message<"mon.v1.ListLossesRequest"> & {
  * Use `create(ListLossesRequestSchema)` to create a new message.
  */
 export const ListLossesRequestSchema: GenMessage<ListLossesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 19);
+  messageDesc(file_mon_v1_replica, 22);
 
 /**
  * Known losses.
@@ -839,7 +966,7 @@ export type ListLossesResponse = Message<"mon.v1.ListLossesResponse"> & {
  * Use `create(ListLossesResponseSchema)` to create a new message.
  */
 export const ListLossesResponseSchema: GenMessage<ListLossesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 20);
+  messageDesc(file_mon_v1_replica, 23);
 
 /**
  * The partitions that start in a range of time may lack samples.
@@ -867,7 +994,7 @@ export type ReplicaLoss = Message<"mon.v1.ReplicaLoss"> & {
  * Use `create(ReplicaLossSchema)` to create a new message.
  */
 export const ReplicaLossSchema: GenMessage<ReplicaLoss> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 21);
+  messageDesc(file_mon_v1_replica, 24);
 
 /**
  * Which partitions to list.
@@ -923,7 +1050,7 @@ export type ListPartitionsRequest = Message<"mon.v1.ListPartitionsRequest"> & {
  * Use `create(ListPartitionsRequestSchema)` to create a new message.
  */
 export const ListPartitionsRequestSchema: GenMessage<ListPartitionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 22);
+  messageDesc(file_mon_v1_replica, 25);
 
 /**
  * Partitions.
@@ -951,7 +1078,7 @@ export type ListPartitionsResponse = Message<"mon.v1.ListPartitionsResponse"> & 
  * Use `create(ListPartitionsResponseSchema)` to create a new message.
  */
 export const ListPartitionsResponseSchema: GenMessage<ListPartitionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 23);
+  messageDesc(file_mon_v1_replica, 26);
 
 /**
  * A piece of a partition.
@@ -1007,7 +1134,7 @@ export type ReplicaPiece = Message<"mon.v1.ReplicaPiece"> & {
  * Use `create(ReplicaPieceSchema)` to create a new message.
  */
 export const ReplicaPieceSchema: GenMessage<ReplicaPiece> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 24);
+  messageDesc(file_mon_v1_replica, 27);
 
 /**
  * The ids of pieces of a partition.
@@ -1035,7 +1162,7 @@ export type ReplicaPart = Message<"mon.v1.ReplicaPart"> & {
  * Use `create(ReplicaPartSchema)` to create a new message.
  */
 export const ReplicaPartSchema: GenMessage<ReplicaPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 25);
+  messageDesc(file_mon_v1_replica, 28);
 
 /**
  * A request for missing pieces.
@@ -1070,7 +1197,7 @@ export type PullPartsRequest = Message<"mon.v1.PullPartsRequest"> & {
  * Use `create(PullPartsRequestSchema)` to create a new message.
  */
 export const PullPartsRequestSchema: GenMessage<PullPartsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 26);
+  messageDesc(file_mon_v1_replica, 29);
 
 /**
  * The missing pieces.
@@ -1098,7 +1225,7 @@ export type PullPartsResponse = Message<"mon.v1.PullPartsResponse"> & {
  * Use `create(PullPartsResponseSchema)` to create a new message.
  */
 export const PullPartsResponseSchema: GenMessage<PullPartsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 27);
+  messageDesc(file_mon_v1_replica, 30);
 
 /**
  * The pieces of a partition.
@@ -1126,7 +1253,7 @@ export type PulledPart = Message<"mon.v1.PulledPart"> & {
  * Use `create(PulledPartSchema)` to create a new message.
  */
 export const PulledPartSchema: GenMessage<PulledPart> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 28);
+  messageDesc(file_mon_v1_replica, 31);
 
 /**
  * A request to check pieces.
@@ -1161,7 +1288,7 @@ export type GetReceiptsRequest = Message<"mon.v1.GetReceiptsRequest"> & {
  * Use `create(GetReceiptsRequestSchema)` to create a new message.
  */
 export const GetReceiptsRequestSchema: GenMessage<GetReceiptsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 29);
+  messageDesc(file_mon_v1_replica, 32);
 
 /**
  * Which of the listed pieces are on disk.
@@ -1203,7 +1330,7 @@ export type ReplicaReceipt = Message<"mon.v1.ReplicaReceipt"> & {
  * Use `create(ReplicaReceiptSchema)` to create a new message.
  */
 export const ReplicaReceiptSchema: GenMessage<ReplicaReceipt> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 30);
+  messageDesc(file_mon_v1_replica, 33);
 
 /**
  * The checked pieces.
@@ -1231,7 +1358,7 @@ export type GetReceiptsResponse = Message<"mon.v1.GetReceiptsResponse"> & {
  * Use `create(GetReceiptsResponseSchema)` to create a new message.
  */
 export const GetReceiptsResponseSchema: GenMessage<GetReceiptsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 31);
+  messageDesc(file_mon_v1_replica, 34);
 
 /**
  * Pieces to store.
@@ -1266,7 +1393,7 @@ export type GivePiecesRequest = Message<"mon.v1.GivePiecesRequest"> & {
  * Use `create(GivePiecesRequestSchema)` to create a new message.
  */
 export const GivePiecesRequestSchema: GenMessage<GivePiecesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 32);
+  messageDesc(file_mon_v1_replica, 35);
 
 /**
  * The stored pieces.
@@ -1294,7 +1421,7 @@ export type GivePiecesResponse = Message<"mon.v1.GivePiecesResponse"> & {
  * Use `create(GivePiecesResponseSchema)` to create a new message.
  */
 export const GivePiecesResponseSchema: GenMessage<GivePiecesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 33);
+  messageDesc(file_mon_v1_replica, 36);
 
 /**
  * A selection of series.
@@ -1357,7 +1484,7 @@ export type ListSeriesRequest = Message<"mon.v1.ListSeriesRequest"> & {
  * Use `create(ListSeriesRequestSchema)` to create a new message.
  */
 export const ListSeriesRequestSchema: GenMessage<ListSeriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 34);
+  messageDesc(file_mon_v1_replica, 37);
 
 /**
  * Series of some hosts.
@@ -1392,7 +1519,7 @@ export type ListSeriesResponse = Message<"mon.v1.ListSeriesResponse"> & {
  * Use `create(ListSeriesResponseSchema)` to create a new message.
  */
 export const ListSeriesResponseSchema: GenMessage<ListSeriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 35);
+  messageDesc(file_mon_v1_replica, 38);
 
 /**
  * Series of one host.
@@ -1427,7 +1554,7 @@ export type ReplicaHostSeries = Message<"mon.v1.ReplicaHostSeries"> & {
  * Use `create(ReplicaHostSeriesSchema)` to create a new message.
  */
 export const ReplicaHostSeriesSchema: GenMessage<ReplicaHostSeries> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 36);
+  messageDesc(file_mon_v1_replica, 39);
 
 /**
  * A request for last values.
@@ -1469,7 +1596,7 @@ export type GetLatestRequest = Message<"mon.v1.GetLatestRequest"> & {
  * Use `create(GetLatestRequestSchema)` to create a new message.
  */
 export const GetLatestRequestSchema: GenMessage<GetLatestRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 37);
+  messageDesc(file_mon_v1_replica, 40);
 
 /**
  * Last values.
@@ -1497,7 +1624,7 @@ export type GetLatestResponse = Message<"mon.v1.GetLatestResponse"> & {
  * Use `create(GetLatestResponseSchema)` to create a new message.
  */
 export const GetLatestResponseSchema: GenMessage<GetLatestResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 38);
+  messageDesc(file_mon_v1_replica, 41);
 
 /**
  * Last values of one host: a column of one sample for each series.
@@ -1532,7 +1659,7 @@ export type ReplicaHostLatest = Message<"mon.v1.ReplicaHostLatest"> & {
  * Use `create(ReplicaHostLatestSchema)` to create a new message.
  */
 export const ReplicaHostLatestSchema: GenMessage<ReplicaHostLatest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 39);
+  messageDesc(file_mon_v1_replica, 42);
 
 /**
  * Which hosts to list.
@@ -1581,7 +1708,7 @@ export type ListReplicaHostsRequest = Message<"mon.v1.ListReplicaHostsRequest"> 
  * Use `create(ListReplicaHostsRequestSchema)` to create a new message.
  */
 export const ListReplicaHostsRequestSchema: GenMessage<ListReplicaHostsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 40);
+  messageDesc(file_mon_v1_replica, 43);
 
 /**
  * Hosts.
@@ -1616,7 +1743,7 @@ export type ListReplicaHostsResponse = Message<"mon.v1.ListReplicaHostsResponse"
  * Use `create(ListReplicaHostsResponseSchema)` to create a new message.
  */
 export const ListReplicaHostsResponseSchema: GenMessage<ListReplicaHostsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 41);
+  messageDesc(file_mon_v1_replica, 44);
 
 /**
  * Metadata of a host.
@@ -1651,7 +1778,7 @@ export type SetHostMetadataRequest = Message<"mon.v1.SetHostMetadataRequest"> & 
  * Use `create(SetHostMetadataRequestSchema)` to create a new message.
  */
 export const SetHostMetadataRequestSchema: GenMessage<SetHostMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 42);
+  messageDesc(file_mon_v1_replica, 45);
 
 /**
  * The metadata is stored.
@@ -1672,7 +1799,7 @@ export type SetHostMetadataResponse = Message<"mon.v1.SetHostMetadataResponse"> 
  * Use `create(SetHostMetadataResponseSchema)` to create a new message.
  */
 export const SetHostMetadataResponseSchema: GenMessage<SetHostMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 43);
+  messageDesc(file_mon_v1_replica, 46);
 
 /**
  * A subscription to reports.
@@ -1700,7 +1827,7 @@ export type WatchReplicasRequest = Message<"mon.v1.WatchReplicasRequest"> & {
  * Use `create(WatchReplicasRequestSchema)` to create a new message.
  */
 export const WatchReplicasRequestSchema: GenMessage<WatchReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 44);
+  messageDesc(file_mon_v1_replica, 47);
 
 /**
  * Reports since the previous message.
@@ -1728,7 +1855,7 @@ export type WatchReplicasResponse = Message<"mon.v1.WatchReplicasResponse"> & {
  * Use `create(WatchReplicasResponseSchema)` to create a new message.
  */
 export const WatchReplicasResponseSchema: GenMessage<WatchReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_replica, 45);
+  messageDesc(file_mon_v1_replica, 48);
 
 /**
  * Reads and transfers data between brokers that each have their own store; `FlushService` stores copies. No call deletes

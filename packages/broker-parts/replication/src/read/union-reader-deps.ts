@@ -1,6 +1,6 @@
 import type { Clock } from "@mon/base";
-import type { ReadPeer } from "./peer.ts";
-import type { RingView } from "./ring-view.ts";
+import type { ReadPeer } from "../peer.ts";
+import type { RingView } from "../ring-view.ts";
 
 /** The dependencies that all reads from several members share. */
 export interface UnionReaderDeps {

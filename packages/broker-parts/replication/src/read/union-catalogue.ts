@@ -12,16 +12,18 @@ import {
   seriesKey,
 } from "@mon/store";
 import { isSameSeries } from "@mon/store/driver";
-import { callWithin, valueIn } from "./call.ts";
-import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "./catalogue-peer.ts";
-import { ReplicationError } from "./errors.ts";
-import type { PeerReply } from "./peer.ts";
-import type { RingView } from "./ring-view.ts";
+import { callWithin, valueIn } from "../call.ts";
+import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "../catalogue-peer.ts";
+import { ReplicationError } from "../errors.ts";
+import type { PeerReply } from "../peer.ts";
+import type { RingView } from "../ring-view.ts";
 
 export interface UnionCatalogueDeps {
   readonly book: RingView;
   readonly peers: CataloguePeersById;
   readonly clock: Clock;
+  /** Yields to the event loop while the replies for the query with this signal are merged. */
+  readonly nextQueryTurn?: (signal?: AbortSignal) => Promise<void>;
 }
 
 export interface UnionCatalogueOptions {
@@ -84,8 +86,10 @@ export class UnionCatalogue {
         streams.push(stream);
       }
       for (;;) {
-        if (streams.some(({ needsBatch }) => needsBatch))
+        if (streams.some(({ needsBatch }) => needsBatch)) {
           await Promise.all(streams.map((stream) => stream.fill(lost)));
+          await this.#deps.nextQueryTurn?.(request.selector.signal);
+        }
         const hostId = leastHost(streams);
         if (hostId === undefined) break;
         const there = streams.filter((stream) => stream.head?.hostId === hostId);
@@ -120,10 +124,18 @@ export class UnionCatalogue {
         same.push(host);
       }
     }
-    return hostIds.flatMap((hostId) => {
+    const merged: HostLatest[] = [];
+    let series = 0;
+    for (const hostId of hostIds) {
       const found = byHost.get(hostId);
-      return found === undefined ? [] : [newestOf(hostId, found)];
-    });
+      if (found === undefined) continue;
+      merged.push(newestOf(hostId, found));
+      for (const { samples } of found) series += samples.length;
+      if (series < batchSeries) continue;
+      series = 0;
+      await this.#deps.nextQueryTurn?.();
+    }
+    return merged;
   }
 
   /** Lists hosts by id. `total` is the largest count that any member reports. */

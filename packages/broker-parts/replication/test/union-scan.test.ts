@@ -9,7 +9,7 @@ import {
   samplesIn,
   selectByHost,
 } from "@mon/store";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { createRandom } from "../../../../tools/bench/random.ts";
 import { collect } from "../../../../tools/harness/collect.ts";
 import {
@@ -57,7 +57,6 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     const { server } = members.find((member) => member.nodeId === nodeId)!;
     const own = {
       read: server.read.bind(server),
-      select: server.select.bind(server),
       scan: server.scan.bind(server),
       ...instead.get(nodeId),
     };
@@ -67,7 +66,6 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     };
     return {
       read: (request) => noted("read", own.read(request)),
-      select: (request) => noted("select", own.select(request)),
       scan: (request) => noted("scan", own.scan(request)),
     };
   };
@@ -91,11 +89,8 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     calls,
     instead,
     book,
-    select(batchSamples?: number): Promise<HostRuns[]> {
-      const reader = new UnionReader(
-        { book, peers, clock },
-        batchSamples === undefined ? {} : { batchSamples },
-      );
+    select(): Promise<HostRuns[]> {
+      const reader = new UnionReader({ book, peers, clock });
       return bench.settle(gather(reader.select(series(), selector, async () => {})), 600_000);
     },
     async scan(
@@ -122,49 +117,35 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
   };
 }
 
-it("R23: many hosts are read by one call to each member, and are what reads of each give", async () => {
+it("R23: a selection of listed hosts is what reads of each give", async () => {
   const seed = Number(process.env.SEED ?? 1);
-  const { select, byHost, calls } = await cluster(seed);
+  const { select, byHost } = await cluster(seed);
   const selected = await select();
-  expect(calls).toEqual(["select", "select", "select"]);
   expect(selected, `SEED=${seed}`).toEqual(await byHost());
   expect(selected.map(({ runs }) => runs[0]!.values.length)).toEqual(hostIds.map(() => 12));
-  for (const batchSamples of [5, 100]) expect(await select(batchSamples), `SEED=${seed}`).toEqual(selected);
 });
 
 it("R23: one absent member does no harm to a selection; two are named (P5)", async () => {
   const { select, byHost, calls, instead } = await cluster();
-  instead.set("b", { read: silence, select: silence });
+  instead.set("b", { read: silence });
   const whole = await select();
-  expect([calls.includes("read"), whole.flatMap(({ missing }) => missing)]).toEqual([false, []]);
+  expect(whole.flatMap(({ missing }) => missing)).toEqual([]);
+  // Only the first eight hosts, which are read at once, wait for the silent member.
+  expect(calls).toHaveLength(2 * hostIds.length + 8);
   expect(whole).toEqual(await byHost());
   const lost = { status: "ok", epoch: 1 } as const;
   instead.set("c", {
     read: async () => ({ ...lost, value: { columns: [], conflicts: 0, missing: ["table 7 is torn"] } }),
-    select: async () => ({ ...lost, value: { hosts: [], missing: ["table 7 is torn"] } }),
   });
   const partial = await select();
   expect(partial[0]!.missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
   expect(partial).toEqual(await byHost());
 });
 
-it("R23: a member that cannot answer for many hosts is read host by host, and asked only once", async () => {
-  const { select, calls, instead } = await cluster();
-  const expected = await select();
-  calls.length = 0;
-  instead.set("b", { select: async () => ({ status: "ok", epoch: 1, value: undefined }) });
-  expect(await select(1_000)).toEqual(expected);
-  expect(calls.filter((name) => name === "select")).toHaveLength(3);
-});
-
-it("R22: a selection is read again under an epoch that a member learnt before it, or while it read", async () => {
+it("R22: a member refuses a selection under an epoch that it left before it, or while it read", async () => {
   for (const isWhileRead of [false, true]) {
-    const { select, members, book, calls } = await cluster();
-    const expected = await select();
-    const follow = (): void => {
-      for (const { view } of members) view.follow(ringsOf("abc", 2, 3));
-    };
-    const { store } = members[2]!;
+    const { store, view, server } = (await cluster()).members[0]!;
+    const follow = (): void => void view.follow(ringsOf("abc", 2, 3));
     const read = store.read.bind(store);
     if (isWhileRead) {
       store.read = (request) => {
@@ -172,9 +153,9 @@ it("R22: a selection is read again under an epoch that a member learnt before it
         return read(request);
       };
     } else follow();
-    calls.length = 0;
-    expect(await select()).toEqual(expected);
-    expect([book.epoch, calls]).toEqual([2, Array(6).fill("select")]);
+    const { signal } = new AbortController();
+    const reply = await server.select({ epoch: 1, hostIds, ...selector.range, matchers: [], signal });
+    expect(reply).toMatchObject({ status: "wrongEpoch", epoch: 2 });
   }
 });
 
@@ -218,7 +199,7 @@ it("R23: a member that falls silent during a scan does no harm; with a loss at a
   expect((await scan()).missing).toEqual(["b: no reply within 5000 ms", "c: table 7 is torn"]);
 });
 
-it("R23: hosts are listed and selected while a member cannot be scanned", async () => {
+it("R23: hosts are listed and read one by one while a member cannot be scanned", async () => {
   const { scan, calls, instead } = await cluster();
   const expected = await scan();
   instead.set("b", {
@@ -227,7 +208,7 @@ it("R23: hosts are listed and selected while a member cannot be scanned", async 
     },
   });
   expect(await scan()).toEqual(expected);
-  expect(calls).toContain("select");
+  expect(calls).toContain("read");
 });
 
 it("R22: a scan continues under an epoch that members learn meanwhile, and gives each host once", async () => {
@@ -243,6 +224,40 @@ it("R22: a scan continues under an epoch that members learn meanwhile, and gives
   }
   expect(await scan()).toEqual(expected);
   expect(book.epoch).toBe(2);
+});
+
+it("R23: hosts that were read without two members stay partial when those return under a new epoch (P5)", async () => {
+  const { scan, members, instead } = await cluster();
+  const scanFails = (): never => {
+    throw new Error("no route");
+  };
+  const rest: ReadPeer["scan"] = (request) => {
+    instead.clear();
+    for (const { view } of members) view.follow(ringsOf("abc", 2, 3));
+    return members[0]!.server.scan(request);
+  };
+  instead.set("a", slowScan(members[0]!.server, 10, rest));
+  for (const nodeId of "bc") instead.set(nodeId, { scan: scanFails });
+  expect((await scan()).missing).toEqual(["b: no route", "c: no route"]);
+});
+
+it("R23: a member that reads a host in many results sends it whole, and empty batches meanwhile", async () => {
+  const { store, server } = (await cluster(1, ringsOf("a", 1, 1), 0)).members[0]!;
+  const timestampsMs = Float64Array.from({ length: 300_000 }, (_, i) => atMs + i);
+  vi.spyOn(store, "select").mockImplementation(async function* () {
+    const values = new Float64Array(timestampsMs.length);
+    for (const value of [1, 2, 3]) {
+      const series = { name: `m${value}`, labels: [], kind: 1 } as const;
+      yield { hostId: "h", runs: [{ series, timestampsMs, values: values.fill(value) }], missing: [] };
+    }
+  });
+  const digests = { readerId: "a", nodeId: "a", endMs: atMs + 9 * blockMs };
+  const replies = await collect(server.scan({ epoch: 1, selector, digests }));
+  const sent = replies.map(
+    (reply) =>
+      reply.status === "ok" && reply.value!.hosts.map(({ runs }) => runs.map(({ values }) => values[0])),
+  );
+  expect(sent).toEqual([[], [], [[1, 2, 3]]]);
 });
 
 /** Three members with two equal copies of everything. @param sent - gets the number of samples that members other than `a` send */

@@ -5,7 +5,7 @@
  */
 import { blockMs, blockStart, type Series, type SeriesRun } from "@mon/store";
 import type { SamplePicker, SampleSpan } from "@mon/store/driver";
-import type { PeerRuns } from "./peer.ts";
+import type { PeerRuns } from "../peer.ts";
 
 type MemberHost = PeerRuns["hosts"][number];
 
@@ -14,7 +14,7 @@ const field = { hour: 0, high: 1, low: 2, isOmitted: 3 } as const;
 const fields = 4;
 
 /** The samples of one block in an array of timestamps. */
-interface Slice {
+interface BlockSpan {
   readonly from: number;
   readonly to: number;
   readonly timesHash: Hash;
@@ -25,7 +25,7 @@ interface Slice {
 /** How runs that share one array of timestamps are split into blocks. */
 interface Cut {
   readonly whole: Float64Array;
-  readonly slices: readonly Slice[];
+  readonly blocks: readonly BlockSpan[];
   /** The samples that are sent. */
   readonly spans: readonly SampleSpan[];
 }
@@ -49,15 +49,18 @@ export class BlockDigester {
     this.#picker = picker;
   }
 
-  /** Returns what is sent of a host. The result shares no memory with the host. O(samples). */
-  digest({ hostId, runs }: MemberHost): MemberHost {
-    const digests: number[] = [];
+  /**
+   * Returns what is sent of some series of a host, in memory that is not shared with them. O(samples).
+   *
+   * @param digests - the digests of the host's earlier series, to which these are added
+   */
+  digest({ hostId, runs }: MemberHost, digests: number[] = []): MemberHost {
     const sent: SeriesRun[] = [];
     let cut: Cut | undefined;
     for (let i = 0; i < runs.length; i++) {
       const run = runs[i]!;
       if (cut?.whole !== run.timestampsMs) cut = this.#cutOf(hostId, run.timestampsMs, digests);
-      if (cut.slices.length > 0) addHashes(wordsOf(run.values), this.#hashOfSeries(run.series), cut, digests);
+      if (cut.blocks.length > 0) addHashes(wordsOf(run.values), this.#hashOfSeries(run.series), cut, digests);
       if (cut.spans.length > 0) sent.push(this.#picker.pick(run, cut.spans));
     }
     return { hostId, runs: sent, digests };
@@ -67,7 +70,7 @@ export class BlockDigester {
   #cutOf(hostId: string, whole: Float64Array, digests: number[]): Cut {
     const originMs = blockStart(hostId, 0);
     const words = wordsOf(whole);
-    const slices: Slice[] = [];
+    const blocks: BlockSpan[] = [];
     const spans: { from: number; to: number; isReduced: boolean }[] = [];
     let sentUntilMs = Number.NaN;
     for (let from = 0, to = 0, at = 0, count = 1; from < whole.length; from = to) {
@@ -81,7 +84,7 @@ export class BlockDigester {
         if (at === digests.length) digests.push(hour, 0, 0, Number(this.#omits(hostId, blockStartMs)));
         else if (digests[at + field.hour] !== hour)
           digests.splice(at, 0, hour, 0, 0, Number(this.#omits(hostId, blockStartMs)));
-        slices.push({ from, to, at, timesHash: hashOf(words, from, to, 0, 0) });
+        blocks.push({ from, to, at, timesHash: hashOf(words, from, to, 0, 0) });
         if (digests[at + field.isOmitted] === 1) continue;
       }
       const last = spans.at(-1);
@@ -90,7 +93,7 @@ export class BlockDigester {
       else spans.push({ from, to, isReduced });
       sentUntilMs = blockStartMs + blockMs;
     }
-    return { whole, slices, spans };
+    return { whole, blocks, spans };
   }
 
   /** Returns the sum of the hashes of the name and of each label. */
@@ -114,9 +117,9 @@ export class BlockDigester {
 }
 
 /** Adds the hashes of a series' values to the digests of their blocks. A sum does not depend on the order of the series. */
-function addHashes(words: Int32Array, seed: Hash, { slices }: Cut, digests: number[]): void {
-  for (let i = 0; i < slices.length; i++) {
-    const { from, to, timesHash, at } = slices[i]!;
+function addHashes(words: Int32Array, seed: Hash, { blocks }: Cut, digests: number[]): void {
+  for (let i = 0; i < blocks.length; i++) {
+    const { from, to, timesHash, at } = blocks[i]!;
     const { high, low } = hashOf(words, from, to, seed.high ^ timesHash.high, seed.low ^ timesHash.low);
     digests[at + field.high] = (digests[at + field.high]! + high) | 0;
     digests[at + field.low] = (digests[at + field.low]! + low) | 0;

@@ -1,87 +1,24 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
-import { areJoinable } from "./block-digests.ts";
-import { callWithin, valueIn } from "./call.ts";
-import { CopyJoiner } from "./copy-joiner.ts";
-import { ReplicationError } from "./errors.ts";
-import type { DigestRequest, PeerRuns, PeerScanRequest } from "./peer.ts";
-import type { Complain } from "./union-catalogue.ts";
+import { callWithin, valueIn } from "../call.ts";
+import { ReplicationError } from "../errors.ts";
+import type { DigestRequest, PeerRuns, PeerScanRequest } from "../peer.ts";
 import type { UnionReaderDeps } from "./union-reader-deps.ts";
 
-/** How one scan is read. */
-export interface UnionScanOptions {
+/** What a round asks of the members, in addition to the selector. */
+export interface RoundOptions extends Pick<PeerScanRequest, "hostSamplesMax"> {
   readonly timeoutMs: number;
-  readonly roundsMax: number;
-  /** Yields to the event loop. */
-  readonly breathe: () => Promise<void>;
-  readonly complain: Complain;
+  /** The id of this broker, if it is known. */
+  readonly readerId: string | undefined;
   /** Lets members send a checksum for blocks whose samples another member sends. If undefined, all send all their samples. */
   readonly digests: Omit<DigestRequest, "nodeId"> | undefined;
-  /** The fallback for the hosts after `hostId`, used when a member does not support scans. */
-  readonly selectAfter: (hostId: string) => AsyncIterable<HostRuns>;
 }
 
-/**
- * Has every member stream the samples of a selector in order of host id, and merges their copies of each host (R23). It buffers
- * one batch for each member.
- *
- * At first, only one owner sends the samples of a block, and the others send a digest. If the digests differ or the ring changes,
- * the scan restarts and skips the hosts that it has already yielded. After a digest mismatch, all members send all their
- * samples, without a reduction.
- */
-export async function* unionScan(
-  deps: UnionReaderDeps,
-  selector: SampleSelector,
-  options: UnionScanOptions,
-): AsyncGenerator<HostRuns> {
-  const { book } = deps;
-  const joiner = new CopyJoiner(options.breathe);
-  /** The members that have failed, with the reason. They are not waited for again. */
-  const failures = new Map<string, string>();
-  let { digests } = options;
-  let roundsLeft = options.roundsMax;
-  let lastHostId = "";
-  for (;;) {
-    using scan = new Round(deps, selector, { ...options, digests }, failures);
-    for (;;) {
-      while (scan.needsBatch) await scan.fill();
-      selector.signal?.throwIfAborted();
-      if (scan.isUnsupported) {
-        scan[Symbol.dispose]();
-        return yield* options.selectAfter(lastHostId);
-      }
-      if (book.epoch > scan.epoch && roundsLeft > 1) {
-        roundsLeft--;
-        failures.clear();
-        break;
-      }
-      const copies = scan.takeHost();
-      if (copies.length === 0) return scan.reportLosses();
-      const { hostId } = copies[0]!;
-      if (hostId <= lastHostId) continue;
-      if (digests !== undefined && !areJoinable(copies)) {
-        digests = undefined;
-        break;
-      }
-      const targets = lastHostId === "" ? scan.targets() : undefined;
-      lastHostId = hostId;
-      const parts = copies.flatMap(({ runs }) => (runs.length === 0 ? [] : [runs]));
-      let isCurrent = true;
-      const release = (): void => {
-        if (isCurrent) joiner.reuseMemory();
-      };
-      yield { hostId, runs: await joiner.join(parts), missing: [], targets, release };
-      isCurrent = false;
-    }
-  }
-}
-
-/** One call to each member, under one epoch. */
-class Round implements Disposable {
+/** One call to each member, under one epoch. It buffers one batch for each. */
+export class ScanRound implements Disposable {
   readonly epoch: number;
   readonly #members: readonly MemberScan[];
   readonly #quorum: number;
   readonly #failures: Map<string, string>;
-  readonly #complain: Complain;
   readonly #signal: AbortSignal | undefined;
   readonly #ended = new AbortController();
   readonly #abort = (): void => this.#ended.abort(this.#signal?.reason);
@@ -89,25 +26,30 @@ class Round implements Disposable {
   /** @param failures - members that are not asked; those that fail now are added */
   constructor(
     deps: UnionReaderDeps,
-    selector: SampleSelector,
-    options: UnionScanOptions,
+    { reduction: _reduction, omits: _omits, ...selector }: SampleSelector,
+    { timeoutMs, readerId, digests, hostSamplesMax }: RoundOptions,
     failures: Map<string, string>,
   ) {
     const { epoch, topology } = deps.book;
     const { nodeIds, quorum } = topology.allHolders();
-    const own = { ...selector, signal: this.#ended.signal };
     this.epoch = epoch;
     this.#quorum = quorum;
     this.#failures = failures;
-    this.#complain = options.complain;
     this.#signal = selector.signal;
     this.#signal?.throwIfAborted();
     this.#signal?.addEventListener("abort", this.#abort);
     this.#members = nodeIds
       .filter((nodeId) => !failures.has(nodeId))
       .map((nodeId) => {
-        const request = { epoch, selector: own, digests: options.digests && { ...options.digests, nodeId } };
-        return new MemberScan(deps, nodeId, request, options.timeoutMs);
+        // The query's own signal gives the local scan the query's priority. Closing its iterator ends that scan.
+        const signal = (nodeId === readerId && selector.signal) || this.#ended.signal;
+        const request = {
+          epoch,
+          selector: { ...selector, signal },
+          digests: digests && { ...digests, nodeId },
+          hostSamplesMax,
+        };
+        return new MemberScan(deps, nodeId, request, timeoutMs);
       });
   }
 
@@ -145,13 +87,12 @@ class Round implements Disposable {
       : this.#members.filter(({ head }) => head?.hostId === least).map((member) => member.take());
   }
 
-  /** Reports an incomplete result. A member that has lost data counts as absent, although its data was merged. */
-  reportLosses(): void {
+  /** Returns why the result so far may be incomplete. A member that has lost data counts as absent, although its data was merged. */
+  losses(): string[] {
     const losses = new Map(this.#failures);
     for (const { nodeId, missing } of this.#members)
       if (missing.size > 0 && !losses.has(nodeId)) losses.set(nodeId, [...missing].join("; "));
-    if (losses.size >= this.#quorum)
-      this.#complain(Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`));
+    return losses.size < this.#quorum ? [] : Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`);
   }
 
   [Symbol.dispose](): void {
@@ -161,7 +102,8 @@ class Round implements Disposable {
   }
 }
 
-type MemberHost = PeerRuns["hosts"][number];
+/** A member's copy of a host. With `shards`, the member has withheld the samples. */
+type MemberHost = PeerRuns["hosts"][number] & { readonly shards?: number };
 
 /** A cursor over the hosts that one member streams. */
 class MemberScan {
@@ -212,7 +154,7 @@ class MemberScan {
     this.#isOpen = true;
     if (this.#isFirst) this.targets = value.targets;
     this.#isFirst = false;
-    this.#hosts = value.hosts;
+    this.#hosts = value.largeHost ? [...value.hosts, { ...value.largeHost, runs: [] }] : value.hosts;
     this.#next = 0;
     for (const reason of value.missing) this.missing.add(reason);
   }

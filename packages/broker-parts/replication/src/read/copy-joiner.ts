@@ -1,8 +1,8 @@
 import { type SeriesRun, seriesKey } from "@mon/store";
 import { isSameSeries, joinRuns, Slabs } from "@mon/store/driver";
 
-/** Samples that are joined before yielding to the event loop. They take a few milliseconds. */
-const samplesPerTurn = 1_048_576;
+/** Samples that are joined before yielding to the event loop. They take about a millisecond. */
+const samplesPerTurn = 262_144;
 /** The fixed cost of a run, expressed in samples. */
 const samplesPerRun = 256;
 const loopLengthMax = 64;
@@ -10,7 +10,7 @@ const loopLengthMax = 64;
 const comparedRunsMax = 96;
 
 /** Consecutive samples of one copy, and their position in the joined series. */
-interface Stretch {
+interface Span {
   readonly copy: number;
   readonly from: number;
   readonly at: number;
@@ -22,10 +22,10 @@ interface Plan {
   readonly copies: readonly SeriesRun[];
   readonly timestampsMs: Float64Array;
   readonly skipped: Float64Array | undefined;
-  /** The stretches that make up the joined series, without overlap. */
-  readonly taken: readonly Stretch[];
-  /** The stretches whose timestamps were already taken from another copy. */
-  readonly repeated: readonly Stretch[];
+  /** The spans that make up the joined series, without overlap. */
+  readonly taken: readonly Span[];
+  /** The spans whose timestamps were already taken from another copy. */
+  readonly repeated: readonly Span[];
 }
 
 /**
@@ -75,14 +75,14 @@ export class CopyJoiner {
   }
 
   #joinSeries(copies: readonly SeriesRun[]): SeriesRun {
+    if (copies.some(({ flags }) => flags !== undefined)) return joinRuns([copies])[0]!;
     if (this.#plan === undefined || !haveSameTimes(copies, this.#plan.copies))
       this.#plan = planOf(copies, this.#slabs);
     const { timestampsMs, skipped, taken, repeated } = this.#plan;
     const values = this.#slabs.allocate(timestampsMs.length);
-    for (const stretch of taken) copyStretch(copies[stretch.copy]!.values, values, stretch);
-    for (const stretch of repeated)
-      if (!isRepeated(copies[stretch.copy]!.values, values, stretch))
-        return joinRuns([copies.map(cloneOf)])[0]!;
+    for (const span of taken) copySpan(copies[span.copy]!.values, values, span);
+    for (const span of repeated)
+      if (!isRepeated(copies[span.copy]!.values, values, span)) return joinRuns([copies])[0]!;
     let { series } = copies[0]!;
     for (const run of copies) if (run.series.kind < series.kind) series = run.series;
     return skipped === undefined
@@ -127,15 +127,6 @@ function comparedCopies(members: readonly (readonly SeriesRun[])[]): SeriesRun[]
   return groups;
 }
 
-function cloneOf({ series, timestampsMs, values, skipped }: SeriesRun): SeriesRun {
-  return {
-    series,
-    timestampsMs: timestampsMs.slice(),
-    values: values.slice(),
-    ...(skipped && { skipped: skipped.slice() }),
-  };
-}
-
 function haveSameTimes(a: readonly SeriesRun[], b: readonly SeriesRun[]): boolean {
   return (
     a.length === b.length &&
@@ -143,12 +134,12 @@ function haveSameTimes(a: readonly SeriesRun[], b: readonly SeriesRun[]): boolea
   );
 }
 
-/** Merges ascending timestamps. O(samples + stretches × copies). */
+/** Merges ascending timestamps. O(samples + spans × copies). */
 function planOf(copies: readonly SeriesRun[], { allocate }: Slabs): Plan {
   const inputs = copies.map(({ timestampsMs }) => timestampsMs);
   const positions = new Int32Array(inputs.length);
-  const taken: Stretch[] = [];
-  const repeated: Stretch[] = [];
+  const taken: Span[] = [];
+  const repeated: Span[] = [];
   let at = 0;
   for (;;) {
     let lead = -1;
@@ -165,7 +156,7 @@ function planOf(copies: readonly SeriesRun[], { allocate }: Slabs): Plan {
     if (lead < 0) break;
     const source = inputs[lead]!;
     const from = positions[lead]!;
-    // The stretch ends where another copy begins, or where the copies that share it start to differ.
+    // The span ends where another copy begins, or where the copies that share it start to differ.
     let length = 1;
     while (from + length < source.length && source[from + length]! < otherMs) length++;
     for (let copy = lead + 1; copy < inputs.length; copy++) {
@@ -181,10 +172,10 @@ function planOf(copies: readonly SeriesRun[], { allocate }: Slabs): Plan {
   }
   const timestampsMs = allocate(at);
   const skipped = copies.some((run) => run.skipped !== undefined) ? allocate(at).fill(0) : undefined;
-  for (const stretch of taken) {
-    const copy = copies[stretch.copy]!;
-    copyStretch(copy.timestampsMs, timestampsMs, stretch);
-    if (copy.skipped !== undefined) copyStretch(copy.skipped, skipped!, stretch);
+  for (const span of taken) {
+    const copy = copies[span.copy]!;
+    copySpan(copy.timestampsMs, timestampsMs, span);
+    if (copy.skipped !== undefined) copySpan(copy.skipped, skipped!, span);
   }
   return { copies, timestampsMs, skipped, taken, repeated };
 }
@@ -193,8 +184,8 @@ function headOf(timestampsMs: Float64Array, position: number): number {
   return position < timestampsMs.length ? timestampsMs[position]! : Number.POSITIVE_INFINITY;
 }
 
-function copyStretch(source: Float64Array, target: Float64Array, { from, at, length }: Stretch): void {
-  // A short stretch is copied faster than a view of it is created. Only `set` is sure to preserve the bits of a NaN.
+function copySpan(source: Float64Array, target: Float64Array, { from, at, length }: Span): void {
+  // A short span is copied faster than a view of it is created. Only `set` is sure to preserve the bits of a NaN.
   let copied = 0;
   if (length <= loopLengthMax)
     for (; copied < length && !Number.isNaN(source[from + copied]); copied++)
@@ -208,8 +199,8 @@ function equalLength(a: Float64Array, aFrom: number, b: Float64Array, bFrom: num
   return length;
 }
 
-/** Whether a stretch of a copy has the values that were taken from another. NaNs and zeros are compared by their bits. */
-function isRepeated(copy: Float64Array, joined: Float64Array, { from, at, length }: Stretch): boolean {
+/** Whether a span of a copy has the values that were taken from another. NaNs and zeros are compared by their bits. */
+function isRepeated(copy: Float64Array, joined: Float64Array, { from, at, length }: Span): boolean {
   const own = new Int32Array(copy.buffer, copy.byteOffset + 8 * from, 2 * length);
   const other = new Int32Array(joined.buffer, joined.byteOffset + 8 * at, 2 * length);
   for (let i = 0; i < own.length; i++) if (own[i] !== other[i]) return false;

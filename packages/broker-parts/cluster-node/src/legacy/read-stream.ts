@@ -4,8 +4,9 @@ import type { ReadReplicasRequestSchema, ReadReplicasResponse, ReplicaService } 
 import type { PeerColumns, PeerReadRequest, PeerReply, ReadPeer } from "@mon/replication";
 import { matcherMessages } from "@mon/rpc";
 import type { SeriesColumn } from "@mon/store";
+import { replyOf } from "../copies/replica-messages.ts";
 import { FlushQueue } from "../peers/flush-queue.ts";
-import { ColumnDecoder, replyOf } from "./replica-messages.ts";
+import { ColumnDecoder } from "./column-messages.ts";
 
 /** Pipelines reads from another broker over one stream, which stays open until {@link end}. Responses arrive in request order. */
 export class ReadStream implements ReadPeer {

@@ -1,0 +1,232 @@
+import {
+  blockMs,
+  type ColumnSlice,
+  type HostRuns,
+  type HostSeries,
+  type ReadRequest,
+  type SampleSelector,
+  selectByHost,
+} from "@mon/store";
+import { isInSubset } from "@mon/store/driver";
+import { HostReader, type HostReaderOptions, type UnionReadRequest } from "../legacy/host-reader.ts";
+import { areJoinable } from "./block-digests.ts";
+import { CopyJoiner } from "./copy-joiner.ts";
+import { type RoundOptions, ScanRound } from "./scan-round.ts";
+import type { Complain } from "./union-catalogue.ts";
+import type { UnionReaderDeps } from "./union-reader-deps.ts";
+
+export interface UnionReaderOptions {
+  /** How long to wait for a member, in milliseconds. Default 5,000. */
+  readonly timeoutMs?: number;
+  /** How many slices {@link UnionReader.read} requests ahead of the consumer. Default 2. Memory use grows with it. */
+  readonly stretchesAhead?: number;
+  /** The target number of samples in one such slice, which sets how many buckets are requested at once. Default 131,072. */
+  readonly stretchSamples?: number;
+  /**
+   * The samples that a member sends of one host, above which a scan with `splitsHosts` reads the host in shards. Default 2,097,152,
+   * which is up to 32 MiB.
+   */
+  readonly batchSamples?: number;
+  /** Maximum attempts when the epoch changes during a read. Default 3. */
+  readonly roundsMax?: number;
+  /**
+   * Returns the start of the retention period, in milliseconds since the Unix epoch. Members are not asked for older data, so an
+   * unbounded range costs no more than the retention period. By default the range is used as given.
+   */
+  readonly keptFromMs?: () => number;
+  /**
+   * Lets a {@link UnionReader.scan} fetch identical copies from only one owner. `nodeId` is this broker, and `beforeMs` returns
+   * the Unix time in milliseconds before which writes are unlikely to be in flight. By default every member sends all its
+   * samples.
+   */
+  readonly equalCopies?: { readonly nodeId: string; readonly beforeMs: () => number };
+}
+
+/** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
+const instantMsMax = 8.64e15;
+
+/** What all rounds of one scan share. */
+interface ScanContext {
+  readonly catalogue: { series(selector: SampleSelector, complain: Complain): AsyncIterable<HostSeries> };
+  readonly complain: Complain;
+  readonly breathe: () => Promise<void>;
+  /** The members that have failed, with the reason. They are not waited for again. */
+  readonly failures: Map<string, string>;
+}
+
+/**
+ * Reads from all members that may hold data, and merges their copies (R23). A result is complete if fewer members than a write
+ * quorum are absent, because every acknowledged fragment is then on a member that replied. Otherwise the absent members are named.
+ */
+export class UnionReader {
+  readonly #deps: UnionReaderDeps;
+  readonly #options: HostReaderOptions;
+  readonly #hostSamplesMax: number;
+  readonly #equalCopies: UnionReaderOptions["equalCopies"];
+
+  constructor(deps: UnionReaderDeps, options: UnionReaderOptions = {}) {
+    this.#deps = deps;
+    this.#options = {
+      timeoutMs: options.timeoutMs ?? 5_000,
+      stretchesAhead: options.stretchesAhead ?? 2,
+      stretchSamples: options.stretchSamples ?? 131_072,
+      roundsMax: options.roundsMax ?? 3,
+      keptFromMs: options.keptFromMs ?? (() => Number.NEGATIVE_INFINITY),
+    };
+    this.#hostSamplesMax = options.batchSamples ?? 2_097_152;
+    this.#equalCopies = options.equalCopies;
+  }
+
+  /**
+   * Implements `MetricStore.select` for a cluster, with one streaming call to each member. If a member runs a release that cannot serve
+   * the call, the series are listed and each host is read on its own.
+   *
+   * @param catalogue - lists the series of all members
+   * @param complain - called as soon as too many members have not answered or have lost something
+   * @param breathe - yields to the event loop
+   */
+  async *scan(
+    selector: SampleSelector,
+    catalogue: ScanContext["catalogue"],
+    complain: Complain,
+    breathe: () => Promise<void>,
+  ): AsyncGenerator<HostRuns> {
+    const startMs = Math.ceil(Math.max(selector.range.startMs, this.#options.keptFromMs(), -instantMsMax));
+    const endMs = Math.floor(Math.min(selector.range.endMs, instantMsMax));
+    if (!(startMs <= endMs) || selector.hostIds?.length === 0) return;
+    const reported = new Set<string>();
+    const complainOnce: Complain = (reasons) => {
+      const unreported = reasons.filter((reason) => !reported.has(reason));
+      for (const reason of unreported) reported.add(reason);
+      if (unreported.length > 0) complain(unreported);
+    };
+    yield* this.#merge(
+      { ...selector, range: { startMs, endMs } },
+      { catalogue, complain: complainOnce, breathe, failures: new Map() },
+    );
+  }
+
+  /** Implements `MetricStore.read` for a cluster. Slices that are empty and complete are skipped. */
+  read(request: UnionReadRequest): AsyncIterable<ColumnSlice> {
+    return new HostReader(this.#deps, this.#options).read(request);
+  }
+
+  /**
+   * Reads the listed series of each host.
+   *
+   * @deprecated Use {@link scan}, which needs one call to each member for all hosts.
+   */
+  select(
+    hosts: AsyncIterable<HostSeries>,
+    selector: SampleSelector,
+    breathe: () => Promise<void>,
+  ): AsyncIterable<HostRuns> {
+    return this.#selectByHost(hosts, selector, breathe);
+  }
+
+  /**
+   * Merges the members' streams by host id. At first, only one owner sends the samples of a block, and the others send a digest. If
+   * the digests differ or the ring changes, a new round begins and skips the hosts that were already yielded. After a digest mismatch,
+   * all members send all their samples, without a reduction.
+   */
+  async *#merge(selector: SampleSelector, context: ScanContext): AsyncGenerator<HostRuns> {
+    const { catalogue, complain, failures } = context;
+    const joiner = new CopyJoiner(context.breathe);
+    let options = this.#firstRound(selector);
+    let roundsLeft = this.#options.roundsMax;
+    let lastHostId = "";
+    for (;;) {
+      using round = new ScanRound(this.#deps, selector, options, failures);
+      for (;;) {
+        while (round.needsBatch) await round.fill();
+        selector.signal?.throwIfAborted();
+        if (round.isUnsupported) {
+          round[Symbol.dispose]();
+          const hosts = hostsAfter(lastHostId, catalogue.series(selector, complain));
+          return yield* this.#selectByHost(hosts, selector, context.breathe);
+        }
+        if (this.#deps.book.epoch > round.epoch && roundsLeft > 1) {
+          roundsLeft--;
+          failures.clear();
+          break;
+        }
+        const copies = round.takeHost();
+        // A later round may reach all members, but does not repeat the hosts that were yielded without them.
+        complain(round.losses());
+        if (copies.length === 0) return;
+        const { hostId } = copies[0]!;
+        if (hostId <= lastHostId) continue;
+        const shards = copies.reduce((most, copy) => Math.max(most, copy.shards ?? 0), 0);
+        if (shards === 0 && options.digests !== undefined && !areJoinable(copies)) {
+          options = { ...options, digests: undefined };
+          break;
+        }
+        const targets = lastHostId === "" ? round.targets() : undefined;
+        lastHostId = hostId;
+        if (shards > 0) {
+          if (targets !== undefined) yield { hostId, runs: [], missing: [], targets };
+          yield* this.#readShards({ ...selector, hostIds: [hostId] }, shards, context);
+          continue;
+        }
+        const members = copies.flatMap(({ runs }) => (runs.length === 0 ? [] : [runs]));
+        let isCurrent = true;
+        const release = (): void => {
+          if (isCurrent) joiner.reuseMemory();
+        };
+        yield { hostId, runs: await joiner.join(members), missing: [], targets, release };
+        isCurrent = false;
+      }
+    }
+  }
+
+  /** Reads a large host with one scan for each shard. Members list series in different orders, but agree on the shard of each. */
+  async *#readShards(
+    selector: SampleSelector,
+    count: number,
+    context: ScanContext,
+  ): AsyncGenerator<HostRuns> {
+    // The enclosing round keeps its own record of failures, which a new epoch in here must not clear.
+    const own = { ...context, failures: new Map(context.failures) };
+    for (let index = 0; index < count; index++) {
+      const subset = { ...selector.subset, shard: { index, count } };
+      for await (const result of this.#merge({ ...selector, subset }, own)) {
+        // A member may ignore the subset.
+        const runs = result.runs.filter(({ series }) => isInSubset(subset, result.hostId, series));
+        yield { ...result, runs, targets: undefined };
+      }
+    }
+  }
+
+  #firstRound({ range, reduction, withFlags, splitsHosts, subset }: SampleSelector): RoundOptions {
+    const options = {
+      timeoutMs: this.#options.timeoutMs,
+      readerId: this.#equalCopies?.nodeId,
+      hostSamplesMax: splitsHosts && subset?.shard === undefined ? this.#hostSamplesMax : undefined,
+    };
+    // Digests do not cover flags.
+    if (this.#equalCopies === undefined || withFlags) return { ...options, digests: undefined };
+    const beforeMs = Math.floor(this.#equalCopies.beforeMs());
+    // If the whole range is older than `beforeMs`, its last, partial block gets a digest too.
+    const endMs = range.endMs < beforeMs ? range.endMs + blockMs : beforeMs;
+    return { ...options, digests: { readerId: this.#equalCopies.nodeId, endMs, reduction } };
+  }
+
+  #selectByHost(
+    hosts: AsyncIterable<HostSeries>,
+    selector: SampleSelector,
+    breathe: () => Promise<void>,
+  ): AsyncGenerator<HostRuns> {
+    const reader = new HostReader(this.#deps, this.#options, new Map());
+    async function* read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
+      for await (const slice of reader.read({ ...request, matchers: selector.matchers ?? [] })) {
+        await breathe();
+        yield slice;
+      }
+    }
+    return selectByHost({ series: () => hosts, read }, selector);
+  }
+}
+
+async function* hostsAfter(hostId: string, hosts: AsyncIterable<HostSeries>): AsyncGenerator<HostSeries> {
+  for await (const host of hosts) if (host.hostId > hostId) yield host;
+}
