@@ -14,8 +14,8 @@ interface Queued {
 /**
  * The send queue for one peer, bounded by count and bytes.
  *
- * A heartbeat replaces an earlier one of its kind. When there is no room, all appends with entries are dropped first: the follower
- * would reject those after a lost one, and the leader sends the entries again. Then the oldest messages are dropped.
+ * A heartbeat replaces an earlier one of its kind and session. When there is no room, all appends with entries are dropped first:
+ * the follower would reject those after a lost one, and the leader sends the entries again. Then the oldest messages are dropped.
  */
 export class Outbox {
   readonly #limits: OutboxLimits;
@@ -43,7 +43,7 @@ export class Outbox {
    */
   push(message: Message, bytes: number): number {
     if (message.type === "heartbeat" || message.type === "heartbeatResponse") {
-      this.#keep(({ message: { type } }) => type !== message.type);
+      this.#keep(({ message: queued }) => queued.type !== message.type || queued.session !== message.session);
     }
     const lost = this.#makeRoom(bytes);
     this.#queued.push({ message, bytes });

@@ -33,6 +33,13 @@ describe("an outbox", () => {
     expect(outbox.take(1 << 20)).toEqual([between, second]);
   });
 
+  it("keeps a heartbeat of another session, with which the leader checks a change of voters", () => {
+    const outbox = outboxOf({});
+    const beats = [7, 8].map((session) => ({ ...heartbeat("a", "b", 1), session }));
+    push(outbox, ...beats);
+    expect(outbox.take(1 << 20)).toEqual(beats);
+  });
+
   it("without room drops the appends with entries first, all of them", () => {
     const outbox = outboxOf({ messages: 4 });
     const [read, beat, last] = [readIndex("a", "b", 1), heartbeat("a", "b", 1), readIndex("a", "b", 2)];

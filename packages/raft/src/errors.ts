@@ -96,3 +96,15 @@ export function invariant(condition: boolean, message: string): asserts conditio
     throw new RaftError("RAFT_INVARIANT", message);
   }
 }
+
+/** Returns the result of a request, or the error with which it was refused. All other errors are thrown. */
+export function orRefusal<Value>(request: () => Value): Value | RaftError {
+  try {
+    return request();
+  } catch (error) {
+    if (error instanceof RaftError && error.code !== "RAFT_INVARIANT") {
+      return error;
+    }
+    throw error;
+  }
+}

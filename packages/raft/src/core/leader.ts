@@ -1,13 +1,14 @@
 import type { ConfChange } from "../conf-change.ts";
 import { type ConfState, encodeConfState, isJoint, isVoter, membersOf } from "../conf-state.ts";
 import type { Entry, EntryType, LogIndex, LogPosition, NodeId, Proposal } from "../entry.ts";
-import { RaftError } from "../errors.ts";
+import { orRefusal, RaftError } from "../errors.ts";
 import type { AppendResponse, HeartbeatResponse } from "../message.ts";
 import { applyChange, leaveJoint } from "./confchange/changer.ts";
+import { VoterCheck } from "./confchange/voter-check.ts";
 import { quorumIndex, quorumVote } from "./quorum/joint.ts";
 import { ReadQueue, type ReadRequest } from "./read-queue.ts";
 import { Replicator } from "./replicator.ts";
-import type { ServerState } from "./server-state.ts";
+import type { Requester, ServerState } from "./server-state.ts";
 import type { Progress } from "./tracker/progress.ts";
 import { Uncommitted } from "./uncommitted.ts";
 
@@ -15,6 +16,11 @@ import { Uncommitted } from "./uncommitted.ts";
 interface Transfer {
   readonly target: NodeId;
   ticks: number;
+}
+
+/** A change of membership that this node or a follower has requested. */
+interface ChangeRequest extends Requester {
+  readonly change: ConfChange;
 }
 
 /** The leader role of a server (§5.3, §6, §8). A new instance is created for each term. */
@@ -29,6 +35,8 @@ export class Leader {
   #heartbeatElapsed = 0;
   #quorumElapsed = 0;
   #transfer: Transfer | undefined;
+  /** The change that waits for responses from its voters. */
+  #waitingChange: (ChangeRequest & { readonly check: VoterCheck }) | undefined;
 
   constructor(raft: ServerState) {
     this.#raft = raft;
@@ -69,6 +77,15 @@ export class Leader {
     if (this.#heartbeatElapsed >= heartbeatTicks) {
       this.#sendHeartbeats();
     }
+    this.#waitingChange?.check.tick();
+    this.#decideChange();
+  }
+
+  /** Refuses the waiting change, if any. Called when this node steps down. */
+  end(): void {
+    this.#answerChange(
+      new RaftError("RAFT_NOT_LEADER", "this node lost the leadership before it made the change"),
+    );
   }
 
   /**
@@ -117,6 +134,59 @@ export class Leader {
    * @throws {RaftError} RAFT_CHANGE_IN_PROGRESS, RAFT_CHANGE_REFUSED or RAFT_TRANSFER_IN_PROGRESS
    */
   proposeChange(change: ConfChange): LogPosition {
+    return this.#append("config", encodeConfState(this.confAfter(change)), change.timestampMs);
+  }
+
+  /**
+   * Appends a change of membership once a majority of its voters has responded; see {@link VoterCheck}.
+   *
+   * @returns its position if it needs no responses. Otherwise the requester gets the outcome later
+   * @throws {RaftError} as {@link proposeChange}
+   */
+  requestChange({ from, requestId, change }: ChangeRequest): LogPosition | undefined {
+    const waiting = this.#waitingChange;
+    if (waiting !== undefined) {
+      // Refusing a duplicated message would tell its sender that the change will not happen.
+      if (waiting.from === from && waiting.requestId === requestId) {
+        return undefined;
+      }
+      throw new RaftError(
+        "RAFT_CHANGE_IN_PROGRESS",
+        "another change of membership is waiting for its voters",
+      );
+    }
+    const { voters } = this.confAfter(change);
+    const current = this.#raft.log.conf.conf.voters;
+    if (voters.length === current.length && voters.every((id) => current.includes(id))) {
+      return this.proposeChange(change);
+    }
+    const check = new VoterCheck(this.#raft, voters, this.replicator.nextSession());
+    if (check.passed) {
+      return this.proposeChange(change);
+    }
+    this.#waitingChange = { from, requestId, change, check };
+    check.sendHeartbeats();
+    return undefined;
+  }
+
+  #decideChange(): void {
+    const waiting = this.#waitingChange;
+    if (waiting?.check.passed) {
+      this.#answerChange(orRefusal(() => this.proposeChange(waiting.change)));
+    } else if (waiting?.check.expired) {
+      this.#answerChange(waiting.check.refusal());
+    }
+  }
+
+  #answerChange(result: LogPosition | RaftError): void {
+    if (this.#waitingChange !== undefined) {
+      this.#raft.respond(this.#waitingChange, result);
+      this.#waitingChange = undefined;
+    }
+  }
+
+  /** Returns the membership that a change would give, if it is allowed now. @throws {RaftError} as {@link proposeChange} */
+  confAfter(change: ConfChange): ConfState {
     this.#refuseDuringTransfer();
     const { log } = this.#raft;
     const { index, conf } = log.conf;
@@ -130,7 +200,7 @@ export class Leader {
     }
     const next = applyChange(conf, change);
     this.#assertElectable(conf, next);
-    return this.#append("config", encodeConfState(next), change.timestampMs);
+    return next;
   }
 
   /**
@@ -248,6 +318,8 @@ export class Leader {
   }
 
   handleHeartbeatResponse(message: HeartbeatResponse): void {
+    this.#waitingChange?.check.handleResponse(message);
+    this.#decideChange();
     const progress = this.replicator.answering(message.from, message.session);
     if (progress === undefined) {
       return;

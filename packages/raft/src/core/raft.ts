@@ -1,6 +1,6 @@
 import { isMember, isVoter } from "../conf-state.ts";
-import type { LogIndex, NodeId, Term } from "../entry.ts";
-import { invariant, RaftError } from "../errors.ts";
+import type { LogIndex, LogPosition, NodeId, Term } from "../entry.ts";
+import { invariant, orRefusal, RaftError } from "../errors.ts";
 import type { HardState } from "../hard-state.ts";
 import type { Message, ProposeOutcome } from "../message.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
@@ -13,12 +13,14 @@ import { assertMessage } from "./message-check.ts";
 import type { RawNodeOptions } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import type { Candidate, Follower } from "./role.ts";
-import type { ReadState, ServerState } from "./server-state.ts";
+import type { ReadState, Requester, ServerState } from "./server-state.ts";
 
-/** The result of proposals that were forwarded to the leader. */
+/** The result of proposals that were forwarded to the leader, or of a change that waited for its voters. */
 export interface ForwardedOutcome {
   readonly requestId: number;
   readonly outcome: ProposeOutcome;
+  /** The details of a refusal, if this node is the leader that refused. */
+  readonly error?: RaftError;
 }
 
 /**
@@ -179,6 +181,7 @@ export class Raft implements ServerState {
    */
   becomeFollower(term: Term, leaderId: NodeId | undefined): void {
     this.raiseTerm(term);
+    this.leader?.end();
     this.role = { kind: "follower" };
     this.leaderId = leaderId;
     if (leaderId !== undefined) {
@@ -369,50 +372,43 @@ export class Raft implements ServerState {
     }
   }
 
-  #answerProposal(message: Extract<Message, { type: "propose" | "proposeChange" }>): void {
-    this.outbox.send({
-      type: "proposeResponse",
-      from: this.id,
-      to: message.from,
-      term: this.term,
-      requestId: message.requestId,
-      outcome: this.#tryProposal(message),
-    });
+  /** Reports the outcome of a request to the node that made it, which may be this one. */
+  respond({ from: to, requestId }: Requester, result: LogPosition | RaftError): void {
+    const isRefused = result instanceof RaftError;
+    const outcome = isRefused ? { refused: result.code } : result;
+    if (to === this.id) {
+      this.outcomes.push({ requestId, outcome, ...(isRefused && { error: result }) });
+    } else {
+      this.outbox.send({ type: "proposeResponse", from: this.id, to, term: this.term, requestId, outcome });
+    }
   }
 
-  #tryProposal(message: Extract<Message, { type: "propose" | "proposeChange" }>): ProposeOutcome {
+  #answerProposal(message: Extract<Message, { type: "propose" | "proposeChange" }>): void {
+    const result = orRefusal(() => {
+      const leader = this.#leaderFor(message);
+      return message.type === "propose" ? leader.propose(message.proposals) : leader.requestChange(message);
+    });
+    if (result !== undefined) {
+      this.respond(message, result);
+    }
+  }
+
+  /** Returns the leader role, if it may handle a forwarded request. */
+  #leaderFor({ from, term }: Message): Leader {
     const { leader } = this;
-    if (leader === undefined) {
-      return { refused: "RAFT_NOT_LEADER" };
+    if (leader !== undefined && !isMember(this.log.conf.conf, from)) {
+      throw new RaftError("RAFT_NOT_MEMBER", `${from} is not a member`);
     }
-    if (!isMember(this.log.conf.conf, message.from)) {
-      return { refused: "RAFT_NOT_MEMBER" };
+    // A request for the leader of an earlier term is refused even if that was this node. The sender may have resent it since.
+    if (leader === undefined || term < this.term) {
+      throw new RaftError("RAFT_NOT_LEADER", `this node does not lead in term ${term}`);
     }
-    // The proposal was addressed to the leader of an earlier term, possibly this node. The sender may have resent it since.
-    if (message.term < this.term) {
-      return { refused: "RAFT_NOT_LEADER" };
-    }
-    try {
-      return message.type === "propose"
-        ? leader.propose(message.proposals)
-        : leader.proposeChange(message.change);
-    } catch (error) {
-      if (error instanceof RaftError && error.code !== "RAFT_INVARIANT") {
-        return { refused: error.code };
-      }
-      throw error;
-    }
+    return leader;
   }
 
   #answerTransfer(target: NodeId): void {
-    try {
-      this.leader?.transfer(target);
-    } catch (error) {
-      // There is no response: the requester sees that the leader does not change.
-      if (!(error instanceof RaftError) || error.code === "RAFT_INVARIANT") {
-        throw error;
-      }
-    }
+    // A refusal gets no response: the requester sees that the leader does not change.
+    orRefusal(() => this.leader?.transfer(target));
   }
 
   #drawElectionTimeout(): void {

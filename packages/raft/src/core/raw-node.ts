@@ -117,13 +117,26 @@ export class RawNode {
    * Appends a change of membership to the leader's log. It takes effect immediately and is final when committed; for a change of
    * voters, the leader appends a second entry that ends the joint membership.
    *
+   * It does not check that the new voters are running. Prefer {@link requestConfChange}, which does.
+   *
    * @throws {RaftError} RAFT_NOT_LEADER, RAFT_CHANGE_IN_PROGRESS, RAFT_CHANGE_REFUSED or RAFT_TRANSFER_IN_PROGRESS
    */
   proposeConfChange(change: ConfChange): LogPosition {
     return this.#leader().proposeChange(change);
   }
 
-  /** As {@link forwardProposals}, for a change of membership. */
+  /**
+   * As {@link proposeConfChange}, but appends a change of voters only when a majority of the new voters has responded to a
+   * heartbeat. If that takes more than two election timeouts, the outcome is RAFT_CHANGE_REFUSED.
+   *
+   * @returns the position of a change that needs no responses. Otherwise {@link ready} returns an outcome for `requestId`
+   * @throws {RaftError} as {@link proposeConfChange}
+   */
+  requestConfChange(requestId: number, change: ConfChange): LogPosition | undefined {
+    return this.#leader().requestChange({ from: this.#raft.id, requestId, change });
+  }
+
+  /** As {@link forwardProposals}, for a change of membership. The leader handles it as in {@link requestConfChange}. */
   forwardConfChange(requestId: number, change: ConfChange): void {
     const { id, term } = this.#raft;
     this.#raft.outbox.send({

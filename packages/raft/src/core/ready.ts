@@ -50,6 +50,6 @@ export interface Ready {
   readonly fetches: readonly LogFetch[];
   /** Reads of this node; answer them when their index is applied. */
   readonly readStates: readonly ReadState[];
-  /** Answers of the leader to proposals that this node forwarded. */
+  /** Answers of the leader to proposals that this node forwarded, and to its changes that waited for their voters. */
   readonly outcomes: readonly ForwardedOutcome[];
 }

@@ -28,6 +28,11 @@ export class Replicator {
     return this.#members.get(id);
   }
 
+  /** Returns a session that is unique in this term; see {@link Progress.session}. */
+  nextSession(): number {
+    return ++this.#sessions;
+  }
+
   /** Returns the progress record that a response belongs to, or undefined if that record was removed or replaced. */
   answering(id: NodeId, session: number): Progress | undefined {
     const progress = this.#members.get(id) ?? this.#departing.get(id)?.progress;
@@ -50,7 +55,7 @@ export class Replicator {
     for (const id of ids) {
       if (id !== self && !this.#members.has(id)) {
         this.#departing.delete(id);
-        const progress = new Progress(id, ++this.#sessions, log.lastIndex + 1, options);
+        const progress = new Progress(id, this.nextSession(), log.lastIndex + 1, options);
         progress.recentlyActive = active;
         this.#members.set(id, progress);
       }

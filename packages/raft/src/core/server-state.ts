@@ -1,4 +1,5 @@
-import type { LogIndex, NodeId, Term } from "../entry.ts";
+import type { LogIndex, LogPosition, NodeId, Term } from "../entry.ts";
+import type { RaftError } from "../errors.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
 import type { Fetches } from "./fetches.ts";
 import type { RaftLog } from "./log.ts";
@@ -27,6 +28,13 @@ export interface ServerState {
   becomePreCandidate(): void;
   becomeCandidate(): void;
   becomeLeader(): void;
+  respond(request: Requester, result: LogPosition | RaftError): void;
+}
+
+/** Identifies a request, and the node that waits for its outcome. */
+export interface Requester {
+  readonly from: NodeId;
+  readonly requestId: number;
 }
 
 /** A confirmed read of this node; it can be answered once `index` is applied. */

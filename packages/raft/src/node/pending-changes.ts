@@ -49,7 +49,7 @@ export class PendingChanges {
     return change.deferred.promise;
   }
 
-  /** Adds a change that was sent to the leader of a term. */
+  /** Adds a change that waits for a response from the leader of a term, which may be this node. */
   forward(requestId: number, term: Term, now: number, signal: AbortSignal | undefined): Promise<ConfState> {
     const change = this.#open(now, signal);
     this.#forwarded.set(requestId, { change, term, after: this.#confIndex });
@@ -57,7 +57,11 @@ export class PendingChanges {
   }
 
   /** Handles the leader's answer. */
-  answered(requestId: number, outcome: LogPosition | { readonly refused: RaftError["code"] }): void {
+  answered(
+    requestId: number,
+    outcome: LogPosition | { readonly refused: RaftError["code"] },
+    error?: RaftError,
+  ): void {
     const change = this.#forwarded.get(requestId)?.change;
     if (change === undefined) {
       return;
@@ -65,7 +69,8 @@ export class PendingChanges {
     this.#forwarded.delete(requestId);
     if ("refused" in outcome) {
       change.deferred.reject(
-        new RaftError(outcome.refused, `the leader refused the change of membership: ${outcome.refused}`),
+        error ??
+          new RaftError(outcome.refused, `the leader refused the change of membership: ${outcome.refused}`),
       );
     } else {
       change.position = outcome;

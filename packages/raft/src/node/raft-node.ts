@@ -189,7 +189,10 @@ export class RaftNode<Result = unknown> {
   /**
    * Changes the membership, for any number of nodes at once. Resolves when the new membership is committed.
    *
-   * For this each new voter needs the whole log. If that takes longer than an election timeout, the call resolves with the
+   * The leader first sends heartbeats to the voters of the new membership, and refuses the change unless a majority of them
+   * responds within two election timeouts.
+   *
+   * Each new voter then needs the whole log. If that takes longer than an election timeout, the call resolves with the
    * committed joint membership, which ends by itself. Until then the voters in `votersOutgoing` still count: keep them running
    * until `configChanged` reports a membership without them. A joint membership can be changed again, for example to remove a
    * voter that does not start.
@@ -202,7 +205,7 @@ export class RaftNode<Result = unknown> {
   }
 
   /**
-   * Adds a voter. Start the node first: if the majority needs it, nothing is committed until it answers. If it has to catch up on
+   * Adds a voter. Start the node first: if the majority needs it and it does not respond, the change is refused. If it has to catch up on
    * a long log, add it as a learner, and {@link promote} it later.
    */
   addVoter(id: NodeId, options?: CallOptions): Promise<ConfState> {
@@ -217,7 +220,8 @@ export class RaftNode<Result = unknown> {
   /**
    * Makes a learner a voter.
    *
-   * @throws {RaftError} RAFT_CHANGE_REFUSED when it is not a learner in the membership that this node knows
+   * @throws {RaftError} RAFT_CHANGE_REFUSED when it is not a learner in the membership that this node knows, or when
+   *   the majority would need it and it does not respond
    */
   async promote(id: NodeId, options?: CallOptions): Promise<ConfState> {
     if (!this.status().conf.learners.includes(id)) {

@@ -136,13 +136,21 @@ export class RunningNode<Result> implements TransportHandler {
 
   change(steps: readonly ConfChangeStep[], signal: AbortSignal | undefined): Promise<ConfState> {
     const engine = this.#engine;
-    const change = { steps, timestampMs: engine.deps.clock.now() };
+    // The steps are copied, because the change may be appended after this call has returned.
+    const change = {
+      steps: steps.map(({ kind, id }) => ({ kind, id })),
+      timestampMs: engine.deps.clock.now(),
+    };
     engine.wake();
-    if (engine.raw.status().role === "leader" || !engine.options.forwardProposals) {
-      return this.#changes.place(engine.raw.proposeConfChange(change), engine.ticks, signal);
-    }
     const requestId = engine.nextRequestId();
-    engine.raw.forwardConfChange(requestId, change);
+    if (engine.raw.status().role === "leader" || !engine.options.forwardProposals) {
+      const position = engine.raw.requestConfChange(requestId, change);
+      if (position !== undefined) {
+        return this.#changes.place(position, engine.ticks, signal);
+      }
+    } else {
+      engine.raw.forwardConfChange(requestId, change);
+    }
     return this.#changes.forward(requestId, engine.raw.term, engine.ticks, signal);
   }
 
@@ -302,9 +310,9 @@ export class RunningNode<Result> implements TransportHandler {
     for (const fetch of ready.fetches) {
       this.#logWorker.fetch(fetch);
     }
-    for (const { requestId, outcome } of ready.outcomes) {
+    for (const { requestId, outcome, error } of ready.outcomes) {
       this.#proposer.answered(requestId, outcome);
-      this.#changes.answered(requestId, outcome);
+      this.#changes.answered(requestId, outcome, error);
     }
     for (const { requestId, index } of ready.readStates) {
       this.#reads.confirmed(requestId, index);

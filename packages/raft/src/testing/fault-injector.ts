@@ -104,9 +104,7 @@ export class FaultInjector {
         host.boot();
       }
     }
-    this.#anyLeader().call((node) => {
-      node.changeMembership(steps).catch(() => undefined);
-    });
+    this.#anyLeader().changeMembership(steps);
   }
 
   /** Retries a membership change until it succeeds or the attempts run out. */
@@ -121,9 +119,7 @@ export class FaultInjector {
     if (leader.node === undefined) {
       again();
     } else {
-      leader.call((node) => {
-        node.changeMembership([step]).then(then, again);
-      });
+      leader.changeMembership([step], (ok) => (ok ? then() : again()));
     }
   }
 

@@ -1,3 +1,4 @@
+import type { ConfChangeStep } from "../conf-change.ts";
 import { type ConfState, decodeConfState } from "../conf-state.ts";
 import type { NodeId } from "../entry.ts";
 import { RaftError } from "../errors.ts";
@@ -186,6 +187,17 @@ export class SimHost {
         }
       });
     }
+  }
+
+  /** Requests a change of membership as in {@link call}, and reports whether it succeeded. */
+  changeMembership(steps: readonly ConfChangeStep[], done?: (ok: boolean) => void): void {
+    this.call((node) => {
+      this.#deps.referee.changes.requested(this.#process!.now());
+      node.changeMembership(steps).then(
+        () => done?.(true),
+        () => done?.(false),
+      );
+    });
   }
 
   #observe(fsm: FSM<SessionResult<unknown>>): ObservedFsm<SessionResult<unknown>> {

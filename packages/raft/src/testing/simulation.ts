@@ -140,6 +140,7 @@ class Simulation {
         this.#referee.sent(from, messages);
       },
       delivered: (from, to, messages) => {
+        this.#referee.changes.delivered(from, to);
         for (const { term, type } of messages) {
           this.#trace.addText(type);
           this.#trace.add(term);

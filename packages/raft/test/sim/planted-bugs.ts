@@ -1,6 +1,7 @@
 import { decodeConfState, encodeConfState } from "../../src/conf-state.ts";
 import { ConfHistory } from "../../src/core/conf-history.ts";
 import { leaveJoint } from "../../src/core/confchange/changer.ts";
+import { VoterCheck } from "../../src/core/confchange/voter-check.ts";
 import { Leader } from "../../src/core/leader.ts";
 import { RaftLog } from "../../src/core/log.ts";
 import { Outbox } from "../../src/core/outbox.ts";
@@ -194,7 +195,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "the membership changes before a commit of the own term",
-    plant: () => during([Leader, "proposeChange"], [Leader, "settled"], () => true),
+    plant: () => during([Leader, "confAfter"], [Leader, "settled"], () => true),
+  },
+  {
+    name: "the voters change although their majority does not respond",
+    plant: () => method(VoterCheck, "passed", () => () => true),
   },
   {
     name: "a voter comes or goes without a joint membership",

@@ -15,6 +15,7 @@ import type { AppendResponse, Message } from "../../message.ts";
 import type { RaftMetrics } from "../../node/metrics.ts";
 import type { RaftNodeOptions } from "../../node/options.ts";
 import type { SnapshotPoint } from "../../snapshot.ts";
+import { ChangeHistory } from "./change-history.ts";
 import { CommitHistory } from "./commit-history.ts";
 import { ElectionHistory } from "./election-history.ts";
 import { EntryHistory, isSame, termIn } from "./entry-history.ts";
@@ -64,6 +65,7 @@ export class Referee {
   readonly entries: EntryHistory = new EntryHistory();
   readonly commits: CommitHistory = new CommitHistory(this.entries);
   readonly machines: MachineHistory = new MachineHistory();
+  readonly changes: ChangeHistory = new ChangeHistory();
   readonly #limits: RefereeLimits;
   readonly #views = new Map<NodeId, View>();
   /** The appends, messages and deferred checks of the current step. */
@@ -378,6 +380,10 @@ export class Referee {
       "one change of membership at a time",
       () => `the membership ${JSON.stringify(fact.conf)} cannot follow ${JSON.stringify(previous.conf)}`,
     );
+    const { voters } = fact.conf!;
+    if (voters.join("\n") !== previous.conf.voters.join("\n")) {
+      this.changes.votersChanged(this.elections.leader(entry.term) ?? id, entry, voters);
+    }
   }
 
   // ── Node status ───────────────────────────────────────────────────────────────────────────────────────────────

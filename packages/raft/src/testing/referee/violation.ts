@@ -1,4 +1,7 @@
-/** The invariants of every run. Safety is checked after every step, and "liveness" once the faults have ended. */
+/**
+ * The invariants of every run. Safety is checked after every step, and "liveness" at each change of voters
+ * and once the faults have ended.
+ */
 export type InvariantName =
   | "one leader a term"
   | "term, vote and commit never go back"

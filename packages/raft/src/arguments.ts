@@ -1,0 +1,31 @@
+import type { ConfChangeStep } from "./conf-change.ts";
+
+/** Validates a command, which a JavaScript caller may pass with any type. @throws {TypeError} */
+export function assertCommand(data: unknown): asserts data is Uint8Array {
+  // `instanceof` alone would reject arrays of another realm, such as a Buffer under Jest.
+  if (!(data instanceof Uint8Array) && typeName(data) !== "Uint8Array") {
+    throw new TypeError(
+      `expected the command to be a Uint8Array, got ${typeName(data)}: encode it first, for example with Buffer.from()`,
+    );
+  }
+}
+
+/** Validates the steps of a change before they reach the leader or the transport. @throws {TypeError | RangeError} */
+export function assertSteps(steps: readonly ConfChangeStep[]): void {
+  if (!Array.isArray(steps)) {
+    throw new TypeError(`expected steps to be an array, got ${typeName(steps)}`);
+  }
+  for (const { kind, id } of steps) {
+    if (kind !== "addVoter" && kind !== "addLearner" && kind !== "remove") {
+      throw new TypeError(`expected kind to be addVoter, addLearner or remove, got ${JSON.stringify(kind)}`);
+    }
+    if (typeof id !== "string" || id.length === 0 || id.length > 128) {
+      throw new RangeError(`expected a node id of 1 to 128 characters, got ${JSON.stringify(id)}`);
+    }
+  }
+}
+
+/** Returns the type of a value for an error message, such as `string` or `ArrayBuffer`. */
+export function typeName(value: unknown): string {
+  return typeof value === "object" ? Object.prototype.toString.call(value).slice(8, -1) : typeof value;
+}
