@@ -1,12 +1,12 @@
-import {
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  type ClientSessionRequestOptions,
-  connect,
-  type OutgoingHttpHeaders,
-  type SecureClientSessionOptions,
+import type {
+  ClientHttp2Session,
+  ClientHttp2Stream,
+  ClientSessionRequestOptions,
+  OutgoingHttpHeaders,
+  SecureClientSessionOptions,
 } from "node:http2";
 import type { GrpcTransportOptions } from "@connectrpc/connect-node";
+import { connectHttp2, type Http2Connection } from "@mon/base/internal";
 import { MonctlError } from "./errors.ts";
 
 /** An unresponsive broker is detected within the ping interval plus the ping timeout (R31). */
@@ -120,9 +120,12 @@ function openSession(
 ): Promise<ClientHttp2Session> {
   return new Promise((resolve, reject) => {
     // Node never stops counting the unsent bytes of a cancelled request, and refuses every response at its limit.
-    const session = connect(authority, { ...tls, maxSessionMemory: Number.MAX_SAFE_INTEGER });
+    const { session, destroy } = connectHttp2(authority, {
+      ...tls,
+      maxSessionMemory: Number.MAX_SAFE_INTEGER,
+    });
     const fail = (why: string, cause?: unknown): void => {
-      session.destroy();
+      destroy();
       reject(
         new MonctlError("MONCTL_UNREACHABLE", `cannot reach the broker at ${authority}: ${why}`, {
           hint: hintFor(cause),
@@ -131,7 +134,7 @@ function openSession(
       );
     };
     const timer = setTimeout(() => fail(`no HTTP/2 connection within ${timeoutMs}ms`), timeoutMs);
-    const pings = setInterval(() => ping(session), pingIntervalMs);
+    const pings = setInterval(() => ping({ session, destroy }), pingIntervalMs);
     // Node may report an error more than once, and one without a listener would end the process.
     session.on("error", (error) => fail(describe(error), error));
     session.once("close", () => {
@@ -146,9 +149,9 @@ function openSession(
   });
 }
 
-function ping(session: ClientHttp2Session): void {
+function ping({ session, destroy }: Http2Connection): void {
   if (session.destroyed) return;
-  const timer = setTimeout(() => session.destroy(), pingTimeoutMs);
+  const timer = setTimeout(destroy, pingTimeoutMs);
   const sent = session.ping(() => clearTimeout(timer));
   if (!sent) clearTimeout(timer);
 }

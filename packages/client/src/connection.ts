@@ -4,9 +4,9 @@ import http2, {
   type ClientSessionRequestOptions,
   type OutgoingHttpHeaders,
 } from "node:http2";
-import type { Socket } from "node:net";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
+import { connectHttp2, type Http2Connection } from "@mon/base/internal";
 import type { Clock, Timer } from "./clock.ts";
 import { ClientError } from "./errors.ts";
 import type { ResolvedOptions } from "./options.ts";
@@ -38,7 +38,7 @@ export class BrokerConnection {
   /** The `:authority` header of calls. Node's default lacks the brackets of an IPv6 address. */
   readonly #host: string;
   readonly #session: ClientHttp2Session;
-  readonly #socket: Socket;
+  readonly #destroy: Http2Connection["destroy"];
   readonly #clock: Clock;
   readonly #options: ResolvedOptions;
   readonly #closed: Promise<void>;
@@ -46,7 +46,7 @@ export class BrokerConnection {
 
   private constructor(
     broker: string,
-    { session, socket }: { readonly session: ClientHttp2Session; readonly socket: Socket },
+    { session, destroy }: Http2Connection,
     options: ResolvedOptions,
     deps: ConnectionDeps,
   ) {
@@ -54,7 +54,7 @@ export class BrokerConnection {
     this.authority = origin;
     this.#host = host;
     this.#session = session;
-    this.#socket = socket;
+    this.#destroy = destroy;
     this.#clock = deps.clock;
     this.#options = options;
     this.transport = createGrpcTransport({
@@ -66,7 +66,7 @@ export class BrokerConnection {
     });
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#closed = promise;
-    const onAbort = (): void => this.#destroy(undefined);
+    const onAbort = (): void => this.#destroy();
     deps.signal.addEventListener("abort", onAbort);
     session.on("goaway", (code) => {
       if (code === http2.constants.NGHTTP2_NO_ERROR) deps.onGoAway();
@@ -92,7 +92,7 @@ export class BrokerConnection {
     deps: ConnectionDeps,
   ): Promise<BrokerConnection> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const session = http2.connect(broker, { ...options.tls, settings: { enablePush: false } });
+    const { session, destroy } = connectHttp2(broker, { ...options.tls, settings: { enablePush: false } });
     const fail = (cause: unknown): void => {
       const text = cause instanceof Error ? cause.message : "the connection was closed";
       const options = cause === undefined ? { broker } : { broker, cause };
@@ -105,10 +105,6 @@ export class BrokerConnection {
       const text = `${broker} did not speak HTTP/2 within ${options.connectTimeoutMs} ms`;
       reject(new ClientError("CLIENT_CONNECT_TIMEOUT", text, { broker }));
     }, options.connectTimeoutMs);
-    let socket: Socket | undefined;
-    session.once("connect", (_, connected) => {
-      socket = connected;
-    });
     session.once("remoteSettings", () => resolve());
     session.once("error", fail);
     session.once("close", onClose);
@@ -117,15 +113,14 @@ export class BrokerConnection {
     try {
       await promise;
       // A broker that shuts down may send GOAWAY right after its settings, before there is a listener.
-      if (session.closed || session.destroyed || socket === undefined) {
+      if (session.closed || session.destroyed) {
         const text = `${broker} accepts no more calls on this connection (GOAWAY)`;
         throw new ClientError("CLIENT_CONNECT_FAILED", text, { broker });
       }
-      return new BrokerConnection(broker, { session, socket }, options, deps);
+      return new BrokerConnection(broker, { session, destroy }, options, deps);
     } catch (error) {
       session.on("error", () => {}); // Destroying the session may emit the same error again.
-      session.destroy();
-      socket?.destroy();
+      destroy();
       throw error;
     } finally {
       timer.clear();
@@ -182,12 +177,6 @@ export class BrokerConnection {
   async close(reason?: ClientError): Promise<void> {
     this.#destroy(reason);
     await this.#closed;
-  }
-
-  /** Destroys the socket too, because a gracefully closed session waits for the peer to close it, which some never do. */
-  #destroy(reason: ClientError | undefined): void {
-    this.#session.destroy(reason);
-    this.#socket.destroy();
   }
 
   #schedulePing(): void {

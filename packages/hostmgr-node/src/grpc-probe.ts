@@ -1,5 +1,6 @@
-import http2 from "node:http2";
+import type http2 from "node:http2";
 import { formatHostAndPort } from "@mon/base/address";
+import { connectHttp2 } from "@mon/base/internal";
 import type { GrpcReading } from "@mon/hostmgr/hosts";
 import { FrameReader, grpcFrame } from "@mon/proto/frames";
 import { HostIoError } from "./errors.ts";
@@ -36,14 +37,14 @@ export function grpcHealthOnce(
     const { host, port, service, isTls } = target;
     const name = host.replace(/^\[|\]$/g, "");
     const authority = formatHostAndPort({ host: address, port });
-    const session = http2.connect(`${isTls ? "https" : "http"}://${authority}`, {
+    const { session, destroy } = connectHttp2(`${isTls ? "https" : "http"}://${authority}`, {
       settings: { enablePush: false },
       maxSessionMemory: 1,
       ...(isTls && name !== address ? { servername: name } : {}),
     });
     const end = (): void => {
       signal.removeEventListener("abort", abort);
-      session.destroy();
+      destroy();
     };
     const fail = (error: unknown): void => {
       end();

@@ -5,9 +5,9 @@ import http2, {
   type OutgoingHttpHeaders,
   type SecureClientSessionOptions,
 } from "node:http2";
-import type { Socket } from "node:net";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
+import { connectHttp2 } from "@mon/base/internal";
 import { type Clock, type NodeId, RaftError } from "@mon/raft";
 import { callHeaders } from "./grpc-call.ts";
 import type { ConnectTransportOptions } from "./options.ts";
@@ -74,26 +74,21 @@ export class PeerConnection {
       ready.reject(
         new RaftError("RAFT_UNREACHABLE", `${peer} cannot be reached at ${url}: ${why}`, { cause }),
       );
-    const session = http2.connect(url, {
+    const connection = connectHttp2(url, {
       minVersion: "TLSv1.3",
       ...tls,
       settings: { enablePush: false },
     });
-    let socket: Socket | undefined;
+    const { session } = connection;
     const destroy = (): Promise<void> => {
-      session.destroy();
-      // A closed session waits for the peer to close the socket, which a hung peer never does.
-      socket?.destroy();
+      connection.destroy();
       return closed.promise;
     };
     const onAbort = (): void => void destroy();
-    const timer = clock.setTimeout(() => {
-      fail(`no HTTP/2 within ${options.connectTimeoutMs} ms`);
-      session.destroy();
-    }, options.connectTimeoutMs);
-    session.once("connect", (_, connected) => {
-      socket = connected;
-    });
+    const timer = clock.setTimeout(
+      () => fail(`no HTTP/2 within ${options.connectTimeoutMs} ms`),
+      options.connectTimeoutMs,
+    );
     session.once("remoteSettings", () => ready.resolve());
     // Later errors reach the streams on the connection too, and their readers report them.
     session.on("error", (error) => fail(error.message, error));

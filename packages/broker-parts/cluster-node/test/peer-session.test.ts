@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { openBlackHole } from "../../../../tools/harness/black-hole.ts";
 import { PeerSession } from "../src/peers/peer-session.ts";
 
 async function listen(server: ReturnType<typeof createServer>): Promise<number> {
@@ -86,4 +87,13 @@ it("survives being closed while it connects", async () => {
   await expect(cutOff).rejects.toThrow("was closed");
   const [headers] = await once(await session.request("GET", "/", {}, {}), "response");
   expect(headers[":status"]).toBe(200);
+});
+
+it("fails a request after five seconds when the packets of its connection attempt are dropped", async () => {
+  await using hole = await openBlackHole();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const request = new PeerSession(`http://127.0.0.1:${hole.port}`, () => ({})).request("POST", "/", {}, {});
+  vi.advanceTimersByTime(5_000);
+  await expect(request).rejects.toMatchObject({ code: "ETIMEDOUT" });
 });

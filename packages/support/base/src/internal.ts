@@ -3,4 +3,6 @@
  *
  * @packageDocumentation
  */
+
+export { connectHttp2, type Http2Connection } from "./node/connect-http2.ts";
 export { nextQueryTurn, registerQuery } from "./node/query-turns.ts";

@@ -1,12 +1,12 @@
-import {
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  type ClientSessionRequestOptions,
-  connect,
-  type OutgoingHttpHeaders,
-  type SecureClientSessionOptions,
+import type {
+  ClientHttp2Session,
+  ClientHttp2Stream,
+  ClientSessionRequestOptions,
+  OutgoingHttpHeaders,
+  SecureClientSessionOptions,
 } from "node:http2";
 import type { GrpcTransportOptions } from "@connectrpc/connect-node";
+import { connectHttp2, type Http2Connection } from "@mon/base/internal";
 import { defaults, keepPinging } from "@mon/raft-connect";
 import { systemClock } from "@mon/runtime";
 
@@ -18,6 +18,11 @@ const streamWindowBytes = 1024 * 1024;
 const sessionWindowBytes = 4 * streamWindowBytes;
 /** The stream of flushes never ends by itself, so the grace period after a GOAWAY is as short as that of the peer port. */
 const pingTimes = { ...defaults, sessionAgeGraceMs: defaults.pingTimeoutMs } as const;
+
+interface Connection extends Http2Connection {
+  /** Settles when the connection attempt has ended. */
+  readonly connected: Promise<void>;
+}
 
 type SessionManager = NonNullable<GrpcTransportOptions["sessionManager"]>;
 
@@ -35,7 +40,7 @@ export class PeerSession implements SessionManager {
   /** The `:authority` of requests. Node's default would omit the brackets of an IPv6 address. */
   readonly #host: string;
   readonly #options: () => SecureClientSessionOptions;
-  #session: ClientHttp2Session | undefined;
+  #connection: Connection | undefined;
 
   /**
    * @param authority - `http://host:port` or `https://host:port`
@@ -66,36 +71,44 @@ export class PeerSession implements SessionManager {
 
   /** Ends the connection and what is open on it; the next request opens another. */
   close(): void {
-    this.#session?.destroy();
-    this.#session = undefined;
+    this.#connection?.destroy();
+    this.#connection = undefined;
   }
 
   /** Returns the session once it is connected. @throws the connection error */
   async #open(): Promise<ClientHttp2Session> {
-    let session = this.#session;
-    if (session === undefined || session.closed || session.destroyed) {
-      session = connect(this.authority, {
-        ...this.#options(),
-        settings: { initialWindowSize: streamWindowBytes },
-        // Node never stops counting the unsent bytes of a cancelled request, and refuses every response at its limit.
-        maxSessionMemory: Number.MAX_SAFE_INTEGER,
-      });
-      this.#session = session;
-      session.once("connect", (connected) => {
-        // Node emits `connect` even for a session that was destroyed in the meantime, and calls on such a session throw.
-        if (!connected.destroyed) connected.setLocalWindowSize(sessionWindowBytes);
-      });
-      // The requests receive the error, and the next request opens a new session.
-      session.on("error", () => {});
-      keepPinging(session, pingTimes, systemClock);
-    }
-    if (!session.connecting) return session;
-    const opening = session;
-    return await new Promise((resolve, reject) => {
-      const closed = (): void => reject(new Error(`the connection to ${this.authority} was closed`));
-      opening.once("connect", () => (opening.destroyed ? closed() : resolve(opening)));
-      opening.once("error", reject);
-      opening.once("close", closed);
+    // After a ping timeout, the socket stays open for as long as it has unsent bytes.
+    if (this.#connection?.session.destroyed) this.close();
+    if (this.#connection === undefined || this.#connection.session.closed) this.#connection = this.#connect();
+    const { session, connected } = this.#connection;
+    if (session.connecting) await connected;
+    return session;
+  }
+
+  #connect(): Connection {
+    const { session, destroy } = connectHttp2(this.authority, {
+      ...this.#options(),
+      settings: { initialWindowSize: streamWindowBytes },
+      // Node never stops counting the unsent bytes of a cancelled request, and refuses every response at its limit.
+      maxSessionMemory: Number.MAX_SAFE_INTEGER,
     });
+    const timer = systemClock.setTimeout(() => {
+      const error = new Error(`no connection to ${this.authority} within ${defaults.connectTimeoutMs} ms`);
+      // Connect maps this code to Unavailable.
+      destroy(Object.assign(error, { code: "ETIMEDOUT" }));
+    }, defaults.connectTimeoutMs);
+    const connected = new Promise<void>((resolve, reject) => {
+      session.once("connect", () => {
+        // Node emits `connect` even for a session that was destroyed in the meantime, and calls on such a session throw.
+        if (session.destroyed) return;
+        session.setLocalWindowSize(sessionWindowBytes);
+        keepPinging(session, pingTimes, systemClock);
+        resolve();
+      });
+      // Later errors reach the open requests, and the next request opens a new session.
+      session.on("error", reject);
+      session.once("close", () => reject(new Error(`the connection to ${this.authority} was closed`)));
+    }).finally(() => timer.cancel());
+    return { session, destroy, connected };
   }
 }
