@@ -40,6 +40,7 @@ const faults: Readonly<Record<string, string>> = {
   "many-reports": "another broker leads while 100,000 reports are sent",
   metadata: "the leader fails while clients change tokens",
   partition: "one broker is cut off for 15 s",
+  "partition-total": "all links are cut for 45 s",
   "partition-one-way": "the same, in one direction",
   pause: "SIGSTOP for 5 s",
   "pause-long": "SIGSTOP for 30 s",

@@ -44,6 +44,10 @@ const majorityAwayMs = 30_000;
 /** How long a broker that was killed during a data transfer stays stopped, in milliseconds. */
 const shortlyAwayMs = 3_000;
 const cutMs = 15_000;
+/** By the end of this partition, the kernel waits half a minute between two SYNs of one connection attempt. */
+const longCutMs = 45_000;
+/** How long an election may take after a partition: the connect timeout, the reconnect backoff and a few election timeouts. */
+const electionMsMax = 15_000;
 const hourMs = 3_600_000;
 /** Throttles data transfers, so that a broker can be killed in the middle of one. */
 const slowCopies = ["cluster.copyBytesPerSecondMax=65536"];
@@ -72,6 +76,7 @@ export const scenarios = {
   "pause-long": { run: (context) => paused(context, 30_000) },
   "freeze-leader": { run: async (context) => await paused(context, 10_000, await context.brokers.leader()) },
   partition: { needsProxies: true, run: (context) => cutOff(context, "isolated") },
+  "partition-total": { needsProxies: true, run: cutAll },
   "partition-one-way": {
     needsProxies: true,
     run: (context) => cutOff(context, context.random() < 0.5 ? "mute" : "deaf"),
@@ -251,6 +256,21 @@ async function paused(context: FaultContext, forMs: number, nodeId = anyOf(conte
     broker.signal("SIGCONT");
   }
   await writable("a broker going on");
+  await brokers.settled(members);
+}
+
+/** Cuts every link, and checks that the brokers reconnect without waiting for the kernel to retransmit. */
+async function cutAll({ brokers, members, note, writable, alarm }: FaultContext): Promise<void> {
+  const cuts = members.flatMap((nodeId) => cutsOf("mute", members, [nodeId]));
+  await Promise.all(cuts.map(([from, to]) => brokers.network.cut(from, to)));
+  note("all isolated");
+  await delay(longCutMs);
+  await brokers.network.heal();
+  const healedMs = performance.now();
+  await brokers.leader();
+  const electionMs = Math.round(performance.now() - healedMs);
+  if (electionMs > electionMsMax) alarm(`there was no leader for ${electionMs} ms after the partition`);
+  await writable("the network being whole");
   await brokers.settled(members);
 }
 
