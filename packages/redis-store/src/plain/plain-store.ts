@@ -28,7 +28,7 @@ import { MetricTally, murmur3 } from "@mon/store/driver";
 import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";
 import { isHostId } from "../keys/key-space.ts";
-import { resolveServersOptions, type ServersOptions } from "../options.ts";
+import { resolveServersOptions } from "../options.ts";
 import { warningsOf } from "../servers/facts.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
 import type { ServersStatus } from "../servers/servers.ts";
@@ -36,6 +36,7 @@ import { type RedisStoreOptions, resolveStoreOptions } from "../store-options.ts
 import { RetentionRecords } from "../upkeep/retention-records.ts";
 import type { ServerHealth } from "../upkeep/server-health.ts";
 import { importPartition } from "../write/partition-import.ts";
+import { type PlainServersOptions, withClientSettings } from "./client-settings.ts";
 import type { PlainContext } from "./context.ts";
 import { PlainCleaner } from "./plain-cleaner.ts";
 import { deletePlainSamples } from "./plain-deleter.ts";
@@ -58,7 +59,7 @@ export type PlainRedisStoreOptions = Omit<
 /** Collaborators and options of a plain store. */
 export interface PlainRedisStoreDeps extends ServerWatchDeps {
   /** The servers and connection settings. `connectionsPerNode`, `bulkBytesMax` and the circuit breaker's options do not apply. */
-  readonly servers: ServersOptions;
+  readonly servers: PlainServersOptions;
   readonly options?: PlainRedisStoreOptions;
   readonly queue?: PlainQueueOptions;
 }
@@ -94,7 +95,7 @@ export class PlainRedisStore implements MetricStore {
   constructor(deps: PlainRedisStoreDeps) {
     const options = resolveStoreOptions(deps.options);
     const keys = new PlainKeys(options.prefix);
-    const servers = new PlainServers(resolveServersOptions(deps.servers), deps.now);
+    const servers = new PlainServers(resolveServersOptions(withClientSettings(deps.servers)), deps.now);
     this.#context = { servers, keys, options, now: deps.now };
     this.#watch = new ServerWatch(
       { servers, keys: keys.shared, layout: "plain", copies: options.copies },
