@@ -4,6 +4,7 @@ import { signedCrc32 } from "./crc32.ts";
 import { RingError } from "./errors.ts";
 import { fingerprintOf } from "./fingerprint.ts";
 import { compareUtf8, type Member, type MemberOptions, pointCount, resolveMember } from "./member.ts";
+import { checkOptions } from "./options-check.ts";
 import { assertInteger, MAX_MEMBERS, type RingParameters, resolveParameters } from "./parameters.ts";
 import { assertPointsFit, Points } from "./points.ts";
 import { PreferenceWalk } from "./preference.ts";
@@ -78,7 +79,9 @@ export class HashRing {
   }
 
   /** See {@link createRing}. */
-  static create({ members = [], parameters, hashes }: RingOptions = {}): HashRing {
+  static create(options: RingOptions = {}): HashRing {
+    checkOptions(options);
+    const { members = [], parameters, hashes } = options;
     const resolved = resolveParameters(parameters);
     const hash = ringHashByName(resolved.hash, hashes);
     const sorted = Array.from(members, resolveMember).sort((a, b) => compareUtf8(a.id, b.id));

@@ -16,7 +16,7 @@ const rows = new Map(
 
 describe("the README", () => {
   it("has snippets that type-check", async () => {
-    expect(snippets).toHaveLength(1);
+    expect(snippets).toHaveLength(2);
     expect(await snippetTypeErrors(root, snippets)).toBe("");
   });
 
