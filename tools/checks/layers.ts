@@ -104,6 +104,12 @@ export function layerOf({ manifest }: Workspace): Layer | undefined {
 /** Raft exports a system clock for its callers, because it has no dependency that provides one. Its own code does not use it. */
 const exportedClock = "packages/raft/src/node/system-clock.ts";
 
+/** These files warn of ignored options through `globalThis.process`. A caller who misplaces an option would not pass in a logger. */
+const optionChecks = [
+  "packages/hashring/src/options-check.ts",
+  "packages/raft/src/node/constructor-check.ts",
+];
+
 /** `@mon/base` is core, but this subpath of it, with the folder of the same name, belongs to the layer runtime. */
 const baseOnNode = {
   specifiers: ["@mon/base/node", "@mon/base/internal"],
@@ -146,7 +152,9 @@ export function importViolations(
             ...layerViolations(fileLayer, workspace, byName, file, wanted),
           ]),
           ...(isPureLayer(fileLayer) && file.path !== exportedClock
-            ? file.ambient.map((use) => `${file.path}: ${layer} uses ${use}, which must be injected`)
+            ? file.ambient
+                .filter((use) => use !== "globalThis" || !optionChecks.includes(file.path))
+                .map((use) => `${file.path}: ${layer} uses ${use}, which must be injected`)
             : []),
         ];
       }),

@@ -9,7 +9,6 @@ const [ring, raft] = snippetsOf("README.md");
 
 /** What the Raft example leaves to the reader: its imports, and the `deps` that the text describes. */
 const raftPreamble = `
-import { setTimeout } from "node:timers/promises";
 import { MemoryLogStore, MemoryNetwork, MemorySnapshotStore, MemoryStableStore, RaftNode, systemClock } from "@mon/raft";
 const deps = {
   fsm: {

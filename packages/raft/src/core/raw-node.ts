@@ -1,3 +1,4 @@
+import { assertCommand, assertSteps } from "../arguments.ts";
 import type { ConfChange } from "../conf-change.ts";
 import { emptyConfState } from "../conf-state.ts";
 import type { Entry, LogIndex, LogPosition, NodeId, Proposal, Term } from "../entry.ts";
@@ -92,6 +93,9 @@ export class RawNode {
    * @throws {RaftError} RAFT_NOT_LEADER, RAFT_TRANSFER_IN_PROGRESS, RAFT_PROPOSAL_TOO_LARGE or RAFT_OVERLOADED
    */
   propose(proposals: readonly Proposal[]): LogPosition {
+    for (const { data } of proposals) {
+      assertCommand(data);
+    }
     return this.#leader().propose(proposals);
   }
 
@@ -102,6 +106,9 @@ export class RawNode {
    * @throws {RaftError} RAFT_NOT_LEADER when no leader is known
    */
   forwardProposals(requestId: number, proposals: readonly Proposal[]): void {
+    for (const { data } of proposals) {
+      assertCommand(data);
+    }
     const { id, term } = this.#raft;
     this.#raft.outbox.send({
       type: "propose",
@@ -138,6 +145,7 @@ export class RawNode {
 
   /** As {@link forwardProposals}, for a change of membership. The leader handles it as in {@link requestConfChange}. */
   forwardConfChange(requestId: number, change: ConfChange): void {
+    assertSteps(change.steps);
     const { id, term } = this.#raft;
     this.#raft.outbox.send({
       type: "proposeChange",
@@ -359,6 +367,12 @@ export class RawNode {
   /** The leader of the term, if known; possibly this node. */
   get leaderId(): NodeId | undefined {
     return this.#raft.leaderId;
+  }
+
+  /** Whether this node knows that an entry of the current term is committed. */
+  get termCommitted(): boolean {
+    const { log, term } = this.#raft;
+    return log.term(log.committed) === term;
   }
 
   /** The status of the node. O(members). */

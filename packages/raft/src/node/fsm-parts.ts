@@ -1,3 +1,4 @@
+import { assertCommand } from "../arguments.ts";
 import type { Entry } from "../entry.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
 
@@ -25,6 +26,7 @@ export class FsmParts<Result> implements FSM<Result> {
 
   /** Encodes a command for a part. */
   static command(place: number, data: Uint8Array): Uint8Array {
+    assertCommand(data);
     const command = new Uint8Array(data.length + 1);
     command[0] = place;
     command.set(data, 1);

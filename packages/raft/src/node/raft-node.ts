@@ -1,3 +1,4 @@
+import { assertCommand, assertSteps, typeName } from "../arguments.ts";
 import type { ConfChangeStep } from "../conf-change.ts";
 import type { ConfState } from "../conf-state.ts";
 import { bootstrapBatch } from "../core/bootstrap.ts";
@@ -10,6 +11,7 @@ import { LogImage } from "../memory/log-image.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
 import type { StableState } from "../stable-store.ts";
 import type { Timer } from "./clock.ts";
+import { checkConstructorArguments } from "./constructor-check.ts";
 import { Emitter, type RaftNodeEvents } from "./events.ts";
 import { createMetrics, type RaftMetrics } from "./metrics.ts";
 import { type RaftNodeOptions, resolveRaftNodeOptions } from "./options.ts";
@@ -69,6 +71,7 @@ export class RaftNode<Result = unknown> {
    * @throws {RangeError} when a number is out of its range
    */
   constructor(config: RaftNodeConfig, deps: RaftNodeDeps<Result>) {
+    checkConstructorArguments(config, deps);
     this.id = config.id;
     this.#config = config;
     this.#options = resolveRaftNodeOptions(config);
@@ -120,7 +123,7 @@ export class RaftNode<Result = unknown> {
 
   /**
    * Opens the storage, restores the state machine from the newest snapshot, and joins the cluster. Resolves when the node can
-   * receive messages; there may be no leader yet.
+   * receive messages; there may be no leader yet (see {@link waitForLeader}).
    *
    * @throws {RaftError} RAFT_LOG_CORRUPT, RAFT_SNAPSHOT_CORRUPT or RAFT_SNAPSHOT_MISSING when storage is damaged;
    *   RAFT_WRONG_NODE or RAFT_WRONG_CLUSTER when it belongs to another node or cluster; RAFT_STORAGE_LOCKED when another
@@ -151,6 +154,17 @@ export class RaftNode<Result = unknown> {
   }
 
   /**
+   * Waits until this node knows a leader that has committed an entry of its term, and so accepts all requests. The leader may
+   * change again at any time. There is no timeout: pass a signal such as `AbortSignal.timeout(5000)`.
+   *
+   * @returns the id of the leader, which may be this node
+   * @throws {RaftError} RAFT_STOPPED when the node is not running, or stops meanwhile
+   */
+  async waitForLeader({ signal }: CallOptions = {}): Promise<NodeId> {
+    return await this.#assertRunning().waitForLeader(signal);
+  }
+
+  /**
    * Appends a command, and waits until a quorum has committed it and this node has applied it.
    *
    * @param data - do not change it after the call
@@ -158,8 +172,10 @@ export class RaftNode<Result = unknown> {
    * @throws {RaftError} RAFT_NOT_LEADER, RAFT_OVERLOADED, RAFT_PROPOSAL_TOO_LARGE, RAFT_TRANSFER_IN_PROGRESS,
    *   RAFT_FENCED and RAFT_STOPPED: nothing happened. RAFT_PROPOSAL_LOST: it will never be applied. RAFT_OUTCOME_UNKNOWN: it may
    *   have been applied, or may still be
+   * @throws {TypeError} when `data` is not a `Uint8Array`
    */
   async propose(data: Uint8Array, { signal }: CallOptions = {}): Promise<Applied<Result>> {
+    assertCommand(data);
     return await this.#assertRunning().propose(data, signal);
   }
 
@@ -172,6 +188,9 @@ export class RaftNode<Result = unknown> {
    *   has diverged; RAFT_OVERLOADED; RAFT_STOPPED. Safe to repeat
    */
   async read<Value>(query: () => Value, { signal }: CallOptions = {}): Promise<Value> {
+    if (typeof query !== "function") {
+      throw new TypeError(`expected query to be a function, got ${typeName(query)}`);
+    }
     return await this.#assertRunning().read(query, signal);
   }
 
@@ -201,6 +220,7 @@ export class RaftNode<Result = unknown> {
    *   nothing happened. RAFT_PROPOSAL_LOST and RAFT_OUTCOME_UNKNOWN as for {@link propose}
    */
   async changeMembership(steps: readonly ConfChangeStep[], { signal }: CallOptions = {}): Promise<ConfState> {
+    assertSteps(steps);
     return await this.#assertRunning().change(steps, signal);
   }
 

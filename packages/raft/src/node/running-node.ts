@@ -14,6 +14,7 @@ import { Applier } from "./applier.ts";
 import { DivergenceMonitor } from "./divergence-monitor.ts";
 import { Engine, type EngineParts } from "./engine.ts";
 import { Inbox } from "./inbox.ts";
+import { LeaderWaiters } from "./leader-waiters.ts";
 import { LogWorker } from "./log-worker.ts";
 import { MessageSender } from "./message-sender.ts";
 import { ticksOf } from "./options.ts";
@@ -54,6 +55,7 @@ export class RunningNode<Result> implements TransportHandler {
   readonly #changes: PendingChanges;
   readonly #transfers: PendingTransfers;
   readonly #divergence: DivergenceMonitor;
+  readonly #leaderWaiters = new LeaderWaiters();
   #role: SoftState | undefined;
 
   constructor({ machine, onFailure, ...parts }: RunningNodeParts<Result>) {
@@ -116,6 +118,12 @@ export class RunningNode<Result> implements TransportHandler {
       raw.campaign();
     }
     this.#engine.wake();
+  }
+
+  waitForLeader(signal: AbortSignal | undefined): Promise<NodeId> {
+    const promise = this.#leaderWaiters.add(signal);
+    this.#resolveLeaderWaiters();
+    return promise;
   }
 
   propose(data: Uint8Array, signal: AbortSignal | undefined): Promise<Applied<Result>> {
@@ -214,6 +222,7 @@ export class RunningNode<Result> implements TransportHandler {
     this.#reads.end(cause);
     this.#changes.end(cause);
     this.#transfers.end(cause);
+    this.#leaderWaiters.end(cause);
     this.#snapshots.taker.end(cause);
   }
 
@@ -257,6 +266,7 @@ export class RunningNode<Result> implements TransportHandler {
         this.#reads.serve(raw.status().applied);
       }
       this.#snapshots.continue();
+      this.#resolveLeaderWaiters();
     });
   }
 
@@ -378,6 +388,13 @@ export class RunningNode<Result> implements TransportHandler {
   }
 
   // ── Private ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #resolveLeaderWaiters(): void {
+    const { raw } = this.#engine;
+    if (this.#leaderWaiters.size > 0 && raw.leaderId !== undefined && raw.termCommitted) {
+      this.#leaderWaiters.resolve(raw.leaderId);
+    }
+  }
 
   #bestSuccessor(): NodeId {
     const status = this.#engine.raw.status();

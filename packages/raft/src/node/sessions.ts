@@ -1,3 +1,4 @@
+import { assertCommand } from "../arguments.ts";
 import type { Entry } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
@@ -48,6 +49,7 @@ export class ClientSession {
 
   /** Encodes the next command. Propose the same bytes until the outcome is known. */
   command(data: Uint8Array): Uint8Array {
+    assertCommand(data);
     this.#serial++;
     const id = encoder.encode(this.clientId);
     const bytes = new Uint8Array(1 + 1 + id.length + 8 + data.length);

@@ -1,3 +1,4 @@
+import { assertSteps } from "../../arguments.ts";
 import type { ConfChange } from "../../conf-change.ts";
 import { type ConfState, isJoint, isMember, sameConf } from "../../conf-state.ts";
 import { RaftError } from "../../errors.ts";
@@ -14,15 +15,13 @@ import { RaftError } from "../../errors.ts";
  *   change
  */
 export function applyChange(conf: ConfState, change: ConfChange): ConfState {
+  assertSteps(change.steps);
   const target = leaveJoint(conf);
   const outgoing = isJoint(conf) ? conf.votersOutgoing : conf.voters;
   const voters = new Set(target.voters);
   const learners = new Set(target.learners);
   const named = new Set<string>();
   for (const { kind, id } of change.steps) {
-    if (typeof id !== "string" || id.length === 0 || id.length > 128) {
-      throw new RangeError(`expected a node id of 1 to 128 characters, got ${JSON.stringify(id)}`);
-    }
     if (named.has(id)) {
       throw new RaftError("RAFT_CHANGE_REFUSED", `the change names ${id} twice`);
     }

@@ -1,0 +1,43 @@
+import { typeName } from "../arguments.ts";
+import { raftNodeDefaults } from "./options.ts";
+
+const configNames = ["id", "clusterId", "bootstrap", ...Object.keys(raftNodeDefaults)];
+const depNames = ["fsm", "log", "stable", "snapshots", "transport", "clock", "random"];
+
+/**
+ * Validates the shape of the arguments of `RaftNode`, which JavaScript does not check, and warns of options that have no effect.
+ *
+ * @throws {TypeError} when an id or a dependency is missing, or `bootstrap` has no list of voters
+ */
+export function checkConstructorArguments(config: object, deps: object | undefined): void {
+  for (const name of ["id", "clusterId"]) {
+    const value: unknown = Reflect.get(config, name);
+    if (typeof value !== "string") {
+      throw new TypeError(`expected ${name} to be a string, got ${typeName(value)}`);
+    }
+  }
+  const bootstrap = Reflect.get(config, "bootstrap");
+  if (bootstrap !== undefined && !Array.isArray(bootstrap?.voters)) {
+    throw new TypeError(
+      `expected bootstrap.voters to be an array of node ids, got ${typeName(bootstrap?.voters)}`,
+    );
+  }
+  const missing = depNames.filter((name) => Reflect.get(deps ?? {}, name) === undefined);
+  if (deps === undefined || missing.length > 0) {
+    throw new TypeError(`the second argument of RaftNode lacks ${missing.join(", ")}`);
+  }
+  for (const name of Object.keys(config)) {
+    if (name === "voters" || name === "learners") {
+      warn(`RaftNode ignores the option ${name}: pass it as { bootstrap: { ${name} } }`);
+    } else if (!configNames.includes(name) && !depNames.includes(name)) {
+      warn(`RaftNode ignores the unknown option ${name}: see RaftNodeOptions for the names`);
+    }
+  }
+  for (const name of configNames.filter((name) => name in deps && !(name in config))) {
+    warn(`RaftNode ignores ${name} in its second argument: move it to the first`);
+  }
+}
+
+function warn(message: string): void {
+  globalThis.process.emitWarning(message, { code: "RAFT_IGNORED_OPTION" });
+}

@@ -1,0 +1,54 @@
+import { runInNewContext } from "node:vm";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { ClientSession, FsmParts, RaftNode } from "../../src/index.ts";
+import { bytes, Trio } from "./trio.ts";
+
+it.each([["text"], [undefined], [null], [[1]], [new ArrayBuffer(1)], [new Uint16Array(1)]])(
+  "throws for the command %o, and applies the next proposal",
+  async (data) => {
+    await using trio = new Trio();
+    await trio.start();
+    expect(() => new ClientSession("c").command(data as never)).toThrow("to be a Uint8Array");
+    expect(() => FsmParts.command(0, data as never)).toThrow("to be a Uint8Array");
+    for (const node of trio.nodes.values()) {
+      await expect(node.propose(data as never)).rejects.toThrow(TypeError);
+      await trio.run(node.propose(bytes(node.id)));
+    }
+    expect(trio.list("c")).toEqual(["a", "b", "c"]);
+  },
+);
+
+it("accepts bytes of another realm", async () => {
+  await using trio = new Trio({}, ["a"]);
+  const leader = await trio.start();
+  await trio.run(leader.propose(runInNewContext("Uint8Array.of(120)")));
+  expect(trio.list("a")).toEqual(["x"]);
+});
+
+it("throws for invalid steps and queries, on a follower too", async () => {
+  await using trio = new Trio();
+  await trio.start();
+  for (const node of trio.nodes.values()) {
+    await expect(node.changeMembership([{ kind: "promote" as never, id: "b" }])).rejects.toThrow(
+      'got "promote"',
+    );
+    await expect(node.addVoter(4 as never)).rejects.toThrow("expected a node id");
+    await expect(node.read("key" as never)).rejects.toThrow("expected query to be a function");
+  }
+});
+
+it("names what the arguments of the constructor lack", () => {
+  expect(() => new Trio().make("a", { clusterId: undefined as never })).toThrow("expected clusterId");
+  expect(() => new Trio().make("a", { bootstrap: ["a"] as never })).toThrow("expected bootstrap.voters");
+  expect(() => new RaftNode({ id: "a", clusterId: "c" }, { fsm: {} } as never)).toThrow("lacks log, stable");
+});
+
+it("warns of misplaced and unknown options", () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  new Trio().make("a", { tickMs: 50, voters: ["a"], electionTimeout: 5 } as never);
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    expect.stringContaining("{ bootstrap: { voters } }"),
+    expect.stringContaining("unknown option electionTimeout"),
+  ]);
+});
