@@ -205,6 +205,27 @@ export async function ensureValkey() {
   console.log(`set-up: tests on Valkey are skipped: ${remedy}`);
 }
 
+/**
+ * Finds a Node 20 for the pack test: one on PATH, or else the oldest supported release from conda-forge.
+ *
+ * @returns {Promise<string>} its path
+ * @throws {SetupError} with installation instructions if there is neither
+ */
+export async function ensureNode20() {
+  const folder = path.join(root, ".mon", "node-20");
+  const isNode20 = (file) => /^v20\.(1[5-9]|[2-9]\d)\./.test(spawnSync(file, ["--version"]).stdout ?? "");
+  const folders = [path.join(folder, "bin"), ...(process.env.PATH ?? "").split(path.delimiter)];
+  const find = () => folders.map((each) => path.join(each, "node")).find(isNode20);
+  const conda = findConda();
+  if (find() === undefined && conda !== undefined)
+    await withLock(programsLock, () => installByConda(conda, ["nodejs=20.15"], folder));
+  const node = find();
+  if (node !== undefined) return node;
+  throw new SetupError(
+    "Node 20 is missing: add 20.15 or a later 20.x to the end of PATH, or install micromamba",
+  );
+}
+
 function hasValkey() {
   return isOnPath("valkey-server") || fs.existsSync(path.join(valkeyFolder, "bin", "valkey-server"));
 }

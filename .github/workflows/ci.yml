@@ -47,6 +47,7 @@ jobs:
           name: dist
           path: |
             packages/*/dist
+            packages/proto/proto
             packages/broker-parts/*/dist
             packages/support/*/dist
             apps/*/dist
@@ -64,6 +65,10 @@ jobs:
       MON_TOOLS_NODE: own
     steps:
       - uses: actions/checkout@v7
+      # The pack test also runs some libraries on Node 20, which stays on PATH behind the next version.
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 20
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}

@@ -27,6 +27,10 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
+      # The pack test also runs some libraries on Node 20, which stays on PATH behind the next version.
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 20
       # Trusted publishing needs npm 11.5.1 or newer, which comes with Node 24. Do not set registry-url: npm would then look
       # for a token.
       - uses: actions/setup-node@v7

@@ -7,7 +7,8 @@ import { defineConfig, type Options } from "tsup";
 
 const shared = {
   format: "esm",
-  target: "node22",
+  // Packages that need a newer Node need it for its built-ins, not for syntax.
+  target: "node20",
   platform: "node",
   sourcemap: true,
   clean: true,

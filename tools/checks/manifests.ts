@@ -1,6 +1,16 @@
 import path from "node:path";
 import type { Manifest, Workspace } from "./workspace.ts";
 
+/** The packages that also run on Node 20, including the siblings that they depend on. `zlib.crc32` needs 20.15. */
+export const node20Packages: readonly string[] = [
+  "@mon/base",
+  "@mon/hashring",
+  "@mon/hostmgr",
+  "@mon/proto",
+  "@mon/raft",
+  "@mon/regex",
+];
+
 const scripts = ["test", "typecheck"];
 /**
  * nx runs these scripts as plain commands. Going through npm and an nx executor would add two processes and almost a second
@@ -93,12 +103,13 @@ function dependencyViolations(
 }
 
 function packageViolations(folder: string, manifest: Manifest): string[] {
+  const node = node20Packages.includes(manifest.name) ? ">=20.15" : ">=22.15";
   const prepack = `node ${path.posix.relative(folder, "tools/build/require-dist.mjs")}`;
   return [
     manifest.private === true ? ["a package is published: expected no private"] : [],
     manifest.scripts?.prepack === prepack ? [] : [`expected the script prepack to be ${prepack}`],
     manifest.sideEffects === false ? [] : ['expected "sideEffects": false'],
-    manifest.engines?.node === ">=22.15" ? [] : ["expected engines.node >=22.15"],
+    manifest.engines?.node === node ? [] : [`expected engines.node ${node}`],
     manifest.repository?.directory === folder ? [] : [`expected repository.directory ${folder}`],
     ["dist", "src"]
       .filter((name) => !manifest.files?.includes(name))

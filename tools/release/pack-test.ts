@@ -2,7 +2,7 @@
  * Tests the packages as a user receives them. It packs each, lints the tarballs with publint and attw, and installs them in an
  * empty project. There it imports and type-checks every subpath, checks that every declared value exists at run time, and
  * type-checks programs that use everything that earlier releases declared. It also checks that every range on a sibling starts
- * at the installed version, and prints each library's dependencies.
+ * at the installed version, and prints each library's dependencies. Packages that support Node 20 also run on it.
  *
  * `--no-build` uses the existing builds. The last line is `N passed, M failed`.
  */
@@ -20,6 +20,7 @@ import { siblingRange } from "../checks/manifests.ts";
 import { type Manifest, readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { checkExamples } from "./examples.ts";
+import { checkOnNode20 } from "./node-20.ts";
 
 /** Each thread of the compiler would check the shared imports again. */
 const tsc = [path.join(root, "node_modules", ".bin", "tsc"), "--singleThreaded"];
@@ -73,6 +74,7 @@ async function checkPackages(cwd: string): Promise<void> {
   const install = ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"];
   if (!(await check("install the tarballs in an empty project", install, cwd))) return;
   count("every range on a sibling starts at the version that is tested here", rangeFlaws(packages, cwd));
+  count("@mon/proto has every .proto file", missingSchemas(cwd));
   printInstalls(packages, cwd);
 
   const subpaths = [...packages.values()].flatMap(({ name, exports = {} }) =>
@@ -86,6 +88,13 @@ async function checkPackages(cwd: string): Promise<void> {
   fs.writeFileSync(path.join(cwd, "tsconfig.json"), JSON.stringify(consumerTsconfig));
   // The demos mostly wait for elections and timers.
   await Promise.all([checkExamples(cwd, count), checkDeclarations(cwd), checkImports(file, cwd)]);
+  await checkOnNode20(cwd, count);
+}
+
+function missingSchemas(cwd: string): string[] {
+  return fs
+    .globSync("proto/**/*.proto", { cwd: root })
+    .filter((file) => !fs.existsSync(path.join(cwd, "node_modules/@mon/proto", file)));
 }
 
 async function checkDeclarations(cwd: string): Promise<void> {

@@ -112,6 +112,15 @@ test("every published package carries the licence and a README", () => {
   expect(missing).toEqual([]);
 });
 
+test("the README of every published package names its oldest Node", () => {
+  const silent = workspaces.filter(
+    ({ folder, manifest }) =>
+      folder.startsWith("packages/") &&
+      !read(folder, "README.md").includes(`Node ${manifest.engines?.node?.slice(2)} or newer`),
+  );
+  expect(silent.map(({ folder }) => folder)).toEqual([]);
+});
+
 test("the libraries have changelogs, and the other workspaces share that of the product", () => {
   const folders = [".", ...workspaces.map(({ folder }) => folder)];
   const found = folders.filter((folder) => fs.existsSync(path.join(root, folder, "CHANGELOG.md")));

@@ -6,6 +6,7 @@
  */
 
 export { copyWords } from "@mon/base";
+export { findsExpression } from "@mon/regex";
 export { ByteWriter } from "./bytes/byte-writer.ts";
 export { type Hash64, murmur3, murmur3Of } from "./bytes/murmur3.ts";
 export { WordBuffer } from "./bytes/word-buffer.ts";
@@ -57,7 +58,6 @@ export {
 } from "./fragment/newest-fragment.ts";
 export { isIntact, type Piece, type PieceName } from "./fragment/piece.ts";
 export { type ReducedRun, Reducer } from "./legacy/reducer.ts";
-export { findsExpression } from "./matcher/expression.ts";
 export { ColumnBuilder } from "./read/columns.ts";
 export { joinRuns } from "./read/join-runs.ts";
 export { RunJoiner } from "./read/run-joiner.ts";

@@ -1,4 +1,4 @@
-import { findsExpression } from "@mon/store/driver";
+import { findsExpression } from "@mon/regex";
 import { RE2JS } from "re2js";
 
 interface CheckBase {

@@ -107,7 +107,12 @@ export class Scan {
   readonly #pace: ScanPace;
   readonly #identificationsMax: number;
   readonly #identifyTimeoutMs: number;
-  readonly #over = Promise.withResolvers<void>();
+  #resolve!: () => void;
+  #reject!: (reason: unknown) => void;
+  readonly #over = new Promise<void>((resolve, reject) => {
+    this.#resolve = resolve;
+    this.#reject = reject;
+  });
   readonly #abort = new AbortController();
   #state: ScanProgress["state"] = "ready";
   #index = 0;
@@ -178,7 +183,7 @@ export class Scan {
     try {
       if (signal.aborted) cancel();
       else this.#advance();
-      await this.#over.promise;
+      await this.#over;
       return this.progress;
     } finally {
       signal.removeEventListener("abort", cancel);
@@ -296,7 +301,7 @@ export class Scan {
     this.#timer?.cancel();
     this.#again.length = 0;
     if (state === "done") {
-      this.#over.resolve();
+      this.#resolve();
       return;
     }
     this.#abort.abort(reason);
@@ -306,6 +311,6 @@ export class Scan {
   /** Ends a cancelled scan when its last probe has ended. */
   #settle(): void {
     if (!this.#abort.signal.aborted || this.#probing + this.#identifying > 0) return;
-    this.#over.reject(this.#abort.signal.reason);
+    this.#reject(this.#abort.signal.reason);
   }
 }

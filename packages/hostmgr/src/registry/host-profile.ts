@@ -67,8 +67,9 @@ function isExpected({ sources, agentVersion, lastHeartbeatMs }: Host): boolean {
 export function withLabels(host: Host, labels: { readonly given?: Labels; readonly shared?: Labels }): Host {
   const { profile } = host;
   if (profile === undefined) return { ...host, labels: labels.given ?? host.labels };
-  const current = Map.groupBy(host.labels, ([name]) => profile.labelNames.includes(name));
-  const { given = new Map(current.get(false)), shared = new Map(current.get(true)) } = labels;
+  const current = (isShared: boolean): Labels =>
+    new Map([...host.labels].filter(([name]) => profile.labelNames.includes(name) === isShared));
+  const { given = current(false), shared = current(true) } = labels;
   const room = Math.max(0, labelsMax - 1 - given.size);
   const added = [...shared].filter(([name]) => !given.has(name)).slice(0, room);
   const labelNames = added.map(([name]) => name).sort();

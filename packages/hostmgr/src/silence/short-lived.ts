@@ -21,9 +21,15 @@ export class ShortLivedKinds {
    * @returns the hosts among them whose kind is short-lived
    */
   learn(keys: readonly string[]): readonly string[] {
-    const byKind = Map.groupBy(keys, kindOf);
+    const byKind = new Map<string, string[]>();
+    for (const key of keys) {
+      const kind = kindOf(key);
+      if (kind === undefined) continue;
+      if (!byKind.has(kind)) byKind.set(kind, []);
+      byKind.get(kind)!.push(key);
+    }
     return [...byKind].flatMap(([kind, ended]) => {
-      if (kind === undefined || (ended.length < endedMin && !this.#kinds.has(kind))) return [];
+      if (ended.length < endedMin && !this.#kinds.has(kind)) return [];
       if (this.#kinds.size >= kindsMax) this.#kinds.delete(this.#kinds.values().next().value!);
       this.#kinds.add(kind);
       return ended;

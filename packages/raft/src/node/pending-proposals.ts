@@ -270,10 +270,15 @@ export class PendingProposals<Result> {
       }
     }
     const again: PendingProposal<Result>[] = [];
-    const unclaimed = Map.groupBy(this.#unclaimed.values(), ({ entry }) => entry.timestampMs);
+    const unclaimed = new Map<number, Entry[]>();
+    for (const { entry } of this.#unclaimed.values()) {
+      const entries = unclaimed.get(entry.timestampMs) ?? [];
+      entries.push(entry);
+      unclaimed.set(entry.timestampMs, entries);
+    }
     // The match is not certain: another node may have proposed the same bytes in the same millisecond.
     const mayBeApplied = ({ proposal: { data, timestampMs } }: PendingProposal<Result>): boolean =>
-      unclaimed.get(timestampMs)?.some(({ entry }) => sameBytes(entry.data, data)) === true;
+      unclaimed.get(timestampMs)?.some((entry) => sameBytes(entry.data, data)) === true;
     for (const [requestId, { after, batch, term: asked }] of this.#forwarded) {
       if (asked < term) {
         this.#forwarded.delete(requestId);

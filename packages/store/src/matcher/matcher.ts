@@ -1,6 +1,6 @@
+import { compileExpression, type Expression, expressionLimits } from "@mon/regex";
 import { StoreError } from "../errors.ts";
 import type { Series } from "../sample/sample.ts";
-import { compileExpression, type Expression, expressionLimits } from "./expression.ts";
 
 /** How a matcher compares, in Prometheus's spelling. */
 export type MatchType = "=" | "!=" | "=~" | "!~";

@@ -1,9 +1,9 @@
 /**
  * Frees a buffer's memory at once; all views of it become empty. Left to the garbage collector, such memory accumulates until
- * V8 starts a collection of the whole heap. A `SharedArrayBuffer` is left alone.
+ * V8 starts a collection of the whole heap. A `SharedArrayBuffer` is left alone, as is every buffer on Node 20.
  */
 export function freeBuffer(buffer: ArrayBufferLike): void {
-  if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0);
+  if (buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer?.(0);
 }
 
 /**

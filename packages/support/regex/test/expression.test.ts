@@ -1,9 +1,11 @@
 import fc from "fast-check";
 import { RE2JS } from "re2js";
 import { describe, expect, it } from "vitest";
-import { compileExpression, findsExpression } from "../src/matcher/expression.ts";
-import { expressionSize } from "../src/matcher/expression-size.ts";
-import { check, nightly } from "./support/check.ts";
+import { compileExpression, findsExpression } from "../src/expression.ts";
+import { expressionSize } from "../src/expression-size.ts";
+
+/** The full suite runs four times as many cases. */
+const scale = process.env.MON_TEST === "full" ? 4 : 1;
 
 const pieces = [
   "a",
@@ -72,7 +74,7 @@ function oracle(of: string): RE2JS | undefined {
 describe("an expression", () => {
   it("matches what RE2 matches, refuses what RE2 refuses, and lists nothing but all that matches", () => {
     let compared = 0;
-    check(
+    fc.assert(
       fc.property(expression, fc.array(text, { minLength: 1, maxLength: 8 }), (given, texts) => {
         const pattern = oracle(given);
         if (pattern === undefined) {
@@ -87,9 +89,9 @@ describe("an expression", () => {
           if (compiled.literals !== undefined) expect(compiled.literals.has(one)).toBe(pattern.matches(one));
         }
       }),
-      nightly(3_000),
+      { numRuns: 750 * scale },
     );
-    expect(compared).toBeGreaterThan(nightly(3_000));
+    expect(compared).toBeGreaterThan(750 * scale);
   });
 
   it("may repeat what stands before its flags", () => {
@@ -97,7 +99,7 @@ describe("an expression", () => {
   });
 
   it("is found in what RE2 finds it in", () => {
-    check(
+    fc.assert(
       fc.property(expression, fc.array(text, { minLength: 1, maxLength: 8 }), (given, texts) => {
         let pattern: RE2JS;
         try {
@@ -108,7 +110,7 @@ describe("an expression", () => {
         }
         for (const one of texts) expect([one, findsExpression(given, one)]).toEqual([one, pattern.test(one)]);
       }),
-      nightly(2_000),
+      { numRuns: 500 * scale },
     );
     expect(() => findsExpression("(a?){1000}b", "a".repeat(4_096))).toThrow("more than 1000000 steps");
   });
@@ -171,14 +173,14 @@ describe("an expression", () => {
   );
 
   it("compiles to about as many instructions as are counted without compiling it", () => {
-    check(
+    fc.assert(
       fc.property(expression, fc.integer({ min: 1, max: 9 }), (given, times) => {
         const repeated = `(${given}){${times}}`;
         const pattern = oracle(repeated);
         if (pattern !== undefined)
           expect(2 * expressionSize(repeated) + 8).toBeGreaterThan(pattern.programSize());
       }),
-      nightly(2_000),
+      { numRuns: 500 * scale },
     );
   });
 });

@@ -1,0 +1,6 @@
+/**
+ * Matches RE2 expressions within limits on their size and running time.
+ *
+ * @packageDocumentation
+ */
+export { compileExpression, type Expression, expressionLimits, findsExpression } from "./expression.ts";

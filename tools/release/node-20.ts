@@ -1,0 +1,72 @@
+import { execFile } from "node:child_process";
+import fs from "node:fs";
+import { stripTypeScriptTypes } from "node:module";
+import path from "node:path";
+import { isDeepStrictEqual, promisify } from "node:util";
+import { node20Packages } from "../checks/manifests.ts";
+import { readManifest } from "../checks/workspace.ts";
+import { readmeSnippets } from "../harness/readme-snippets.ts";
+import { ensureNode20, root } from "../setup.mjs";
+
+const run = promisify(execFile);
+
+/**
+ * Checks the installed packages that support Node 20. It imports their subpaths and runs their READMEs on that release. For the
+ * code that this does not reach, it compiles their sources without the declarations of newer built-ins, such as `Map.groupBy`.
+ */
+export async function checkOnNode20(
+  cwd: string,
+  count: (title: string, complaints: readonly string[]) => unknown,
+): Promise<void> {
+  const node = await ensureNode20();
+  for (const name of node20Packages) {
+    const folder = path.join(cwd, "node_modules", name);
+    const imports = Object.keys(readManifest(folder).exports ?? {})
+      // Conformance suites run in Vitest, which has its own requirements.
+      .filter((subpath) => subpath !== "./conformance")
+      .map((subpath) => `import ${JSON.stringify(path.posix.join(name, subpath))};`);
+    const complaints: string[] = [];
+    for (const { code, prints } of [
+      { code: imports.join("\n"), prints: [] },
+      ...(await readmeSnippets(folder)),
+    ])
+      complaints.push(
+        ...(await complaintsOf(node, ["--input-type=module", "-e", stripTypeScriptTypes(code)], cwd, prints)),
+      );
+    count(`import ${name} and run its README on Node 20`, complaints);
+  }
+
+  const project = {
+    extends: path.join(root, "tsconfig.base.json"),
+    compilerOptions: {
+      lib: ["es2023", "es2024.string", "es2024.arraybuffer", "esnext.disposable"],
+      noEmit: true,
+    },
+    files: fs.globSync(
+      node20Packages.map((name) => `node_modules/${name}/src/**/*.ts`),
+      { cwd },
+    ),
+  };
+  fs.writeFileSync(path.join(cwd, "node-20.json"), JSON.stringify(project));
+  const tsc = path.join(root, "node_modules", ".bin", "tsc");
+  count(
+    "their sources use no built-in that Node 20 lacks",
+    await complaintsOf(tsc, ["-p", "node-20.json"], cwd, []),
+  );
+}
+
+/** Runs a program, which must succeed and print exactly the expected lines. */
+function complaintsOf(
+  program: string,
+  args: readonly string[],
+  cwd: string,
+  expected: readonly string[],
+): Promise<string[]> {
+  return run(program, args, { cwd, env: { ...process.env, FORCE_COLOR: "0" }, timeout: 120_000 }).then(
+    ({ stdout }) =>
+      isDeepStrictEqual(stdout.split("\n").slice(0, -1), expected)
+        ? []
+        : ["expected:", ...expected, "got:", stdout],
+    (error) => [error.stdout, error.message],
+  );
+}
