@@ -18,7 +18,8 @@ export function checkOptions(options: unknown): void {
     else if (!optionNames.includes(name)) warn(name, `the options are ${optionNames.join(", ")}`);
   }
   for (const name of Object.keys(parameters)) {
-    if (!parameterNames.includes(name))
+    // Parameters that come from a protobuf message include its `$typeName`.
+    if (!parameterNames.includes(name) && !name.startsWith("$"))
       warn(`parameters.${name}`, `the parameters are ${parameterNames.join(", ")}`);
   }
 }

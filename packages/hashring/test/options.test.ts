@@ -5,6 +5,7 @@ it.each([
   [{ vnodes: 10 }, ["pass it as { parameters: { vnodes } }"]],
   [{ nodes: [] }, ["ignores nodes: the options are members"]],
   [{ parameters: { replicas: 10 } }, ["ignores parameters.replicas"]],
+  [{ parameters: { $typeName: "mon.v1.RingParameters" } }, []],
   [{ members: [], parameters: defaults, hashes: [] }, []],
 ])("warns of the ignored options in %j, and builds the default ring", (options, warnings) => {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
