@@ -1,4 +1,5 @@
-import { setTimeout as delay, setImmediate as nextQueryTurn } from "node:timers/promises";
+import { setTimeout as delay } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import {
   type ColumnSlice,
   type CompiledMatchers,

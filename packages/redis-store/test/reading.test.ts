@@ -9,6 +9,7 @@ import {
   selectByHost,
 } from "@mon/store";
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { collect } from "../../../tools/harness/collect.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { until } from "../../../tools/harness/until.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
@@ -213,6 +214,17 @@ it("reads from a replica where the answer may be so old, says how old it is, and
   expect(slice!.ageMs).toBeLessThanOrEqual(60_000);
   // A replica's lag counts as at least one millisecond.
   expect(await slicesOf(store, { ageMsMax: 0.5 })).toEqual(newest);
+});
+
+it("selects from a replica where the answer may be so old, and says how old it is", async () => {
+  const store = await open(sentinel, { copies: 3 });
+  await store.write(reports(100, 1_000));
+  const range = { startMs: start, endMs: start + 100_000 };
+  const [newest] = await collect(store.select({ range }));
+  expect([newest!.runs[0]!.values.length, newest!.ageMs]).toEqual([100, undefined]);
+  expect(await collect(store.select({ range, ageMsMax: 60_000 }))).toEqual([
+    { ...newest, ageMs: expect.any(Number) },
+  ]);
 });
 
 it("stays with one replica for a read, and begins again where another answers (R15)", async () => {

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import { crc32c } from "@mon/leveldb-check";
 import type { Labels, SeriesSamples, SeriesSource } from "@mon/promql";
 import snappy from "snappyjs";
@@ -15,8 +15,8 @@ export interface ReadBounds {
   readonly signal: AbortSignal;
 }
 
-/** The number of samples encoded per turn of the event loop, which is a few milliseconds of work. */
-const turnSamples = 10_000;
+/** The number of samples encoded per turn of the event loop, which is one or two milliseconds of work. */
+const turnSamples = 5_000;
 /** Maximum number of chunks per frame. This keeps a frame within the mebibyte that every client accepts. */
 const frameChunksMax = 400;
 
@@ -95,7 +95,7 @@ async function readQuery(
       turnLeft -= series.values.length + 10;
       if (turnLeft > 0) continue;
       turnLeft = turnSamples;
-      await nextTurn();
+      await nextQueryTurn(signal);
       signal.throwIfAborted();
     }
   }

@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   type Chunk,
   mergeColumns,
@@ -24,7 +23,7 @@ export interface BlockSource {
 }
 
 /** The folded columns of one time range within a block. */
-export interface Stretch extends TimeRange {
+export interface BlockSlice extends TimeRange {
   readonly columns: readonly SeriesColumn[];
   readonly conflicts: number;
 }
@@ -33,7 +32,9 @@ export interface BlockReadOptions {
   /** Selects among the series of the chunks and the head. `stored` has its own selection. */
   readonly wants: (series: Series) => boolean;
   readonly maxSliceSamples: number;
-  /** Called with a message about data that cannot be read, before the stretch that lacks it is yielded. */
+  /** Yields to the event loop. */
+  readonly breathe: () => Promise<void>;
+  /** Called with a message about data that cannot be read, before the slice that lacks it is yielded. */
   readonly onDamage: (reason: string) => void;
 }
 
@@ -48,14 +49,14 @@ const cost = { series: 30, fragmentSample: 4 } as const;
 
 /**
  * Reads a range of a block, and folds its segments, chunks and fragments in memory (R4). The range is decoded in parts, so that memory
- * is bounded. A stretch has at most `maxSliceSamples`, unless one timestamp has more. The last stretch ends with the range.
+ * is bounded. A slice has at most `maxSliceSamples`, unless one timestamp has more. The last slice ends with the range.
  */
 export function readBlock(
   source: BlockSource,
   range: TimeRange,
   options: BlockReadOptions,
-): AsyncGenerator<Stretch> {
-  return new BlockRead(source, options).stretches(range);
+): AsyncGenerator<BlockSlice> {
+  return new BlockRead(source, options).slices(range);
 }
 
 class BlockRead {
@@ -69,13 +70,13 @@ class BlockRead {
     this.#options = options;
   }
 
-  async *stretches(range: TimeRange): AsyncGenerator<Stretch> {
+  async *slices(range: TimeRange): AsyncGenerator<BlockSlice> {
     const { maxSliceSamples, onDamage } = this.#options;
     for (const [key, value] of recordsOf(this.#source.records)) {
       const chunk = storedChunk(key, value, onDamage)?.chunk;
       if (chunk === undefined || chunk.startMs > range.endMs || chunk.endMs < range.startMs) continue;
       this.#chunks.push(chunk);
-      if (this.#isSpent(cost.series * chunk.series.length)) await nextTurn();
+      if (this.#isSpent(cost.series * chunk.series.length)) await this.#options.breathe();
     }
     const parts = Math.ceil((await this.#estimate(range)) / (slicesPerPart * maxSliceSamples));
     const stepMs = Math.ceil((range.endMs - range.startMs + 1) / Math.max(parts, 1));
@@ -88,7 +89,7 @@ class BlockRead {
       const columns: SeriesColumn[] = [];
       for (const column of fold.columns()) {
         columns.push(column);
-        if (this.#isSpent(column.values.length)) await nextTurn();
+        if (this.#isSpent(column.values.length)) await this.#options.breathe();
       }
       yield* cut(columns, fold.conflicts, part, maxSliceSamples);
     }
@@ -122,7 +123,7 @@ class BlockRead {
     for (const chunk of this.#chunks) {
       if (chunk.startMs > range.endMs || chunk.endMs < range.startMs) continue;
       for (const [index, series] of chunk.series.entries()) {
-        if (this.#isSpent(cost.series)) await nextTurn();
+        if (this.#isSpent(cost.series)) await this.#options.breathe();
         if (!wants(series)) continue;
         try {
           fold.add(chunk.column(index, range));
@@ -140,7 +141,8 @@ class BlockRead {
     const fragments = this.#source.head.within(startMs, endMs);
     for (let i = 0; i < fragments.length; i++) {
       builder.add(fragments.timestampsMs[i]!, fragments.bytesAt(i));
-      if (this.#isSpent((cost.fragmentSample * fragments.lengthAt(i)) / bytesPerSample)) await nextTurn();
+      if (this.#isSpent((cost.fragmentSample * fragments.lengthAt(i)) / bytesPerSample))
+        await this.#options.breathe();
     }
     for (const column of builder.take()) fold.add(column);
     fold.conflicts += builder.conflicts;
@@ -179,13 +181,13 @@ class ColumnFold {
   }
 }
 
-/** Splits columns by time into stretches of at most `maxSamples`. The samples of one timestamp stay together. */
+/** Splits columns by time into slices of at most `maxSamples`. The samples of one timestamp stay together. */
 function* cut(
   columns: readonly SeriesColumn[],
   conflicts: number,
   range: TimeRange,
   maxSamples: number,
-): Generator<Stretch> {
+): Generator<BlockSlice> {
   let { startMs } = range;
   let left = columns;
   let leftConflicts = conflicts;

@@ -1,3 +1,4 @@
+import { nextQueryTurn } from "@mon/base/internal";
 import type { ColumnSlice, ReadRequest } from "@mon/store";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Database, Snapshot } from "../database/database.ts";
@@ -58,6 +59,7 @@ export async function* readView(
   const walk = new BlockWalk({ database, snapshot, blocks: new HostBlocks(hostId), knownMs }, startMs, endMs);
   const slicer = new Slicer(deps, walk.startMs);
   const onDamage = (reason: string): void => slicer.miss(reason);
+  const breathe = (): Promise<void> => nextQueryTurn(signal);
   for (const reason of stored.missing) onDamage(reason);
   for (let blockStartMs = walk.first(); blockStartMs !== undefined; ) {
     signal?.throwIfAborted();
@@ -70,10 +72,9 @@ export async function* readView(
       head: head.within(range.startMs, range.endMs),
       stored: stored.blockStartsMs.includes(blockStartMs) ? stored : undefined,
     };
-    for await (const stretch of readBlock(source, range, { wants, maxSliceSamples, onDamage })) {
+    for await (const slice of readBlock(source, range, { wants, breathe, maxSliceSamples, onDamage })) {
       signal?.throwIfAborted();
-      if (stretch.columns.length > 0 || stretch.endMs === range.endMs)
-        yield* slicer.sliceTo(stretch.endMs, stretch);
+      if (slice.columns.length > 0 || slice.endMs === range.endMs) yield* slicer.sliceTo(slice.endMs, slice);
     }
     const isEmpty = source.records.ends.length + source.head.length === 0 && source.stored === undefined;
     const next = await walk.after(blockStartMs, isEmpty);

@@ -128,9 +128,9 @@ export async function* exportRecords(
   records: JoinedRecords,
   stored?: HostSegments,
 ): AsyncGenerator<Fragment> {
-  const options = { wants: () => true, maxSliceSamples, onDamage };
-  const stretches = readBlock({ records, head: noFragments, stored }, rangeOfBlock(partition), options);
-  for await (const { columns } of stretches) yield* fragmentsOfColumns(partition.hostId, columns);
+  const options = { wants: () => true, breathe: nextTurn, maxSliceSamples, onDamage };
+  const slices = readBlock({ records, head: noFragments, stored }, rangeOfBlock(partition), options);
+  for await (const { columns } of slices) yield* fragmentsOfColumns(partition.hostId, columns);
 }
 
 /** A snapshot of all places that hold a partition's samples. */

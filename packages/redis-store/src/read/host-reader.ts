@@ -9,9 +9,9 @@ import type { HostReadDeps } from "./host-read-deps.ts";
 import { listPacked } from "./packed-list.ts";
 import { ReadCaches } from "./read-caches.ts";
 import { fetchExcerpts } from "./segment-reader.ts";
+import { type DecodedSlice, type FetchedSlice, SliceDecoder } from "./slice-decoder.ts";
+import { type SlicePlan, slicesOf, windowsOf } from "./slices.ts";
 import { stableRead } from "./stable-read.ts";
-import { type DecodedStretch, type FetchedStretch, StretchDecoder } from "./stretch-decoder.ts";
-import { type Stretch, stretchesOf, windowsOf } from "./stretches.ts";
 import { fetchUnpacked } from "./unpacked-reader.ts";
 import { MatchingSeries, type WantedSeries } from "./wanted-series.ts";
 
@@ -23,24 +23,24 @@ export async function* readHost(deps: HostReadDeps, request: ReadRequest): Async
   const { hostId, wants = () => true, signal } = request;
   const link = new HostLink(deps, hostId, signal);
   const wanted = new MatchingSeries(wants, deps.caches ?? new ReadCaches(0));
-  const decoder = new StretchDecoder(new DecodeTurns(), signal);
-  for await (const stretch of readStretches(deps, link, request, wanted, decoder)) {
+  const decoder = new SliceDecoder(new DecodeTurns(), signal);
+  for await (const slice of readSlices(deps, link, request, wanted, decoder)) {
     // The caller owns the columns, so they must not share their timestamps, or memory with later slices.
-    const columns = stretch.runs.map(({ series, timestampsMs, values, flags }) => ({
+    const columns = slice.runs.map(({ series, timestampsMs, values, flags }) => ({
       series,
       timestampsMs: timestampsMs.slice(),
       values: values.slice(),
       flags: flags?.slice() ?? new Uint32Array(values.length),
     }));
-    let { conflicts, missing } = stretch;
-    for (const part of cutColumns(columns, stretch, sliceSamplesMax)) {
+    let { conflicts, missing } = slice;
+    for (const part of cutColumns(columns, slice, sliceSamplesMax)) {
       signal?.throwIfAborted();
       yield { ...part, conflicts, missing };
       conflicts = 0;
       missing = [];
     }
     if (missing.length > 0)
-      yield { startMs: stretch.startMs, endMs: stretch.endMs, columns: [], conflicts: 0, missing };
+      yield { startMs: slice.startMs, endMs: slice.endMs, columns: [], conflicts: 0, missing };
   }
 }
 
@@ -49,13 +49,13 @@ export async function* readHost(deps: HostReadDeps, request: ReadRequest): Async
  * chunks (R15). If a listed fragment is gone when it is fetched, it has been packed, and its segment is listed afterwards. If a
  * segment or chunk is gone, it has been merged with others, and that part of the range is read again.
  */
-export async function* readStretches(
+export async function* readSlices(
   deps: HostReadDeps,
   link: HostLink,
   asked: TimeRange,
   wanted: WantedSeries,
-  decoder: StretchDecoder,
-): AsyncGenerator<DecodedStretch> {
+  decoder: SliceDecoder,
+): AsyncGenerator<DecodedSlice> {
   const startMs = Math.max(Math.ceil(asked.startMs), -timeMsMax);
   const endMs = Math.min(Math.floor(asked.endMs), timeMsMax);
   if (!(startMs <= endMs)) return;
@@ -67,26 +67,26 @@ export async function* readStretches(
       endMs: Math.min(endMs, blocks.at(-1)! + blockMs - 1),
     };
     const incarnation = deps.servers.incarnation(link.slot, "read");
-    for (const stretch of stretchesOf(await listFragments(link, buckets, range, isUnwanted), blocks, range)) {
-      let { fragments } = stretch;
-      const fetch = async (hasLinkChanged: boolean): Promise<FetchedStretch | undefined> => {
-        if (hasLinkChanged) fragments = await listFragments(link, buckets, stretch, isUnwanted);
-        return await fetchStretch(deps, link, stretch, fragments, wanted);
+    for (const slice of slicesOf(await listFragments(link, buckets, range, isUnwanted), blocks, range)) {
+      let { fragments } = slice;
+      const fetch = async (hasLinkChanged: boolean): Promise<FetchedSlice | undefined> => {
+        if (hasLinkChanged) fragments = await listFragments(link, buckets, slice, isUnwanted);
+        return await fetchSlice(deps, link, slice, fragments, wanted);
       };
       const fetched = await stableRead(deps.servers, link.slot, fetch, incarnation);
-      yield await decoder.decode(stretch, fetched, wanted);
+      yield await decoder.decode(slice, fetched, wanted);
     }
   }
 }
 
 /** @returns undefined if a segment or chunk has been replaced meanwhile */
-async function fetchStretch(
+async function fetchSlice(
   { caches }: HostReadDeps,
   link: HostLink,
-  range: Stretch,
+  range: SlicePlan,
   fragments: readonly FragmentPlace[],
   wanted: WantedSeries,
-): Promise<FetchedStretch | undefined> {
+): Promise<FetchedSlice | undefined> {
   const missing: string[] = [];
   const unpacked = fragments.length === 0 ? [] : await fetchUnpacked(link, fragments, wanted, missing);
   const packed = await listPacked(link, range.blocks);

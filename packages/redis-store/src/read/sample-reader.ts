@@ -6,12 +6,12 @@ import type { Servers } from "../servers/servers.ts";
 import { DecodeTurns } from "./decode-turns.ts";
 import { HostLink } from "./host-link.ts";
 import type { HostReadDeps } from "./host-read-deps.ts";
-import { readHost, readStretches } from "./host-reader.ts";
+import { readHost, readSlices } from "./host-reader.ts";
 import { JoinedReads } from "./joined-reads.ts";
 import type { ReadCaches } from "./read-caches.ts";
 import { ReplicaView } from "./replica-view.ts";
 import { SeriesAllowance } from "./series-allowance.ts";
-import { StretchDecoder } from "./stretch-decoder.ts";
+import { SliceDecoder } from "./slice-decoder.ts";
 import { SelectedSeries } from "./wanted-series.ts";
 
 export interface SampleReaderDeps extends HostReadDeps {
@@ -27,7 +27,7 @@ export interface SampleReaderDeps extends HostReadDeps {
 interface Selection {
   readonly selector: SampleSelector;
   readonly primaries: JoinedReads;
-  readonly decoder: StretchDecoder;
+  readonly decoder: SliceDecoder;
 }
 
 /** The number of hosts that are read concurrently. */
@@ -73,7 +73,7 @@ export class SampleReader {
     const selection = {
       selector,
       primaries: new JoinedReads(this.#deps.servers, signal),
-      decoder: new StretchDecoder(new DecodeTurns(), signal),
+      decoder: new SliceDecoder(new DecodeTurns(), signal),
     };
     const allowance = new SeriesAllowance(seriesAtOnce);
     const breathe = (): Promise<void> => nextQueryTurn(signal);
@@ -114,7 +114,7 @@ export class SampleReader {
     const link = new HostLink(deps, hostId, signal, mayFetchAll);
     const wanted = new SelectedSeries(series, deps.caches);
     const lost = deps.lossesIn({ hostId, startMs: range.startMs, endMs: range.endMs });
-    for await (const { runs, missing, conflicts } of readStretches(deps, link, range, wanted, decoder)) {
+    for await (const { runs, missing, conflicts } of readSlices(deps, link, range, wanted, decoder)) {
       this.#conflicts += conflicts;
       if (withFlags) yield { hostId, runs, missing, conflicts };
       else

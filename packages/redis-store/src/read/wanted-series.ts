@@ -4,7 +4,7 @@ import { compareIds, keyOfId, type SeriesId, seriesIdOf } from "../segments/seri
 import type { ReadCaches } from "./read-caches.ts";
 import { type NamedSeries, namedSeries, SeriesListIndex } from "./series-list-index.ts";
 
-/** A wanted series, and the parts found for it in the current stretch. It is unrelated to the hash slots of Redis. */
+/** A wanted series, and the parts found for it in the current slice. It is unrelated to the hash slots of Redis. */
 export interface Slot extends NamedSeries, SeriesParts {}
 
 /** The wanted series of one series list. */

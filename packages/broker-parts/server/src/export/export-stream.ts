@@ -1,5 +1,5 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { TimeRange } from "@mon/store";
 import { ApiError } from "../prometheus-api/api-error.ts";
 import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
@@ -94,7 +94,7 @@ async function* chunksOf(deps: ExportDeps, order: ExportOrder): AsyncGenerator<E
         if (text.length < chunkLength) continue;
         yield { bytes: Buffer.from(text), samples: reader.samples, progress: reader.progress };
         text = "";
-        await nextTurn();
+        await nextQueryTurn(signal);
         signal.throwIfAborted();
       }
     }

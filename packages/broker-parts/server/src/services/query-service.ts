@@ -1,6 +1,6 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { nextQueryTurn } from "@mon/base/internal";
 import {
   Aggregation as AggregationMessage,
   type Matcher as MatcherMessage,
@@ -58,7 +58,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
             ...(request.pageSize > 0 && { pageSize: request.pageSize }),
             ...(request.pageToken !== "" && { after: request.pageToken }),
           },
-          { signal, breathe: nextTurn },
+          { signal, breathe: () => nextQueryTurn(signal) },
         ),
       );
       const rest = { nextPageToken: next ?? "", ...completeness(deps, view.missing) };
@@ -171,7 +171,7 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
         ageMsMax: request.ageMsMax,
         ...(aggregation !== undefined && { aggregation }),
       },
-      { signal, breathe: nextTurn, samplesMax, batchBytesMax, selects: true },
+      { signal, breathe: () => nextQueryTurn(signal), samplesMax, batchBytesMax, selects: true },
     );
     while (true) {
       const next = await slices.next();
@@ -189,7 +189,7 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context
       }
       yield create(QueryRangeResponseSchema, { series: next.value.map(seriesValuesMessage) });
       // Encoding as JSON takes five times as long as Protobuf, so this yields to the event loop after each slice.
-      await nextTurn();
+      await nextQueryTurn(signal);
     }
   } catch (error) {
     throw callError(error, deps.timeoutMs);

@@ -4,7 +4,7 @@ import { dayStart } from "../keys/key-space.ts";
 import type { FragmentPlace } from "./fragment-reader.ts";
 
 // A read of a long range must not hold all of its data in memory. The range is therefore split into windows, whose fragments are
-// listed together, and each window into stretches, which are fetched and decoded together.
+// listed together, and each window into slices, which are fetched and decoded together.
 
 /** Consecutive blocks whose fragments are listed in one round trip, and their buckets. */
 export interface Window {
@@ -13,7 +13,7 @@ export interface Window {
 }
 
 /** A part of a window that is fetched and decoded at once. */
-export interface Stretch extends TimeRange {
+export interface SlicePlan extends TimeRange {
   /** The blocks that overlap it. */
   readonly blocks: readonly number[];
   readonly fragments: readonly FragmentPlace[];
@@ -22,8 +22,8 @@ export interface Stretch extends TimeRange {
 /** A range of 24 hours overlaps 25 blocks. */
 const blocksPerWindow = 25;
 const bucketsPerWindow = 4_096;
-/** The maximum number of fragments in a stretch. It is exceeded only to keep fragments with the same timestamp together. */
-const fragmentsPerStretch = 1_024;
+/** The maximum number of fragments in a slice. It is exceeded only to keep fragments with the same timestamp together. */
+const fragmentsPerSlice = 1_024;
 
 /** Cuts the buckets of a read into windows. A long read is cut between days, so that no segment is fetched twice. */
 export function windowsOf(starts: readonly number[], host: HostBuckets): Window[] {
@@ -48,18 +48,18 @@ export function windowsOf(starts: readonly number[], host: HostBuckets): Window[
   return windows;
 }
 
-/** Cuts a range into stretches. Each ends one millisecond before the next starts. */
-export function* stretchesOf(
+/** Cuts a range into slices. Each ends one millisecond before the next starts. */
+export function* slicesOf(
   places: readonly FragmentPlace[],
   blocks: readonly number[],
   range: TimeRange,
-): Generator<Stretch> {
+): Generator<SlicePlan> {
   const within = (startMs: number, endMs: number): number[] =>
     blocks.filter((block) => block <= endMs && block + blockMs > startMs);
   let begin = 0;
   let { startMs } = range;
-  while (places.length - begin > fragmentsPerStretch) {
-    let end = begin + fragmentsPerStretch;
+  while (places.length - begin > fragmentsPerSlice) {
+    let end = begin + fragmentsPerSlice;
     while (end < places.length && places[end]!.timestampMs === places[end - 1]!.timestampMs) end++;
     if (end === places.length) break;
     const endMs = places[end]!.timestampMs - 1;

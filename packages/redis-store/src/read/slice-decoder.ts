@@ -4,12 +4,12 @@ import type { FoundChunk } from "./chunk-reader.ts";
 import { firstFrom } from "./cut-columns.ts";
 import type { DecodeTurns } from "./decode-turns.ts";
 import { addPages, type SegmentExcerpt } from "./segment-reader.ts";
-import type { Stretch } from "./stretches.ts";
+import type { SlicePlan } from "./slices.ts";
 import { addValues, type FetchedRun, WholeFragments } from "./unpacked-reader.ts";
 import type { WantedSeries } from "./wanted-series.ts";
 
-/** The data that was fetched from Redis for a stretch. */
-export interface FetchedStretch {
+/** The data that was fetched from Redis for a slice. */
+export interface FetchedSlice {
   readonly unpacked: readonly FetchedRun[];
   readonly excerpts: readonly SegmentExcerpt[];
   readonly chunks: readonly FoundChunk[];
@@ -22,7 +22,7 @@ export interface DecodedRun extends Omit<JoinedSamples, "kind" | "conflicts"> {
   readonly series: Series;
 }
 
-export interface DecodedStretch extends TimeRange {
+export interface DecodedSlice extends TimeRange {
   readonly runs: readonly DecodedRun[];
   readonly conflicts: number;
   readonly missing: readonly string[];
@@ -31,8 +31,8 @@ export interface DecodedStretch extends TimeRange {
 /** The fixed cost of decoding a series, and the cost of one byte of a whole fragment, in units of one decoded sample. */
 const work = { series: 200, fragmentByte: 0.5 } as const;
 
-/** Decodes the stretches of one selection. */
-export class StretchDecoder {
+/** Decodes the slices of one selection. */
+export class SliceDecoder {
   readonly #turns: DecodeTurns;
   readonly #signal: AbortSignal | undefined;
   readonly #joiner = new PartJoiner();
@@ -44,14 +44,14 @@ export class StretchDecoder {
     this.#signal = signal;
   }
 
-  /** Decodes a stretch after those that were passed before. @throws the signal's reason */
-  decode(stretch: Stretch, fetched: FetchedStretch, wanted: WantedSeries): Promise<DecodedStretch> {
+  /** Decodes a slice after those that were passed before. @throws the signal's reason */
+  decode(slice: SlicePlan, fetched: FetchedSlice, wanted: WantedSeries): Promise<DecodedSlice> {
     return this.#turns.run(async () => {
       for (const { pages, decoded } of wanted.slots) pages.length = decoded.length = 0;
       const { unpacked, excerpts, chunks, missing } = fetched;
-      for (const excerpt of excerpts) addPages(excerpt, stretch.blocks, missing);
+      for (const excerpt of excerpts) addPages(excerpt, slice.blocks, missing);
       for (const run of unpacked) if (run.picks !== undefined) addValues(run, run.picks, missing);
-      if (chunks.length > 0) await this.#addChunks(stretch, fetched, wanted);
+      if (chunks.length > 0) await this.#addChunks(slice, fetched, wanted);
       const hasWhole = unpacked.some(({ picks }) => picks === undefined);
       let conflicts = hasWhole ? await this.#addWhole(fetched, wanted) : 0;
       const runs: DecodedRun[] = [];
@@ -61,25 +61,21 @@ export class StretchDecoder {
         let samples = 0;
         try {
           const joined = this.#joiner.join(slot);
-          const run = this.#runOf(slot.series, joined, stretch);
+          const run = this.#runOf(slot.series, joined, slice);
           if (run !== undefined) runs.push(run);
           conflicts += joined.conflicts;
           samples = joined.values.length;
         } catch (error) {
           if (!(error instanceof StoreError)) throw error;
-          missing.push(`${seriesKey(slot.series)} from ${stretch.startMs} on: ${error.message}`);
+          missing.push(`${seriesKey(slot.series)} from ${slice.startMs} on: ${error.message}`);
         }
         if (this.#turns.isSpent(work.series + samples)) await this.#turns.rest(this.#signal);
       }
-      return { startMs: stretch.startMs, endMs: stretch.endMs, runs, conflicts, missing };
+      return { startMs: slice.startMs, endMs: slice.endMs, runs, conflicts, missing };
     });
   }
 
-  async #addChunks(
-    range: TimeRange,
-    { chunks, missing }: FetchedStretch,
-    wanted: WantedSeries,
-  ): Promise<void> {
+  async #addChunks(range: TimeRange, { chunks, missing }: FetchedSlice, wanted: WantedSeries): Promise<void> {
     for (const { chunk, place } of chunks) {
       for (const [index, series] of chunk.series.entries()) {
         const slot = wanted.slotOf(series);
@@ -98,7 +94,7 @@ export class StretchDecoder {
   }
 
   /** @returns the number of conflicts among the fragments */
-  async #addWhole({ unpacked, missing }: FetchedStretch, wanted: WantedSeries): Promise<number> {
+  async #addWhole({ unpacked, missing }: FetchedSlice, wanted: WantedSeries): Promise<number> {
     const rows = unpacked.flatMap((run) => (run.picks === undefined ? run.rows : []));
     const whole = new WholeFragments(wanted);
     for (const row of rows.sort((a, b) => a.timestampMs - b.timestampMs)) {
