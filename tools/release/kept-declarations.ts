@@ -40,6 +40,7 @@ export class KeptDeclarations {
     const built = this.#packages.find(({ name }) => name === owner)!;
     const subpaths = built.subpaths.filter((subpath) => fileNameOf(subpath) === file.fileName);
     const current = new Map([...this.#current.get(owner)!, ...growingNames({ ...built, subpaths })]);
+    for (const name of interfacesOf(file)) current.delete(name);
     const exported = new Set(exportsOf(file).map(({ propertyName, name }) => (propertyName ?? name).text));
     const used = new Set<string>();
     const statements = file.statements.flatMap((statement): readonly ts.Statement[] => {
@@ -95,14 +96,21 @@ function growingNames({ name, subpaths, files }: BuiltPackage): ReadonlyMap<stri
   );
   const names = new Map<string, string>();
   for (const subpath of subpaths) {
-    for (const exported of exportsOf(files.find(({ fileName }) => fileName === fileNameOf(subpath))!)) {
+    const file = files.find(({ fileName }) => fileName === fileNameOf(subpath))!;
+    const interfaces = interfacesOf(file);
+    for (const exported of exportsOf(file)) {
       const { text } = exported.name;
+      if (interfaces.includes(text)) continue;
       const isRenamed = exported.propertyName?.text.startsWith(`${text}$`) === true;
       if (growing.has(text) && !isRenamed && !names.has(text))
         names.set(text, path.posix.join(name, subpath));
     }
   }
   return names;
+}
+
+function interfacesOf({ statements }: ts.SourceFile): string[] {
+  return statements.filter(ts.isInterfaceDeclaration).map(({ name }) => name.text);
 }
 
 function fileNameOf(subpath: string): string {

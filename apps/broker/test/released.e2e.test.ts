@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { Code, createClient } from "@connectrpc/connect";
-import { AccessRole, AlertService } from "@mon/proto";
+import { AccessRole, AlertService, BoardService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
@@ -23,14 +23,40 @@ const waiting = { timeout: 60_000, interval: 100 };
 const firstMs = Date.UTC(2026, 11, 19);
 const lastMs = Date.UTC(2026, 11, 22);
 
-/** The id of the token in each release's cluster. */
-const tokenIds: Readonly<Record<string, string>> = {
-  ae59091: "391a9a61fd040ef2",
-  "92889b4": "ba62bbe5adde225a",
+/** What the fixtures of a release hold besides samples. */
+interface Contents {
+  readonly tokenId: string;
+  /** When its alert was firing; undefined for a release without alerts. */
+  readonly firingAtMs?: number;
+  readonly boards: readonly string[];
+  readonly hasChunks: boolean;
+  readonly redisLayouts: readonly ("packed" | "plain")[];
+}
+
+const contents: Readonly<Record<string, Contents>> = {
+  ae59091: { tokenId: "391a9a61fd040ef2", boards: [], hasChunks: true, redisLayouts: ["packed"] },
+  "92889b4": {
+    tokenId: "ba62bbe5adde225a",
+    firingAtMs: Date.UTC(2026, 11, 26, 16, 46, 8),
+    boards: [],
+    hasChunks: true,
+    redisLayouts: ["packed"],
+  },
+  d5b237d: {
+    tokenId: "0da9e8ebcfc32695",
+    firingAtMs: Date.UTC(2027, 0, 1, 1, 28, 50),
+    boards: ["kept board"],
+    hasChunks: false,
+    redisLayouts: ["packed", "plain"],
+  },
 };
 
-/** What `92889b4` stored besides samples: an applied rule file with its alert, a silence, and a version of the configuration. */
-async function expectReplicatedParts(broker: BrokerProcess, headers: Record<string, string>): Promise<void> {
+/** Expects an applied rule file with its alert, a silence, and a version of the configuration. */
+async function expectReplicatedParts(
+  broker: BrokerProcess,
+  headers: Record<string, string>,
+  firingAtMs: number,
+): Promise<void> {
   const alerts = createClient(AlertService, broker.transport);
   // The broker may still be applying its log.
   await vi.waitFor(async () => {
@@ -44,7 +70,7 @@ async function expectReplicatedParts(broker: BrokerProcess, headers: Record<stri
       { comment: "kept version", changes: [{ key: "limits.labelsMax", after: "47" }] },
     ]);
   }, waiting);
-  const time = Date.UTC(2026, 11, 26, 16, 46, 8) / 1_000;
+  const time = firingAtMs / 1_000;
   const response = await fetch(
     `${broker.httpUrl}/api/v1/query?query=ALERTS{alertname="KeptRule"}&time=${time}`,
     {
@@ -71,6 +97,7 @@ async function samplesOf(broker: BrokerProcess, headers: Record<string, string> 
 }
 
 describe.each(commits)("what a broker of %s left behind", (commit) => {
+  const { tokenId, firingAtMs, boards, hasChunks, redisLayouts } = contents[commit]!;
   const fixture = (name: string): string => join(releases, commit, name);
 
   async function expectAll(samples: readonly string[]): Promise<void> {
@@ -120,23 +147,26 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     await expectAll(await samplesOf(broker));
   });
 
-  it("the chunks of a data directory are converted to segments, and open whole after a kill", async () => {
-    await using directory = await TempDirectory.create();
-    const parts = ["--strip-components=1", "level/store"];
-    await promisify(execFile)("tar", ["-xzf", fixture("cluster.tar.gz"), "-C", directory.path, ...parts]);
-    const options = { dataDir: directory.path, args: keepsAll };
-    {
+  it.runIf(hasChunks)(
+    "the chunks of a data directory are converted to segments, and open whole after a kill",
+    async () => {
+      await using directory = await TempDirectory.create();
+      const parts = ["--strip-components=1", "level/store"];
+      await promisify(execFile)("tar", ["-xzf", fixture("cluster.tar.gz"), "-C", directory.path, ...parts]);
+      const options = { dataDir: directory.path, args: keepsAll };
+      {
+        await using broker = await BrokerProcess.start(options);
+        await expectAll(await samplesOf(broker));
+        await vi.waitFor(async () => {
+          const { segments } = (await broker.admin.status({})).store!;
+          expect(segments).toMatchObject({ directoryFormat: 3, isConverting: false, chunkBytes: 0n });
+          expect(segments!.convertedBytes).toBeGreaterThan(0n);
+        }, waiting);
+      }
       await using broker = await BrokerProcess.start(options);
       await expectAll(await samplesOf(broker));
-      await vi.waitFor(async () => {
-        const { segments } = (await broker.admin.status({})).store!;
-        expect(segments).toMatchObject({ directoryFormat: 3, isConverting: false, chunkBytes: 0n });
-        expect(segments!.convertedBytes).toBeGreaterThan(0n);
-      }, waiting);
-    }
-    await using broker = await BrokerProcess.start(options);
-    await expectAll(await samplesOf(broker));
-  });
+    },
+  );
 
   it.runIf(process.env.MON_TEST === "full")(
     "a data directory keeps its data when the retention is too short for it",
@@ -147,10 +177,16 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
         dataDir: join(directory.path, "killed"),
         args: ["--set", "store.retentionMs=1h"],
       });
-      await vi.waitFor(
-        () => expect(broker.stdout).toContain("has older data than its retention allows"),
-        waiting,
-      );
+      await vi.waitFor(async () => {
+        const { findings } = await broker.admin.status({});
+        expect(findings.map(({ kind }) => kind)).toContain("retention_pending");
+      }, waiting);
+      // The releases that wrote chunks did not record their retention.
+      if (hasChunks)
+        await vi.waitFor(
+          () => expect(broker.stdout).toContain("has older data than its retention allows"),
+          waiting,
+        );
       expect(Number((await broker.admin.status({})).store!.retentionMs)).toBeGreaterThan(86_400_000);
       await expectAll(await samplesOf(broker));
     },
@@ -170,24 +206,28 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     const headers = { authorization: `Bearer ${token}` };
     // The broker knows its tokens once it has replayed its log.
     const { tokens } = await vi.waitFor(() => broker.admin.listTokens({}, { headers }), waiting);
-    expect(tokens).toMatchObject([{ id: tokenIds[commit], role: AccessRole.ADMIN }]);
+    expect(tokens).toMatchObject([{ id: tokenId, role: AccessRole.ADMIN }]);
     await expect(samplesOf(broker)).rejects.toMatchObject({ code: Code.Unauthenticated });
     // Responses are partial until the broker has checked for data that it does not own.
     await expectAll(await vi.waitFor(() => samplesOf(broker, headers), waiting));
-    if (commit === "92889b4") await expectReplicatedParts(broker, headers);
+    if (firingAtMs !== undefined) await expectReplicatedParts(broker, headers, firingAtMs);
+    const saved = await createClient(BoardService, broker.transport).listBoards({}, { headers });
+    expect(saved.boards.map(({ name }) => name)).toEqual(boards);
   });
 
-  it("a Redis server's snapshot has all", async () => {
+  it.each(redisLayouts)("a Redis server's snapshot in the %s layout has all", async (layout) => {
+    const snapshot = fixture(layout === "plain" ? "plain.rdb.gz" : "redis.rdb.gz");
     await using directory = await TempDirectory.create();
     const folder = join(directory.path, "redis");
     await mkdir(folder);
-    await writeFile(join(folder, "dump.rdb"), gunzipSync(await readFile(fixture("redis.rdb.gz"))));
+    await writeFile(join(folder, "dump.rdb"), gunzipSync(await readFile(snapshot)));
     const [port] = await freePorts(1);
     const redis = new RedisServer({ kind: "server", folder, port: port!, directives: { save: '""' } });
     await redis.start();
     try {
       const settings = [
         "store.kind=redis",
+        `store.redis.layout=${layout}`,
         `store.redis.url=redis://127.0.0.1:${port}`,
         "store.redis.hostRetentionMs=3650d",
       ];
