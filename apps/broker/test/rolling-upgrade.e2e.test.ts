@@ -1,12 +1,16 @@
 import { expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
+import { version } from "../src/version.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { extractRelease, hasCommit } from "./support/release-sources.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
-/** The last release that keeps samples in chunks. */
-const release = "92889b4";
+/** Both builds call themselves 0.2.0. The first keeps samples in chunks, and the wait for their conversion takes minutes. */
+const releases = [
+  { commit: "d5b237d", directoryFormat: 3, isSlow: false },
+  { commit: "92889b4", directoryFormat: 2, isSlow: true },
+];
 const ids = ["a", "b", "c"];
 const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
 const hourMs = 3_600_000;
@@ -56,11 +60,14 @@ class Writer implements AsyncDisposable {
   }
 }
 
-it.runIf(process.env.MON_TEST === "full" && hasCommit(release))(
-  "a rolling upgrade under writes loses nothing, can be rolled back, and switches to segments after the last broker (P3)",
-  async () => {
+it.for(releases)(
+  "a rolling upgrade from $commit under writes loses nothing, can be rolled back, and keeps the format until the last broker (P3)",
+  { timeout: 400_000 },
+  async ({ commit, directoryFormat, isSlow }, { skip }) => {
+    skip(isSlow && process.env.MON_TEST !== "full", "runs in test:full");
+    skip(!hasCommit(commit), "the clone lacks this commit: run git fetch --unshallow");
     await using old = await TempDirectory.create();
-    await extractRelease(release, old.path);
+    await extractRelease(commit, old.path);
     await using cluster = await BrokerCluster.start([], ["--set", "store.level.generationAgeMs=5s"]);
     for (const nodeId of ["a", "b"]) {
       cluster.sources.set(nodeId, old.path);
@@ -68,6 +75,8 @@ it.runIf(process.env.MON_TEST === "full" && hasCommit(release))(
     }
     await cluster.settled(["a", "b"]);
     await using writer = new Writer(cluster);
+    // A release that has segments begins to write them once it knows that all members do.
+    for (const nodeId of directoryFormat === 3 ? ["a", "b"] : []) await expectSegments(nodeId);
     await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
     writer.start();
 
@@ -95,7 +104,17 @@ it.runIf(process.env.MON_TEST === "full" && hasCommit(release))(
       await cluster.restart(nodeId);
       await expectAll();
     }
-    const storeOf = async (nodeId: string) => (await cluster.broker(nodeId).admin.status({})).store!;
+    async function storeOf(nodeId: string) {
+      return (await cluster.broker(nodeId).admin.status({})).store!;
+    }
+    async function expectSegments(nodeId: string): Promise<void> {
+      const segments = { directoryFormat: 3, isConverting: false };
+      await expect.poll(() => storeOf(nodeId), waitingLong).toMatchObject({ damage: [], segments });
+    }
+    async function versionFindings(): Promise<string[]> {
+      const { findings } = await cluster.broker("a").admin.status({});
+      return findings.filter(({ kind }) => kind === "versions_differ").map(({ summary }) => summary);
+    }
 
     // The new broker gets its share of the data from old ones.
     await cluster.add("c");
@@ -106,16 +125,15 @@ it.runIf(process.env.MON_TEST === "full" && hasCommit(release))(
     expect((await storeOf("c")).damage).toEqual([]);
     await restart("c");
     await restart("a");
-    for (const nodeId of ["a", "c"])
-      expect((await storeOf(nodeId)).segments).toMatchObject({ directoryFormat: 2, count: 0 });
+    await expect.poll(versionFindings, waiting).toEqual([`broker b is older than version ${version}`]);
+    for (const nodeId of ["a", "c"]) {
+      if (directoryFormat === 3) await expectSegments(nodeId);
+      else expect((await storeOf(nodeId)).segments).toMatchObject({ directoryFormat, count: 0 });
+    }
 
     await restart("b");
-    for (const nodeId of ids) {
-      await vi.waitFor(async () => {
-        const segments = { directoryFormat: 3, isConverting: false };
-        expect(await storeOf(nodeId)).toMatchObject({ damage: [], segments });
-      }, waitingLong);
-    }
+    await expect.poll(versionFindings, waiting).toEqual([]);
+    for (const nodeId of ids) await expectSegments(nodeId);
     await expectAll();
   },
 );
