@@ -21,8 +21,8 @@ export function parseCpuSeconds(stat: string): number {
   return ticks / ticksPerSecond;
 }
 
-/** The resident memory of a process, in bytes: now (`VmRSS`) or at its peak (`VmHWM`). */
-export function memoryBytes(pid: number, field: "VmRSS" | "VmHWM"): number {
+/** The resident memory of a process, in bytes: now (`VmRSS`), at its peak (`VmHWM`), or its private part (`RssAnon`). */
+export function memoryBytes(pid: number, field: "VmRSS" | "VmHWM" | "RssAnon"): number {
   const status = fs.readFileSync(`/proc/${pid}/status`, "latin1");
   return Number(new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status)![1]) * 1_024;
 }

@@ -25,7 +25,7 @@ if (Object.hasOwn(benchmarks, name)) {
   process.argv.splice(2, 1);
   await import(benchmarks[name]!.script);
 } else {
-  // Without a name it measures reports. That script also runs `queries` and `remote-write`, which share its servers.
+  // Without a name it measures reports. That script also runs `busy`, `queries` and `remote-write`, which share its servers.
   await import("./reports.ts");
   if (name === "--help") {
     const lines = Object.entries(benchmarks).map(([each, { about }]) => `  ${each.padEnd(10)} ${about}`);

@@ -7,6 +7,7 @@ import path from "node:path";
 import process from "node:process";
 import { onStopSignal } from "../harness/children.mjs";
 import { ensureSystemPackages, root, SetupError } from "../setup.mjs";
+import { runBusy } from "./busy/main.ts";
 import { stopChildren } from "./child.ts";
 import { createReportTemplate } from "./corpus.ts";
 import type { Shape } from "./job.ts";
@@ -37,6 +38,7 @@ onStopSignal(() => {
 try {
   const [command, ...rest] = process.argv.slice(2);
   if (command === "queries") await runQueries(rest);
+  else if (command === "busy") await runBusy(rest);
   else if (command === "remote-write") await runRemoteWrite(rest);
   else {
     const options = readOptions(process.argv.slice(2));

@@ -16,7 +16,13 @@ import { renderFleet } from "./fleet/page.ts";
 import { redisContender } from "./fleet/redis.ts";
 import { type Contender, runFleet } from "./fleet/run.ts";
 import { runNarrow } from "./narrow.ts";
-import { queryTargets, startMon, startVictoriaMetrics } from "./servers.ts";
+import {
+  describePrometheus,
+  queryTargets,
+  startMon,
+  startPrometheus,
+  startVictoriaMetrics,
+} from "./servers.ts";
 
 const queriesHelp = `Loads the history of a fleet of node_exporters into mon and VictoriaMetrics by remote write, and asks both nine ordinary
 questions: after loading, after a restart, and while samples arrive. It fails when mon returns a wrong value.
@@ -26,6 +32,7 @@ usage: npm run bench -- queries [options]
   --hosts <n>       hosts (default 200)
   --hours <n>       how long they have been scraped, every 60 s (default 24)
   --unrelated <n>   copies of all series under names that no question selects (default 0)
+  --peer <name>     the server that mon is compared with: victoria-metrics or prometheus (default victoria-metrics)
   --brokers <n>     compares a cluster of n brokers with a single one, instead of mon with VictoriaMetrics
   --store <kind>    where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
@@ -48,6 +55,7 @@ const options = {
   hosts: { type: "string" },
   hours: { type: "string", default: "24" },
   unrelated: { type: "string", default: "0" },
+  peer: { type: "string", default: "victoria-metrics" },
   brokers: { type: "string" },
   store: { type: "string", default: "level" },
   rounds: { type: "string" },
@@ -70,10 +78,21 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     return;
   }
   const isNarrow = values.series !== undefined || values.only !== undefined;
-  const hasVictoria =
-    values.only?.includes("victoria-metrics") ?? (values.brokers ?? values.grow) === undefined;
+  const hasPrometheus = values.peer === "prometheus";
+  if (!hasPrometheus && values.peer !== "victoria-metrics")
+    throw new UsageError(`--peer: expected victoria-metrics or prometheus, got ${values.peer}`);
+  const hasPeer = (values.brokers ?? values.grow) === undefined;
+  if (
+    hasPrometheus &&
+    (isNarrow || !hasPeer || values.cardinality || values.unrelated !== "0" || values.store !== "level")
+  )
+    throw new UsageError(
+      "--peer prometheus: expected only --hosts, --hours, --rounds, --set and --write with it",
+    );
+  const hasVictoria = values.only?.includes("victoria-metrics") ?? (hasPeer && !hasPrometheus);
   if (hasVictoria) findVictoriaMetrics();
   const peers = hasVictoria ? [describeVictoriaMetrics()] : [];
+  if (hasPrometheus) peers.push(await describePrometheus());
   const machine = describeMachine(peers);
   for (const doubt of machineDoubts(machine)) progress(doubt);
 
@@ -93,7 +112,8 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   progress(`written to ${file}`);
 }
 
-function fleetPageOf({ grow, cardinality, brokers, store }: Values): [title: string, name: string] {
+function fleetPageOf({ grow, cardinality, brokers, store, peer }: Values): [title: string, name: string] {
+  if (peer === "prometheus") return ["Queries of a fleet, compared with Prometheus", "fleet-prometheus"];
   if (grow !== undefined) return ["Queries of a growing fleet", "fleet-growth"];
   if (cardinality) return ["Cardinality", "cardinality"];
   if (brokers !== undefined) return ["Queries of a fleet in a cluster", "fleet-cluster"];
@@ -113,17 +133,25 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
   if (values.grow !== undefined)
     return await growthCase(values, { fleet, rounds, parent: values.keep ?? parent });
   if (values.keep !== undefined) throw new UsageError("--keep: expected --grow too");
-  const [monFolder, peerFolder] = [path.join(parent, "mon"), path.join(parent, "victoria-metrics")];
+  const [monFolder, peerFolder] = [path.join(parent, "mon"), path.join(parent, values.peer)];
   const days = Math.max(7, Math.ceil(hours / 24) + 1);
   const settings = ["query.cacheBytesMax=0", `store.retentionMs=${days}d`, ...(values.set ?? [])];
   const contenders: Contender[] = [
     { name: "mon", folder: monFolder, tolerance: 1e-9, start: () => startMon(monFolder, settings) },
-    {
-      name: "VictoriaMetrics",
-      folder: peerFolder,
-      tolerance: 0.1,
-      start: () => startVictoriaMetrics(peerFolder, ["-search.disableCache", `-retentionPeriod=${days}d`]),
-    },
+    values.peer === "prometheus"
+      ? {
+          name: "Prometheus",
+          folder: peerFolder,
+          tolerance: 1e-9,
+          start: () => startPrometheus(peerFolder, [`--storage.tsdb.retention.time=${days}d`]),
+        }
+      : {
+          name: "VictoriaMetrics",
+          folder: peerFolder,
+          tolerance: 0.1,
+          start: () =>
+            startVictoriaMetrics(peerFolder, ["-search.disableCache", `-retentionPeriod=${days}d`]),
+        },
   ];
   if (values.store !== "level" && (values.store !== "redis" || values.brokers !== undefined))
     throw new UsageError(`--store: expected level, or redis without --brokers, got ${values.store}`);

@@ -11,7 +11,7 @@ import { freePort } from "../../harness/free-port.ts";
 import { type RedisDeployment, serversOf, startDeployment } from "../../harness/redis/deployment.ts";
 import { redisSettings } from "../../harness/redis/settings.ts";
 import { ensureProgram } from "../../setup.mjs";
-import { startBroker } from "../server.ts";
+import { type BrokerStart, startBroker } from "../server.ts";
 import { findVictoriaMetrics } from "../victoria-metrics.ts";
 import { fillStore, fillVictoriaMetrics, type QueryData, reportAgain, writeOpenMetrics } from "./data.ts";
 
@@ -21,6 +21,8 @@ export interface QueryServer extends AsyncDisposable {
   /** The other processes of a cluster. */
   readonly otherPids?: readonly number[];
   readonly port: number;
+  /** Only brokers have it; see {@link MonServer.verified}. */
+  verified?(): Promise<void>;
 }
 
 /** A kind of server, which is filled once and can then be started repeatedly on that data. */
@@ -35,7 +37,8 @@ export interface QueryTarget {
   end?(): Promise<void>;
 }
 
-const startTimeoutMs = 60_000;
+/** Prometheus replays its write-ahead log before it is ready. */
+const startTimeoutMs = 300_000;
 /** What a broker logs at the end of a verification. */
 const verifiedMessage = "verified the stored data";
 const notVerifiedMessages = ["stored data is damaged", "could not verify what is stored"];
@@ -60,18 +63,8 @@ export const queryTargets: readonly QueryTarget[] = [
       const importing = ["tsdb", "create-blocks-from", "openmetrics", samples, path.join(folder, "storage")];
       execFileSync(await ensureProgram("promtool"), importing, { stdio: "ignore" });
       fs.rmSync(samples);
-      fs.writeFileSync(path.join(folder, "prometheus.yml"), "{}\n");
     },
-    async start(folder) {
-      const promtool = await ensureProgram("promtool");
-      return await startServer("/-/ready", (port) => [
-        path.join(path.dirname(promtool), "prometheus"),
-        `--config.file=${path.join(folder, "prometheus.yml")}`,
-        `--storage.tsdb.path=${path.join(folder, "storage")}`,
-        `--web.listen-address=127.0.0.1:${port}`,
-        "--log.level=error",
-      ]);
-    },
+    start: (folder) => startPrometheus(folder, []),
   },
   {
     name: "victoria-metrics",
@@ -97,6 +90,32 @@ function monOnRedis(): QueryTarget {
   };
 }
 
+export async function startPrometheus(folder: string, flags: readonly string[]): Promise<QueryServer> {
+  const program = await findPrometheus();
+  const config = path.join(folder, "prometheus.yml");
+  fs.mkdirSync(folder, { recursive: true });
+  fs.writeFileSync(config, "{}\n");
+  return await startServer("/-/ready", (port) => [
+    program,
+    `--config.file=${config}`,
+    `--storage.tsdb.path=${path.join(folder, "storage")}`,
+    `--web.listen-address=127.0.0.1:${port}`,
+    "--web.enable-remote-write-receiver",
+    "--log.level=error",
+    ...flags,
+  ]);
+}
+
+/** Returns Prometheus's name and version. */
+export async function describePrometheus(): Promise<string> {
+  const shown = execFileSync(await findPrometheus(), ["--version"], { encoding: "utf8" });
+  return `prometheus ${/version ([\d.]+)/.exec(shown)?.[1] ?? "of unknown version"}`;
+}
+
+async function findPrometheus(): Promise<string> {
+  return path.join(path.dirname(await ensureProgram("promtool")), "prometheus");
+}
+
 export function startVictoriaMetrics(folder: string, flags: readonly string[]): Promise<QueryServer> {
   return startServer("/health", (port) => [
     findVictoriaMetrics(),
@@ -109,17 +128,24 @@ export function startVictoriaMetrics(folder: string, flags: readonly string[]): 
 
 /** A broker that answers queries. */
 export interface MonServer extends QueryServer {
+  readonly grpcPort: number;
   /** Resolves when the verification of the embedded store, which follows each start, has ended. Rejects if it has failed. */
   verified(): Promise<void>;
 }
 
-export async function startMon(folder: string, settings: readonly string[]): Promise<MonServer> {
+export async function startMon(
+  folder: string,
+  settings: readonly string[],
+  { args = [], logged }: Pick<BrokerStart, "args" | "logged"> = {},
+): Promise<MonServer> {
   const { promise: port, resolve } = Promise.withResolvers<number>();
   const verification = Promise.withResolvers<string>();
   const broker = await startBroker({
     dataDir: folder,
-    args: settings.flatMap((setting) => ["--set", setting]),
-    logged: ({ msg, httpPort }) => {
+    args: [...args, ...settings.flatMap((setting) => ["--set", setting])],
+    logged: (line) => {
+      logged?.(line);
+      const { msg, httpPort } = line;
       if (msg === "serving") resolve(Number(httpPort));
       if (msg === verifiedMessage || notVerifiedMessages.includes(msg)) verification.resolve(msg);
     },
@@ -127,6 +153,7 @@ export async function startMon(folder: string, settings: readonly string[]): Pro
   return {
     pid: broker.pid,
     port: await port,
+    grpcPort: broker.port,
     async verified() {
       const message = await Promise.race([verification.promise, broker.ended()]);
       if (message !== verifiedMessage) throw new Error(`${folder}: ${message}`);

@@ -5,8 +5,8 @@ import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@mon/proto";
 import { freePort } from "../../../harness/free-port.ts";
-import { startBroker } from "../../server.ts";
-import type { QueryServer } from "../servers.ts";
+import type { LogLine } from "../../server.ts";
+import { type MonServer, type QueryServer, startMon } from "../servers.ts";
 import type { Contender } from "./run.ts";
 
 /** How long a cluster may take until all its brokers serve, and the polling interval. */
@@ -28,31 +28,20 @@ export function clusterContender(folder: string, brokers: number, settings: read
 }
 
 /** Starts a broker for each port, and waits until all of them serve their share. An empty folder gets a new cluster. */
-async function startCluster(
+export async function startCluster(
   folder: string,
   peerPorts: readonly number[],
   settings: readonly string[],
+  logged: (line: LogLine) => void = () => {},
 ): Promise<QueryServer> {
   const isNew = fs.mkdirSync(folder, { recursive: true }) !== undefined;
   await using stack = new AsyncDisposableStack();
-  const members: Member[] = [];
+  const members: MonServer[] = [];
   for (const [index, peerPort] of peerPorts.entries()) {
     const nodeId = `broker-${index}`;
     const joining = index === 0 ? ["--bootstrap"] : ["--join", `127.0.0.1:${peerPorts[0]}`];
-    const httpPort = Promise.withResolvers<number>();
-    const broker = await startBroker({
-      dataDir: path.join(folder, nodeId),
-      args: [
-        ...["--node-id", nodeId, "--peer-port", `${peerPort}`],
-        ...(isNew ? joining : []),
-        ...settings.flatMap((setting) => ["--set", setting]),
-      ],
-      logged: (line) => {
-        if (line.msg === "serving") httpPort.resolve(Number(line.httpPort));
-      },
-    });
-    stack.use(broker);
-    members.push({ pid: broker.pid, grpcPort: broker.port, httpPort: await httpPort.promise });
+    const args = ["--node-id", nodeId, "--peer-port", `${peerPort}`, ...(isNew ? joining : [])];
+    members.push(stack.use(await startMon(path.join(folder, nodeId), settings, { args, logged })));
   }
   const untilMs = performance.now() + readiness.timeoutMs;
   while (!(await isReady(members))) {
@@ -65,20 +54,17 @@ async function startCluster(
   return {
     pid: first!.pid,
     otherPids: others.map(({ pid }) => pid),
-    port: first!.httpPort,
+    port: first!.port,
+    async verified() {
+      await Promise.all(members.map((member) => member.verified()));
+    },
     [Symbol.asyncDispose]: () => running.disposeAsync(),
   };
 }
 
-interface Member {
-  readonly pid: number;
-  readonly grpcPort: number;
-  readonly httpPort: number;
-}
-
-async function isReady(members: readonly Member[]): Promise<boolean> {
-  for (const { httpPort } of members) {
-    const response = await fetch(`http://127.0.0.1:${httpPort}/readyz`);
+async function isReady(members: readonly MonServer[]): Promise<boolean> {
+  for (const { port } of members) {
+    const response = await fetch(`http://127.0.0.1:${port}/readyz`);
     await response.body?.cancel();
     if (!response.ok) return false;
   }

@@ -1,7 +1,7 @@
 import http from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
-import { type Fleet, type FleetSeries, seriesOf, timestampsOf } from "./workload.ts";
+import { type Fleet, seriesOf, timestampsOf } from "./workload.ts";
 
 const scrapesPerRequest = 30;
 const requestsInFlight = 4;
@@ -9,8 +9,18 @@ const timeoutMs = 300_000;
 /** How long a server may refuse a request for overload, and the wait between tries. */
 const retry = { tries: 600, delayMs: 200 } as const;
 
+export const writeHeaders = {
+  "content-type": "application/x-protobuf",
+  "content-encoding": "snappy",
+  "x-prometheus-remote-write-version": "0.1.0",
+} as const;
+
 /** Generates the remote write bodies of a fleet's history. Each holds a run of consecutive scrapes of one host. */
-export function* requestsOf(fleet: Fleet, scrapesAtOnce = scrapesPerRequest): Generator<Buffer> {
+export function* requestsOf(
+  fleet: Fleet,
+  scrapesAtOnce = scrapesPerRequest,
+  firstScrape = 0,
+): Generator<Buffer> {
   const hosts = Array.from({ length: fleet.hosts }, (_, host) => ({
     timestampsMs: timestampsOf(fleet, host),
     series: seriesOf(fleet, host).map(({ labels, first, end, next }) => ({
@@ -20,8 +30,11 @@ export function* requestsOf(fleet: Fleet, scrapesAtOnce = scrapesPerRequest): Ge
       next,
     })),
   }));
+  // Each value depends on the one before it, so those of the skipped scrapes are computed too.
+  for (const { first, next } of hosts.flatMap(({ series }) => series))
+    for (let scrape = first; scrape < firstScrape; scrape++) next();
   const body = Buffer.alloc(4 << 20);
-  for (let from = 0; from < fleet.scrapes; from += scrapesAtOnce) {
+  for (let from = firstScrape; from < fleet.scrapes; from += scrapesAtOnce) {
     for (const { timestampsMs, series } of hosts) {
       const times = Array.from(timestampsMs.subarray(from, from + scrapesAtOnce), varint);
       let at = 0;
@@ -50,6 +63,11 @@ export async function load(url: string, fleet: Fleet, unrelatedCopies = 0): Prom
   await sendAll(url, requestsOf(fleet));
   for (let copy = 1; copy <= unrelatedCopies; copy++)
     await sendAll(url, requestsOf({ ...fleet, prefix: `unrelated${copy}_` }));
+}
+
+/** Sends a fleet's history from one scrape on. */
+export async function loadFrom(url: string, fleet: Fleet, firstScrape: number): Promise<void> {
+  await sendAll(url, requestsOf(fleet, scrapesPerRequest, firstScrape));
 }
 
 async function sendAll(url: string, requests: Generator<Buffer>): Promise<void> {
@@ -90,20 +108,15 @@ async function send(url: string, body: Buffer): Promise<void> {
  * @returns undefined if a connection failed that had been idle, which the server may have closed
  */
 function post(url: string, body: Buffer): Promise<http.IncomingMessage | undefined> {
-  const headers = {
-    "content-type": "application/x-protobuf",
-    "content-encoding": "snappy",
-    "x-prometheus-remote-write-version": "0.1.0",
-  };
   return new Promise((resolve, reject) => {
-    const request = http.request(url, { method: "POST", headers, timeout: timeoutMs }, resolve);
+    const request = http.request(url, { method: "POST", headers: writeHeaders, timeout: timeoutMs }, resolve);
     request.on("timeout", () => request.destroy(new Error(`${url} did not respond within ${timeoutMs} ms`)));
     request.on("error", (error) => (request.reusedSocket ? resolve(undefined) : reject(error)));
     request.end(body);
   });
 }
 
-function encodeLabels(labels: FleetSeries["labels"]): Buffer {
+export function encodeLabels(labels: Iterable<readonly [name: string, value: string]>): Buffer {
   const field = (tag: number, content: Buffer): Buffer =>
     Buffer.concat([Buffer.of(tag), varint(content.length), content]);
   return Buffer.concat(
@@ -114,13 +127,14 @@ function encodeLabels(labels: FleetSeries["labels"]): Buffer {
 }
 
 /** A Snappy block of one literal. Compressing would take the processor from the server that is measured. */
-function snappyLiteral(bytes: Buffer): Buffer {
+export function snappyLiteral(...parts: readonly Buffer[]): Buffer {
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
   const header = Buffer.alloc(5, 0xfc);
-  header.writeUInt32LE(bytes.length - 1, 1);
-  return Buffer.concat([varint(bytes.length), header, bytes]);
+  header.writeUInt32LE(length - 1, 1);
+  return Buffer.concat([varint(length), header, ...parts]);
 }
 
-function varint(value: number): Buffer {
+export function varint(value: number): Buffer {
   const bytes: number[] = [];
   let rest = value;
   for (; rest > 127; rest = Math.floor(rest / 128)) bytes.push((rest % 128) | 128);

@@ -12,6 +12,10 @@ import {
 import { seriesPerHost } from "./workload.ts";
 
 const MiB = 1_048_576;
+const peerNotes: Readonly<Record<string, string>> = {
+  VictoriaMetrics: "VictoriaMetrics defines `rate` and the look-back differently from Prometheus.",
+  Prometheus: "The engine follows Prometheus 3, which differs from Prometheus 2 at the edges of ranges.",
+};
 
 /** The results as Markdown. The first contender is mon, and the second is the one that it is compared with. */
 export function renderFleet(run: FleetRun, { loads, redisMemory, phases }: FleetResults): string {
@@ -78,8 +82,7 @@ export function renderFleet(run: FleetRun, { loads, redisMemory, phases }: Fleet
         ]),
     "The responses are compared with those of the PromQL engine on the generated samples, without a store. Relative to these,",
     `${agreement.join(", and ")}.`,
-    peer === "VictoriaMetrics"
-      ? "VictoriaMetrics defines `rate` and the look-back differently from Prometheus."
-      : "The cluster keeps two copies. One of its brokers gets all requests, and the costs of loading are sums over all of them.",
+    peerNotes[peer] ??
+      "The cluster keeps two copies. One of its brokers gets all requests, and the costs of loading are sums over all of them.",
   ].join("\n");
 }

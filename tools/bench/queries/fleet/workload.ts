@@ -42,7 +42,8 @@ const churn = { device: "ifb1", everyMs: 6 * 3_600_000 } as const;
 /** One host in this many is replaced by a new one halfway through the history. */
 const replacedHostEvery = 20;
 
-const templates: readonly Template[] = fs
+/** The series of one host, without the labels of its target. */
+export const templates: readonly Template[] = fs
   .readFileSync(new URL("series.tsv", import.meta.url), "utf8")
   .trim()
   .split("\n")

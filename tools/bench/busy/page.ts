@@ -1,0 +1,159 @@
+import { ranged, twoDigits, whole } from "../figures.ts";
+import { seriesPerHost } from "../queries/fleet/workload.ts";
+import { spread } from "../results.ts";
+import { markdownTable } from "../table.ts";
+import { samplesPerWrite, scrapeIntervalMs } from "./live-fleet.ts";
+import type { BusyOptions, Variant } from "./options.ts";
+import type { PhaseResult, RunResult } from "./run.ts";
+import { type Phase, requestKinds } from "./traffic.ts";
+
+/** All runs of one server. */
+export interface Measured extends Pick<Variant, "kind" | "title"> {
+  readonly runs: readonly RunResult[];
+}
+
+type Figure = (run: RunResult) => number;
+
+const measuredPhases = ["calm", "fleet dashboards", "expensive queries"] as const;
+const ratios: readonly (readonly [title: string, goal: string, Figure])[] = [
+  ["fleet dashboards: p99 of writes", "≤ 1.5", ({ phases }) => phases["fleet dashboards"].writes.p99Ms],
+  ["fleet dashboards: queries completed", "≥ 1.0", ({ phases }) => phases["fleet dashboards"].queries.done],
+  ["fleet dashboards: p99 of panels", "≤ 0.25", ({ phases }) => phases["fleet dashboards"].panels.p99Ms],
+  ["calm: median of panels", "≤ 1.5", ({ phases }) => phases.calm.panels.p50Ms],
+  ["calm: CPU", "≤ 1.2", ({ phases }) => phases.calm.cores],
+  [
+    "highest private memory",
+    "≤ 1.5",
+    ({ phases }) => Math.max(...Object.values(phases).map((phase) => phase.privateBytesMax)),
+  ],
+];
+
+/** Returns the results as Markdown. */
+export function renderBusy(options: BusyOptions, servers: readonly Measured[]): string {
+  const { hosts, hours, liveHosts, clusterHosts, seconds, rounds } = options;
+  return [
+    `Each server runs alone, on a stored history of ${hours} h of ${whole(hosts)} hosts, with its result cache off. ${whole(liveHosts)} hosts send ${seriesPerHost} series every
+${scrapeIntervalMs / 1_000} s, in remote writes of ${whole(samplesPerWrite)} samples. Ten panels a second each show six hours of one host. Both follow a fixed schedule, without
+retries. In "fleet dashboards" eight more clients query six hours of all hosts, and in "expensive queries" two query 23 hours. A phase
+lasts ${seconds} s. mon syncs a write to disk before it responds, and the other servers do not.`,
+    rounds === 1
+      ? "The figures are from one round."
+      : `Figures are medians of ${rounds} rounds, with their range. Failures are totals.`,
+    "## Failures after the warm-up",
+    "An empty or partial response counts as failed, and latencies leave failed requests out. The goal is that none fails.",
+    failureTable(servers),
+    ...ratioSection(servers),
+    ...servers
+      .filter(({ kind }) => kind === "cluster")
+      .flatMap(({ runs }) => clusterSection(runs, clusterHosts)),
+    "## Phases",
+    ...measuredPhases.map((phase) => phaseTable(phase, servers)),
+  ].join("\n\n");
+}
+
+/** Describes a phase for the progress output. */
+export function phaseText(result: PhaseResult): string {
+  const kinds = requestKinds.flatMap((kind) => {
+    const { done, failed, p50Ms, p99Ms, reasons } = result[kind];
+    if (done + failed === 0) return [];
+    const counts = `  ${kind}: ${done} done, ${failed} failed, p50 ${milliseconds(p50Ms)} ms, p99 ${milliseconds(p99Ms)} ms`;
+    return [counts, ...reasons.map((reason) => `    ${reason}`)];
+  });
+  return [`${twoDigits(result.cores)} cores, ${mebibytes(result.privateBytesMax)} MiB`, ...kinds].join("\n");
+}
+
+function failureTable(servers: readonly Measured[]): string {
+  const rows = servers.map(({ title, runs }) => [
+    title,
+    ...requestKinds.map((kind) => {
+      const all = runs.flatMap(({ phases }) => measuredPhases.map((phase) => phases[phase][kind]));
+      return `${total(all, ({ failed }) => failed)} of ${total(all, ({ done, failed }) => done + failed)}`;
+    }),
+    `${total(runs, ({ wrong }) => wrong.length)} of ${total(runs, ({ checked }) => checked)}`,
+  ]);
+  return markdownTable(["server", ...requestKinds, "checked responses with wrong values"], rows);
+}
+
+/** Each ratio is taken within a round, because the machine's speed changes between rounds. */
+function ratioSection(servers: readonly Measured[]): string[] {
+  const peer = servers.find(({ kind }) => kind === "victoria-metrics");
+  const others = servers.filter(({ kind }) => kind === "mon" || kind === "prometheus");
+  if (peer === undefined || others.length === 0) return [];
+  const rows = ratios.map(([title, goal, figure]) => [
+    title,
+    goal,
+    ...others.map(({ runs }) =>
+      cell(
+        runs.map((run, round) => figure(run) / figure(peer.runs[round]!)),
+        twoDigits,
+      ),
+    ),
+  ]);
+  return [
+    "## Ratios to VictoriaMetrics",
+    markdownTable(["figure", "goal of mon", ...others.map(({ title }) => title)], rows),
+  ];
+}
+
+function clusterSection(runs: readonly RunResult[], hosts: number): string[] {
+  const slowdowns = runs.map(
+    ({ phases }) => phases["fleet dashboards"].writes.p50Ms / phases.calm.writes.p50Ms,
+  );
+  const rows = [
+    ["median of writes: fleet dashboards / calm", "≤ 5", cell(slowdowns, twoDigits)],
+    ["elections", "0", total(runs, (run) => run.elections)],
+    ["hosts falsely down", "0", total(runs, (run) => run.hostsFalselyDown)],
+  ];
+  return [
+    "## Three brokers",
+    `The cluster has ${whole(hosts)} live hosts. One broker gets all requests, and CPU and memory are sums over all three.`,
+    markdownTable(["figure", "goal", "result"], rows),
+  ];
+}
+
+function phaseTable(phase: Phase, servers: readonly Measured[]): string {
+  const row = (
+    title: string,
+    figure: (result: PhaseResult) => number,
+    format: (value: number) => string,
+  ): string[] => [
+    title,
+    ...servers.map(({ runs }) =>
+      cell(
+        runs.map(({ phases }) => figure(phases[phase])),
+        format,
+      ),
+    ),
+  ];
+  const kinds = requestKinds.filter((kind) => kind !== "queries" || phase !== "calm");
+  return markdownTable(
+    [phase, ...servers.map(({ title }) => title)],
+    [
+      ...kinds.flatMap((kind) => [
+        row(`${kind}: completed`, (result) => result[kind].done, whole),
+        row(`${kind}: median, ms`, (result) => result[kind].p50Ms, milliseconds),
+        row(`${kind}: p99, ms`, (result) => result[kind].p99Ms, milliseconds),
+      ]),
+      row("cores", (result) => result.cores, twoDigits),
+      row("cores of the load generator", (result) => result.generatorCores, twoDigits),
+      row("highest private memory, MiB", (result) => result.privateBytesMax, mebibytes),
+    ],
+  );
+}
+
+/** A figure is missing if all requests of a round have failed. */
+function cell(values: readonly number[], format: (value: number) => string): string {
+  return values.every(Number.isFinite) ? ranged(spread(values), format) : "n/a";
+}
+
+function total<T>(items: readonly T[], count: (item: T) => number): string {
+  return whole(items.reduce((sum, item) => sum + count(item), 0));
+}
+
+function milliseconds(ms: number): string {
+  return ms < 100 ? ms.toFixed(1) : whole(ms);
+}
+
+function mebibytes(bytes: number): string {
+  return whole(bytes / 2 ** 20);
+}
