@@ -2,6 +2,8 @@
 FROM node:24-bookworm-slim AS build
 WORKDIR /source
 COPY . .
+# The commit that the programs report in their version: --build-arg SOURCE_COMMIT=$(git rev-parse HEAD)
+ARG SOURCE_COMMIT
 RUN node tools/run.mjs nx build @mon/mon
 RUN deploy/container/assemble.sh /image
 

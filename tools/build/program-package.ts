@@ -5,6 +5,7 @@ import { type BuildOptions, build } from "esbuild";
 import { readManifest } from "../checks/workspace.ts";
 import { billOfMaterials } from "./bill-of-materials.ts";
 import { commonJsNames, requiredBuiltins } from "./bundling.ts";
+import { stampedVersion } from "./stamped-version.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
@@ -107,7 +108,7 @@ async function bundle(options: BuildOptions): Promise<Set<string>> {
     lineLimit: 200,
     legalComments: "none",
     banner: { js: commonJsNames },
-    plugins: [requiredBuiltins],
+    plugins: [requiredBuiltins, stampedVersion(root)],
     metafile: true,
     logLevel: "warning",
   });

@@ -41,7 +41,10 @@ test("the package has at most 10 MB in 60 files, and needs no other", async () =
 test("npx runs it from the tarball, without an installation", async () => {
   const npx = ["--yes", "--offline", `./${tarball.filename}`, "--version"];
   const { stdout } = await run("npx", npx, { cwd: home, env });
-  expect(stdout).toMatch(/^\d+\.\d+\.\d+\n$/);
+  const [version, commit = ""] = stdout.trimEnd().split("+");
+  expect(version).toMatch(/^\d+\.\d+\.\d+$/);
+  const head = spawnSync("git", ["rev-parse", "HEAD"], { cwd: import.meta.dirname, encoding: "utf8" });
+  expect(commit).toBe(head.stdout.slice(0, 7));
 });
 
 test("the archive with Node in it runs where there is none", async () => {

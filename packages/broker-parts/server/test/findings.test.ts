@@ -201,6 +201,17 @@ describe("findings", () => {
       ["warning: broker c is down: other brokers take over its share"],
     ],
     [
+      "builds of one version from different commits",
+      inCluster({
+        members: [
+          member("a", { version: "1.9.0+1a2b3c4" }),
+          member("b", { version: "1.9.0+f00ba12" }),
+          member("c", { version: "1.9.0" }),
+        ],
+      }),
+      [],
+    ],
+    [
       "an upgrade that is not done",
       inCluster({
         members: [

@@ -127,7 +127,8 @@ const hangingChange: Check = ({ change, members }) => {
 const versions: Check = ({ members }) => {
   const byVersion = Map.groupBy(
     members.filter(({ state }) => state !== "left"),
-    ({ version }) => version,
+    // Commits have no order, so builds of one version count as equal.
+    ({ version }) => version.split("+")[0]!,
   );
   if (byVersion.size < 2) return undefined;
   // Versions are compared numerically, so that 0.10.0 is newer than 0.9.0.
