@@ -12,6 +12,7 @@ import {
   Readiness,
   RefusedNames,
 } from "@mon/server";
+import { ConnectionRefusals } from "@mon/server/internal";
 import type { StoreNode } from "@mon/store-node";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
@@ -22,6 +23,7 @@ export interface Health {
   readonly readiness: Readiness;
   readonly availability: BrokerAvailability;
   readonly refusedNames: RefusedNames;
+  readonly connectionRefusals: ConnectionRefusals;
   readonly collisions: Collisions;
   /** Returns the reason why the broker must not acknowledge reports now, or undefined if it may. */
   readonly refusal: () => string | undefined;
@@ -46,6 +48,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
     cluster?.knowsTokens === false ? "this broker has not loaded the cluster's tokens yet" : undefined;
   const certificates: Health["certificates"] = () => certificateFactsOf({ callers: tls, peers: peerTls });
   const refusedNames = new RefusedNames(monotonicNow);
+  const connectionRefusals = new ConnectionRefusals(monotonicNow, logger);
   const collisions = new Collisions(monotonicNow);
   const lifecycle = new Lifecycle(
     store,
@@ -59,6 +62,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         ruleProblems: alerts.problems,
         deliveryProblems: alerts.deliveryProblems,
         refusedNames: refusedNames.facts,
+        connectionLimits: connectionRefusals.facts,
         collisions: collisionFactsOf(collisions),
         config: configuration.facts,
         pendingRetentions: storeNode.pendingRetentions,
@@ -78,5 +82,14 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
     monotonicNow,
     logger,
   });
-  return { lifecycle, readiness, availability, refusedNames, collisions, refusal, certificates };
+  return {
+    lifecycle,
+    readiness,
+    availability,
+    refusedNames,
+    connectionRefusals,
+    collisions,
+    refusal,
+    certificates,
+  };
 }

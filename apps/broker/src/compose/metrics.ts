@@ -34,6 +34,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
   addProtocolMetrics(metrics, intake.counters, protocols.activity, { import: protocols.imported });
   addCollisionMetrics(metrics, collisions);
   ages.addTo(metrics);
+  deps.health.connectionRefusals.addTo(metrics);
   refusedNames.addTo(metrics);
   availability.addTo(metrics);
   storeNode.addMetrics(metrics);

@@ -25,7 +25,7 @@ interface PortsDeps extends Core {
 export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
   const { config, hostNames, page, tls, logger } = context;
   const { ingestion, hosts, protocols, queries, metrics, alerts, administration } = deps;
-  const { lifecycle, refusedNames } = deps.health;
+  const { lifecycle, refusedNames, connectionRefusals } = deps.health;
   const ports = new CallerPorts({
     services: {
       ...protocols.services,
@@ -51,6 +51,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       refusedNames.add(header, value);
       protocols.countRefusedName(path);
     },
+    refusedAtLimit: (refusal) => connectionRefusals.add(refusal),
     page,
     access: administration.access,
     limits: config.limits,

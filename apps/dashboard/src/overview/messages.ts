@@ -151,6 +151,7 @@ export const messages: Catalogue<OverviewMessages> = {
       rule_file: "规则文件有误",
       alert_delivery: "告警通知发送失败",
       config_unusable: "配置无法使用",
+      connection_limit: "连接数接近或达到上限",
       broker_silent: "Broker 无响应",
       broker_refusing: "Broker 拒绝上报",
       versions_differ: "Broker 版本不一致",

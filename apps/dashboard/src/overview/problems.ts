@@ -64,7 +64,11 @@ const PLACES: readonly (readonly [kinds: RegExp, area: Problem["area"], to: stri
   [/^hosts_series_limit$/, "data", "/settings/storage"],
   [/^(reports_refused|samples_collide)$/, "data", "/settings/intake"],
   [/^(store_|retention_|data_damaged$)/, "broker", "/settings/storage"],
-  [/^(config_|restart_needed$|setting_ignored$|name_refused$)/, "broker", "/settings/configuration"],
+  [
+    /^(config_|restart_needed$|setting_ignored$|name_refused$|connection_limit$)/,
+    "broker",
+    "/settings/configuration",
+  ],
 ];
 
 /** Everything that is wrong, the worst first. Each cause is listed once. */

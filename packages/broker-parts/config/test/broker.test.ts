@@ -95,7 +95,7 @@ describe("the broker's configuration", () => {
         nameBytesMax: 1_024,
         labelValueBytesMax: 2_048,
         streamsPerConnectionMax: 64,
-        connectionsPerAddressMax: 200,
+        connectionsPerAddressMax: 1_024,
         connectionsMax: 4_096,
         connectionBytesInFlightMax: 8 * 2 ** 20,
         httpBodyBytesMax: 256 * 2 ** 10,

@@ -10,10 +10,15 @@ export class AddressLimit {
     this.max = max;
   }
 
+  /** Returns the number of open connections from an address. */
+  countOf(address: string): number {
+    return this.#connections.get(address) ?? 0;
+  }
+
   /** Accepts a connection, or closes it if the address has too many. @returns whether it was accepted */
   admit(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
-    const connections = (this.#connections.get(address) ?? 0) + 1;
+    const connections = this.countOf(address) + 1;
     if (connections > this.max) {
       socket.destroy();
       return false;

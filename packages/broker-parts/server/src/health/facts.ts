@@ -1,5 +1,6 @@
 import type { CopyCount, IdleSetting, MemberState, StoreScope } from "@mon/cluster";
 import type { Collision } from "@mon/intake";
+import type { ConnectionRefusal } from "../ports/connection-limiter.ts";
 import type { Severity } from "./finding.ts";
 
 /** The input of {@link findingsFrom}: everything that a broker knows about its own health, its store's and its cluster's. */
@@ -18,6 +19,7 @@ export interface HealthFacts {
   readonly deliveryProblems?: readonly DeliveryFacts[] | undefined;
   /** The `Host` and `Origin` values of recently refused HTTP requests. */
   readonly refusedNames?: readonly RefusedNameFacts[] | undefined;
+  readonly connectionLimits?: readonly ConnectionLimitFacts[] | undefined;
   readonly collisions?: CollisionFacts | undefined;
   /** Hosts whose new series any broker has recently rejected. */
   readonly limitedHosts?: readonly LimitedHostFacts[] | undefined;
@@ -191,4 +193,9 @@ export interface LimitedHostFacts {
   readonly values: number;
   /** The host's metric with the most stored series; empty when that is not known. */
   readonly largestMetric: string;
+}
+
+/** The last refusal of one kind at a limit on connections, and the number of recent ones. */
+export interface ConnectionLimitFacts extends ConnectionRefusal {
+  readonly count: number;
 }

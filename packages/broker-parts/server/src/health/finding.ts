@@ -34,6 +34,7 @@ export const findingKinds = [
   "rule_file",
   "alert_delivery",
   "config_unusable",
+  "connection_limit",
   "broker_silent",
   "broker_refusing",
   "versions_differ",

@@ -27,6 +27,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
     ...deliveryFindings(facts),
     ...retentionFindings(facts),
+    ...connectionLimitFindings(facts),
     ...refusedNameFindings(facts),
     ...collisionFindings(facts),
     ...seriesLimitFindings(facts),
@@ -76,6 +77,23 @@ function retentionFindings({ pendingRetentions = [] }: HealthFacts): Finding[] {
       "to keep the data, restore the previous value before then; to delete it now, run monctl store apply-retention",
     brokerIds: [],
   }));
+}
+
+function connectionLimitFindings({ connectionLimits = [] }: HealthFacts): Finding[] {
+  const plurals = { query: "queries", write: "writes", connection: "connections" };
+  return connectionLimits.map(({ refused, count, limit, max, address, port }) => {
+    const isClosed = refused === "connection";
+    const counted = `${count} ${count === 1 ? refused : plurals[refused]}`;
+    const action = isClosed ? `closed ${counted} at` : `refused ${counted} near`;
+    return {
+      kind: "connection_limit",
+      severity: isClosed ? "warning" : "notice",
+      summary: `${action} limits.${limit} (${max}), most recently from ${address} on port ${port}`,
+      meaning: isClosed ? "those clients got no response" : "those clients were told to try again",
+      remedy: `have the clients open fewer connections, or raise limits.${limit}`,
+      brokerIds: [],
+    };
+  });
 }
 
 /** These are only notices: any web page can make a browser send such a request. */

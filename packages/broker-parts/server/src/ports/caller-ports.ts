@@ -82,6 +82,7 @@ export interface CallerPortsDeps {
   /** Names of this machine that a `Host` header may carry. */
   readonly hostNames: readonly string[];
   readonly refusedName?: HttpServerDeps["refusedName"];
+  readonly refusedAtLimit?: HttpServerDeps["refusedAtLimit"];
   readonly limits: CallerLimits;
   /** Returns the current limit of samples per message. */
   readonly samplesMax: () => number;
@@ -205,10 +206,10 @@ export class CallerPorts {
         router.rpc(twinOfPush, (batch, context) => monitor.pushBatch(batch, context));
       },
     });
-    const { page, routes, hostNames, refusedName } = deps;
-    this.#grpc = new GrpcServer(byGrpc, limits, tls);
+    const { page, routes, hostNames, refusedName, refusedAtLimit } = deps;
+    this.#grpc = new GrpcServer(byGrpc, limits, tls, refusedAtLimit);
     this.#http = new HttpServer(
-      { rpc: byHttp, page, routes, admit, hostNames, refusedName, logger },
+      { rpc: byHttp, page, routes, admit, hostNames, refusedName, refusedAtLimit, logger },
       limits,
       tls,
     );
@@ -217,7 +218,7 @@ export class CallerPorts {
     const byOtlp = only(deps.services.others);
     this.#handlers = { byGrpc, byHttp, byOtlp };
     this.#limits = limits;
-    this.#otlpGrpc = new GrpcServer(byOtlp, limits, tls);
+    this.#otlpGrpc = new GrpcServer(byOtlp, limits, tls, refusedAtLimit);
     this.#otlpHttp = new HttpServer(
       {
         rpc: only(() => {}),
@@ -226,6 +227,7 @@ export class CallerPorts {
         hostNames,
         logger,
         refusedName,
+        refusedAtLimit,
         routes: Object.fromEntries(Object.entries(routes).filter(([operation]) => operation === otlpRoute)),
       },
       limits,

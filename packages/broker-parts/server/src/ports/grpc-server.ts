@@ -1,6 +1,13 @@
-import { createSecureServer, createServer, type Http2Server } from "node:http2";
-import { guardRequests, listen, SessionGuard, sessionLimits, withHeaderLimits } from "@mon/rpc";
-import type { RpcHandler } from "./rpc-handler.ts";
+import {
+  createSecureServer,
+  createServer,
+  type Http2Server,
+  type Http2ServerRequest,
+  type Http2ServerResponse,
+} from "node:http2";
+import { guardRequests, listen, pathOf, SessionGuard, sessionLimits, withHeaderLimits } from "@mon/rpc";
+import { ConnectionLimiter, type ConnectionRefusal, refuseCallNearLimit } from "./connection-limiter.ts";
+import { endRequest, type RpcHandler } from "./rpc-handler.ts";
 import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls.ts";
 
 /** Limits for the connections of a server. */
@@ -16,14 +23,22 @@ const sessionWindowBytes = 8_388_608;
 /** A connection gets no further streams while Node counts this many MB for it, most of which are unsent responses. */
 const maxSessionMemory = 10;
 const unsentBytesMax = (maxSessionMemory * 1_000_000) / 2;
+/** Each agent keeps one connection, so the thresholds are close to the limit. Lower ones would only reduce the number of agents. */
+const stepOf = (max: number): number => Math.min(Math.floor(max / 10), 32);
 
 /** The server of the gRPC port, 7400: gRPC, gRPC-web and Connect over HTTP/2, with or without TLS. */
 export class GrpcServer {
   readonly #rpc: RpcHandler;
   readonly #server: Http2Server;
   readonly #guard: SessionGuard;
+  readonly #limiter: ConnectionLimiter;
 
-  constructor(rpc: RpcHandler, limits: SocketLimits, tls: TlsFiles | undefined) {
+  constructor(
+    rpc: RpcHandler,
+    limits: SocketLimits,
+    tls: TlsFiles | undefined,
+    refused?: (refusal: ConnectionRefusal) => void,
+  ) {
     this.#rpc = rpc;
     const options = withHeaderLimits({
       settings: { initialWindowSize: streamWindowBytes, enablePush: false },
@@ -43,11 +58,16 @@ export class GrpcServer {
           });
     this.#server.on(
       "request",
-      guardRequests((request, response) => rpc.handle(request, response), rpc.logger),
+      guardRequests<Http2ServerRequest, Http2ServerResponse>(
+        (request, response) => this.#handle(request, response),
+        rpc.logger,
+      ),
     );
     this.#server.on("session", (session) => session.setLocalWindowSize(sessionWindowBytes));
+    this.#limiter = new ConnectionLimiter(this.#server, limits, { stepOf, refused });
+    // The limiter enforces the limit for each address.
     this.#guard = new SessionGuard(
-      { ...sessionLimits, unsentBytesMax, connectionsPerAddressMax: limits.connectionsPerAddressMax },
+      { ...sessionLimits, unsentBytesMax, connectionsPerAddressMax: Number.POSITIVE_INFINITY },
       Math.random,
     );
     this.#guard.guard(this.#server);
@@ -55,11 +75,9 @@ export class GrpcServer {
   }
 
   /** Uses other limits from the next connection on. */
-  setLimits({ streamsPerConnectionMax, connectionsMax, connectionsPerAddressMax }: SocketLimits): void {
-    this.#server.updateSettings({ maxConcurrentStreams: streamsPerConnectionMax });
-    // `maxConnections` is missing from Node's types, but every server has it.
-    Object.assign(this.#server, { maxConnections: connectionsMax });
-    this.#guard.setConnectionsPerAddressMax(connectionsPerAddressMax);
+  setLimits(limits: SocketLimits): void {
+    this.#server.updateSettings({ maxConcurrentStreams: limits.streamsPerConnectionMax });
+    this.#limiter.setLimits(limits);
   }
 
   /** Open connections. */
@@ -89,5 +107,15 @@ export class GrpcServer {
   /** Closes every connection now. */
   destroy(): void {
     this.#guard.destroyAll();
+  }
+
+  async #handle(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
+    const overload = this.#limiter.refusalOf(pathOf(request).slice(1), request.socket);
+    if (overload === undefined) return await this.#rpc.handle(request, response);
+    const { stream } = request;
+    stream.once("wantTrailers", () => endRequest(request));
+    refuseCallNearLimit(request, response, overload);
+    // The GOAWAY frees the connection once its other calls have ended.
+    stream.session?.close();
   }
 }

@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { Server as NetServer } from "node:net";
+import { finished } from "node:stream/promises";
 import { type AccessRefusal, audiences } from "@mon/cluster";
 import {
-  AddressLimit,
   answerClientErrors,
   type Caller,
   guardRequests,
@@ -14,6 +14,13 @@ import {
   routeOf,
 } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
+import {
+  ConnectionLimiter,
+  type ConnectionLimits,
+  type ConnectionRefusal,
+  refuseCallNearLimit,
+  retryAfterSeconds,
+} from "./connection-limiter.ts";
 import { OwnNames } from "./own-names.ts";
 import type { Page } from "./page.ts";
 import type { RpcHandler } from "./rpc-handler.ts";
@@ -31,6 +38,8 @@ export interface HttpServerDeps {
   readonly hostNames: readonly string[];
   /** Called for each request that is refused for the name in one of its headers. */
   readonly refusedName?: ((header: "Host" | "Origin", value: string, path: string) => void) | undefined;
+  /** Called for each request or connection that is refused because of a limit on connections. */
+  readonly refusedAtLimit?: ((refusal: ConnectionRefusal) => void) | undefined;
   readonly logger: Logger;
 }
 
@@ -52,14 +61,15 @@ const hostNamesHint = "names of proxies and services go into listen.hostNames";
  */
 const noticeMs = 1_000;
 
-type ConnectionLimits = Readonly<Record<"connectionsMax" | "connectionsPerAddressMax", number>>;
+/** Each request in flight needs a connection, so they come in bursts, and the thresholds are a tenth of the limit apart. */
+const stepOf = (max: number): number => Math.floor(max / 10);
 
 /** The server of an HTTP port. On 7480: the page, health, metrics, and the services as Connect over HTTP/1.1. */
 export class HttpServer {
   readonly #deps: HttpServerDeps;
   readonly #server: Server;
   readonly #names: OwnNames;
-  readonly #addresses: AddressLimit;
+  readonly #limiter: ConnectionLimiter;
   readonly #pendingResponses = new Set<ServerResponse>();
   #isClosing = false;
 
@@ -88,21 +98,18 @@ export class HttpServer {
         ? createServer(options, listener)
         : createSecureServer({ ...options, ...tlsServerOptions(tls) }, listener);
     this.#server.maxRequestsPerSocket = 1_000;
-    this.#server.maxConnections = limits.connectionsMax;
     answerClientErrors(this.#server);
     const expectation = guardRequests<IncomingMessage, ServerResponse>(
       ({ headers }, response) => refuse(response, 417, `expected 100-continue, got ${headers.expect}`),
       deps.logger,
     );
     this.#server.on("checkExpectation", expectation);
-    this.#addresses = new AddressLimit(limits.connectionsPerAddressMax);
-    this.#server.on("connection", (socket) => void this.#addresses.admit(socket));
+    this.#limiter = new ConnectionLimiter(this.#server, limits, { stepOf, refused: deps.refusedAtLimit });
   }
 
   /** Uses other limits from the next connection on. */
-  setLimits({ connectionsMax, connectionsPerAddressMax }: ConnectionLimits): void {
-    this.#server.maxConnections = connectionsMax;
-    this.#addresses.max = connectionsPerAddressMax;
+  setLimits(limits: ConnectionLimits): void {
+    this.#limiter.setLimits(limits);
   }
 
   /** @returns the port. @throws the error of `listen`, such as EADDRINUSE */
@@ -150,7 +157,8 @@ export class HttpServer {
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
-    if (this.#isClosing) response.setHeader("connection", "close");
+    if (this.#isClosing || !this.#limiter.mayKeepAlive(request.socket))
+      response.setHeader("connection", "close");
     this.#pendingResponses.add(response);
     try {
       await this.#respond(request, response);
@@ -182,11 +190,22 @@ export class HttpServer {
       return;
     }
     const path = pathOf(request);
-    if (rpc.serves(path)) {
+    const isCall = rpc.serves(path);
+    const found = isCall ? undefined : routeOf(routes, request.method ?? "", path);
+    const overload = this.#limiter.refusalOf(found?.operation ?? path.slice(1), request.socket);
+    if (overload !== undefined) {
+      // Closing a connection that has unread bytes resets it, and the client could lose the response.
+      // An error only means that the client has disconnected.
+      await finished(request.resume()).catch(() => {});
+      // Prometheus retries a write after a 503, but by default drops it after a 429.
+      if (isCall) refuseCallNearLimit(request, response, overload);
+      else refuse(response.setHeader("retry-after", retryAfterSeconds), 503, overload);
+      return;
+    }
+    if (isCall) {
       await rpc.handle(request, response);
       return;
     }
-    const found = routeOf(routes, request.method ?? "", path);
     if (found !== undefined) {
       const caller = admit(found.operation, request);
       const { refusal } = caller;

@@ -185,7 +185,7 @@ export class RpcHandler {
  *
  * @see RFC 9113, §8.1
  */
-function endRequest({ complete, stream }: Http2ServerRequest): void {
+export function endRequest({ complete, stream }: Http2ServerRequest): void {
   if (complete) return;
   stream.removeAllListeners("data").resume();
   const timer = setTimeout(() => stream.close(constants.NGHTTP2_NO_ERROR), requestGraceMs);

@@ -49,14 +49,16 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
     description: "Maximum number of concurrent streams on one connection.",
   }),
   connectionsPerAddressMax: key(integer({ min: 1, max: 100_000 }), {
-    default: 200,
+    default: 1_024,
     restart: false,
-    description: "Maximum number of connections from one IP address.",
+    description:
+      "Maximum number of connections from one IP address to each port. Close to it, queries and then writes are refused.",
   }),
   connectionsMax: key(integer({ min: 1, max: 1_000_000 }), {
     default: 4_096,
     restart: false,
-    description: "Maximum number of connections in total.",
+    description:
+      "Maximum number of connections to each port. Close to it, queries and then writes are refused.",
   }),
   connectionBytesInFlightMax: key(bytes({ min: 64 * KiB, max: GiB }), {
     default: 8 * MiB,
