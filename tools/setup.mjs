@@ -206,7 +206,7 @@ export async function ensureValkey() {
 }
 
 /**
- * Finds a Node 20 for the pack test: one on PATH, or else the oldest supported release from conda-forge.
+ * Finds a Node 20 for the pack test: one on PATH, or else one from conda-forge.
  *
  * @returns {Promise<string>} its path
  * @throws {SetupError} with installation instructions if there is neither
@@ -218,7 +218,7 @@ export async function ensureNode20() {
   const find = () => folders.map((each) => path.join(each, "node")).find(isNode20);
   const conda = findConda();
   if (find() === undefined && conda !== undefined)
-    await withLock(programsLock, () => installByConda(conda, ["nodejs=20.15"], folder));
+    await withLock(programsLock, () => installByConda(conda, ["nodejs=20"], folder));
   const node = find();
   if (node !== undefined) return node;
   throw new SetupError(

@@ -25,11 +25,10 @@ export async function checkOnNode20(
       // Conformance suites run in Vitest, which has its own requirements.
       .filter((subpath) => subpath !== "./conformance")
       .map((subpath) => `import ${JSON.stringify(path.posix.join(name, subpath))};`);
+    // A snippet with a URL would send data to whatever listens there on this machine.
+    const snippets = (await readmeSnippets(folder)).filter(({ code }) => !code.includes("://"));
     const complaints: string[] = [];
-    for (const { code, prints } of [
-      { code: imports.join("\n"), prints: [] },
-      ...(await readmeSnippets(folder)),
-    ])
+    for (const { code, prints } of [{ code: imports.join("\n"), prints: [] }, ...snippets])
       complaints.push(
         ...(await complaintsOf(node, ["--input-type=module", "-e", stripTypeScriptTypes(code)], cwd, prints)),
       );
@@ -41,11 +40,10 @@ export async function checkOnNode20(
     compilerOptions: {
       lib: ["es2023", "es2024.string", "es2024.arraybuffer", "esnext.disposable"],
       noEmit: true,
+      typeRoots: [path.join(root, "node_modules", "@types")],
     },
-    files: fs.globSync(
-      node20Packages.map((name) => `node_modules/${name}/src/**/*.ts`),
-      { cwd },
-    ),
+    // These are the links to the workspaces, where the declarations of all dependencies are installed.
+    include: node20Packages.map((name) => fs.realpathSync(path.join(root, "node_modules", name, "src"))),
   };
   fs.writeFileSync(path.join(cwd, "node-20.json"), JSON.stringify(project));
   const tsc = path.join(root, "node_modules", ".bin", "tsc");
