@@ -1,3 +1,4 @@
+import type { MemoryAccount } from "@mon/store";
 import { PromqlError } from "./errors.ts";
 
 /** Options for a query's cancellation, resource limits and yielding to the event loop. */
@@ -11,30 +12,38 @@ export interface BudgetOptions {
    * is in use, so this also bounds the query's memory.
    */
   readonly samplesMax?: number;
+  /**
+   * Is told about the memory that the query holds, and can end the query by throwing. Series stream through functions and aggregations, so
+   * this limits far fewer queries than `samplesMax`. Everything is released when the query ends, including its result. Default: none.
+   */
+  readonly memory?: MemoryAccount;
   /** Limit on the series that one selector may match. Default 1,000,000. */
   readonly seriesMax?: number;
 }
 
-/** Work between two yields to the event loop, in sample visits. It amounts to a few milliseconds. */
+/** Work between two yields to the event loop, in sample visits. It amounts to about a millisecond. */
 const workPerYield = 262_144;
 
 /** Tracks a query's resource use, enforces its limits, and tells it when to yield to the event loop. */
 export class Budget {
   readonly signal: AbortSignal | undefined;
+  readonly memory: MemoryAccount | undefined;
   readonly #breathe: (() => Promise<void>) | undefined;
   readonly #samplesMax: number;
   readonly #seriesMax: number;
   #samples = 0;
   #work = 0;
+  #heldBytes = 0;
 
   /** @throws {RangeError} when a limit is not a whole number of at least 1 */
-  constructor({ signal, breathe, samplesMax = 50_000_000, seriesMax = 1_000_000 }: BudgetOptions) {
+  constructor({ signal, breathe, memory, samplesMax = 50_000_000, seriesMax = 1_000_000 }: BudgetOptions) {
     for (const [name, value] of Object.entries({ samplesMax, seriesMax })) {
       if (!Number.isSafeInteger(value) || value < 1) {
         throw new RangeError(`expected ${name} to be a whole number of at least 1, got ${value}`);
       }
     }
     this.signal = signal;
+    this.memory = memory;
     this.#breathe = breathe;
     this.#samplesMax = samplesMax;
     this.#seriesMax = seriesMax;
@@ -54,6 +63,21 @@ export class Budget {
       "PROMQL_TOO_LARGE",
       `the query reads and computes more than ${this.#samplesMax} samples: ask for a shorter range, a longer step or fewer series`,
     );
+  }
+
+  get heldBytes(): number {
+    return this.#heldBytes;
+  }
+
+  /** Counts memory before it is allocated. @throws the error of {@link BudgetOptions.memory} */
+  hold(bytes: number): void {
+    this.memory?.hold(bytes);
+    this.#heldBytes += bytes;
+  }
+
+  release(bytes: number): void {
+    this.memory?.release(bytes);
+    this.#heldBytes -= bytes;
   }
 
   /** @throws {PromqlError} PROMQL_TOO_LARGE */

@@ -35,6 +35,13 @@ export class Labels {
     return new Labels(pairs);
   }
 
+  /** Returns the labels that have this {@link Labels.key}. */
+  static fromKey(key: string): Labels {
+    const labels = new Labels(JSON.parse(key));
+    labels.#key = key;
+    return labels;
+  }
+
   /** Orders series as Prometheus does: label by label. */
   static compare(a: Labels, b: Labels): number {
     const left = a.#pairs;

@@ -1,4 +1,4 @@
-import type { Reduction } from "@mon/store";
+import type { MemoryAccount, Reduction } from "@mon/store";
 import type { Labels } from "./labels.ts";
 import type { LabelMatcher } from "./syntax/expression.ts";
 
@@ -14,6 +14,8 @@ export interface SelectRequest {
   readonly lastOnly: boolean;
   /** Allows the source to omit samples that the query's windows do not need. The source may ignore it. */
   readonly reduction?: Reduction | undefined;
+  /** The account for the memory that the source holds while it reads. */
+  readonly memory?: MemoryAccount | undefined;
   readonly signal?: AbortSignal;
 }
 

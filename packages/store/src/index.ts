@@ -32,6 +32,7 @@ export {
 } from "./matcher/matcher.ts";
 export { MemoryStore, type MemoryStoreOptions } from "./memory-store.ts";
 export type { SeriesColumn, SeriesRun } from "./read/columns.ts";
+export type { MemoryAccount } from "./read/memory-account.ts";
 export {
   type ReducedBlock,
   type Reduction,
@@ -41,6 +42,7 @@ export {
 } from "./read/reduction.ts";
 export { selectByHost, selectSamples } from "./read/select-by-host.ts";
 export type { SeriesSubset } from "./read/series-subset.ts";
+export type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 export { selectUsage } from "./read/usage.ts";
 export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export { decodeSamples } from "./sample/decode-samples.ts";

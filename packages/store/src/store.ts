@@ -3,8 +3,10 @@ import type { ChangeLog } from "./change-log.ts";
 import type { Fragment } from "./fragment/fragment.ts";
 import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
 import type { SeriesColumn, SeriesRun } from "./read/columns.ts";
+import type { MemoryAccount } from "./read/memory-account.ts";
 import type { ReducedBlock, Reduction } from "./read/reduction.ts";
 import type { SeriesSubset } from "./read/series-subset.ts";
+import type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 import type { Label, Sample, Series } from "./sample/sample.ts";
 import type { TimeRange } from "./sample/time-range.ts";
 
@@ -93,6 +95,8 @@ export interface ColumnSlice extends TimeRange {
 /** Which samples to read, of any number of hosts. */
 export interface SampleSelector extends SeriesSelector {
   readonly range: TimeRange;
+  /** The account for the memory that the store holds while it reads. A store whose reads are bounded may ignore it. */
+  readonly memory?: MemoryAccount | undefined;
   /** Allows the store to pre-aggregate samples. A store may ignore it. */
   readonly reduction?: Reduction | undefined;
   /** Asks for the flags of the samples, and for {@link HostRuns.conflicts}. It cannot be combined with a reduction. */
@@ -393,6 +397,13 @@ export interface MetricStore extends AsyncDisposable {
    * @throws {StoreError} STORE_MATCHER_INVALID
    */
   select?(selector: SampleSelector): AsyncIterable<HostRuns>;
+  /**
+   * Lets a worker thread read samples from the store's files. It is absent, or gives undefined, if they must be read with
+   * {@link MetricStore.select}.
+   *
+   * @throws {StoreError} STORE_MATCHER_INVALID
+   */
+  snapshot?(request: SnapshotRequest): Promise<StoreSnapshot | undefined>;
   /**
    * The usage of the series that match, host by host in order of id, from indexes: its cost depends little on the number of samples.
    * `selectUsage` gives the same from any store.

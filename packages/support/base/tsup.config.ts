@@ -1,3 +1,3 @@
 import { definePackage } from "../../../tools/build/define-package.ts";
 
-export default definePackage(["src/index.ts", "src/internal.ts"]);
+export default definePackage();

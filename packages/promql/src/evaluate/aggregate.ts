@@ -133,6 +133,9 @@ export async function aggregate(
   }
 }
 
+/** The memory of the largest accumulator, that of `avg`. */
+const accumulatorBytesPerStep = 25;
+
 interface FoldedGroup {
   readonly result: SteppedSeries;
   readonly accumulator: Accumulator;
@@ -151,6 +154,7 @@ async function foldAll(
       const labels = keyOf(series.labels);
       // Consecutive series are usually in the same group, and comparing labels is cheaper than building their key.
       if (group === undefined || Labels.compare(group.result.labels, labels) !== 0) {
+        if (!groups.has(labels.key)) budget.hold(accumulatorBytesPerStep * count);
         group = groups.get(labels.key) ?? {
           result: emptySeries(labels, count, budget),
           accumulator: createAccumulator(count),
@@ -194,6 +198,7 @@ async function countValues(
         if (budget.shouldYield(16)) await budget.yield();
       }
     }
+    recycle(batch, budget);
   }
   return [...results.values()];
 }

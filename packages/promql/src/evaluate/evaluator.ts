@@ -28,7 +28,16 @@ import {
   requestFor,
   type SelectorOptions,
 } from "./read.ts";
-import { emptySeries, hasValues, joinEqual, put, type SteppedSeries } from "./series.ts";
+import {
+  bytesOf,
+  emptySeries,
+  gather,
+  hasValues,
+  joinEqual,
+  put,
+  recycle,
+  type SteppedSeries,
+} from "./series.ts";
 import { sortByLabels, sortByValue } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
 import { type RangeFunction, windowFunctions } from "./window-functions.ts";
@@ -76,7 +85,7 @@ export class Evaluator {
         yield* this.#binary(expression, grid);
         return;
       case "aggregation":
-        yield await this.#aggregation(expression, grid);
+        yield await this.#buffering(() => this.#aggregation(expression, grid));
         return;
       case "call":
         yield* this.#call(expression, grid);
@@ -87,17 +96,23 @@ export class Evaluator {
   }
 
   /** Evaluates an instant vector and returns all its non-empty series. Their label sets are distinct. */
-  async collect(expression: Expression, grid: Grid): Promise<SteppedSeries[]> {
-    const series: SteppedSeries[] = [];
-    for await (const batch of this.vector(expression, grid)) {
-      for (const one of batch) if (hasValues(one)) series.push(one);
-    }
-    return series;
+  collect(expression: Expression, grid: Grid): Promise<SteppedSeries[]> {
+    return gather(this.vector(expression, grid), this.#context.budget);
+  }
+
+  /** Runs an operator that buffers series, and then releases the memory of all but its result. */
+  async #buffering(operator: () => Promise<SteppedSeries[]>): Promise<SteppedSeries[]> {
+    const { budget } = this.#context;
+    const before = budget.heldBytes;
+    const result = await operator();
+    budget.release(budget.heldBytes - before - bytesOf(result));
+    return result;
   }
 
   /** Evaluates a scalar and returns its value at each step. */
   async scalar(expression: Expression, grid: Grid): Promise<Float64Array> {
     this.#context.budget.takeSamples(grid.count);
+    this.#context.budget.hold(8 * grid.count);
     const numbers = new Float64Array(grid.count);
     switch (expression.kind) {
       case "number":
@@ -143,8 +158,15 @@ export class Evaluator {
     }
     const grid = subqueryGrid(expression, ends, subqueryStepMs);
     if (grid === undefined) return;
+    // The steps of a series are evaluated without yielding, so a grid that is too large even for one series fails here.
+    budget.hold(16 * grid.count);
+    budget.release(16 * grid.count);
     for await (const batch of this.vector(expression.body, grid)) {
+      const copyBytes = 16 * batch.length * grid.count;
+      budget.hold(copyBytes);
       yield batch.filter(hasValues).map((series) => samplesOf(series, grid));
+      budget.release(copyBytes);
+      recycle(batch, budget);
       if (budget.shouldYield(batch.length * grid.count)) await budget.yield();
     }
   }
@@ -185,14 +207,8 @@ export class Evaluator {
       }
       return;
     }
-    const all: SteppedSeries[] = [];
-    for await (const batch of batches) {
-      for (const series of batch) {
-        if (!hasValues(series)) continue;
-        series.labels = series.labels.nameless;
-        all.push(series);
-      }
-    }
+    const all = await gather(batches, this.#context.budget);
+    for (const series of all) series.labels = series.labels.nameless;
     yield joinEqual(all);
   }
 
@@ -245,10 +261,12 @@ export class Evaluator {
       else yield* isFilter ? this.#mapped(vector, grid, change) : this.#changed(vector, grid, change);
       return;
     }
-    const sides = { left: await this.collect(left, grid), right: await this.collect(right, grid) };
-    yield isSetOperator(operator)
-      ? await combineSets(operator, sides, matching, limits)
-      : await matchVectors(binary, sides, limits);
+    yield await this.#buffering(async () => {
+      const sides = { left: await this.collect(left, grid), right: await this.collect(right, grid) };
+      return isSetOperator(operator)
+        ? await combineSets(operator, sides, matching, limits)
+        : await matchVectors(binary, sides, limits);
+    });
   }
 
   async #aggregation(aggregation: Aggregation, grid: Grid): Promise<SteppedSeries[]> {
@@ -307,13 +325,19 @@ export class Evaluator {
         return;
       case "histogram_quantile":
       case "histogram_fraction":
-        yield await this.#histogram(call, grid);
+        yield await this.#buffering(() => this.#histogram(call, grid));
         return;
       case "label_join":
       case "label_replace": {
         const relabel = (name === "label_join" ? labelJoin : labelReplace)(others.map(textOf));
         const series = await this.collect(first, grid);
-        for (const one of series) one.labels = relabel(one.labels);
+        const { budget } = this.#context;
+        for (const one of series) {
+          one.labels = relabel(one.labels);
+          const { length } = one.labels.key;
+          budget.hold(2 * length);
+          if (budget.shouldYield(4 * length)) await budget.yield();
+        }
         yield joinEqual(series);
         return;
       }
@@ -384,6 +408,7 @@ export class Evaluator {
       for (const { present } of batch) {
         for (let i = 0; i < grid.count; i++) if (present[i] === 1) result.present[i] = 0;
       }
+      recycle(batch, this.#context.budget);
     }
     const selector = of.kind === "matrixSelector" ? of.selector : of;
     if (selector.kind === "vectorSelector") result.labels = equalityLabels(selector);
@@ -460,6 +485,7 @@ export class Evaluator {
           numbers[i] = values[i]!;
         }
       }
+      recycle(batch, this.#context.budget);
     }
     return numbers.map((value, i) => (counts[i] === 1 ? value : Number.NaN));
   }

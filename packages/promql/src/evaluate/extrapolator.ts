@@ -2,7 +2,7 @@ import { nextFall } from "@mon/store/driver";
 import { firstAfter } from "../window/cursor.ts";
 import { factorOfSpan } from "../window/functions.ts";
 import { extrapolationFactor, type SampleRun, Window } from "../windows.ts";
-import { type Grid, instantAt } from "./grid.ts";
+import { type Grid, instantAt, stepsBefore } from "./grid.ts";
 import { put, type SteppedSeries } from "./series.ts";
 
 /** Distinguishes `rate`, `increase` and `delta`. */
@@ -20,6 +20,7 @@ const resetsMax = 16;
  * array of timestamps, so that a value takes one subtraction and one multiplication.
  */
 export class Extrapolator {
+  static readonly bytesPerStep = 24;
   readonly #isCounter: boolean;
   readonly #divisor: number;
   readonly #windowEnds: Grid;
@@ -126,7 +127,11 @@ export class Extrapolator {
     /** The skipped samples of the entries before the window's end, less those of the entries before its start. */
     let skippedInWindow = 0;
     let stride = 0;
-    for (let step = 0, start = 0, end = 0; step < stepCount && start < length; step++) {
+    for (
+      let step = stepsBefore(this.#windowEnds, timestampsMs[0]), start = 0, end = 0;
+      step < stepCount && start < length;
+      step++
+    ) {
       const toMs = startMs + step * stepMs;
       const fromMs = toMs - this.#rangeMs;
       const nextEnd = firstAfter(timestampsMs, toMs, end, stride);

@@ -35,6 +35,11 @@ export function instantsOf(grid: Grid): Float64Array {
   return instants;
 }
 
+/** Returns how many leading steps can be skipped for a series whose first sample is at `firstMs`. */
+export function stepsBefore({ startMs, stepMs, count }: Grid, firstMs: number = startMs): number {
+  return stepMs > 0 && firstMs > startMs ? Math.min(count, Math.floor((firstMs - startMs) / stepMs)) : 0;
+}
+
 export function endOf(grid: Grid): number {
   return instantAt(grid, grid.count - 1);
 }

@@ -10,7 +10,7 @@ import { lookBackMs, withoutStaleMarkers } from "../windows.ts";
 import { Annotations } from "./annotations.ts";
 import { Evaluator } from "./evaluator.ts";
 import { type Grid, gridOf, instantsOf, type QueryRange, timesOf } from "./grid.ts";
-import type { SteppedSeries } from "./series.ts";
+import { type SteppedSeries, seriesBytes } from "./series.ts";
 import { sorted } from "./sort.ts";
 
 /** The step of subqueries that do not specify one. It equals Prometheus's default. */
@@ -90,7 +90,7 @@ export async function queryInstant(
         return {
           type: "matrix",
           series: await byLabels(
-            await rangeVector(evaluator, inner as MatrixSelector | Subquery, grid),
+            await rangeVector(evaluator, inner as MatrixSelector | Subquery, grid, budget),
             budget,
           ),
         };
@@ -128,7 +128,13 @@ export async function queryRange(
       return { type: "matrix", series: [{ labels: Labels.empty, timestampsMs, values }] };
     }
     const series = await byLabels(await evaluator.collect(expression, grid), budget);
-    return { type: "matrix", series: series.map(presentValues(instantsOf(grid))) };
+    const withoutGaps = presentValues(instantsOf(grid), budget);
+    const copies: SeriesValues[] = [];
+    for (const one of series) {
+      copies.push(withoutGaps(one));
+      if (budget.shouldYield(2 * grid.count)) await budget.yield();
+    }
+    return { type: "matrix", series: copies };
   });
 }
 
@@ -165,6 +171,8 @@ async function evaluate<Value extends QueryValue>(
     };
   } catch (error) {
     throw budget.errorFrom(error);
+  } finally {
+    budget.release(budget.heldBytes);
   }
 }
 
@@ -183,12 +191,15 @@ function byLabels<Series extends { readonly labels: Labels }>(
 }
 
 /** Returns a function that copies a series without its gaps. Consecutive series with equal gaps share one timestamp array. */
-function presentValues(instants: Float64Array): (series: SteppedSeries) => SeriesValues {
+function presentValues(instants: Float64Array, budget: Budget): (series: SteppedSeries) => SeriesValues {
   let last: { readonly present: Uint8Array; readonly timestampsMs: Float64Array } | undefined;
   return ({ labels, values, present }) => {
+    budget.hold(values.byteLength);
     if (!present.includes(0)) return { labels, timestampsMs: instants, values: values.slice() };
-    if (last === undefined || !isEqual(last.present, present))
+    if (last === undefined || !isEqual(last.present, present)) {
+      budget.hold(instants.byteLength);
       last = { present, timestampsMs: wherePresent(instants, present) };
+    }
     return { labels, timestampsMs: last.timestampsMs, values: wherePresent(values, present) };
   };
 }
@@ -211,10 +222,12 @@ async function rangeVector(
   evaluator: Evaluator,
   expression: MatrixSelector | Subquery,
   grid: Grid,
+  budget: Budget,
 ): Promise<SeriesValues[]> {
   const series: SeriesValues[] = [];
   for await (const batch of evaluator.samples(expression, evaluator.windowEnds(expression, grid))) {
     for (const { labels, ...samples } of batch) {
+      budget.hold(seriesBytes + 16 * samples.values.length);
       const kept = withoutStaleMarkers(samples);
       if (kept.values.length > 0) series.push({ labels, ...kept });
     }

@@ -5,7 +5,7 @@ import type { LabelMatcher } from "../syntax/expression.ts";
 import { firstAfter } from "../window/cursor.ts";
 import { isStaleMarker, Window, withoutStaleMarkers } from "../windows.ts";
 import { Extrapolator } from "./extrapolator.ts";
-import { endOf, type Grid, instantAt } from "./grid.ts";
+import { endOf, type Grid, instantAt, stepsBefore } from "./grid.ts";
 import { emptySeries, put, type SteppedSeries } from "./series.ts";
 import type { RangeFunction } from "./window-functions.ts";
 
@@ -38,9 +38,13 @@ export async function* readSeries(
   request: SelectRequest,
   budget: Budget,
 ): AsyncGenerator<readonly SeriesSamples[]> {
-  const { signal } = budget;
+  const { signal, memory } = budget;
   let series = 0;
-  for await (const batch of source.select({ ...request, ...(signal !== undefined && { signal }) })) {
+  for await (const batch of source.select({
+    ...request,
+    ...(signal && { signal }),
+    ...(memory && { memory }),
+  })) {
     series += batch.length;
     budget.checkSeries(series);
     for (const one of batch) budget.takeSamples(samplesIn(one));
@@ -75,7 +79,7 @@ export function lastValues(
   let result: SteppedSeries | undefined;
   const { timestampsMs, values } = samples;
   const { startMs, stepMs, count } = instants;
-  for (let i = 0, last = -1, stride = 0; i < count; i++) {
+  for (let i = stepsBefore(instants, timestampsMs[0]), last = -1, stride = 0; i < count; i++) {
     const instantMs = startMs + i * stepMs;
     stride = firstAfter(timestampsMs, instantMs, last + 1, stride) - 1 - last;
     last += stride;
@@ -112,15 +116,21 @@ export async function* applyToWindows(
     for (const samples of batch) {
       const result = emptySeries(samples.labels, grid.count, budget);
       results.push(result);
-      // The extrapolator allocates memory per step, so it is created only after `emptySeries` has checked the budget.
-      extrapolator ??= extrapolation && new Extrapolator(extrapolation, ends, rangeMs);
+      if (extrapolation !== undefined && extrapolator === undefined) {
+        budget.hold(Extrapolator.bytesPerStep * ends.count);
+        extrapolator = new Extrapolator(extrapolation, ends, rangeMs);
+      }
       if (budget.shouldYield(samples.values.length)) await budget.yield();
       if (extrapolator?.tryFill(result, samples)) continue;
       const live = withoutStaleMarkers(samples);
       if (live !== samples && extrapolator?.tryFill(result, live)) continue;
       const window = new Window(live, rangeMs);
       const pass = { apply, window, result, windows, budget };
-      for (let next = applyFrom(0, pass); next < grid.count; next = applyFrom(next, pass))
+      for (
+        let next = applyFrom(stepsBefore(ends, live.timestampsMs[0]), pass);
+        next < grid.count;
+        next = applyFrom(next, pass)
+      )
         await budget.yield();
     }
     yield results;

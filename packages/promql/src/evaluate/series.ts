@@ -16,9 +16,22 @@ const sparesMax = 256;
 /** The series of each query whose arrays may be used again. */
 const spares = new WeakMap<Budget, SteppedSeries[]>();
 
+/** The approximate memory of a series without its values: its labels with their key, and the objects of its arrays. */
+export const seriesBytes = 640;
+
+/** Returns the memory that {@link emptySeries} has counted for some series of one grid. */
+export function bytesOf(series: readonly SteppedSeries[]): number {
+  return series.length === 0 ? 0 : series.length * steppedBytes(series[0]!.values.length);
+}
+
+function steppedBytes(count: number): number {
+  return seriesBytes + 9 * count;
+}
+
 /** Returns a series without values. Its arrays are pooled, so a result must copy them. */
 export function emptySeries(labels: Labels, count: number, budget: Budget): SteppedSeries {
   budget.takeSamples(count);
+  budget.hold(steppedBytes(count));
   const spare = spares.get(budget)?.pop();
   if (spare?.values.length === count)
     return { labels, values: spare.values.fill(0), present: spare.present.fill(0) };
@@ -27,6 +40,7 @@ export function emptySeries(labels: Labels, count: number, budget: Budget): Step
 
 /** Gives up the ownership of series, so that {@link emptySeries} can reuse their memory while it is in the processor's cache. */
 export function recycle(series: readonly SteppedSeries[], budget: Budget): void {
+  budget.release(bytesOf(series));
   spares.set(budget, series.slice(0, sparesMax));
 }
 
@@ -46,6 +60,20 @@ export function markPresent(present: Uint8Array, { present: added }: SteppedSeri
 /** Returns whether the series has a value at any step. */
 export function hasValues({ present }: SteppedSeries): boolean {
   return present.includes(1);
+}
+
+/** Gathers the series that have values, and recycles the others. */
+export async function gather(
+  batches: AsyncIterable<readonly SteppedSeries[]>,
+  budget: Budget,
+): Promise<SteppedSeries[]> {
+  const series: SteppedSeries[] = [];
+  for await (const batch of batches) {
+    const empty: SteppedSeries[] = [];
+    for (const one of batch) (hasValues(one) ? series : empty).push(one);
+    recycle(empty, budget);
+  }
+  return series;
 }
 
 /**
