@@ -24,8 +24,10 @@ import {
   type SampleSelector,
   type SeriesSelector,
   type SeriesTarget,
+  type SnapshotRequest,
   StoreError,
   type StoreLimits,
+  type StoreSnapshot,
   type TimeRange,
   type TrimResult,
   type UsageSelector,
@@ -302,6 +304,10 @@ export class LevelStore implements MetricStore {
       selector.signal?.throwIfAborted();
       throw this.#readFailure(error);
     }
+  }
+
+  async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
+    return await this.#reads().snapshot(request);
   }
 
   async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {

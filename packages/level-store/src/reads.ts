@@ -8,6 +8,8 @@ import type {
   SampleSelector,
   SeriesSelector,
   SeriesTarget,
+  SnapshotRequest,
+  StoreSnapshot,
   UsageSelector,
 } from "@mon/store";
 import { type Catalogue, selectSeriesInTurns } from "@mon/store/driver";
@@ -19,10 +21,15 @@ import type { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { Journal } from "./journal/journal.ts";
 import { listSeries, listTargets, type SelectDeps, selectSeries } from "./query/select.ts";
 import { listUsage } from "./query/usage.ts";
+import type { SegmentList } from "./segments/segment-list.ts";
+import { takeSnapshot } from "./snapshot/take-snapshot.ts";
+
+const emptyHead: SelectDeps["head"] = { pin: () => ({ parts: [], [Symbol.dispose]() {} }) };
 
 /** What reads use of an open directory. */
 interface ReadContents extends Omit<SelectDeps, "head"> {
   readonly database: Database;
+  readonly segments: SegmentList;
   readonly journal: Journal;
   readonly catalogue: Catalogue;
   readonly stored: StoredHosts;
@@ -85,6 +92,13 @@ export class Reads {
     return selectSeries(this.#searchDeps(selector), selector);
   }
 
+  /** Only the main thread uses LevelDB, so there is no snapshot while it may have chunks of the selected samples. */
+  async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
+    const { selectors, range } = request;
+    if (selectors.some((matchers) => this.mayHaveChunks({ matchers, range }))) return undefined;
+    return await takeSnapshot(this.#deps, request);
+  }
+
   usage(selector: UsageSelector): AsyncIterable<HostUsage> {
     return listUsage(this.#deps, selector);
   }
@@ -110,7 +124,7 @@ export class Reads {
       ({ label, type, value }) =>
         label === "__name__" && type === "=" && !this.#contents.catalogue.hasMetric(value),
     );
-    return { ...this.#deps, ...(isAbsent && { head: { generations: [] } }) };
+    return { ...this.#deps, ...(isAbsent && { head: emptyHead }) };
   }
 }
 

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { blockMs, fragmentFromSamples, seriesKey } from "@mon/store";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
+import { Head } from "../src/head/head.ts";
 import { selectSeries } from "../src/query/select.ts";
 import {
   checksumBytes,
@@ -50,7 +51,7 @@ async function fixture(random: () => number) {
     await writeFile(join(folder, name), bytes);
     const segments = [new Segment(new SegmentFile(folder, listed, createCaches(0, 0)))];
     const list = { pin: () => ({ segments, [Symbol.dispose]() {} }) } as unknown as SegmentList;
-    const deps = { segments: list, head: { generations: [] }, losses: [], noteUnreadable() {} };
+    const deps = { segments: list, head: new Head([]), losses: [], noteUnreadable() {} };
     const hosts = await collect(selectSeries(deps, { range: { startMs: 0, endMs: 2 * t0 } }));
     return { runs: hosts.flatMap(({ runs }) => runs), missing: hosts.flatMap(({ missing }) => missing) };
   }

@@ -22,7 +22,9 @@ import {
   type SampleSelector,
   type SeriesSelector,
   type SeriesTarget,
+  type SnapshotRequest,
   type StoreLimits,
+  type StoreSnapshot,
   type StoreStats,
   selectSamples,
   selectUsage,
@@ -166,6 +168,11 @@ export class SwitchableStore implements MetricStore {
 
   targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     return this.#held.use(async (store) => store.targets?.(selector));
+  }
+
+  /** A snapshot stays readable after a switch, because closing a store leaves its files. */
+  snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
+    return this.#held.use(async (store) => store.snapshot?.(request));
   }
 
   labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {

@@ -28,6 +28,7 @@ export interface QueryView
     | "targets"
     | "read"
     | "select"
+    | "snapshot"
     | "latest"
     | "metrics"
     | "labelCounts"
@@ -61,6 +62,7 @@ export class StoreSource implements QuerySource {
       selectsFlags: store.selectsFlags,
       series: (selector): AsyncIterable<HostSeries> => store.series(selector),
       targets: async (selector) => store.targets?.(selector),
+      snapshot: async (request) => store.snapshot?.(request),
       read: (request) => store.read(request),
       ...(store.select && { select: (selector): AsyncIterable<HostRuns> => store.select!(selector) }),
       latest: (hostIds, matchers, sinceMs): Promise<readonly HostLatest[]> =>

@@ -18,7 +18,7 @@ import { byReference, placeNumbers } from "../journal/written-fragment.ts";
 import type { Samples } from "../segments/page.ts";
 import { areEqual } from "../segments/segment-builder.ts";
 import { type PartNumbers, partOf } from "../segments/series-parts.ts";
-import { type SeriesList, SeriesLists } from "./series-lists.ts";
+import { type MetricName, type SeriesList, SeriesLists } from "./series-lists.ts";
 
 /** The entries of a generation; see `Generation`. */
 export interface GenerationEntries extends JournalMemory {
@@ -58,6 +58,13 @@ export interface HeadSelection {
   readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
 }
 
+/** The series to select. The arrays have a 1 at the number of each wanted name and shape. */
+export interface WantedSeries {
+  readonly names: Uint8Array;
+  readonly shapes: Uint8Array;
+  readonly targets: Set<number>;
+}
+
 /** Indexing reads every byte, so a longer series counts as the work of several. */
 const usualSeriesBytes = 128;
 
@@ -65,6 +72,7 @@ const usualSeriesBytes = 128;
 export class GenerationIndex {
   readonly shapes: PartNumbers;
   readonly targets: PartNumbers;
+  readonly names: ReadonlyMap<string, MetricName>;
   readonly #lists: SeriesLists;
   readonly #layouts = new Layouts();
   readonly #listOfLayout = new WeakMap<Layout, SeriesList>();
@@ -75,6 +83,7 @@ export class GenerationIndex {
     this.shapes = shapes;
     this.targets = targets;
     this.#lists = new SeriesLists(shapes);
+    this.names = this.#lists.names;
   }
 
   /**
@@ -110,16 +119,8 @@ export class GenerationIndex {
     return target;
   }
 
-  /**
-   * Selects series of a host.
-   *
-   * @param shapes - by shape, 1 when it is wanted; undefined for all
-   */
-  select(
-    host: HostIndex,
-    shapes: Uint8Array | undefined,
-    wantsTarget: (target: number) => boolean,
-  ): HeadSelection {
+  /** Selects series of a host; by default, all of them. */
+  select(host: HostIndex, only?: WantedSeries): HeadSelection {
     const series: HeadSeries[] = [];
     const indexes = new Map<number, number>();
     let hasMixedKinds = false;
@@ -128,13 +129,12 @@ export class GenerationIndex {
       let wanted: HeadSelection["lists"][number];
       let labels = -1;
       let target = -1;
-      for (let place = 0; place < list.shapes.length; place++) {
+      for (const place of placesOf(list, only)) {
         const shape = list.shapes[place]!;
-        if (shapes !== undefined && shapes[shape] !== 1) continue;
         if (list.targetLabels[place] !== labels) {
           labels = list.targetLabels[place]!;
           target = this.targetOf(host, labels);
-          if (!wantsTarget(target)) target = -1;
+          if (only?.targets.has(target) === false) target = -1;
         }
         if (target < 0) continue;
         // The array holds only valid kinds.
@@ -348,6 +348,17 @@ export class HostIndex {
         timestampMs >= startMs && timestampMs <= endMs && entry < entries && lists[list] !== undefined,
     );
   }
+}
+
+/** Lists the places of the wanted shapes, ascending. It skips the series of other metrics. */
+function placesOf({ shapes, names, nameStarts }: SeriesList, only: WantedSeries | undefined): number[] {
+  const places: number[] = [];
+  for (let i = 0; i < names.length; i++) {
+    if (only !== undefined && only.names[names[i]!] !== 1) continue;
+    for (let place = nameStarts[i]!; place < nameStarts[i + 1]!; place++)
+      if (only === undefined || only.shapes[shapes[place]!] === 1) places.push(place);
+  }
+  return places;
 }
 
 function countIn(rows: readonly Row[], selection: HeadSelection): Int32Array {

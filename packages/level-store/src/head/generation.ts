@@ -27,6 +27,8 @@ export type GenerationOrigin = Pick<Generation, "ordinal" | "firstSequence" | "f
 export interface GenerationHost {
   readonly hostId: string;
   last: number;
+  /** False while the host is in {@link Generation.unindexed}. */
+  isIndexed: boolean;
 }
 
 /**
@@ -51,6 +53,8 @@ export class Generation {
   readonly starts: number[] = [];
   /** By host id, in order of first entry. */
   readonly hosts: Map<string, GenerationHost> = new Map();
+  /** The hosts with entries that no query has indexed yet. */
+  readonly unindexed: Set<GenerationHost> = new Set();
   /** The sequence of the last record that is durable; before {@link firstSequence} when there is none. */
   lastSequence: number;
   /** Undefined until the first record is written. */
@@ -120,7 +124,7 @@ export class Generation {
   host(hostId: string): GenerationHost {
     let host = this.hosts.get(hostId);
     if (host === undefined) {
-      host = { hostId, last: none };
+      host = { hostId, last: none, isIndexed: true };
       this.hosts.set(hostId, host);
     }
     return host;
@@ -152,9 +156,16 @@ export class Generation {
     this.layouts[entry] = layout;
     this.previous[entry] = host.last;
     host.last = entry;
+    if (host.isIndexed) this.unindexed.add(host);
+    host.isIndexed = false;
     if (timestampMs < this.minMs) this.minMs = timestampMs;
     if (blockEndMs < this.minBlockEndMs) this.minBlockEndMs = blockEndMs;
     if (blockEndMs > this.maxBlockEndMs) this.maxBlockEndMs = blockEndMs;
+  }
+
+  markIndexed(host: GenerationHost): void {
+    host.isIndexed = true;
+    this.unindexed.delete(host);
   }
 
   /** Counts the definitions of the fragment of references at an offset in the last buffer. */

@@ -1,8 +1,10 @@
+import type { TimeRange } from "@mon/store";
 import type { RecordBuffer } from "../journal/buffer-pool.ts";
 import { generationSpan } from "../journal/referenced-samples.ts";
 import { fragmentAt, placeNumbers, putPlace } from "../journal/written-fragment.ts";
 import { FragmentList } from "./fragment-list.ts";
 import type { Generation } from "./generation.ts";
+import { durablePartOf, type HeadPart } from "./head-index.ts";
 
 /** The fragments of one host in the head. Their bytes are valid until they are released. */
 export interface HeadFragments {
@@ -53,6 +55,20 @@ export class Head {
   /** Removes a generation that is flushed. */
   remove(generation: Generation): void {
     this.#generations.splice(this.#generations.indexOf(generation), 1);
+  }
+
+  /** Pins the generations that may have samples in a range, and returns what is durable in them now. */
+  pin({ startMs, endMs }: TimeRange): Disposable & { readonly parts: readonly HeadPart[] } {
+    const generations = this.#generations.filter(
+      ({ minMs, maxBlockEndMs }) => minMs <= endMs && maxBlockEndMs > startMs,
+    );
+    const unpin = generations.map((generation) => generation.pin());
+    return {
+      parts: generations.map(durablePartOf),
+      [Symbol.dispose]() {
+        for (const end of unpin) end();
+      },
+    };
   }
 
   /** The durable fragments of a host within a range, both ends included. */

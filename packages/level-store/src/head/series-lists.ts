@@ -5,6 +5,9 @@ import { type PartNumbers, shapeOf, targetLabels } from "../segments/series-part
 /** The series of canonical samples in the journal, by their position in the fragment. */
 export interface SeriesList {
   readonly shapes: Int32Array;
+  /** The numbers of its metric names. The series of `names[i]` are at the places from `nameStarts[i]` to before `nameStarts[i + 1]`. */
+  readonly names: Int32Array;
+  readonly nameStarts: Int32Array;
   /** Indexes into {@link SeriesLists.targetLabels}. */
   readonly targetLabels: Int32Array;
   readonly kinds: Uint32Array;
@@ -12,6 +15,12 @@ export interface SeriesList {
   readonly flags: Uint32Array | undefined;
   /** The offset of each value in the whole fragment, and in its values-only form; −1 for +0. Undefined if all values are +0. */
   readonly values: { readonly whole: Int32Array; readonly alone: Int32Array } | undefined;
+}
+
+/** A metric name of a generation, with the numbers of its shapes. */
+export interface MetricName {
+  readonly number: number;
+  readonly shapes: number[];
 }
 
 /** The names of target labels as fields, by their length. No two of them have the same length. */
@@ -22,6 +31,8 @@ for (const name of targetLabels)
 /** Splits canonical samples into shapes and target labels. Each distinct shape is decoded once. */
 export class SeriesLists {
   readonly targetLabels: (readonly Label[])[] = [];
+  readonly names: Map<string, MetricName> = new Map();
+  readonly #nameOfShape: number[] = [];
   readonly #shapes: PartNumbers;
   /** These two maps are keyed by the encoded fields. */
   readonly #shapeNumbers = new Map<string, number>();
@@ -86,14 +97,33 @@ export class SeriesLists {
           : this.#targetNumber(target.toString("latin1", 0, targetLength), bytes, start, end);
       lastTargetLength = targetLength;
     }
-    return { shapes, targetLabels: targets, kinds, flags, values };
+    return { shapes, targetLabels: targets, kinds, flags, values, ...this.#namesOf(shapes) };
+  }
+
+  /** Canonical samples are sorted by name, so the series of a metric follow each other. */
+  #namesOf(shapes: Int32Array): Pick<SeriesList, "names" | "nameStarts"> {
+    const names: number[] = [];
+    const starts: number[] = [];
+    for (let place = 0; place < shapes.length; place++) {
+      const name = this.#nameOfShape[shapes[place]!]!;
+      if (name === names.at(-1)) continue;
+      names.push(name);
+      starts.push(place);
+    }
+    starts.push(shapes.length);
+    return { names: new Int32Array(names), nameStarts: new Int32Array(starts) };
   }
 
   #shapeNumber(fields: string, bytes: Uint8Array, start: number, end: number): number {
     let number = this.#shapeNumbers.get(fields);
     if (number === undefined) {
-      number = this.#shapes.numberOf(shapeOf(decodeSamples(bytes.subarray(start, end))[0]!));
+      const shape = shapeOf(decodeSamples(bytes.subarray(start, end))[0]!);
+      number = this.#shapes.numberOf(shape);
       this.#shapeNumbers.set(fields, number);
+      const name = this.names.get(shape.name) ?? { number: this.names.size, shapes: [] };
+      this.names.set(shape.name, name);
+      name.shapes.push(number);
+      this.#nameOfShape[number] = name.number;
     }
     return number;
   }

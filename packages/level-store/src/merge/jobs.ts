@@ -53,7 +53,7 @@ function flush({ output, generation }: FlushJob): JobResult {
   for (const [number, hostId] of hostIds.entries()) {
     const host = new HostIndex(hostId);
     for (const _ of index.extend(host, generation, generation.lasts[number]!, count));
-    const selection = index.select(host, undefined, () => true);
+    const selection = index.select(host);
     // Each partition keeps the kinds of its own samples.
     for (const range of selection.hasMixedKinds ? host.blocks() : [always]) {
       const kinds = selection.hasMixedKinds ? host.kinds(selection, range, count) : [];

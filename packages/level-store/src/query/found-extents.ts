@@ -83,6 +83,12 @@ export class FoundExtents {
   #lastBlockId = 0;
   #reservedRows = 0;
   #size = 0;
+  readonly #hold: ((bytes: number) => void) | undefined;
+
+  /** @param hold - called before memory is allocated */
+  constructor(hold?: (bytes: number) => void) {
+    this.#hold = hold;
+  }
 
   get size(): number {
     return this.#size;
@@ -167,7 +173,10 @@ export class FoundExtents {
   /** Returns the first row of a new run. */
   #reserveRun(): number {
     const row = this.#reservedRows;
-    if (row % rowsPerChunk === 0) this.#chunks.push(new Int32Array(rowsPerChunk * columns));
+    if (row % rowsPerChunk === 0) {
+      this.#hold?.(Int32Array.BYTES_PER_ELEMENT * rowsPerChunk * columns);
+      this.#chunks.push(new Int32Array(rowsPerChunk * columns));
+    }
     this.#reservedRows += rowsPerRun;
     return row;
   }

@@ -47,9 +47,9 @@ async function* readByTime(
 async function* readHosts(
   hosts: Iterable<WantedHost>,
   missing: Set<string>,
-  { range, withFlags, splitsHosts, subset, signal }: SampleSelector,
+  { range, withFlags, splitsHosts, subset, memory, signal }: SampleSelector,
 ): AsyncGenerator<HostRuns> {
-  const reader = new SeriesReader(range, missing, signal);
+  const reader = new SeriesReader(range, missing, signal, memory);
   let runs: SeriesRun[] = [];
   let size = 0;
   let conflicts = 0;

@@ -1,7 +1,6 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import { type Kind, type SeriesSelector, type SeriesTarget, StoreError, type TimeRange } from "@mon/store";
-import type { Generation } from "../head/generation.ts";
-import { GenerationIndex, type HeadSelection, HostIndex } from "../head/generation-index.ts";
+import type { HeadPart, HostInHead } from "../head/head-index.ts";
 import type { Span } from "../segments/format.ts";
 import type { Directory, Group, TargetDirectory } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
@@ -11,15 +10,6 @@ import { deletedRanges } from "../segments/tombstone.ts";
 import { hoursIn, hoursWithin, visibleHours } from "../segments/visibility.ts";
 import { type ExtentChain, type FoundExtent, FoundExtents } from "./found-extents.ts";
 import { PartFilter } from "./part-filter.ts";
-
-/** The selected series of a host in one generation. */
-export interface HostInHead {
-  readonly index: GenerationIndex;
-  readonly host: HostIndex;
-  readonly selection: HeadSelection;
-  /** The number of entries that were durable when the query began. */
-  readonly entries: number;
-}
 
 export interface FoundHost extends ExtentChain {
   readonly hostId: string;
@@ -36,19 +26,15 @@ export interface FoundSeries {
   readonly heads: number[];
 }
 
-/** A generation, and the number of its entries that were durable when the query began. */
-export interface PinnedGeneration {
-  readonly generation: Generation;
-  readonly entries: number;
-}
-
 export interface SearchOptions {
   /** Ignores the other series of a target once a segment has one. Only the lists of targets are then complete. */
   readonly isForTargets?: boolean;
+  /** Called before the search allocates memory for what it has found. */
+  readonly hold?: (bytes: number) => void;
 }
 
-/** The work between two turns of the event loop, where examining one extent counts 1. It takes a few milliseconds. */
-const workPerTurn = 200_000;
+/** The work between two turns of the event loop, where examining one extent counts 1. It takes about a millisecond. */
+const workPerTurn = 80_000;
 /** What indexing a series of the head and testing a shape cost, in the same unit. */
 const indexWork = 50;
 const shapeWork = 8;
@@ -71,21 +57,20 @@ export class Search {
   readonly #hosts = new Map<string, FoundHost>();
   /** Maps the number of each target that has matching series to its host. */
   readonly #foundTargets = new Map<number, FoundHost>();
-  readonly #extents = new FoundExtents();
+  readonly #extents: FoundExtents;
   /**
    * The loops over extents only test this flag. An operation that only a search for targets ran there would make V8 discard their
    * optimized code at the first such search.
    */
   readonly #isForTargets: boolean;
-  /** The numbers of the targets that only the head has, possibly without samples in the range. */
-  readonly #headTargets = new Set<number>();
   #work = 0;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
   constructor(
     selector: SeriesSelector & { readonly range: TimeRange },
-    { isForTargets = false }: SearchOptions = {},
+    { isForTargets = false, hold }: SearchOptions = {},
   ) {
+    this.#extents = new FoundExtents(hold);
     this.#isForTargets = isForTargets;
     this.#filter = new PartFilter(selector);
     this.#range = selector.range;
@@ -112,8 +97,8 @@ export class Search {
     });
     for (const host of inHead) {
       for (const { target } of this.seriesOf(host)) targets.add(target);
-      for (const { selection } of host.heads)
-        if (this.#isSpent(indexWork * selection.series.length)) await this.#breathe();
+      for (const { series } of host.heads)
+        if (this.#isSpent(indexWork * series.length)) await this.#breathe();
     }
     return Array.from(targets, seriesTargetOf);
   }
@@ -151,14 +136,12 @@ export class Search {
     for (const extent of this.extentsOf(foundHost))
       seriesAt(extent.shape, extent.target, extent.kind).extents.push(extent);
     for (let head = 0; head < heads.length; head++) {
-      const { index, host, selection, entries } = heads[head]!;
-      const counts = host.count(selection, this.#range, entries);
-      const kinds = selection.hasMixedKinds ? host.kinds(selection, this.#range, entries) : [];
-      for (const [i, { shape, target, kind: smallest }] of selection.series.entries()) {
-        if (counts[i] === 0) continue;
-        const kind = kinds[i] ?? smallest;
-        const ownShape = this.#shapes.numberOf(index.shapes.parts[shape]!);
-        seriesAt(ownShape, this.#targets.numberOf(index.targets.parts[target]!), kind).heads.push(head, i);
+      const { series, shapes, targets } = heads[head]!;
+      const kinds = heads[head]!.kinds(this.#range);
+      for (let i = 0; i < series.length; i++) {
+        if (kinds[i] === undefined) continue;
+        const shape = this.#shapes.numberOf(shapes[series[i]!.shape]!);
+        seriesAt(shape, this.#targets.numberOf(targets[series[i]!.target]!), kinds[i]!).heads.push(head, i);
       }
     }
     return [...found.values()];
@@ -183,53 +166,34 @@ export class Search {
     }
   }
 
-  async addGeneration({ generation, entries }: PinnedGeneration): Promise<void> {
-    const { startMs, endMs } = this.#range;
-    if (generation.minMs > endMs || generation.maxBlockEndMs <= startMs) return;
-    const filter = this.#filter;
-    const { index, hosts } = indexOf(generation);
-    const { timestampsMs, places, previous, layouts, starts } = generation;
-    const memory = {
-      timestampsMs,
-      places,
-      previous,
-      layouts,
-      starts,
-      buffers: generation.buffers.map(({ bytes }) => bytes),
-    };
-    const wanted: HostIndex[] = [];
-    for (const hostId of filter.hostIds ?? [...generation.hosts.keys()]) {
-      const last = generation.hosts.get(hostId)?.last;
-      if (last === undefined || !filter.wantsHost(hostId)) continue;
-      const host = hosts.get(hostId) ?? new HostIndex(hostId);
-      hosts.set(hostId, host);
-      wanted.push(host);
-      if (last <= host.lastEntry) continue;
-      // Entries that came while this query waited are not in `memory`, so the chain is followed in the generation itself.
-      for (const series of index.extend(host, { ...memory, previous: generation.previous }, last, entries))
-        if (this.#isSpent(indexWork * series)) await this.#breathe();
-    }
-    const shapes = new Uint8Array(index.shapes.parts.length);
-    for (let shape = 0; shape < shapes.length; shape++) {
-      if (filter.wantsShape(index.shapes.parts[shape]!)) shapes[shape] = 1;
-      if (this.#isSpent(shapeWork)) await this.#breathe();
-    }
-    if (!shapes.includes(1)) return;
-    const wantsTarget = (target: number): boolean => {
-      const part = index.targets.parts[target]!;
-      return filter.wantsTarget(part) && !(this.#isForTargets && this.#isInSegments(part));
-    };
-    for (const host of wanted) {
-      const selection = index.select(host, shapes, wantsTarget);
-      if (selection.series.length > 0)
-        this.#hostOf(host.hostId).heads.push({ index, host, selection, entries });
+  async addHead(parts: readonly HeadPart[]): Promise<void> {
+    for (const host of await this.findInHead(parts)) {
+      this.#hostOf(host.hostId).heads.push(host);
       let previous = -1;
-      for (const { target } of selection.series) {
-        if (target !== previous) this.#addHeadTarget(index.targets.parts[target]!);
+      for (const { target } of host.series) {
+        if (target !== previous) this.#hostOfTarget(this.#targets.numberOf(host.targets[target]!));
         previous = target;
       }
-      if (this.#isSpent(host.listedSeries / 4 + shapeWork * selection.series.length)) await this.#breathe();
+      if (this.#isSpent(indexWork + host.series.length)) await this.#breathe();
     }
+  }
+
+  /** Finds the matching series of the head, without adding them. */
+  async findInHead(parts: readonly HeadPart[]): Promise<HostInHead[]> {
+    const filter = this.#filter;
+    const hosts: HostInHead[] = [];
+    const isFound = (target: SeriesPart): boolean => this.#foundTargets.has(this.#targets.numberOf(target));
+    for (const part of parts) {
+      // All queries share the index, so building it does not make this one long.
+      for (const series of part.update(filter)) if (this.#isSpent(indexWork * series)) await this.#breathe(0);
+      for (const series of part.select(
+        filter,
+        (host) => hosts.push(host),
+        this.#isForTargets ? isFound : undefined,
+      ))
+        if (this.#isSpent(shapeWork * series)) await this.#breathe();
+    }
+    return hosts;
   }
 
   async #addSegment(segment: Segment, directory: Directory): Promise<void> {
@@ -359,17 +323,6 @@ export class Search {
     return end - first + shapeWork * (this.#extents.size - known);
   }
 
-  #addHeadTarget(target: SeriesPart): void {
-    const number = this.#targets.numberOf(target);
-    if (!this.#foundTargets.has(number)) this.#headTargets.add(number);
-    this.#hostOfTarget(number);
-  }
-
-  #isInSegments(target: SeriesPart): boolean {
-    const number = this.#targets.numberOf(target);
-    return this.#foundTargets.has(number) && !this.#headTargets.has(number);
-  }
-
   /** Records that a target has matching series, and returns its host. */
   #hostOfTarget(number: number): FoundHost {
     let host = this.#foundTargets.get(number);
@@ -394,10 +347,10 @@ export class Search {
     return this.#work + this.#filter.cost >= workPerTurn;
   }
 
-  async #breathe(): Promise<void> {
+  async #breathe(turns = 1): Promise<void> {
     this.#work = 0;
     this.#filter.cost = 0;
-    await nextTurn();
+    await nextQueryTurn(this.#signal, turns);
     this.#signal?.throwIfAborted();
   }
 }
@@ -440,21 +393,4 @@ interface WantedTarget {
   /** Its number in this search. */
   readonly number: number;
   found: FoundHost | undefined;
-}
-
-interface HeadIndex {
-  readonly index: GenerationIndex;
-  readonly hosts: Map<string, HostIndex>;
-}
-
-/** The index of each generation. All queries share it, and it is garbage collected with the generation. */
-const headIndexes = new WeakMap<Generation, HeadIndex>();
-
-function indexOf(generation: Generation): HeadIndex {
-  let known = headIndexes.get(generation);
-  if (known === undefined) {
-    known = { index: new GenerationIndex(new PartNumbers(), new PartNumbers()), hosts: new Map() };
-    headIndexes.set(generation, known);
-  }
-  return known;
 }

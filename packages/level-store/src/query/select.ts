@@ -11,21 +11,17 @@ import {
 } from "@mon/store";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";
+import type { HeadPart } from "../head/head-index.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
+import { HeldMemory } from "./held-memory.ts";
 import { readFound } from "./read-found.ts";
-import {
-  type FoundHost,
-  type FoundSeries,
-  type PinnedGeneration,
-  Search,
-  type SearchOptions,
-} from "./search.ts";
+import { type FoundHost, type FoundSeries, Search, type SearchOptions } from "./search.ts";
 import { SeriesReader } from "./series-reader.ts";
 
 export interface SelectDeps {
-  readonly segments: SegmentList;
-  readonly head: Pick<Head, "generations">;
+  readonly segments: Pick<SegmentList, "pin">;
+  readonly head: Pick<Head, "pin">;
   readonly losses: readonly Loss[];
   /** Called with a message about data that cannot be read. */
   readonly noteUnreadable: (reason: string) => void;
@@ -90,7 +86,8 @@ async function withoutDeleted(
 /** Reads the series of a selector from the segments and the head. `selectWithChunks` adds what LevelDB has. */
 export async function* selectSeries(deps: SelectDeps, selector: SampleSelector): AsyncGenerator<HostRuns> {
   using view = pinView(deps, selector.range);
-  const search = await searchIn(view, selector);
+  using held = new HeldMemory(selector.memory);
+  const search = await searchIn(view, selector, held);
   const { startMs, endMs } = selector.range;
   const losses = deps.losses.filter((loss) => touches(loss, startMs, endMs)).map(describeLoss);
   let named = 0;
@@ -113,24 +110,24 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
 /** The segments and the durable part of the head at one moment. */
 export interface View extends Disposable {
   readonly segments: readonly Segment[];
-  readonly generations: readonly PinnedGeneration[];
+  readonly head: readonly HeadPart[];
 }
 
 export function pinView({ segments, head }: SelectDeps, range: TimeRange): View {
   const pinned = segments.pin(range);
-  const unpin = head.generations.map((generation) => generation.pin());
+  const pinnedHead = head.pin(range);
   return {
     segments: pinned.segments,
-    generations: head.generations.map((generation) => ({ generation, entries: generation.durableCount })),
+    head: pinnedHead.parts,
     [Symbol.dispose]() {
       pinned[Symbol.dispose]();
-      for (const end of unpin) end();
+      pinnedHead[Symbol.dispose]();
     },
   };
 }
 
 async function searchIn(
-  { segments, generations }: View,
+  { segments, head }: View,
   selector: RangeSelector,
   options?: SearchOptions,
 ): Promise<Search> {
@@ -139,7 +136,7 @@ async function searchIn(
   // The negation also catches NaN.
   if (!(selector.range.startMs <= selector.range.endMs)) return search;
   await search.addSegments(segments);
-  for (const generation of generations) await search.addGeneration(generation);
+  await search.addHead(head);
   return search;
 }
 

@@ -1,5 +1,5 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Series, TimeRange } from "@mon/store";
+import { nextQueryTurn } from "@mon/base/internal";
+import type { MemoryAccount, Series, TimeRange } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { free } from "../memory.ts";
@@ -17,6 +17,7 @@ import { PageJoiner } from "../segments/page-joiner.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import { bytesAt, type HostInSegment } from "./found-extents.ts";
+import { HeldMemory } from "./held-memory.ts";
 import { batchesOf, hoursToRead, type ReadBatch, type WantedHost } from "./read-batches.ts";
 import type { FoundHost, FoundSeries } from "./search.ts";
 
@@ -31,8 +32,8 @@ export interface ReadPart {
   readonly isLast: boolean;
 }
 
-/** The samples that are decoded between two turns of the event loop: a few milliseconds. */
-const samplesPerTurn = 400_000;
+/** The samples that are decoded between two turns of the event loop: about a millisecond. */
+const samplesPerTurn = 150_000;
 /** The same while the next batch is loading. Each of its reads needs a turn, and all should end before the batch is needed. */
 const samplesPerLoadingTurn = 50_000;
 /** The fixed cost of a series, in samples. */
@@ -44,7 +45,13 @@ export class SeriesReader {
   readonly #missing: Set<string>;
   readonly #signal: AbortSignal | undefined;
   readonly #slabs = new Slabs();
-  readonly #joiner = new PageJoiner(this.#slabs.allocate, this.#slabs.allocate);
+  /** The samples that were decoded for the current part. A caller that keeps them for longer counts them itself. */
+  readonly #held: HeldMemory;
+  readonly #allocate = (length: number): Float64Array => {
+    this.#held.hold(Float64Array.BYTES_PER_ELEMENT * length);
+    return this.#slabs.allocate(length);
+  };
+  readonly #joiner = new PageJoiner(this.#allocate, this.#allocate);
   /** Caches the last timestamps that were cut to the range, so that consecutive series still share one array. */
   #cut = {
     whole: new Float64Array(0) as Float64Array,
@@ -57,7 +64,8 @@ export class SeriesReader {
   #isLoading = false;
 
   /** @param missing - receives descriptions of unreadable data */
-  constructor(range: TimeRange, missing: Set<string>, signal?: AbortSignal) {
+  constructor(range: TimeRange, missing: Set<string>, signal?: AbortSignal, memory?: MemoryAccount) {
+    this.#held = new HeldMemory(memory);
     this.#range = range;
     this.#missing = missing;
     this.#signal = signal;
@@ -75,12 +83,14 @@ export class SeriesReader {
           if (decoded !== undefined) read.push(decoded);
           if (this.#work < (this.#isLoading ? samplesPerLoadingTurn : samplesPerTurn)) continue;
           yield { hostId: host.hostId, series: read, isLast: false };
+          this.#held.release();
           read = [];
+          await nextQueryTurn(this.#signal, this.#work / samplesPerTurn);
           this.#work = 0;
-          await nextTurn();
           this.#signal?.throwIfAborted();
         }
         yield { hostId: host.hostId, series: read, isLast };
+        this.#held.release();
       }
       // The buffers have reached the old generation by now, where they would accumulate until they cause a full collection.
       for (const buffer of uncached) free(buffer);
@@ -120,6 +130,7 @@ export class SeriesReader {
       }
       if (loading !== undefined) yield await loading;
     } finally {
+      this.#held.release();
       // A caller that stops early may release the segments next.
       await settled;
     }
@@ -141,9 +152,7 @@ export class SeriesReader {
   }
 
   #open(host: FoundHost): OpenHost {
-    const heads = host.heads.map(({ host: rows, selection, entries }) =>
-      rows.samples(selection, this.#range, entries),
-    );
+    const heads = host.heads.map((head) => head.samples(this.#range));
     return { host, heads, times: new Map() };
   }
 

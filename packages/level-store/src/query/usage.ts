@@ -12,6 +12,7 @@ import { allChunks } from "../chunks/chunk-key.ts";
 import type { ReadDeps } from "../chunks/slice-reader.ts";
 import { type StoredChunk, scanChunks } from "../chunks/stored-chunk.ts";
 import { describeLoss } from "../database/damage.ts";
+import { SelectedHost } from "../head/head-index.ts";
 import type { TimeSet } from "../segments/page.ts";
 import { PartNumbers, seriesOf, shapeOf, targetOf } from "../segments/series-parts.ts";
 import { hoursIn } from "../segments/visibility.ts";
@@ -55,7 +56,7 @@ export async function* listUsage(deps: ReadDeps, selector: UsageSelector): Async
       for (const reason of search.missing) missing.add(reason);
     }
     const search = new Search({ ...selector, range: periods.all });
-    for (const generation of view.generations) await search.addGeneration(generation);
+    await search.addHead(view.head);
     await tally.add(search, selector.signal);
   }
   if (missing.size > 0) yield { hostId: "", series: [], recentMs: 0, missing: [...missing] };
@@ -139,16 +140,17 @@ class UsageTally {
 
   #addIndexes(search: Search, tally: HostTally, { heads }: FoundHost, series: readonly FoundSeries[]): void {
     const { all, today, yesterday, recent } = this.#periods;
-    const counts = heads.map(({ host, selection, entries }) => {
-      tally.times.add(host.timestamps(selection, recent, entries));
-      const countIn = (range: TimeRange): Int32Array => host.count(selection, range, entries);
-      return {
-        all: countIn(all),
-        today: countIn(today),
-        yesterday: countIn(yesterday),
-        recent: countIn(recent),
-      };
-    });
+    const counts = heads
+      .filter((head) => head instanceof SelectedHost)
+      .map((head) => {
+        tally.times.add(head.timestamps(recent));
+        return {
+          all: head.count(all),
+          today: head.count(today),
+          yesterday: head.count(yesterday),
+          recent: head.count(recent),
+        };
+      });
     for (const found of series) {
       const row = this.#rowOf(tally, found);
       for (const extent of found.extents) {

@@ -1,4 +1,4 @@
-import { type FileHandle, open } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
@@ -15,6 +15,7 @@ import {
   segmentDamage,
   summaryOf,
 } from "./format.ts";
+import { openFile, type ReadableFile } from "./open-file.ts";
 import { type Encoded, memoryOf } from "./page.ts";
 import { Directory, Group, type TargetDirectory } from "./segment-index.ts";
 
@@ -284,7 +285,7 @@ export class SegmentFile {
 
   async #read(spans: readonly Span[], onRead: (blocks: Blocks, buffer: ArrayBuffer) => void): Promise<void> {
     if (spans.length === 0) return;
-    await using file = await open(this.#path, "r").catch((error: NodeJS.ErrnoException) => {
+    await using file = await openFile(this.#path).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") throw error;
       return undefined;
     });
@@ -371,7 +372,7 @@ function* coalesced(spans: readonly Span[]): Generator<readonly Span[]> {
 }
 
 /** Returns fewer bytes than `size` when the file ends before. */
-async function readAt(file: FileHandle, at: number, size: number): Promise<Uint8Array<ArrayBuffer>> {
+async function readAt(file: ReadableFile, at: number, size: number): Promise<Uint8Array<ArrayBuffer>> {
   const bytes = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
   for (let length = 0; length < size; ) {
     const { bytesRead } = await file.read(bytes, length, size - length, at + length);

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectory } from "@mon/base/node";
@@ -94,7 +95,10 @@ const fileName = /^(\d+)_-?\d+\.seg$/;
 
 /** The live segments of a directory. LevelDB records which they are, and what of them is hidden. */
 export class SegmentList {
+  /** Distinguishes this list from those of earlier openings, whose files may have had the same names. */
+  readonly id: string = randomUUID();
   readonly folder: string;
+  readonly cacheBytes: number;
   readonly #caches: SegmentCaches;
   /** Roughly the oldest first: after opening, a merged segment follows those flushed before its merge. It is replaced, never changed. */
   #segments: readonly Segment[] = [];
@@ -108,6 +112,7 @@ export class SegmentList {
 
   private constructor(directory: string, cacheBytes: number) {
     this.folder = join(directory, "segments");
+    this.cacheBytes = cacheBytes;
     this.#caches = createCaches(cacheBytes / 2, cacheBytes);
   }
 
@@ -151,7 +156,7 @@ export class SegmentList {
 
   /** Whether a description of damage is about a segment that has left the list, by a repair or by retention. */
   isObsolete(damage: string): boolean {
-    const name = /^segments\/([^:]+):/.exec(damage)?.[1];
+    const name = damagedSegmentName(damage);
     return name !== undefined && !this.#segments.some(({ info }) => info.name === name);
   }
 
@@ -215,6 +220,11 @@ export class SegmentList {
       rm(join(this.folder, segment.info.name), { force: true }).catch(() => {});
     }
   }
+}
+
+/** Returns the name of the segment that a description of damage is about, if it is about one. */
+export function damagedSegmentName(damage: string): string | undefined {
+  return /^segments\/([^:]+):/.exec(damage)?.[1];
 }
 
 export function putSegment(batch: Batch, segment: Segment): void {

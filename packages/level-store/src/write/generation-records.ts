@@ -57,7 +57,7 @@ function* columnsOf(generation: ClosedGeneration): Generator<[Partition, SeriesC
   for (const [number, hostId] of hostIds.entries()) {
     const host = new HostIndex(hostId);
     for (const _ of index.extend(host, generation, generation.lasts[number]!, count));
-    const selection = index.select(host, undefined, () => true);
+    const selection = index.select(host);
     for (const block of host.blocks()) {
       const partition = { hostId, blockStartMs: block.startMs };
       const kinds = selection.hasMixedKinds ? host.kinds(selection, block, count) : [];

@@ -1,0 +1,79 @@
+import type { MetricStore } from "@mon/store";
+import { failureOf } from "../failure.ts";
+import { listSeries, type SelectDeps, selectSeries } from "../query/select.ts";
+import { createCaches, type SegmentCaches, SegmentFile } from "../segments/segment-file.ts";
+import { Segment } from "../segments/segment-list.ts";
+import { Tombstone } from "../segments/tombstone.ts";
+import { headPartOf } from "./head-copy.ts";
+import type { SegmentState, SnapshotData } from "./take-snapshot.ts";
+
+/** Reads a snapshot. A selector must have the range of the snapshot, and may select only series that it includes. */
+export interface OpenedSnapshot extends Required<Pick<MetricStore, "series" | "select">> {
+  /** The damage that reads have found, for `StoreSnapshot.release`. */
+  readonly damage: readonly string[];
+}
+
+const sweepMs = 60_000;
+/** A file that no snapshot has listed for this long is forgotten. It may have been deleted. */
+const unlistedMsMax = 600_000;
+
+/** Reads the snapshots of a store in a worker thread, with the same code as the store itself. It has its own caches. */
+export class SnapshotReader {
+  /** By the id of the list and the name of the file. */
+  readonly #files = new Map<string, { readonly file: SegmentFile; listedMs: number }>();
+  #caches: SegmentCaches | undefined;
+  #sweep: NodeJS.Timeout | undefined;
+
+  /** @param data - the `data` of a snapshot of a `LevelStore` */
+  open(data: unknown): OpenedSnapshot {
+    // The contract of stores leaves the type to each store.
+    const { list, segments: states, head, losses } = data as SnapshotData;
+    const damage: string[] = [];
+    // The store holds the pins.
+    const pinned = {
+      segments: states.map((state) => this.#segmentOf(list, state)),
+      parts: head.map(headPartOf),
+      [Symbol.dispose]() {},
+    };
+    const deps: SelectDeps = {
+      segments: { pin: () => pinned },
+      head: { pin: () => pinned },
+      losses,
+      noteUnreadable: (reason) => damage.push(reason),
+    };
+    async function* reading<T>(results: AsyncIterable<T>): AsyncGenerator<T> {
+      try {
+        yield* results;
+      } catch (error) {
+        throw failureOf(error, list.folder);
+      }
+    }
+    return {
+      series: (selector) => reading(listSeries(deps, { ...selector, range: selector.range! })),
+      select: (selector) => reading(selectSeries(deps, selector)),
+      damage,
+    };
+  }
+
+  #segmentOf(
+    { id, folder, cacheBytes }: SnapshotData["list"],
+    { info, deletions, ...state }: SegmentState,
+  ): Segment {
+    this.#caches ??= createCaches(cacheBytes / 2, cacheBytes);
+    this.#sweep ??= setInterval(() => this.#evictIdle(), sweepMs).unref();
+    const key = `${id}/${info.name}`;
+    const file = this.#files.get(key)?.file ?? new SegmentFile(folder, info, this.#caches);
+    this.#files.set(key, { file, listedMs: performance.now() });
+    return Object.assign(new Segment(file), state, {
+      tombstones: deletions.map((deletion) => new Tombstone(deletion)),
+    });
+  }
+
+  #evictIdle(): void {
+    const nowMs = performance.now();
+    for (const [key, { file, listedMs }] of this.#files) {
+      file.evictIfIdle(nowMs);
+      if (nowMs - listedMs > unlistedMsMax) this.#files.delete(key);
+    }
+  }
+}
