@@ -42,7 +42,9 @@ export function bundled(apps: Readonly<Partial<Record<AppName, readonly URL[]>>>
 async function bundle(name: string, preloads: readonly URL[]): Promise<Bundle> {
   // The bundle goes next to `src`, because an app finds the other apps relative to its own location.
   const directory = await mkdtemp(path.join(root, "apps", name, ".program-"));
-  const workerPatterns = packageFolders(root).map((folder) => `${folder}/src/*-worker.ts`);
+  const workerPatterns = [...packageFolders(root), "apps/broker"].map(
+    (folder) => `${folder}/src/*-worker.ts`,
+  );
   const workers = name === "broker" ? globSync(workerPatterns, { cwd: root }) : [];
   await build({
     entryPoints: [`apps/${name}/src/main.ts`, ...workers, ...preloads.map((url) => fileURLToPath(url))],

@@ -1,7 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { createEnrollPeerService } from "@mon/cluster-node";
 import { EnrollPeerService } from "@mon/proto";
-import { rehearseQuery } from "@mon/server";
 import type { Fragment, WriteFate } from "@mon/store";
 import type { BrokerDeps } from "./compose/context.ts";
 import { type BrokerParts, composeBroker } from "./compose.ts";
@@ -38,7 +37,6 @@ export class Broker {
     try {
       await clockWatch.start(created.ownStore);
       await descriptions.start();
-      await this.#warmUp();
       const addresses = await this.#listen();
       // Claim the Redis again: a broker that has just joined did not know its cluster id when it opened the store.
       if (cluster !== undefined) await created.redis?.claim();
@@ -122,16 +120,6 @@ export class Broker {
   /** Reads the configuration file again. */
   reload(): void {
     this.#parts.configuration.reload();
-  }
-
-  /** Runs a warm-up query, so that the first client does not wait for the query code to be compiled. */
-  async #warmUp(): Promise<void> {
-    try {
-      await rehearseQuery(this.#parts.queries.deps, this.#deps.created.ownStore);
-    } catch (error) {
-      // The only consequence is that the first query is slower.
-      this.#deps.logger.debug({ err: error }, "warm-up query failed");
-    }
   }
 
   /** Opens the client ports, then opens the peer port and joins the cluster. */

@@ -10,16 +10,19 @@ const shares = {
   "store.level.cacheBytes": 32,
   "store.level.writeBufferBytes": 128,
   "query.cacheBytesMax": 64,
+  "query.memoryBytesMax": 4,
 } as const;
 
 /** The keys whose defaults {@link fitToMemory} lowers. */
-export const fittedKeys: readonly string[] = Object.keys(shares);
+export const fittedKeys: readonly string[] = [...Object.keys(shares), "query.workersMax"];
 
 const MiB = 1024 * 1024;
+/** By default, there is at most one query worker for this much memory, because each has its own heap and caches. */
+const bytesPerWorker = 1024 * MiB;
 
 /**
  * Returns the configuration with the default sizes of caches and buffers scaled down to fit a memory limit. With 4 GiB or more,
- * nothing changes. Keys that are set explicitly are never changed.
+ * only the number of query workers changes. Keys that are set explicitly are never changed.
  */
 export function fitToMemory(
   { config, settings }: Pick<LoadedConfig<BrokerConfig>, "config" | "settings">,
@@ -30,11 +33,20 @@ export function fitToMemory(
       ? Math.min(bytes, Math.max(MiB, Math.floor(limitBytes / shares[path])))
       : bytes;
   const { intake, query, store } = config;
+  const { memoryBytesMax = limitBytes, workersMax = 0 } = query;
   const { level } = store;
   return {
     ...config,
     intake: { ...intake, dedupBytesMax: fitted("intake.dedupBytesMax", intake.dedupBytesMax) },
-    query: { ...query, cacheBytesMax: fitted("query.cacheBytesMax", query.cacheBytesMax) },
+    query: {
+      ...query,
+      cacheBytesMax: fitted("query.cacheBytesMax", query.cacheBytesMax),
+      memoryBytesMax: fitted("query.memoryBytesMax", memoryBytesMax),
+      workersMax:
+        settings.get("query.workersMax")?.origin === "default"
+          ? Math.min(workersMax, Math.floor(limitBytes / bytesPerWorker))
+          : workersMax,
+    },
     store: {
       ...store,
       level: {
@@ -58,8 +70,8 @@ const segmentCacheFactor = 2.5;
 const layoutCacheFactor = 4.5;
 
 /**
- * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes the threads that flush
- * and merge, and the program's code.
+ * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes running queries, the
+ * worker threads, and the program's code.
  *
  * @param inFlightBytesMax - the limit on bytes of reports that are accepted but not stored yet
  */

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
+import { evaluateRule } from "@mon/server/internal";
 import { openRuleSeries, openSeries } from "@mon/server/prometheus-api";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -31,6 +32,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     keepsNames,
     series: () => openSeries(storage.source),
     ruleSeries: () => openRuleSeries(storage.source),
+    evaluate: (stored, query, atMs) => evaluateRule(queries.deps, stored, query, atMs),
     queryLimits: queries.deps,
     pageUrl: () => pageUrl(context, portNames),
     hostStates: () => hosts.node.watch.upByKey(),

@@ -1,8 +1,10 @@
 import type { SharedWatches } from "@mon/cluster-node/member";
 import type { BrokerConfig } from "@mon/config";
+import { unlimitedSamples } from "@mon/config/internal";
 import { createCountSamples, createRemoteRead } from "@mon/prometheus";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
+import { QueryRunner } from "@mon/server/internal";
 import {
   createChangeService,
   createExportService,
@@ -14,12 +16,13 @@ import {
   readAccess,
   UsageNode,
 } from "@mon/server/prometheus-api";
+import { queryWorkersMax, startQueryWorker } from "../query-workers.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 
 /** The read APIs: mon's own queries, PromQL, and Prometheus remote read. They share one concurrency limit. */
 export interface Queries {
-  readonly deps: QueryDeps & ExportDeps;
+  readonly deps: Required<QueryDeps> & ExportDeps;
   readonly results: ResultCache;
   readonly usage: UsageNode;
   /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
@@ -34,6 +37,11 @@ export interface Queries {
 /** Maximum number of concurrent exports. Each one holds tens of megabytes. */
 const exportsMax = 4;
 
+/** Returns the limit of the reads whose memory is not counted, and of the sample that "What changed?" examines. */
+function unmeteredSamplesMax({ samplesMax }: BrokerConfig["query"]): number {
+  return samplesMax === unlimitedSamples ? 50_000_000 : samplesMax;
+}
+
 export function composeQueries(context: Context, { time, health, storage, ingestion, hosts }: Core): Queries {
   const { config, identity, created, store, cluster, member } = context;
   const { draining } = health.lifecycle;
@@ -42,6 +50,14 @@ export function composeQueries(context: Context, { time, health, storage, ingest
   const sharedWatches =
     cluster && member && created.redis && new member.SharedWatches({ cluster, watchHub, draining });
   const results = new ResultCache(config.query.cacheBytesMax);
+  const limiter = new ConcurrencyLimiter(config.query.concurrencyMax, "queries");
+  const limits = { ...config.query };
+  const workers = {
+    startWorker: startQueryWorker,
+    sizeMax: () => queryWorkersMax(limits),
+    clock: context.clock,
+    onFailure: (err: Error) => context.logger.error({ err }, "a query worker has failed"),
+  };
   const deps = {
     source,
     liveness: hosts.liveness,
@@ -52,11 +68,12 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     version: identity.version,
     results,
     watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
-    limiter: new ConcurrencyLimiter(config.query.concurrencyMax, "queries"),
+    limiter,
+    runner: new QueryRunner({ limiter, draining, limits, workers }),
     exportLimiter: new ConcurrencyLimiter(exportsMax, "exports"),
     longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,
-    samplesMax: config.query.samplesMax,
+    samplesMax: unmeteredSamplesMax(config.query),
     timeoutMs: config.query.timeoutMs,
   };
   const { monotonicNow } = time.knownClock;
@@ -82,7 +99,8 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     countSamples: createCountSamples(readAccess(deps)),
     configure({ query }) {
       deps.limiter.max = query.concurrencyMax;
-      deps.samplesMax = query.samplesMax;
+      deps.samplesMax = unmeteredSamplesMax(query);
+      Object.assign(limits, query);
       deps.timeoutMs = query.timeoutMs;
       results.resize(query.cacheBytesMax);
     },

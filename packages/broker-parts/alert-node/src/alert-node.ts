@@ -33,7 +33,7 @@ import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
 /** The dependencies that the broker provides to an {@link AlertNode}. */
 export interface AlertNodeDeps
-  extends Pick<StoredRuleStoreDeps, "series" | "ruleSeries" | "submit" | "keepsNames"> {
+  extends Pick<StoredRuleStoreDeps, "series" | "ruleSeries" | "evaluate" | "submit" | "keepsNames"> {
   readonly config: Pick<BrokerConfig, "alerts" | "nodeId" | "query">;
   /** Undefined for a standalone broker. */
   readonly cluster: AlertCluster | undefined;
@@ -244,11 +244,12 @@ export class AlertNode {
         now: () => clock.now(),
       });
     const isOwn = (key: string): boolean => owners?.isOwn(key) ?? true;
-    const { keepsNames, ruleSeries } = this.#deps;
+    const { keepsNames, ruleSeries, evaluate } = this.#deps;
     const stored = {
       submit,
       keepsNames,
       ruleSeries,
+      evaluate,
       samplesMax: query.samplesMax,
       timeoutMs: query.timeoutMs,
       signal: draining,

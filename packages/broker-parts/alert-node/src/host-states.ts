@@ -1,6 +1,7 @@
 import { Labels, type SelectRequest, type SeriesSamples } from "@mon/promql";
 import { compileMatchers } from "@mon/store";
 import type { StoredSeries } from "./shared-reads.ts";
+import { withVirtualMetric } from "./virtual-metric.ts";
 
 /** Lists each host whose health is known: its id, whether it is up, and the name of its state, such as `suspect`. */
 export type HostStates = () => Iterable<readonly [instance: string, isUp: boolean, state: string]>;
@@ -13,20 +14,12 @@ const presentMs = 60_000;
  * Serves the current values of `mon_host_up` from the host states in memory, so that alerts about hosts neither wait for
  * the store nor depend on it. They replace any stored values, including those that a Prometheus has scraped.
  */
-export function withHostStates(
-  { source, missing }: StoredSeries,
-  states: HostStates,
-  nowMs: number,
-): StoredSeries {
-  const select = (request: SelectRequest): ReturnType<typeof source.select> => {
-    const { matchers, untilMs, lastOnly } = request;
-    const isAsked = matchers.some(
-      ({ label, type, value }) => label === "__name__" && type === "=" && value === hostUpName,
-    );
-    if (!isAsked || !lastOnly || untilMs < nowMs - presentMs) return source.select(request);
-    return selectPresent(states, request);
-  };
-  return { source: { select }, missing };
+export function withHostStates(stored: StoredSeries, states: HostStates, nowMs: number): StoredSeries {
+  return withVirtualMetric(stored, hostUpName, (request) =>
+    request.lastOnly && request.untilMs >= nowMs - presentMs
+      ? selectPresent(states, request)
+      : stored.source.select(request),
+  );
 }
 
 /** All series share their arrays, because a typed array takes more memory than the labels of a host. */

@@ -1,6 +1,7 @@
 import type { SelectRequest, SeriesSamples } from "@mon/promql";
 import { hostIdOf } from "./host-id.ts";
 import type { StoredSeries } from "./shared-reads.ts";
+import { withVirtualMetric } from "./virtual-metric.ts";
 
 const mutedName = "mon_target_muted";
 
@@ -11,27 +12,18 @@ const mutedName = "mon_target_muted";
  *
  * @param mutedHosts - returns the ids of the hosts that are down, suspect or in maintenance now
  */
-export function withMutedTargets(
-  { source, missing }: StoredSeries,
-  mutedHosts: () => Iterable<string>,
-): StoredSeries {
+export function withMutedTargets(stored: StoredSeries, mutedHosts: () => Iterable<string>): StoredSeries {
   async function* selectMuted(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
     const muted = new Set(mutedHosts());
     if (muted.size === 0) return;
     const matchers = request.matchers.map((matcher) =>
       matcher.label === "__name__" ? { ...matcher, value: "up" } : matcher,
     );
-    for await (const batch of source.select({ ...request, matchers })) {
+    for await (const batch of stored.source.select({ ...request, matchers })) {
       yield batch
         .filter(({ labels }) => muted.has(hostIdOf(labels)))
         .map((series) => ({ ...series, labels: series.labels.with("__name__", mutedName) }));
     }
   }
-  const select = (request: SelectRequest): ReturnType<typeof source.select> =>
-    request.matchers.some(
-      ({ label, type, value }) => label === "__name__" && type === "=" && value === mutedName,
-    )
-      ? selectMuted(request)
-      : source.select(request);
-  return { source: { select }, missing };
+  return withVirtualMetric(stored, mutedName, selectMuted);
 }

@@ -1,5 +1,7 @@
 import { getHeapStatistics } from "node:v8";
+import { registerQuery } from "@mon/base/internal";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
+import type { StoreSnapshot } from "@mon/store";
 
 /** Estimated memory of a series with its labels, and of each sample. */
 const seriesBytes = 600;
@@ -49,7 +51,8 @@ export class SharedReads {
     bytesMax: number = Math.max(0, getHeapStatistics().heap_size_limit - reservedBytes) / heapDivisor,
   ) {
     this.#open = open;
-    this.#signal = signal;
+    this.#signal = AbortSignal.any([signal]);
+    registerQuery(this.#signal, { isRule: true });
     this.#bytesMax = bytesMax;
   }
 
@@ -59,14 +62,15 @@ export class SharedReads {
     if (newest === undefined || atMs > newest.atMs)
       this.#instants = [{ atMs, reads: new Map(), bytes: 0 }, ...this.#instants.slice(0, 1)];
     const instant = this.#instants.find((kept) => kept.atMs === atMs);
-    const { source, missing } = await this.#open();
-    if (instant === undefined) return { source, missing };
+    const stored = await this.#open();
+    if (instant === undefined) return stored;
+    const { source, missing } = stored;
     const found = new Set<string>();
     const select = (request: SelectRequest): AsyncIterable<readonly SeriesSamples[]> =>
       request.lastOnly || request.untilMs - request.afterMs <= windowMsMax
         ? this.#shared(instant, request, source, found)
         : source.select(request);
-    return { source: { select }, missing: () => [...found, ...missing()] };
+    return { ...stored, source: { select }, missing: () => [...found, ...missing()] };
   }
 
   /** Invalidates the cached reads of metrics that were just written. */
@@ -122,4 +126,6 @@ export interface StoredSeries {
   readonly source: SeriesSource;
   /** Returns human-readable descriptions of the data that could not be read so far. */
   readonly missing: () => readonly string[];
+  /** Lets a worker read the same series from the store's files. It gives undefined if they must be read from `source`. */
+  readonly snapshot?: (request: SelectRequest) => Promise<StoreSnapshot | undefined>;
 }

@@ -1,5 +1,5 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "@mon/alerts";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { Outcome, PlainReport, PlainSample } from "@mon/intake";
 import type { SelectRequest, SeriesSamples } from "@mon/promql";
 import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
@@ -13,6 +13,10 @@ export interface StoredRuleStoreDeps {
   readonly series: () => Promise<StoredSeries>;
   /** The last samples that rules wrote, from which their state is restored. By default all of `series` is searched. */
   readonly ruleSeries?: (() => Promise<StoredSeries>) | undefined;
+  /** Evaluates an expression within its own limits. By default this thread does, within `samplesMax` and `timeoutMs`. */
+  readonly evaluate?:
+    | ((stored: StoredSeries, query: string, atMs: number) => Promise<RuleAnswer>)
+    | undefined;
   /** Stores reports without filtering out NaN or infinite values. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
   /** Whether names are stored as the rules give them. By default they are translated. */
@@ -57,10 +61,12 @@ export class StoredRuleStore implements RuleStore {
   }
 
   async #query(query: string, atMs: number): Promise<RuleAnswer> {
-    const { samplesMax, timeoutMs, signal: ended } = this.#deps;
-    const { source, missing } = await this.#reads.at(atMs);
+    const { evaluate, samplesMax, timeoutMs, signal: ended } = this.#deps;
+    const stored = await this.#reads.at(atMs);
+    if (evaluate !== undefined) return await evaluate(stored, query, atMs);
+    const { source, missing } = stored;
     const signal = AbortSignal.any([ended, AbortSignal.timeout(timeoutMs)]);
-    const options = { samplesMax, breathe: nextTurn, signal };
+    const options = { samplesMax, breathe: () => nextQueryTurn(signal), signal };
     const answer = await queryVector(source, query, atMs, options);
     return { ...answer, missing: missing() };
   }

@@ -1,9 +1,9 @@
-import { hostLabels, queryRange, type SeriesSource } from "@mon/promql";
+import { hostLabels, type QueryRange, queryRange, type SeriesSource } from "@mon/promql";
 import { fragmentFromSamples, Kind, MemoryStore, selectSamples } from "@mon/store";
 import fc from "fast-check";
 import { Registry } from "prom-client";
 import { expect, it } from "vitest";
-import { queryKnownRange } from "../src/prometheus-api/known-range.ts";
+import { continueRange, lookUpRange } from "../src/prometheus-api/known-range.ts";
 import { ResultCache } from "../src/prometheus-api/result-cache.ts";
 
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
@@ -31,6 +31,13 @@ function sourceOf(store: MemoryStore): SeriesSource {
         yield runs.map((run) => ({ ...run, labels: hostLabels(hostId, run.series) }));
     },
   };
+}
+
+async function queryCached(store: MemoryStore, results: ResultCache, query: string, range: QueryRange) {
+  const known = lookUpRange(results, store.changes, query, range);
+  const result = await continueRange(sourceOf(store), query, range, known ?? { series: [], steps: 0 }, {});
+  known?.finish(known.isComplete ? undefined : result.series);
+  return result;
 }
 
 it("gives what a query without known results does, whatever is written, late or new, and asked for", async () => {
@@ -74,9 +81,8 @@ it("gives what a query without known results does, whatever is written, late or 
             stepMs: stepMinutes * minute,
           };
           const source = sourceOf(store);
-          const known = { source, changes: store.changes, results, isPartial: () => false };
           const [quick, plain] = [
-            await queryKnownRange(known, query, range, {}),
+            await queryCached(store, results, query, range),
             await queryRange(source, query, range),
           ];
           expect({ ...quick, samplesUsed: 0 }).toEqual({ ...plain, samplesUsed: 0 });
@@ -96,8 +102,7 @@ it("evaluates what is new since the last query, and says how much was known", as
     ]);
   for (let i = 0; i <= 60; i++) await write(t0 + i * minute);
   const results = new ResultCache();
-  const known = { source: sourceOf(store), changes: store.changes, results, isPartial: () => false };
-  const ask = (endMs: number) => queryKnownRange(known, "m", { startMs: t0, endMs, stepMs: minute }, {});
+  const ask = (endMs: number) => queryCached(store, results, "m", { startMs: t0, endMs, stepMs: minute });
   await ask(t0 + 59 * minute);
   expect((await ask(t0 + 59 * minute)).samplesUsed).toBe(0);
   await write(t0 + 61 * minute);

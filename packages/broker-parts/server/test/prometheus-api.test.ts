@@ -167,12 +167,14 @@ describe("query", () => {
     expect([status, (body as { errorType: string }).errorType]).toEqual([422, "execution"]);
   });
 
-  it("lets a query wait for its turn, until its timeout", async () => {
+  it("lets a long query wait for its turn, until its timeout", async () => {
     const leave = limiter.enter();
-    const patient = get("query", { query: "1" });
-    expect(await get("query", { query: "1", timeout: "10ms" })).toMatchObject({
+    const query = "max_over_time(max_over_time(vector(1)[1h:1s])[1h:1s])";
+    const patient = get("query", { query });
+    expect(await get("query", { query: "1" })).toMatchObject({ status: 200 });
+    expect(await get("query", { query, timeout: "10ms" })).toMatchObject({
       status: 503,
-      body: { errorType: "timeout", error: expect.stringContaining("while waiting for other queries") },
+      body: { errorType: "timeout" },
     });
     expect(await get("status/buildinfo", {})).toMatchObject({ status: 200 });
     await expect.poll(() => limiter.waiting).toBe(1);

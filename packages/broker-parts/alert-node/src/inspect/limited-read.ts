@@ -1,5 +1,5 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
+import { nextQueryTurn } from "@mon/base/internal";
 import { formatDuration } from "@mon/config";
 import type { QueryOptions, SeriesSource } from "@mon/promql";
 import type { ConcurrencyLimiter } from "@mon/rpc";
@@ -45,7 +45,7 @@ export async function openRead(
   return {
     source,
     missing,
-    options: { signal, samplesMax, breathe: nextTurn },
+    options: { signal, samplesMax, breathe: () => nextQueryTurn(signal) },
     alertSource: alertSourceOf(source, samplesMax, signal),
     timeoutReason: () =>
       timeout.aborted ? `it took longer than query.timeoutMs (${formatDuration(timeoutMs)})` : undefined,

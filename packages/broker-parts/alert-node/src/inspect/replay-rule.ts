@@ -1,7 +1,7 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type Firing, parseRuleFile, type RuleGroup, replayStepMs, replaySteps } from "@mon/alerts";
+import { nextQueryTurn } from "@mon/base/internal";
 import { Labels } from "@mon/promql";
 import type { AlertRule, ReplayRuleRequest, ReplayRuleResponseSchema } from "@mon/proto";
 import { historyMessages } from "./history-message.ts";
@@ -42,7 +42,7 @@ export async function* replayRule(
       if (last.stopReason !== "") break;
       read.options.signal.throwIfAborted();
       if (steps % stepsPerMessage === 0) yield { atMs: BigInt(atMs), stepMs: BigInt(stepMs) };
-      if (++steps % stepsPerTurn === 0) await nextTurn();
+      if (++steps % stepsPerTurn === 0) await nextQueryTurn();
     }
   } finally {
     read.close();

@@ -193,6 +193,8 @@ export interface BrokerConfig {
   };
   readonly query: {
     readonly samplesMax: number;
+    readonly memoryBytesMax?: number;
+    readonly workersMax?: number;
     readonly concurrencyMax: number;
     readonly timeoutMs: number;
     readonly cacheBytesMax: number;

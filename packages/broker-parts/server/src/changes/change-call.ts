@@ -1,14 +1,16 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
+import type { SelectRequest } from "@mon/promql";
 import type { FindChangesRequest } from "@mon/proto";
-import { Kind } from "@mon/store";
-import { HostSeriesSource } from "../prometheus-api/host-series-source.ts";
+import type { Caller } from "@mon/rpc";
+import { storedSeriesOf } from "../prometheus-api/host-series-source.ts";
 import { callError } from "../prometheus-api/long-call.ts";
 import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
+import { timedOut } from "../queries/abort.ts";
+import { runnerOf } from "../queries/query-runner.ts";
+import type { Attempt } from "../queries/running-query.ts";
 import { completeness } from "../services/completeness.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
-import { type ChangesResponse, rankedResponse } from "./change-response.ts";
-import { Comparison } from "./comparison.ts";
+import type { ChangesResponse } from "./change-response.ts";
 import { type Descriptions, isCounter } from "./counters.ts";
 import type { Periods } from "./profile.ts";
 import { affordableSeries, sampledView, surveyOf } from "./survey.ts";
@@ -17,7 +19,7 @@ import { affordableSeries, sampledView, surveyOf } from "./survey.ts";
 export interface ChangeDeps
   extends Pick<
     QueryDeps,
-    "source" | "limiter" | "samplesMax" | "timeoutMs" | "clock" | "clockProblem" | "draining"
+    "source" | "limiter" | "samplesMax" | "timeoutMs" | "clock" | "clockProblem" | "draining" | "runner"
   > {
   readonly descriptions: { read(signal: AbortSignal): Promise<Descriptions> };
 }
@@ -26,17 +28,14 @@ const groupLimit = { default: 20, max: 100 } as const;
 const seriesLimit = { default: 5, max: 20 } as const;
 /** The shortest default baseline. It holds 12 samples of a series that is scraped every five minutes. */
 const baselineMsMin = 3_600_000;
-/** The number of samples that are examined before yielding to the event loop. They take a few milliseconds. */
-const workPerTurn = 500_000;
-/** The fixed cost of examining a series, expressed in samples. */
-const workPerSeries = 1_000;
 const reasonsMax = 20;
 
 /** Answers `ChangeService.FindChanges`, within the limits of a query. */
 export async function findChanges(
   deps: ChangeDeps,
   request: FindChangesRequest,
-  gone: AbortSignal,
+  signal: AbortSignal,
+  caller?: Caller,
 ): Promise<ChangesResponse> {
   const { timeoutMs } = deps;
   const periods = periodsOf(request, Math.floor(deps.clock.now()));
@@ -44,23 +43,24 @@ export async function findChanges(
     groups: limitOf("limit", request.limit, groupLimit),
     series: limitOf("series_limit", request.seriesLimit, seriesLimit),
   };
-  const timeout = AbortSignal.timeout(timeoutMs);
-  const signal = AbortSignal.any([gone, deps.draining, timeout]);
-  let leave: (() => void) | undefined;
+  using query = runnerOf(deps).begin({
+    api: "FindChanges",
+    text: request.selector,
+    caller,
+    signal,
+    timeoutMs,
+  });
   try {
-    leave = await deps.limiter.wait(signal);
-    return await compare(deps, request.selector, periods, limits, signal);
+    return await query.run((attempt) => compare(deps, request.selector, periods, limits, attempt));
   } catch (error) {
-    if (timeout.aborted)
+    if (query.signal.reason === timedOut)
       throw new ConnectError(
         `the comparison took longer than ${timeoutMs} ms: give a selector or a shorter window, or raise query.timeoutMs`,
         Code.DeadlineExceeded,
       );
-    throw signal.aborted
+    throw signal.aborted || deps.draining.aborted
       ? new ConnectError("the call was cancelled, or the broker is stopping", Code.Unavailable)
       : callError(error, timeoutMs);
-  } finally {
-    leave?.();
   }
 }
 
@@ -69,8 +69,9 @@ async function compare(
   selector: string,
   periods: Periods,
   limits: { readonly groups: number; readonly series: number },
-  signal: AbortSignal,
+  attempt: Attempt,
 ): Promise<ChangesResponse> {
+  const { signal } = attempt;
   const { samplesMax } = deps;
   const { baselineStartMs, startMs, endMs } = periods;
   const selectors = parseSelectors(selector.trim() === "" ? [] : [selector]);
@@ -81,48 +82,26 @@ async function compare(
   const affordable = await affordableSeries(view, survey, samplesMax, scope);
   let sampled = affordable < survey.seriesCount;
 
-  const missing = new Set<string>();
-  const source = new HostSeriesSource(
-    sampled ? sampledView(view, survey, affordable) : view,
-    nextTurn,
-    missing,
+  const counters = new Set<string>();
+  for (const [name, kind] of survey.kinds) if (isCounter(name, kind, descriptions)) counters.add(name);
+  const input = { matchers: selectors[0] ?? [], periods, limits, counters, samplesMax };
+  const stored = storedSeriesOf(sampled ? sampledView(view, survey, affordable) : view);
+  const source = { select: (read: SelectRequest) => stored.source.select(read, survey.shared) };
+  const { value, missing } = await runnerOf(deps).evaluate(
+    attempt,
+    { name: "changes", input },
+    { ...stored, source },
   );
-  const read = {
-    matchers: selectors[0] ?? [],
-    afterMs: baselineStartMs - 1,
-    untilMs: endMs,
-    lastOnly: false,
-    signal,
-  };
-  const comparison = new Comparison(periods, limits.series);
-  const counters = new Map<string, boolean>();
-  let samples = 0;
-  let work = 0;
-  reading: for await (const batch of source.select(read, survey.shared)) {
-    for (const series of batch) {
-      samples += series.values.length;
-      if (samples > samplesMax) break reading;
-      const name = series.labels.get("__name__");
-      if (!counters.has(name))
-        counters.set(name, isCounter(name, survey.kinds.get(name) ?? Kind.unspecified, descriptions));
-      comparison.add(series, counters.get(name)!);
-      work += workPerSeries + series.values.length;
-      if (work < workPerTurn) continue;
-      work = 0;
-      await nextTurn();
-      signal.throwIfAborted();
-    }
-  }
 
-  const { examined, withBaseline } = comparison.counts;
-  const reasons = [...missing, ...view.missing].slice(0, reasonsMax);
-  if (samples > samplesMax) {
+  const { examined, withBaseline } = value.counts;
+  const reasons = missing.slice(0, reasonsMax);
+  if (value.isCutShort) {
     sampled = true;
     reasons.push(`some hosts were not examined, because query.samplesMax (${samplesMax}) was reached`);
   }
   if (examined > 0 && withBaseline === 0)
     reasons.push("no series has samples in the period before the window");
-  return Object.assign(rankedResponse(comparison, limits.groups), {
+  return Object.assign(value.response, {
     baselineStartMs: BigInt(baselineStartMs),
     startMs: BigInt(startMs),
     endMs: BigInt(endMs),

@@ -1,8 +1,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
+import type { Caller } from "@mon/rpc";
+import { ended } from "../queries/abort.ts";
+import { completeness } from "../services/completeness.ts";
 import { ApiError } from "./api-error.ts";
-import type { Endpoint, EndpointDeps } from "./endpoint.ts";
-import { type Answer, endpoints } from "./endpoints.ts";
+import type { Answer, Endpoint, EndpointDeps } from "./endpoint.ts";
+import { endpoints } from "./endpoints.ts";
 import { Parameters } from "./parameters.ts";
 
 /** A request to one of the endpoints. */
@@ -12,54 +15,47 @@ export interface ApiRequest {
   readonly response: ServerResponse;
   /** The value of `{key}` in the path. */
   readonly key: string;
+  readonly caller: Caller;
 }
 
 /** These endpoints read no data, so they bypass the concurrency limit of queries. Grafana tests a data source with one of them. */
 const readsNothing: ReadonlySet<Endpoint> = new Set(["buildInfo", "formatQuery", "parseQuery"]);
 
-/** The standard reasons of an abort. Creating one, with its stack trace, for each request is expensive. */
-const closed = new DOMException("This operation was aborted", "AbortError");
-const timedOut = new DOMException("The operation was aborted due to timeout", "TimeoutError");
-
 /** Answers a request as Prometheus does: `{"status":"success","data":…}`, or an error with its type. */
 export async function answer(
   deps: EndpointDeps,
-  { endpoint, request, response, key }: ApiRequest,
+  { endpoint, request, response, key, caller }: ApiRequest,
 ): Promise<void> {
-  // A query checks its signal for each host, which is slow for a signal from `AbortSignal.any`.
-  const ended = new AbortController();
-  const { signal } = ended;
-  const drain = (): void => ended.abort(deps.draining.reason);
-  response.once("close", () => ended.abort(closed));
-  if (deps.draining.aborted) drain();
-  deps.draining.addEventListener("abort", drain);
-  let timer: NodeJS.Timeout | undefined;
-  let { timeoutMs } = deps;
-  let leave: (() => void) | undefined;
+  const closed = new AbortController();
+  response.once("close", () => closed.abort(ended));
   try {
     const parameters = await Parameters.of(request);
-    timeoutMs = Math.min(timeoutMs, parameters.duration("timeout", timeoutMs));
-    timer = setTimeout(() => ended.abort(timedOut), timeoutMs);
-    if (!readsNothing.has(endpoint)) leave = await deps.limiter.wait(signal);
+    using query = deps.runner.begin({
+      api: request.url?.split("?", 1)[0] ?? endpoint,
+      text: parameters.text("query") || parameters.texts("match[]").join(", "),
+      caller,
+      needsNoSlot: readsNothing.has(endpoint),
+      signal: closed.signal,
+      timeoutMs: Math.min(deps.timeoutMs, parameters.duration("timeout", deps.timeoutMs)),
+    });
     const missing = new Set<string>();
-    const found = await endpoints[endpoint]({ deps, parameters, key, signal, missing });
-    const problem = deps.clockProblem();
-    if (problem !== undefined) missing.add(problem);
-    await send(
-      response,
-      found,
-      [...missing].map((reason) => `the answer may be incomplete: ${reason}`),
+    const found = await query.run((attempt) => {
+      missing.clear();
+      return endpoints[endpoint]({ deps, parameters, key, attempt, signal: attempt.signal, missing });
+    });
+    const incomplete = completeness(deps, missing).missing.map(
+      (reason) => `the answer may be incomplete: ${reason}`,
     );
+    // An admin can also cancel a query whose client does not read the response.
+    query.signal.addEventListener("abort", () => response.writableEnded || response.destroy());
+    await send(response, found, incomplete, query.signal);
   } catch (error) {
-    const refusal = ApiError.from(error, timeoutMs);
+    if (response.headersSent && closed.signal.aborted) return;
+    const refusal = ApiError.from(error, deps.timeoutMs);
     // Once headers are sent, no error response is possible. Rethrowing closes the connection, so the caller sees a truncated
     // body.
     if (refusal === undefined || response.headersSent) throw error;
     sendError(response, refusal);
-  } finally {
-    clearTimeout(timer);
-    deps.draining.removeEventListener("abort", drain);
-    leave?.();
   }
 }
 
@@ -87,6 +83,7 @@ async function send(
   response: ServerResponse,
   { data, warnings = [], infos = [] }: Answer,
   incomplete: readonly string[],
+  signal: AbortSignal,
 ): Promise<void> {
   const all = [...incomplete, ...warnings];
   const head = `{"status":"success","data":`;
@@ -102,11 +99,11 @@ async function send(
   }
   response.write(head);
   let isFirst = true;
-  for (const piece of data) {
+  for await (const piece of data) {
     // A response of one piece is written in one turn of the event loop, and so with one system call.
     if (!isFirst) {
       if (response.writableNeedDrain) await drained(response);
-      await nextTurn();
+      await nextQueryTurn(signal);
     }
     if (response.destroyed) return;
     response.write(piece);

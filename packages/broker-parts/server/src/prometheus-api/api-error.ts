@@ -33,6 +33,16 @@ export class ApiError extends Error {
     return statuses[this.type];
   }
 
+  /** Returns the error for a query whose signal was aborted with this reason. */
+  static aborted(reason: unknown, timeoutMs: number): ApiError {
+    return isTimeout(reason)
+      ? new ApiError(
+          "timeout",
+          `the query took longer than ${timeoutMs} ms: ask for a shorter range or fewer series`,
+        )
+      : new ApiError("canceled", "the query was cancelled", { cause: reason });
+  }
+
   /** Converts a query's error to the error for its caller. Returns undefined for an internal error. */
   static from(error: unknown, timeoutMs: number): ApiError | undefined {
     if (error instanceof ApiError) return error;
@@ -57,12 +67,7 @@ export class ApiError extends Error {
         return new ApiError("bad_data", error.message, { cause: error });
       case "PROMQL_CANCELLED":
       case "QUERY_CANCELLED":
-        return isTimeout(error.cause)
-          ? new ApiError(
-              "timeout",
-              `the query took longer than ${timeoutMs} ms: ask for a shorter range or fewer series`,
-            )
-          : new ApiError("canceled", "the query was cancelled", { cause: error });
+        return ApiError.aborted(error.cause, timeoutMs);
       default:
         return undefined;
     }

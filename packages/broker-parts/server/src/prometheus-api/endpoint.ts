@@ -1,12 +1,14 @@
 import type { MetricDescriptions } from "../metric-metadata/metric-descriptions.ts";
+import type { Attempt } from "../queries/running-query.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
+import type { Parameters } from "./parameters.ts";
 import type { ResultCache } from "./result-cache.ts";
 
 /** Dependencies of the routes of Prometheus's query API. */
 export interface PrometheusRoutesDeps
   extends Pick<
     QueryDeps,
-    "source" | "limiter" | "samplesMax" | "timeoutMs" | "clock" | "clockProblem" | "draining"
+    "source" | "limiter" | "samplesMax" | "timeoutMs" | "clock" | "clockProblem" | "draining" | "runner"
   > {
   /** The broker's version, as semver. */
   readonly version: string;
@@ -19,7 +21,29 @@ export interface PrometheusRoutesDeps
 }
 
 /** {@link PrometheusRoutesDeps} with the defaults filled in. */
-export type EndpointDeps = PrometheusRoutesDeps & Required<Pick<PrometheusRoutesDeps, "results">>;
+export type EndpointDeps = PrometheusRoutesDeps & Required<Pick<PrometheusRoutesDeps, "results" | "runner">>;
+
+/** A call of an endpoint. */
+export interface Call {
+  readonly deps: EndpointDeps;
+  readonly parameters: Parameters;
+  /** The value of `{key}` in the path. */
+  readonly key: string;
+  readonly attempt: Attempt;
+  readonly signal: AbortSignal;
+  /** Collects readable reasons why the response may be incomplete. */
+  readonly missing: Set<string>;
+}
+
+/** The result of an endpoint. */
+export interface Answer {
+  /** JSON, in pieces where it may be long. */
+  readonly data: string | Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  readonly warnings?: readonly string[];
+  readonly infos?: readonly string[];
+}
+
+export const truncated = "results truncated due to limit";
 
 /** The names of the endpoints. */
 export type Endpoint =

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import {
   type Expression,
   explain,
@@ -7,7 +7,6 @@ import {
   hostMatchers,
   parse,
   type QueryRange,
-  queryInstant,
   typeOf,
 } from "@mon/promql";
 import {
@@ -20,32 +19,13 @@ import {
 } from "@mon/store";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { ApiError } from "./api-error.ts";
-import type { Endpoint, EndpointDeps } from "./endpoint.ts";
+import { type Answer, type Call, type Endpoint, truncated } from "./endpoint.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
-import { queryKnownRange } from "./known-range.ts";
 import { metadataText } from "./metadata-answer.ts";
 import type { Parameters } from "./parameters.ts";
 import { parseTree } from "./parse-tree.ts";
-import { resultText } from "./result-text.ts";
+import { answerQuery } from "./query-endpoint.ts";
 import { parseSelectors } from "./series-selection.ts";
-
-/** The result of an endpoint. */
-export interface Answer {
-  /** JSON, in pieces where it may be long. */
-  readonly data: string | Iterable<Uint8Array>;
-  readonly warnings?: readonly string[];
-  readonly infos?: readonly string[];
-}
-
-interface Call {
-  readonly deps: EndpointDeps;
-  readonly parameters: Parameters;
-  /** The value of `{key}` in the path. */
-  readonly key: string;
-  readonly signal: AbortSignal;
-  /** Collects readable reasons why the response may be incomplete. */
-  readonly missing: Set<string>;
-}
 
 /** Maximum number of points per series in a range query, as in Prometheus. */
 const valuesPerSeriesMax = 11_000;
@@ -56,41 +36,11 @@ const seriesPerTurn = 1_000;
 /** The longest list of `status/tsdb`, as in Prometheus. */
 const tsdbLimitMax = 10_000;
 
-const truncated = "results truncated due to limit";
-
 /** What each endpoint does, by the name of its route. */
 export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer>>> = {
-  async query({ deps, parameters, signal, missing }) {
-    const timeMs = parameters.time("time", deps.clock.now());
-    const view = deps.source.view();
-    const source = new HostSeriesSource(view, nextTurn, missing);
-    const result = await queryInstant(
-      source,
-      parameters.text("query"),
-      timeMs,
-      engineOptions(deps, parameters, signal),
-    );
-    for (const reason of view.missing) missing.add(reason);
-    return resultAnswer(result, timeMs, parameters.limit());
-  },
+  query: (call) => answerQuery(call, call.parameters.time("time", call.deps.clock.now())),
 
-  async queryRange({ deps, parameters, signal, missing }) {
-    const range = rangeOf(parameters);
-    const view = deps.source.view();
-    const source = new HostSeriesSource(view, nextTurn, missing);
-    // The cache holds results for the default look-back only.
-    const isCached = deps.results.isEnabled && parameters.lookBackMs() === undefined;
-    const known = {
-      source,
-      changes: isCached ? (view.changes ?? (await view.askChanges?.(signal))) : undefined,
-      results: deps.results,
-      isPartial: () => missing.size > 0 || view.missing.size > 0,
-    };
-    const query = parameters.text("query");
-    const result = await queryKnownRange(known, query, range, engineOptions(deps, parameters, signal));
-    for (const reason of view.missing) missing.add(reason);
-    return resultAnswer(result, range.endMs, parameters.limit());
-  },
+  queryRange: (call) => answerQuery(call, rangeOf(call.parameters)),
 
   async series(call) {
     if (call.parameters.texts("match[]").length === 0)
@@ -162,7 +112,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
       parameters.text("step") === "" ? { startMs: timeMs, endMs: timeMs, stepMs: 1 } : rangeOf(parameters);
     const view = deps.source.view();
     const reads = await explain(
-      new HostSeriesSource(view, nextTurn, missing),
+      new HostSeriesSource(view, nextQueryTurn, missing),
       parameters.text("query"),
       range,
       { signal },
@@ -262,26 +212,6 @@ export function assertRange(range: QueryRange): void {
   }
 }
 
-function engineOptions({ samplesMax }: EndpointDeps, parameters: Parameters, signal: AbortSignal) {
-  const lookBackMs = parameters.lookBackMs();
-  return { signal, breathe: nextTurn, samplesMax, ...(lookBackMs !== undefined && { lookBackMs }) };
-}
-
-function resultAnswer(
-  result: Awaited<ReturnType<typeof queryInstant>>,
-  timeMs: number,
-  limit: number,
-): Answer {
-  const { warnings, infos } = result;
-  const count =
-    result.type === "vector" ? result.samples.length : result.type === "matrix" ? result.series.length : 0;
-  return {
-    data: resultText(result, timeMs, limit),
-    warnings: count > limit ? [...warnings, truncated] : warnings,
-    infos,
-  };
-}
-
 function listAnswer(values: ReadonlySet<string>, { parameters }: Call): Answer {
   const limit = parameters.limit();
   return {
@@ -344,7 +274,7 @@ async function visitHosts(call: Call, visit: (host: HostSeries) => boolean, labe
       seriesInTurn += host.series.length;
       if (seriesInTurn < seriesPerTurn) continue;
       seriesInTurn = 0;
-      await nextTurn();
+      await nextQueryTurn(call.signal);
     }
   }
   for (const reason of view.missing) call.missing.add(reason);

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import { formatNumber, Labels } from "@mon/promql";
 import { bitsAt, staleBits } from "../export/format.ts";
 import { ApiError } from "./api-error.ts";
@@ -44,7 +44,7 @@ export async function answerFederation(
     for (const piece of textOf(await lastValues(deps, parameters, signal), escaping)) {
       if (body.closed.aborted) return;
       await body.write(piece);
-      await nextTurn();
+      await nextQueryTurn();
     }
     body.end();
   } catch (error) {
@@ -68,7 +68,7 @@ async function lastValues(
   const afterMs = untilMs - parameters.duration("max_lookback", lookBackMs);
   const view = deps.source.view();
   const missing = new Set<string>();
-  const source = new HostSeriesSource(view, nextTurn, missing);
+  const source = new HostSeriesSource(view, nextQueryTurn, missing);
   const found = new Map<string, LastValue>();
   for (const matchers of parseSelectors(parameters.texts("match[]"))) {
     for await (const batch of source.select({ matchers, afterMs, untilMs, lastOnly: true, signal })) {
@@ -80,7 +80,7 @@ async function lastValues(
       }
       if (found.size > deps.samplesMax)
         throw new ApiError("execution", `match[] selects more than ${deps.samplesMax} series: select fewer`);
-      await nextTurn();
+      await nextQueryTurn();
     }
   }
   const [reason] = [...missing, ...view.missing];

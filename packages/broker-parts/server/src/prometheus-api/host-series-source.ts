@@ -1,3 +1,4 @@
+import { nextQueryTurn } from "@mon/base/internal";
 import {
   hostLabels,
   hostMatchers,
@@ -7,13 +8,14 @@ import {
   type SeriesSamples,
   type SeriesSource,
 } from "@mon/promql";
-import { type QueryView, queryLatest } from "@mon/query";
+import { type LatestSource, type QueryView, queryLatest } from "@mon/query";
 import {
   compileMatchers,
   type HostRuns,
   type LatestSample,
   type Matcher,
   type SampleSelector,
+  type StoreSnapshot,
   samplesIn,
   selectSamples,
   seriesKey,
@@ -51,14 +53,44 @@ interface Loan {
   release?: (() => void) | undefined;
 }
 
+/** A snapshot of a store, which has only samples, and no index of last values. */
+export type SnapshotView = Required<Pick<QueryView, "series" | "select">>;
+
+/** One reader's view of the stored series. */
+export interface StoredSeries {
+  readonly source: SeriesSource;
+  /** Returns readable descriptions of the data that could not be read so far. */
+  readonly missing: () => readonly string[];
+  /** Lets another thread read the same series from the store's files. It gives undefined if they must be read from `source`. */
+  readonly snapshot?: (request: SelectRequest) => Promise<StoreSnapshot | undefined>;
+}
+
+export function storedSeriesOf(view: QueryView): StoredSeries & { readonly source: HostSeriesSource } {
+  const missing = new Set<string>();
+  return {
+    source: new HostSeriesSource(view, nextQueryTurn, missing),
+    missing: () => [...missing, ...view.missing],
+    async snapshot(request) {
+      const { afterMs, untilMs, lastOnly, memory, signal } = request;
+      if (lastOnly) return undefined;
+      return await view.snapshot?.({
+        selectors: alternativesOf(request),
+        range: rangeOf(afterMs, untilMs),
+        memory,
+        signal,
+      });
+    },
+  };
+}
+
 /**
  * The series of hosts, as PromQL sees them: with the metric's name as `__name__`, and the host's id as `instance` where a series has no
  * such label. Stored series whose labels are then equal are merged into one: those of a pod that has moved to another node, of a host
  * that has changed its protocol, and of rules, which continue under a new id every hour.
  */
 export class HostSeriesSource implements SeriesSource {
-  readonly #view: QueryView;
-  readonly #breathe: () => Promise<void>;
+  readonly #view: QueryView | SnapshotView;
+  readonly #breathe: (signal?: AbortSignal) => Promise<void>;
   readonly #missing: Set<string>;
   readonly #scope: Pick<SampleSelector, "hostIds">;
 
@@ -67,8 +99,8 @@ export class HostSeriesSource implements SeriesSource {
    * @param hostIds - the hosts to read, sorted; by default all
    */
   constructor(
-    view: QueryView,
-    breathe: () => Promise<void>,
+    view: QueryView | SnapshotView,
+    breathe: (signal?: AbortSignal) => Promise<void>,
     missing: Set<string>,
     hostIds?: readonly string[],
   ) {
@@ -111,8 +143,7 @@ export class HostSeriesSource implements SeriesSource {
     }
     const counts: number[] = [];
     for (const probe of probes)
-      for await (const { runs } of selectSamples(this.#view, probe))
-        for (const run of runs) counts.push(samplesIn(run));
+      for await (const { runs } of this.#samples(probe)) for (const run of runs) counts.push(samplesIn(run));
     const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1);
     return { series, samples: Math.round(series * mean), examples };
   }
@@ -142,7 +173,7 @@ export class HostSeriesSource implements SeriesSource {
       for (const { values } of batch.series) size.samples += values.length;
       if (size.samples - samplesAtTurn > samplesPerTurn) {
         samplesAtTurn = size.samples;
-        await this.#breathe();
+        await this.#breathe(request.signal);
       }
       if (size.series <= readAheadMax.series && size.samples <= readAheadMax.samples) continue;
       merger = new SeriesMerger(
@@ -166,8 +197,9 @@ export class HostSeriesSource implements SeriesSource {
     // Series that all take their `instance` from their host's id differ from each other.
     if (known === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
       return { instances: new Set() };
-    const shared = known ?? (await findSharedInstances(this.#view, selectors, this.#breathe));
-    return await findSplitSeries(this.#view, selectors, shared, this.#breathe);
+    const breathe = (): Promise<void> => this.#breathe(request.signal);
+    const shared = known ?? (await findSharedInstances(this.#view, selectors, breathe));
+    return await findSplitSeries(this.#view, selectors, shared, breathe);
   }
 
   /** Reads some series again, with all their samples. */
@@ -193,15 +225,15 @@ export class HostSeriesSource implements SeriesSource {
   ): AsyncGenerator<StoredBatch> {
     const alternatives = alternativesOf(request);
     for (const [index, matchers] of alternatives.entries()) {
-      if (request.lastOnly && this.#view.isLatestCostly !== true) {
-        yield* this.#selectLast(matchers, request, shared);
+      if (request.lastOnly && "latest" in this.#view && this.#view.isLatestCostly !== true) {
+        yield* this.#selectLast(this.#view, matchers, request, shared);
         continue;
       }
       const selector = {
         ...this.#selectorOf(matchers, request),
         ...(hostIds && { hostIds: [...hostIds].sort() }),
       };
-      for await (const host of selectSamples(this.#view, selector)) {
+      for await (const host of this.#samples(selector)) {
         if (host.targets !== undefined && alternatives.length === 1) shared.addAll(host.targets);
         for (const batch of this.#samplesOf(host, shared, { selector: index, hostId: host.hostId }))
           yield batch;
@@ -214,11 +246,12 @@ export class HostSeriesSource implements SeriesSource {
    * is newer than `untilMs`.
    */
   async *#selectLast(
+    view: LatestSource,
     matchers: readonly Matcher[],
     { afterMs, untilMs, signal }: SelectRequest,
     shared: SharedInstances,
   ): AsyncGenerator<StoredBatch> {
-    const control = { breathe: this.#breathe, ...(signal && { signal }) };
+    const control = { breathe: () => this.#breathe(signal), ...(signal && { signal }) };
     const { startMs } = rangeOf(afterMs, untilMs);
     const newer = new Map<string, Set<string>>();
     const slabs = new Slabs();
@@ -226,7 +259,7 @@ export class HostSeriesSource implements SeriesSource {
     let timestampsMs = slabs.allocate(1);
     for (let after: string | undefined; ; ) {
       const { hosts, next } = await queryLatest(
-        this.#view,
+        view,
         {
           ...this.#scope,
           matchers,
@@ -262,7 +295,7 @@ export class HostSeriesSource implements SeriesSource {
     }
     if (newer.size > 0) {
       const selector = this.#selectorOf(matchers, { afterMs, untilMs, ...(signal && { signal }) });
-      for await (const host of selectSamples(this.#view, { ...selector, hostIds: [...newer.keys()] })) {
+      for await (const host of this.#samples({ ...selector, hostIds: [...newer.keys()] })) {
         const keys = newer.get(host.hostId);
         const runs = host.runs.filter(({ series }) => keys?.has(seriesKey(series)));
         yield* this.#samplesOf({ ...host, runs }, shared, undefined);
@@ -270,13 +303,18 @@ export class HostSeriesSource implements SeriesSource {
     }
   }
 
+  #samples(selector: SampleSelector): AsyncIterable<HostRuns> {
+    return "read" in this.#view ? selectSamples(this.#view, selector) : this.#view.select(selector);
+  }
+
   #selectorOf(
     matchers: readonly Matcher[],
-    { afterMs, untilMs, reduction, signal }: Omit<SelectRequest, "matchers" | "lastOnly">,
+    { afterMs, untilMs, reduction, memory, signal }: Omit<SelectRequest, "matchers" | "lastOnly">,
   ): SampleSelector {
     return {
       ...this.#scope,
       matchers,
+      memory,
       range: rangeOf(afterMs, untilMs),
       reduction,
       splitsHosts: true,

@@ -16,52 +16,71 @@ import type { KnownResult, ResultCache } from "./result-cache.ts";
 
 type MatrixResult = Extract<QueryResult, { readonly type: "matrix" }>;
 
-/** The data source and the cache of a range query. */
-export interface RangeSource {
-  readonly source: SeriesSource;
-  /** The log of changes to the source's samples; undefined if there is none, which disables caching. */
-  readonly changes: ChangeLog | undefined;
-  /** Whether anything may be missing in what was read. */
-  readonly isPartial: () => boolean;
-  readonly results: ResultCache;
+/** The leading steps of a range that an earlier query has computed, and whose samples have not changed since. */
+export interface KnownSteps {
+  readonly steps: number;
+  /** The earlier result. It may have other steps too. */
+  readonly series: readonly SeriesValues[];
+}
+
+export interface KnownRange extends KnownSteps {
+  /** Whether all steps are known. */
+  readonly isComplete: boolean;
+  /** Counts the cache hits of the query. @param series - its whole result, to be cached; undefined if that is partial or annotated */
+  finish(series: readonly SeriesValues[] | undefined): void;
 }
 
 /**
- * Evaluates a range query, reusing the cached steps of an earlier query whose samples have not changed since.
+ * Looks a range query up in the cache. Call it before reading any sample.
  *
- * @throws as `queryRange` does
+ * @param changes - the log of changes to the source's samples, if it has one
+ * @returns undefined if the query cannot be cached
+ * @throws {PromqlError} PROMQL_INVALID
  */
-export async function queryKnownRange(
-  { source, changes, isPartial, results }: RangeSource,
+export function lookUpRange(
+  results: ResultCache,
+  changes: ChangeLog | undefined,
   query: string,
   range: QueryRange,
-  options: QueryOptions,
-): Promise<MatrixResult> {
-  if (changes === undefined) return await queryRange(source, query, range, options);
+): KnownRange | undefined {
+  if (changes === undefined) return undefined;
   const { startMs, stepMs } = range;
   const expression = parse(query, { stepMs, rangeMs: range.endMs - startMs });
   const reachMs = Number.isInteger(startMs) && Number.isInteger(stepMs) ? reachOf(expression) : undefined;
-  if (reachMs === undefined) return await queryRange(source, query, range, options);
+  if (reachMs === undefined) return undefined;
   const change = changes.last;
   const key = `${stepMs} ${startMs % stepMs} ${format(expression)}`;
   const known = results.get(key);
   const count = Math.floor((range.endMs - startMs) / stepMs) + 1;
-  const knownCount = known === undefined ? 0 : cachedSteps(known, changes, { ...range, reachMs, count });
-  results.count(count, knownCount);
-  const reused = known === undefined ? [] : sliceOf(known.series, startMs, knownCount, stepMs);
-  const nextMs = startMs + knownCount * stepMs;
-  const isKnown = knownCount === count;
-  const rest: MatrixResult = isKnown
-    ? { type: "matrix", series: [], ...noNotes }
-    : await queryRange(source, query, { ...range, startMs: nextMs }, options);
-  const series = knownCount === 0 ? rest.series : joined(reused, rest.series);
-  const isPlain = rest.warnings.length === 0 && rest.infos.length === 0 && !isPartial();
-  if (isPlain && !isKnown) {
-    const endMs = startMs + (count - 1) * stepMs;
-    // `change` was taken before the read, so both the reused and the new steps are valid as of that change.
-    results.set(key, { startMs, endMs, series, changes, change });
-  }
-  return { ...rest, series };
+  const steps = known === undefined ? 0 : cachedSteps(known, changes, { ...range, reachMs, count });
+  return {
+    steps,
+    series: steps === 0 ? [] : known!.series,
+    isComplete: steps === count,
+    finish(series) {
+      results.count(count, steps);
+      // `change` was taken before the read, so both the reused and the new steps are valid as of that change.
+      if (series)
+        results.set(key, { startMs, endMs: startMs + (count - 1) * stepMs, series, changes, change });
+    },
+  };
+}
+
+/** Evaluates the steps of a range query that follow the known ones, and returns all steps. @throws as `queryRange` does */
+export async function continueRange(
+  source: SeriesSource,
+  query: string,
+  range: QueryRange,
+  { series, steps }: KnownSteps,
+  options: QueryOptions,
+): Promise<MatrixResult> {
+  if (steps === 0) return await queryRange(source, query, range, options);
+  const nextMs = range.startMs + steps * range.stepMs;
+  const rest: MatrixResult =
+    nextMs > range.endMs
+      ? { type: "matrix", series: [], ...noNotes }
+      : await queryRange(source, query, { ...range, startMs: nextMs }, options);
+  return { ...rest, series: joined(sliceOf(series, range.startMs, steps, range.stepMs), rest.series) };
 }
 
 const noNotes: QueryNotes = { warnings: [], infos: [], samplesUsed: 0 };

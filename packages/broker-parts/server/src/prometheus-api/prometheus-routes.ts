@@ -1,4 +1,5 @@
 import type { Route, Routes } from "@mon/rpc";
+import { runnerOf } from "../queries/query-runner.ts";
 import type { Endpoint, PrometheusRoutesDeps } from "./endpoint.ts";
 import { ResultCache } from "./result-cache.ts";
 
@@ -22,12 +23,15 @@ export function prometheusRoutes(given: PrometheusRoutesDeps): Routes {
   let engine: Promise<typeof import("./engine.ts")> | undefined;
   const answering =
     (endpoint: Endpoint): Route =>
-    async (request, response, { key }) => {
+    async (request, response, { key, caller }) => {
       // The import is dynamic, because a broker starts faster without the engine.
       engine ??= import("./engine.ts");
       const { answer } = await engine;
       // Limits are read for each request: they can change.
-      await answer({ ...given, results }, { endpoint, request, response, key });
+      await answer(
+        { ...given, results, runner: runnerOf(given) },
+        { endpoint, request, response, key, caller },
+      );
     };
   const federating: Route = async (request, response) => {
     engine ??= import("./engine.ts");

@@ -2,6 +2,7 @@ import type { SeriesValues } from "@mon/promql";
 import type { ChangeLog } from "@mon/store";
 import { LRUCache } from "lru-cache";
 import { Counter, Gauge, type Registry } from "prom-client";
+import { resultBytes } from "../queries/task.ts";
 
 /** The cached result of a range query. */
 export interface KnownResult {
@@ -13,9 +14,6 @@ export interface KnownResult {
   readonly changes: ChangeLog;
   readonly change: number;
 }
-
-/** Estimated size of a series without its values, in bytes: its labels with their key, and two typed arrays. */
-const seriesBytes = 1_024;
 
 /**
  * Caches the results of range queries, so that a later query evaluates only the steps that are new or whose samples have
@@ -36,6 +34,11 @@ export class ResultCache {
 
   get isEnabled(): boolean {
     return this.#bytesMax > 0;
+  }
+
+  /** The size of the largest result that is kept. */
+  get resultBytesMax(): number {
+    return this.#results.maxEntrySize;
   }
 
   get(key: string): KnownResult | undefined {
@@ -99,11 +102,9 @@ export class ResultCache {
 /** One result may take a quarter of the bytes. The library requires positive limits, and no result fits into one byte. */
 function createResults(bytesMax: number): LRUCache<string, KnownResult> {
   const maxEntrySize = Math.max(1, Math.floor(bytesMax / 4));
-  return new LRUCache({ maxSize: Math.max(1, bytesMax), maxEntrySize, sizeCalculation: bytesOf });
-}
-
-function bytesOf({ series }: KnownResult): number {
-  let bytes = seriesBytes;
-  for (const { timestampsMs } of series) bytes += seriesBytes + 16 * timestampsMs.length;
-  return bytes;
+  return new LRUCache({
+    maxSize: Math.max(1, bytesMax),
+    maxEntrySize,
+    sizeCalculation: ({ series }) => resultBytes(series),
+  });
 }

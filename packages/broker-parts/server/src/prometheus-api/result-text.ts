@@ -5,17 +5,13 @@ import { JsonBuffer, viewOf } from "./json-buffer.ts";
 const pieceBytes = 131_072;
 
 /** Writes a result as the JSON of Prometheus's API, in pieces, since large ones are hundreds of megabytes. */
-export function resultText(
-  result: QueryResult,
-  timeMs: number,
-  limit: number,
-): string | Iterable<Uint8Array> {
+export function resultText(result: QueryResult, timeMs: number, limit: number): Iterable<Uint8Array> {
   const at = timeMs / 1_000;
   switch (result.type) {
     case "scalar":
-      return `{"resultType":"scalar","result":[${at},"${formatNumber(result.value)}"]}`;
+      return [Buffer.from(`{"resultType":"scalar","result":[${at},"${formatNumber(result.value)}"]}`)];
     case "string":
-      return `{"resultType":"string","result":[${at},${JSON.stringify(result.value)}]}`;
+      return [Buffer.from(`{"resultType":"string","result":[${at},${JSON.stringify(result.value)}]}`)];
     case "vector":
       return vectorText(result.samples.slice(0, limit), at);
     case "matrix":

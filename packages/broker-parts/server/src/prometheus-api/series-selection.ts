@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import { hostMatchers, PromqlError, parseSelector } from "@mon/promql";
 import type { QueryView } from "@mon/query";
 import { compileMatchers, type HostSeries, type Matcher, type Series, type SeriesSelector } from "@mon/store";
@@ -70,7 +70,7 @@ export class SeriesSelection {
         listed += host.series.length;
         if (listed < seriesPerTurn) continue;
         listed = 0;
-        await nextTurn();
+        await nextQueryTurn(scope.signal);
         scope.signal?.throwIfAborted();
       }
     }

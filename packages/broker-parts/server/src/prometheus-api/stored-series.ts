@@ -1,31 +1,21 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
-import type { SeriesSource } from "@mon/promql";
+/** The imports of the engine are dynamic, because a broker starts faster without it. */
+import { nextQueryTurn } from "@mon/base/internal";
 import type { QuerySource } from "@mon/query";
-
-/** One reader's view of the stored series. */
-export interface StoredSeries {
-  readonly source: SeriesSource;
-  /** Returns readable descriptions of the data that could not be read so far. */
-  readonly missing: () => readonly string[];
-}
+import type { StoredSeries } from "./host-series-source.ts";
 
 /** Opens a view of the stored series as PromQL sees them. */
-export function openSeries(from: QuerySource): Promise<StoredSeries> {
-  return open(from, "HostSeriesSource");
+export async function openSeries(from: QuerySource): Promise<StoredSeries> {
+  const { storedSeriesOf } = await import("./engine.ts");
+  return storedSeriesOf(from.view());
 }
 
 /** Opens a view of the last samples that rules wrote, from which their state is restored. */
-export function openRuleSeries(from: QuerySource): Promise<StoredSeries> {
-  return open(from, "RuleSeriesSource");
-}
-
-async function open(from: QuerySource, kind: "HostSeriesSource" | "RuleSeriesSource"): Promise<StoredSeries> {
-  // The import is dynamic, because a broker starts faster without the engine.
-  const engine = await import("./engine.ts");
+export async function openRuleSeries(from: QuerySource): Promise<StoredSeries> {
+  const { RuleSeriesSource } = await import("./engine.ts");
   const view = from.view();
   const missing = new Set<string>();
   return {
-    source: new engine[kind](view, nextTurn, missing),
+    source: new RuleSeriesSource(view, nextQueryTurn, missing),
     missing: () => [...missing, ...view.missing],
   };
 }

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextQueryTurn } from "@mon/base/internal";
 import {
   Labels,
   PromqlError,
@@ -90,7 +90,7 @@ export async function queryHostResources(
   const source = new HostsSource(view, hostIds);
   const hosts = new Map<string, HostResources>();
   for (const [name, query] of queriesOf(request)) {
-    const options = { samplesMax, signal, breathe: nextTurn };
+    const options = { samplesMax, signal, breathe: () => nextQueryTurn(signal) };
     const result = await queryInstant(source, query, range?.endMs ?? nowMs, options).catch(throwQueryError);
     for (const { labels, value } of result.type === "vector" ? result.samples : []) {
       const hostId = labels.get(hostLabel);
@@ -176,7 +176,7 @@ class HostsSource implements SeriesSource {
   }
 
   async *#latest(scope: LatestRequest, signal: AbortSignal | undefined): AsyncGenerator<HostLatest> {
-    const control = { breathe: nextTurn, ...(signal && { signal }) };
+    const control = { breathe: () => nextQueryTurn(signal), ...(signal && { signal }) };
     const matchers = [{ label: "__name__", type: "=~", value: gaugeNames.join("|") }] as const;
     let after: string | undefined;
     do {

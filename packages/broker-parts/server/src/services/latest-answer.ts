@@ -1,5 +1,5 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { nextQueryTurn } from "@mon/base/internal";
 import { HostLatestSchema, type QueryLatestResponse, QueryLatestResponseSchema } from "@mon/proto";
 import { sampleMessage } from "@mon/rpc";
 import type { HostLatest, LatestSample } from "@mon/store";
@@ -24,7 +24,7 @@ export async function latestAnswer(
       for (const value of create(HostLatestSchema, { values }).values) host.values.push(value);
       left -= values.length;
       if (left > 0) continue;
-      await nextTurn();
+      await nextQueryTurn();
       left = samplesPerTurn;
     }
     answer.hosts.push(host);

@@ -1,6 +1,7 @@
 import type { Clock } from "@mon/base";
 import type { QuerySource } from "@mon/query";
 import type { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
+import type { QueryRunner } from "../queries/query-runner.ts";
 import type { Liveness } from "./liveness.ts";
 
 /** Dependencies shared by all kinds of queries. */
@@ -19,6 +20,8 @@ export interface QueryDeps {
   readonly clockProblem: () => string | undefined;
   /** Limits concurrent queries. */
   readonly limiter: ConcurrencyLimiter;
+  /** Admits and evaluates queries. By default they run on the main thread. */
+  readonly runner?: QueryRunner;
   readonly samplesMax: number;
   readonly timeoutMs: number;
   /** Aborted when the broker stops. */

@@ -1,6 +1,6 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
+import { nextQueryTurn } from "@mon/base/internal";
 import type { GetUsageRequest, GetUsageResponseSchema } from "@mon/proto";
 import type { HostUsage, UsageSelector } from "@mon/store";
 import { callError } from "../prometheus-api/long-call.ts";
@@ -50,7 +50,7 @@ export async function getUsage(
         added += copies[0]!.series.length;
         if (added < seriesPerTurn) continue;
         added = 0;
-        await nextTurn();
+        await nextQueryTurn();
         signal.throwIfAborted();
       }
     }

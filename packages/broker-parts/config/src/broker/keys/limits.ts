@@ -73,18 +73,34 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
   }),
 };
 
+/** The default of `query.samplesMax`. No query can read this many samples before its timeout. */
+export const unlimitedSamples = 1_000_000_000_000;
+
 /** Limits on queries. */
 export const queryKeys: Keys<BrokerConfig["query"]> = {
-  samplesMax: key(integer({ min: 1_000, max: 10_000_000_000 }), {
-    default: 50_000_000,
+  samplesMax: key(integer({ min: 1_000, max: unlimitedSamples }), {
+    default: unlimitedSamples,
     restart: false,
-    description: "Maximum number of samples that a query may read.",
+    description:
+      'Maximum number of samples that a query may read. By default only memory and time limit a query, except that "What changed?", remote read, rule replays and the alert history read at most 50 million.',
+  }),
+  memoryBytesMax: key(bytes({ min: 8 * MiB, max: 64 * GiB }), {
+    default: GiB,
+    restart: false,
+    description:
+      "Maximum memory that all PromQL queries together may hold. One query may hold three quarters of it. With less than 4 GiB of memory, the default is a quarter of that.",
+  }),
+  workersMax: key(integer({ min: 0, max: 256 }), {
+    default: 32,
+    restart: false,
+    description:
+      "Maximum number of threads that evaluate PromQL. There is at most one for each core and, by default, for each GiB of memory. Rules have one more. With 0, the main thread evaluates everything.",
   }),
   concurrencyMax: key(integer({ min: 1, max: 256 }), {
     default: 8,
     restart: false,
     description:
-      "Maximum number of concurrent queries. Up to 1,024 more wait until their timeout. Rules do not wait for them.",
+      "Maximum number of concurrent queries. Up to 1,024 more wait until their timeout. Rules and short queries do not wait for them.",
   }),
   timeoutMs: key(duration({ min: 100, max: 10 * minute }), {
     default: 30 * second,

@@ -2,8 +2,8 @@ import { createClient, createRouterTransport } from "@connectrpc/connect";
 import { Aggregation, type QueryRangeResponse, QueryService } from "@mon/proto";
 import { StoreSource } from "@mon/query";
 import { fragmentFromSamples, Kind, MemoryStore, type MetricStore } from "@mon/store";
-import type { QueryDeps } from "./query-deps.ts";
-import { createQueryService } from "./query-service.ts";
+import type { QueryDeps } from "../services/query-deps.ts";
+import { createQueryService } from "../services/query-service.ts";
 
 const hostId = "rehearsal";
 
@@ -15,6 +15,7 @@ const hostId = "rehearsal";
  *
  * @param deps - the dependencies of the real service; its source is not used
  * @param ownStore - the store, if it is on this machine. It is warmed up too, by reading a host that it does not have
+ * @deprecated Brokers warm up with `loadPromql`.
  */
 export async function rehearseQuery(
   deps: QueryDeps,
@@ -33,9 +34,4 @@ export async function rehearseQuery(
   for await (const message of createClient(QueryService, transport).queryRange(request)) answer.push(message);
   if (ownStore !== undefined) for await (const _ of ownStore.read({ hostId, startMs: 0, endMs: 1 }));
   return answer;
-}
-
-/** Loads the PromQL engine, which would otherwise delay the first query that needs it. */
-export async function loadPromql(): Promise<void> {
-  await import("../prometheus-api/engine.ts");
 }

@@ -1,0 +1,25 @@
+import type { QueryRange } from "@mon/promql";
+import { type Answer, type Call, truncated } from "./endpoint.ts";
+import { storedSeriesOf } from "./host-series-source.ts";
+import { lookUpRange } from "./known-range.ts";
+
+/** Answers `query` for a timestamp, and `query_range` for a range. */
+export async function answerQuery(call: Call, at: number | QueryRange): Promise<Answer> {
+  const { deps, parameters, attempt, signal } = call;
+  const { results, runner } = deps;
+  const [query, limit, lookBackMs] = [parameters.text("query"), parameters.limit(), parameters.lookBackMs()];
+  const view = deps.source.view();
+  // The cache holds results for the default look-back only.
+  const known =
+    typeof at !== "number" && results.isEnabled && lookBackMs === undefined
+      ? lookUpRange(results, view.changes ?? (await view.askChanges?.(signal)), query, at)
+      : undefined;
+  const cacheBytesMax = known?.isComplete === false ? results.resultBytesMax : 0;
+  const input = { query, at, limit, lookBackMs, cachedSteps: known?.steps ?? 0, cacheBytesMax };
+  const task = { name: "json", input, cached: known?.series } as const;
+  const { value, series, body = [], missing } = await runner.evaluate(attempt, task, storedSeriesOf(view));
+  known?.finish(missing.length === 0 ? series : undefined);
+  for (const reason of missing) call.missing.add(reason);
+  const { warnings, infos, seriesCount } = value;
+  return { data: body, warnings: seriesCount > limit ? [...warnings, truncated] : warnings, infos };
+}

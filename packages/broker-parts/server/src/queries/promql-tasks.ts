@@ -1,0 +1,89 @@
+import {
+  Labels,
+  type QueryNotes,
+  type QueryRange,
+  type QueryResult,
+  queryInstant,
+  queryRange,
+  type SeriesValues,
+} from "@mon/promql";
+import { continueRange } from "../prometheus-api/known-range.ts";
+import { resultText } from "../prometheus-api/result-text.ts";
+import { resultBytes, type TaskContext, type TaskResult } from "./task.ts";
+
+export interface PromqlInput {
+  readonly query: string;
+  /** The timestamp of an instant query, or the steps of a range query. */
+  readonly at: number | QueryRange;
+}
+
+export interface JsonInput extends PromqlInput {
+  /** The maximum number of series in the response. */
+  readonly limit: number;
+  readonly lookBackMs: number | undefined;
+  /** The number of leading steps that are taken from the cached series. */
+  readonly cachedSteps: number;
+  /** The series are returned too if the cache can take them: if they have no annotations, and need at most this much memory. */
+  readonly cacheBytesMax: number;
+}
+
+export interface PromqlSummary extends Pick<QueryNotes, "warnings" | "infos"> {
+  readonly type: QueryResult["type"];
+  readonly seriesCount: number;
+}
+
+/** Evaluates a query, and formats the `data` of Prometheus's API. */
+export async function evaluateToJson(
+  { query, at, limit, lookBackMs, cachedSteps, cacheBytesMax }: JsonInput,
+  context: TaskContext,
+): Promise<TaskResult<PromqlSummary>> {
+  const { source, cached } = context;
+  const options = { ...context.options, ...(lookBackMs !== undefined && { lookBackMs }) };
+  const result =
+    typeof at === "number"
+      ? await queryInstant(source, query, at, options)
+      : await continueRange(source, query, at, { series: cached, steps: cachedSteps }, options);
+  const value = heldSummaryOf(result, context);
+  const isCacheable =
+    result.type === "matrix" &&
+    value.warnings.length + value.infos.length === 0 &&
+    resultBytes(result.series) <= cacheBytesMax;
+  const body = resultText(result, typeof at === "number" ? at : at.endMs, limit);
+  return { value, series: isCacheable ? result.series : undefined, body };
+}
+
+/** Evaluates a query. The result of an instant query has one sample for each series, and a scalar is a series without labels. */
+export async function evaluateToSeries(
+  { query, at }: PromqlInput,
+  context: TaskContext,
+): Promise<TaskResult<PromqlSummary>> {
+  const { source, options } = context;
+  if (typeof at !== "number") {
+    const result = await queryRange(source, query, at, options);
+    return { value: heldSummaryOf(result, context), series: result.series };
+  }
+  const result = await queryInstant(source, query, at, options);
+  return { value: heldSummaryOf(result, context), series: instantSeries(result, at) };
+}
+
+function instantSeries(result: QueryResult, atMs: number): SeriesValues[] {
+  const timestampsMs = Float64Array.of(atMs);
+  const samples = result.type === "vector" ? result.samples : [];
+  return (result.type === "scalar" ? [{ labels: Labels.empty, value: result.value }] : samples).map(
+    ({ labels, value }) => ({ labels, timestampsMs, values: Float64Array.of(value) }),
+  );
+}
+
+/** The approximate memory of the labels of a series. */
+const labelsBytes = 512;
+
+/** Summarises a result, and counts its memory, which the query holds until its response is sent. */
+function heldSummaryOf(result: QueryResult, { options }: TaskContext): PromqlSummary {
+  const { type, warnings, infos } = result;
+  const series = result.type === "matrix" ? result.series : [];
+  const seriesCount = result.type === "vector" ? result.samples.length : series.length;
+  options.memory.hold(
+    series.reduce((bytes, { values }) => bytes + values.byteLength, labelsBytes * seriesCount),
+  );
+  return { type, warnings, infos, seriesCount };
+}

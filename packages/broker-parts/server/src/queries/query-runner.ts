@@ -1,0 +1,90 @@
+import { ConcurrencyLimiter } from "@mon/rpc";
+import type { StoredSeries } from "../prometheus-api/host-series-source.ts";
+import { unitBytes } from "./query-meter.ts";
+import { type Attempt, type QueryCall, RunningQuery } from "./running-query.ts";
+import type { QueryWorkers, TaskDispatcher } from "./task-dispatcher.ts";
+import type { Evaluated, Task, TaskName } from "./tasks.ts";
+
+/** The limits are read for each query, because they can change. */
+export interface QueryLimits {
+  readonly samplesMax: number;
+  /** The memory that all queries together may hold. Default 1 GiB. */
+  readonly memoryBytesMax?: number;
+}
+
+export interface QueryRunnerDeps {
+  readonly limiter: ConcurrencyLimiter;
+  readonly draining: AbortSignal;
+  readonly limits: QueryLimits;
+  /** Without it, all queries run on the main thread. */
+  readonly workers?: QueryWorkers | undefined;
+}
+
+/** The number of queries that are tried at a time while they wait for a slot. */
+const trialsMax = 4;
+
+/** Admits the queries of a broker, limits their time and memory, and evaluates them. */
+export class QueryRunner {
+  readonly running: Set<RunningQuery> = new Set();
+  readonly #deps: QueryRunnerDeps;
+  readonly #trials = new ConcurrencyLimiter(trialsMax, "queries");
+  readonly #total = new Int32Array(new SharedArrayBuffer(4));
+  #dispatcher: TaskDispatcher | undefined;
+
+  constructor(deps: QueryRunnerDeps) {
+    this.#deps = deps;
+  }
+
+  /** The memory that queries hold now. */
+  get heldBytes(): number {
+    return Atomics.load(this.#total, 0) * unitBytes;
+  }
+
+  get workerCount(): number {
+    const pools = this.#dispatcher?.pools;
+    return pools === undefined ? 0 : pools.queries.size + pools.rules.size;
+  }
+
+  begin(call: QueryCall): RunningQuery {
+    const { limiter, draining, limits } = this.#deps;
+    const query = new RunningQuery(call, {
+      limiter,
+      trials: this.#trials,
+      draining,
+      memory: { total: this.#total, bytesMax: limits.memoryBytesMax ?? 2 ** 30 },
+      onEnd: (ended) => this.running.delete(ended),
+    });
+    this.running.add(query);
+    return query;
+  }
+
+  async evaluate<Name extends TaskName>(
+    attempt: Attempt,
+    task: Task<Name>,
+    stored: StoredSeries,
+  ): Promise<Evaluated<Name>> {
+    return await (await this.dispatcher()).run(attempt, task, stored, this.#deps.limits.samplesMax);
+  }
+
+  /** The dispatcher is loaded on first use, because a broker starts faster without the engine. */
+  async dispatcher(): Promise<TaskDispatcher> {
+    if (this.#dispatcher !== undefined) return this.#dispatcher;
+    const { TaskDispatcher } = await import("./task-dispatcher.ts");
+    this.#dispatcher ??= new TaskDispatcher(this.#deps.workers);
+    return this.#dispatcher;
+  }
+}
+
+const defaultRunners = new WeakMap<object, QueryRunner>();
+
+/** Returns the runner of a service. A service that was created without one gets a runner without workers. */
+export function runnerOf(
+  deps: Omit<QueryRunnerDeps, "limits"> & QueryLimits & { readonly runner?: QueryRunner },
+): QueryRunner {
+  if (deps.runner !== undefined) return deps.runner;
+  const runner =
+    defaultRunners.get(deps) ??
+    new QueryRunner({ limiter: deps.limiter, draining: deps.draining, limits: deps });
+  defaultRunners.set(deps, runner);
+  return runner;
+}

@@ -1,0 +1,178 @@
+import { ConnectError } from "@connectrpc/connect";
+import { registerQuery } from "@mon/base/internal";
+import type { Caller, ConcurrencyLimiter } from "@mon/rpc";
+import { ApiError } from "../prometheus-api/api-error.ts";
+import { childOf, ended, follow, timedOut } from "./abort.ts";
+import { QueryMeter } from "./query-meter.ts";
+
+/** Describes a query that has arrived. */
+export interface QueryCall {
+  /** The path or the RPC method; `rule` for rules. */
+  readonly api: string;
+  /** The PromQL expression or the selector. */
+  readonly text: string;
+  readonly caller?: Caller | undefined;
+  /** For requests that read no data. */
+  readonly needsNoSlot?: boolean;
+  /** Rules wait for no other query. */
+  readonly isRule?: boolean;
+  /** Aborted when the caller has gone. */
+  readonly signal?: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+export interface RunningQueryDeps {
+  /** A query needs a slot here to run for long. */
+  readonly limiter: ConcurrencyLimiter;
+  /** Limits the queries that are tried while they wait for a slot. */
+  readonly trials: ConcurrencyLimiter;
+  readonly draining: AbortSignal;
+  readonly memory: { readonly total: Int32Array<SharedArrayBuffer>; readonly bytesMax: number };
+  readonly onEnd: (query: RunningQuery) => void;
+}
+
+/** One try of a query's work. */
+export interface Attempt {
+  readonly query: RunningQuery;
+  readonly signal: AbortSignal;
+  /** Reports that the work has turned out to be long. */
+  readonly onLong: () => void;
+}
+
+/** A query from its arrival to the end of its response. Disposing it releases its slot and its memory. */
+export class RunningQuery implements Disposable {
+  readonly call: QueryCall;
+  readonly signal: AbortSignal;
+  /** When it arrived, by `performance.now`. */
+  readonly arrivedMs: number = performance.now();
+  state: "waiting" | "running" | "sending" = "waiting";
+  waitedMs = 0;
+  isInWorker = false;
+  /** The cost of its latest evaluation. */
+  meter: QueryMeter | undefined;
+  /** Why it failed, if it did. */
+  error: unknown;
+  readonly #deps: RunningQueryDeps;
+  readonly #abort = new AbortController();
+  #leave: (() => void) | undefined;
+  #isWorking = false;
+  #isDisposed = false;
+
+  constructor(call: QueryCall, deps: RunningQueryDeps) {
+    this.call = call;
+    this.#deps = deps;
+    this.signal = this.#abort.signal;
+    if (call.signal !== undefined) follow(call.signal, this.#abort);
+  }
+
+  /**
+   * Runs the query's work within its time limit. If all slots are taken, the work is tried anyway, so that a short query never waits
+   * for long ones. If it turns out to be long, it is aborted, and repeated when it has a slot. It must therefore have no side effects.
+   *
+   * @throws {ApiError} after a timeout or a cancellation; the errors of the limiter and of `work`
+   */
+  async run<T>(work: (attempt: Attempt) => Promise<T>): Promise<T> {
+    const timer = setTimeout(() => this.#abort.abort(timedOut), this.call.timeoutMs);
+    const unfollow = follow(this.#deps.draining, this.#abort);
+    this.#isWorking = true;
+    try {
+      const result = await this.#admit(work);
+      this.state = "sending";
+      return result;
+    } catch (error) {
+      this.error = this.#explain(error);
+      throw this.error;
+    } finally {
+      clearTimeout(timer);
+      unfollow();
+      this.#isWorking = false;
+      if (this.#isDisposed) this.#release();
+    }
+  }
+
+  /** Ends the query with an error for its caller. */
+  cancel(reason: string): void {
+    this.error = new ApiError("canceled", reason);
+    this.#abort.abort(this.error);
+  }
+
+  /** Starts to count an evaluation, and releases the memory of the one before. */
+  newMeter(): QueryMeter {
+    this.meter?.close();
+    this.meter = new QueryMeter({ ...this.#deps.memory, isRule: this.call.isRule ?? false });
+    return this.meter;
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true;
+    this.#abort.abort(ended);
+    // A worker may still take memory until it has seen the abort.
+    if (!this.#isWorking) this.#release();
+  }
+
+  #release(): void {
+    this.meter?.close();
+    this.#leave?.();
+    this.#deps.onEnd(this);
+  }
+
+  async #admit<T>(work: (attempt: Attempt) => Promise<T>): Promise<T> {
+    const { limiter, trials } = this.#deps;
+    if (this.call.isRule || this.call.needsNoSlot) return await this.#attempt(work, this.signal);
+    if (limiter.inside < limiter.max) {
+      this.#leave = limiter.enter();
+      return await this.#attempt(work, this.signal);
+    }
+    const queued = new AbortController();
+    const slot = this.#waitForSlot().finally(() => queued.abort(ended));
+    // If the query needs the slot, it gets the error below.
+    slot.catch(() => {});
+    // This fails when the wait for a slot has ended first.
+    const endTrial = await trials.wait(queued.signal).catch(() => undefined);
+    if (endTrial !== undefined) {
+      void slot.then(endTrial, () => {});
+      const trial = childOf(this.signal);
+      try {
+        return await this.#attempt(work, trial.signal, () => {
+          if (this.#leave === undefined && this.state === "running") trial.abort(ended);
+        });
+      } catch (error) {
+        if (!trial.signal.aborted) throw error;
+        this.meter?.close();
+        this.state = "waiting";
+      } finally {
+        endTrial();
+      }
+    }
+    await slot;
+    return await this.#attempt(work, this.signal);
+  }
+
+  async #waitForSlot(): Promise<void> {
+    this.#leave = await this.#deps.limiter.wait(this.signal);
+    if (this.signal.aborted) this.#leave();
+  }
+
+  async #attempt<T>(
+    work: (attempt: Attempt) => Promise<T>,
+    signal: AbortSignal,
+    onLong = (): void => {},
+  ): Promise<T> {
+    signal.throwIfAborted();
+    this.state = "running";
+    this.waitedMs = performance.now() - this.arrivedMs;
+    registerQuery(signal, { onLong });
+    const result = await work({ query: this, signal, onLong });
+    // An abort has dropped the rest of the response.
+    signal.throwIfAborted();
+    return result;
+  }
+
+  #explain(error: unknown): unknown {
+    const { aborted, reason } = this.signal;
+    if (reason instanceof ApiError) return reason;
+    // The limiter's error says that the query was still waiting.
+    if (!aborted || (this.state === "waiting" && error instanceof ConnectError)) return error;
+    return ApiError.aborted(reason, this.call.timeoutMs);
+  }
+}

@@ -1,0 +1,89 @@
+import type { Worker } from "node:worker_threads";
+import { registerQuery } from "@mon/base/internal";
+import { LRUCache } from "lru-cache";
+import type { StoredSeries } from "../prometheus-api/host-series-source.ts";
+import { childOf } from "./abort.ts";
+import type { QueryThread } from "./query-thread.ts";
+import type { Attempt } from "./running-query.ts";
+import { type Evaluated, runTask, type Task, type TaskName } from "./tasks.ts";
+import { WorkerPool, type WorkerPoolDeps } from "./worker-pool.ts";
+
+/** How query workers are started. */
+export interface QueryWorkers extends Omit<WorkerPoolDeps, "startWorker"> {
+  /** Starts a thread that runs a `TaskServer`. Unless it is for rules, it should lower its priority. */
+  readonly startWorker: (role: "queries" | "rules") => Worker;
+}
+
+/** This many short tasks at a time need a worker as much as one long task does. */
+const shortTasksPerWorker = 4;
+
+/**
+ * Decides on which thread a task runs. Tasks run in workers while there are any. Otherwise a task starts on the main thread, and if it
+ * turns out to be long, it is repeated in a worker as soon as one has started. A broker with only small queries thus needs no worker.
+ *
+ * Rules have their own worker, because a thread cannot regain its priority. Only long rules use it, since the others are cheaper on the
+ * main thread, where they share their reads.
+ */
+export class TaskDispatcher {
+  readonly pools: { readonly queries: WorkerPool; readonly rules: WorkerPool } | undefined;
+  /** The expressions of the rules whose last evaluation was long. */
+  readonly #longRules = new LRUCache<string, true>({ max: 4_096 });
+  /** The number of workers that the running queries could use. */
+  #demand = 0;
+
+  constructor(workers: QueryWorkers | undefined) {
+    this.pools = workers && {
+      queries: new WorkerPool({ ...workers, startWorker: () => workers.startWorker("queries") }),
+      rules: new WorkerPool({ ...workers, startWorker: () => workers.startWorker("rules") }),
+    };
+  }
+
+  async run<Name extends TaskName>(
+    attempt: Attempt,
+    task: Task<Name>,
+    stored: StoredSeries,
+    samplesMax: number,
+  ): Promise<Evaluated<Name>> {
+    const { query } = attempt;
+    const { isRule = false, text } = query.call;
+    // A rule without a range reads only the last values, which are in the main thread's memory.
+    const pool = isRule ? (text.includes("[") ? this.pools?.rules : undefined) : this.pools?.queries;
+    let share = 0;
+    const need = async (workers: number): Promise<void> => {
+      if (!isRule) this.#demand += workers - share;
+      share = workers;
+      await pool?.demand(Math.floor(isRule ? workers : this.#demand));
+    };
+    let isRunning = true;
+    let current: AbortController;
+    const onLong = async (): Promise<void> => {
+      if (!isRunning) return;
+      attempt.onLong();
+      if (isRule) this.#longRules.set(text, true);
+      await need(1);
+      if (isRunning && !query.isInWorker && pool?.pick() !== undefined) current.abort(moved);
+    };
+    const runOn = async (thread: QueryThread | undefined): Promise<Evaluated<Name>> => {
+      current = childOf(attempt.signal);
+      query.isInWorker = thread !== undefined;
+      const control = { signal: current.signal, meter: query.newMeter(), samplesMax, onLong };
+      registerQuery(control.signal, { isRule, onLong });
+      if (thread !== undefined) return await thread.run(task, stored, control);
+      try {
+        return { ...(await runTask(task, stored.source, control)), missing: stored.missing() };
+      } catch (error) {
+        if (control.signal.reason !== moved) throw error;
+        return await runOn(pool?.pick());
+      }
+    };
+    void need(1 / shortTasksPerWorker);
+    try {
+      return await runOn(!isRule || this.#longRules.delete(text) ? pool?.pick() : undefined);
+    } finally {
+      isRunning = false;
+      void need(0);
+    }
+  }
+}
+
+const moved = new DOMException("the query has moved to a worker", "AbortError");

@@ -1,0 +1,26 @@
+import type { QueryOptions, SeriesSource, SeriesValues } from "@mon/promql";
+
+/** What a task gets from the thread that runs it. */
+export interface TaskContext {
+  readonly source: SeriesSource;
+  readonly options: Required<Pick<QueryOptions, "signal" | "breathe" | "memory" | "samplesMax">>;
+  /** The series of a cached result, which the task continues. */
+  readonly cached: readonly SeriesValues[];
+}
+
+/** The result of a task. Each field crosses threads in the way that is cheapest for it. */
+export interface TaskResult<Value> {
+  /** Must survive structured cloning. */
+  readonly value: Value;
+  readonly series?: readonly SeriesValues[] | undefined;
+  /** The body of a response. It is generated as the client reads it. */
+  readonly body?: Iterable<Uint8Array> | undefined;
+}
+
+/** Returns the approximate memory of a result, in bytes. Each series has its labels with their key, and two typed arrays. */
+export function resultBytes(series: readonly SeriesValues[]): number {
+  const seriesBytes = 1_024;
+  let bytes = seriesBytes;
+  for (const { timestampsMs } of series) bytes += seriesBytes + 16 * timestampsMs.length;
+  return bytes;
+}

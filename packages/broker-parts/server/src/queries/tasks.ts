@@ -1,0 +1,75 @@
+/** The work that runs in a worker or on the main thread alike. A task reads only from its source, so it can be repeated. */
+import { nextQueryTurn } from "@mon/base/internal";
+import type { SeriesSamples, SeriesSource, SeriesValues } from "@mon/promql";
+import { samplesIn } from "@mon/store";
+import { compareSeries } from "../changes/compare-task.ts";
+import { evaluateToJson, evaluateToSeries } from "./promql-tasks.ts";
+import type { QueryMeter } from "./query-meter.ts";
+import type { TaskContext, TaskResult } from "./task.ts";
+
+interface Tasks {
+  readonly json: typeof evaluateToJson;
+  readonly series: typeof evaluateToSeries;
+  readonly changes: typeof compareSeries;
+}
+
+export type TaskName = keyof Tasks;
+export type TaskValue<Name extends TaskName> = Awaited<ReturnType<Tasks[Name]>>["value"];
+
+export interface Task<Name extends TaskName = TaskName> {
+  readonly name: Name;
+  /** Must survive structured cloning. */
+  readonly input: Parameters<Tasks[Name]>[0];
+  readonly cached?: readonly SeriesValues[] | undefined;
+}
+
+/** The limits of a task. */
+export interface TaskControl {
+  readonly signal: AbortSignal;
+  readonly meter: QueryMeter;
+  readonly samplesMax: number;
+}
+
+/** The result of a task, on the main thread. */
+export interface Evaluated<Name extends TaskName> {
+  readonly value: TaskValue<Name>;
+  readonly series?: readonly SeriesValues[] | undefined;
+  readonly body?: Iterable<Uint8Array> | AsyncIterable<Uint8Array> | undefined;
+  /** Describes the data that could not be read. */
+  readonly missing: readonly string[];
+}
+
+const tasks: {
+  readonly [Name in TaskName]: (
+    input: Task<Name>["input"],
+    context: TaskContext,
+  ) => Promise<TaskResult<TaskValue<Name>>>;
+} = { json: evaluateToJson, series: evaluateToSeries, changes: compareSeries };
+
+/** Runs a task on this thread. */
+export async function runTask<Name extends TaskName>(
+  { name, input, cached = [] }: Task<Name>,
+  source: SeriesSource,
+  { signal, meter, samplesMax }: TaskControl,
+): Promise<TaskResult<TaskValue<Name>>> {
+  async function* counted(
+    batches: AsyncIterable<readonly SeriesSamples[]>,
+  ): AsyncGenerator<readonly SeriesSamples[]> {
+    for await (const batch of batches) {
+      for (const series of batch) meter.countSamples(samplesIn(series));
+      yield batch;
+    }
+  }
+  try {
+    return await tasks[name](input, {
+      source: {
+        select: (request) => counted(source.select(request)),
+        lend: (request) => counted(source.lend?.(request) ?? source.select(request)),
+      },
+      options: { signal, samplesMax, memory: meter, breathe: () => nextQueryTurn(signal) },
+      cached,
+    });
+  } catch (error) {
+    throw meter.refusal ?? error;
+  }
+}

@@ -1,0 +1,59 @@
+/** The calls between the main thread and a query worker. */
+import type { SelectRequest } from "@mon/promql";
+import type { PackedSeries } from "./packed-series.ts";
+import type { MeterState } from "./query-meter.ts";
+import type { Task } from "./tasks.ts";
+
+export interface TaskRequest extends Omit<Task, "cached"> {
+  readonly taskId: number;
+  readonly cached: PackedSeries | undefined;
+  readonly meter: MeterState;
+  readonly samplesMax: number;
+}
+
+export interface TaskResponse {
+  readonly value: unknown;
+  readonly series: PackedSeries | undefined;
+  readonly body: BodyPart;
+  /** Describes what could not be read from snapshots. */
+  readonly missing: readonly string[];
+}
+
+export interface BodyPart {
+  readonly pieces: readonly Uint8Array[];
+  readonly hasMore: boolean;
+}
+
+/** The calls that a worker serves. */
+export interface WorkerCalls {
+  /** Returns as soon as the worker has loaded its code. */
+  ping(nothing: undefined): void;
+  run(request: TaskRequest): TaskResponse;
+  continueBody(taskId: number): BodyPart;
+  /** Cancels a task, or drops the rest of its body. */
+  cancel(taskId: number): void;
+}
+
+/** Identifies the read of one selector. */
+export interface ReadId {
+  readonly taskId: number;
+  readonly readId: number;
+}
+
+export interface OpenRead extends ReadId {
+  readonly request: Omit<SelectRequest, "signal" | "memory">;
+}
+
+export interface Batch {
+  readonly series: PackedSeries;
+  readonly hasMore: boolean;
+}
+
+/** The calls that the main thread serves. */
+export interface MainCalls {
+  /** Returns a snapshot from which the worker reads the series itself, or else their first batch. */
+  openRead(read: OpenRead): { readonly snapshot: unknown } | Batch;
+  continueRead(read: ReadId): Batch;
+  closeRead(read: ReadId & { readonly damage: readonly string[] }): void;
+  becameLong(taskId: number): void;
+}

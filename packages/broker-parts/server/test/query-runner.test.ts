@@ -1,0 +1,79 @@
+import { nextQueryTurn } from "@mon/base/internal";
+import { ConcurrencyLimiter } from "@mon/rpc";
+import { describe, expect, it } from "vitest";
+import { QueryRunner } from "../src/queries/query-runner.ts";
+
+const MiB = 2 ** 20;
+
+function setUp() {
+  const limiter = new ConcurrencyLimiter(1, "queries");
+  const limits = { samplesMax: 1e6, memoryBytesMax: 100 * MiB };
+  const runner = new QueryRunner({ limiter, draining: new AbortController().signal, limits });
+  const begin = (isRule = false) => runner.begin({ api: "test", text: "", timeoutMs: 60_000, isRule });
+  return { limiter, runner, begin };
+}
+
+describe("when all slots are taken", () => {
+  it("a short query runs anyway, and leaves the queue", async () => {
+    const { limiter, begin } = setUp();
+    limiter.enter();
+    for (let i = 0; i < 10; i++) {
+      using query = begin();
+      expect(await query.run(async () => i)).toBe(i);
+    }
+    expect([limiter.inside, limiter.waiting]).toEqual([1, 0]);
+  });
+
+  it("a long query is stopped, and repeated when it has a slot", async () => {
+    const { limiter, begin } = setUp();
+    const leave = limiter.enter();
+    const stopped = Promise.withResolvers<void>();
+    const query = begin();
+    let attempts = 0;
+    const running = query.run(async ({ signal }) => {
+      attempts++;
+      for (let i = 0; i < 100; i++) {
+        await nextQueryTurn(signal);
+        if (signal.aborted) stopped.resolve();
+        signal.throwIfAborted();
+      }
+    });
+    await stopped.promise;
+    await nextQueryTurn();
+    expect([query.state, attempts]).toEqual(["waiting", 1]);
+    leave();
+    await running;
+    expect([attempts, limiter.inside]).toEqual([2, 1]);
+    query[Symbol.dispose]();
+    expect(limiter.inside).toBe(0);
+  });
+});
+
+describe("the memory of queries", () => {
+  it("is limited for each query, by what it holds at once", () => {
+    const meter = setUp().begin().newMeter();
+    for (let i = 0; i < 100; i++) {
+      meter.hold(70 * MiB);
+      meter.release(70 * MiB);
+    }
+    expect(meter.peakBytes).toBe(70 * MiB);
+    expect(() => meter.hold(76 * MiB)).toThrow("needs more than 75 MiB");
+  });
+
+  it("is limited in total, except for small queries and rules", () => {
+    const { runner, begin } = setUp();
+    for (const bytes of [60 * MiB, 40 * MiB]) begin().newMeter().hold(bytes);
+    expect(() =>
+      begin()
+        .newMeter()
+        .hold(10 * MiB),
+    ).toThrow("running queries hold all of query.memoryBytesMax");
+    begin().newMeter().hold(MiB);
+    begin(true)
+      .newMeter()
+      .hold(10 * MiB);
+    expect(runner.heldBytes).toBe(111 * MiB);
+    for (const query of runner.running) query[Symbol.dispose]();
+    expect(runner.heldBytes).toBe(0);
+  });
+});
