@@ -62,9 +62,9 @@ export { ColumnBuilder } from "./read/columns.ts";
 export { joinRuns } from "./read/join-runs.ts";
 export { RunJoiner } from "./read/run-joiner.ts";
 export { nextFall, SamplePicker, type SampleSpan } from "./read/sample-picker.ts";
-export { readRuns, selectByTime } from "./read/select-by-host.ts";
+export { readRuns } from "./read/select-by-host.ts";
 export { type BatchReader, selectInBatches } from "./read/select-in-batches.ts";
-export { instanceOf, isInSubset, listSubset } from "./read/series-subset.ts";
+export { isInSubset } from "./read/series-subset.ts";
 export { Slabs } from "./read/slabs.ts";
 export {
   addChunkUsage,

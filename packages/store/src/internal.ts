@@ -4,3 +4,5 @@
  * @packageDocumentation
  */
 export { type PackedRuns, packRuns, unpackRuns } from "./read/packed-runs.ts";
+export { selectByTime } from "./read/select-by-host.ts";
+export { instanceOf, listSubset } from "./read/series-subset.ts";

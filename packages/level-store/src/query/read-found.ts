@@ -1,6 +1,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { blockMs, type HostRuns, type SampleSelector, type SeriesRun, type TimeRange } from "@mon/store";
-import { isInSubset, selectByTime } from "@mon/store/driver";
+import { isInSubset } from "@mon/store/driver";
+import { selectByTime } from "@mon/store/internal";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import type { WantedHost } from "./read-batches.ts";

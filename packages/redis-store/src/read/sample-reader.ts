@@ -1,6 +1,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import type { ColumnSlice, HostRuns, HostSeries, ReadRequest, SampleSelector, TimeRange } from "@mon/store";
-import { listSubset, RunJoiner, selectByTime, selectInBatches } from "@mon/store/driver";
+import { RunJoiner, selectInBatches } from "@mon/store/driver";
+import { listSubset, selectByTime } from "@mon/store/internal";
 import { isHostId } from "../keys/key-space.ts";
 import type { Servers } from "../servers/servers.ts";
 import { DecodeTurns } from "./decode-turns.ts";

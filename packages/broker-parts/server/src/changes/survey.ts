@@ -1,7 +1,8 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import type { QueryView } from "@mon/query";
 import { type Kind, type Matcher, type Series, samplesIn, selectSamples, type TimeRange } from "@mon/store";
-import { instanceOf, isInSubset, listSubset } from "@mon/store/driver";
+import { isInSubset } from "@mon/store/driver";
+import { instanceOf, listSubset } from "@mon/store/internal";
 import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
 import { SharedInstances } from "../prometheus-api/shared-instances.ts";
 
