@@ -41,7 +41,6 @@ export {
   usefulReduction,
 } from "./read/reduction.ts";
 export { selectByHost, selectSamples } from "./read/select-by-host.ts";
-export type { SeriesSubset } from "./read/series-subset.ts";
 export type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 export { selectUsage } from "./read/usage.ts";
 export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
@@ -79,6 +78,7 @@ export type {
   ReadRequest,
   SampleSelector,
   SeriesSelector,
+  SeriesSubset,
   SeriesTarget,
   SeriesUsage,
   StoreLimits,

@@ -5,7 +5,6 @@ import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
 import type { SeriesColumn, SeriesRun } from "./read/columns.ts";
 import type { MemoryAccount } from "./read/memory-account.ts";
 import type { ReducedBlock, Reduction } from "./read/reduction.ts";
-import type { SeriesSubset } from "./read/series-subset.ts";
 import type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 import type { Label, Sample, Series } from "./sample/sample.ts";
 import type { TimeRange } from "./sample/time-range.ts";
@@ -90,6 +89,17 @@ export interface ColumnSlice extends TimeRange {
   readonly missing: readonly string[];
   /** The maximum staleness of the slice in milliseconds, if {@link ReadRequest.ageMsMax} was used; absent for the newest data. */
   readonly ageMs?: number;
+}
+
+/**
+ * A repeatable, pseudo-random subset of series. A hash of the labels as PromQL shows them decides, so that all copies of a series are
+ * treated alike, whichever broker or host has them.
+ */
+export interface SeriesSubset {
+  /** The share of the series to keep, from 0 to 1, by value of `instance`. Other instances keep all their series. */
+  readonly shares?: ReadonlyMap<string, number> | undefined;
+  /** Keeps one of `count` disjoint shards, which are numbered from 0. */
+  readonly shard?: { readonly index: number; readonly count: number } | undefined;
 }
 
 /** Which samples to read, of any number of hosts. */

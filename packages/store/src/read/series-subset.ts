@@ -1,16 +1,5 @@
 import { noInstance, type Series } from "../sample/sample.ts";
-import type { HostSeries } from "../store.ts";
-
-/**
- * A repeatable, pseudo-random subset of series. A hash of the labels as PromQL shows them decides, so that all copies of a series are
- * treated alike, whichever broker or host has them.
- */
-export interface SeriesSubset {
-  /** The share of the series to keep, from 0 to 1, by value of `instance`. Other instances keep all their series. */
-  readonly shares?: ReadonlyMap<string, number> | undefined;
-  /** Keeps one of `count` disjoint shards, which are numbered from 0. */
-  readonly shard?: { readonly index: number; readonly count: number } | undefined;
-}
+import type { HostSeries, SeriesSubset } from "../store.ts";
 
 /** The number of series that are hashed before yielding to the event loop. */
 const seriesPerTurn = 2_000;
