@@ -27,7 +27,7 @@ export class LabelTally {
     if (!hasInstance) this.#addAt(1, "instance", hostId);
   }
 
-  /** Adds to the count of one label value, without changing the total in {@link series}. */
+  /** Adds to the count of one label value, without changing the total in {@link LabelTally.series}. */
   addLabel(name: string, value: string, series: number): void {
     if (series > 0) this.#counterOf(name, value).series += series;
   }
