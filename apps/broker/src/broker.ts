@@ -154,6 +154,7 @@ export class Broker {
           storage.storeNode.routes(router, gate);
           ingestion.descriptions.routes(router, gate);
           queries.usage.routes(router, gate);
+          queries.activity.routes(router, gate);
         },
       },
       certificates: {

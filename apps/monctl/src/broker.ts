@@ -12,6 +12,7 @@ import {
   ImportService,
   MonitorService,
   PromqlService,
+  QueryActivityService,
   QueryService,
   ScalingService,
   UsageService,
@@ -30,6 +31,7 @@ export interface Broker {
   readonly promql: Client<typeof PromqlService>;
   readonly export: Client<typeof ExportService>;
   readonly usage: Client<typeof UsageService>;
+  readonly queryActivity: Client<typeof QueryActivityService>;
   readonly changes: Client<typeof ChangeService>;
   readonly monitor: Client<typeof MonitorService>;
   readonly enroll: Client<typeof EnrollService>;
@@ -94,6 +96,7 @@ export async function connectBroker(
     promql: createClient(PromqlService, transport),
     export: createClient(ExportService, transport),
     usage: createClient(UsageService, transport),
+    queryActivity: createClient(QueryActivityService, transport),
     changes: createClient(ChangeService, transport),
     monitor: createClient(MonitorService, transport),
     enroll: createClient(EnrollService, transport),

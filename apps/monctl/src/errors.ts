@@ -108,6 +108,9 @@ const codes: ReadonlyMap<Code, { code: MonctlErrorCode; hint?: string }> = new M
 const raftCode = /^RAFT_[A-Z_]+: /;
 
 function fromConnectError(error: ConnectError): MonctlError {
+  // Any other cancellation means that the connection was lost.
+  if (error.code === Code.Canceled && error.rawMessage.endsWith("cancelled by an admin"))
+    return new MonctlError("MONCTL_FAILURE", error.rawMessage, { cause: error });
   const isLeaderless = error.code === Code.Unavailable && raftCode.test(error.rawMessage);
   const { code, hint } = codes.get(isLeaderless ? Code.FailedPrecondition : error.code) ?? {
     code: "MONCTL_FAILURE" as const,

@@ -12,6 +12,7 @@ import { addImport } from "./commands/import.ts";
 import { addMetrics } from "./commands/metrics.ts";
 import { addMigrate } from "./commands/migrate.ts";
 import { addPush } from "./commands/push.ts";
+import { addQueries } from "./commands/queries.ts";
 import { addQuery } from "./commands/query.ts";
 import { addRaft } from "./commands/raft.ts";
 import { addRing } from "./commands/ring.ts";
@@ -75,6 +76,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addMetrics,
     addUsage,
     addQuery,
+    addQueries,
     addChanges,
     addExport,
     addPush,

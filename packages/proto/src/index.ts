@@ -29,6 +29,8 @@ export * from "./gen/mon/v1/metadata_peer_pb.ts";
 export * from "./gen/mon/v1/monitor_pb.ts";
 export * from "./gen/mon/v1/peer_pb.ts";
 export * from "./gen/mon/v1/promql_pb.ts";
+export * from "./gen/mon/v1/query_activity_pb.ts";
+export * from "./gen/mon/v1/query_activity_peer_pb.ts";
 export * from "./gen/mon/v1/query_pb.ts";
 export * from "./gen/mon/v1/raft_pb.ts";
 export * from "./gen/mon/v1/replica_pb.ts";

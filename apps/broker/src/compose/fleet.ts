@@ -1,5 +1,6 @@
 import type { ConfigNode } from "@mon/config-node";
-import { type CallerServices, createFleetResources, guardedQuery } from "@mon/server";
+import { type CallerServices, createFleetResources } from "@mon/server";
+import { callOf, runQuery } from "@mon/server/internal";
 import type { Hosts } from "./hosts.ts";
 import type { Queries } from "./queries.ts";
 
@@ -10,7 +11,8 @@ export function composeFleet(hosts: Hosts, { deps }: Queries, configuration: Con
   return {
     ...createFleetResources(deps),
     ...hosts.node.fleetService({
-      guardedQuery: (called, run) => guardedQuery(deps, called, run),
+      guardedQuery: (signal, run, context) =>
+        runQuery(deps, context ? callOf(context) : { api: "", text: "", signal, runsOnce: true }, run),
       configEvents: () => configuration.history,
     }),
   };

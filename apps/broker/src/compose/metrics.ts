@@ -40,6 +40,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
   storeNode.addMetrics(metrics);
   hosts.node.addMetrics(metrics);
   queries.results.addMetrics(metrics);
+  queries.activity.addMetrics(metrics);
   if (cluster !== undefined && router !== undefined)
     member?.addClusterMetrics(metrics, cluster, router, replication);
   return metrics;

@@ -4,7 +4,7 @@ import { unlimitedSamples } from "@mon/config/internal";
 import { createCountSamples, createRemoteRead } from "@mon/prometheus";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
-import { QueryRunner } from "@mon/server/internal";
+import { QueryActivityNode, QueryLog, QueryRunner } from "@mon/server/internal";
 import {
   createChangeService,
   createExportService,
@@ -25,9 +25,13 @@ export interface Queries {
   readonly deps: Required<QueryDeps> & ExportDeps;
   readonly results: ResultCache;
   readonly usage: UsageNode;
+  readonly activity: QueryActivityNode;
   /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
   readonly sharedWatches: SharedWatches | undefined;
-  readonly services: Pick<CallerServices, "query" | "promql" | "metadata" | "export" | "usage" | "changes">;
+  readonly services: Pick<
+    CallerServices,
+    "query" | "promql" | "metadata" | "export" | "usage" | "changes" | "queryActivity"
+  >;
   readonly routes: Routes;
   /** The RPC that counts stored samples, which `monctl import` uses to verify an import. */
   readonly countSamples: ReturnType<typeof createCountSamples>;
@@ -58,6 +62,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     clock: context.clock,
     onFailure: (err: Error) => context.logger.error({ err }, "a query worker has failed"),
   };
+  const log = new QueryLog(identity.brokerId, time.knownClock.now);
   const deps = {
     source,
     liveness: hosts.liveness,
@@ -69,7 +74,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     results,
     watchHub: replication?.watches ?? sharedWatches?.union ?? watchHub,
     limiter,
-    runner: new QueryRunner({ limiter, draining, limits, workers }),
+    runner: new QueryRunner({ limiter, draining, limits, workers, onEnd: (query) => log.record(query) }),
     exportLimiter: new ConcurrencyLimiter(exportsMax, "exports"),
     longestRetentionMs: () => storage.storeNode.retention.longestMs,
     descriptions,
@@ -78,8 +83,10 @@ export function composeQueries(context: Context, { time, health, storage, ingest
   };
   const { monotonicNow } = time.knownClock;
   const usage = new UsageNode({ queries: deps, store, cluster, log: ingestion.intake.limited, monotonicNow });
+  const activity = new QueryActivityNode({ runner: deps.runner, log, cluster });
   return {
     deps,
+    activity,
     usage,
     results,
     sharedWatches,
@@ -88,6 +95,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
       promql: telemetry.queries.measuredPromql(createPromqlService(deps)),
       metadata: descriptions.service,
       usage: usage.service,
+      queryActivity: activity.service,
       changes: telemetry.queries.measuredChanges(createChangeService(deps)),
       export: createExportService(deps),
     },

@@ -1,4 +1,4 @@
-import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
+import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { GuardAlarm, Host, Outage } from "@mon/hostmgr/hosts";
 import type { FleetService } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
@@ -16,8 +16,12 @@ export interface ConfigEvent {
 
 /** What the service needs of the other parts of a broker. */
 export interface FleetSources {
-  /** Runs a query under the broker's limits of concurrency and time. */
-  readonly guardedQuery: <T>(called: AbortSignal, run: (signal: AbortSignal) => Promise<T>) => Promise<T>;
+  /** Runs a query under the broker's limits of concurrency and time. If it gets the call's `context`, it may repeat `run`. */
+  readonly guardedQuery: <T>(
+    called: AbortSignal,
+    run: (signal: AbortSignal) => Promise<T>,
+    context?: HandlerContext,
+  ) => Promise<T>;
   readonly configEvents: () => readonly ConfigEvent[];
 }
 
@@ -58,13 +62,15 @@ export function createFleetService(deps: FleetServiceDeps): FleetHandlers {
         const message = `start_ms and end_ms: expected 0 ≤ start < end, got ${startMs} and ${endMs}`;
         throw new ConnectError(message, Code.InvalidArgument);
       }
-      const view = deps.source.view();
-      const changes = await deps.guardedQuery(context.signal, (signal) => {
+      const read = async (signal: AbortSignal) => {
+        const view = deps.source.view();
         // Changes are read up to the present, because an episode may end after the requested range.
         const nowMs = Math.ceil(deps.now());
         const range = { startMs: Math.min(startMs, nowMs), endMs: nowMs };
-        return readStateChanges(view, { ...range, brokerIds: deps.brokers(), signal });
-      });
+        const changes = await readStateChanges(view, { ...range, brokerIds: deps.brokers(), signal });
+        return { view, changes };
+      };
+      const { view, changes } = await deps.guardedQuery(context.signal, read, context);
       const episodes = episodesIn({ startMs, endMs }, changes, deps.hosts());
       return {
         episodes: episodes.slice(0, episodesMax).map((episode) => ({

@@ -15,6 +15,7 @@ import {
   MetadataService,
   MonitorService,
   PromqlService,
+  QueryActivityService,
   QueryService,
   ScalingService,
   UsageService,
@@ -47,6 +48,7 @@ export interface CallerServices {
   /** Only the gRPC port answers it. The HTTP port has `/api/v1/export`. */
   readonly export?: Handlers<typeof ExportService>;
   readonly usage?: Handlers<typeof UsageService>;
+  readonly queryActivity?: Handlers<typeof QueryActivityService>;
   readonly access?: Handlers<typeof AccessService>;
   readonly changes?: Handlers<typeof ChangeService>;
   readonly hosts: Handlers<typeof HostService>;
@@ -136,6 +138,7 @@ const services = [
   MetadataService,
   UsageService,
   ChangeService,
+  QueryActivityService,
 ];
 /** Services with small messages. On the HTTP port they are limited by `httpBodyBytesMax`. */
 const smallServices = [
@@ -143,6 +146,7 @@ const smallServices = [
   UsageService,
   ChangeService,
   QueryService,
+  QueryActivityService,
   PromqlService,
   HostService,
   FleetService,
@@ -315,6 +319,7 @@ function addServices(
     promql,
     metadata,
     usage,
+    queryActivity,
     changes,
     hosts,
     access,
@@ -329,6 +334,7 @@ function addServices(
   if (promql !== undefined) router.service(PromqlService, promql);
   if (metadata !== undefined) router.service(MetadataService, metadata);
   if (usage !== undefined) router.service(UsageService, usage);
+  if (queryActivity !== undefined) router.service(QueryActivityService, queryActivity);
   if (changes !== undefined) router.service(ChangeService, changes);
   router.service(HostService, hosts);
   if (fleet !== undefined) router.service(FleetService, fleet);

@@ -1,7 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { nextQueryTurn } from "@mon/base/internal";
 import { formatNumber, Labels } from "@mon/promql";
+import type { Caller } from "@mon/rpc";
 import { bitsAt, staleBits } from "../export/format.ts";
+import { runnerOf } from "../queries/query-runner.ts";
 import { ApiError } from "./api-error.ts";
 import type { PrometheusRoutesDeps } from "./endpoint.ts";
 import { type Escaping, metricNameText, seriesText } from "./exposition.ts";
@@ -29,6 +31,7 @@ export async function answerFederation(
   deps: PrometheusRoutesDeps,
   request: IncomingMessage,
   response: ServerResponse,
+  caller?: Caller,
 ): Promise<void> {
   const escaping = escapingOf(request.headers.accept ?? "");
   const body = new StreamedBody(
@@ -36,25 +39,27 @@ export async function answerFederation(
     response,
     `text/plain; version=0.0.4; charset=utf-8; escaping=${escaping}`,
   );
-  const signal = AbortSignal.any([body.closed, deps.draining, AbortSignal.timeout(deps.timeoutMs)]);
-  let leave: (() => void) | undefined;
   try {
     const parameters = await Parameters.of(request);
-    leave = await deps.limiter.wait(signal);
-    for (const piece of textOf(await lastValues(deps, parameters, signal), escaping)) {
+    using query = runnerOf(deps).begin({
+      api: "/federate",
+      text: parameters.texts("match[]").join(", "),
+      caller,
+      signal: body.closed,
+      timeoutMs: deps.timeoutMs,
+    });
+    const values = await query.run(({ signal }) => lastValues(deps, parameters, signal));
+    query.signal.addEventListener("abort", () => query.isCancelled && response.destroy());
+    for (const piece of textOf(values, escaping)) {
       if (body.closed.aborted) return;
       await body.write(piece);
-      await nextQueryTurn();
+      await nextQueryTurn(query.signal);
     }
     body.end();
   } catch (error) {
-    const refusal = signal.aborted
-      ? new ApiError("timeout", `the query took longer than ${deps.timeoutMs} ms, or this broker is stopping`)
-      : ApiError.from(error, deps.timeoutMs);
+    const refusal = ApiError.from(error, deps.timeoutMs);
     if (refusal === undefined || response.headersSent) throw error;
     refuseAsText(response, refusal);
-  } finally {
-    leave?.();
   }
 }
 
@@ -68,7 +73,7 @@ async function lastValues(
   const afterMs = untilMs - parameters.duration("max_lookback", lookBackMs);
   const view = deps.source.view();
   const missing = new Set<string>();
-  const source = new HostSeriesSource(view, nextQueryTurn, missing);
+  const source = new HostSeriesSource(view, () => nextQueryTurn(signal), missing);
   const found = new Map<string, LastValue>();
   for (const matchers of parseSelectors(parameters.texts("match[]"))) {
     for await (const batch of source.select({ matchers, afterMs, untilMs, lastOnly: true, signal })) {
@@ -80,7 +85,7 @@ async function lastValues(
       }
       if (found.size > deps.samplesMax)
         throw new ApiError("execution", `match[] selects more than ${deps.samplesMax} series: select fewer`);
-      await nextQueryTurn();
+      await nextQueryTurn(signal);
     }
   }
   const [reason] = [...missing, ...view.missing];

@@ -33,9 +33,9 @@ export function prometheusRoutes(given: PrometheusRoutesDeps): Routes {
         { endpoint, request, response, key, caller },
       );
     };
-  const federating: Route = async (request, response) => {
+  const federating: Route = async (request, response, { caller }) => {
     engine ??= import("./engine.ts");
-    await (await engine).answerFederation(given, request, response);
+    await (await engine).answerFederation(given, request, response, caller);
   };
   return {
     ...Object.fromEntries(

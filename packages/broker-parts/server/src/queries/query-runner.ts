@@ -18,6 +18,8 @@ export interface QueryRunnerDeps {
   readonly limits: QueryLimits;
   /** Without it, all queries run on the main thread. */
   readonly workers?: QueryWorkers | undefined;
+  /** Called once for each query, when it has ended. */
+  readonly onEnd?: (query: RunningQuery) => void;
 }
 
 /** The number of queries that are tried at a time while they wait for a slot. */
@@ -40,6 +42,10 @@ export class QueryRunner {
     return Atomics.load(this.#total, 0) * unitBytes;
   }
 
+  get samplesMax(): number {
+    return this.#deps.limits.samplesMax;
+  }
+
   get workerCount(): number {
     const pools = this.#dispatcher?.pools;
     return pools === undefined ? 0 : pools.queries.size + pools.rules.size;
@@ -52,7 +58,9 @@ export class QueryRunner {
       trials: this.#trials,
       draining,
       memory: { total: this.#total, bytesMax: limits.memoryBytesMax ?? 2 ** 30 },
-      onEnd: (ended) => this.running.delete(ended),
+      onEnd: (ended) => {
+        if (this.running.delete(ended)) this.#deps.onEnd?.(ended);
+      },
     });
     this.running.add(query);
     return query;
@@ -63,7 +71,7 @@ export class QueryRunner {
     task: Task<Name>,
     stored: StoredSeries,
   ): Promise<Evaluated<Name>> {
-    return await (await this.dispatcher()).run(attempt, task, stored, this.#deps.limits.samplesMax);
+    return await (await this.dispatcher()).run(attempt, task, stored, this.samplesMax);
   }
 
   /** The dispatcher is loaded on first use, because a broker starts faster without the engine. */

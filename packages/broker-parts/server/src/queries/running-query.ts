@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { ConnectError } from "@connectrpc/connect";
 import { registerQuery } from "@mon/base/internal";
 import type { Caller, ConcurrencyLimiter } from "@mon/rpc";
@@ -14,6 +15,10 @@ export interface QueryCall {
   readonly caller?: Caller | undefined;
   /** For requests that read no data. */
   readonly needsNoSlot?: boolean;
+  /** Keeps {@link RunningQuery.run} from trying the work before the query has a slot. */
+  readonly runsOnce?: boolean;
+  /** Lets the query finish while the broker drains. */
+  readonly ignoresDraining?: boolean;
   /** Rules wait for no other query. */
   readonly isRule?: boolean;
   /** Aborted when the caller has gone. */
@@ -41,6 +46,8 @@ export interface Attempt {
 
 /** A query from its arrival to the end of its response. Disposing it releases its slot and its memory. */
 export class RunningQuery implements Disposable {
+  /** Its 48 random bits identify the query in the cluster. */
+  readonly id: string = randomUUID().slice(-12);
   readonly call: QueryCall;
   readonly signal: AbortSignal;
   /** When it arrived, by `performance.now`. */
@@ -48,12 +55,14 @@ export class RunningQuery implements Disposable {
   state: "waiting" | "running" | "sending" = "waiting";
   waitedMs = 0;
   isInWorker = false;
+  isCancelled = false;
   /** The cost of its latest evaluation. */
   meter: QueryMeter | undefined;
   /** Why it failed, if it did. */
   error: unknown;
   readonly #deps: RunningQueryDeps;
   readonly #abort = new AbortController();
+  readonly #unfollowCaller: (() => void) | undefined;
   #leave: (() => void) | undefined;
   #isWorking = false;
   #isDisposed = false;
@@ -62,7 +71,12 @@ export class RunningQuery implements Disposable {
     this.call = call;
     this.#deps = deps;
     this.signal = this.#abort.signal;
-    if (call.signal !== undefined) follow(call.signal, this.#abort);
+    this.#unfollowCaller = call.signal && follow(call.signal, this.#abort);
+  }
+
+  /** The time since its arrival. */
+  get durationMs(): number {
+    return performance.now() - this.arrivedMs;
   }
 
   /**
@@ -72,8 +86,7 @@ export class RunningQuery implements Disposable {
    * @throws {ApiError} after a timeout or a cancellation; the errors of the limiter and of `work`
    */
   async run<T>(work: (attempt: Attempt) => Promise<T>): Promise<T> {
-    const timer = setTimeout(() => this.#abort.abort(timedOut), this.call.timeoutMs);
-    const unfollow = follow(this.#deps.draining, this.#abort);
+    const clearDeadline = this.#setDeadline();
     this.#isWorking = true;
     try {
       const result = await this.#admit(work);
@@ -83,17 +96,45 @@ export class RunningQuery implements Disposable {
       this.error = this.#explain(error);
       throw this.error;
     } finally {
-      clearTimeout(timer);
-      unfollow();
+      clearDeadline();
       this.#isWorking = false;
       if (this.#isDisposed) this.#release();
+    }
+  }
+
+  /**
+   * Runs work that sends its response in parts. Such work cannot be repeated, so it always waits for a slot.
+   *
+   * @throws the same errors as {@link run}
+   */
+  async *stream<T>(work: () => AsyncIterable<T>): AsyncGenerator<T> {
+    const clearDeadline = this.#setDeadline();
+    try {
+      await this.#waitForSlot();
+      this.signal.throwIfAborted();
+      this.state = "running";
+      this.waitedMs = this.durationMs;
+      for await (const part of work()) {
+        this.signal.throwIfAborted();
+        this.state = "sending";
+        yield part;
+        this.state = "running";
+      }
+    } catch (error) {
+      this.error = this.#explain(error);
+      throw this.error;
+    } finally {
+      clearDeadline();
     }
   }
 
   /** Ends the query with an error for its caller. */
   cancel(reason: string): void {
     this.error = new ApiError("canceled", reason);
+    this.isCancelled = true;
     this.#abort.abort(this.error);
+    // A caller that has stopped reading would otherwise keep the slot.
+    if (this.state === "sending") this[Symbol.dispose]();
   }
 
   /** Starts to count an evaluation, and releases the memory of the one before. */
@@ -110,7 +151,18 @@ export class RunningQuery implements Disposable {
     if (!this.#isWorking) this.#release();
   }
 
+  /** Aborts the query at its timeout, or when the broker drains. Returns a function that undoes this. */
+  #setDeadline(): () => void {
+    const timer = setTimeout(() => this.#abort.abort(timedOut), this.call.timeoutMs);
+    const unfollow = this.call.ignoresDraining ? undefined : follow(this.#deps.draining, this.#abort);
+    return () => {
+      clearTimeout(timer);
+      unfollow?.();
+    };
+  }
+
   #release(): void {
+    this.#unfollowCaller?.();
     this.meter?.close();
     this.#leave?.();
     this.#deps.onEnd(this);
@@ -128,7 +180,7 @@ export class RunningQuery implements Disposable {
     // If the query needs the slot, it gets the error below.
     slot.catch(() => {});
     // This fails when the wait for a slot has ended first.
-    const endTrial = await trials.wait(queued.signal).catch(() => undefined);
+    const endTrial = this.call.runsOnce ? undefined : await trials.wait(queued.signal).catch(() => undefined);
     if (endTrial !== undefined) {
       void slot.then(endTrial, () => {});
       const trial = childOf(this.signal);
@@ -160,7 +212,7 @@ export class RunningQuery implements Disposable {
   ): Promise<T> {
     signal.throwIfAborted();
     this.state = "running";
-    this.waitedMs = performance.now() - this.arrivedMs;
+    this.waitedMs = this.durationMs;
     registerQuery(signal, { onLong });
     const result = await work({ query: this, signal, onLong });
     // An abort has dropped the rest of the response.

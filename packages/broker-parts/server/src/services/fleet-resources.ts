@@ -3,7 +3,7 @@ import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { FleetResourcesSchema, FleetService } from "@mon/proto";
 import { type HostEntry, hostsWithoutRuleIds, type TimeRange } from "@mon/store";
 import { completeness } from "./completeness.ts";
-import { guardedQuery } from "./guarded-query.ts";
+import { callOf, runQuery } from "./guarded-query.ts";
 import type { HostResources } from "./host-resources.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import { SharedResults } from "./shared-results.ts";
@@ -23,7 +23,7 @@ export function createFleetResources(
 ): Pick<ServiceImpl<typeof FleetService>, "getFleetResources"> {
   const results = new SharedResults<FleetResources>(() => performance.now());
   return {
-    async getFleetResources({ startMs, endMs, knownVersion }) {
+    async getFleetResources({ startMs, endMs, knownVersion }, context) {
       const range = endMs === 0n ? undefined : { startMs: Number(startMs), endMs: Number(endMs) };
       if (range !== undefined && !(startMs >= 0n && startMs < endMs && Number.isSafeInteger(range.endMs))) {
         const message = `start_ms and end_ms: expected 0 ≤ start < end < 2^53, got ${startMs} and ${endMs}`;
@@ -32,7 +32,9 @@ export function createFleetResources(
       const key = range === undefined ? "last" : `${startMs}-${endMs}`;
       // Other callers may wait for this result, so the first caller's signal does not cancel it.
       const resources = await results.get(key, () =>
-        guardedQuery(deps, deps.draining, (signal) => readFleet(deps, range, signal)),
+        runQuery(deps, { ...callOf(context), signal: deps.draining }, (signal) =>
+          readFleet(deps, range, signal),
+        ),
       );
       const version = `${key}/${resources.atMs}`;
       return { version, ...(version !== knownVersion && { resources }) };

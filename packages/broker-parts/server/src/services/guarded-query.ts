@@ -1,27 +1,58 @@
-import { Code, ConnectError } from "@connectrpc/connect";
+import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import { QueryError } from "@mon/query";
+import { connectionKey } from "@mon/rpc";
 import { StoreError } from "@mon/store";
+import { ApiError } from "../prometheus-api/api-error.ts";
+import { runnerOf } from "../queries/query-runner.ts";
+import type { QueryCall, RunningQuery } from "../queries/running-query.ts";
 import type { QueryDeps } from "./query-deps.ts";
 
-/** Runs a query under the limits of concurrency and time. @throws {ConnectError} for the errors of queries and stores */
-export async function guardedQuery<T>(
-  deps: Pick<QueryDeps, "limiter" | "timeoutMs">,
+type Deps = Pick<QueryDeps, "limiter" | "timeoutMs" | "samplesMax" | "draining" | "runner">;
+type Call = Omit<QueryCall, "timeoutMs">;
+
+/** Describes an RPC for the list of queries. */
+export function callOf({ method, signal, values }: HandlerContext, text = ""): Call {
+  return { api: method.name, text, caller: values.get(connectionKey).caller, signal };
+}
+
+/** Begins a query of mon's own API. Such a query may finish while the broker drains. */
+export function beginQuery(deps: Deps, call: Call): RunningQuery {
+  return runnerOf(deps).begin({ ...call, ignoresDraining: true, timeoutMs: deps.timeoutMs });
+}
+
+/**
+ * Runs a query of mon's own API. The work may be repeated; see {@link RunningQuery.run}.
+ *
+ * @throws {ConnectError} for the errors of queries and stores
+ */
+export async function runQuery<T>(
+  deps: Deps,
+  call: Call,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  using query = beginQuery(deps, call);
+  try {
+    return await query.run(({ signal }) => work(signal));
+  } catch (error) {
+    throw callError(error, deps.timeoutMs);
+  }
+}
+
+/** Runs a query once, under the limits of concurrency and time. @throws {ConnectError} for the errors of queries and stores */
+export function guardedQuery<T>(
+  { limiter, timeoutMs }: Pick<QueryDeps, "limiter" | "timeoutMs">,
   called: AbortSignal,
   run: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const signal = AbortSignal.any([called, AbortSignal.timeout(deps.timeoutMs)]);
-  const leave = await deps.limiter.wait(signal);
-  try {
-    return await run(signal);
-  } catch (error) {
-    throw callError(error, deps.timeoutMs);
-  } finally {
-    leave();
-  }
+  const deps = { limiter, timeoutMs, samplesMax: Number.POSITIVE_INFINITY, draining: called };
+  return runQuery(deps, { api: "", text: "", signal: called, runsOnce: true }, run);
 }
 
 /** Converts an error for the caller. */
 export function callError(error: unknown, timeoutMs = 0): unknown {
+  if (error instanceof ApiError && error.type === "timeout") return timeoutError(timeoutMs);
+  if (error instanceof ApiError && error.type === "canceled")
+    return new ConnectError(error.message, Code.Canceled);
   if (error instanceof QueryError) {
     switch (error.code) {
       case "QUERY_INVALID":
@@ -30,7 +61,7 @@ export function callError(error: unknown, timeoutMs = 0): unknown {
         return new ConnectError(error.message, Code.ResourceExhausted, undefined, undefined, error);
       case "QUERY_CANCELLED":
         if (error.cause instanceof DOMException && error.cause.name === "TimeoutError") {
-          return new ConnectError(`the query did not finish within ${timeoutMs} ms`, Code.DeadlineExceeded);
+          return timeoutError(timeoutMs);
         }
         return new ConnectError("cancelled", Code.Canceled, undefined, undefined, error);
     }
@@ -40,4 +71,8 @@ export function callError(error: unknown, timeoutMs = 0): unknown {
     return new ConnectError(error.message, code, undefined, undefined, error);
   }
   return error;
+}
+
+function timeoutError(timeoutMs: number): ConnectError {
+  return new ConnectError(`the query did not finish within ${timeoutMs} ms`, Code.DeadlineExceeded);
 }

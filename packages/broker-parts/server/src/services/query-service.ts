@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import { nextQueryTurn } from "@mon/base/internal";
 import {
   Aggregation as AggregationMessage,
@@ -12,8 +12,10 @@ import {
 import { type Aggregation, listMetrics, queryLatest, queryRange, type SeriesSlice } from "@mon/query";
 import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
 import { hostsWithoutRuleIds, type Matcher } from "@mon/store";
+import { runnerOf } from "../queries/query-runner.ts";
+import type { RunningQuery } from "../queries/running-query.ts";
 import { completeness } from "./completeness.ts";
-import { callError, guardedQuery } from "./guarded-query.ts";
+import { beginQuery, callError, callOf, runQuery } from "./guarded-query.ts";
 import { latestAnswer } from "./latest-answer.ts";
 import { ownIdsRequest } from "./own-ids.ts";
 import type { QueryDeps } from "./query-deps.ts";
@@ -46,12 +48,19 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
   const { source, liveness, watch, watchHub } = deps;
   const watches = new ConcurrencyLimiter(watchesMax, "watches");
   return {
-    queryRange: (request, context) => answerRange(deps, request, context),
+    async *queryRange(request, context) {
+      using query = beginQuery(deps, callOf(context, selectionText(request)));
+      try {
+        yield* query.stream(() => answerRange(deps, request, query));
+      } catch (error) {
+        throw callError(error, deps.timeoutMs);
+      }
+    },
 
     async queryLatest(request, context) {
-      const view = source.view();
-      const { hosts, next } = await guardedQuery(deps, context.signal, (signal) =>
-        queryLatest(
+      return await runQuery(deps, callOf(context, selectionText(request)), async (signal) => {
+        const view = source.view();
+        const { hosts, next } = await queryLatest(
           view,
           {
             ...selection(request),
@@ -59,10 +68,9 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
             ...(request.pageToken !== "" && { after: request.pageToken }),
           },
           { signal, breathe: () => nextQueryTurn(signal) },
-        ),
-      );
-      const rest = { nextPageToken: next ?? "", ...completeness(deps, view.missing) };
-      return latestAnswer(hosts, rest);
+        );
+        return latestAnswer(hosts, { nextPageToken: next ?? "", ...completeness(deps, view.missing) });
+      });
     },
 
     async listHosts({ prefix, pageSize, pageToken }) {
@@ -99,15 +107,15 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
     },
 
     async listMetrics(request, context) {
-      const view = source.view();
-      const { metrics, truncated } = await guardedQuery(deps, context.signal, (signal) =>
-        listMetrics(view, selection(request), { signal }),
-      );
-      return {
-        metrics: metrics.map((metric) => ({ ...metric, labelNames: [...metric.labelNames] })),
-        truncated,
-        ...completeness(deps, view.missing),
-      };
+      return await runQuery(deps, callOf(context, selectionText(request)), async (signal) => {
+        const view = source.view();
+        const { metrics, truncated } = await listMetrics(view, selection(request), { signal });
+        return {
+          metrics: metrics.map((metric) => ({ ...metric, labelNames: [...metric.labelNames] })),
+          truncated,
+          ...completeness(deps, view.missing),
+        };
+      });
     },
 
     async queryHostResources({ hosts: hostIds }, context) {
@@ -117,11 +125,12 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
       }
       // The import is dynamic, because a broker starts faster without the engine.
       const { queryHostResources } = await import("../prometheus-api/engine.ts");
-      const view = source.view();
-      const hosts = await guardedQuery(deps, context.signal, (signal) =>
-        queryHostResources(view, { hostIds, nowMs: deps.clock.now(), samplesMax: deps.samplesMax, signal }),
-      );
-      return { hosts, ...completeness(deps, view.missing) };
+      const call = callOf(context, selectionText({ hosts: hostIds, matchers: [] }));
+      return await runQuery(deps, call, async (signal) => {
+        const view = source.view();
+        const request = { hostIds, nowMs: deps.clock.now(), samplesMax: deps.samplesMax, signal };
+        return { hosts: await queryHostResources(view, request), ...completeness(deps, view.missing) };
+      });
     },
 
     async *watch(request, context) {
@@ -148,53 +157,46 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
   };
 }
 
-async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, context: HandlerContext) {
-  const { samplesMax, clock } = deps;
-  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(deps.timeoutMs)]);
-  const leave = await deps.limiter.wait(signal);
-  try {
-    const view = deps.source.view();
-    if (!(request.aggregation in aggregations)) {
-      throw new ConnectError(
-        `aggregation: expected 0 to 9, got ${request.aggregation}`,
-        Code.InvalidArgument,
-      );
+async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, query: RunningQuery) {
+  const { clock } = deps;
+  const { signal } = query;
+  // The response is streamed in bounded memory, so the lower default of `deps.samplesMax` does not apply.
+  const { samplesMax } = runnerOf(deps);
+  const view = deps.source.view();
+  if (!(request.aggregation in aggregations)) {
+    throw new ConnectError(`aggregation: expected 0 to 9, got ${request.aggregation}`, Code.InvalidArgument);
+  }
+  const aggregation = aggregations[request.aggregation];
+  const slices = queryRange(
+    view,
+    {
+      ...selection(request),
+      startMs: Number(request.startMs),
+      endMs: request.endMs === 0n ? clock.now() : Number(request.endMs),
+      stepMs: Number(request.stepMs),
+      ageMsMax: request.ageMsMax,
+      ...(aggregation !== undefined && { aggregation }),
+    },
+    { signal, breathe: () => nextQueryTurn(signal), samplesMax, batchBytesMax, selects: true },
+  );
+  while (true) {
+    const next = await slices.next();
+    if (next.done) {
+      const { series, samplesRead, missing, ageMs } = next.value;
+      query.newMeter().countSamples(samplesRead);
+      yield create(QueryRangeResponseSchema, {
+        summary: {
+          series,
+          samplesRead: BigInt(samplesRead),
+          ageMs,
+          ...completeness(deps, [...missing, ...view.missing]),
+        },
+      });
+      return;
     }
-    const aggregation = aggregations[request.aggregation];
-    const slices = queryRange(
-      view,
-      {
-        ...selection(request),
-        startMs: Number(request.startMs),
-        endMs: request.endMs === 0n ? clock.now() : Number(request.endMs),
-        stepMs: Number(request.stepMs),
-        ageMsMax: request.ageMsMax,
-        ...(aggregation !== undefined && { aggregation }),
-      },
-      { signal, breathe: () => nextQueryTurn(signal), samplesMax, batchBytesMax, selects: true },
-    );
-    while (true) {
-      const next = await slices.next();
-      if (next.done) {
-        const { series, samplesRead, missing, ageMs } = next.value;
-        yield create(QueryRangeResponseSchema, {
-          summary: {
-            series,
-            samplesRead: BigInt(samplesRead),
-            ageMs,
-            ...completeness(deps, [...missing, ...view.missing]),
-          },
-        });
-        return;
-      }
-      yield create(QueryRangeResponseSchema, { series: next.value.map(seriesValuesMessage) });
-      // Encoding as JSON takes five times as long as Protobuf, so this yields to the event loop after each slice.
-      await nextQueryTurn(signal);
-    }
-  } catch (error) {
-    throw callError(error, deps.timeoutMs);
-  } finally {
-    leave();
+    yield create(QueryRangeResponseSchema, { series: next.value.map(seriesValuesMessage) });
+    // Encoding as JSON takes five times as long as Protobuf, so this yields to the event loop after each slice.
+    await nextQueryTurn(signal);
   }
 }
 
@@ -210,6 +212,17 @@ function selection({ hosts, name, matchers }: SelectionMessage) {
     ...(name !== undefined && name !== "" && { name }),
     matchers: matchersOf(matchers),
   };
+}
+
+/** Formats a selection for the list of queries. */
+function selectionText({ hosts, name = "", matchers }: SelectionMessage): string {
+  const conditions = matchersOf(matchers).map(
+    ({ label, type, value }) => `${label}${type}${JSON.stringify(value)}`,
+  );
+  const selector = name !== "" && conditions.length === 0 ? name : `${name}{${conditions.join(",")}}`;
+  return hosts.length === 0
+    ? selector
+    : `${selector} on ${hosts.length === 1 ? hosts[0] : `${hosts.length} hosts`}`;
 }
 
 function seriesValuesMessage({ hostId, series, timestampsMs, values, flags }: SeriesSlice) {

@@ -2,9 +2,12 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { nextQueryTurn } from "@mon/base/internal";
 import type { GetUsageRequest, GetUsageResponseSchema } from "@mon/proto";
+import type { Caller } from "@mon/rpc";
 import type { HostUsage, UsageSelector } from "@mon/store";
 import { callError } from "../prometheus-api/long-call.ts";
 import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
+import { timedOut } from "../queries/abort.ts";
+import { runnerOf } from "../queries/query-runner.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { UsageReport } from "./usage-report.ts";
 
@@ -22,51 +25,47 @@ const seriesPerTurn = 5_000;
 
 /** Answers `UsageService.GetUsage`. */
 export async function getUsage(
-  deps: Pick<QueryDeps, "limiter" | "timeoutMs" | "clock" | "draining">,
+  deps: Pick<QueryDeps, "limiter" | "timeoutMs" | "clock" | "draining" | "samplesMax" | "runner">,
   stores: UsageStores,
   { selector, limit, order }: GetUsageRequest,
   gone: AbortSignal,
+  caller?: Caller,
 ): Promise<MessageInitShape<typeof GetUsageResponseSchema>> {
   const { timeoutMs } = deps;
   if (limit > limits.max)
     throw new ConnectError(`expected a limit of at most ${limits.max}, got ${limit}`, Code.InvalidArgument);
-  const timeout = AbortSignal.timeout(timeoutMs);
-  const ended = new AbortController();
-  const signal = AbortSignal.any([gone, deps.draining, timeout, ended.signal]);
-  let leave: (() => void) | undefined;
+  using query = runnerOf(deps).begin({ api: "GetUsage", text: selector, caller, signal: gone, timeoutMs });
   try {
     // The branches of one selector have no series in common.
     const { branches } = new SeriesSelection(parseSelectors(selector === "" ? [] : [selector]));
-    leave = await deps.limiter.wait(signal);
-    const atMs = Math.round(deps.clock.now());
-    const report = new UsageReport();
-    const missing = new Set<string>();
-    let added = 0;
-    for (const { matchers } of branches) {
-      for await (const copies of byHost(stores.usage({ matchers, atMs, signal }))) {
-        for (const reason of copies.flatMap((copy) => copy.missing))
-          if (missing.size < limits.reasons) missing.add(reason);
-        report.addHost(copies, stores.copies);
-        added += copies[0]!.series.length;
-        if (added < seriesPerTurn) continue;
-        added = 0;
-        await nextQueryTurn();
-        signal.throwIfAborted();
+    return await query.run(async ({ signal }) => {
+      const atMs = Math.round(deps.clock.now());
+      const report = new UsageReport();
+      const missing = new Set<string>();
+      let added = 0;
+      for (const { matchers } of branches) {
+        for await (const copies of byHost(stores.usage({ matchers, atMs, signal }))) {
+          for (const reason of copies.flatMap((copy) => copy.missing))
+            if (missing.size < limits.reasons) missing.add(reason);
+          report.addHost(copies, stores.copies);
+          added += copies[0]!.series.length;
+          if (added < seriesPerTurn) continue;
+          added = 0;
+          await nextQueryTurn(signal);
+          signal.throwIfAborted();
+        }
       }
-    }
-    return Object.assign(report.finish(order, limit || limits.default), { missing: [...missing] });
+      return Object.assign(report.finish(order, limit || limits.default), { missing: [...missing] });
+    });
   } catch (error) {
-    if (timeout.aborted)
+    if (query.signal.reason === timedOut)
       throw new ConnectError(
         `counting took longer than ${timeoutMs} ms: give a selector, or raise query.timeoutMs`,
         Code.DeadlineExceeded,
       );
-    throw signal.aborted
+    throw gone.aborted || deps.draining.aborted
       ? new ConnectError("the call was cancelled, or the broker is stopping", Code.Unavailable)
       : callError(error, timeoutMs);
-  } finally {
-    ended.abort();
-    leave?.();
   }
 }
 

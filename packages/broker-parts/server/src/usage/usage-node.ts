@@ -1,5 +1,6 @@
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { UsageService } from "@mon/proto";
+import { connectionKey } from "@mon/rpc";
 import { type MetricStore, selectUsage } from "@mon/store";
 import type { LimitedHostFacts } from "../health/facts.ts";
 import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
@@ -33,13 +34,13 @@ export class UsageNode {
   /** `mon.v1.UsageService`. */
   get service(): ServiceImpl<typeof UsageService> {
     return {
-      getUsage: async (request, { signal }) => {
+      getUsage: async (request, { signal, values }) => {
         const { getUsage } = await import("../prometheus-api/engine.ts");
         const stores: UsageStores = {
           copies: this.#peers?.copies ?? 1,
           usage: (selector) => [this.#own.usage(selector), ...(this.#peers?.usage(selector) ?? [])],
         };
-        return await getUsage(this.#queries, stores, request, signal);
+        return await getUsage(this.#queries, stores, request, signal, values.get(connectionKey).caller);
       },
     };
   }

@@ -1,0 +1,164 @@
+import { type Client, Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
+import { type QueryActivity, QueryActivityPeerService, type QueryActivityService } from "@mon/proto";
+import { connectionKey } from "@mon/rpc";
+import { addGauges } from "@mon/runtime";
+import type { Registry } from "prom-client";
+import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
+import type { QueryRunner } from "../queries/query-runner.ts";
+import type { QueryList, QueryLog } from "./query-log.ts";
+
+type Peer = Client<typeof QueryActivityPeerService>;
+
+interface Cluster {
+  readonly nodeId: string;
+  readonly state: { readonly members: ReadonlyMap<string, { readonly state: string }> };
+  /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
+  peer(nodeId: string): { client(service: typeof QueryActivityPeerService): Peer };
+}
+
+export interface QueryActivityDeps {
+  readonly runner: QueryRunner;
+  readonly log: QueryLog;
+  /** Undefined for a standalone broker. */
+  readonly cluster: Cluster | undefined;
+}
+
+const peerCall = { timeoutMs: 3_000 } as const;
+const idLengthMax = 64;
+
+/** Lists and cancels the queries of all members of the cluster. */
+export class QueryActivityNode {
+  readonly #deps: QueryActivityDeps;
+
+  constructor(deps: QueryActivityDeps) {
+    this.#deps = deps;
+  }
+
+  /** `mon.v1.QueryActivityService`. */
+  get service(): ServiceImpl<typeof QueryActivityService> {
+    return {
+      listQueries: async (_, { values }) => {
+        const list = await this.list();
+        // Readers cannot list tokens, so they do not see who uses them either.
+        if (values.get(connectionKey).caller?.role !== "reader") return list;
+        return { ...list, running: list.running.map(withoutCaller), recent: list.recent.map(withoutCaller) };
+      },
+      cancelQuery: async ({ id }, { values }) => {
+        if (id === "" || id.length > idLengthMax)
+          throw new ConnectError(
+            `id: expected 1 to ${idLengthMax} characters, got ${id.length}`,
+            Code.InvalidArgument,
+          );
+        const { caller } = values.get(connectionKey);
+        caller?.describe({ id });
+        const query = await this.cancel(id);
+        caller?.describe({ id, brokerId: query.brokerId, caller: query.caller, text: query.text });
+        return { query };
+      },
+    };
+  }
+
+  async list(): Promise<QueryList> {
+    const { responses, failures } = await this.#callPeers((peer, nodeId) =>
+      peer.listOwnQueries({ nodeId }, peerCall),
+    );
+    const lists = [this.#listOwn(), ...responses];
+    return {
+      running: lists.flatMap(({ running }) => running).sort((a, b) => b.durationMs - a.durationMs),
+      recent: lists.flatMap(({ recent }) => recent).sort((a, b) => endMsOf(b) - endMsOf(a)),
+      missing: [...failures, ...lists.flatMap(({ missing }) => missing)],
+    };
+  }
+
+  /** @throws {ConnectError} NOT_FOUND; UNAVAILABLE if the query may run on a member that did not respond */
+  async cancel(id: string): Promise<QueryActivity> {
+    const own = this.#cancelOwn(id);
+    if (own !== undefined) return own;
+    const { responses, failures } = await this.#callPeers((peer, nodeId) =>
+      peer.cancelOwnQuery({ nodeId, id }, peerCall),
+    );
+    const [cancelled] = responses.flatMap(({ query }) => query ?? []);
+    if (cancelled !== undefined) return cancelled;
+    const name = `query ${JSON.stringify(id)}`;
+    throw failures.length > 0
+      ? new ConnectError(`${name} was not found, but ${failures.join("; ")}`, Code.Unavailable)
+      : new ConnectError(`${name} is not running: list the queries with \`monctl queries\``, Code.NotFound);
+  }
+
+  /** Adds the service for other members to the peer port. */
+  routes(router: ConnectRouter, gate: MemberGate): void {
+    router.service(QueryActivityPeerService, {
+      listOwnQueries: ({ nodeId }, context) => {
+        gate.assertMember(context, nodeId);
+        return this.#listOwn();
+      },
+      cancelOwnQuery: ({ nodeId, id }, context) => {
+        gate.assertMember(context, nodeId);
+        const query = this.#cancelOwn(id);
+        return query === undefined ? {} : { query };
+      },
+    });
+  }
+
+  addMetrics(registry: Registry): void {
+    const { runner } = this.#deps;
+    const add = (name: string, help: string, read: () => number): void =>
+      addGauges(registry, { name, help, labelNames: [] }, () => [[{}, read()]]);
+    const waiting = (): number => [...runner.running].filter(({ state }) => state === "waiting").length;
+    add(
+      "mon_queries_running",
+      "Queries that are being evaluated or sent, including rules.",
+      () => runner.running.size - waiting(),
+    );
+    add("mon_queries_waiting", "Queries that wait for other queries to end.", waiting);
+    add(
+      "mon_query_memory_bytes",
+      "Memory that counts against query.memoryBytesMax, in bytes.",
+      () => runner.heldBytes,
+    );
+    add("mon_query_workers", "Worker threads for queries and rules.", () => runner.workerCount);
+  }
+
+  #listOwn(): QueryList {
+    return this.#deps.log.list(this.#deps.runner.running);
+  }
+
+  #cancelOwn(id: string): QueryActivity | undefined {
+    const query = [...this.#deps.runner.running].find((running) => running.id === id);
+    query?.cancel("the query was cancelled by an admin");
+    return query && this.#deps.log.describe(query);
+  }
+
+  async #callPeers<T>(
+    call: (peer: Peer, ownId: string) => Promise<T>,
+  ): Promise<{ responses: T[]; failures: string[] }> {
+    const { cluster } = this.#deps;
+    const responses: T[] = [];
+    const failures: string[] = [];
+    if (cluster === undefined) return { responses, failures };
+    await Promise.all(
+      Array.from(cluster.state.members, async ([id, { state }]) => {
+        if (id === cluster.nodeId || state === "left") return;
+        try {
+          responses.push(await call(cluster.peer(id).client(QueryActivityPeerService), cluster.nodeId));
+        } catch (error) {
+          const { code, rawMessage } = ConnectError.from(error);
+          failures.push(
+            code === Code.Unimplemented
+              ? `${id} runs an older release: finish the upgrade`
+              : `${id} did not respond: ${rawMessage}`,
+          );
+        }
+      }),
+    );
+    return { responses, failures: failures.sort() };
+  }
+}
+
+function endMsOf({ startedAtMs, durationMs }: QueryActivity): number {
+  return Number(startedAtMs) + durationMs;
+}
+
+function withoutCaller(query: QueryActivity): QueryActivity {
+  return { ...query, caller: "", address: "" };
+}
