@@ -32,7 +32,7 @@ export interface ProgramPackage {
 /**
  * Writes a self-contained package: all imports of its programs are bundled, and it has no install scripts.
  *
- *     package.json  README.md  LICENSE  THIRD-PARTY-LICENSES  sbom.cdx.json
+ *     package.json  README.md  CHANGELOG.md  LICENSE  THIRD-PARTY-LICENSES  sbom.cdx.json
  *     bin/            one launcher per command, which checks Node's version
  *     programs/dist/  the programs, with lazily imported modules in separate chunks
  *     <page>/dist/    a web app, at the same relative path as in a checkout
@@ -80,7 +80,7 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
     `${JSON.stringify(manifestFor(parts.app, files), null, 2)}\n`,
   );
   await cp(path.join(folder, "README.md"), path.join(out, "README.md"));
-  await cp(path.join(root, "LICENSE"), path.join(out, "LICENSE"));
+  for (const name of ["CHANGELOG.md", "LICENSE"]) await cp(path.join(root, name), path.join(out, name));
   await writeFile(path.join(out, "THIRD-PARTY-LICENSES"), await licencesOf(used));
   const bill = billOfMaterials(
     readManifest(path.join(root, parts.app)),

@@ -127,6 +127,11 @@ test("the libraries have changelogs, and the other workspaces share that of the 
   expect(found.sort()).toEqual([".", ...publicLibraryFolders(root)].sort());
 });
 
+test("the libraries publish their changelogs", () => {
+  const found = workspaces.filter(({ manifest }) => manifest.files?.includes("CHANGELOG.md"));
+  expect(found.map(({ folder }) => folder).sort()).toEqual([...publicLibraryFolders(root)].sort());
+});
+
 test("the subpath ./internal is allowed, and is not part of the API", () => {
   const internal = {
     "@mon/source": "./src/internal.ts",
