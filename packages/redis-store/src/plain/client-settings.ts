@@ -33,7 +33,17 @@ export function withClientSettings({ client, ...options }: PlainServersOptions):
   for (const name of ["url", "sentinels", "cluster"] as const)
     if (options[name] !== undefined)
       throw new TypeError(`client and ${name} both name the servers: leave one out`);
-  return { ...(client.isCluster ? clusterSettings(client) : serverSettings(client.options)), ...options };
+  return {
+    ...(client.isCluster ? clusterSettings(client) : serverSettings(currentOptions(client))),
+    ...options,
+  };
+}
+
+/** Returns the client's options with the database that it last selected. */
+function currentOptions(client: IoredisClient): RedisOptions {
+  // While ioredis reconnects, `prevCondition` holds the state that it will restore. A lazy client has neither field yet.
+  const db: unknown = (Reflect.get(client, "prevCondition") ?? Reflect.get(client, "condition"))?.select;
+  return { ...client.options, ...(typeof db === "number" && { db }) };
 }
 
 function serverSettings(options: RedisOptions): ServersOptions {

@@ -56,6 +56,8 @@ export class Connection {
     this.#pipelines = new PipelineRunner(this.#client, options);
     this.#client.on("error", (error: unknown) => {
       this.#lastError = reasonOf(error);
+      // ioredis only reports a failed SELECT, and would go on to use database 0.
+      if (isSelectError(error) && !(this.#client instanceof Cluster)) this.#client.stream.destroy(error);
     });
   }
 
@@ -66,6 +68,7 @@ export class Connection {
     else closeOnSilence(client, this.#options.commandTimeoutMs);
     try {
       await client.connect();
+      if (!(client instanceof Cluster) && client.stream.destroyed) throw new Error(closedReason);
     } catch (error) {
       throw unavailable("disconnected", `cannot connect to redis: ${this.#lastError ?? reasonOf(error)}`);
     }
@@ -269,6 +272,10 @@ export class Connection {
 }
 
 const closedReason = "the connection was closed";
+
+function isSelectError(error: unknown): error is Error {
+  return error instanceof Error && Reflect.get(error, "command")?.name === "select";
+}
 
 function unavailable(fault: ServerFault, message: string, retryDelayMs = 250): ServerError {
   return new ServerError("STORE_UNAVAILABLE", message, {

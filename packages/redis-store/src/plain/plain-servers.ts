@@ -9,14 +9,18 @@ import type { CallOptions, ServersEvents, ServersStatus, ServerUse } from "../se
 import { createTopologySource } from "../servers/topology-source.ts";
 import { Connection } from "./connection.ts";
 
+interface Connections {
+  readonly writes: Connection;
+  readonly reads: Connection;
+}
+
 /** The servers of a plain store. Writes and reads have a connection each, so that a query never waits behind a WAIT. */
 export class PlainServers extends EventEmitter<ServersEvents> implements ServerCommands, ServersStatus {
   readonly deployment: ServersStatus["deployment"];
-  readonly writes: Connection;
-  readonly reads: Connection;
   readonly #options: ResolvedServersOptions & { readonly signal: AbortSignal };
   readonly #now: () => number;
   readonly #closed = new AbortController();
+  #connections: Connections;
   #facts: readonly ServerFacts[] = [];
   #factsTimer: NodeJS.Timeout | undefined;
   /** The primaries that the facts were last requested from. */
@@ -27,11 +31,15 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     this.deployment = options.endpoint.deployment;
     this.#options = { ...options, signal: this.#closed.signal };
     this.#now = now;
-    this.writes = new Connection(options, "write", () => {
-      this.reads.follow(this.writes);
-      this.#changed();
-    });
-    this.reads = new Connection(options, "read", () => this.#changed());
+    this.#connections = this.#createConnections();
+  }
+
+  get writes(): Connection {
+    return this.#connections.writes;
+  }
+
+  get reads(): Connection {
+    return this.#connections.reads;
   }
 
   /** @throws {ServerError} STORE_UNUSABLE for another kind of deployment or a wrong password; STORE_UNAVAILABLE */
@@ -47,9 +55,13 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
 
   close(): void {
     this.#closed.abort();
-    clearInterval(this.#factsTimer);
-    this.writes.close();
-    this.reads.close();
+    this.#disconnect();
+  }
+
+  /** Closes the connections, and allows `open` to be called again. */
+  reset(): void {
+    this.#disconnect();
+    this.#connections = this.#createConnections();
   }
 
   primaries(): readonly PrimarySlots[] {
@@ -95,6 +107,22 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
       ),
     );
     this.#facts = facts.flat();
+  }
+
+  #createConnections(): Connections {
+    const reads = new Connection(this.#options, "read", () => this.#changed());
+    const writes = new Connection(this.#options, "write", () => {
+      reads.follow(writes);
+      this.#changed();
+    });
+    return { writes, reads };
+  }
+
+  #disconnect(): void {
+    clearInterval(this.#factsTimer);
+    this.#factsTimer = undefined;
+    this.writes.close();
+    this.reads.close();
   }
 
   #changed(): void {

@@ -118,7 +118,11 @@ export class PlainRedisStore implements MetricStore {
     return this.#watch.storeId;
   }
 
-  /** @throws {StoreError} STORE_UNUSABLE, also for keys of the packed layout; STORE_UNAVAILABLE; STORE_VERSION_UNKNOWN */
+  /**
+   * Connects to the servers. It may be called again after a failure.
+   *
+   * @throws {StoreError} STORE_UNUSABLE, also for keys of the packed layout; STORE_UNAVAILABLE; STORE_VERSION_UNKNOWN
+   */
   async open(): Promise<void> {
     if (this.#closed.signal.aborted) throw new StoreError("STORE_NOT_OPEN", "the store is closed");
     this.#opening ??= this.#open();
@@ -131,7 +135,8 @@ export class PlainRedisStore implements MetricStore {
       await this.#watch.start();
       this.#isOpen = true;
     } catch (error) {
-      this.#context.servers.close();
+      this.#context.servers.reset();
+      this.#opening = undefined;
       throw error;
     }
   }
