@@ -20,7 +20,7 @@ export function assertSteps(steps: readonly ConfChangeStep[]): void {
       throw new TypeError(`expected kind to be addVoter, addLearner or remove, got ${JSON.stringify(kind)}`);
     }
     if (typeof id !== "string" || id.length === 0 || id.length > 128) {
-      throw new RangeError(`expected a node id of 1 to 128 characters, got ${JSON.stringify(id)}`);
+      throw new RangeError(`expected a node id of 1 to 128 characters, got ${describeValue(id, "string")}`);
     }
   }
 }
@@ -28,4 +28,12 @@ export function assertSteps(steps: readonly ConfChangeStep[]): void {
 /** Returns the type of a value for an error message, such as `string` or `ArrayBuffer`. */
 export function typeName(value: unknown): string {
   return typeof value === "object" ? Object.prototype.toString.call(value).slice(8, -1) : typeof value;
+}
+
+/** Formats a value for an error message, and names its type unless that is the expected one. */
+export function describeValue(value: unknown, expected: "string" | "number" | "boolean"): string {
+  if (value === undefined || value === null) return String(value);
+  if (typeof value === "object" || typeof value === "function") return typeName(value);
+  const text = typeof value === "string" ? JSON.stringify(value) : String(value);
+  return typeof value === expected ? text : `the ${typeof value} ${text}`;
 }

@@ -1,3 +1,4 @@
+import { describeValue } from "../arguments.ts";
 import type { NodeId } from "../entry.ts";
 import type { Random } from "../random.ts";
 
@@ -103,11 +104,11 @@ export function resolveRawNodeOptions(input: RawNodeOptionsInput): RawNodeOption
   const options: RawNodeOptions = { ...rawNodeDefaults, ...input };
   const { id, electionTicks, heartbeatTicks } = options;
   if (typeof id !== "string" || id.length === 0 || id.length > 128) {
-    throw new TypeError(`expected id to be 1 to 128 characters, got ${JSON.stringify(id)}`);
+    throw new TypeError(`expected id to be 1 to 128 characters, got ${describeValue(id, "string")}`);
   }
   for (const name of ["preVote", "checkQuorum"] as const) {
     if (typeof options[name] !== "boolean") {
-      throw new TypeError(`expected ${name} to be a boolean, got ${String(options[name])}`);
+      throw new TypeError(`expected ${name} to be a boolean, got ${describeValue(options[name], "boolean")}`);
     }
   }
   for (const name of POSITIVE) {
@@ -137,6 +138,8 @@ const POSITIVE = [
 
 function assertInteger(name: string, value: number, min: number): void {
   if (!Number.isSafeInteger(value) || value < min) {
-    throw new RangeError(`expected ${name} to be an integer of at least ${min}, got ${String(value)}`);
+    throw new RangeError(
+      `expected ${name} to be an integer of at least ${min}, got ${describeValue(value, "number")}`,
+    );
   }
 }

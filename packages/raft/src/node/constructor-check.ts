@@ -1,4 +1,5 @@
 import { typeName } from "../arguments.ts";
+import type { FSM } from "../fsm.ts";
 import { raftNodeDefaults } from "./options.ts";
 
 const configNames = ["id", "clusterId", "bootstrap", ...Object.keys(raftNodeDefaults)];
@@ -26,6 +27,7 @@ export function checkConstructorArguments(config: object, deps: object | undefin
   if (deps === undefined || missing.length > 0) {
     throw new TypeError(`the second argument of RaftNode lacks ${missing.join(", ")}`);
   }
+  checkFsm(Reflect.get(deps, "fsm"));
   for (const name of Object.keys(config)) {
     if (name === "voters" || name === "learners") {
       warn(`RaftNode ignores the option ${name}: pass it as { bootstrap: { ${name} } }`);
@@ -33,11 +35,26 @@ export function checkConstructorArguments(config: object, deps: object | undefin
       warn(`RaftNode ignores the unknown option ${name}: see RaftNodeOptions for the names`);
     }
   }
-  for (const name of configNames.filter((name) => name in deps && !(name in config))) {
+  for (const name of configNames.filter((name) => name in deps)) {
+    // A caller may pass the same object as both arguments.
+    if (Reflect.get(deps, name) === Reflect.get(config, name)) continue;
     warn(`RaftNode ignores ${name} in its second argument: move it to the first`);
   }
 }
 
-function warn(message: string): void {
-  globalThis.process.emitWarning(message, { code: "RAFT_IGNORED_OPTION" });
+function checkFsm(fsm: Partial<FSM> | null): void {
+  if (typeof fsm?.apply !== "function") {
+    throw new TypeError(`expected fsm.apply to be a function, got ${typeName(fsm?.apply)}`);
+  }
+  // A node works without these methods until its first snapshot.
+  for (const name of ["snapshot", "restore"] as const) {
+    if (typeof fsm[name] !== "function") {
+      warn(`fsm has no method ${name}: add it, or snapshots will fail`, "RAFT_INCOMPLETE_FSM");
+    }
+  }
+}
+
+/** Emits a process warning about an argument. */
+export function warn(message: string, code = "RAFT_IGNORED_OPTION"): void {
+  globalThis.process.emitWarning(message, { code });
 }

@@ -1,3 +1,4 @@
+import { describeValue } from "../arguments.ts";
 import { type RawNodeOptions, rawNodeDefaults } from "../core/options.ts";
 
 /** Options of a {@link RaftNode}. Times are rounded up to ticks of `tickMs`. */
@@ -96,24 +97,30 @@ export const raftNodeDefaults: Readonly<RaftNodeOptions> = Object.freeze({
 });
 
 /**
- * Adds defaults, and validates the fields that are not options of the core.
+ * Adds defaults, and validates all fields except the core's limits.
  *
  * @throws {TypeError} when a field has the wrong type
  * @throws {RangeError} when a number is out of its range
  */
 export function resolveRaftNodeOptions(input: Partial<RaftNodeOptions>): RaftNodeOptions {
   const options: RaftNodeOptions = { ...raftNodeDefaults, ...input };
-  if (typeof options.forwardProposals !== "boolean") {
-    throw new TypeError(`expected forwardProposals to be a boolean, got ${String(options.forwardProposals)}`);
+  for (const name of ["forwardProposals", "preVote", "checkQuorum"] as const) {
+    if (typeof options[name] !== "boolean") {
+      throw new TypeError(`expected ${name} to be a boolean, got ${describeValue(options[name], "boolean")}`);
+    }
   }
   for (const name of POSITIVE) {
     if (!Number.isSafeInteger(options[name]) || options[name] < 1) {
-      throw new RangeError(`expected ${name} to be an integer of at least 1, got ${String(options[name])}`);
+      throw new RangeError(
+        `expected ${name} to be an integer of at least 1, got ${describeValue(options[name], "number")}`,
+      );
     }
   }
   for (const name of ["commitDelayMs", "snapshotEveryEntries", "hashEveryEntries"] as const) {
     if (!Number.isSafeInteger(options[name]) || options[name] < 0) {
-      throw new RangeError(`expected ${name} to be an integer of at least 0, got ${String(options[name])}`);
+      throw new RangeError(
+        `expected ${name} to be an integer of at least 0, got ${describeValue(options[name], "number")}`,
+      );
     }
   }
   const { electionTimeoutMs, heartbeatMs, tickMs } = options;

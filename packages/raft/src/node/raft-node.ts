@@ -11,7 +11,7 @@ import { LogImage } from "../memory/log-image.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
 import type { StableState } from "../stable-store.ts";
 import type { Timer } from "./clock.ts";
-import { checkConstructorArguments } from "./constructor-check.ts";
+import { checkConstructorArguments, warn } from "./constructor-check.ts";
 import { Emitter, type RaftNodeEvents } from "./events.ts";
 import { createMetrics, type RaftMetrics } from "./metrics.ts";
 import { type RaftNodeOptions, resolveRaftNodeOptions } from "./options.ts";
@@ -65,6 +65,7 @@ export class RaftNode<Result = unknown> {
   #running: RunningNode<Result> | undefined;
   #starting: Promise<void> | undefined;
   #stopping: Promise<void> | undefined;
+  #hasWarnedOfCallOptions = false;
 
   /**
    * @throws {TypeError} when an option has the wrong type
@@ -160,8 +161,8 @@ export class RaftNode<Result = unknown> {
    * @returns the id of the leader, which may be this node
    * @throws {RaftError} RAFT_STOPPED when the node is not running, or stops meanwhile
    */
-  async waitForLeader({ signal }: CallOptions = {}): Promise<NodeId> {
-    return await this.#assertRunning().waitForLeader(signal);
+  async waitForLeader(options: CallOptions = {}): Promise<NodeId> {
+    return await this.#assertRunning().waitForLeader(this.#signalOf(options));
   }
 
   /**
@@ -174,9 +175,9 @@ export class RaftNode<Result = unknown> {
    *   have been applied, or may still be
    * @throws {TypeError} when `data` is not a `Uint8Array`
    */
-  async propose(data: Uint8Array, { signal }: CallOptions = {}): Promise<Applied<Result>> {
+  async propose(data: Uint8Array, options: CallOptions = {}): Promise<Applied<Result>> {
     assertCommand(data);
-    return await this.#assertRunning().propose(data, signal);
+    return await this.#assertRunning().propose(data, this.#signalOf(options));
   }
 
   /**
@@ -187,11 +188,11 @@ export class RaftNode<Result = unknown> {
    * @throws {RaftError} RAFT_TIMEOUT when no leader confirmed in time; RAFT_FENCED when this member's state machine
    *   has diverged; RAFT_OVERLOADED; RAFT_STOPPED. Safe to repeat
    */
-  async read<Value>(query: () => Value, { signal }: CallOptions = {}): Promise<Value> {
+  async read<Value>(query: () => Value, options: CallOptions = {}): Promise<Value> {
     if (typeof query !== "function") {
       throw new TypeError(`expected query to be a function, got ${typeName(query)}`);
     }
-    return await this.#assertRunning().read(query, signal);
+    return await this.#assertRunning().read(query, this.#signalOf(options));
   }
 
   /**
@@ -201,8 +202,8 @@ export class RaftNode<Result = unknown> {
    * @throws {RaftError} RAFT_TRANSFER_REFUSED, RAFT_TRANSFER_IN_PROGRESS or RAFT_NOT_LEADER at once;
    *   RAFT_TRANSFER_FAILED when the target is not elected in time
    */
-  async transferLeadership(to?: NodeId, { signal }: CallOptions = {}): Promise<void> {
-    await this.#assertRunning().transferLeadership(to, signal);
+  async transferLeadership(to?: NodeId, options: CallOptions = {}): Promise<void> {
+    await this.#assertRunning().transferLeadership(to, this.#signalOf(options));
   }
 
   /**
@@ -219,9 +220,9 @@ export class RaftNode<Result = unknown> {
    * @throws {RaftError} RAFT_CHANGE_REFUSED, RAFT_CHANGE_IN_PROGRESS, RAFT_NOT_LEADER and RAFT_TRANSFER_IN_PROGRESS:
    *   nothing happened. RAFT_PROPOSAL_LOST and RAFT_OUTCOME_UNKNOWN as for {@link propose}
    */
-  async changeMembership(steps: readonly ConfChangeStep[], { signal }: CallOptions = {}): Promise<ConfState> {
+  async changeMembership(steps: readonly ConfChangeStep[], options: CallOptions = {}): Promise<ConfState> {
     assertSteps(steps);
-    return await this.#assertRunning().change(steps, signal);
+    return await this.#assertRunning().change(steps, this.#signalOf(options));
   }
 
   /**
@@ -262,6 +263,27 @@ export class RaftNode<Result = unknown> {
    */
   async snapshot(): Promise<SnapshotMeta> {
     return await this.#assertRunning().snapshot();
+  }
+
+  /** Returns the signal of a call, and warns once if a timeout or signal was passed in a form that has no effect. */
+  #signalOf(options: CallOptions): AbortSignal | undefined {
+    const { signal } = options;
+    if (signal && typeof signal.addEventListener !== "function") {
+      throw new TypeError(`expected signal to be an AbortSignal, got ${typeName(signal)}`);
+    }
+    if (signal || this.#hasWarnedOfCallOptions) return signal;
+    if (
+      typeof options !== "object" ||
+      "aborted" in options ||
+      "timeoutMs" in options ||
+      "timeout" in options
+    ) {
+      this.#hasWarnedOfCallOptions = true;
+      warn(
+        "RaftNode ignores the timeout or signal of a call: pass { signal }, such as { signal: AbortSignal.timeout(ms) }",
+      );
+    }
+    return signal;
   }
 
   #assertRunning(): RunningNode<Result> {

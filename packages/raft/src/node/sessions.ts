@@ -1,4 +1,4 @@
-import { assertCommand } from "../arguments.ts";
+import { assertCommand, describeValue } from "../arguments.ts";
 import type { Entry } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
@@ -92,7 +92,9 @@ class SessionMachine<Result> implements FSM<SessionResult<Result>> {
 
   constructor(fsm: FSM<Result>, maxSessions: number, codec: ResultCodec<Result>) {
     if (!Number.isSafeInteger(maxSessions) || maxSessions < 1) {
-      throw new RangeError(`expected maxSessions to be an integer of at least 1, got ${String(maxSessions)}`);
+      throw new RangeError(
+        `expected maxSessions to be an integer of at least 1, got ${describeValue(maxSessions, "number")}`,
+      );
     }
     this.#fsm = fsm;
     this.#maxSessions = maxSessions;

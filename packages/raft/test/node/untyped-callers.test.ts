@@ -52,3 +52,49 @@ it("warns of misplaced and unknown options", () => {
     expect.stringContaining("unknown option electionTimeout"),
   ]);
 });
+
+it.each([[200], [{ timeoutMs: 200 }], [new AbortController().signal]])(
+  "warns once of the call options %o",
+  async (options) => {
+    using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+    await using trio = new Trio({}, ["a"]);
+    const leader = await trio.start();
+    await leader.waitForLeader();
+    await leader.waitForLeader({ signal: new AbortController().signal });
+    expect(warn).not.toHaveBeenCalled();
+    await leader.waitForLeader(options as never);
+    expect(warn.mock.lastCall?.[0]).toContain("{ signal: AbortSignal.timeout(ms) }");
+    await trio.run(leader.propose(bytes("x"), options as never));
+    expect(warn).toHaveBeenCalledOnce();
+  },
+);
+
+it("names the type of an invalid value", async () => {
+  await using trio = new Trio({}, ["a"]);
+  const leader = await trio.start();
+  expect(() => new Trio().make("a", { tickMs: "20" as never })).toThrow('got the string "20"');
+  expect(() => new Trio().make("a", { preVote: "false" as never })).toThrow('got the string "false"');
+  await expect(leader.addLearner(4 as never)).rejects.toThrow("got the number 4");
+  await expect(leader.waitForLeader({ signal: 5 as never })).rejects.toThrow("AbortSignal, got number");
+});
+
+it("checks the state machine, and options among the dependencies", () => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const config = { id: "a", clusterId: "c", tickMs: 20 };
+  const deps = {
+    ...config,
+    fsm: {},
+    log: {},
+    stable: {},
+    snapshots: {},
+    transport: {},
+    clock: {},
+    random: {},
+  };
+  expect(() => new RaftNode(config, deps as never)).toThrow("expected fsm.apply");
+  new RaftNode(config, { ...deps, tickMs: 3, fsm: { apply() {}, snapshot() {} } } as never);
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    expect.stringContaining("no method restore"),
+    expect.stringContaining("tickMs in its second argument"),
+  ]);
+});
