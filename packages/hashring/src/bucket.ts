@@ -68,5 +68,6 @@ export function assertBucketStart(bucketStart: number): void {
 
 function assertTime(name: string, timeMs: number, max: number): void {
   if (Number.isInteger(timeMs) && timeMs <= max && timeMs >= -max) return;
-  throw new RangeError(`expected ${name} to be integer milliseconds from ${-max} to ${max}, got ${timeMs}`);
+  const got = typeof timeMs === "number" ? timeMs : `${String(timeMs)} of type ${typeof timeMs}`;
+  throw new RangeError(`expected ${name} to be integer milliseconds from ${-max} to ${max}, got ${got}`);
 }

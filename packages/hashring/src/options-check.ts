@@ -24,6 +24,18 @@ export function checkOptions(options: unknown): void {
   }
 }
 
+/** Warns of parameters in a second argument. Other values are allowed, such as the index that `Array.map` passes. */
+export function checkSecondArgument(value: unknown): void {
+  if (typeof value === "object" && value !== null)
+    warn("its second argument", "pass { members, parameters } as the first");
+}
+
+/** Warns once if any member has `vnodes`. Other fields are allowed, because members are often the caller's own records. */
+export function checkMembers(members: readonly object[], caller?: string): void {
+  if (members.some((member) => "vnodes" in member))
+    warn("vnodes of a member", "set its weight, which multiplies parameters.vnodes", caller);
+}
+
 function assertObject(
   name: string,
   value: unknown,
@@ -34,7 +46,7 @@ function assertObject(
   throw new TypeError(`expected ${name} to be an object { ${fields.join(", ")} }, got ${got}`);
 }
 
-function warn(name: string, remedy: string): void {
+function warn(name: string, remedy: string, caller = "createRing"): void {
   // Browsers have no `process`.
-  globalThis.process?.emitWarning?.(`createRing ignores ${name}: ${remedy}`, { code: "RING_IGNORED_OPTION" });
+  globalThis.process?.emitWarning?.(`${caller} ignores ${name}: ${remedy}`, { code: "RING_IGNORED_OPTION" });
 }

@@ -4,7 +4,7 @@ import { signedCrc32 } from "./crc32.ts";
 import { RingError } from "./errors.ts";
 import { fingerprintOf } from "./fingerprint.ts";
 import { compareUtf8, type Member, type MemberOptions, pointCount, resolveMember } from "./member.ts";
-import { checkOptions } from "./options-check.ts";
+import { checkMembers, checkOptions, checkSecondArgument } from "./options-check.ts";
 import { assertInteger, MAX_MEMBERS, type RingParameters, resolveParameters } from "./parameters.ts";
 import { assertPointsFit, Points } from "./points.ts";
 import { PreferenceWalk } from "./preference.ts";
@@ -84,7 +84,9 @@ export class HashRing {
     const { members = [], parameters, hashes } = options;
     const resolved = resolveParameters(parameters);
     const hash = ringHashByName(resolved.hash, hashes);
-    const sorted = Array.from(members, resolveMember).sort((a, b) => compareUtf8(a.id, b.id));
+    const given = Array.from(members);
+    const sorted = given.map(resolveMember).sort((a, b) => compareUtf8(a.id, b.id));
+    checkMembers(given);
     for (let i = 1; i < sorted.length; i++) {
       if (sorted[i]!.id === sorted[i - 1]!.id) throw duplicate(sorted[i]!.id);
     }
@@ -123,6 +125,7 @@ export class HashRing {
    */
   add(member: MemberOptions): HashRing {
     const resolved = resolveMember(member);
+    checkMembers([member], "add");
     const index = this.#indexOf(resolved.id);
     if (this.members[index]?.id === resolved.id) throw duplicate(resolved.id);
     assertMemberCount(this.size + 1);
@@ -339,7 +342,9 @@ export class HashRing {
  * @throws {TypeError} when a field has the wrong type
  * @throws {RangeError} when a value is out of range, or the ring would exceed 65,536 members or 4,194,304 points
  */
-export function createRing(options?: RingOptions): HashRing {
+export function createRing(options?: RingOptions): HashRing;
+export function createRing(options?: RingOptions, misplaced?: unknown): HashRing {
+  checkSecondArgument(misplaced);
   return HashRing.create(options);
 }
 

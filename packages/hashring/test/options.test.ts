@@ -3,6 +3,8 @@ import { createRing, defaults } from "../src/index.ts";
 
 it.each([
   [{ vnodes: 10 }, ["pass it as { parameters: { vnodes } }"]],
+  [{ members: [{ id: "a", vnodes: 3 }] }, ["set its weight"]],
+  [{ members: [{ id: "a", port: 1 }] }, []],
   [{ nodes: [] }, ["ignores nodes: the options are members"]],
   [{ parameters: { replicas: 10 } }, ["ignores parameters.replicas"]],
   [{ parameters: { $typeName: "mon.v1.RingParameters" } }, []],
@@ -18,4 +20,20 @@ it.each([
 
 it.each([[[{ id: "a" }]], ["a"], [null], [{ parameters: 150 }]])("throws for the options %j", (options) => {
   expect(() => createRing(options as never)).toThrow("to be an object");
+});
+
+it("warns of a second argument, and of vnodes of an added member", () => {
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const [ring] = [{}].map(createRing);
+  Reflect.apply(createRing, undefined, [{}, { vnodes: 5 }]);
+  ring!.add({ id: "a", vnodes: 5 } as never);
+  expect(warn.mock.calls.map(([message]) => message)).toEqual([
+    expect.stringContaining("its second argument"),
+    expect.stringContaining("add ignores vnodes"),
+  ]);
+});
+
+it.each(["5", 5n])("names the type of the timestamp %o", (timeMs) => {
+  const ring = createRing({ members: [{ id: "a" }] });
+  expect(() => ring.ownerOf("h", timeMs as never)).toThrow(`got 5 of type ${typeof timeMs}`);
 });
