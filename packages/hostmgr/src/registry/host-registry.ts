@@ -29,6 +29,8 @@ export interface HostRegistryOptions extends Partial<VerdictOptions>, Partial<Ch
   readonly hostsMax?: number;
 }
 
+const optionNames = ["hostsMax", ...Object.keys({ ...defaultVerdictOptions, ...defaultCheckThresholds })];
+
 /** One eviction frees up to 1/64 of the limit, so that not every new host triggers a search. */
 const spareParts = 64;
 /** A host has adopted the new heartbeat interval once two heartbeats are at most this many intervals apart. */
@@ -52,7 +54,11 @@ export class HostRegistry {
   /** Keys by address. */
   readonly #byAddress = new Map<string, string>();
 
+  /** @throws {TypeError} when an option is not a number */
   constructor({ hostsMax = 100_000, ...options }: HostRegistryOptions = {}) {
+    for (const [name, value] of Object.entries({ hostsMax, ...options }))
+      if (optionNames.includes(name) && value !== undefined && typeof value !== "number")
+        throw wrongType(name, "number", value);
     this.#verdictOptions = { ...defaultVerdictOptions, ...options };
     this.#thresholds = { ...defaultCheckThresholds, ...options };
     this.#hostsMax = hostsMax;
@@ -106,6 +112,9 @@ export class HostRegistry {
     const { address, hostId } = sighting;
     if (address === undefined && hostId === undefined)
       throw new TypeError("a sighting needs an address or a hostId");
+    if (hostId !== undefined && typeof hostId !== "string") throw wrongType("hostId", "string", hostId);
+    if (address !== undefined && typeof address !== "string") throw wrongType("address", "string", address);
+    if (typeof sighting.atMs !== "number") throw wrongType("atMs", "number", sighting.atMs);
     const known = this.#find(sighting);
     if (known === undefined && this.#hosts.size >= this.#hostsMax) return undefined;
     const key = hostId ?? known?.key ?? `[${address}]`;
@@ -414,4 +423,8 @@ function merged(
     agentVersion: agentVersion ?? host.agentVersion,
     lastReportMs,
   };
+}
+
+function wrongType(name: string, expected: string, value: unknown): TypeError {
+  return new TypeError(`expected ${name} to be a ${expected}, got ${String(value)} of type ${typeof value}`);
 }

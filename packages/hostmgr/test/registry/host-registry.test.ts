@@ -241,3 +241,14 @@ it("evaluates 10,000 hosts, reports the changed ones, and rejects one beyond the
   check(registry, "ccc", 0, "h77");
   expect(registry.judge(1)).toMatchObject([{ key: "h77", to: "down" }]);
 });
+
+it("throws for options and sightings of the wrong type", () => {
+  expect(() => new HostRegistry({ failures: "3" as never })).toThrow(
+    "failures to be a number, got 3 of type string",
+  );
+  const registry = new HostRegistry();
+  expect(() => see(registry, { hostId: 5 as never })).toThrow("hostId to be a string");
+  expect(() => see(registry, { address: 5 as never })).toThrow("address to be a string");
+  expect(() => see(registry, { atMs: "x" as never })).toThrow("atMs to be a number");
+  expect(registry.size).toBe(0);
+});
