@@ -1,6 +1,6 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { ConcurrencyLimiter } from "@mon/rpc";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { QueryRunner } from "../src/queries/query-runner.ts";
 
 const MiB = 2 ** 20;
@@ -47,6 +47,28 @@ describe("when all slots are taken", () => {
     query[Symbol.dispose]();
     expect(limiter.inside).toBe(0);
   });
+});
+
+it("says that a query timed out while it was waiting for a slot", async () => {
+  const { limiter, runner } = setUp();
+  limiter.enter();
+  using query = runner.begin({ api: "test", text: "", timeoutMs: 1, runsOnce: true });
+  await expect(query.run(async () => {})).rejects.toThrow("timed out while waiting for other queries");
+});
+
+it("takes the slot from a client that stops reading, but not from a slow one", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { limiter, begin } = setUp();
+  const query = begin();
+  await query.run(async () => {});
+  for (let part = 0; part < 10; part++) {
+    query.noteSending();
+    vi.advanceTimersByTime(20_000);
+  }
+  expect(limiter.inside).toBe(1);
+  vi.advanceTimersByTime(20_000);
+  expect([limiter.inside, query.signal.aborted]).toEqual([0, true]);
 });
 
 describe("the memory of queries", () => {

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { nextQueryTurn } from "@mon/base/internal";
 import type { Caller } from "@mon/rpc";
 import { ended } from "../queries/abort.ts";
+import type { RunningQuery } from "../queries/running-query.ts";
 import { completeness } from "../services/completeness.ts";
 import { ApiError } from "./api-error.ts";
 import type { Answer, Endpoint, EndpointDeps } from "./endpoint.ts";
@@ -46,9 +47,9 @@ export async function answer(
     const incomplete = completeness(deps, missing).missing.map(
       (reason) => `the answer may be incomplete: ${reason}`,
     );
-    // An admin can also cancel a query whose client does not read the response.
+    // The query can still be cancelled, or time out because its client does not read.
     query.signal.addEventListener("abort", () => response.writableEnded || response.destroy());
-    await send(response, found, incomplete, query.signal);
+    await send(response, found, incomplete, query);
   } catch (error) {
     if (response.headersSent && closed.signal.aborted) return;
     const refusal = ApiError.from(error, deps.timeoutMs);
@@ -83,7 +84,7 @@ async function send(
   response: ServerResponse,
   { data, warnings = [], infos = [] }: Answer,
   incomplete: readonly string[],
-  signal: AbortSignal,
+  query: RunningQuery,
 ): Promise<void> {
   const all = [...incomplete, ...warnings];
   const head = `{"status":"success","data":`;
@@ -102,8 +103,9 @@ async function send(
   for await (const piece of data) {
     // A response of one piece is written in one turn of the event loop, and so with one system call.
     if (!isFirst) {
+      query.noteSending();
       if (response.writableNeedDrain) await drained(response);
-      await nextQueryTurn(signal);
+      await nextQueryTurn(query.signal);
     }
     if (response.destroyed) return;
     response.write(piece);

@@ -36,6 +36,7 @@ export async function* evaluate(
     while (!(await settlesWithin(running, progressMs))) yield {};
     const { value, series = [], missing } = await running;
     for (const message of messagesOf(series)) {
+      query.noteSending();
       yield message;
       await nextQueryTurn(query.signal);
       query.signal.throwIfAborted();

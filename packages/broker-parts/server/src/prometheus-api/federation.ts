@@ -49,9 +49,10 @@ export async function answerFederation(
       timeoutMs: deps.timeoutMs,
     });
     const values = await query.run(({ signal }) => lastValues(deps, parameters, signal));
-    query.signal.addEventListener("abort", () => query.isCancelled && response.destroy());
+    query.signal.addEventListener("abort", () => query.error !== undefined && response.destroy());
     for (const piece of textOf(values, escaping)) {
       if (body.closed.aborted) return;
+      query.noteSending();
       await body.write(piece);
       await nextQueryTurn(query.signal);
     }

@@ -44,6 +44,9 @@ export interface Attempt {
   readonly onLong: () => void;
 }
 
+/** A query ends when its client has taken no part of the response for this long. */
+const unreadMsMax = 30_000;
+
 /** A query from its arrival to the end of its response. Disposing it releases its slot and its memory. */
 export class RunningQuery implements Disposable {
   /** Its 48 random bits identify the query in the cluster. */
@@ -64,6 +67,7 @@ export class RunningQuery implements Disposable {
   readonly #abort = new AbortController();
   readonly #unfollowCaller: (() => void) | undefined;
   #leave: (() => void) | undefined;
+  #unreadTimer: NodeJS.Timeout | undefined;
   #isWorking = false;
   #isDisposed = false;
 
@@ -116,7 +120,7 @@ export class RunningQuery implements Disposable {
       this.waitedMs = this.durationMs;
       for await (const part of work()) {
         this.signal.throwIfAborted();
-        this.state = "sending";
+        this.noteSending();
         yield part;
         this.state = "running";
       }
@@ -126,6 +130,18 @@ export class RunningQuery implements Disposable {
     } finally {
       clearDeadline();
     }
+  }
+
+  /** Call it before each part of a response, so that a client that stops reading cannot keep the query's slot and memory. */
+  noteSending(): void {
+    this.state = "sending";
+    this.#unreadTimer ??= setTimeout(() => {
+      if (this.state !== "sending") return;
+      this.error = new ApiError("timeout", `the client did not read the response for ${unreadMsMax} ms`);
+      this.#abort.abort(this.error);
+      this[Symbol.dispose]();
+    }, unreadMsMax).unref();
+    this.#unreadTimer.refresh();
   }
 
   /** Ends the query with an error for its caller. */
@@ -162,6 +178,7 @@ export class RunningQuery implements Disposable {
   }
 
   #release(): void {
+    clearTimeout(this.#unreadTimer);
     this.#unfollowCaller?.();
     this.meter?.close();
     this.#leave?.();

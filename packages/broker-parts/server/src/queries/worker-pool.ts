@@ -11,9 +11,9 @@ export interface WorkerPoolDeps {
 }
 
 /** A worker ends when it has not been needed for this long. It takes 30 to 50 MiB, but a new one has to compile its code again. */
-export const idleMsMax = 360_000;
+const idleMsMax = 360_000;
 /** After a worker has died, no other is started for this long. Queries run on the main thread meanwhile. */
-export const restartDelayMs = 5_000;
+const restartDelayMs = 5_000;
 
 /** Starts worker threads on demand, and ends those that are not needed. */
 export class WorkerPool {
