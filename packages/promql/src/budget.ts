@@ -1,5 +1,6 @@
 import type { MemoryAccount } from "@mon/store";
 import { PromqlError } from "./errors.ts";
+import { ArrayPool } from "./window/array-pool.ts";
 
 /** Options for a query's cancellation, resource limits and yielding to the event loop. */
 export interface BudgetOptions {
@@ -28,6 +29,8 @@ const workPerYield = 262_144;
 export class Budget {
   readonly signal: AbortSignal | undefined;
   readonly memory: MemoryAccount | undefined;
+  /** Provides the arrays of intermediate results. They are valid until {@link Budget.close}. */
+  readonly arrays: ArrayPool = new ArrayPool(() => this.#heldBytes);
   readonly #breathe: (() => Promise<void>) | undefined;
   readonly #samplesMax: number;
   readonly #seriesMax: number;
@@ -73,6 +76,12 @@ export class Budget {
   hold(bytes: number): void {
     this.memory?.hold(bytes);
     this.#heldBytes += bytes;
+  }
+
+  /** Releases all memory of the query. */
+  close(): void {
+    this.release(this.#heldBytes);
+    this.arrays.free();
   }
 
   release(bytes: number): void {

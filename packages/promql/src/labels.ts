@@ -29,6 +29,8 @@ export class Labels {
     metricName: string,
     labels: readonly { readonly name: string; readonly value: string }[],
   ): Labels {
+    const sorted = pairsIfSorted(metricName, labels);
+    if (sorted !== undefined) return new Labels(sorted);
     const pairs: string[] = [];
     insert(pairs, "__name__", metricName);
     for (let i = 0; i < labels.length; i++) insert(pairs, labels[i]!.name, labels[i]!.value);
@@ -121,6 +123,21 @@ export class Labels {
     }
     return pairs.length === this.#pairs.length ? this : new Labels(pairs);
   }
+}
+
+/** The fast path for stored labels, which are sorted and not empty. An array that grows would take twice the memory. */
+function pairsIfSorted(metricName: string, labels: Parameters<typeof Labels.of>[0]): string[] | undefined {
+  if (metricName === "") return undefined;
+  const pairs = new Array<string>(2 + 2 * labels.length);
+  pairs[0] = "__name__";
+  pairs[1] = metricName;
+  for (let i = 0; i < labels.length; i++) {
+    const { name, value } = labels[i]!;
+    if (value === "" || name < pairs[2 * i]!) return undefined;
+    pairs[2 * i + 2] = name;
+    pairs[2 * i + 3] = value;
+  }
+  return pairs;
 }
 
 /** Inserts a label in sorted position, unless its value is empty. Insertion sort is fast, as labels are usually in order. */

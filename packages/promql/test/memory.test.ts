@@ -49,3 +49,19 @@ it.each(["m", "topk(1, m)", "sum(m + m)", "sum(sum by (id) (m))", 'sum(label_joi
 it("releases the operands of an operator when it has its result", async () => {
   expect(await peakBytes("m + m + m + m + m", 100)).toBe(await peakBytes("m + m", 100));
 });
+
+it("reuses the arrays of a query without changing its result or leaking its values", async () => {
+  const ask = (query: string, from: number) => {
+    const samples = timestampsMs.subarray(from);
+    const source: SeriesSource = {
+      async *select() {
+        yield [{ labels: Labels.named("m", []), timestampsMs: samples, values: samples }];
+      },
+    };
+    return queryRange(source, query, { startMs: 0, endMs: timestampsMs.at(-1)!, stepMs: 60_000 });
+  };
+  const first = await ask("sum(m)", 0);
+  const second = await ask("sum(m)", 150);
+  expect(first.series[0]!.values).toEqual(timestampsMs);
+  expect(second.series[0]!.values).toEqual(timestampsMs.slice(150));
+});

@@ -3,7 +3,8 @@ import { PromqlError } from "../errors.ts";
 import { Labels } from "../labels.ts";
 import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expression.ts";
 import { formatDecimal } from "../syntax/literals.ts";
-import { Means, pooledBytes, Sums } from "../windows.ts";
+import type { ArrayPool } from "../window/array-pool.ts";
+import { Means, Sums } from "../windows.ts";
 import { quantile } from "./quantile.ts";
 import { emptySeries, markPresent, put, recycle, type SteppedSeries } from "./series.ts";
 import { sorted } from "./sort.ts";
@@ -21,7 +22,7 @@ export interface AggregationContext {
 /** Aggregates the series of one group incrementally, without retaining them. */
 interface Accumulator {
   /** Adds the values of a series. */
-  addRow(values: Float64Array, present: Uint8Array): void;
+  addRow(values: Float64Array, present: Uint8Array, first: number): void;
   /** Returns the result at a step. Valid only if at least one series had a value there. */
   at(index: number): number;
 }
@@ -31,8 +32,8 @@ type StreamingOperator = Exclude<
   "bottomk" | "count_values" | "limitk" | "quantile" | "topk"
 >;
 
-const accumulators: Readonly<Record<StreamingOperator, (count: number) => Accumulator>> = {
-  avg: (count) => new Means(count),
+const accumulators: Readonly<Record<StreamingOperator, (count: number, pool: ArrayPool) => Accumulator>> = {
+  avg: (count, pool) => new Means(count, pool),
   count: (count) => {
     const counts = new Float64Array(count);
     return fold(
@@ -45,13 +46,13 @@ const accumulators: Readonly<Record<StreamingOperator, (count: number) => Accumu
   min: (count) => extreme(count, (value, least) => value < least),
   stddev: (count) => variance(count, Math.sqrt),
   stdvar: (count) => variance(count, (value) => value),
-  sum: (count) => new Sums(count),
+  sum: (count, pool) => new Sums(count, pool),
 };
 
 function fold(add: (i: number, value: number) => void, at: (i: number) => number): Accumulator {
   return {
-    addRow(values, present) {
-      for (let i = 0; i < present.length; i++) if (present[i] === 1) add(i, values[i]!);
+    addRow(values, present, first) {
+      for (let i = first; i < present.length; i++) if (present[i] === 1) add(i, values[i]!);
     },
     at,
   };
@@ -93,7 +94,14 @@ function groupOf(grouping: Grouping | undefined): (labels: Labels) => Labels {
     return (labels) => labels.without(names);
   }
   const names = new Set(grouping.labels);
-  return (labels) => labels.only(names);
+  const listed = [...names];
+  let last = Labels.empty;
+  return (labels) => {
+    // Consecutive series are usually in the same group, and then need no new labels.
+    for (let i = 0; i < listed.length; i++)
+      if (labels.get(listed[i]!) !== last.get(listed[i]!)) last = labels.only(names);
+    return last;
+  };
 }
 
 /**
@@ -142,7 +150,7 @@ interface FoldedGroup {
 }
 
 async function foldAll(
-  createAccumulator: (count: number) => Accumulator,
+  createAccumulator: (count: number, pool: ArrayPool) => Accumulator,
   keyOf: (labels: Labels) => Labels,
   batches: AsyncIterable<readonly SteppedSeries[]>,
   { count, budget }: AggregationContext,
@@ -156,19 +164,21 @@ async function foldAll(
       if (group === undefined || Labels.compare(group.result.labels, labels) !== 0) {
         if (!groups.has(labels.key)) budget.hold(accumulatorBytesPerStep * count);
         group = groups.get(labels.key) ?? {
-          result: emptySeries(labels, count, budget),
-          accumulator: createAccumulator(count),
+          result: emptySeries(labels, count, budget, count),
+          accumulator: createAccumulator(count, budget.arrays),
         };
         groups.set(labels.key, group);
       }
-      group.accumulator.addRow(series.values, series.present);
+      group.accumulator.addRow(series.values, series.present, series.firstStep);
+      group.result.firstStep = Math.min(group.result.firstStep, series.firstStep);
       markPresent(group.result.present, series);
       if (budget.shouldYield(count)) await budget.yield();
     }
     recycle(batch, budget);
   }
   return Array.from(groups.values(), ({ result, accumulator }) => {
-    for (let i = 0; i < count; i++) if (result.present[i] === 1) result.values[i] = accumulator.at(i);
+    for (let i = result.firstStep; i < count; i++)
+      if (result.present[i] === 1) result.values[i] = accumulator.at(i);
     return result;
   });
 }
@@ -253,12 +263,17 @@ async function choose(
         if (budget.shouldYield(series.length * 16)) await budget.yield();
       }
       for (const one of first) {
-        if (!chosen.has(one)) chosen.set(one, pooledBytes(count));
+        if (!chosen.has(one)) chosen.set(one, budget.arrays.bytes(count));
         chosen.get(one)![i] = 1;
       }
     }
   }
-  return Array.from(chosen, ([{ labels, values }, present]) => ({ labels, values, present }));
+  return Array.from(chosen, ([{ labels, values, firstStep }, present]) => ({
+    labels,
+    values,
+    present,
+    firstStep,
+  }));
 }
 
 /** Up to this k, the top k series are found by insertion. For a larger k, all series are sorted. */
@@ -293,7 +308,7 @@ async function firstAt(
   const bounds = sizes.map(() => Number.POSITIVE_INFINITY);
   const insert = (one: SteppedSeries): void => {
     const { values, present } = one;
-    for (let i = 0; i < sizes.length; i++) {
+    for (let i = Math.max(0, one.firstStep - from); i < sizes.length; i++) {
       if (present[from + i] === 0 || direction * values[from + i]! > bounds[i]!) continue;
       const first = firsts[i];
       const size = sizes[i]!;
@@ -306,7 +321,7 @@ async function firstAt(
   };
   for (const one of series) {
     insert(one);
-    if (budget.shouldYield(sizes.length * 16)) await budget.yield();
+    if (budget.shouldYield(sizes.length * 2)) await budget.yield();
   }
   return firsts;
 }

@@ -229,7 +229,7 @@ export class Evaluator {
     const { budget } = this.#context;
     for await (const batch of this.vector(expression, grid)) {
       for (const series of batch) {
-        for (let i = 0; i < grid.count; i++) {
+        for (let i = series.firstStep; i < grid.count; i++) {
           if (series.present[i] === 0) continue;
           const value = change(series.values[i]!, i);
           if (value === undefined) series.present[i] = 0;

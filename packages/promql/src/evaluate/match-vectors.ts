@@ -161,17 +161,18 @@ class VectorMatch {
     let result = results.get(labels.key);
     const [left, right] = this.#isLeftMany ? [many.values, one.values] : [one.values, many.values];
     const combine = this.#combine;
-    for (let i = 0; i < left.length; i++) {
+    for (let i = Math.max(many.firstStep, one.firstStep); i < left.length; i++) {
       if (many.present[i] === 0 || one.present[i] === 0) continue;
       if (takenAt?.[i] === 1) throw severalMatches(isGrouped, labels);
       if (takenAt !== undefined) takenAt[i] = 1;
       const value = combine(left[i]!, right[i]!);
       if (value === undefined) continue;
       if (result === undefined) {
-        result = emptySeries(labels, this.#count, this.#budget);
+        result = emptySeries(labels, this.#count, this.#budget, i);
         results.set(labels.key, result);
       }
       if (result.present[i] === 1) throw severalMatches(isGrouped, labels);
+      if (i < result.firstStep) result.firstStep = i;
       put(result, i, value);
     }
   }

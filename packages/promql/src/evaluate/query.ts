@@ -172,7 +172,7 @@ async function evaluate<Value extends QueryValue>(
   } catch (error) {
     throw budget.errorFrom(error);
   } finally {
-    budget.release(budget.heldBytes);
+    budget.close();
   }
 }
 
@@ -193,14 +193,14 @@ function byLabels<Series extends { readonly labels: Labels }>(
 /** Returns a function that copies a series without its gaps. Consecutive series with equal gaps share one timestamp array. */
 function presentValues(instants: Float64Array, budget: Budget): (series: SteppedSeries) => SeriesValues {
   let last: { readonly present: Uint8Array; readonly timestampsMs: Float64Array } | undefined;
-  return ({ labels, values, present }) => {
+  return ({ labels, values, present, firstStep }) => {
     budget.hold(values.byteLength);
     if (!present.includes(0)) return { labels, timestampsMs: instants, values: values.slice() };
     if (last === undefined || !isEqual(last.present, present)) {
       budget.hold(instants.byteLength);
-      last = { present, timestampsMs: wherePresent(instants, present) };
+      last = { present, timestampsMs: wherePresent(instants, present, firstStep) };
     }
-    return { labels, timestampsMs: last.timestampsMs, values: wherePresent(values, present) };
+    return { labels, timestampsMs: last.timestampsMs, values: wherePresent(values, present, firstStep) };
   };
 }
 
@@ -209,11 +209,11 @@ function isEqual(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-function wherePresent(numbers: Float64Array, present: Uint8Array): Float64Array {
+function wherePresent(numbers: Float64Array, present: Uint8Array, first: number): Float64Array {
   let count = 0;
-  for (let i = 0; i < present.length; i++) count += present[i]!;
+  for (let i = first; i < present.length; i++) count += present[i]!;
   const kept = new Float64Array(count);
-  for (let i = 0, next = 0; next < count; i++) if (present[i] === 1) kept[next++] = numbers[i]!;
+  for (let i = first, next = 0; next < count; i++) if (present[i] === 1) kept[next++] = numbers[i]!;
   return kept;
 }
 

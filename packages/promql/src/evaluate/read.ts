@@ -85,7 +85,7 @@ export function lastValues(
     last += stride;
     if (last < 0 || timestampsMs[last]! <= instantMs - backMs || isStaleMarker(values, last)) continue;
     if (passes?.(values[last]!, i) === false) continue;
-    result ??= emptySeries(samples.labels, count, budget);
+    result ??= emptySeries(samples.labels, count, budget, i);
     put(result, i, isTimestamp ? timestampsMs[last]! / 1_000 : values[last]!);
   }
   return result;
@@ -114,7 +114,12 @@ export async function* applyToWindows(
   for await (const batch of batches) {
     const results: SteppedSeries[] = [];
     for (const samples of batch) {
-      const result = emptySeries(samples.labels, grid.count, budget);
+      const result = emptySeries(
+        samples.labels,
+        grid.count,
+        budget,
+        stepsBefore(ends, samples.timestampsMs[0]),
+      );
       results.push(result);
       if (extrapolation !== undefined && extrapolator === undefined) {
         budget.hold(Extrapolator.bytesPerStep * ends.count);
@@ -126,11 +131,7 @@ export async function* applyToWindows(
       if (live !== samples && extrapolator?.tryFill(result, live)) continue;
       const window = new Window(live, rangeMs);
       const pass = { apply, window, result, windows, budget };
-      for (
-        let next = applyFrom(stepsBefore(ends, live.timestampsMs[0]), pass);
-        next < grid.count;
-        next = applyFrom(next, pass)
-      )
+      for (let next = applyFrom(result.firstStep, pass); next < grid.count; next = applyFrom(next, pass))
         await budget.yield();
     }
     yield results;

@@ -1,7 +1,6 @@
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
-import { pooledBytes, pooledFloats } from "../windows.ts";
 
 /** A series with an optional value at each step of a grid. The code that receives it owns it and may modify it. */
 export interface SteppedSeries {
@@ -9,10 +8,12 @@ export interface SteppedSeries {
   readonly values: Float64Array;
   /** 1 where there is a value, else 0. */
   readonly present: Uint8Array;
+  /** There is no value before this step, so loops can skip the time before the series began. */
+  firstStep: number;
 }
 
 /** The most series that one query keeps for reuse. It is more than a batch of series that are long enough to be worth it. */
-const sparesMax = 256;
+const sparesMax = 512;
 /** The series of each query whose arrays may be used again. */
 const spares = new WeakMap<Budget, SteppedSeries[]>();
 
@@ -29,13 +30,18 @@ function steppedBytes(count: number): number {
 }
 
 /** Returns a series without values. Its arrays are pooled, so a result must copy them. */
-export function emptySeries(labels: Labels, count: number, budget: Budget): SteppedSeries {
+export function emptySeries(labels: Labels, count: number, budget: Budget, firstStep = 0): SteppedSeries {
   budget.takeSamples(count);
   budget.hold(steppedBytes(count));
   const spare = spares.get(budget)?.pop();
   if (spare?.values.length === count)
-    return { labels, values: spare.values.fill(0), present: spare.present.fill(0) };
-  return { labels, values: pooledFloats(count), present: pooledBytes(count) };
+    return {
+      labels,
+      values: spare.values.fill(0, spare.firstStep),
+      present: spare.present.fill(0, spare.firstStep),
+      firstStep,
+    };
+  return { labels, values: budget.arrays.floats(count), present: budget.arrays.bytes(count), firstStep };
 }
 
 /** Gives up the ownership of series, so that {@link emptySeries} can reuse their memory while it is in the processor's cache. */
@@ -51,15 +57,15 @@ export function put({ values, present }: SteppedSeries, index: number, value: nu
 }
 
 /** Sets `present` to 1 at every step where the series has a value. */
-export function markPresent(present: Uint8Array, { present: added }: SteppedSeries): void {
+export function markPresent(present: Uint8Array, { present: added, firstStep }: SteppedSeries): void {
   // The native search is much faster than the loop, and most calls have nothing left to set.
-  const first = present.indexOf(0);
+  const first = present.indexOf(0, firstStep);
   if (first >= 0) for (let i = first; i < present.length; i++) present[i]! |= added[i]!;
 }
 
 /** Returns whether the series has a value at any step. */
-export function hasValues({ present }: SteppedSeries): boolean {
-  return present.includes(1);
+export function hasValues({ present, firstStep }: SteppedSeries): boolean {
+  return present.includes(1, firstStep);
 }
 
 /** Gathers the series that have values, and recycles the others. */
@@ -91,8 +97,9 @@ export function joinEqual(series: readonly SteppedSeries[]): SteppedSeries[] {
   return [...joined.values()];
 }
 
-function addValues(target: SteppedSeries, { labels, values, present }: SteppedSeries): void {
-  for (let i = 0; i < present.length; i++) {
+function addValues(target: SteppedSeries, { labels, values, present, firstStep }: SteppedSeries): void {
+  target.firstStep = Math.min(target.firstStep, firstStep);
+  for (let i = firstStep; i < present.length; i++) {
     if (present[i] === 0) continue;
     if (target.present[i] === 1) {
       throw new PromqlError(

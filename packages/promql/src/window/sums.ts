@@ -1,4 +1,4 @@
-import { pooledBytes, pooledFloats } from "./array-pool.ts";
+import { type ArrayPool, sharedPool } from "./array-pool.ts";
 import type { Window } from "./window.ts";
 
 type SampleSpan = Pick<Window, "timestampsMs" | "values" | "start" | "end">;
@@ -12,27 +12,27 @@ export class Sums {
   readonly #sums: Float64Array;
   readonly #compensations: Float64Array;
 
-  constructor(columns: number) {
-    this.#sums = pooledFloats(columns);
-    this.#compensations = pooledFloats(columns);
+  constructor(columns: number, pool: ArrayPool = sharedPool) {
+    this.#sums = pool.floats(columns);
+    this.#compensations = pool.floats(columns);
   }
 
   add(column: number, value: number): void {
     addTo(this.#sums, this.#compensations, column, value);
   }
 
-  /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
-  addRow(values: Float64Array, present: Uint8Array): void {
-    for (let i = this.addWhileFinite(values, present); i < present.length; i++)
+  /** Adds `values[i]` to column `i` wherever `present[i]` is 1, from column `first` on. */
+  addRow(values: Float64Array, present: Uint8Array, first = 0): void {
+    for (let i = this.addWhileFinite(values, present, first); i < present.length; i++)
       if (present[i] === 1) this.add(i, values[i]!);
   }
 
   /** Like {@link Sums.addRow}, but stops before the first column whose sum would not be finite. @returns the index of that column */
-  addWhileFinite(values: Float64Array, present: Uint8Array): number {
+  addWhileFinite(values: Float64Array, present: Uint8Array, first = 0): number {
     const sums = this.#sums;
     const compensations = this.#compensations;
     const length = present.length | 0;
-    for (let i = 0; i < length; i++) {
+    for (let i = first | 0; i < length; i++) {
       if (present[i] === 0) continue;
       const sum = sums[i]!;
       const value = values[i]!;
@@ -156,10 +156,10 @@ export class Means {
   readonly #isMean: Uint8Array;
   #hasMeans = false;
 
-  constructor(columns: number) {
-    this.#sums = new Sums(columns);
-    this.#counts = pooledFloats(columns);
-    this.#isMean = pooledBytes(columns);
+  constructor(columns: number, pool: ArrayPool = sharedPool) {
+    this.#sums = new Sums(columns, pool);
+    this.#counts = pool.floats(columns);
+    this.#isMean = pool.bytes(columns);
   }
 
   add(column: number, value: number): void {
@@ -176,11 +176,11 @@ export class Means {
     }
   }
 
-  /** Adds `values[i]` to column `i` wherever `present[i]` is 1. */
-  addRow(values: Float64Array, present: Uint8Array): void {
-    const added = this.#hasMeans ? 0 : this.#sums.addWhileFinite(values, present);
+  /** Adds `values[i]` to column `i` wherever `present[i]` is 1, from column `first` on. */
+  addRow(values: Float64Array, present: Uint8Array, first = 0): void {
+    const added = this.#hasMeans ? first : this.#sums.addWhileFinite(values, present, first);
     const counts = this.#counts;
-    for (let i = 0; i < added; i++) counts[i]! += present[i]!;
+    for (let i = first; i < added; i++) counts[i]! += present[i]!;
     for (let i = added; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
   }
 
