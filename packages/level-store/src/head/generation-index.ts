@@ -63,6 +63,29 @@ export interface WantedSeries {
   readonly names: Uint8Array;
   readonly shapes: Uint8Array;
   readonly targets: Set<number>;
+  /** Caches the wanted places of each list of shapes. */
+  readonly places: Map<Int32Array, readonly number[]>;
+}
+
+/** The samples of a selection. Series `i` has the indexes from `starts[i]` to before `ends[i]`. */
+export interface GatheredSamples {
+  readonly starts: Int32Array;
+  readonly ends: Int32Array;
+  /** The values, followed by their timestamps, which begin at `timestampsAt`. */
+  readonly memory: SampleMemory;
+  readonly timestampsAt: number;
+  readonly flags: Uint32Array | undefined;
+}
+
+/** Two views of one buffer. Values are copied as words, because a number may lose the payload of a NaN. */
+export interface SampleMemory {
+  readonly numbers: Float64Array<ArrayBuffer>;
+  readonly words: Int32Array;
+}
+
+export function createSampleMemory(length: number): SampleMemory {
+  const numbers = new Float64Array(length);
+  return { numbers, words: new Int32Array(numbers.buffer) };
 }
 
 /** Indexing reads every byte, so a longer series counts as the work of several. */
@@ -122,7 +145,8 @@ export class GenerationIndex {
   /** Selects series of a host; by default, all of them. */
   select(host: HostIndex, only?: WantedSeries): HeadSelection {
     const series: HeadSeries[] = [];
-    const indexes = new Map<number, number>();
+    // Only another list can repeat a series.
+    const indexes = host.lists.length > 1 ? new Map<number, number>() : undefined;
     let hasMixedKinds = false;
     const shapeCount = this.shapes.parts.length;
     const lists = host.lists.map((list) => {
@@ -139,10 +163,10 @@ export class GenerationIndex {
         if (target < 0) continue;
         // The array holds only valid kinds.
         const kind = list.kinds[place] as Kind;
-        let index = indexes.get(target * shapeCount + shape);
+        let index = indexes?.get(target * shapeCount + shape);
         if (index === undefined) {
           index = series.push({ shape, target, kind }) - 1;
-          indexes.set(target * shapeCount + shape, index);
+          indexes?.set(target * shapeCount + shape, index);
         }
         hasMixedKinds ||= kind !== series[index]!.kind;
         if (kind < series[index]!.kind) series[index]!.kind = kind;
@@ -274,6 +298,24 @@ export class HostIndex {
 
   /** Returns the folded samples of each selected series in a range (R4). Consecutive series share equal timestamps. */
   samples(selection: HeadSelection, range: TimeRange, entries: number): Samples[] {
+    const { starts, ends, memory, timestampsAt, flags } = this.gather(selection, range, entries);
+    const { numbers } = memory;
+    let shared: Float64Array = numbers.subarray(0, 0);
+    return selection.series.map((_, index): Samples => {
+      const own = numbers.subarray(timestampsAt + starts[index]!, timestampsAt + ends[index]!);
+      if (!areEqual(shared, own)) shared = own;
+      const values = numbers.subarray(starts[index], ends[index]);
+      return { timestampsMs: shared, values, flags: flags?.subarray(starts[index], ends[index]) };
+    });
+  }
+
+  /** Like {@link samples}, without an object for each series. @param scratch - is overwritten if it is large enough */
+  gather(
+    selection: HeadSelection,
+    range: TimeRange,
+    entries: number,
+    scratch?: SampleMemory,
+  ): GatheredSamples {
     const rows = this.#rowsIn(selection, range, entries);
     const starts = countIn(rows, selection);
     let total = 0;
@@ -283,10 +325,9 @@ export class HostIndex {
       total += count;
     }
     const ends = starts.slice();
-    const numbers = new Float64Array(2 * total);
-    const timestampsMs = numbers.subarray(total);
-    // Values are copied as bits, because a number may lose the payload of a NaN.
-    const words = new Int32Array(numbers.buffer, 0, 2 * total);
+    const memory =
+      scratch !== undefined && scratch.numbers.length >= 2 * total ? scratch : createSampleMemory(2 * total);
+    const { numbers, words } = memory;
     const flags = this.lists.some((list) => list.flags !== undefined) ? new Uint32Array(total) : undefined;
     for (const { timestampMs, list, first, end, view, base, offsets } of rows) {
       const { places, series } = selection.lists[list]!;
@@ -299,25 +340,19 @@ export class HostIndex {
         const flag = ownFlags === undefined ? 0 : ownFlags[place]!;
         const index = series[i]!;
         let at = ends[index]!;
-        if (at > starts[index]! && timestampsMs[at - 1] === timestampMs) {
+        if (at > starts[index]! && numbers[total + at - 1] === timestampMs) {
           at--;
           if (compareBits(high, low, flag, words[2 * at + 1]!, words[2 * at]!, flags?.[at] ?? 0) <= 0)
             continue;
         }
         ends[index] = at + 1;
-        timestampsMs[at] = timestampMs;
+        numbers[total + at] = timestampMs;
         words[2 * at] = low;
         words[2 * at + 1] = high;
         if (flags !== undefined) flags[at] = flag;
       }
     }
-    let shared: Float64Array = timestampsMs.subarray(0, 0);
-    return selection.series.map((_, index): Samples => {
-      const own = timestampsMs.subarray(starts[index], ends[index]);
-      if (!areEqual(shared, own)) shared = own;
-      const values = numbers.subarray(starts[index], ends[index]);
-      return { timestampsMs: shared, values, flags: flags?.subarray(starts[index], ends[index]) };
-    });
+    return { starts, ends, memory, timestampsAt: total, flags };
   }
 
   /** Lists the blocks that have rows, ascending. */
@@ -351,8 +386,14 @@ export class HostIndex {
 }
 
 /** Lists the places of the wanted shapes, ascending. It skips the series of other metrics. */
-function placesOf({ shapes, names, nameStarts }: SeriesList, only: WantedSeries | undefined): number[] {
+function placesOf(
+  { shapes, names, nameStarts }: SeriesList,
+  only: WantedSeries | undefined,
+): readonly number[] {
+  const known = only?.places.get(shapes);
+  if (known !== undefined) return known;
   const places: number[] = [];
+  only?.places.set(shapes, places);
   for (let i = 0; i < names.length; i++) {
     if (only !== undefined && only.names[names[i]!] !== 1) continue;
     for (let place = nameStarts[i]!; place < nameStarts[i + 1]!; place++)

@@ -4,11 +4,13 @@ import type { Samples } from "../segments/page.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
 import type { Generation, GenerationHost } from "./generation.ts";
 import {
+  type GatheredSamples,
   type GenerationEntries,
   GenerationIndex,
   type HeadSelection,
   type HeadSeries,
   HostIndex,
+  type SampleMemory,
   type WantedSeries,
 } from "./generation-index.ts";
 
@@ -26,22 +28,26 @@ export interface HostInHead {
 }
 
 /** A part of the head as one query sees it. Its methods yield their work, in series, so that the caller can let other work run. */
-export interface HeadPart {
+export interface HeadPart<Host extends HostInHead = HostInHead> {
   /** Indexes what was written since the last query. */
   update(filter: PartFilter): Iterable<number>;
   /** @param skips - selects targets that may be left out */
   select(
     filter: PartFilter,
-    found: (host: HostInHead) => void,
+    found: (host: Host) => void,
     skips?: (target: SeriesPart) => boolean,
   ): Iterable<number>;
+}
+
+export interface PinnedParts<Host extends HostInHead = HostInHead> extends Disposable {
+  readonly parts: readonly HeadPart<Host>[];
 }
 
 /** The index of each generation. All queries share it, and it is garbage collected with the generation. */
 const indexes = new WeakMap<Generation, HeadIndex>();
 
 /** Returns the entries of a generation that are durable now. The caller must pin the generation. */
-export function durablePartOf(generation: Generation): HeadPart {
+export function durablePartOf(generation: Generation): HeadPart<SelectedHost> {
   const index = indexes.get(generation) ?? new HeadIndex(generation);
   indexes.set(generation, index);
   const entries = generation.durableCount;
@@ -81,13 +87,17 @@ class HeadIndex {
     }
   }
 
-  *select(entries: number, ...[filter, found, skips]: Parameters<HeadPart["select"]>): Generator<number> {
+  *select(
+    entries: number,
+    ...[filter, found, skips]: Parameters<HeadPart<SelectedHost>["select"]>
+  ): Generator<number> {
     const index = this.#index;
     const names: number[] = [];
     const wanted: WantedSeries = {
       names: new Uint8Array(index.names.size),
       shapes: new Uint8Array(index.shapes.parts.length),
       targets: new Set(),
+      places: new Map(),
     };
     for (const text of filter.names ?? [...index.names.keys()]) {
       const name = index.names.get(text);
@@ -106,7 +116,7 @@ class HeadIndex {
       for (const target of filter.wantsHost(host.hostId) ? host.targets.values() : []) {
         const part = index.targets.parts[target]!;
         if (filter.wantsTarget(part) && !skips?.(part)) wanted.targets.add(target);
-        yield 1;
+        if (host.targets.size > 1) yield 1;
       }
       const selection = wanted.targets.size === known ? undefined : index.select(host, wanted);
       if (selection?.series.length) found(new SelectedHost(index, host, selection, entries));
@@ -185,6 +195,14 @@ export class SelectedHost implements HostInHead {
 
   samples(range: TimeRange): Samples[] {
     return this.#host.samples(this.#selection, range, this.#entries);
+  }
+
+  get hasMixedKinds(): boolean {
+    return this.#selection.hasMixedKinds;
+  }
+
+  gather(range: TimeRange, scratch: SampleMemory): GatheredSamples {
+    return this.#host.gather(this.#selection, range, this.#entries, scratch);
   }
 
   /** Counts the samples of each series in a range, repeats included. */

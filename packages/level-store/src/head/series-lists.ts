@@ -2,15 +2,19 @@ import { decodeSamples, type Kind, type Label } from "@mon/store";
 import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import { type PartNumbers, shapeOf, targetLabels } from "../segments/series-parts.ts";
 
-/** The series of canonical samples in the journal, by their position in the fragment. */
-export interface SeriesList {
+/** The part of a {@link SeriesList} that similar hosts share. */
+interface SharedList {
   readonly shapes: Int32Array;
+  readonly kinds: Uint32Array;
   /** The numbers of its metric names. The series of `names[i]` are at the places from `nameStarts[i]` to before `nameStarts[i + 1]`. */
   readonly names: Int32Array;
   readonly nameStarts: Int32Array;
+}
+
+/** The series of canonical samples in the journal, by their position in the fragment. */
+export interface SeriesList extends SharedList {
   /** Indexes into {@link SeriesLists.targetLabels}. */
   readonly targetLabels: Int32Array;
-  readonly kinds: Uint32Array;
   /** Undefined when no sample has flags. */
   readonly flags: Uint32Array | undefined;
   /** The offset of each value in the whole fragment, and in its values-only form; −1 for +0. Undefined if all values are +0. */
@@ -32,6 +36,8 @@ for (const name of targetLabels)
 export class SeriesLists {
   readonly targetLabels: (readonly Label[])[] = [];
   readonly names: Map<string, MetricName> = new Map();
+  /** By a hash of their shapes. */
+  readonly #shared = new Map<number, SharedList>();
   readonly #nameOfShape: number[] = [];
   readonly #shapes: PartNumbers;
   /** These two maps are keyed by the encoded fields. */
@@ -97,7 +103,21 @@ export class SeriesLists {
           : this.#targetNumber(target.toString("latin1", 0, targetLength), bytes, start, end);
       lastTargetLength = targetLength;
     }
-    return { shapes, targetLabels: targets, kinds, flags, values, ...this.#namesOf(shapes) };
+    return { targetLabels: targets, flags, values, ...this.#share(shapes, kinds) };
+  }
+
+  #share(shapes: Int32Array, kinds: Uint32Array): SharedList {
+    let hash = 0;
+    for (let i = 0; i < shapes.length; i++) hash = (Math.imul(31, hash) + shapes[i]!) | 0;
+    const known = this.#shared.get(hash);
+    if (
+      known?.shapes.length === shapes.length &&
+      shapes.every((shape, i) => shape === known.shapes[i] && kinds[i] === known.kinds[i])
+    )
+      return known;
+    const list = { shapes, kinds, ...this.#namesOf(shapes) };
+    this.#shared.set(hash, list);
+    return list;
   }
 
   /** Canonical samples are sorted by name, so the series of a metric follow each other. */

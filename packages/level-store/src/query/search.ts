@@ -23,7 +23,7 @@ export interface FoundSeries {
   kind: Kind;
   readonly extents: FoundExtent[];
   /** Pairs of an index into {@link FoundHost.heads} and an index into the series of that selection. */
-  readonly heads: number[];
+  heads: number[];
 }
 
 export interface SearchOptions {
@@ -141,7 +141,10 @@ export class Search {
       for (let i = 0; i < series.length; i++) {
         if (kinds[i] === undefined) continue;
         const shape = this.#shapes.numberOf(shapes[series[i]!.shape]!);
-        seriesAt(shape, this.#targets.numberOf(targets[series[i]!.target]!), kinds[i]!).heads.push(head, i);
+        const one = seriesAt(shape, this.#targets.numberOf(targets[series[i]!.target]!), kinds[i]!);
+        // The first `push` would reserve 17 elements, and most series are in one generation.
+        if (one.heads.length === 0) one.heads = [head, i];
+        else one.heads.push(head, i);
       }
     }
     return [...found.values()];
@@ -166,34 +169,45 @@ export class Search {
     }
   }
 
-  async addHead(parts: readonly HeadPart[]): Promise<void> {
-    for (const host of await this.findInHead(parts)) {
+  addHead(parts: readonly HeadPart[]): Promise<void> {
+    const inSegments = this.#isForTargets ? new Set(this.#foundTargets.keys()) : undefined;
+    const add = (host: HostInHead): number => {
       this.#hostOf(host.hostId).heads.push(host);
       let previous = -1;
       for (const { target } of host.series) {
         if (target !== previous) this.#hostOfTarget(this.#targets.numberOf(host.targets[target]!));
         previous = target;
       }
-      if (this.#isSpent(indexWork + host.series.length)) await this.#breathe();
-    }
+      return indexWork;
+    };
+    return this.visitHead(
+      parts,
+      add,
+      inSegments && ((target) => inSegments.has(this.#targets.numberOf(target))),
+    );
   }
 
-  /** Finds the matching series of the head, without adding them. */
-  async findInHead(parts: readonly HeadPart[]): Promise<HostInHead[]> {
-    const filter = this.#filter;
-    const hosts: HostInHead[] = [];
-    const isFound = (target: SeriesPart): boolean => this.#foundTargets.has(this.#targets.numberOf(target));
+  /**
+   * Visits the hosts that have matching series in the head, without adding them.
+   *
+   * @param visit - returns its work, where copying a sample counts 1
+   * @param skips - selects targets that may be left out
+   */
+  async visitHead<Host extends HostInHead>(
+    parts: readonly HeadPart<Host>[],
+    visit: (host: Host) => number,
+    skips?: (target: SeriesPart) => boolean,
+  ): Promise<void> {
+    const found = (host: Host): void => {
+      this.#work += visit(host);
+    };
     for (const part of parts) {
       // All queries share the index, so building it does not make this one long.
-      for (const series of part.update(filter)) if (this.#isSpent(indexWork * series)) await this.#breathe(0);
-      for (const series of part.select(
-        filter,
-        (host) => hosts.push(host),
-        this.#isForTargets ? isFound : undefined,
-      ))
+      for (const series of part.update(this.#filter))
+        if (this.#isSpent(indexWork * series)) await this.#breathe(0);
+      for (const series of part.select(this.#filter, found, skips))
         if (this.#isSpent(shapeWork * series)) await this.#breathe();
     }
-    return hosts;
   }
 
   async #addSegment(segment: Segment, directory: Directory): Promise<void> {

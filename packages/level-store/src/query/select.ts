@@ -10,8 +10,7 @@ import {
   type TimeRange,
 } from "@mon/store";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
-import type { Head } from "../head/head.ts";
-import type { HeadPart } from "../head/head-index.ts";
+import type { HeadPart, PinnedParts } from "../head/head-index.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import { HeldMemory } from "./held-memory.ts";
@@ -21,7 +20,7 @@ import { SeriesReader } from "./series-reader.ts";
 
 export interface SelectDeps {
   readonly segments: Pick<SegmentList, "pin">;
-  readonly head: Pick<Head, "pin">;
+  readonly head: { pin(range: TimeRange): PinnedParts };
   readonly losses: readonly Loss[];
   /** Called with a message about data that cannot be read. */
   readonly noteUnreadable: (reason: string) => void;
@@ -95,11 +94,12 @@ export async function* selectSeries(deps: SelectDeps, selector: SampleSelector):
     const damage = named === search.missing.size ? [] : [...search.missing].slice(named);
     named += damage.length;
     for (const reason of damage) deps.noteUnreadable(reason);
-    return [...losses.splice(0), ...damage];
+    return losses.length === 0 ? damage : [...losses.splice(0), ...damage];
   };
   let targets: HostRuns["targets"] = search.targets();
   for await (const result of readFound(search, view.segments, selector)) {
-    yield { ...result, missing: takeMissing(), targets };
+    const { hostId, runs, continues, conflicts, release } = result;
+    yield { hostId, runs, continues, conflicts, release, missing: takeMissing(), targets };
     targets = undefined;
   }
   // A loss may be the reason why nothing was found. Only a host's result has `missing`, so an empty one is yielded.

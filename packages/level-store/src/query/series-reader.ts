@@ -180,16 +180,16 @@ export class SeriesReader {
 
   #decode(found: FoundSeries, open: OpenHost, blocks: BlocksById): ReadSeries | undefined {
     const pages = this.#pagesOf(found, open.times, blocks);
-    const tails: Samples[] = [];
-    for (let i = 0; i < found.heads.length; i += 2)
-      tails.push(open.heads[found.heads[i]!]![found.heads[i + 1]!]!);
+    const tails = new Array<Samples>(found.heads.length / 2);
+    for (let i = 0; i < tails.length; i++)
+      tails[i] = open.heads[found.heads[2 * i]!]![found.heads[2 * i + 1]!]!;
     if (pages.length + tails.length === 0) return undefined;
     const { timestampsMs: whole, values, flags, conflicts } = this.#joiner.join(pages, tails);
     this.#work += samplesPerSeries + values.length;
     if (whole !== this.#cut.whole) {
       const from = firstFrom(whole, this.#range.startMs);
       const to = Math.max(from, firstFrom(whole, Math.floor(this.#range.endMs) + 1));
-      this.#cut = { whole, from, to, timestampsMs: whole.subarray(from, to) };
+      this.#cut = { whole, from, to, timestampsMs: partOf(whole, from, to) };
     }
     const { from, to, timestampsMs } = this.#cut;
     if (from === to) return undefined;
@@ -197,11 +197,15 @@ export class SeriesReader {
     return {
       series,
       timestampsMs,
-      values: values.subarray(from, to),
+      values: partOf(values, from, to),
       flags: flags?.subarray(from, to),
       conflicts,
     };
   }
+}
+
+function partOf(numbers: Float64Array, from: number, to: number): Float64Array {
+  return to - from === numbers.length ? numbers : numbers.subarray(from, to);
 }
 
 /** What the series of the current host share. */

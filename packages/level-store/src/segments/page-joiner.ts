@@ -31,6 +31,10 @@ export class PageJoiner {
    * @param tails - decoded samples, which usually follow the pages
    */
   join(pages: Page[], tails: readonly Samples[]): JoinedSamples {
+    if (pages.length === 0 && tails.length === 1) {
+      const { timestampsMs, values, flags } = tails[0]!;
+      return { timestampsMs, values, flags, conflicts: 0 };
+    }
     if (!areAscending(pages)) pages.sort(comparePages);
     const timestampsMs = this.#timestampsOf(pages, tails);
     const values = this.#allocate(timestampsMs.length);

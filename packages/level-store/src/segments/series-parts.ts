@@ -77,13 +77,19 @@ export function seriesOf(shape: SeriesPart, target: SeriesPart, kind: Kind): Ser
 export class PartNumbers {
   readonly parts: SeriesPart[] = [];
   readonly #numbers = new Map<string, number>();
+  /** Consecutive series mostly have the same target. */
+  #last: SeriesPart | undefined;
+  #lastNumber = 0;
 
   numberOf(part: SeriesPart): number {
+    if (part === this.#last) return this.#lastNumber;
     let number = this.#numbers.get(part.key);
     if (number === undefined) {
       number = this.parts.push(part) - 1;
       this.#numbers.set(part.key, number);
     }
+    this.#last = part;
+    this.#lastNumber = number;
     return number;
   }
 

@@ -1,9 +1,9 @@
-import type { Kind, TimeRange } from "@mon/store";
-import { type PackedRuns, packRuns, unpackRuns } from "@mon/store/internal";
+import type { Kind } from "@mon/store";
+import { type PackedRuns, unpackRuns } from "@mon/store/internal";
 import type { HeadSeries } from "../head/generation-index.ts";
 import type { HeadPart, HostInHead } from "../head/head-index.ts";
 import type { Samples } from "../segments/page.ts";
-import { PartNumbers, partFromKey, type SeriesPart, StoredTarget } from "../segments/series-parts.ts";
+import type { SeriesPart } from "../segments/series-parts.ts";
 
 /** The selected samples of some hosts in the head, for another thread. Flags are not copied. */
 export interface HeadCopy {
@@ -15,91 +15,68 @@ export interface HeadCopy {
   readonly runs: PackedRuns;
 }
 
-/** A copy is full when it has this many samples, which take about a millisecond. Each series counts as `perSeries` more. */
-const copySize = { samples: 65_536, perSeries: 64 } as const;
-
-export class HeadCopyBuilder {
-  readonly #shapes = new PartNumbers();
-  readonly #targets = new PartNumbers();
-  readonly #series: number[] = [];
-  readonly #runs: Samples[] = [];
-  #size = 0;
-
-  get isFull(): boolean {
-    return this.#size >= copySize.samples;
-  }
-
-  add(host: HostInHead, range: TimeRange): void {
-    const samples = host.samples(range);
-    const kinds = host.kinds(range);
-    for (let i = 0; i < samples.length; i++) {
-      this.#size += copySize.perSeries + samples[i]!.values.length;
-      if (kinds[i] === undefined) continue;
-      const { shape, target } = host.series[i]!;
-      this.#series.push(
-        this.#shapes.numberOf(host.shapes[shape]!),
-        this.#targets.numberOf(host.targets[target]!),
-        kinds[i]!,
-      );
-      this.#runs.push(samples[i]!);
-    }
-  }
-
-  finish(beforeAllocating: (bytes: number) => void): HeadCopy {
-    return {
-      shapes: this.#shapes.parts.map(({ key }) => key),
-      targets: this.#targets.parts.map(({ key }) => key),
-      series: new Uint32Array(this.#series),
-      runs: packRuns(this.#runs, beforeAllocating),
-    };
-  }
-}
-
 /** Returns a part of the head that reads from a copy. It must be read with the range that was copied. */
-export function headPartOf({ series, runs, ...keys }: HeadCopy): HeadPart {
+export function headPartOf(
+  { series, runs, ...keys }: HeadCopy,
+  partOf: (key: string) => SeriesPart,
+): HeadPart {
   return {
     update: () => [],
     *select(filter, found) {
-      const shapes = keys.shapes.map(partFromKey);
-      // A host id has no character that JSON escapes.
-      const targets = keys.targets.map((key) => new StoredTarget(key, key.slice(2, key.indexOf('"', 2))));
+      const shapes = keys.shapes.map(partOf);
+      const targets = keys.targets.map(partOf);
       const wantedShapes = shapes.map((shape) => filter.wantsShape(shape));
       const wantedTargets = targets.map(
         (target) => filter.wantsHost(target.name) && filter.wantsTarget(target),
       );
-      const hosts: CopiedHost[] = [];
+      const parts = { series, runs, shapes, targets };
+      let first = 0;
+      // Consecutive wanted runs with the same target are found together. Those are usually all runs of a host.
       for (let run = 0; 3 * run < series.length; run++) {
-        const shape = series[3 * run]!;
         const target = series[3 * run + 1]!;
-        if (!wantedShapes[shape] || !wantedTargets[target]) continue;
-        const hostId = targets[target]!.name;
-        if (hosts.at(-1)?.hostId !== hostId) hosts.push(new CopiedHost(hostId, shapes, targets, runs));
-        // The array holds only valid kinds.
-        hosts.at(-1)!.series.push({ shape, target, kind: series[3 * run + 2] as Kind, run });
+        if (wantedShapes[series[3 * run]!] && wantedTargets[target]) {
+          if (
+            3 * run + 3 < series.length &&
+            series[3 * run + 4] === target &&
+            wantedShapes[series[3 * run + 3]!]
+          )
+            continue;
+          found(new CopiedRuns(parts, first, run + 1));
+        }
+        first = run + 1;
       }
-      for (const host of hosts) found(host);
       yield series.length / 3;
     },
   };
 }
 
-class CopiedHost implements HostInHead {
+type DecodedCopy = Pick<HeadCopy, "series" | "runs"> & Pick<HostInHead, "shapes" | "targets">;
+
+/** Consecutive runs of one target. It lives as long as the query, so it creates the objects of its series only when they are needed. */
+class CopiedRuns implements HostInHead {
   readonly hostId: string;
-  readonly series: (HeadSeries & { readonly run: number })[] = [];
   readonly shapes: readonly SeriesPart[];
   readonly targets: readonly SeriesPart[];
-  readonly #runs: PackedRuns;
+  readonly #copy: DecodedCopy;
+  readonly #first: number;
+  readonly #end: number;
 
-  constructor(
-    hostId: string,
-    shapes: readonly SeriesPart[],
-    targets: readonly SeriesPart[],
-    runs: PackedRuns,
-  ) {
-    this.hostId = hostId;
-    this.shapes = shapes;
-    this.targets = targets;
-    this.#runs = runs;
+  constructor(copy: DecodedCopy, first: number, end: number) {
+    this.hostId = copy.targets[copy.series[3 * first + 1]!]!.name;
+    this.shapes = copy.shapes;
+    this.targets = copy.targets;
+    this.#copy = copy;
+    this.#first = first;
+    this.#end = end;
+  }
+
+  get series(): HeadSeries[] {
+    const numbers = this.#copy.series;
+    const series = new Array<HeadSeries>(this.#end - this.#first);
+    // The array holds only valid kinds.
+    for (let i = 0, at = 3 * this.#first; i < series.length; i++, at += 3)
+      series[i] = { shape: numbers[at]!, target: numbers[at + 1]!, kind: numbers[at + 2] as Kind };
+    return series;
   }
 
   kinds(): Kind[] {
@@ -107,11 +84,10 @@ class CopiedHost implements HostInHead {
   }
 
   samples(): Samples[] {
-    const first = this.series[0]!.run;
-    const runs = unpackRuns(this.#runs, first, this.series.at(-1)!.run + 1);
-    return this.series.map(({ run }) => {
-      const { timestampsMs, values } = runs[run - first]!;
-      return { timestampsMs, values, flags: undefined };
-    });
+    return unpackRuns(this.#copy.runs, this.#first, this.#end).map(({ timestampsMs, values }) => ({
+      timestampsMs,
+      values,
+      flags: undefined,
+    }));
   }
 }

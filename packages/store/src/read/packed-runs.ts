@@ -54,10 +54,12 @@ export function unpackRuns(
   end: number = layout.length / 4,
 ): RunSamples[] {
   const runs: RunSamples[] = [];
+  // The constructor is faster than `subarray`.
+  const { buffer, byteOffset } = numbers;
   const viewAt = (row: number, column: number, previous?: Float64Array): Float64Array => {
     const offset = layout[row + column]!;
     const isShared = previous?.length === layout[row] && offset === layout[row + column - 4];
-    return isShared ? previous! : numbers.subarray(offset, offset + layout[row]!);
+    return isShared ? previous! : new Float64Array(buffer, byteOffset + 8 * offset, layout[row]);
   };
   for (let row = 4 * first; row < 4 * end; row += 4) {
     const last = runs.at(-1);
