@@ -9,6 +9,12 @@ import { stampedVersion } from "./stamped-version.ts";
 
 const root = path.resolve(import.meta.dirname, "../..");
 
+/**
+ * Errors and logs contain the names of functions, so shortened identifiers need `keepNames`. That makes the creation of each closure much
+ * slower, so it is only for programs whose memory or start matters more than their speed.
+ */
+const smallest = { minifyIdentifiers: true, keepNames: true } as const;
+
 /** The contents of a package of programs. Paths are relative to the repository. */
 export interface ProgramPackage {
   /** The app that supplies the package's name, version and description. */
@@ -54,7 +60,8 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
   await rm(out, { recursive: true, force: true });
 
   const used = await bundle({ entryPoints: { ...commands, ...helpers }, outdir: programs, splitting: true });
-  for (const file of await bundle({ entryPoints: { ...standalone }, outdir: programs })) used.add(file);
+  for (const file of await bundle({ entryPoints: { ...standalone }, outdir: programs, ...smallest }))
+    used.add(file);
   // Workers are bundled separately, because sharing chunks with the programs would split everything into small files.
   for (const file of await bundle({ entryPoints: [...workers], outdir: programs })) used.add(file);
 
@@ -93,7 +100,6 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
 /** @returns the packages from `node_modules` that contribute code to the bundle */
 async function bundle(options: BuildOptions): Promise<Set<string>> {
   const { metafile } = await build({
-    ...options,
     absWorkingDir: root,
     entryNames: "[name]",
     bundle: true,
@@ -101,9 +107,8 @@ async function bundle(options: BuildOptions): Promise<Set<string>> {
     target: "node22",
     format: "esm",
     conditions: ["@mon/source"],
-    minify: true,
-    // Errors and logs contain the names of classes and functions.
-    keepNames: true,
+    minifySyntax: true,
+    minifyWhitespace: true,
     // Lines stay short, because Node prints the source line of an uncaught error.
     lineLimit: 200,
     legalComments: "none",
@@ -111,6 +116,7 @@ async function bundle(options: BuildOptions): Promise<Set<string>> {
     plugins: [requiredBuiltins, stampedVersion(root)],
     metafile: true,
     logLevel: "warning",
+    ...options,
   });
   const found = Object.values(metafile.outputs).flatMap(({ inputs }) =>
     Object.keys(inputs).map((file) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1]),
