@@ -30,7 +30,7 @@ export function siblingRange(version: string): string {
 
 /** Returns a package's `exports` without `./internal`, which is only for its siblings and is not part of the API. */
 export function publicExports({ exports = {} }: Manifest): NonNullable<Manifest["exports"]> {
-  return Object.fromEntries(Object.entries(exports).filter(([subpath]) => subpath !== "./internal"));
+  return Object.fromEntries(Object.entries(exports).filter(([subpath]) => !subpath.startsWith("./internal")));
 }
 
 /**

@@ -2,14 +2,13 @@
 import { getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { SnapshotReader } from "@mon/level-store/internal";
-import { loadTaskServer } from "@mon/server/internal";
+import { TaskServer } from "@mon/server/internal-tasks";
 
 /** A thread with this much more niceness gets a third of the CPU time of one that it competes with. */
 const addedNiceness = 5;
 const nicenessMax = 19;
 
 if (parentPort === null) throw new Error("this file runs only in a worker thread");
-const TaskServer = await loadTaskServer();
 const snapshots = new SnapshotReader();
 new TaskServer(parentPort, (data) => snapshots.open(data));
 

@@ -22,7 +22,8 @@ const range = { startMs: t0, endMs: t0 + 180 * minute, stepMs: minute };
 const endless = "max_over_time(quantile_over_time(0.5, m[3h:100ms])[3h:100ms])";
 const started: Worker[] = [];
 
-function createRunner(workersMax: number) {
+/** @param isForced - runs even short queries in a worker */
+function createRunner(workersMax: number, isForced = false) {
   const clock = new VirtualClock();
   const failures: Error[] = [];
   const runner = new QueryRunner({
@@ -44,11 +45,15 @@ function createRunner(workersMax: number) {
     async ask(stored: StoredSeries, text: string, at: number | typeof range = range, timeoutMs = 60_000) {
       using query = runner.begin({ api: "test", text, timeoutMs });
       const input = { query: text, at, limit: 1e9, lookBackMs: undefined, cachedSteps: 0, cacheBytesMax: 0 };
+      const task = { name: "json", input } as const;
+      const thread = isForced ? (await runner.dispatcher()).pools!.queries.pick() : undefined;
       const { body, missing } = await query.run((attempt) =>
-        runner.evaluate(attempt, { name: "json", input }, stored),
+        thread === undefined
+          ? runner.evaluate(attempt, task, stored)
+          : thread.run(task, stored, { ...attempt, meter: query.newMeter(), samplesMax: 1e12 }),
       );
       const { result } = JSON.parse(await textOf(Readable.from(body!)));
-      return { result, missing, isInWorker: query.isInWorker };
+      return { result, missing, isInWorker: query.isInWorker || thread !== undefined };
     },
   };
 }
@@ -101,7 +106,7 @@ async function filledStore() {
 }
 
 let pins = 0;
-const inWorker = createRunner(1);
+const inWorker = createRunner(1, true);
 const onMain = createRunner(0);
 beforeAll(inWorker.startWorker, 60_000);
 afterAll(() => Promise.all(started.map((worker) => worker.terminate())));

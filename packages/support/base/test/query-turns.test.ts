@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from "vitest";
-import { QueryTurns, shortTurnsMax } from "../src/node/query-turns.ts";
+import { QueryTurns, shortTurnsMax, turnsPerQuantum } from "../src/node/query-turns.ts";
 
 function setUp() {
   let nowMs = 0;
@@ -60,6 +60,16 @@ describe("QueryTurns", () => {
     expect(ran.slice(-5)).toEqual(["rule", "rule", "short", "short", "long"]);
   });
 
+  it("lets long queries alternate by quantum, and not by turn", async () => {
+    const { start, loop, ran } = setUp();
+    for (const name of "ab") void start(name, 4 * turnsPerQuantum, newSignal());
+    const recentTurnsOf = (name: string) => ran.slice(-64).filter((one) => one === name).length;
+    await loop(turnsPerQuantum - 32);
+    expect(recentTurnsOf("a")).toBe(60);
+    await loop(turnsPerQuantum);
+    expect(recentTurnsOf("b")).toBe(60);
+  });
+
   it("does not let a rule starve the other queries", async () => {
     const { turns, start, loop, ran } = setUp();
     const rule = newSignal();
@@ -67,7 +77,7 @@ describe("QueryTurns", () => {
     void start("rule", 100, rule);
     void start("long", 100);
     await loop(80);
-    expect(ran.filter((name) => name === "long")).toHaveLength(10);
+    expect(ran.filter((name) => name === "long")).toHaveLength(5);
   });
 
   it("reports once that a query is long, and does not count shared work", () => {

@@ -18,18 +18,24 @@ export interface QueryWorkers extends Omit<WorkerPoolDeps, "startWorker"> {
 const shortTasksPerWorker = 4;
 
 /**
- * Decides on which thread a task runs. Tasks run in workers while there are any. Otherwise a task starts on the main thread, and if it
- * turns out to be long, it is repeated in a worker as soon as one has started. A broker with only small queries thus needs no worker.
+ * Decides on which thread a task runs. A short task is fastest on the main thread, so a task starts there, unless it was long the last
+ * time or another one is running there. If it turns out to be long, it is repeated in a worker as soon as one is ready. A broker with
+ * only small queries thus needs no worker.
  *
  * Rules have their own worker, because a thread cannot regain its priority. Only long rules use it, since the others are cheaper on the
  * main thread, where they share their reads.
  */
 export class TaskDispatcher {
   readonly pools: { readonly queries: WorkerPool; readonly rules: WorkerPool } | undefined;
-  /** The expressions of the rules whose last evaluation was long. */
-  readonly #longRules = new LRUCache<string, true>({ max: 4_096 });
+  /** The expressions whose last evaluation was long. */
+  readonly #longQueries = new LRUCache<string, true>({
+    max: 4_096,
+    maxSize: 1_048_576,
+    sizeCalculation: (_, text) => 1 + text.length,
+  });
   /** The number of workers that the running queries could use. */
   #demand = 0;
+  #onMainThread = 0;
 
   constructor(workers: QueryWorkers | undefined) {
     this.pools = workers && {
@@ -59,7 +65,7 @@ export class TaskDispatcher {
     const onLong = async (): Promise<void> => {
       if (!isRunning) return;
       attempt.onLong();
-      if (isRule) this.#longRules.set(text, true);
+      this.#longQueries.set(text, true);
       await need(1);
       if (isRunning && !query.isInWorker && pool?.pick() !== undefined) current.abort(moved);
     };
@@ -69,16 +75,22 @@ export class TaskDispatcher {
       const control = { signal: current.signal, meter: query.newMeter(), samplesMax, onLong };
       registerQuery(control.signal, { isRule, onLong });
       if (thread !== undefined) return await thread.run(task, stored, control);
+      this.#onMainThread++;
       try {
         return { ...(await runTask(task, stored.source, control)), missing: stored.missing() };
       } catch (error) {
         if (control.signal.reason !== moved) throw error;
-        return await runOn(pool?.pick());
+      } finally {
+        this.#onMainThread--;
       }
+      return await runOn(pool?.pick());
     };
     void need(1 / shortTasksPerWorker);
     try {
-      return await runOn(!isRule || this.#longRules.delete(text) ? pool?.pick() : undefined);
+      const prefersWorker = this.#longQueries.has(text) || (!isRule && this.#onMainThread > 0);
+      const result = await runOn(prefersWorker ? pool?.pick() : undefined);
+      if (share < 1) this.#longQueries.delete(text);
+      return result;
     } finally {
       isRunning = false;
       void need(0);

@@ -21,15 +21,22 @@ export interface QueryTurnsDeps {
 
 /** A query counts as long after this many turns. Queries yield after about a millisecond of work. */
 export const shortTurnsMax = 24;
+/**
+ * A long query keeps the thread for this many turns before the next long one gets it. If they alternated after each turn, all their series
+ * would be in memory together, and would live long enough for the garbage collector to copy them.
+ */
+export const turnsPerQuantum = 256;
 /** A turn of the event loop that took longer than this has done other work, and more of that may be ready. */
 const idleTurnMsMax = 0.1;
 /** Queries get a turn after this long even if the loop is never idle, which leaves them about a tenth of the thread. */
 const waitMsMax = 8;
 /** One in this many turns goes to the query that has waited longest, so that none starves. */
-const oldestEvery = 8;
+const oldestEvery = 16;
 
 interface Query extends QueryTurnOptions {
   turns: number;
+  /** Its rank while it is long. Each quantum puts it behind all others. */
+  longRank?: number;
 }
 
 interface Waiter {
@@ -38,7 +45,8 @@ interface Waiter {
   readonly resume: () => void;
 }
 
-const ranks = { rule: 0, short: 1, long: 2 } as const;
+/** Long queries have the ranks above these. */
+const ranks = { rule: 0, short: 1 } as const;
 
 /** Gives turns to rules, then to short queries, then to long ones. A query is identified by its abort signal. */
 export class QueryTurns {
@@ -48,6 +56,7 @@ export class QueryTurns {
   readonly #waiting: Waiter[] = [];
   #isScheduled = false;
   #given = 0;
+  #lastRank: number = ranks.short;
   /** When the last turn of the event loop ended, and since when no query has had a turn. */
   #turnEndMs = 0;
   #waitStartMs: number | undefined;
@@ -61,7 +70,7 @@ export class QueryTurns {
   }
 
   next(signal: AbortSignal | undefined, cost: number): Promise<void> {
-    const rank = signal === undefined ? ranks.long : this.#charge(signal, cost);
+    const rank = signal === undefined ? this.#lastRank : this.#charge(signal, cost);
     return new Promise((resume) => {
       this.#waiting.push({ rank, resume });
       if (!this.#isScheduled) this.#schedule();
@@ -72,11 +81,12 @@ export class QueryTurns {
   #charge(signal: AbortSignal, turns: number): number {
     const query = this.#queries.get(signal) ?? { turns: 0 };
     this.#queries.set(signal, query);
-    const wasShort = query.turns < shortTurnsMax;
+    const quanta = Math.floor(query.turns / turnsPerQuantum);
     query.turns += turns;
-    const isShort = query.turns < shortTurnsMax;
-    if (wasShort && !isShort) query.onLong?.();
-    return query.isRule ? ranks.rule : isShort ? ranks.short : ranks.long;
+    const becomesLong = query.longRank === undefined && query.turns >= shortTurnsMax;
+    if (becomesLong || query.turns >= (quanta + 1) * turnsPerQuantum) query.longRank = ++this.#lastRank;
+    if (becomesLong) query.onLong?.();
+    return query.isRule ? ranks.rule : (query.longRank ?? ranks.short);
   }
 
   readonly #schedule = (): void => {
