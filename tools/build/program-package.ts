@@ -114,9 +114,9 @@ async function bundle(options: BuildOptions): Promise<Set<string>> {
     legalComments: "none",
     banner: { js: commonJsNames },
     plugins: [requiredBuiltins, stampedVersion(root)],
-    metafile: true,
     logLevel: "warning",
     ...options,
+    metafile: true,
   });
   const found = Object.values(metafile.outputs).flatMap(({ inputs }) =>
     Object.keys(inputs).map((file) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(file)?.[1]),

@@ -91,7 +91,7 @@ describe("loading", () => {
       "listen.adress: expected a known key, got an unknown key; did you mean listen.address? (mon.yaml:3)",
       "listen.grpcPort: expected an integer from 0 to 65535, got 70000 (mon.yaml:2)",
       'insecure: expected true or false, got "yes" (MON_INSECURE)',
-      "query.samplesMax: expected an integer from 1000 to 10000000000, got 0 (--set query.samplesMax)",
+      "query.samplesMax: expected an integer from 1000 to 1000000000000, got 0 (--set query.samplesMax)",
     ]);
   });
 
