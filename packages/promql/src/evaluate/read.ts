@@ -104,7 +104,7 @@ export interface Windows {
 
 /** Applies a range function to each window of each series. */
 export async function* applyToWindows(
-  { apply, extrapolation }: RangeFunction,
+  { apply, extrapolation, workPerSample = 1 }: RangeFunction,
   batches: AsyncIterable<readonly SeriesSamples[]>,
   windows: Windows,
   budget: Budget,
@@ -130,7 +130,7 @@ export async function* applyToWindows(
       const live = withoutStaleMarkers(samples);
       if (live !== samples && extrapolator?.tryFill(result, live)) continue;
       const window = new Window(live, rangeMs);
-      const pass = { apply, window, result, windows, budget };
+      const pass = { apply, workPerSample, window, result, windows, budget };
       for (let next = applyFrom(result.firstStep, pass); next < grid.count; next = applyFrom(next, pass))
         await budget.yield();
     }
@@ -141,6 +141,7 @@ export async function* applyToWindows(
 /** The state of a function that is being applied to one series. */
 interface WindowPass {
   readonly apply: RangeFunction["apply"];
+  readonly workPerSample: number;
   readonly window: Window;
   readonly result: SteppedSeries;
   readonly windows: Windows;
@@ -148,7 +149,10 @@ interface WindowPass {
 }
 
 /** Evaluates steps from index `first` until it is time to yield to the event loop. Returns the index at which to continue. */
-function applyFrom(first: number, { apply, window, result, windows, budget }: WindowPass): number {
+function applyFrom(
+  first: number,
+  { apply, workPerSample, window, result, windows, budget }: WindowPass,
+): number {
   const { grid, ends, parameters } = windows;
   // All steps reuse this object, because allocating one would cost as much as most functions do.
   const call = { instantMs: Number.NaN, parameters: parameters.map(() => 0) };
@@ -158,7 +162,7 @@ function applyFrom(first: number, { apply, window, result, windows, budget }: Wi
     for (let j = 0; j < parameters.length; j++) call.parameters[j] = parameters[j]![i]!;
     const value = apply(window, call);
     if (value !== undefined) put(result, i, value);
-    if (budget.shouldYield(window.end - window.start)) return i + 1;
+    if (budget.shouldYield(workPerSample * (window.end - window.start))) return i + 1;
   }
   return grid.count;
 }

@@ -20,7 +20,11 @@ export interface RangeFunction {
   readonly keep?: Reduction["keep"];
   /** Set for the functions that have a fast path in the `Extrapolator`. */
   readonly extrapolation?: Extrapolation;
+  /** The cost of each sample of a window, in sample visits. Default 1. */
+  readonly workPerSample?: number;
 }
+
+const sortWork = 16;
 
 /** The functions of range vectors, except `absent_over_time`, which needs all series at once. */
 export const windowFunctions: ReadonlyMap<string, RangeFunction> = new Map<string, RangeFunction>([
@@ -46,12 +50,12 @@ export const windowFunctions: ReadonlyMap<string, RangeFunction> = new Map<strin
   ["increase", { ...aggregationFunctions.increase, extrapolation: { isCounter: true, isPerSecond: false } }],
   ["irate", { apply: (window) => lastChange(window, true) }],
   ["last_over_time", aggregationFunctions.last],
-  ["mad_over_time", { apply: medianDeviation }],
+  ["mad_over_time", { apply: medianDeviation, workPerSample: 2 * sortWork }],
   ["max_over_time", aggregationFunctions.max],
   ["min_over_time", aggregationFunctions.min],
   ["predict_linear", { apply: predicted }],
   ["present_over_time", { keep: "ends", apply: () => 1 }],
-  ["quantile_over_time", { apply: windowQuantile }],
+  ["quantile_over_time", { apply: windowQuantile, workPerSample: sortWork }],
   ["rate", { ...aggregationFunctions.rate, extrapolation: { isCounter: true, isPerSecond: true } }],
   ["resets", { apply: (window) => countPairs(window, (a, b) => b < a) }],
   ["stddev_over_time", { apply: (window) => Math.sqrt(variance(window)) }],
