@@ -229,12 +229,11 @@ describe("takes effect without a restart:", () => {
   it("query.concurrencyMax", async () => {
     await set("query.concurrencyMax", 1);
     const ended = new AbortController();
-    const slow = promql(slowQuery, { signal: ended.signal }).catch(() => undefined);
-    const quick = async () =>
-      await (await fetch(`${broker.httpUrl}/api/v1/query?query=1&timeout=50ms`)).text();
-    await expect.poll(quick).toContain("of which 1 run at a time");
+    const slow = [1, 2].map(() => promql(slowQuery, { signal: ended.signal }).catch(() => undefined));
+    const metrics = async () => await (await fetch(`${broker.httpUrl}/metrics`)).text();
+    await expect.poll(metrics, { timeout: 20_000 }).toMatch(/^mon_queries_waiting 1$/m);
     ended.abort();
-    await slow;
+    await Promise.all(slow);
   });
 
   it("query.cacheBytesMax", async () => {

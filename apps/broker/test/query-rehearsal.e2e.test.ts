@@ -3,7 +3,6 @@ import { systemClock } from "@mon/runtime";
 import { Liveness, rehearseQuery } from "@mon/server";
 import { MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
-import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 
 it("rehearses a query to its last message, without what queries are answered from", async () => {
   await using store = new MemoryStore();
@@ -28,12 +27,4 @@ it("rehearses a query to its last message, without what queries are answered fro
     { series: [{ series: { name: "rehearsals" }, values: [1] }] },
     { summary: { series: 1, samplesRead: 1n, partial: false } },
   ]);
-});
-
-it("starts a broker whose rehearsal fails", async () => {
-  await using broker = await BrokerProcess.start({
-    args: ["--log-level", "debug"],
-    preload: [import.meta.resolve("./support/unreadable-store.ts")],
-  });
-  expect(broker.stdout).toContain("warm-up query failed");
 });

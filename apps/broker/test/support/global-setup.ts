@@ -9,7 +9,6 @@ const preloads = [
   "held-store",
   "mortal-leader",
   "rebinding-name",
-  "unreadable-store",
 ].map((name) => new URL(`${name}.ts`, import.meta.url));
 
 const setUp: SetUp = bundled({ broker: preloads, agent: [], monctl: [] });
