@@ -11,6 +11,7 @@ await buildProgramPackage(import.meta.dirname, {
   // `npx @mon/broker` runs the command named `broker`.
   aliases: { broker: "mon" },
   helpers: { "follow-parent": "tools/harness/follow-parent.mjs" },
+  common: ["apps/broker/src/common-chunk.ts"],
   workers: [
     "apps/broker/src/query-worker.ts",
     "packages/level-store/src/chunk-worker.ts",

@@ -27,6 +27,8 @@ export interface ProgramPackage {
   readonly aliases?: Readonly<Record<string, string>>;
   /** Programs that the commands start as child processes, by output file name. */
   readonly helpers?: Readonly<Record<string, string>>;
+  /** Source files whose imports go into the one chunk that all commands and helpers load. */
+  readonly common?: readonly string[];
   /** Source files of worker threads. A program finds each worker by name in its own folder. */
   readonly workers?: readonly string[];
   /** Built web apps that the programs serve. They are copied to `<app>/dist`. */
@@ -51,6 +53,7 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
     standalone = {},
     aliases = {},
     helpers = {},
+    common = [],
     workers = [],
     pages = [],
     folders = {},
@@ -59,7 +62,12 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
   const programs = path.join(out, "programs", "dist");
   await rm(out, { recursive: true, force: true });
 
-  const used = await bundle({ entryPoints: { ...commands, ...helpers }, outdir: programs, splitting: true });
+  const used = await bundle({
+    entryPoints: { ...commands, ...helpers },
+    outdir: programs,
+    splitting: true,
+    inject: [...common],
+  });
   for (const file of await bundle({ entryPoints: { ...standalone }, outdir: programs, ...smallest }))
     used.add(file);
   // Workers are bundled separately, because sharing chunks with the programs would split everything into small files.

@@ -7,6 +7,7 @@ import { LevelStore } from "@mon/level-store";
 import { StoreSource } from "@mon/query";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { evaluateRule, QueryRunner } from "@mon/server/internal";
+import { dispatcherOf, evaluateTask } from "@mon/server/internal-tasks";
 import { openSeries, type StoredSeries } from "@mon/server/prometheus-api";
 import { fragmentFromSamples, Kind, MemoryStore, type MetricStore, StoreError } from "@mon/store";
 import fc from "fast-check";
@@ -41,15 +42,15 @@ function createRunner(workersMax: number, isForced = false) {
     runner,
     clock,
     failures,
-    startWorker: async () => (await runner.dispatcher()).pools!.queries.demand(1),
+    startWorker: async () => dispatcherOf(runner).pools!.queries.demand(1),
     async ask(stored: StoredSeries, text: string, at: number | typeof range = range, timeoutMs = 60_000) {
       using query = runner.begin({ api: "test", text, timeoutMs });
       const input = { query: text, at, limit: 1e9, lookBackMs: undefined, cachedSteps: 0, cacheBytesMax: 0 };
       const task = { name: "json", input } as const;
-      const thread = isForced ? (await runner.dispatcher()).pools!.queries.pick() : undefined;
+      const thread = isForced ? dispatcherOf(runner).pools!.queries.pick() : undefined;
       const { body, missing } = await query.run((attempt) =>
         thread === undefined
-          ? runner.evaluate(attempt, task, stored)
+          ? evaluateTask(runner, attempt, task, stored)
           : thread.run(task, stored, { ...attempt, meter: query.newMeter(), samplesMax: 1e12 }),
       );
       const { result } = JSON.parse(await textOf(Readable.from(body!)));
@@ -262,7 +263,7 @@ describe("workers", { timeout: 60_000 }, () => {
         range.endMs,
       );
     const first = await evaluate();
-    const { pools } = await runner.dispatcher();
+    const { pools } = dispatcherOf(runner);
     expect([pools!.queries.size, pools!.rules.size]).toEqual([0, 1]);
     await pools!.rules.demand(1);
     expect(await evaluate()).toEqual(first);

@@ -6,6 +6,7 @@ import { storedSeriesOf } from "../prometheus-api/host-series-source.ts";
 import { callError } from "../prometheus-api/long-call.ts";
 import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
 import { timedOut } from "../queries/abort.ts";
+import { evaluateTask } from "../queries/evaluate-task.ts";
 import { runnerOf } from "../queries/query-runner.ts";
 import type { Attempt } from "../queries/running-query.ts";
 import { completeness } from "../services/completeness.ts";
@@ -87,7 +88,8 @@ async function compare(
   const input = { matchers: selectors[0] ?? [], periods, limits, counters, samplesMax };
   const stored = storedSeriesOf(sampled ? sampledView(view, survey, affordable) : view);
   const source = { select: (read: SelectRequest) => stored.source.select(read, survey.shared) };
-  const { value, missing } = await runnerOf(deps).evaluate(
+  const { value, missing } = await evaluateTask(
+    runnerOf(deps),
     attempt,
     { name: "changes", input },
     { ...stored, source },

@@ -4,6 +4,7 @@ export { answerClean, answerDelete } from "../delete/delete-answer.ts";
 export { deleteCall } from "../delete/delete-call.ts";
 export { answerExport } from "../export/export-answer.ts";
 export { exportCall } from "../export/export-call.ts";
+export { evaluateTask } from "../queries/evaluate-task.ts";
 export { queryHostResources } from "../services/host-resources.ts";
 export { getUsage } from "../usage/usage-call.ts";
 export { answer } from "./answer.ts";

@@ -3,6 +3,7 @@ import { nextQueryTurn } from "@mon/base/internal";
 import { parse, type SeriesValues, typeOf } from "@mon/promql";
 import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } from "@mon/proto";
 import type { Caller } from "@mon/rpc";
+import { evaluateTask } from "../queries/evaluate-task.ts";
 import type { PromqlInput } from "../queries/promql-tasks.ts";
 import { runnerOf } from "../queries/query-runner.ts";
 import { completeness } from "../services/completeness.ts";
@@ -31,7 +32,7 @@ export async function* evaluate(
     const task = { name: "series", input: inputOf(request, deps.clock.now()) } as const;
     using query = runner.begin({ api: "Evaluate", text: request.query, caller, signal, timeoutMs });
     const running = query.run((attempt) =>
-      runner.evaluate(attempt, task, storedSeriesOf(deps.source.view())),
+      evaluateTask(runner, attempt, task, storedSeriesOf(deps.source.view())),
     );
     while (!(await settlesWithin(running, progressMs))) yield {};
     const { value, series = [], missing } = await running;

@@ -1,4 +1,5 @@
 import type { QueryRange } from "@mon/promql";
+import { evaluateTask } from "../queries/evaluate-task.ts";
 import { type Answer, type Call, truncated } from "./endpoint.ts";
 import { storedSeriesOf } from "./host-series-source.ts";
 import { lookUpRange } from "./known-range.ts";
@@ -17,7 +18,12 @@ export async function answerQuery(call: Call, at: number | QueryRange): Promise<
   const cacheBytesMax = known?.isComplete === false ? results.resultBytesMax : 0;
   const input = { query, at, limit, lookBackMs, cachedSteps: known?.steps ?? 0, cacheBytesMax };
   const task = { name: "json", input, cached: known?.series } as const;
-  const { value, series, body = [], missing } = await runner.evaluate(attempt, task, storedSeriesOf(view));
+  const {
+    value,
+    series,
+    body = [],
+    missing,
+  } = await evaluateTask(runner, attempt, task, storedSeriesOf(view));
   known?.finish(missing.length === 0 ? series : undefined);
   for (const reason of missing) call.missing.add(reason);
   const { warnings, infos, seriesCount } = value;

@@ -20,6 +20,7 @@ export async function loadPromql(): Promise<void> {
     limits: { samplesMax: 1_000 },
   });
   const input = { query: "sum(rate(m[5m]) / m)", at: { startMs: 1, endMs: 2, stepMs: 1 } };
+  const { evaluateTask } = await import("../prometheus-api/engine.ts");
   using query = runner.begin({ api: "warm-up", text: input.query, timeoutMs: 600_000 });
-  await query.run((attempt) => runner.evaluate(attempt, { name: "series", input }, stored));
+  await query.run((attempt) => evaluateTask(runner, attempt, { name: "series", input }, stored));
 }

@@ -1,9 +1,7 @@
 import { ConcurrencyLimiter } from "@mon/rpc";
-import type { StoredSeries } from "../prometheus-api/host-series-source.ts";
 import { unitBytes } from "./query-meter.ts";
-import { type Attempt, type QueryCall, RunningQuery } from "./running-query.ts";
+import { type QueryCall, RunningQuery } from "./running-query.ts";
 import type { QueryWorkers, TaskDispatcher } from "./task-dispatcher.ts";
-import type { Evaluated, Task, TaskName } from "./tasks.ts";
 
 /** The limits are read for each query, because they can change. */
 export interface QueryLimits {
@@ -31,7 +29,8 @@ export class QueryRunner {
   readonly #deps: QueryRunnerDeps;
   readonly #trials = new ConcurrencyLimiter(trialsMax, "queries");
   readonly #total = new Int32Array(new SharedArrayBuffer(4));
-  #dispatcher: TaskDispatcher | undefined;
+  /** It is created by the first evaluation; see `evaluate-task.ts`. */
+  dispatcher: TaskDispatcher | undefined;
 
   constructor(deps: QueryRunnerDeps) {
     this.#deps = deps;
@@ -46,8 +45,12 @@ export class QueryRunner {
     return this.#deps.limits.samplesMax;
   }
 
+  get workers(): QueryWorkers | undefined {
+    return this.#deps.workers;
+  }
+
   get workerCount(): number {
-    const pools = this.#dispatcher?.pools;
+    const pools = this.dispatcher?.pools;
     return pools === undefined ? 0 : pools.queries.size + pools.rules.size;
   }
 
@@ -64,22 +67,6 @@ export class QueryRunner {
     });
     this.running.add(query);
     return query;
-  }
-
-  async evaluate<Name extends TaskName>(
-    attempt: Attempt,
-    task: Task<Name>,
-    stored: StoredSeries,
-  ): Promise<Evaluated<Name>> {
-    return await (await this.dispatcher()).run(attempt, task, stored, this.samplesMax);
-  }
-
-  /** The dispatcher is loaded on first use, because a broker starts faster without the engine. */
-  async dispatcher(): Promise<TaskDispatcher> {
-    if (this.#dispatcher !== undefined) return this.#dispatcher;
-    const { TaskDispatcher } = await import("./task-dispatcher.ts");
-    this.#dispatcher ??= new TaskDispatcher(this.#deps.workers);
-    return this.#dispatcher;
   }
 }
 

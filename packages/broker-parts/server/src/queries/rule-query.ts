@@ -16,13 +16,14 @@ export async function evaluateRule(
   text: string,
   atMs: number,
 ): Promise<RuleResult> {
+  const { evaluateTask } = await import("../prometheus-api/engine.ts");
   using query = runner.begin({ api: "rule", text, isRule: true, timeoutMs });
   const task = { name: "series", input: { query: text, at: atMs } } as const;
   const {
     value,
     series = [],
     missing,
-  } = await query.run((attempt) => runner.evaluate(attempt, task, stored));
+  } = await query.run((attempt) => evaluateTask(runner, attempt, task, stored));
   if (value.type !== "vector" && value.type !== "scalar")
     throw new Error("rule result is not a vector or scalar");
   const samples = series.map(({ labels, values }) => ({ labels, value: values[0]! }));

@@ -2,7 +2,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import type { SeriesSamples, SeriesSource, SeriesValues } from "@mon/promql";
 import { samplesIn } from "@mon/store";
-import type { compareSeries } from "../changes/compare-task.ts";
+import { compareSeries } from "../changes/compare-task.ts";
 import { evaluateToJson, evaluateToSeries } from "./promql-tasks.ts";
 import type { QueryMeter } from "./query-meter.ts";
 import type { TaskContext, TaskResult } from "./task.ts";
@@ -47,9 +47,7 @@ const tasks: {
 } = {
   json: evaluateToJson,
   series: evaluateToSeries,
-  // The import is dynamic, because this task loads all message types, which most workers never need.
-  changes: async (input, context) =>
-    (await import("../changes/compare-task.ts")).compareSeries(input, context),
+  changes: compareSeries,
 };
 
 /** Runs a task on this thread. */
