@@ -4,6 +4,7 @@ const preloads = [
   "clock-ahead",
   "clock-set",
   "config-faults",
+  "fast-rules",
   "forgetful-member",
   "forgetful-store",
   "held-store",
