@@ -1,0 +1,56 @@
+import type { StarterRule } from "./rule.ts";
+import { counted } from "./value-text.ts";
+
+/** Rules about the cluster that every member evaluates. */
+export const memberRules: readonly StarterRule[] = [
+  {
+    alert: "MonMembersDiffer",
+    expr: "increase(mon_raft_divergences_total[1h]) > 0",
+    severity: "critical",
+    summary:
+      "broker {{ $labels.instance }} found within the last hour that the replicated state differs between brokers",
+  },
+];
+
+/** Rules about the cluster that one member evaluates for all. */
+export const clusterRules: readonly StarterRule[] = [
+  {
+    alert: "MonWatchdog",
+    expr: "vector(1)",
+    severity: "none",
+    summary: "this alert always fires, to show that alerting works",
+  },
+  {
+    alert: "MonBrokerDown",
+    expr: "max without (instance) (mon_cluster_members_unreachable) > 0",
+    for: "15s",
+    severity: "critical",
+    summary: `${counted("broker of the cluster is", "brokers of the cluster are")} down`,
+  },
+  {
+    alert: "MonNoLeader",
+    expr: "max without (instance) (mon_raft_leader_known) == 0",
+    for: "30s",
+    severity: "critical",
+    summary: "the brokers have no leader, and cannot agree on changes",
+  },
+  {
+    alert: "MonElections",
+    expr: "max without (instance) (changes(mon_raft_term[15m])) > 3",
+    severity: "warning",
+    summary: `the brokers held ${counted("leader election", "leader elections")} within 15 minutes`,
+  },
+  {
+    alert: "MonClusterSplit",
+    expr: "max without (instance) (increase(mon_cluster_partitions_total[15m]) + increase(mon_raft_second_leaders_total[15m])) > 0",
+    severity: "critical",
+    summary: "some brokers did not reach each other within the last 15 minutes",
+  },
+  {
+    alert: "MonCopiesMissing",
+    expr: "max without (instance) (mon_copies_min < mon_copies_wanted)",
+    for: "5m",
+    severity: "warning",
+    summary: `some data has ${counted("reachable copy", "reachable copies")}, which is fewer than configured`,
+  },
+];

@@ -1,0 +1,35 @@
+import type { StarterRule } from "./rule.ts";
+import { counted } from "./value-text.ts";
+
+/** Rules about the hosts that one broker watches. They read that broker's own metrics. */
+export const hostWatchRules: readonly StarterRule[] = [
+  {
+    alert: "ManyHostsSilent",
+    expr: "mon_hosts_alarm > 0",
+    severity: "critical",
+    summary: `${counted("host", "hosts")} of broker {{ $labels.instance }} stopped reporting`,
+  },
+];
+
+/** Rules about hosts and scrape targets that are down. */
+export const hostStateRules: readonly StarterRule[] = [
+  {
+    alert: "HostDown",
+    expr: "mon_host_up == 0",
+    severity: "critical",
+    summary: "{{ $labels.instance }} is down",
+  },
+  {
+    alert: "ManyHostsDown",
+    expr: "count(mon_host_up == 0) > 5 and count(mon_host_up == 0) > 0.2 * count(mon_host_up)",
+    severity: "critical",
+    summary: `${counted("host is", "hosts are")} down`,
+  },
+  {
+    alert: "TargetDown",
+    expr: "up == 0 unless mon_target_muted",
+    for: "2m",
+    severity: "critical",
+    summary: "{{ $labels.instance }} of job {{ $labels.job }} cannot be scraped",
+  },
+];

@@ -1,0 +1,41 @@
+/** A built-in alerting rule. Each has a row in `docs/alerts.md`, and a scenario in `test/starter-rules`. */
+export interface StarterRule {
+  readonly alert: string;
+  readonly expr: string;
+  readonly for?: string;
+  readonly severity: "critical" | "warning" | "none";
+  /** A template that says what is wrong. It formats the value with the helpers of `value-text.ts`. */
+  readonly summary: string;
+  /** A template that says what to do, where that depends on the alert's labels. */
+  readonly description?: string;
+}
+
+interface StarterGroup {
+  readonly name: string;
+  readonly interval?: string;
+  readonly rules: readonly StarterRule[];
+}
+
+/** Base URL of the runbook. With an alert's name appended, the text fragment scrolls the browser to that alert. */
+const runbook = "https://github.com/mon-broker/mon/blob/main/docs/alerts.md#starter-rules:~:text=";
+
+/** Returns the text of a rule file with these groups. */
+export function ruleFileOf(...groups: readonly StarterGroup[]): string {
+  const lines = groups.flatMap(({ name, interval, rules }) => [
+    `  - name: ${name}`,
+    ...(interval === undefined ? [] : [`    interval: ${interval}`]),
+    "    rules:",
+    ...rules.flatMap(linesOf),
+  ]);
+  return ["groups:", ...lines, ""].join("\n");
+}
+
+function linesOf({ alert, expr, for: duration, severity, summary, description }: StarterRule): string[] {
+  return [
+    `      - alert: ${alert}`,
+    `        expr: ${JSON.stringify(expr)}`,
+    ...(duration === undefined ? [] : [`        for: ${duration}`]),
+    `        labels: { severity: ${severity} }`,
+    `        annotations: ${JSON.stringify({ runbook_url: runbook + alert, summary, description })}`,
+  ];
+}

@@ -1,0 +1,45 @@
+import type { StarterRule } from "./rule.ts";
+import { counted, duration, percentage } from "./value-text.ts";
+
+/** Rules about a broker's store and its backups. */
+export const storageRules: readonly StarterRule[] = [
+  {
+    alert: "MonStoreUnavailable",
+    expr: "mon_store_available == 0",
+    for: "30s",
+    severity: "critical",
+    summary: "the store of broker {{ $labels.instance }} accepts no writes",
+  },
+  {
+    alert: "MonStoreDamaged",
+    expr: "mon_store_damages > 0",
+    severity: "warning",
+    summary: `the store of broker {{ $labels.instance }} is damaged in ${counted("place", "places")}`,
+  },
+  {
+    alert: "MonDiskFull",
+    expr: "mon_disk_free_bytes / mon_disk_size_bytes < 0.1",
+    for: "5m",
+    severity: "critical",
+    summary: `the disk of broker {{ $labels.instance }} has ${percentage} of its space left`,
+  },
+  {
+    alert: "MonRedisFull",
+    expr: "mon_redis_memory_bytes / (mon_redis_memory_bytes_max > 0) > 0.9",
+    for: "5m",
+    severity: "critical",
+    summary: `Redis at {{ $labels.server }} uses ${percentage} of its maxmemory`,
+  },
+  {
+    alert: "MonBackupLate",
+    expr: "mon_backup_age_seconds > 2 * mon_backup_interval_seconds",
+    severity: "warning",
+    summary: `the last backup of broker {{ $labels.instance }} is ${duration} old`,
+  },
+  {
+    alert: "MonBackupMissing",
+    expr: "mon_backup_failures_total > 0 and mon_backup_interval_seconds unless mon_backup_age_seconds",
+    severity: "warning",
+    summary: `broker {{ $labels.instance }} has no backup: ${counted("attempt has", "attempts have")} failed`,
+  },
+];

@@ -1,0 +1,19 @@
+import { minute, type Scenario, steady } from "./scenario.ts";
+
+export const brokerScenarios: readonly Scenario[] = [
+  {
+    alert: "MonNotReady",
+    series: { mon_ready: steady(1, 0) },
+    firesMs: minute,
+    summaries: [[0, "broker b1 refuses reports"]],
+  },
+  {
+    alert: "MonCertificateExpires",
+    series: { 'mon_certificate_remaining_seconds{certificate="tls.certFile"}': steady(7e5, 6e5) },
+    firesMs: 0,
+    summaries: [
+      [-90, "the certificate in tls.certFile of broker b1 expired 1m 30s ago"],
+      [518400, "the certificate in tls.certFile of broker b1 expires in 6d 0h 0m 0s"],
+    ],
+  },
+];

@@ -1,0 +1,55 @@
+import { minute, type Scenario, steady, stepMs } from "./scenario.ts";
+
+export const clusterScenarios: readonly Scenario[] = [
+  {
+    alert: "MonMembersDiffer",
+    series: { mon_raft_divergences_total: steady(0, 1) },
+    firesMs: 0,
+    summaries: [
+      [1, "broker b1 found within the last hour that the replicated state differs between brokers"],
+    ],
+  },
+  // It fires from the first evaluation on.
+  {
+    alert: "MonWatchdog",
+    series: {},
+    firesMs: -2 * minute,
+    summaries: [[1, "this alert always fires, to show that alerting works"]],
+  },
+  {
+    alert: "MonBrokerDown",
+    series: { mon_cluster_members_unreachable: steady(0, 1) },
+    firesMs: stepMs,
+    summaries: [
+      [1, "1 broker of the cluster is down"],
+      [2, "2 brokers of the cluster are down"],
+    ],
+  },
+  {
+    alert: "MonNoLeader",
+    series: { mon_raft_leader_known: steady(1, 0) },
+    firesMs: 30_000,
+    summaries: [[0, "the brokers have no leader, and cannot agree on changes"]],
+  },
+  {
+    alert: "MonElections",
+    series: { mon_raft_term: (ms) => Math.max(0, Math.floor(ms / minute)) },
+    firesMs: 4 * minute,
+    summaries: [[4, "the brokers held 4 leader elections within 15 minutes"]],
+  },
+  {
+    alert: "MonClusterSplit",
+    series: { mon_cluster_partitions_total: steady(0, 1), mon_raft_second_leaders_total: steady(0, 0) },
+    firesMs: 0,
+    summaries: [[1, "some brokers did not reach each other within the last 15 minutes"]],
+  },
+  {
+    alert: "MonCopiesMissing",
+    series: { mon_copies_min: steady(2, 1), mon_copies_wanted: steady(2, 2) },
+    firesMs: 5 * minute,
+    summaries: [
+      [0, "some data has 0 reachable copies, which is fewer than configured"],
+      [1, "some data has 1 reachable copy, which is fewer than configured"],
+    ],
+  },
+];

@@ -1,0 +1,36 @@
+import { minute, type Scenario, steady } from "./scenario.ts";
+
+export const hostStateScenarios: readonly Scenario[] = [
+  {
+    alert: "ManyHostsSilent",
+    series: { mon_hosts_alarm: steady(0, 6) },
+    firesMs: 0,
+    summaries: [
+      [1, "1 host of broker b1 stopped reporting"],
+      [5000, "5000 hosts of broker b1 stopped reporting"],
+    ],
+  },
+  {
+    alert: "HostDown",
+    series: { mon_host_up: steady(1, 0) },
+    firesMs: 0,
+    summaries: [[0, "b1 is down"]],
+  },
+  {
+    alert: "ManyHostsDown",
+    series: Object.fromEntries(
+      Array.from({ length: 20 }, (_, i) => [`mon_host_up{instance="h${i}"}`, steady(1, i < 6 ? 0 : 1)]),
+    ),
+    firesMs: 0,
+    summaries: [
+      [6, "6 hosts are down"],
+      [5000, "5000 hosts are down"],
+    ],
+  },
+  {
+    alert: "TargetDown",
+    series: { 'up{job="node"}': steady(1, 0) },
+    firesMs: 2 * minute,
+    summaries: [[0, "b1 of job node cannot be scraped"]],
+  },
+];
