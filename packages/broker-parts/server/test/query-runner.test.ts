@@ -8,9 +8,10 @@ const MiB = 2 ** 20;
 function setUp() {
   const limiter = new ConcurrencyLimiter(1, "queries");
   const limits = { samplesMax: 1e6, memoryBytesMax: 100 * MiB };
-  const runner = new QueryRunner({ limiter, draining: new AbortController().signal, limits });
+  const draining = new AbortController();
+  const runner = new QueryRunner({ limiter, draining: draining.signal, limits });
   const begin = (isRule = false) => runner.begin({ api: "test", text: "", timeoutMs: 60_000, isRule });
-  return { limiter, runner, begin };
+  return { limiter, runner, begin, draining };
 }
 
 describe("when all slots are taken", () => {
@@ -54,6 +55,16 @@ it("says that a query timed out while it was waiting for a slot", async () => {
   limiter.enter();
   using query = runner.begin({ api: "test", text: "", timeoutMs: 1, runsOnce: true });
   await expect(query.run(async () => {})).rejects.toThrow("timed out while waiting for other queries");
+});
+
+it("distinguishes a broker that stops from a caller that has gone", async () => {
+  const { runner, begin, draining } = setUp();
+  const caller = new AbortController();
+  using abandoned = runner.begin({ api: "test", text: "", timeoutMs: 60_000, signal: caller.signal });
+  await expect(abandoned.run(async () => caller.abort())).rejects.toThrow("cancelled");
+  using stopped = begin();
+  await expect(stopped.run(async () => draining.abort())).rejects.toThrow("this broker is stopping");
+  expect([abandoned.isAbandoned, stopped.isAbandoned]).toEqual([true, false]);
 });
 
 it("takes the slot from a client that stops reading, but not from a slow one", async () => {

@@ -10,6 +10,7 @@ type Queries = ServiceImpl<typeof QueryService>;
 const codesByStatus: Readonly<Record<number, Code>> = {
   400: Code.InvalidArgument,
   422: Code.FailedPrecondition,
+  499: Code.Canceled,
   503: Code.Unavailable,
 };
 

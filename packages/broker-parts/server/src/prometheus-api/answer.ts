@@ -51,7 +51,11 @@ export async function answer(
     query.signal.addEventListener("abort", () => response.writableEnded || response.destroy());
     await send(response, found, incomplete, query);
   } catch (error) {
-    if (response.headersSent && closed.signal.aborted) return;
+    if (closed.signal.aborted) {
+      // No one receives this status. The metrics count it as a cancellation, and not as a failure of the broker.
+      if (!response.headersSent) response.writeHead(499).end();
+      return;
+    }
     const refusal = ApiError.from(error, deps.timeoutMs);
     // Once headers are sent, no error response is possible. Rethrowing closes the connection, so the caller sees a truncated
     // body.

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { ConnectError } from "@connectrpc/connect";
 import { registerQuery } from "@mon/base/internal";
-import type { Caller, ConcurrencyLimiter } from "@mon/rpc";
+import { type Caller, type ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { ApiError } from "../prometheus-api/api-error.ts";
 import { childOf, ended, follow, timedOut } from "./abort.ts";
 import { QueryMeter } from "./query-meter.ts";
@@ -58,7 +58,10 @@ export class RunningQuery implements Disposable {
   state: "waiting" | "running" | "sending" = "waiting";
   waitedMs = 0;
   isInWorker = false;
+  /** Whether an admin has cancelled it. */
   isCancelled = false;
+  /** Whether its caller stopped waiting for it. */
+  isAbandoned = false;
   /** The cost of its latest evaluation. */
   meter: QueryMeter | undefined;
   /** Why it failed, if it did. */
@@ -240,6 +243,8 @@ export class RunningQuery implements Disposable {
   #explain(error: unknown): unknown {
     const { aborted, reason } = this.signal;
     if (reason instanceof ApiError) return reason;
+    if (this.call.signal?.aborted && reason === this.call.signal.reason) this.isAbandoned = true;
+    else if (aborted && reason === this.#deps.draining.reason) return stopping();
     // The limiter's error says that the query was still waiting.
     if (!aborted || (this.state === "waiting" && error instanceof ConnectError)) return error;
     return ApiError.aborted(reason, this.call.timeoutMs);

@@ -58,14 +58,14 @@ export class QueryLog {
       text: truncate(call.text),
       caller: call.caller?.name ?? "",
       address: call.caller?.address ?? "",
-      state: query.isCancelled ? QueryState.CANCELLED : state,
+      state: query.isCancelled || query.isAbandoned ? QueryState.CANCELLED : state,
       startedAtMs: BigInt(Math.round(this.#now() - durationMs)),
       durationMs: Math.round(durationMs),
       waitedMs: Math.round(query.state === "waiting" ? durationMs : query.waitedMs),
       samplesRead: BigInt(Math.round(meter?.samplesRead ?? 0)),
       peakBytes: BigInt(meter?.peakBytes ?? 0),
       inWorker: query.isInWorker,
-      error: truncate(messageOf(query.error)),
+      error: query.isAbandoned ? "the caller stopped waiting" : truncate(messageOf(query.error)),
     });
   }
 }

@@ -265,7 +265,7 @@ export const QueryState = {
   FAILED: 5,
 
   /**
-   * An admin cancelled it.
+   * An admin cancelled it, or its caller stopped waiting.
    *
    * @generated from enum value: QUERY_STATE_CANCELLED = 6;
    */
