@@ -9,6 +9,7 @@ import { endOfSpace, hostKey, numberKey, singleKey, space } from "./database/key
 import { jsonPayload } from "./database/record.ts";
 import { type DirectoryFormat, encodeVersion, formatVersion, versionKey } from "./database/version.ts";
 import { Deleter } from "./deletes/deleter.ts";
+import type { DiskReserve } from "./disk-reserve.ts";
 import { failureOf } from "./failure.ts";
 import { Generation } from "./head/generation.ts";
 import { Head } from "./head/head.ts";
@@ -49,6 +50,7 @@ export interface ContentsDeps {
   readonly maker: ChunkMaker;
   readonly allowedFormat: () => DirectoryFormat;
   readonly retentionMs: () => number;
+  readonly reserve: Pick<DiskReserve, "refusal" | "floorBytes"> | undefined;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   /** Called once, when nothing more can be written until the directory is reopened. */
   readonly onFailure: (failure: StoreError) => void;
@@ -171,7 +173,7 @@ export class Contents {
       noteUnreadable: (reason) => this.noteUnreadable(reason),
       onRetry: deps.onMergeRetry,
       signal: this.#end.signal,
-      reserveBytes: 2 * options.generationBytes,
+      reserveBytes: () => 2 * options.generationBytes + (deps.reserve?.floorBytes ?? 0),
       memoryBytesMax: options.hostBytesMax,
     });
     const shared = {
@@ -316,6 +318,13 @@ export class Contents {
     return [...this.#losses, ...this.database.tableLosses.all];
   }
 
+  /** Why the last flush failed; undefined if it succeeded. */
+  get flushFailure(): string | undefined {
+    const { failure } = this.#flusher;
+    if (failure === undefined) return undefined;
+    return `the journal cannot be flushed: ${failureOf(failure, this.database.directory).message}`;
+  }
+
   /** Keeps a message about unreadable data, unless there are many already. */
   noteUnreadable(reason: string): void {
     if (this.unreadable.size < unreadableMax) this.unreadable.add(reason);
@@ -379,7 +388,8 @@ export class Contents {
         generation.minBlockEndMs <= closedBeforeMs &&
         (generation.maxBlockEndMs <= closedBeforeMs || this.writer.isOld),
     );
-    if (this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
+    if (this.#deps.reserve?.refusal !== undefined) await this.#shrinkJournal();
+    else if (this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
     await this.upgrade.attempt();
     const result = await this.merger.pack(closedBeforeMs);
     await this.#cache.evictIdle();
@@ -390,11 +400,15 @@ export class Contents {
 
   /** Gives back the disk space that the journal and LevelDB's log took during a burst of writes. */
   async #shrink(): Promise<void> {
+    await this.#shrinkJournal();
+    await this.database.compact({ gte: singleKey(space.latest), lt: endOfSpace(space.latest) });
+  }
+
+  async #shrinkJournal(): Promise<void> {
     // The next generation takes a spare file, so those are emptied before the flush too.
     await this.#exclusively(() => this.#files.shrink());
     await this.#flushGenerations(() => true);
     await this.#exclusively(() => this.#files.shrink());
-    await this.database.compact({ gte: singleKey(space.latest), lt: endOfSpace(space.latest) });
   }
 
   /** Stores chunks of another store; see `LevelStore.addPieces`. */

@@ -46,8 +46,6 @@ import {
   type PieceName,
 } from "@mon/store/driver";
 import type { Contents } from "./contents.ts";
-import { filesOf } from "./database/database.ts";
-import { DirectorySize } from "./database/directory-size.ts";
 import { type DirectoryFormat, formatVersion } from "./database/version.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
@@ -93,6 +91,11 @@ export interface LevelStoreDeps {
   readonly directoryFormat?: () => DirectoryFormat;
   /** How long samples are kept, in milliseconds. A segment spans at most a tenth of it. By default a segment spans a day. */
   readonly retentionMs?: () => number;
+  /**
+   * Whether the store keeps enough disk space to open, trim and delete on a full disk. It then refuses writes a little earlier, and
+   * holds up to 256 MiB in a file once the disk has less than about 4 GiB free. Default false.
+   */
+  readonly keepsReserve?: boolean;
   readonly options?: LevelStoreOptions;
 }
 
@@ -126,10 +129,6 @@ export class LevelStore implements MetricStore {
   #changes = new ChangeLog();
   /** The contents that {@link #changes} refers to. */
   #changesOf: Contents | undefined;
-  readonly #size = new DirectorySize(
-    () => filesOf(this.#deps.directory),
-    () => this.#deps.now(),
-  );
   /** The current limits, from the options or from `configure`. */
   #limits: StoreLimits;
   #verification: Promise<VerifyResult> | undefined;
@@ -152,6 +151,7 @@ export class LevelStore implements MetricStore {
       options: this.#options,
       allowedFormat: deps.directoryFormat ?? (() => formatVersion),
       retentionMs: deps.retentionMs ?? (() => Number.POSITIVE_INFINITY),
+      keepsReserve: deps.keepsReserve ?? false,
       limits: () => this.#limits,
       closed: this.#closed.signal,
     });
@@ -225,9 +225,10 @@ export class LevelStore implements MetricStore {
   async #write(fragments: readonly Fragment[], isLimited: boolean): Promise<readonly WriteFate[]> {
     this.#assertOpen();
     if (fragments.length === 0) return [];
-    const { contents, outage } = this.#directory;
-    if (outage !== undefined || contents === undefined)
-      return fragments.map(() => this.#retry(outage?.reason ?? "the directory is being opened"));
+    const { contents, refusal, reserve } = this.#directory;
+    reserve?.checkIfDue();
+    if (refusal !== undefined || contents === undefined)
+      return fragments.map(() => this.#retry(refusal ?? "the directory is being opened"));
     try {
       return await contents.writer.write(fragments, isLimited, (reason) => this.#retry(reason));
     } finally {
@@ -358,7 +359,7 @@ export class LevelStore implements MetricStore {
 
   async trim(beforeMs: number): Promise<TrimResult> {
     try {
-      return await this.#writable().trim(beforeMs);
+      return await this.#freeSpace((contents) => contents.trim(beforeMs));
     } finally {
       this.changes.noteAll();
     }
@@ -372,9 +373,8 @@ export class LevelStore implements MetricStore {
    * @throws {StoreError} STORE_MATCHER_INVALID; STORE_UNAVAILABLE, also while the directory has to stay in format 2
    */
   async deleteSamples(deletion: Deletion, mark?: DeleteMark): Promise<void> {
-    const { deleter } = this.#writable();
     try {
-      await deleter.delete(deletion, mark);
+      await this.#freeSpace(({ deleter }) => deleter.delete(deletion, mark));
     } catch (error) {
       throw this.#readFailure(error);
     } finally {
@@ -395,9 +395,8 @@ export class LevelStore implements MetricStore {
    * @throws {StoreError} STORE_UNAVAILABLE; what was merged by then stays merged
    */
   async pack(closedBeforeMs: number): Promise<PackResult> {
-    const contents = this.#writable();
     try {
-      return await contents.pack(closedBeforeMs);
+      return await this.#freeSpace((contents) => contents.pack(closedBeforeMs));
     } catch (error) {
       throw this.#readFailure(error);
     }
@@ -476,7 +475,7 @@ export class LevelStore implements MetricStore {
    * @throws {StoreError} STORE_UNAVAILABLE
    */
   async flushPartitions(partitions: readonly Partition[]): Promise<void> {
-    await this.#writable().flushPartitions(partitions);
+    await this.#freeSpace((contents) => contents.flushPartitions(partitions));
   }
 
   /** The partitions that start in these ranges may lack samples, because of damage. */
@@ -547,7 +546,9 @@ export class LevelStore implements MetricStore {
     if (!isHostId(partition.hostId)) return { removed: 0, left: 0 };
     const { maxSliceSamples } = this.#options;
     try {
-      return await this.#writable().removePieces({ maxSliceSamples }, partition, names);
+      this.#assertOpen();
+      // A removal writes little, and is allowed on a full disk.
+      return await this.#directory.writable().removePieces({ maxSliceSamples }, partition, names);
     } catch (error) {
       throw this.#readFailure(error);
     } finally {
@@ -565,7 +566,7 @@ export class LevelStore implements MetricStore {
 
   async stats(): Promise<LevelStoreStats> {
     this.#assertOpen();
-    return await statsOf(this.#directory, this.#size, this.#conflicts);
+    return await statsOf(this.#directory, this.#conflicts);
   }
 
   configure(limits: StoreLimits): void {
@@ -634,7 +635,17 @@ export class LevelStore implements MetricStore {
 
   #writable(): Contents {
     this.#assertOpen();
+    const { refusal } = this.#directory;
+    if (refusal !== undefined) throw new StoreError("STORE_UNAVAILABLE", refusal);
     return this.#directory.writable();
+  }
+
+  /** Runs work that frees disk space, and that may therefore use the reserve. */
+  #freeSpace<T>(work: (contents: Contents) => Promise<T>): Promise<T> {
+    return this.#directory.withReserve(() => {
+      this.#assertOpen();
+      return work(this.#directory.writable());
+    });
   }
 }
 

@@ -1,7 +1,6 @@
 import type { StoreStats } from "@mon/store";
 import { allChunks } from "./chunks/chunk-key.ts";
 import type { Contents } from "./contents.ts";
-import type { DirectorySize } from "./database/directory-size.ts";
 import type { StoreDirectory } from "./store-directory.ts";
 
 /** Statistics of a level store. */
@@ -15,11 +14,11 @@ export interface LevelStoreStats extends StoreStats {
 }
 
 /** @param conflicts - the timestamps at which reads have found samples that disagree */
-export async function statsOf(
-  { contents, outage, damage }: StoreDirectory,
-  size: DirectorySize,
-  conflicts: number,
-): Promise<LevelStoreStats> {
+export async function statsOf(directory: StoreDirectory, conflicts: number): Promise<LevelStoreStats> {
+  await directory.reserve?.check();
+  const { contents, damage, size } = directory;
+  const flushFailure = contents?.flushFailure;
+  const unavailable = directory.refusal ?? (contents?.writer.isFull ? flushFailure : undefined);
   return {
     hosts: contents?.catalogue.hosts ?? 0,
     series: contents?.catalogue.series ?? 0,
@@ -31,7 +30,8 @@ export async function statsOf(
     generations: contents?.journal.head.generations.length ?? 0,
     hostsInMemory: contents?.catalogue.hostsInMemory ?? 0,
     ...(contents && (await segmentStatsOf(contents))),
-    ...(outage === undefined ? {} : { unavailable: outage.reason }),
+    ...(unavailable !== undefined && { unavailable }),
+    ...(flushFailure !== undefined && { flushFailure }),
   };
 }
 

@@ -4,7 +4,9 @@ import { StoreError, type StoreLimits } from "@mon/store";
 import { Contents } from "./contents.ts";
 import { describeLoss } from "./database/damage.ts";
 import { Database, filesOf } from "./database/database.ts";
+import { DirectorySize } from "./database/directory-size.ts";
 import type { DirectoryFormat } from "./database/version.ts";
+import { DiskReserve, reserveFileName } from "./disk-reserve.ts";
 import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -25,6 +27,7 @@ export interface StoreDirectoryDeps {
   readonly allowedFormat: () => DirectoryFormat;
   readonly retentionMs: () => number;
   readonly options: Required<LevelStoreOptions>;
+  readonly keepsReserve: boolean;
   /** Returns the current limits. */
   readonly limits: () => StoreLimits;
   /** Aborted when the store closes: then nothing is reopened. */
@@ -47,13 +50,15 @@ interface Outage {
 /**
  * The disk space that opening needs in addition to the log: a manifest, a table's index, the first batch and the first record.
  */
-const reserveBytes = 256 * 1024;
+const openingBytes = 256 * 1024;
 
 /**
  * Manages the directory of a store. After a failure, it reopens the directory with back-off until it is writable again. Reads
  * work meanwhile, except during the reopening itself.
  */
 export class StoreDirectory {
+  readonly size: DirectorySize;
+  readonly reserve: DiskReserve | undefined;
   readonly #deps: StoreDirectoryDeps;
   #isOpen = false;
   /** The store id of the contents that were loaded last; undefined before the first open. */
@@ -65,7 +70,25 @@ export class StoreDirectory {
   readonly #suspects = new Set<number>();
 
   constructor(deps: StoreDirectoryDeps) {
+    const { directory, now, logger } = deps;
     this.#deps = deps;
+    this.size = new DirectorySize(
+      async () => (await filesOf(directory)).filter(({ name }) => name !== reserveFileName),
+      now,
+    );
+    if (!deps.keepsReserve) return;
+    this.reserve = new DiskReserve({
+      directory,
+      now,
+      storeBytes: () => this.size.bytes(),
+      largestSegmentBytes: () =>
+        this.#contents?.segments.all.reduce((max, { info }) => Math.max(max, info.bytes), 0) ?? 0,
+      onChange: (reason) => {
+        if (reason !== undefined)
+          logger?.warn({ directory, reason }, "writes are refused until the disk has room");
+        else this.#logIfWritable();
+      },
+    });
   }
 
   /** What can be read; undefined for a moment while it is reopened. */
@@ -81,6 +104,11 @@ export class StoreDirectory {
   /** Why nothing can be written for now, and when to retry. */
   get outage(): Readonly<Pick<Outage, "reason" | "retryDelayMs">> | undefined {
     return this.#outage;
+  }
+
+  /** Why new data is refused: an outage, or a disk that has only the reserve left. */
+  get refusal(): string | undefined {
+    return this.#outage?.reason ?? this.reserve?.refusal;
   }
 
   /** Descriptions of lost and unreadable data. */
@@ -106,10 +134,18 @@ export class StoreDirectory {
 
   /** Opens the directory, even if it is only readable. @throws {StoreError} as `LevelStore.open` */
   async open(): Promise<void> {
-    this.#contents = await this.#load();
-    this.#isOpen = true;
-    // If the disk is not writable, an outage has begun and the store is open for reading.
-    await this.#contents.begin().catch(() => {});
+    await this.withReserve(async () => {
+      this.#contents = await this.#load();
+      this.#isOpen = true;
+      // If the disk is not writable, an outage has begun and the store is open for reading.
+      await this.#contents.begin().catch(() => {});
+    });
+    await this.reserve?.start();
+  }
+
+  /** Runs work that must succeed on a full disk. */
+  withReserve<T>(work: () => Promise<T>): Promise<T> {
+    return this.reserve?.lend(work) ?? work();
   }
 
   /** Closes the directory. The signal `closed` must be aborted first. */
@@ -119,6 +155,7 @@ export class StoreDirectory {
     this.#contents = undefined;
     this.#outage = undefined;
     await contents?.close();
+    await this.reserve?.stop();
     await contents?.database.close();
   }
 
@@ -147,6 +184,7 @@ export class StoreDirectory {
         maker,
         allowedFormat: this.#deps.allowedFormat,
         retentionMs: this.#deps.retentionMs,
+        reserve: this.reserve,
         acknowledged: this.#outage?.acknowledged,
         onUpgrade: () => {
           logger?.info({ directory }, "the directory now has format 3; its chunks are converted to segments");
@@ -207,7 +245,7 @@ export class StoreDirectory {
       }
       delayMs = backoff.next();
       if (this.#outage !== undefined) this.#outage.retryDelayMs = delayMs;
-      if (await this.#reopen()) return;
+      if (await this.withReserve(() => this.#reopen())) return;
     }
   }
 
@@ -228,7 +266,7 @@ export class StoreDirectory {
       this.#contents = await this.#load();
       await this.#contents.begin();
       this.#outage = undefined;
-      logger?.info({ directory }, "writes are taken again");
+      this.#logIfWritable();
       return true;
     } catch (error) {
       if (this.#outage !== undefined) {
@@ -239,13 +277,18 @@ export class StoreDirectory {
     }
   }
 
+  #logIfWritable(): void {
+    const { directory, logger } = this.#deps;
+    if (this.refusal === undefined) logger?.info({ directory }, "writes are taken again");
+  }
+
   /** Opening converts LevelDB's log into a table, so it needs free space of the log's size. */
   async #assertRoom(): Promise<void> {
     const { directory } = this.#deps;
     const files = await filesOf(directory);
     const logBytes = files.reduce((sum, { name, bytes }) => (name.endsWith(".log") ? sum + bytes : sum), 0);
     const { bavail, bsize } = await statfs(directory);
-    const needed = logBytes + reserveBytes;
+    const needed = logBytes + openingBytes;
     if (bavail * bsize >= needed) return;
     throw new StoreError(
       "STORE_UNAVAILABLE",

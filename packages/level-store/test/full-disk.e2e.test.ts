@@ -132,12 +132,14 @@ describe.runIf(isRoot)("on a full disk", () => {
     await expect(store.pack(Number.POSITIVE_INFINITY)).rejects.toMatchObject({ code: "STORE_UNAVAILABLE" });
     expect(await readdir(join(directory, "segments"))).toEqual([]);
     expect((await readAll(store, "h")).points).toHaveLength(50 * 200);
+    expect((await store.stats()).flushFailure).toMatch(/cannot be flushed.*no space left/);
 
     await rm(ballast);
     await attempts.waiting();
     attempts.go();
     await store.pack(Number.POSITIVE_INFINITY);
     expect(await readdir(join(directory, "segments"))).toHaveLength(1);
+    expect((await store.stats()).flushFailure).toBeUndefined();
     const copy = await openStore(await copyOf(directory));
     expect((await readAll(copy, "h")).points).toHaveLength(50 * 200);
     expect((await copy.stats()).damage).toEqual([]);
@@ -177,5 +179,44 @@ describe.runIf(isRoot)("on a full disk", () => {
     await fill(store);
     await store.close();
     await expect(store.write([report("h", t0, { a: 1 })])).rejects.toMatchObject({ code: "STORE_NOT_OPEN" });
+  });
+});
+
+describe.runIf(isRoot)("with a reserve", () => {
+  const hourMs = 3_600_000;
+  const all = { startMs: 0, endMs: t0 + 10_000 * hourMs };
+
+  it.each([
+    ["a trim", (store: LevelStore) => store.trim(all.endMs)],
+    [
+      "a delete",
+      (store: LevelStore) =>
+        store.deleteSamples({ selectors: [[{ label: "__name__", type: "=~", value: "m.+" }]], range: all }),
+    ],
+  ])("a store that has filled its disk makes room by %s (P7)", async (_, makeRoom) => {
+    const disk = await smallDisk();
+    await writeFile(join(disk, "ballast"), new Uint8Array(3.5 * 1024 * 1024));
+    const store = await openStore(join(disk, "db"), { keepsReserve: true });
+    let n = 0;
+    const next = () =>
+      report(
+        "h",
+        t0 + ++n * 60_000,
+        Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`m${i}`, Math.sin(n * i)])),
+      );
+    const unavailable = async () => (await store.stats()).unavailable;
+    while ((await unavailable()) === undefined) {
+      while ((await unavailable()) === undefined) await store.write([next()]);
+      await store.pack(0);
+    }
+    expect(await store.write([large])).toMatchObject([
+      { status: "retry", reason: expect.stringContaining("MiB more are free") },
+    ]);
+    expect((await readAll(store, "h")).points).toHaveLength(200 * n);
+
+    await makeRoom(store);
+    await store.pack(0);
+    await expect.poll(unavailable).toBeUndefined();
+    expect(await store.write([large])).toMatchObject([{ status: "stored" }]);
   });
 });

@@ -338,6 +338,8 @@ export interface StoreStats {
   readonly warnings?: readonly string[];
   /** The reason why writes are currently refused; absent while they are accepted. */
   readonly unavailable?: string;
+  /** Why the store cannot move recent writes out of memory. They are durable, but it will refuse writes if this lasts. */
+  readonly flushFailure?: string;
   /** Absent in a store that does not keep its samples in segments. */
   readonly segments?: {
     /** 3, or 2 while the store has to stay readable by earlier releases and writes chunks instead of segments. */

@@ -21,7 +21,11 @@ export function composeCapacity({ config, created, cluster }: Context, time: Tim
       const disk = await statfs(config.dataDir, { bigint: true }).catch(() => undefined);
       return disk === undefined
         ? {}
-        : { sizeBytes: disk.blocks * disk.bsize, freeBytes: disk.bavail * disk.bsize };
+        : {
+            sizeBytes: disk.blocks * disk.bsize,
+            freeBytes: disk.bavail * disk.bsize,
+            usedBytes: (disk.blocks - disk.bfree) * disk.bsize,
+          };
     },
     async estimateCopySize() {
       const bytes = await copySize?.estimate();

@@ -1,6 +1,7 @@
 import {
   BrokerState,
   Durability,
+  type GetDiskSpaceResponse,
   Reason,
   type SegmentStatus,
   type StatusResponse,
@@ -52,7 +53,12 @@ export function addStatus(program: Command, choose: Choose): void {
           const status = await broker.admin.status({}, broker.call);
           const findings = findingsOf(status).filter((finding) => !isAboutHosts(finding));
           isTroubled = status.state !== BrokerState.SERVING || findings.some(isTrouble);
-          return statusView(status);
+          // Older brokers lack this call.
+          const disk =
+            status.store?.kind === "level"
+              ? await broker.admin.getDiskSpace({}, broker.call).catch(() => undefined)
+              : undefined;
+          return statusView({ ...status, disk: disk?.sizeBytes ? disk : undefined });
         };
         const code = await (options.watch === undefined
           ? showOnce(context, fetch)
@@ -65,7 +71,9 @@ export function addStatus(program: Command, choose: Choose): void {
 /** The exit code of `status --check` when something is wrong. */
 const troubleExitCode = 9;
 
-function statusView(status: StatusResponse): View {
+type Status = StatusResponse & { readonly disk: GetDiskSpaceResponse | undefined };
+
+function statusView(status: Status): View {
   const document = statusDocument(status);
   return {
     document,
@@ -96,7 +104,7 @@ function healthSentence(status: StatusResponse): string {
   return `${doing}: ${work.join(", ")}.`;
 }
 
-function statusText(status: StatusResponse, headers: boolean, style: Style): string {
+function statusText(status: Status, headers: boolean, style: Style): string {
   const findings = findingsOf(status);
   const isHealthy = status.state === BrokerState.SERVING && !findings.some(isTrouble);
   const lines = [
@@ -110,7 +118,7 @@ function statusText(status: StatusResponse, headers: boolean, style: Style): str
   return `${lines.join("\n")}\n\n${table}`;
 }
 
-function statusRows(status: StatusResponse): string[][] {
+function statusRows(status: Status): string[][] {
   const { intake, store, process } = status;
   const rows = [
     ["broker", "id", printable(status.brokerId)],
@@ -153,6 +161,7 @@ function statusRows(status: StatusResponse): string[][] {
       ["store", "hosts", String(store.hosts)],
       ["store", "series", String(store.series)],
       ["store", "size", bytes(store.bytes)],
+      ...(status.disk === undefined ? [] : [["store", "disk", diskText(status.disk)]]),
       ["store", "kept for", formatDuration(Number(store.retentionMs))],
       ["store", "conflicts", String(store.conflicts)],
       ["store", "series over limit", String(store.seriesOverLimit)],
@@ -182,6 +191,12 @@ function statusRows(status: StatusResponse): string[][] {
   return rows;
 }
 
+/** The percentage is that of `df`, which leaves out the space that the file system reserves, and rounds up. */
+function diskText({ sizeBytes, freeBytes, usedBytes = sizeBytes - freeBytes }: GetDiskSpaceResponse): string {
+  const percent = Math.ceil((100 * Number(usedBytes)) / Number(usedBytes + freeBytes));
+  return `${percent}% used, ${bytes(freeBytes)} free of ${bytes(sizeBytes)}`;
+}
+
 function segmentRows(segments: SegmentStatus): string[][] {
   const { directoryFormat, mergeBacklog, isConverting, chunkBytes, convertedBytes } = segments;
   if (directoryFormat < 3) return [["store", "format", `${directoryFormat}, until all brokers are upgraded`]];
@@ -209,7 +224,7 @@ function serverRows(server: StoreServer): string[][] {
   return [["server", printable(server.name), facts.join(", ")]];
 }
 
-function statusDocument(status: StatusResponse): Record<string, unknown> {
+function statusDocument(status: Status): Record<string, unknown> {
   const { intake, store, process } = status;
   const latency = intake?.ackLatency;
   return {
@@ -254,6 +269,11 @@ function statusDocument(status: StatusResponse): Record<string, unknown> {
       series: jsonInteger(store.series),
       seriesOverLimit: jsonInteger(store.seriesOverLimit),
       bytes: jsonInteger(store.bytes),
+      disk: status.disk && {
+        sizeBytes: jsonInteger(status.disk.sizeBytes),
+        usedBytes: jsonInteger(status.disk.usedBytes ?? status.disk.sizeBytes - status.disk.freeBytes),
+        freeBytes: jsonInteger(status.disk.freeBytes),
+      },
       retentionMs: jsonInteger(store.retentionMs),
       conflicts: jsonInteger(store.conflicts),
       damage: store.damage,

@@ -63,6 +63,7 @@ export function createStore(config: BrokerConfig, deps: StoreDeps): CreatedStore
         chunkVersion,
         directoryFormat,
         retentionMs,
+        keepsReserve: true,
         options,
       });
       const kept = localRetention(config, { store, storage: recordFile(config.dataDir, config.nodeId) }, now);

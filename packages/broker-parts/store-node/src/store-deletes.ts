@@ -35,11 +35,12 @@ export class StoreDeletes {
   async prepare(): Promise<void> {
     const { store } = this.#deps;
     this.#assertNotMoving();
-    const { segments, unavailable } = await store.stats();
+    const { segments, unavailable, flushFailure } = await store.stats();
     // A Redis that is out of memory refuses writes, but still deletes.
-    if (segments !== undefined && unavailable !== undefined)
-      throw new StoreError("STORE_UNAVAILABLE", unavailable);
-    if (segments?.isConverting === true) await store.pack(Number.NEGATIVE_INFINITY);
+    if (segments === undefined) return;
+    // On a full disk, packing does the flush that a delete needs. If that fails, the delete is refused before a cluster has agreed on it.
+    if (segments.isConverting || (unavailable ?? flushFailure) !== undefined)
+      await store.pack(Number.NEGATIVE_INFINITY);
   }
 
   /** Deletes samples, also those that wait in the queue. @throws as {@link prepare} */

@@ -41,7 +41,7 @@ export interface MergerDeps {
   /** Aborts when nothing more is written. */
   readonly signal: AbortSignal;
   /** The disk space that merges leave to the journal. */
-  readonly reserveBytes: number;
+  readonly reserveBytes: () => number;
   /** The memory that one merge may take, roughly. */
   readonly memoryBytesMax: number;
 }
@@ -56,6 +56,8 @@ const tombstonesMax = 16;
 const mergeTargets = { bytes: 1_024, min: 32_768 } as const;
 /** The size of the chunks that one conversion step reads. A conversion needs no more spare disk space than that. */
 const convertBytesMin = 8 * 1024 * 1024;
+/** Room for the batch that lists a new segment. */
+const batchBytes = 256 * 1024;
 /** Imported chunks are converted when no others have come for this long, in milliseconds. */
 const quietMs = 2_000;
 
@@ -344,18 +346,23 @@ export class Merger {
       isConverting ? Number.NEGATIVE_INFINITY : closedBeforeMs,
       this.#targetsMax,
     );
-    if (plan !== undefined) return this.#merge(plan);
-    if (isConverting) return this.#convert(cursor);
+    const result = plan ? await this.#merge(plan) : isConverting ? await this.#convert(cursor) : undefined;
+    if (result !== undefined) return result;
     // Deletes often come in series, so the rewrite waits for the next `pack` unless many tombstones slow the reads.
     const tombstonesKept = closedBeforeMs === Number.NEGATIVE_INFINITY ? tombstonesMax : 0;
-    const deletedFrom = this.#mergeable.find(({ tombstones }) => tombstones.length > tombstonesKept);
+    // On a full disk, each small segment makes room for the rewrite of a larger one.
+    const [deletedFrom] = this.#mergeable
+      .filter(({ tombstones }) => tombstones.length > tombstonesKept)
+      .sort((a, b) => a.info.bytes - b.info.bytes);
     return deletedFrom && this.#merge({ inputs: [deletedFrom], level: deletedFrom.info.level });
   }
 
   async #merge({ inputs, level }: PlannedMerge<Segment>): Promise<PackResult | undefined> {
     const { maker, batches, segments, noteUnreadable } = this.#deps;
     const bytesBefore = sumOf(inputs.map(({ info }) => info));
-    if (!(await this.#hasRoom(bytesBefore, "merging"))) return undefined;
+    // A single segment is rewritten to free space, so that must not wait for much of it.
+    const leftBytes = inputs.length === 1 ? batchBytes : this.#deps.reserveBytes();
+    if (!(await this.#hasRoom(bytesBefore, "merging", leftBytes))) return undefined;
     const result = await maker
       .rewrite({
         kind: "merge",
@@ -459,9 +466,9 @@ export class Merger {
     });
   }
 
-  async #hasRoom(bytes: number, work: string): Promise<boolean> {
+  async #hasRoom(bytes: number, work: string, leftBytes = this.#deps.reserveBytes()): Promise<boolean> {
     const { bavail, bsize } = await statfs(this.#deps.segments.folder);
-    const needed = bytes + this.#deps.reserveBytes;
+    const needed = bytes + leftBytes;
     if (bavail * bsize >= needed) return true;
     this.pause = `${work} is paused: it needs ${needed} bytes of free disk space, and ${bavail * bsize} are free`;
     return false;

@@ -103,7 +103,7 @@ export class Writer {
 
   /** Returns each fragment's host, with undefined for new hosts. The whole result is undefined if the write has to wait. */
   #hostsFor(fragments: readonly Fragment[]): (WriterHost | undefined)[] | undefined {
-    return this.#paused === undefined && !this.#isFull ? this.#deps.cache.hostsOf(fragments) : undefined;
+    return this.#paused === undefined && !this.isFull ? this.#deps.cache.hostsOf(fragments) : undefined;
   }
 
   /**
@@ -113,7 +113,7 @@ export class Writer {
    */
   async #wait(fragments: readonly Fragment[]): Promise<string | undefined> {
     await this.#paused;
-    if (this.#isFull) {
+    if (this.isFull) {
       this.#deps.flusher.begin();
       if (this.#deps.flusher.failure !== undefined || this.#waitingBytes > this.#deps.maxQueuedBytes) {
         return `${this.#deps.journal.head.bytes} bytes are already waiting to be flushed`;
@@ -131,7 +131,8 @@ export class Writer {
     return this.#refusal;
   }
 
-  get #isFull(): boolean {
+  /** Whether writes have to wait for a flush. */
+  get isFull(): boolean {
     const { head } = this.#deps.journal;
     if (head.generations.length > generationsMax) return true;
     return head.closed !== undefined && this.#isActiveFull;

@@ -22,16 +22,17 @@ export function StoreSummary({
   const disk = useRpc(AdminService.method.getDiskSpace, store?.kind === "level" ? {} : null).data;
   if (store === undefined) return null;
 
-  const space = (size: bigint, free: bigint): VNode => (
+  const space = (size: bigint, free: bigint, used: bigint = size - free): VNode => (
     <>
-      <Meter ratio={1 - Number(free) / Number(size)} />
+      <Meter ratio={Number(used) / Number(used + free)} />
       <small class="settings-note">
         {t.free(format.value(Number(free), "bytes"), format.value(Number(size), "bytes"))}
       </small>
     </>
   );
   const items: [string, ComponentChildren][] = [[t.size, format.value(Number(store.bytes), "bytes")]];
-  if (disk !== undefined && disk.sizeBytes > 0n) items.push([t.disk, space(disk.sizeBytes, disk.freeBytes)]);
+  if (disk !== undefined && disk.sizeBytes > 0n)
+    items.push([t.disk, space(disk.sizeBytes, disk.freeBytes, disk.usedBytes)]);
   for (const { name, bytes, bytesMax } of store.servers)
     if (bytesMax > 0n)
       items.push([t.memory(name), space(bytesMax, bytes < bytesMax ? bytesMax - bytes : 0n)]);

@@ -46,6 +46,8 @@ export interface ReplicatedCluster extends RingSource {
   silentMsOf(nodeId: string): number | undefined;
   /** @throws {ConnectError} when it does not answer */
   peer(nodeId: string): Pick<PeerConnection, "client" | "flushes">;
+  /** Whether another member answers heartbeats, whatever the state of its store. */
+  isHeard?(nodeId: string): boolean;
 }
 
 /** A store that can be replicated. */
@@ -183,7 +185,14 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   get problem(): string | undefined {
     if (!this.#rings.isCurrent) return "this broker waits for a majority of the cluster";
     if (!this.#server.isServing) return "this broker was away, and first hands over what it no longer owns";
-    return this.refusedShare < 1 ? undefined : "too few brokers answer to store reports";
+    if (this.refusedShare < 1) return undefined;
+    const { cluster } = this.#deps;
+    const others = this.#rings.view.topology.allHolders().nodeIds.filter((id) => id !== cluster.nodeId);
+    if (!others.every((id) => cluster.isHeard?.(id))) return "too few brokers answer to store reports";
+    return (
+      this.#storeProblem ??
+      "too few brokers answer that their store accepts writes: see monctl status on each of them"
+    );
   }
 
   /** The estimated share of reports, from 0 to 1, that are refused because too few brokers are available to store them. */

@@ -105,7 +105,7 @@ const refusedPart: Check = ({ refusedShare }) => {
   return about("reports_refused", "critical", [], {
     summary: `${shareText(refusedShare)} reports are refused`,
     meaning: "too few brokers answer to store them",
-    remedy: "start the brokers that are down",
+    remedy: "start the brokers that are down, and check the disks of the others with monctl status",
   });
 };
 

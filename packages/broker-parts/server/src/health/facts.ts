@@ -98,6 +98,7 @@ export interface AlertFacts {
 export interface StoreFacts {
   /** Why the store does not accept writes; undefined while it does. */
   readonly unavailable?: string | undefined;
+  readonly flushFailure?: string | undefined;
   /** What was lost or cannot be read. */
   readonly damage: readonly string[];
   /** What puts data at risk. */

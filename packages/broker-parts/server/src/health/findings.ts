@@ -39,7 +39,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
 }
 
 function storeFindings(
-  { unavailable, damage, warnings = [] }: StoreFacts,
+  { unavailable, flushFailure, damage, warnings = [] }: StoreFacts,
   cluster: ClusterFacts | undefined,
 ): Finding[] {
   // Where brokers share a store, no other broker can store a report elsewhere.
@@ -54,6 +54,9 @@ function storeFindings(
   };
   return [
     ...(unavailable === undefined ? [] : [away]),
+    ...(flushFailure === undefined || flushFailure === unavailable
+      ? []
+      : few("store_at_risk", "warning", [flushFailure], remedyFor(flushFailure))),
     ...few("data_damaged", "warning", damage, "restore a backup if no other broker has the data"),
     ...few("store_at_risk", "notice", warnings, ""),
   ];
@@ -63,7 +66,7 @@ function storeFindings(
 function remedyFor(unavailable: string): string {
   if (/\bOOM\b/.test(unavailable)) return `raise maxmemory, or ${keepLess}`;
   if (/ENOSPC|no space left|disk is full/i.test(unavailable))
-    return `free some space or enlarge the disk; to need less afterwards, ${keepLess}`;
+    return `free some space or enlarge the disk, or delete series, or ${keepLess}`;
   return "the store recovers by itself once the cause is fixed";
 }
 
@@ -191,8 +194,8 @@ function deliveryFindings({ deliveryProblems = [], cluster }: HealthFacts): Find
     .slice(0, deliveryFindingsMax);
 }
 
-function refusalFindings({ refusal, clock }: HealthFacts): Finding[] {
-  if (refusal === undefined) return [];
+function refusalFindings({ refusal, clock, store }: HealthFacts): Finding[] {
+  if (refusal === undefined || refusal === store.unavailable) return [];
   const isClock = refusal === clock.offset;
   return [
     {
