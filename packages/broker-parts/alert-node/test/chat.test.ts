@@ -195,3 +195,26 @@ it("gives each broker of a cluster a share of the rate limit, and starves no gro
   expect(await test.notify(alerts, 60_000)).toHaveLength(6);
   expect(alerts.every((alert) => test.receivers.haveTold(alert))).toBe(true);
 });
+
+it.each([
+  [
+    "dingtalk",
+    200,
+    '{"errcode":660026,"errmsg":"sending too many messages per minute"}',
+    "blocks the bot",
+    600_000,
+  ],
+  ["wecom", 200, '{"errcode":45033,"errmsg":"api concurrent out of limit"}', "limits concurrent", 60_000],
+  ["feishu", 400, '{"code":9499,"msg":"too many request"}', "limits the rate", 60_000],
+  ["feishu", 400, '{"code":9499,"msg":"Bad Request"}', "could not read the request", 5_000],
+])(
+  "%s's HTTP %i with %s means that it %s, and is retried after %i ms",
+  async (name, status, body, advice, waitMs) => {
+    using mock = await startMockService("");
+    mock.response = { status, body };
+    const test = new TestReceivers({ [name]: { url: mock.origin } });
+    expect(await test.notify([db7])).toMatchObject([{ answer: expect.stringContaining(advice) }]);
+    expect(await test.notify([db7], waitMs - 1)).toEqual([]);
+    expect(await test.notify([db7], 1)).toHaveLength(1);
+  },
+);

@@ -36,6 +36,7 @@ export const dingtalk: ChatService = {
     [430_101, rejectedContent],
     [430_102, rejectedContent],
     [430_104, rejectedContent],
+    [660_026, throttled],
   ]),
   // Nothing needs escaping: DingTalk takes mentions from a separate field, so the text has no markup.
   escape: (text) => text,

@@ -2,6 +2,9 @@ import { createHmac } from "node:crypto";
 import { resultCodeOf } from "../http-post.ts";
 import type { ChatService } from "./chat-service.ts";
 
+const badRequestCode = 9_499;
+const throttledCode = 11_232;
+
 /** Custom bots of Feishu and Lark: https://open.feishu.cn/document/client-docs/bot-v3/add-custom-bot */
 export const feishu: ChatService = {
   name: "feishu",
@@ -12,8 +15,8 @@ export const feishu: ChatService = {
   // The limit is 20 KB for the whole body.
   textBytesMax: 19_000,
   errors: new Map([
-    [9_499, { advice: "Feishu could not read the request" }],
-    [11_232, { advice: "Feishu limits the rate of messages", pauseMs: 60_000 }],
+    [badRequestCode, { advice: "Feishu could not read the request" }],
+    [throttledCode, { advice: "Feishu limits the rate of messages", pauseMs: 60_000 }],
     [19_001, { advice: "check the token in alerts.feishu.url" }],
     [19_021, { advice: "check alerts.feishu.secret and the broker's clock" }],
     [19_022, { advice: "add the broker's address to the bot's IP allowlist" }],
@@ -28,6 +31,12 @@ export const feishu: ChatService = {
     const body = JSON.stringify({ ...(sign && { timestamp, sign }), msg_type: "text", content: { text } });
     return { url: new URL(url), body, secrets: [secret, sign] };
   },
-  // `StatusCode` is the older name of the field.
-  codeOf: ({ json }) => resultCodeOf(json.code ?? json.StatusCode),
+  codeOf({ json }) {
+    // `StatusCode` is the older name of the field.
+    const code = resultCodeOf(json.code ?? json.StatusCode);
+    // Feishu also throttles with the code for a bad request, and only the message tells the two apart.
+    const isThrottled =
+      code === badRequestCode && typeof json.msg === "string" && /too many request/i.test(json.msg);
+    return isThrottled ? throttledCode : code;
+  },
 };

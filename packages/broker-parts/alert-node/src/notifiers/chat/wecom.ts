@@ -9,6 +9,7 @@ export const wecom: ChatService = {
   errors: new Map([
     [-1, { advice: "WeCom is busy" }],
     [45_009, { advice: "WeCom accepts 20 messages a minute for each bot", pauseMs: 60_000 }],
+    [45_033, { advice: "WeCom limits concurrent requests to a bot", pauseMs: 60_000 }],
     [93_000, { advice: "check the key in alerts.wecom.url, and that the bot is still in the group" }],
   ]),
   // `<@name>` is a mention.
