@@ -110,7 +110,7 @@ export class AlertNode {
       nodeId: deps.config.nodeId,
       receivers: () => this.#loadReceivers(),
       problems: () => this.problems,
-      alertmanagers: () => this.#config.alertmanagers,
+      config: () => this.#config,
       reads: { series: deps.series, limits: deps.queryLimits ?? deps.config.query, draining: deps.draining },
       brokerIds: () => [deps.config.nodeId, ...(deps.cluster?.state.members.keys() ?? [])],
       externalUrl: () => this.#effectiveConfig().externalUrl ?? "",

@@ -36,8 +36,8 @@ function audit({ values }: HandlerContext, asked: Readonly<Record<string, unknow
 
 /** Creates the implementation of `mon.v1.AlertService`. */
 export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof AlertService> {
-  const { nodeId, all, receivers, problems, agreement, alertmanagers, now } = deps;
-  const silences = new Silences({ agreement, alertmanagers, now });
+  const { nodeId, all, receivers, problems, agreement, config, now } = deps;
+  const silences = new Silences({ agreement, config, now });
   return {
     async listRuleGroups() {
       const { groups, missingBrokerIds } = await all({ loadRules: true });

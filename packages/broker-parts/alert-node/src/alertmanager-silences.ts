@@ -1,4 +1,5 @@
 import type { Silence } from "@mon/alerts/agreed";
+import type { AlertmanagerAuthConfig } from "@mon/config";
 import type { Matcher } from "@mon/store";
 import { callAlertmanager } from "./notifiers/alertmanager-api.ts";
 
@@ -29,9 +30,11 @@ const timeoutMs = 3_000;
 /** A client for the silences of one Alertmanager. All methods throw if it is unreachable or rejects the request. */
 export class AlertmanagerSilences {
   readonly #url: string;
+  readonly #auth: AlertmanagerAuthConfig | undefined;
 
-  constructor(url: string) {
+  constructor(url: string, auth: AlertmanagerAuthConfig | undefined) {
     this.#url = url;
+    this.#auth = auth;
   }
 
   /** Lists all silences, including expired ones. Those that mon forwarded are returned with mon's id. */
@@ -72,7 +75,7 @@ export class AlertmanagerSilences {
     path: string,
     body?: unknown,
   ): ReturnType<typeof callAlertmanager> {
-    return callAlertmanager(this.#url, { method, path, body, signal: AbortSignal.timeout(timeoutMs) });
+    return callAlertmanager(this.#url, { method, path, body, auth: this.#auth, timeoutMs });
   }
 }
 

@@ -1,5 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type AlertsChange, encodeAlertsCommand, type Silence } from "@mon/alerts/agreed";
+import type { AlertsConfig } from "@mon/config";
 import { compileMatchers } from "@mon/store";
 import type { AlertAgreement } from "./agreement.ts";
 import { AlertmanagerSilences } from "./alertmanager-silences.ts";
@@ -9,8 +10,8 @@ import { refusing } from "./refusing.ts";
 /** Where silences are kept. */
 export interface SilencesDeps {
   readonly agreement: AlertAgreement;
-  /** The URLs that are configured now. */
-  readonly alertmanagers: () => readonly string[];
+  /** Returns the current settings. */
+  readonly config: () => Pick<AlertsConfig, "alertmanagerAuth" | "alertmanagers">;
   readonly now: () => number;
 }
 
@@ -95,8 +96,11 @@ export class Silences {
     failure: string,
     call: (alertmanager: AlertmanagerSilences) => Promise<Value>,
   ): Promise<Answered<Value[]>> {
-    const urls = [...new Set(this.#deps.alertmanagers())];
-    const results = await Promise.allSettled(urls.map((url) => call(new AlertmanagerSilences(url))));
+    const { alertmanagers, alertmanagerAuth } = this.#deps.config();
+    const urls = [...new Set(alertmanagers)];
+    const results = await Promise.allSettled(
+      urls.map((url) => call(new AlertmanagerSilences(url, alertmanagerAuth))),
+    );
     return {
       value: results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : [])),
       problems: results.flatMap((result, i) =>

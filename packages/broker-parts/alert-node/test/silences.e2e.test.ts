@@ -115,7 +115,11 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
   it("alerts can be silenced while the brokers have no majority", async () => {
     const agreement = new OwnAgreement(undefined, Date.now);
     agreement.propose = () => Promise.reject(new Error("no leader"));
-    const silences = new Silences({ agreement, alertmanagers: () => [first.url], now: Date.now });
+    const silences = new Silences({
+      agreement,
+      config: () => ({ alertmanagers: [first.url] }),
+      now: Date.now,
+    });
     const { problems } = await silences.create({
       id: crypto.randomUUID(),
       createdBy: "",

@@ -47,3 +47,26 @@ it("reports a failure as ongoing until another broker has taken its alerts over"
     { ongoing: false, summary: "1 attempt to notify webhook failed in the last hour" },
   ]);
 });
+
+it("waits until the date in Retry-After", async () => {
+  using mock = await startMockService("");
+  const headers = { date: "Tue, 14 Nov 2023 10:00:00 GMT", "retry-after": "Tue, 14 Nov 2023 10:02:00 GMT" };
+  mock.response = { status: 429, headers, body: "" };
+  const test = new TestReceivers({ webhook: { url: mock.origin } });
+  await test.notify(alerts);
+  expect(await test.notify(alerts, 119_999)).toEqual([]);
+  expect(await test.notify(alerts, 1)).toHaveLength(1);
+});
+
+it.each([
+  ["", { username: "mon", password: "pä:ss" }, "Basic bW9uOnDDpDpzcw=="],
+  ["mon:p%C3%A4%3Ass@", {}, "Basic bW9uOnDDpDpzcw=="],
+  ["mon:unused@", { bearerToken: "a-token" }, "Bearer a-token"],
+])("authenticates with %j in the URL and the keys %j, and shows neither", async (user, keys, header) => {
+  using mock = await startMockService("");
+  mock.response = { status: 401, body: header };
+  const test = new TestReceivers({ webhook: { url: mock.origin.replace("//", `//${user}`), ...keys } });
+  const [delivery] = await test.notify(alerts);
+  expect(mock.requests[0]!.headers.authorization).toBe(header);
+  expect(delivery!.answer).toMatch(/^HTTP 401: \w+ <redacted>; check the credentials in alerts.webhook$/);
+});

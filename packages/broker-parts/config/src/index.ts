@@ -16,9 +16,11 @@ export {
 } from "@mon/config-file";
 export { type Assignments, assignmentsOf } from "./assignments.ts";
 export type {
+  AlertmanagerAuthConfig,
   AlertsConfig,
   BrokerConfig,
   HistogramRangeRule,
+  HttpCredentials,
   RangeRule,
   RetentionRule,
   ScalingConfig,

@@ -50,3 +50,24 @@ it("refuses a mail password without STARTTLS unless that is allowed", () => {
   expect(() => loadYaml(`alerts.email: {${email}}`)).toThrow("would send the password unencrypted");
   expect(() => loadYaml(`alerts.email: {${email}, allowCleartextPassword: true}`)).not.toThrow();
 });
+
+it("does not show the user and password in a webhook's URL", () => {
+  const loaded = loadYaml("alerts.webhook.url: https://mon:SECRET@127.0.0.1:1/hook");
+  expect(shownValueOf(loaded, "alerts.webhook.url")).toBe("https://127.0.0.1:1/<redacted>");
+});
+
+it.each([
+  ["webhook: {password: SECRET}", "alerts.webhook.username and alerts.webhook.password together"],
+  ["webhook: {username: u, password: SECRET, bearerToken: SECRET}", "either alerts.webhook.username or"],
+  ["webhook: {bearerToken: Bearer SECRET}", "token without spaces"],
+  ["alertmanagerAuth: {bearerToken: SECRET}", "list their URLs in alerts.alertmanagerAuth.servers"],
+])("refuses alerts.%s without repeating the secret", (settings, remedy) => {
+  const { message } = configErrorOf(() => loadYaml(`alerts.${settings}`));
+  expect(message).toContain(remedy);
+  expect(message).not.toContain("SECRET");
+});
+
+it("keeps the Alertmanagers' credentials, and the servers that get them, out of the cluster's settings", () => {
+  for (const name of ["servers", "password", "bearerTokenFile"])
+    expect(homeOf(`alerts.alertmanagerAuth.${name}`)).toBe("node");
+});

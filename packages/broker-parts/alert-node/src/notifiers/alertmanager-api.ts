@@ -1,32 +1,47 @@
-import { answerOf } from "./http-post.ts";
+import type { AlertmanagerAuthConfig } from "@mon/config";
+import { type HttpRequest, type HttpResponse, sendRequest } from "./http-client.ts";
 
-export interface AlertmanagerCall {
-  readonly method: "DELETE" | "GET" | "POST";
+/** This is enough for a list of about 50,000 silences. */
+const responseBytesMax = 32 * 1024 * 1024;
+const redirectsMax = 5;
+
+export interface AlertmanagerCall extends Pick<HttpRequest, "method" | "timeoutMs"> {
   /** The path relative to `/api/v2/`. */
   readonly path: string;
   /** Sent as JSON. */
   readonly body?: unknown;
-  readonly signal: AbortSignal;
+  readonly auth: AlertmanagerAuthConfig | undefined;
+  readonly signal?: AbortSignal;
 }
 
 /**
  * Calls version 2 of an Alertmanager's API.
  *
- * @param url - the base URL, without `/api/v2`
+ * @param baseUrl - the URL without `/api/v2`
  * @throws if the Alertmanager is unreachable or responds with an error
  */
-export async function callAlertmanager(
-  url: string,
-  { method, path, body, signal }: AlertmanagerCall,
-): Promise<{ readonly status: number; readonly text: string }> {
-  const response = await fetch(new URL(`api/v2/${path}`, url.replace(/\/?$/, "/")), {
-    method,
-    signal,
-    ...(body !== undefined && {
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(body),
-    }),
-  });
-  if (!response.ok) throw new Error(answerOf(response.status, await response.text()));
-  return { status: response.status, text: await response.text() };
+export async function callAlertmanager(baseUrl: string, call: AlertmanagerCall): Promise<HttpResponse> {
+  const { method, path, auth, timeoutMs, signal } = call;
+  const body = call.body === undefined ? undefined : JSON.stringify(call.body);
+  let url = new URL(`api/v2/${path}`, baseUrl.replace(/\/?$/, "/"));
+  for (let redirects = 0; ; redirects++) {
+    const credentials = auth?.servers.some((server) => new URL(server).origin === url.origin)
+      ? auth
+      : undefined;
+    const response = await sendRequest(
+      { method, url, body, credentials, timeoutMs, responseBytesMax },
+      signal,
+    );
+    if (response.ok) return response;
+    if (response.status === 401) throw new Error(`${response.answer}; check alerts.alertmanagerAuth`);
+    const location = redirectOf(response, method);
+    if (location === undefined || redirects === redirectsMax) throw new Error(response.answer);
+    url = new URL(location, url);
+  }
+}
+
+/** Returns the location of a redirect that keeps the method. A POST that became a GET would succeed and deliver nothing. */
+function redirectOf({ status, headers: { location } }: HttpResponse, method: string): string | undefined {
+  const statuses = method === "POST" ? [307, 308] : [301, 302, 307, 308];
+  return statuses.includes(status) && typeof location === "string" ? location : undefined;
 }

@@ -18,6 +18,7 @@ export class Alertmanager implements Receiver {
   readonly waiting = 0;
   readonly #url: string;
   #externalUrl = "";
+  #auth: AlertsConfig["alertmanagerAuth"];
   readonly #feed = new AlertFeed(repeatMs);
   #retryAtMs = 0;
   readonly #backoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
@@ -28,7 +29,8 @@ export class Alertmanager implements Receiver {
     this.configure(config);
   }
 
-  configure({ externalUrl = "" }: AlertsConfig): void {
+  configure({ externalUrl = "", alertmanagerAuth }: AlertsConfig): void {
+    this.#auth = alertmanagerAuth;
     this.#externalUrl = externalUrl;
   }
 
@@ -88,7 +90,9 @@ export class Alertmanager implements Receiver {
       method: "POST",
       path: "alerts",
       body,
-      signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
+      auth: this.#auth,
+      timeoutMs,
+      signal,
     });
     return `HTTP ${status}`;
   }

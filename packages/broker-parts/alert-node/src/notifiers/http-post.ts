@@ -1,32 +1,20 @@
-import { redact, secretsOfUrl } from "./redaction.ts";
+import { type HttpRequest, type HttpResponse, sendRequest } from "./http-client.ts";
+import { secretsOfUrl } from "./redaction.ts";
 import { RefusalError } from "./send-message.ts";
 
 const timeoutMs = 10_000;
 const responseBytesMax = 65_536;
-const shownLengthMax = 300;
 /** Applies to HTTP 429 without a usable `Retry-After`. */
 const pauseMsDefault = 5_000;
 const pauseMsMax = 600_000;
 
-/** A POST request with a JSON body. */
-export interface JsonRequest {
-  readonly url: URL;
-  readonly body: string;
-  readonly headers?: Readonly<Record<string, string>>;
-  /** Strings to redact if the response echoes them, in addition to the URL's path and query. */
-  readonly secrets?: readonly (string | undefined)[];
-}
+/** A POST request with a JSON body. The URL's path and query are treated as secrets. */
+export type JsonRequest = Pick<HttpRequest, "body" | "credentials" | "headers" | "secrets" | "url">;
 
 /** The response to a {@link JsonRequest}. */
-export interface HttpResponse {
-  /** Whether the status is 2xx. */
-  readonly ok: boolean;
-  /** The start of the body. It may contain secrets. */
-  readonly text: string;
+export interface JsonResponse extends HttpResponse {
   /** The parsed body. It is empty unless the body is a JSON object. */
   readonly json: Readonly<Record<string, unknown>>;
-  /** The status and the start of the body on one line, without secrets. */
-  readonly answer: string;
 }
 
 /**
@@ -34,48 +22,20 @@ export interface HttpResponse {
  *
  * @throws {RefusalError} for HTTP 429; other errors when there is no response
  */
-export async function postJson(
-  { url, body, headers = {}, secrets = [] }: JsonRequest,
-  signal: AbortSignal,
-): Promise<HttpResponse> {
-  const response = await fetch(url, {
-    method: "POST",
-    headers: { "content-type": "application/json", ...headers },
-    body,
-    redirect: "manual",
-    signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
-  });
-  const text = await readStart(response);
-  const answer = answerOf(response.status, redact(text, [...secretsOfUrl(url), ...secrets]));
-  if (response.status === 429) throw new RefusalError(answer, pauseMsOf(response.headers.get("retry-after")));
-  return { ok: response.ok, text, json: membersOf(text), answer };
-}
-
-/** Describes a response on one line of bounded length. */
-export function answerOf(status: number, text: string): string {
-  const line = text
-    .replace(/[\s\p{Cc}]+/gu, " ")
-    .trim()
-    .slice(0, shownLengthMax)
-    .toWellFormed();
-  return `HTTP ${status}${line === "" ? "" : `: ${line}`}`;
+export async function postJson(request: JsonRequest, signal: AbortSignal): Promise<JsonResponse> {
+  const secrets = [...secretsOfUrl(request.url), ...(request.secrets ?? [])];
+  const response = await sendRequest(
+    { ...request, method: "POST", secrets, timeoutMs, responseBytesMax },
+    signal,
+  );
+  if (response.status === 429) throw new RefusalError(response.answer, pauseMsOf(response));
+  return { ...response, json: membersOf(response.text) };
 }
 
 /** Reads a service's result code, which is a number or a string of digits. @returns undefined for anything else */
 export function resultCodeOf(value: unknown): number | undefined {
   if (typeof value === "number") return value;
   return typeof value === "string" && /^-?\d+$/.test(value) ? Number(value) : undefined;
-}
-
-async function readStart({ body }: Response): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body ?? []) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes >= responseBytesMax) break;
-  }
-  return new TextDecoder().decode(Buffer.concat(chunks));
 }
 
 function membersOf(text: string): Readonly<Record<string, unknown>> {
@@ -87,7 +47,12 @@ function membersOf(text: string): Readonly<Record<string, unknown>> {
   }
 }
 
-function pauseMsOf(retryAfter: string | null): number {
+/** `Retry-After` is a number of seconds, or a date by the server's clock. */
+function pauseMsOf({ headers }: HttpResponse): number {
+  const retryAfter = String(headers["retry-after"]);
   const seconds = Number(retryAfter);
-  return seconds > 0 ? Math.min(seconds * 1_000, pauseMsMax) : pauseMsDefault;
+  const pauseMs = Number.isNaN(seconds)
+    ? Date.parse(retryAfter) - Date.parse(String(headers.date))
+    : seconds * 1_000;
+  return pauseMs > 0 ? Math.min(pauseMs, pauseMsMax) : pauseMsDefault;
 }

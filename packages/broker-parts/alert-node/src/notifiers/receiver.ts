@@ -45,11 +45,13 @@ export interface Receiver {
   configure(config: AlertsConfig): void;
 }
 
-/** Describes an error, including its cause, which is where `fetch` puts the real reason. */
+/** Describes an error and its cause. */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const { message, cause } = error;
-  if (!(cause instanceof Error)) return message;
-  // A host with several addresses fails with an AggregateError, which has no message of its own.
-  return `${message}: ${cause instanceof AggregateError ? cause.errors.map(reasonOf).join(", ") : cause.message}`;
+  return error.cause instanceof Error ? `${messageOf(error)}: ${messageOf(error.cause)}` : messageOf(error);
+}
+
+/** A host with several addresses fails with an AggregateError, which has no message of its own. */
+function messageOf(error: Error): string {
+  return error instanceof AggregateError ? error.errors.map(reasonOf).join(", ") : error.message;
 }

@@ -9,10 +9,11 @@ import { RefusalError, type SendMessage } from "./send-message.ts";
 /** Posts messages to a URL, with Alertmanager's body or that of a template. */
 export function createWebhook(
   url: string,
-  { secret, bodyFile }: AlertsConfig["webhook"],
+  { secret, bodyFile, username, password, bearerToken }: AlertsConfig["webhook"],
   externalUrl: string,
 ): SendMessage {
   const target = new URL(url);
+  const credentials = { username, password, bearerToken };
   // DingTalk and WeCom refuse with HTTP 200 and `errcode`. Feishu does so with `code`, which other receivers use for success.
   const codeField = target.pathname.startsWith("/open-apis/bot/v2/hook/") ? "code" : "errcode";
   return async (notification, signal) => {
@@ -24,7 +25,11 @@ export function createWebhook(
         : new WebhookTemplate(textOf(await readFile(bodyFile))).render(message, Date.now());
     const headers = secret === undefined ? {} : signed(secret, body);
     const secrets = [secret, headers["x-mon-signature"]];
-    const { ok, json, answer } = await postJson({ url: target, body, headers, secrets }, signal);
+    const { ok, status, json, answer } = await postJson(
+      { url: target, body, headers, credentials, secrets },
+      signal,
+    );
+    if (status === 401) throw new RefusalError(`${answer}; check the credentials in alerts.webhook`);
     if (!ok || (resultCodeOf(json[codeField]) ?? 0) !== 0) throw new RefusalError(answer);
     return { answer };
   };

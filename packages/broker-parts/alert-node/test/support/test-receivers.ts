@@ -1,4 +1,5 @@
-import { createServer } from "node:http";
+import { once } from "node:events";
+import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Alert } from "@mon/alerts";
 import { Labels } from "@mon/promql";
@@ -71,21 +72,26 @@ export interface MockResponse {
 
 export interface MockService extends Disposable {
   readonly origin: string;
-  readonly requests: readonly { readonly url: URL; readonly body: string }[];
+  readonly requests: readonly {
+    readonly url: URL;
+    readonly headers: IncomingHttpHeaders;
+    readonly body: string;
+  }[];
   response: MockResponse;
 }
 
 /** An HTTP server on loopback that records requests, and gives each the response that is set. */
-export async function startMockService(body: string): Promise<MockService> {
-  const requests: { url: URL; body: string }[] = [];
+export async function startMockService(body: string, port = 0): Promise<MockService> {
+  const requests: MockService["requests"][number][] = [];
   const server = createServer(async (request, response) => {
     requests.push({
       url: new URL(request.url!, mock.origin),
+      headers: request.headers,
       body: Buffer.concat(await request.toArray()).toString(),
     });
     response.writeHead(mock.response.status ?? 200, mock.response.headers).end(mock.response.body);
   });
-  await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
+  await once(server.listen(port, "127.0.0.1"), "listening");
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const mock: MockService = {
     origin,

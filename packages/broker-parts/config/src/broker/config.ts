@@ -248,6 +248,7 @@ export interface AlertsConfig extends ReceiversConfig {
   readonly externalUrl: string | undefined;
   readonly log: boolean;
   readonly alertmanagers: readonly string[];
+  readonly alertmanagerAuth?: AlertmanagerAuthConfig;
   /** `groupBy` and the three durations after it do not apply to Alertmanagers, which do their own grouping. */
   readonly groupBy: readonly string[];
   readonly groupWaitMs: number;
@@ -257,7 +258,7 @@ export interface AlertsConfig extends ReceiversConfig {
 
 /** The receivers that get grouped messages. A loaded configuration has all optional members. */
 export interface ReceiversConfig {
-  readonly webhook: {
+  readonly webhook: HttpCredentials & {
     readonly url: string | undefined;
     readonly secret: string | undefined;
     readonly bodyFile: string | undefined;
@@ -311,6 +312,19 @@ export interface ScalingConfig {
   readonly webhook: { readonly url: string | undefined; readonly secret: string | undefined };
   /** Required if `provider` is `kubernetes`. */
   readonly kubernetes: { readonly statefulSet: string | undefined };
+}
+
+/** The credentials for an HTTP server: `username` and `password`, or `bearerToken`, or none. */
+export interface HttpCredentials {
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
+  readonly bearerToken?: string | undefined;
+}
+
+/** The credentials for Alertmanagers. */
+export interface AlertmanagerAuthConfig extends HttpCredentials {
+  /** The credentials are sent only to the origins of these URLs. */
+  readonly servers: readonly string[];
 }
 
 /** A group bot of DingTalk or Feishu. */

@@ -46,6 +46,8 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     "scaling.kubernetes": "node",
     alerts: "cluster",
     "alerts.ruleFiles": "node",
+    // This includes the servers that get the credentials, so that a change of `alerts.alertmanagers` cannot send them elsewhere.
+    "alerts.alertmanagerAuth": "node",
     "alerts.webhook": "node",
     "alerts.dingtalk": "node",
     "alerts.wecom": "node",

@@ -1,4 +1,4 @@
-import type { HttpResponse, JsonRequest } from "../http-post.ts";
+import type { JsonRequest, JsonResponse } from "../http-post.ts";
 import type { RateLimit } from "../rate-limiter.ts";
 
 /** The settings of a configured chat receiver. */
@@ -29,5 +29,5 @@ export interface ChatService {
   /** Builds the request for a text, signed if the bot has a secret. */
   request(bot: ChatBot, text: string, nowMs: number): JsonRequest;
   /** Returns the result code: 0 for success, or undefined if the response is not in this service's format. */
-  codeOf(response: HttpResponse): number | string | undefined;
+  codeOf(response: JsonResponse): number | string | undefined;
 }

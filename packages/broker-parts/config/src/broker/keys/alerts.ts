@@ -5,6 +5,7 @@ import { day, minute, second } from "../../units.ts";
 import { boolean, duration, list, text } from "../../value-type.ts";
 import type { AlertsConfig } from "../config.ts";
 import { folder, httpUrl, isPlainUrl } from "../values.ts";
+import { httpCredentialsKeys } from "./http-credentials.ts";
 import { receiversKeys } from "./receivers.ts";
 
 const httpUrlText = text({
@@ -12,6 +13,14 @@ const httpUrlText = text({
   lengthMax: 2_048,
   accepts: (url) => isPlainUrl(url, /^https?:$/),
 });
+const alertmanagerUrls = list(
+  z
+    .string({ error: httpUrl })
+    .refine((url) => isPlainUrl(url, /^https?:$/), { error: httpUrl })
+    // Requests never carry the query. It is dropped here, so that a token in it is neither stored nor shown.
+    .overwrite((url) => url.replace(/[?#].*/s, "")),
+  { of: "URLs", itemsMax: 16 },
+);
 const labelName = "the name of a label";
 
 export const alertsKeys: Keys<AlertsConfig> = {
@@ -41,21 +50,19 @@ export const alertsKeys: Keys<AlertsConfig> = {
     restart: false,
     description: "Logs alerts when they fire and resolve.",
   }),
-  alertmanagers: key(
-    list(
-      z
-        .string({ error: httpUrl })
-        .refine((url) => isPlainUrl(url, /^https?:$/), { error: httpUrl })
-        // Requests never carry the query. It is dropped here, so that a token in it is neither stored nor shown.
-        .overwrite((url) => url.replace(/[?#].*/s, "")),
-      { of: "URLs", itemsMax: 16 },
-    ),
-    {
+  alertmanagers: key(alertmanagerUrls, {
+    default: [],
+    restart: false,
+    description: "Alertmanagers, such as `http://127.0.0.1:9093`. Each gets all alerts.",
+  }),
+  alertmanagerAuth: {
+    servers: key(alertmanagerUrls, {
       default: [],
       restart: false,
-      description: "Alertmanagers, such as `http://127.0.0.1:9093`. Each gets all alerts.",
-    },
-  ),
+      description: "The Alertmanagers that get the credentials below. Scheme, host and port must match.",
+    }),
+    ...httpCredentialsKeys("those Alertmanagers"),
+  },
   groupBy: key(
     list(z.string({ error: labelName }).regex(/^[a-zA-Z_]\w{0,127}$/, { error: labelName }), {
       of: "labels",

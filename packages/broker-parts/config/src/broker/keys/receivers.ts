@@ -2,9 +2,11 @@ import { type Key, key } from "../../key.ts";
 import type { Keys, Rule } from "../../schema.ts";
 import { boolean, oneOf, text } from "../../value-type.ts";
 import type { BrokerConfig, EmailTlsConfig, ReceiversConfig, SignedBotConfig } from "../config.ts";
-import { httpUrl, isPlainUrl, path, serverOfWebhook } from "../values.ts";
+import { isPlainUrl, path, serverOfWebhook } from "../values.ts";
+import { httpCredentialsKeys, httpCredentialsRules } from "./http-credentials.ts";
 
 export const receiversRules: readonly Rule<BrokerConfig>[] = [
+  ...httpCredentialsRules,
   {
     paths: ["alerts.email.server", "alerts.email.from", "alerts.email.to"],
     check({ alerts: { email } }) {
@@ -50,9 +52,10 @@ const address = text({
 
 function webhookUrl(optional: string, description: string): Key<string | undefined> {
   const type = text({
-    what: `${httpUrl},`,
+    what: "an http or https URL",
     lengthMax: 2_048,
-    accepts: (url) => isPlainUrl(url, /^https?:$/),
+    // The whole URL is a secret, so it may contain a user and password.
+    accepts: (url) => /^https?:$/.test(URL.parse(url)?.protocol ?? ""),
     shown: serverOfWebhook,
   });
   return key(type, { optional, restart: false, secret: true, description });
@@ -136,6 +139,7 @@ export const receiversKeys: Keys<ReceiversConfig> = {
       restart: false,
       description: "Template for a custom request body, with the fields of Alertmanager's templates.",
     }),
+    ...httpCredentialsKeys("the webhook"),
   },
   dingtalk: signedBotKeys("DingTalk"),
   wecom: { url: webhookUrl("no WeCom messages", "The webhook URL of a bot in a WeCom group.") },
