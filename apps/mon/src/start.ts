@@ -1,4 +1,6 @@
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { get as getHttp } from "node:http";
+import { get as getHttps } from "node:https";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -165,11 +167,14 @@ async function addressesOnceReady(
   return undefined;
 }
 
+/** This does not use `fetch`, which refuses the ports that browsers block. */
 function isReady(http: string): Promise<boolean> {
-  return fetch(`${http}/readyz`, { signal: AbortSignal.timeout(2000) }).then(
-    (response) => response.ok,
-    () => false, // Not listening yet.
-  );
+  const get = http.startsWith("https:") ? getHttps : getHttp;
+  return new Promise((resolve) => {
+    get(`${http}/readyz`, { agent: false, signal: AbortSignal.timeout(2000) }, (response) =>
+      resolve(response.resume().statusCode === 200),
+    ).on("error", () => resolve(false)); // The broker is not listening yet.
+  });
 }
 
 /** The addresses that the broker logs once it listens. */
