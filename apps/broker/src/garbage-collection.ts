@@ -1,8 +1,10 @@
 import process from "node:process";
 import { setFlagsFromString } from "node:v8";
 
-/** Whether V8 has the flags for buffers. That of Node 22 does not, and would print an error for them. */
-const canTuneBuffers = Number.parseFloat(process.versions.v8) >= 13.6;
+// V8 prints an error for a flag that it does not know, so these flags are set only on versions that are known to have them.
+const nodeMajor = Number.parseInt(process.versions.node, 10);
+const canTuneBuffers = nodeMajor >= 24 && nodeMajor <= 26;
+const canTuneScavenger = nodeMajor === 24;
 const combinedLimitFlag = "external-memory-accounted-in-global-limit";
 
 /**
@@ -23,7 +25,7 @@ export function tuneGarbageCollection(): void {
   // 36 MB of buffers, which took 40 % of its CPU time. With this flag, heap and buffers may grow by half of their combined size.
   setFlagsFromString(`--${combinedLimitFlag}`);
   // The young generation is already sized, so this only makes V8 collect it after 16 MiB of new buffers instead of 128.
-  setFlagsFromString("--scavenger-max-new-space-capacity-mb=4");
+  if (canTuneScavenger) setFlagsFromString("--scavenger-max-new-space-capacity-mb=4");
 }
 
 /** Just above the growth of off-heap memory at which V8 starts a collection. */
