@@ -206,23 +206,28 @@ export async function ensureValkey() {
 }
 
 /**
- * Finds a Node 20 for the pack test: one on PATH, or else one from conda-forge.
+ * Finds a release of Node to test the packages on: one on PATH, or else one from conda-forge.
  *
+ * @param {number} major
+ * @param {number} minorMin
  * @returns {Promise<string>} its path
  * @throws {SetupError} with installation instructions if there is neither
  */
-export async function ensureNode20() {
-  const folder = path.join(root, ".mon", "node-20");
-  const isNode20 = (file) => /^v20\.(1[5-9]|[2-9]\d)\./.test(spawnSync(file, ["--version"]).stdout ?? "");
+export async function ensureNode(major, minorMin) {
+  const folder = path.join(root, ".mon", `node-${major}`);
+  const isWanted = (file) => {
+    const version = /^v(\d+)\.(\d+)\./.exec(spawnSync(file, ["--version"]).stdout ?? "");
+    return version !== null && Number(version[1]) === major && Number(version[2]) >= minorMin;
+  };
   const folders = [path.join(folder, "bin"), ...(process.env.PATH ?? "").split(path.delimiter)];
-  const find = () => folders.map((each) => path.join(each, "node")).find(isNode20);
+  const find = () => folders.map((each) => path.join(each, "node")).find(isWanted);
   const conda = findConda();
   if (find() === undefined && conda !== undefined)
-    await withLock(programsLock, () => installByConda(conda, ["nodejs=20"], folder));
+    await withLock(programsLock, () => installByConda(conda, [`nodejs=${major}`], folder));
   const node = find();
   if (node !== undefined) return node;
   throw new SetupError(
-    "Node 20 is missing: add 20.15 or a later 20.x to the end of PATH, or install micromamba",
+    `Node ${major} is missing: add ${major}.${minorMin} or a later ${major}.x to the end of PATH, or install micromamba`,
   );
 }
 

@@ -6,7 +6,7 @@ import { isDeepStrictEqual, promisify } from "node:util";
 import { node20Packages } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { readmeSnippets } from "../harness/readme-snippets.ts";
-import { ensureNode20, root } from "../setup.mjs";
+import { ensureNode, root } from "../setup.mjs";
 
 const run = promisify(execFile);
 
@@ -18,7 +18,7 @@ export async function checkOnNode20(
   cwd: string,
   count: (title: string, complaints: readonly string[]) => unknown,
 ): Promise<void> {
-  const node = await ensureNode20();
+  const node = await ensureNode(20, 15);
   for (const name of node20Packages) {
     const folder = path.join(cwd, "node_modules", name);
     const imports = Object.keys(readManifest(folder).exports ?? {})

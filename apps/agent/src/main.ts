@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import "./footprint.ts";
+import "./jitless.ts";
 import { constants } from "node:os";
 import { createClient, type ReportInput } from "@mon/client";
 import { destination, type Logger, pino } from "pino";
