@@ -145,6 +145,22 @@ test("filesystem: a container's root is reported although it is an overlay, and 
   );
 });
 
+test("filesystem: a pod reports the node's disks as writable, although it mounts them read-only", () => {
+  const mountinfo = [
+    "1 0 0:9 / / ro - overlay overlay rw,lowerdir=/a",
+    "2 1 8:2 /pods/a/etc-hosts /etc/hosts rw - xfs /dev/sda2 rw",
+    "3 1 8:1 / /node ro master:1 - ext4 /dev/sda1 rw,errors=remount-ro",
+    "4 3 8:2 / /node/var/lib/kubelet ro - xfs /dev/sda2 rw",
+    "5 3 8:3 / /node/usr ro - ext4 /dev/sda3 ro",
+  ];
+  expect(realMounts(parseMountinfo(mountinfo.join("\n")))).toMatchObject([
+    { mountpoint: "/", mode: "ro" },
+    { mountpoint: "/node/var/lib/kubelet", mode: "rw" },
+    { mountpoint: "/node", mode: "rw" },
+    { mountpoint: "/node/usr", mode: "ro" },
+  ]);
+});
+
 test("filesystem: used, free and reserved add up to the limit", () => {
   const mount = { id: "8:1", device: "/dev/sda1", mountpoint: "/", type: "ext4", mode: "rw" };
   const samples = filesystemSamples(mount, { bsize: 4096, blocks: 1_000, bfree: 400, bavail: 350 });

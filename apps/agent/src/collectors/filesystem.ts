@@ -21,6 +21,12 @@ const pseudoTypes = new Set(
     .split(/\s+/),
 );
 
+/** Files that container runtimes bind into a container. They say nothing about the filesystem that they come from. */
+const containerFiles = new Set(["/dev/termination-log", "/etc/hostname", "/etc/hosts", "/etc/resolv.conf"]);
+
+/** Linux's `PATH_MAX`. */
+const pathLengthMax = 4_096;
+
 /** A mounted filesystem. */
 export interface Mount {
   /** `major:minor` of the filesystem; bind mounts share it. */
@@ -28,7 +34,7 @@ export interface Mount {
   readonly device: string;
   readonly mountpoint: string;
   readonly type: string;
-  /** "rw" or "ro". */
+  /** "ro" if the filesystem itself is read-only, and otherwise "rw". */
   readonly mode: string;
 }
 
@@ -47,7 +53,7 @@ export function parseMountinfo(text: string): Mount[] {
   return linesOf(text).map((line) => {
     const [left = "", right = ""] = line.split(" - ", 2);
     const [, , id, , mountpoint, options] = left.split(" ");
-    const [type, device] = right.split(" ");
+    const [type, device, superOptions] = right.split(" ");
     if (
       id === undefined ||
       mountpoint === undefined ||
@@ -57,7 +63,10 @@ export function parseMountinfo(text: string): Mount[] {
     ) {
       throw new Error(`expected a mount in /proc/self/mountinfo, got ${line}`);
     }
-    const mode = options.split(",").includes("ro") ? "ro" : "rw";
+    // A disk can fill up although this process sees it through a read-only mount, so the superblock decides. The exception is
+    // a container's overlay, which only that container writes to.
+    const flags = type === "overlay" ? options : (superOptions ?? options);
+    const mode = flags.split(",").includes("ro") ? "ro" : "rw";
     return { id, device: unescapeOctal(device), mountpoint: unescapeOctal(mountpoint), type, mode };
   });
 }
@@ -79,9 +88,14 @@ export function realMounts(mounts: readonly Mount[]): Mount[] {
   for (const mount of mounts) {
     if (pseudoTypes.has(mount.type) && !(mount.type === "overlay" && mount.mountpoint === "/")) continue;
     const known = byId.get(mount.id);
-    if (known === undefined || mount.mountpoint.length < known.mountpoint.length) byId.set(mount.id, mount);
+    if (known === undefined || rankOf(mount) < rankOf(known)) byId.set(mount.id, mount);
   }
   return [...byId.values()].slice(0, filesystemsMax);
+}
+
+/** Of the mounts of one filesystem, that with the lowest rank is reported. */
+function rankOf({ mountpoint }: Mount): number {
+  return mountpoint.length + (containerFiles.has(mountpoint) ? pathLengthMax : 0);
 }
 
 /** Returns the samples of a filesystem, or none if it has no blocks. Used, free and reserved bytes add up to the limit. */
