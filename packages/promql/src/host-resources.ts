@@ -1,6 +1,7 @@
 /**
- * The definitions of a machine's CPU, memory, disk, network and load as PromQL, for the metric names of mon-agent, node_exporter and
- * the OpenTelemetry Collector. This module imports nothing, so that a browser can load it without the engine.
+ * The definitions of a machine's CPU, memory, disk, network and load as PromQL, for the metric names of mon-agent, node_exporter,
+ * windows_exporter, Telegraf and the OpenTelemetry Collector. This module imports nothing, so that a browser can load it without the
+ * engine.
  *
  * @packageDocumentation
  */
@@ -30,6 +31,14 @@ export interface HostResourceOptions {
   readonly meanRange?: string;
 }
 
+/** The labels that name the file system of a `disk` result. The first one that it has applies. */
+export const mountPointLabels: readonly string[] = [
+  "mountpoint",
+  "system_filesystem_mountpoint",
+  "volume",
+  "path",
+];
+
 /** File systems that are in memory or are images, and are full by design. */
 const virtualTypes = "tmpfs|devtmpfs|ramfs|rootfs|squashfs|erofs|iso9660|udf|nsfs|fuse.lxcfs|fuse.snapfuse";
 /** Interfaces whose traffic is local, or is counted at a physical interface too. */
@@ -57,6 +66,8 @@ export function hostResourceQueries(options: HostResourceOptions = {}): HostReso
       series("system_cpu_logical_count"),
       `count without (cpu, mode) (${series("node_cpu_seconds_total", 'mode="idle"')})`,
       `count without (cpu, state) (${series("system_cpu_time_seconds_total", 'state="idle"')})`,
+      `count without (core, mode) (${series("windows_cpu_time_total", 'mode="idle"')})`,
+      series("system_n_cpus"),
     ),
   };
 }
@@ -82,11 +93,14 @@ function cpu(gauge: Select, rate: Select, lastRate: Select): string {
     `sum without (cpu, state) (${rate("system_cpu_time_seconds_total", matchers)})`;
   // `rate` underestimates a series that started within its range, which would make an idle machine look busy.
   const nodeIdle = lastRate("node_cpu_seconds_total", 'mode=~"idle|iowait"');
+  const idle = gauge("cpu_usage_idle");
   return firstOf(
     `avg without (cpu_mode, cpu_logical_number) (${ratio('cpu_mode=~"busy|",state=""')})`,
     `1 - avg without (cpu_logical_number) (sum without (cpu_mode) (${ratio('cpu_mode=~"idle|iowait"')}))`,
     `clamp_min(1 - avg without (cpu) (sum without (mode) (${nodeIdle})), 0)`,
     `1 - ${time('state=~"idle|wait"')} / (${time('state!=""')} > 0)`,
+    `clamp_min(1 - avg without (core, mode) (${lastRate("windows_cpu_time_total", 'mode="idle"')}), 0)`,
+    `1 - avg without (cpu) (${idle} + ${gauge("cpu_usage_iowait")} or ${idle}) / 100`,
   );
 }
 
@@ -100,6 +114,10 @@ function memory(gauge: Select): string {
     `1 - ${gauge("system_memory_linux_available_bytes")} / ${gauge("system_memory_limit_bytes")}`,
     `1 - ${gauge("node_memory_MemAvailable_bytes")} / ${gauge("node_memory_MemTotal_bytes")}`,
     `${usage("used")} / ${usage("used|free|buffered|cached|inactive")}`,
+    `1 - ${gauge("windows_memory_available_bytes")} / ${gauge("windows_memory_physical_total_bytes")}`,
+    // Older versions of windows_exporter use these names.
+    `1 - ${gauge("windows_os_physical_memory_free_bytes")} / ${gauge("windows_cs_physical_memory_bytes")}`,
+    `1 - ${gauge("mem_available_percent")} / 100`,
   );
 }
 
@@ -115,17 +133,27 @@ function disk(gauge: Select): string {
   const [size, free, available] = ["size", "free", "avail"].map((part) =>
     gauge(`node_filesystem_${part}_bytes`, `fstype!~"${virtualTypes}"`),
   );
+  // Volumes without a drive letter are mostly recovery and boot partitions, which are nearly full by design.
+  const windows = (part: string): string =>
+    gauge(`windows_logical_disk_${part}_bytes`, 'volume!~"HarddiskVolume.*|_Total"');
   const ratio = "system_filesystem_utilization_ratio";
   return firstOf(
     usedShare(ratio, "system_filesystem_"),
     inState(ratio, "system_filesystem_", "used"),
     `(1 - ${available} / ((${size} - ${free} + ${available} or ${size}) > 0) unless ${gauge("node_filesystem_readonly")} == 1)`,
     usedShare("system_filesystem_usage_bytes", ""),
+    `1 - ${windows("free")} / (${windows("size")} > 0)`,
+    `${gauge("disk_used_percent", `mode!="ro",fstype!~"${virtualTypes}"`)} / 100`,
   );
 }
 
 function load(gauge: Select): string {
-  const names = ["system_cpu_load_average_1m", "system_cpu_load_average_1m_ratio", "node_load1"];
+  const names = [
+    "system_cpu_load_average_1m",
+    "system_cpu_load_average_1m_ratio",
+    "node_load1",
+    "system_load1",
+  ];
   return firstOf(...names.map((name) => gauge(name)));
 }
 
@@ -135,15 +163,18 @@ function network(rate: Select): string {
     "system_network_io_bytes_total",
     `network_io_direction!="",${real("network_interface_name")}`,
   );
-  const node = (direction: string): string =>
-    `label_replace(${rate(`node_network_${direction}_bytes_total`, real("device"))}, "direction", "${direction}", "", "")`;
+  const directions = (receive: string, transmit: string, matchers?: string): string[] =>
+    Object.entries({ receive, transmit }).map(
+      ([direction, name]) => `label_replace(${rate(name, matchers)}, "direction", "${direction}", "", "")`,
+    );
   const all = firstOf(
     `label_replace(${agent}, "direction", "$1", "network_io_direction", "(.*)")`,
-    node("receive"),
-    node("transmit"),
+    ...directions("node_network_receive_bytes_total", "node_network_transmit_bytes_total", real("device")),
+    ...directions("windows_net_bytes_received_total", "windows_net_bytes_sent_total"),
+    ...directions("net_bytes_recv", "net_bytes_sent", real("interface")),
     rate("system_network_io_bytes_total", `direction!="",${real("device")}`),
   );
-  return `sum without (device, network_interface_name, network_io_direction) ${all}`;
+  return `sum without (device, nic, interface, network_interface_name, network_io_direction) ${all}`;
 }
 
 /** Joins alternatives with `or`. If a sender has the metrics for several of them, the first one is used. */

@@ -1,4 +1,4 @@
-import { hostResourceQueries } from "@mon/promql/host-resources";
+import { hostResourceQueries, mountPointLabels } from "@mon/promql/host-resources";
 import type { QueryWindow } from "../charts/step.ts";
 
 export const CHARTS = ["cpu", "memory", "disk", "load", "network"] as const;
@@ -32,7 +32,7 @@ export function chartQueries(
  */
 export function combinedQuery(hostId: string, window: QueryWindow, isDetailed: boolean): string {
   const queries = chartQueries([hostId], window);
-  const by = isDetailed ? "by (mountpoint, system_filesystem_mountpoint, direction) " : "";
+  const by = isDetailed ? `by (${mountPointLabels.join(", ")}, direction) ` : "";
   return CHARTS.map((chart) => {
     const query =
       chart === "network" && !isDetailed ? `sum without (direction) (${queries[chart]})` : queries[chart];

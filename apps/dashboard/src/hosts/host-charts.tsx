@@ -1,3 +1,4 @@
+import { mountPointLabels } from "@mon/promql/host-resources";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { evaluate, type ResultSeries } from "../api/promql.ts";
@@ -45,7 +46,7 @@ export function HostCharts({ hostIds }: { hostIds: readonly string[] }): VNode {
     const { hostIds: ids, interval, grid, results } = query.data;
     const nameOf = (hostId: string, { labels }: ResultSeries): string => {
       if (labels.direction !== undefined) return labels.direction === "receive" ? t.received : t.sent;
-      return labels.mountpoint ?? labels.system_filesystem_mountpoint ?? hostId;
+      return mountPointLabels.map((label) => labels[label]).find(Boolean) ?? hostId;
     };
     return CHARTS.map((name): readonly [ChartName, ChartData] => {
       const lines = results.flatMap(({ series }, index) =>

@@ -1,8 +1,11 @@
-import { hostResourceQueries } from "@mon/promql/host-resources";
+import { hostResourceQueries, mountPointLabels } from "@mon/promql/host-resources";
 import type { StarterRule } from "./rule.ts";
 import { bySign, counted, duration, percentage } from "./value-text.ts";
 
 const { cpu, memory, disk } = hostResourceQueries();
+const mountPoint = `{{ or ${mountPointLabels.map((label) => `$labels.${label}`).join(" ")} }}`;
+/** Telegraf's series have no `instance`. */
+const host = "{{ or $labels.instance $labels.host }}";
 
 /** Rules about a host's disks, memory, CPUs, clock and send buffer. */
 export const hostResourceRules: readonly StarterRule[] = [
@@ -11,21 +14,21 @@ export const hostResourceRules: readonly StarterRule[] = [
     expr: `${disk} > 0.95`,
     for: "5m",
     severity: "critical",
-    summary: `{{ or $labels.mountpoint $labels.system_filesystem_mountpoint }} of {{ $labels.instance }} is ${percentage} full`,
+    summary: `${mountPoint} of ${host} is ${percentage} full`,
   },
   {
     alert: "HostMemoryFull",
     expr: `1 - ${memory} < 0.05`,
     for: "5m",
     severity: "warning",
-    summary: `{{ $labels.instance }} has ${percentage} of its memory left`,
+    summary: `${host} has ${percentage} of its memory left`,
   },
   {
     alert: "HostCpuBusy",
     expr: `${cpu} > 0.95`,
     for: "15m",
     severity: "warning",
-    summary: `the CPUs of {{ $labels.instance }} are ${percentage} busy`,
+    summary: `the CPUs of ${host} are ${percentage} busy`,
   },
   {
     alert: "HostClockOff",

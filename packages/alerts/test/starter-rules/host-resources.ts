@@ -23,6 +23,24 @@ export const hostResourceScenarios: readonly Scenario[] = [
     summaries: [[0.987, "/var of b1 is 98.7% full"]],
   },
   {
+    alert: "HostDiskFull",
+    series: {
+      'windows_logical_disk_free_bytes{volume="C:"}': steady(10, 1),
+      'windows_logical_disk_size_bytes{volume="C:"}': steady(100, 100),
+    },
+    firesMs: 5 * minute,
+    summaries: [[0.99, "C: of b1 is 99% full"]],
+  },
+  {
+    alert: "HostMemoryFull",
+    series: {
+      windows_os_physical_memory_free_bytes: steady(10, 4),
+      windows_cs_physical_memory_bytes: steady(100, 100),
+    },
+    firesMs: 5 * minute,
+    summaries: [[0.04, "b1 has 4% of its memory left"]],
+  },
+  {
     alert: "HostMemoryFull",
     series: {
       system_memory_linux_available_bytes: steady(10, 4),

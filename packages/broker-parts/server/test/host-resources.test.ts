@@ -12,7 +12,7 @@ const byState = (name: string, label: string, values: Record<string, number>, la
   Object.entries(values).map(([state, value]) => [name, value, { ...labels, [label]: state }]);
 
 /**
- * One machine as three programs report it, after some seconds. Its two processors are 25 % busy and 60 % of its memory is used. Its
+ * One machine as five programs report it, after some seconds. Its two processors are 25 % busy and 60 % of its memory is used. Its
  * disk has 76 of 100 blocks used and 5 reserved, a read-only image is full, and it sends and receives 300 bytes a second.
  */
 const senders: Readonly<Record<string, (seconds: number) => Series[]>> = {
@@ -109,6 +109,27 @@ const senders: Readonly<Record<string, (seconds: number) => Series[]>> = {
     ),
     ["system_cpu_load_average_1m", 1.5],
   ],
+  windows: (seconds) => [
+    ...["0,0", "0,1"].flatMap((core) =>
+      byState("windows_cpu_time_total", "mode", { user: 0.25 * seconds, idle: 0.75 * seconds }, { core }),
+    ),
+    ["windows_memory_available_bytes", 40],
+    ["windows_memory_physical_total_bytes", 100],
+    ...byState("windows_logical_disk_size_bytes", "volume", { "C:": 95, "D:": 0, HarddiskVolume1: 9 }),
+    ...byState("windows_logical_disk_free_bytes", "volume", { "C:": 19, "D:": 0, HarddiskVolume1: 0 }),
+    ...byState("windows_net_bytes_received_total", "nic", { a: 150 * seconds, b: 50 * seconds }),
+    ["windows_net_bytes_sent_total", 100 * seconds, { nic: "a" }],
+  ],
+  telegraf: (seconds) => [
+    ...byState("cpu_usage_idle", "cpu", { cpu0: 60, cpu1: 80, "cpu-total": 70 }),
+    ...byState("cpu_usage_iowait", "cpu", { cpu0: 10, cpu1: 0, "cpu-total": 5 }),
+    ["mem_available_percent", 40],
+    ["disk_used_percent", 80, { path: "/", fstype: "ext4", mode: "rw" }],
+    ["disk_used_percent", 100, { path: "/media", fstype: "ext4", mode: "ro" }],
+    ...byState("net_bytes_recv", "interface", { eth0: 200 * seconds, docker0: 999 * seconds }),
+    ["net_bytes_sent", 100 * seconds, { interface: "eth0" }],
+    ["system_load1", 1.5],
+  ],
   thermometer: () => [["room_temperature_celsius", 21]],
 };
 
@@ -133,19 +154,20 @@ async function resourcesAt(timeMs: number): Promise<HostResources[]> {
   });
 }
 
-it("gives the same values for the metrics of the agent, the Collector and node_exporter", async () => {
+it("gives the same values for the metrics of each program", async () => {
   const values = { cpu: 0.25, memory: 0.6, disk: 0.8, network: 300, load: 1.5 };
   const near = Object.fromEntries(
     Object.entries(values).map(([name, value]) => [name, expect.closeTo(value, 6)]),
   );
   const lastSeenMs = BigInt(nowMs - 10_000);
   expect(await resourcesAt(nowMs)).toEqual(
-    ["agent", "collector", "node"].map((hostId) => ({
-      ...(hostId === "node" && { mountPoint: "/" }),
-      hostId,
-      lastSeenMs,
-      ...near,
-    })),
+    [
+      { hostId: "agent" },
+      { hostId: "collector" },
+      { hostId: "node", mountPoint: "/" },
+      { hostId: "telegraf", mountPoint: "/" },
+      { hostId: "windows", mountPoint: "C:", load: undefined },
+    ].map((host) => ({ lastSeenMs, ...near, ...host })),
   );
 });
 

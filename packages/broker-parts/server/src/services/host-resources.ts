@@ -7,7 +7,7 @@ import {
   type SeriesSamples,
   type SeriesSource,
 } from "@mon/promql";
-import { hostResourceGauges, hostResourceQueries } from "@mon/promql/host-resources";
+import { hostResourceGauges, hostResourceQueries, mountPointLabels } from "@mon/promql/host-resources";
 import { type LatestRequest, QueryError, type QueryView, queryLatest } from "@mon/query";
 import {
   compileMatchers,
@@ -44,7 +44,6 @@ export interface HostResourcesRequest {
 
 /** A temporary label that carries the host id through PromQL, which does not expose it otherwise. */
 const hostLabel = "mon_host_id";
-const mountPointLabels = ["mountpoint", "system_filesystem_mountpoint"];
 /** A mean is taken of this many evaluations. */
 const meanSteps = 20;
 /** Stored history may have longer intervals than live data, and a rate needs two samples. */
