@@ -1,4 +1,6 @@
-import { mkdtemp, rm } from "node:fs/promises";
+import { once } from "node:events";
+import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { get } from "node:https";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
@@ -6,6 +8,7 @@ import { readManifest } from "../checks/workspace.ts";
 import { BrokerPods } from "../harness/kubernetes/broker-pods.ts";
 import { chartFolder, helm, objectOf, renderChart } from "../harness/kubernetes/chart.ts";
 import { makeSecrets, type Secrets } from "../harness/kubernetes/secrets.ts";
+import { TempDirectory } from "../harness/temp-directory.ts";
 import { findProgram, root } from "../setup.mjs";
 
 /** Set for the nightly run. */
@@ -37,6 +40,43 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
     });
   });
 
+  test.each([
+    ["its defaults", []],
+    [
+      "the values of an older release",
+      ["minReadySeconds=null", "preStopSeconds=null", "clusterDomain=null", "removedBrokers=null"],
+    ],
+  ])("paces rolling updates, and gives the init container resources, with %s", async (_, values) => {
+    expect(objectOf(await renderChart(...values), "StatefulSet").spec).toMatchObject({
+      minReadySeconds: 30,
+      template: {
+        spec: {
+          terminationGracePeriodSeconds: 65,
+          initContainers: [{ resources: { requests: { cpu: "500m" }, limits: { memory: "1Gi" } } }],
+          containers: [{ lifecycle: { preStop: { exec: { command: ["sleep", "5"] } } } }],
+        },
+      },
+    });
+  });
+
+  test("takes another cluster domain, and delays of 0", async () => {
+    const manifests = await renderChart("clusterDomain=k8s.test", "minReadySeconds=0", "preStopSeconds=0");
+    const { spec } = objectOf(manifests, "StatefulSet");
+    expect(spec).toMatchObject({ minReadySeconds: 0 });
+    expect(spec!.template!.spec.initContainers![0]!.args).toContain("--host=mon.default.svc.k8s.test");
+    expect(spec!.template!.spec.containers[0]).not.toHaveProperty("lifecycle");
+  });
+
+  test("can be turned on and off by a parent chart", async () => {
+    await using parent = await TempDirectory.create();
+    await cp(chartFolder, path.join(parent.path, "charts/mon"), { recursive: true });
+    const dependencies = [{ name: "mon", version: "*", condition: "mon.enabled" }];
+    const chart = { apiVersion: "v2", name: "parent", version: "1.0.0", dependencies };
+    await writeFile(path.join(parent.path, "Chart.yaml"), JSON.stringify(chart));
+    expect(await helm("template", parent.path, "--set", "mon.enabled=true")).toContain("kind: StatefulSet");
+    expect(await helm("template", parent.path, "--set", "mon.enabled=false")).not.toContain("kind:");
+  });
+
   test("mounts further volumes in the brokers", async () => {
     const manifests = await renderChart(
       "extraVolumes[0].name=rules",
@@ -66,7 +106,7 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
     });
     afterAll(() => rm(folder, { recursive: true }));
 
-    test("form a cluster that takes an agent's reports", async () => {
+    test("form a cluster that takes an agent's reports, and serves under its full DNS name", async () => {
       await using pods = new BrokerPods(path.join(folder, "install"), await renderChart(), secrets);
       await pods.scale(3);
       await pods.untilReady();
@@ -74,6 +114,16 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
       await agent.start();
       await expect.poll(() => pods.ask(1, "hosts"), patience).toContain("node-1");
       expect(await agent.stop()).toBe(0);
+
+      const secret = (name: string): Promise<string> => readFile(path.join(secrets.mon, name), "utf8");
+      const authorization = `Bearer ${(await secret("admin.token")).trim()}`;
+      const headers = { host: "mon.default.svc.cluster.local:7480", authorization };
+      const url = `https://${pods.network.addressOf(1)}:7480/api/v1/query?query=1`;
+      const [response] = await once(
+        get(url, { ca: await secret("ca.pem"), headers, agent: false }),
+        "response",
+      );
+      expect(response.resume().statusCode).toBe(200);
     });
 
     test.runIf(isFull)("come back after the loss of all, and on the volumes that they had", async () => {

@@ -34,7 +34,6 @@ describe.runIf(process.env.MON_TEST === "full")("an API server of Kubernetes", (
     await run(
       `mkdir bin && printf '#!/bin/sh\\nexec "${process.execPath}" "${monctl}" "$@"' > bin/monctl && chmod +x bin/monctl`,
     );
-    await run("until kubectl get --raw /readyz; do sleep 0.2; done");
     await cp(chartFolder, path.join(folder, "deploy/helm/mon"), { recursive: true });
   });
   afterAll(async () => {
@@ -54,6 +53,36 @@ describe.runIf(process.env.MON_TEST === "full")("an API server of Kubernetes", (
     const page = await readFile(path.join(root, "docs/install.md"), "utf8");
     const [block] = blocksOf(page.slice(page.indexOf("## Kubernetes")));
     await run(block!.code);
+    expect(await brokers()).toBe("3");
+  });
+
+  test("admits the pods of brokers and agents under a ResourceQuota, and charges nothing for the init container", async () => {
+    const get = (what: string): Promise<string> => run(`kubectl --namespace limited get ${what}`);
+    const usedMemory = (): Promise<string> =>
+      get("quota compute --output='jsonpath={.status.used.limits\\.memory}'");
+    await run(`kubectl create namespace limited
+      kubectl --namespace limited create quota compute --hard=requests.cpu=2,requests.memory=2Gi,limits.memory=4Gi
+      echo '{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "node-1"}}' | kubectl create --filename -`);
+    await expect.poll(usedMemory).toBe("0");
+    await run("helm install mon deploy/helm/mon --namespace limited");
+    await expect.poll(() => get("pods --output=name")).toMatch(/mon-0\n.*mon-1\n.*mon-2\n.*mon-agent-/);
+    await expect.poll(usedMemory).toBe(`${3 * 1024 + 256}Mi`);
+  });
+
+  test("refuses to stop several brokers, or one of two, until the operator confirms that they have left", async () => {
+    const upgrade = (options: string): Promise<string> =>
+      run(`helm upgrade mon deploy/helm/mon --reuse-values ${options}`);
+    await upgrade("--set replicas=5");
+    await expect(upgrade("--set replicas=2")).rejects.toThrow("--set 'removedBrokers={mon-2,mon-3,mon-4}'");
+    await expect(upgrade("--set replicas=3 --set 'removedBrokers={mon-4}'")).rejects.toThrow("from 5 to 3");
+    expect(await brokers()).toBe("5");
+    await upgrade("--set replicas=4");
+    await upgrade("--set replicas=2 --set 'removedBrokers={mon-2,mon-3}'");
+    await expect(upgrade("--set replicas=1")).rejects.toThrow("from 2 to 1 stops mon-1");
+    expect(await brokers()).toBe("2");
+    // An old confirmation must not apply to a broker that has joined again.
+    await expect(upgrade("--set replicas=3")).rejects.toThrow("replicas=3 includes mon-2");
+    await upgrade("--set replicas=3 --set-json 'removedBrokers=[]'");
     expect(await brokers()).toBe("3");
   });
 

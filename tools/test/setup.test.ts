@@ -112,3 +112,19 @@ test("where nothing can install promtool, one line says what to install, in CI a
     "promtool is missing: install it, or micromamba",
   );
 });
+
+test("a program that apt lacks is installed from conda-forge alone, and again if one of its files is missing", async () => {
+  const folder = path.join(clone, ".mon", "kube-apiserver");
+  await addApt("exit 0");
+  await addCommand(
+    "micromamba",
+    `/bin/mkdir -p "${folder}/bin"; cd "${folder}/bin"; : > kube-apiserver > kube-controller-manager > etcd`,
+  );
+  const install = (): Promise<string[]> => setUp({}, 'ensureTestPrograms(["kube-apiserver"])');
+  await install();
+  expect(await install()).toEqual([]);
+  await rm(path.join(folder, "bin/etcd"));
+  await install();
+  const call = `micromamba create --yes --prefix ${folder} --override-channels --channel conda-forge kubernetes-server etcd`;
+  expect(await calls()).toEqual([call, call]);
+});

@@ -7,6 +7,15 @@ image:
 # The number of brokers. To remove one, first run `monctl cluster leave mon-3`.
 replicas: 3
 
+# To remove several brokers in one upgrade, or one of two, list them here once they have left: [mon-3, mon-4].
+removedBrokers: []
+
+# How long a restarted broker must be ready before a rolling update stops the next one.
+minReadySeconds: 30
+
+# How long a terminating broker keeps serving, so that the Service stops sending it new connections first.
+preStopSeconds: 5
+
 # Lets mon add and remove brokers by load. The chart then never sets the number of replicas. After the first installation,
 # run `kubectl scale statefulset mon --replicas=3`. Limits and targets are keys of `config.scaling`.
 autoscaling:
@@ -14,6 +23,9 @@ autoscaling:
 
 # The Secret with ca.pem, ca.key and admin.token, which `monctl tls init` creates.
 secretName: mon
+
+# The DNS domain of the Kubernetes cluster, for the names in the brokers' certificates.
+clusterDomain: cluster.local
 
 # Additional names for the brokers' certificates, such as that of a load balancer or an Ingress.
 hostNames: []
@@ -37,6 +49,7 @@ service:
   type: ClusterIP
   annotations: {}
 
+# The resources of a broker, and of its init container.
 resources:
   requests:
     cpu: 500m

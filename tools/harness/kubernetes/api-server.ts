@@ -1,23 +1,25 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { generateKeyPairSync, randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
+import { get } from "node:https";
 import path from "node:path";
+import { until } from "../until.ts";
 
-/** A real Kubernetes API server and etcd on loopback. It validates and stores objects, but has no nodes to run them. */
+/** A real Kubernetes API server, etcd and controller manager on loopback. They create and admit pods, but no node runs them. */
 export class ApiServer implements AsyncDisposable {
   /** For `KUBECONFIG`. */
   readonly kubeconfig: string;
-  readonly #processes: readonly ChildProcess[];
+  readonly #processes: ChildProcess[];
 
-  private constructor(kubeconfig: string, processes: readonly ChildProcess[]) {
+  private constructor(kubeconfig: string, processes: ChildProcess[]) {
     this.kubeconfig = kubeconfig;
     this.#processes = processes;
   }
 
   /**
-   * @param program - `kube-apiserver`, with `etcd` beside it
+   * @param program - `kube-apiserver`, with `etcd` and `kube-controller-manager` beside it
    * @param folder - for data and logs
    */
   static async start(program: string, folder: string): Promise<ApiServer> {
@@ -62,6 +64,8 @@ export class ApiServer implements AsyncDisposable {
       "etcd-servers": clients,
       "bind-address": address,
       "advertise-address": address,
+      // The default reconciler refuses a loopback address.
+      "endpoint-reconciler-type": "none",
       "cert-dir": file("certificates"),
       "service-account-issuer": "https://kubernetes",
       "service-account-key-file": file("accounts.key"),
@@ -70,15 +74,42 @@ export class ApiServer implements AsyncDisposable {
       "authorization-mode": "RBAC",
       "service-cluster-ip-range": "10.0.0.0/24",
     });
-    return new ApiServer(file("kubeconfig"), [server, etcd]);
+    const started = new ApiServer(file("kubeconfig"), [server, etcd]);
+    try {
+      await until("the API server to be ready", () => {
+        if (server.exitCode !== null)
+          throw new Error(readFileSync(file("kube-apiserver.log"), "utf8").slice(-2000));
+        return isReady(address);
+      });
+    } catch (error) {
+      await started[Symbol.asyncDispose]();
+      throw error;
+    }
+    started.#processes.unshift(
+      start(path.join(path.dirname(program), "kube-controller-manager"), {
+        kubeconfig: file("kubeconfig"),
+        controllers: "daemonset,resourcequota,serviceaccount,statefulset",
+        "leader-elect": "false",
+        "secure-port": "0",
+      }),
+    );
+    return started;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const child of this.#processes) {
-      if (child.exitCode !== null) continue;
+      if (child.exitCode !== null || child.signalCode !== null) continue;
       const exited = once(child, "exit");
       child.kill("SIGTERM");
       await exited;
     }
   }
+}
+
+function isReady(address: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    get(`https://${address}:6443/readyz`, { rejectUnauthorized: false, agent: false }, (response) =>
+      resolve(response.resume().statusCode === 200),
+    ).once("error", () => resolve(false));
+  });
 }

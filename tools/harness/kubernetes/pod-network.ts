@@ -11,14 +11,14 @@ export class PodNetwork {
     return `${this.#prefix}.${ordinal + 1}`;
   }
 
-  /** Replaces host names with addresses. The service's name resolves to the first broker. */
+  /** Replaces host names with addresses, except those with a cluster domain. The service's name resolves to the first broker. */
   resolve(text: string): string {
     return text
-      .replace(/\bmon-(\d+)\.mon-peers\.default\.svc\b/g, (_, ordinal: string) =>
+      .replace(/\bmon-(\d+)\.mon-peers\.default\.svc\b(?!\.)/g, (_, ordinal: string) =>
         this.addressOf(Number(ordinal)),
       )
       .replace(/\bmon-(\d+)\.example\.org\b/g, (_, number: string) => this.addressOf(Number(number) - 1))
-      .replace(/\bmon\.default\.svc\b/g, this.addressOf(0))
+      .replace(/\bmon\.default\.svc\b(?!\.)/g, this.addressOf(0))
       .replace(/\bmon\.example\.org\b/g, this.balancer);
   }
 }

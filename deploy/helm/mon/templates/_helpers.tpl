@@ -90,3 +90,29 @@ the other brokers. With server-side apply (Helm 4), Helm keeps the value if anot
 {{- fail (printf "autoscaling.enabled: Helm would reset the number of brokers to 1. With Helm 4, first add one by kubectl scale statefulset %s --replicas=%d" (include "mon.name" .) (add1 (int $live.spec.replicas))) }}
 {{- end }}
 {{- end }}
+
+{{/*
+Kubernetes stops all surplus pods at once. Unless those brokers have left the cluster, stopping two can remove every copy of some
+data, and stopping half removes the Raft majority. A template cannot ask the brokers, so the operator confirms that they have left.
+*/}}
+{{- define "mon.assertSafeScaleDown" -}}
+{{- $name := include "mon.name" . }}
+{{- $wanted := int .Values.replicas }}
+{{- $removed := .Values.removedBrokers | default list }}
+{{- range until $wanted }}
+{{- if has (printf "%s-%d" $name .) $removed }}
+{{- fail (printf "removedBrokers: replicas=%d includes %s-%d. Take it off the list, or clear the list with --set-json 'removedBrokers=[]'" $wanted $name .) }}
+{{- end }}
+{{- end }}
+{{- $current := int (dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
+{{- $stopped := list }}
+{{- $areConfirmed := true }}
+{{- range untilStep $wanted $current 1 }}
+{{- $pod := printf "%s-%d" $name . }}
+{{- $stopped = append $stopped $pod }}
+{{- $areConfirmed = and $areConfirmed (has $pod $removed) }}
+{{- end }}
+{{- if and (not $areConfirmed) (or (gt (len $stopped) 1) (eq $wanted 1)) }}
+{{- fail (printf "replicas: going from %d to %d stops %s, which can lose data or the majority. Run monctl cluster leave for each, wait until monctl cluster shows it as left, then add --set 'removedBrokers={%s}'" $current $wanted (join ", " $stopped) (join "," $stopped)) }}
+{{- end }}
+{{- end }}

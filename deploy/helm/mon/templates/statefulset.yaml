@@ -1,5 +1,10 @@
 {{- $name := include "mon.name" . }}
 {{- $domain := include "mon.domain" . }}
+{{- /* These defaults repeat values.yaml, which `helm upgrade --reuse-values` takes from the previous chart. */}}
+{{- $values := merge (dict) .Values }}
+{{- $clusterDomain := dig "clusterDomain" "cluster.local" $values }}
+{{- $minReadySeconds := dig "minReadySeconds" 30 $values }}
+{{- $preStopSeconds := dig "preStopSeconds" 5 $values }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,8 +18,10 @@ metadata:
   {{- end }}
 spec:
   {{- if not .Values.autoscaling.enabled }}
+  {{- include "mon.assertSafeScaleDown" . }}
   replicas: {{ .Values.replicas }}
   {{- end }}
+  minReadySeconds: {{ $minReadySeconds }}
   serviceName: {{ $name }}-peers
   # Pods must start in parallel: after all of them are lost, none becomes ready until a majority is running.
   podManagementPolicy: Parallel
@@ -40,7 +47,7 @@ spec:
       automountServiceAccountToken: {{ .Values.autoscaling.enabled }}
       # The broker would mistake service link variables, such as MON_PORT, for its own settings.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ add 60 $preStopSeconds }}
       {{- with .Values.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
@@ -85,9 +92,11 @@ spec:
             - --out=/run/mon
             - --force
             - --host=$(POD_NAME).{{ $domain }}
+            - --host=$(POD_NAME).{{ $domain }}.{{ $clusterDomain }}
             - --host={{ $name }}
             - --host={{ $name }}.{{ .Release.Namespace }}
             - --host={{ $name }}.{{ .Release.Namespace }}.svc
+            - --host={{ $name }}.{{ .Release.Namespace }}.svc.{{ $clusterDomain }}
             - --host=localhost
             {{- range .Values.hostNames }}
             - --host={{ . }}
@@ -95,6 +104,9 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+          # A ResourceQuota requires these. They cost nothing, because a pod is charged the larger of its two containers.
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
             {{- include "mon.containerSecurity" . | nindent 12 }}
           volumeMounts:
@@ -122,6 +134,13 @@ spec:
             - { name: grpc, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
             - { name: https, containerPort: 7480 }
+          {{- if $preStopSeconds }}
+          # This runs a command, because the built-in sleep action needs Kubernetes 1.30.
+          lifecycle:
+            preStop:
+              exec:
+                command: [sleep, {{ quote $preStopSeconds }}]
+          {{- end }}
           # A broker counts as live while it waits for the others, and as ready once it accepts reports.
           startupProbe:
             httpGet: { path: /healthz, port: https, scheme: HTTPS }
