@@ -61,7 +61,7 @@ export function memberRows(
     const nodeId = facts?.nodeId ?? "";
     const isSelf = nodeId === raft.nodeId;
     const follower = followers.get(nodeId);
-    const level = LEVELS[member.state] ?? "waiting";
+    const level = LEVELS[member.state] ?? (member.health === PeerHealth.DOWN ? "bad" : "waiting");
     return {
       nodeId,
       isSelf,

@@ -22,10 +22,10 @@ export const clusterRules: readonly StarterRule[] = [
   },
   {
     alert: "MonBrokerDown",
-    expr: "max without (instance) (mon_cluster_members_unreachable) > 0",
+    expr: "max without (instance) (mon_cluster_member_up) == 0",
     for: "15s",
     severity: "critical",
-    summary: `${counted("broker of the cluster is", "brokers of the cluster are")} down`,
+    summary: "broker {{ $labels.broker }} is down",
   },
   {
     alert: "MonNoLeader",

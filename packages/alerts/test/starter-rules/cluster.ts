@@ -18,12 +18,9 @@ export const clusterScenarios: readonly Scenario[] = [
   },
   {
     alert: "MonBrokerDown",
-    series: { mon_cluster_members_unreachable: steady(0, 1) },
+    series: { 'mon_cluster_member_up{broker="b2"}': steady(1, 0) },
     firesMs: stepMs,
-    summaries: [
-      [1, "1 broker of the cluster is down"],
-      [2, "2 brokers of the cluster are down"],
-    ],
+    summaries: [[0, "broker b2 is down"]],
   },
   {
     alert: "MonNoLeader",

@@ -14,6 +14,8 @@ export class OwnMetrics {
   readonly store: MemoryRuleStore = new MemoryRuleStore();
   readonly #registry: Pick<Registry, "getMetricsAsJSON">;
   readonly #instance: string;
+  /** The series of the last sample, by the key of their labels. */
+  #series = new Map<string, Labels>();
   #last = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve() };
 
   /** @param instance - the broker's id, which its series have as `instance` */
@@ -29,7 +31,13 @@ export class OwnMetrics {
   }
 
   async #sample(atMs: number): Promise<void> {
-    await this.store.write(await samplesOfMetrics(this.#registry, this.#instance), atMs);
+    const samples = await samplesOfMetrics(this.#registry, this.#instance);
+    const series = new Map(samples.map(({ labels }) => [labels.key, labels]));
+    // Without a stale marker, an alert about a series that is gone would last for the lookback period.
+    for (const [key, labels] of this.#series)
+      if (!series.has(key)) samples.push({ labels, value: undefined });
+    this.#series = series;
+    await this.store.write(samples, atMs);
     this.store.forgetBefore(atMs - keptMs);
   }
 }

@@ -90,7 +90,12 @@ export {
   unclearedMembers,
 } from "./state/cluster-state.ts";
 export { type ClusterCommand, type CommandOf, encodeCommand, isCompatible } from "./state/command.ts";
-export { agreedCommandVersion, commandVersion, deletesSince } from "./state/command-version.ts";
+export {
+  agreedCommandVersion,
+  commandVersion,
+  deletesSince,
+  evictionsRecordedSince,
+} from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
 export { recoveredState, type Survivor } from "./state/recovery.ts";
 export { ClusterRefusal, type RefusalCode } from "./state/refusal.ts";

@@ -174,6 +174,19 @@ describe("findings", () => {
       ["critical: 20 % of the reports are refused: too few brokers answer to store them"],
     ],
     [
+      "a dead broker whose copies were replaced, and not one that has left on request",
+      inCluster({
+        members: [
+          member("a"),
+          member("b", { state: "left", silentMs: undefined }),
+          member("c", { state: "left", silentMs: undefined, isEvicted: true }),
+        ],
+      }),
+      [
+        "warning: broker c is down: other brokers have taken over its share, but the cluster tolerates fewer failures",
+      ],
+    ],
+    [
       "only that it is no member, to a broker that has left",
       inCluster({ members: [member("b", dead), member("c", dead)], leaderId: undefined }),
       ["warning: this broker is not a member of the cluster: it has left, and stores nothing"],

@@ -2,9 +2,8 @@ import {
   agreedCommandVersion,
   ClusterFsm,
   type ClusterState,
-  commandVersion,
-  deletesSince,
   encodeState,
+  evictionsRecordedSince,
 } from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
 import type { ChunkVersion } from "@mon/store";
@@ -46,7 +45,7 @@ export class Agreement implements FSM<PartOutcome> {
   constructor(parts: readonly AnyPart[] = everyPart, { cluster, part: changed }: AgreementListeners = {}) {
     for (const [index, { number }] of parts.entries())
       if (number !== index + 1) throw new RangeError(`expected part ${index + 1}, got ${number}`);
-    this.knownVersion = Math.max(commandVersion, deletesSince, ...parts.map(({ since }) => since));
+    this.knownVersion = knownVersionOf(parts);
     this.cluster = new ClusterFsm(cluster, this.knownVersion);
     this.#parts = parts;
     const machines = parts.map((part) => part.create((change) => changed?.(part, change)));
@@ -111,6 +110,13 @@ export class Agreement implements FSM<PartOutcome> {
     const known = this.#parts.filter(({ since }) => since <= agreed);
     return new FsmParts(this.#machines.slice(0, 1 + known.length));
   }
+}
+
+/** Each version includes all earlier ones, so a member that lacks a part knows only the versions before that part. */
+function knownVersionOf(parts: readonly AnyPart[]): number {
+  const lacking = everyPart[parts.length];
+  if (lacking !== undefined) return lacking.since - 1;
+  return Math.max(evictionsRecordedSince, ...parts.map(({ since }) => since));
 }
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void> {

@@ -1,6 +1,6 @@
-import { type CopyCount, countCopies, defaultFailureDetectorOptions, type MemberState } from "@mon/cluster";
+import { type CopyCount, countCopies, isLongSilence, type Member, type MemberState } from "@mon/cluster";
 import { isOver } from "@mon/hostmgr/scaling";
-import { addCounter, addGauge } from "@mon/runtime";
+import { addCounter, addGauge, addGauges } from "@mon/runtime";
 import { Gauge, type Registry } from "prom-client";
 import { replicatedParts } from "../agreement/replicated-parts.ts";
 import type { ClusterNode } from "../cluster-node.ts";
@@ -31,16 +31,23 @@ export function addClusterMetrics(
         this.set({ state }, members.filter((member) => member.state === state).length);
     },
   });
+  const expected = (): Member[] =>
+    [...cluster.state.members.values()].filter(({ state, isEvicted }) => state !== "left" || isEvicted);
+  const isUnreachable = ({ nodeId, state, isEvicted }: Member): boolean =>
+    isEvicted || state === "down" || isLongSilence(cluster.silentMsOf(nodeId));
   gauge(
     "mon_cluster_members_unreachable",
-    "Members that are down, or that have not answered this broker for 10 s. Unlike the state down, it needs no majority.",
-    () =>
-      [...cluster.state.members.values()].filter(
-        ({ nodeId, state }) =>
-          state === "down" ||
-          (state !== "left" &&
-            (cluster.silentMsOf(nodeId) ?? 0) >= defaultFailureDetectorOptions.downAfterMs),
-      ).length,
+    "Members that are down, even if their copies were replaced, or that have not answered this broker for 10 s. Unlike the state down, it needs no majority.",
+    () => expected().filter(isUnreachable).length,
+  );
+  addGauges(
+    registry,
+    {
+      name: "mon_cluster_member_up",
+      help: "0 for each member that mon_cluster_members_unreachable counts, and 1 for the others that have not left.",
+      labelNames: ["broker"],
+    },
+    () => expected().map((member) => [{ broker: member.nodeId }, isUnreachable(member) ? 0 : 1] as const),
   );
   gauge("mon_cluster_ring_epoch", "The epoch of the ring in force.", () => cluster.state.ring.epoch);
   gauge("mon_raft_term", "The term of Raft.", () => cluster.raftStatus()?.term ?? 0);

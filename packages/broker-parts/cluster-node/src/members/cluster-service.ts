@@ -174,8 +174,8 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
   };
 }
 
-function memberMessage({ state, sinceMs, ...facts }: Member, cluster: ClusterNode) {
-  const health = cluster.healthOf(facts.nodeId);
+function memberMessage({ state, sinceMs, isEvicted, ...facts }: Member, cluster: ClusterNode) {
+  const health = isEvicted && facts.nodeId !== cluster.nodeId ? "down" : cluster.healthOf(facts.nodeId);
   const silentMs = cluster.silentMsOf(facts.nodeId);
   return {
     facts: { ...facts, version: softwareVersion(facts.version) },

@@ -9,6 +9,9 @@ export const commandVersion = 2;
 /** The version that introduced deletes. The versions between {@link commandVersion} and this one belong to other state machines. */
 export const deletesSince = 7;
 
+/** The version from which the state records that a member left by eviction. It has no commands of its own. */
+export const evictionsRecordedSince = 9;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

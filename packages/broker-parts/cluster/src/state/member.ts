@@ -38,4 +38,6 @@ export interface Member extends MemberFacts {
   readonly state: MemberState;
   /** When the state was entered, by the clock of the proposer, milliseconds since the Unix epoch. */
   readonly sinceMs: number;
+  /** Set if the member has left because it was down. It is then expected back, until it joins again or is removed. */
+  readonly isEvicted?: true | undefined;
 }

@@ -8,7 +8,7 @@ import {
   wishesMax,
 } from "./cluster-state.ts";
 import type { CommandOf } from "./command.ts";
-import { agreedCommandVersion } from "./command-version.ts";
+import { agreedCommandVersion, evictionsRecordedSince } from "./command-version.ts";
 import type { Member } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
 
@@ -104,7 +104,11 @@ function isSameRing(a: RingState, b: RingState): boolean {
 function complete(state: ClusterState, wanted: RingWish, atMs: number): ClusterState {
   const members = new Map(state.members);
   const member = wanted.kind === "remove" ? members.get(wanted.nodeId) : undefined;
-  if (member !== undefined) members.set(member.nodeId, { ...member, state: "left", sinceMs: atMs });
+  if (member !== undefined) {
+    const { isEvicted: _, ...rest } = member;
+    const isEvicted = "isEviction" in wanted && agreedCommandVersion(state) >= evictionsRecordedSince;
+    members.set(member.nodeId, { ...rest, state: "left", sinceMs: atMs, ...(isEvicted && { isEvicted }) });
+  }
   for (const { nodeId, weight, zone } of wanted.kind === "set" ? wanted.members : []) {
     const before = members.get(nodeId);
     if (before === undefined) continue;

@@ -8,6 +8,7 @@ import {
   type ClusterState,
   emptyClusterState,
   encodeCommand,
+  evictionsRecordedSince,
   nextMembershipChange,
 } from "../../src/index.ts";
 
@@ -258,5 +259,26 @@ describe("after any commands", () => {
       }),
       { numRuns: 1_000 },
     );
+  });
+});
+
+describe("a member that has left", () => {
+  const version = announcedVersion("0.3.0", evictionsRecordedSince);
+
+  it.each([
+    { kinds: ["markDown", "evict"], agreed: evictionsRecordedSince, isEvicted: true },
+    { kinds: ["markDown", "evict"], agreed: evictionsRecordedSince - 1, isEvicted: undefined },
+    { kinds: ["markDown", "evict", "expel"], agreed: evictionsRecordedSince, isEvicted: undefined },
+    { kinds: ["markDown", "expel"], agreed: evictionsRecordedSince, isEvicted: undefined },
+    { kinds: ["leave"], agreed: evictionsRecordedSince, isEvicted: undefined },
+  ] as const)("by $kinds under version $agreed has isEvicted $isEvicted", ({ kinds, agreed, isEvicted }) => {
+    const cluster = new Cluster("abc", version);
+    cluster.do({ kind: "raiseCommandVersion", version: agreed });
+    for (const kind of kinds) expect(cluster.do({ kind, nodeId: "c" })).toBe("ok");
+    cluster.handOver();
+    const member = () => cluster.state.members.get("c")!;
+    expect([member().state, member().isEvicted]).toEqual(["left", isEvicted]);
+    cluster.do({ kind: "join", clusterId: "c1", member: facts("c", { version, incarnation: "c2" }) });
+    expect([member().state, member().isEvicted]).toEqual(["joining", undefined]);
   });
 });

@@ -9,10 +9,10 @@ import {
   ClusterFsm,
   type ClusterState,
   decodeState,
-  deletesSince,
   emptyClusterState,
   encodeCommand,
   encodeState,
+  evictionsRecordedSince,
   nextMembershipChange,
   softwareVersion,
 } from "../../src/index.ts";
@@ -144,9 +144,10 @@ describe("a log that was written before", () => {
     ["by the first release", "ae59091"],
     ["with version 2 of the commands", "commands-2"],
     ["with deletes, in version 7 of the commands", "commands-7"],
+    ["with evictions, in version 9 of the commands", "commands-9"],
   ])("%s gives the same outcomes and fingerprints", (_, name) => {
     const url = new URL(`../fixtures/released/${name}.log`, import.meta.url);
-    const fsm = new ClusterFsm(undefined, deletesSince);
+    const fsm = new ClusterFsm(undefined, evictionsRecordedSince);
     const lines = readFileSync(url, "utf8").trimEnd().split("\n");
     for (const [i, line] of lines.entries()) {
       const [hash, outcome, ...command] = line.split(" ");

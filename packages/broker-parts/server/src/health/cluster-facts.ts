@@ -47,6 +47,7 @@ export function clusterFactsOf(
     members: [...state.members.values()].sort(byId).map((member) => ({
       nodeId: member.nodeId,
       state: cluster.reportedStateOf?.(member.nodeId) ?? member.state,
+      isEvicted: member.isEvicted,
       version: softwareVersion(member.version),
       agentAddress: member.agentAddress,
       silentMs: cluster.silentMsOf(member.nodeId),

@@ -37,13 +37,17 @@ function ignored({ key, configured, agreed, command }: IdleSetting): Finding {
 }
 
 const down: Check = ({ members, scope, copies }) => {
-  const ids = members.filter(isDown).map(({ nodeId }) => nodeId);
+  const dead = members.filter(isDown);
+  const ids = dead.map(({ nodeId }) => nodeId);
   if (ids.length === 0) return undefined;
   const [are, them, their] = ids.length === 1 ? ["is", "it", "its"] : ["are", "them", "their"];
   const isAllHeld = scope === "shared" || (copies !== undefined && copies.least > 0);
+  const takeover = dead.every(({ isEvicted }) => isEvicted)
+    ? `other brokers have taken over ${their} share, but the cluster tolerates fewer failures`
+    : `other brokers take over ${their} share`;
   return about("broker_down", isAllHeld ? "warning" : "critical", ids, {
     summary: `${brokersText(ids)} ${are} down`,
-    meaning: isAllHeld ? `other brokers take over ${their} share` : "",
+    meaning: isAllHeld ? takeover : "",
     remedy: `start ${them}; if a disk was lost, run \`monctl cluster replace\`; if a broker will not come back, run \`monctl cluster remove\``,
   });
 };
@@ -146,8 +150,12 @@ const versions: Check = ({ members }) => {
 /** All checks. Findings of the same severity are listed in this order. */
 const checks = [down, refusedPart, fewCopies, agreement, hangingChange, refusing, silent, versions] as const;
 
-/** A member that answers again is not down, even if the cluster has not agreed on that yet. */
+/**
+ * A member that answers again is not down, even if the cluster has not agreed on that yet. An evicted member gets no heartbeats,
+ * and is down until it joins again.
+ */
 function isDown(member: MemberFacts): boolean {
+  if (member.isEvicted) return true;
   return isSilent(member) && (member.state === "down" || member.silentMs! >= downAfterMs);
 }
 

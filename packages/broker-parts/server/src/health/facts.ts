@@ -148,6 +148,8 @@ export interface ClusterFacts {
 export interface MemberFacts {
   readonly nodeId: string;
   readonly state: MemberState;
+  /** Whether it has left because it was down, and has neither returned nor been removed. */
+  readonly isEvicted?: boolean | undefined;
   readonly version: string;
   /** Where `monctl` reaches it. */
   readonly agentAddress: string;
