@@ -46,7 +46,7 @@ it("a broker with a store of its own is ready when enough others answer to store
   expect((await watch.next()).value).toMatchObject({ status: ServingStatus.SERVING });
 });
 
-it("a broker that was removed and still runs refuses reports, and says so", { timeout }, async () => {
+it("a broker that is removed exits, and says why", { timeout }, async () => {
   await using cluster = await BrokerCluster.start(["a", "b", "c"]);
   await cluster.settled(["a", "b", "c"]);
   const { admin } = cluster.broker("a");
@@ -56,9 +56,7 @@ it("a broker that was removed and still runs refuses reports, and says so", { ti
   }, waiting);
   await admin.remove({ nodeId: "c" });
   const removed = cluster.broker("c");
-  await vi.waitFor(async () => {
-    expect(await readiness(removed)).toEqual({ ...notReady, refusal: expect.any(String) });
-  }, waiting);
-  expect(await (await fetch(`${removed.httpUrl}/readyz`)).text()).toContain("not a member of the cluster");
+  expect(await removed.exited).toMatchObject({ code: 78 });
+  expect(removed.stderr).toContain("c was removed from the cluster");
   expect(await readiness(cluster.broker("a"))).toEqual(ready);
 });

@@ -6,6 +6,8 @@ import type { AlertAgreement } from "./agreement.ts";
 /** The part of the broker's cluster that this package uses. */
 export interface AlertCluster {
   readonly state: ClusterState;
+  /** Whether this broker has left the cluster or was removed. It then evaluates no rules, and so notifies no one. */
+  readonly hasDeparted?: boolean;
   healthOf(nodeId: string): PeerHealth | undefined;
   /** How long ago another member last answered a heartbeat, in milliseconds. */
   silentMsOf?(nodeId: string): number | undefined;

@@ -243,7 +243,8 @@ export class AlertNode {
         startMs: () => this.#startMs(),
         now: () => clock.now(),
       });
-    const isOwn = (key: string): boolean => owners?.isOwn(key) ?? true;
+    const hasDeparted = (): boolean => cluster?.hasDeparted === true;
+    const isOwn = (key: string): boolean => !hasDeparted() && (owners?.isOwn(key) ?? true);
     const { keepsNames, ruleSeries, evaluate } = this.#deps;
     const stored = {
       submit,
@@ -270,6 +271,7 @@ export class AlertNode {
       config: this.#effectiveConfig(),
       metrics,
       isOwn,
+      hasDeparted,
       clock,
       logger,
       store: new StoredRuleStore({

@@ -36,6 +36,8 @@ export interface RuleGroupsDeps {
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** Whether this broker evaluates the group with a key. */
   readonly isOwn: (key: string) => boolean;
+  /** Whether this broker has left its cluster, and so no longer evaluates the rules about itself. */
+  readonly hasDeparted?: () => boolean;
   /** Returns whether all configured rules are loaded, which is false while any file is unread or invalid. */
   readonly hasAllRules: () => boolean;
   /** Called when alerts may have changed. */
@@ -177,7 +179,7 @@ export class RuleGroups {
   }
 
   #start(group: RuleGroup, scope: Scope, previous: readonly GroupEvaluator[]): GroupRunner {
-    const { config, isOwn, changed, clock, logger } = this.#deps;
+    const { config, isOwn, hasDeparted, changed, clock, logger } = this.#deps;
     // The same file may have different paths on different brokers, so the key is only the group's name.
     const key = group.name;
     const runner = new GroupRunner({
@@ -185,7 +187,7 @@ export class RuleGroups {
       intervalMs: this.#intervalOf(group),
       checkEveryMs: () => config().everyMs,
       create: () => this.#evaluatorOf(group, scope),
-      isOwn: () => scope === "broker" || isOwn(key),
+      isOwn: () => (scope === "broker" ? !hasDeparted?.() : isOwn(key)),
       mayEvaluate: () => this.#isEvaluating,
       changed,
       clock,

@@ -413,6 +413,11 @@ export class ClusterNode {
     return this.#heartbeats?.exclusion;
   }
 
+  /** Whether this broker has left the cluster or is refused by it. Its view of the cluster is then no longer kept up to date. */
+  get hasDeparted(): boolean {
+    return this.exclusion !== undefined || this.state.members.get(this.nodeId)?.state === "left";
+  }
+
   /** The reason why no write may be acknowledged now: the broker was removed, has stalled, or has a wrong clock (R11). */
   get refusal(): string | undefined {
     if (this.exclusion !== undefined) return "the other brokers refuse this one";

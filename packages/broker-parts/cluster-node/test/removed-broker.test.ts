@@ -84,6 +84,8 @@ describe("a removed broker", { timeout }, () => {
       expect.objectContaining({ who: "broker:c", operation: "mon.v1.PeerService/Join" }),
     );
 
+    await vi.waitFor(() => expect(cluster.failures).toHaveLength(1), waiting);
+    expect(cluster.failures.pop()!.message).toMatch(readmission);
     await c.stop();
     const back = await cluster.start("c", { authority });
     await vi.waitFor(() => expect(cluster.failures).toHaveLength(1), waiting);
@@ -103,6 +105,8 @@ describe("a removed broker", { timeout }, () => {
     await vi.waitFor(() => expect(a.state.commandVersion).toBe(knownVersion), waiting);
     await a.propose({ kind: "leave", nodeId: "c", atMs: atMs() });
     await a.propose({ kind: "expel", nodeId: "c", atMs: atMs() });
+    await vi.waitFor(() => expect(cluster.failures).toHaveLength(1), waiting);
+    expect(cluster.failures.pop()!.message).toMatch(readmission);
     await c.stop();
     await cluster.start("c");
     await vi.waitFor(() => expect(cluster.failures).toHaveLength(1), waiting);

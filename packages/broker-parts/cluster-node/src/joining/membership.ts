@@ -34,6 +34,8 @@ export interface MembershipDeps {
   readonly search: PeerSearch;
   readonly log: AgreedLog;
   readonly propose: (command: ClusterCommand, options?: CallOptions) => Promise<ClusterState>;
+  /** Whether the other members refuse this broker's heartbeats. */
+  readonly isExcluded: () => boolean;
   readonly logger: Logger;
   /** Aborts all work in progress. */
   readonly signal: AbortSignal;
@@ -44,6 +46,8 @@ const correctionMs = 1_000;
 const reportTimeoutMs = 3_000;
 /** Attempts to find a leader before a member logs that it is waiting and asks to join again. They take about four seconds. */
 const quietAttempts = 4;
+/** A member without a leader asks once in this many checks whether it was removed. */
+const leaderlessChecksPerSurvey = 10;
 
 /** Makes a broker a member of its cluster, and keeps its member record up to date. */
 export class Membership {
@@ -133,7 +137,7 @@ export class Membership {
    * Keeps this broker a member until it stops. It joins again if the cluster has evicted it as dead. It also corrects its member
    * record, because an update from an earlier process may be committed late.
    *
-   * @throws {ClusterStartError} when the cluster refuses it; the signal's reason when it is cancelled
+   * @throws {ClusterStartError} when the cluster has removed it or refuses it; the signal's reason when it is cancelled
    */
   async stay(): Promise<never> {
     const { facts, log, signal } = this.#deps;
@@ -142,6 +146,7 @@ export class Membership {
     for (let leaderless = 0; ; ) {
       await delay(correctionMs, undefined, { signal, ref: false });
       leaderless = log.status?.leaderId === undefined ? leaderless + 1 : 0;
+      if (this.#mayBeRemoved(leaderless)) await this.#assertNotRemoved();
       const own = this.#ownRecord;
       if (own === undefined) {
         if (this.#isEvictable) await this.#enterAgain();
@@ -154,6 +159,18 @@ export class Membership {
         await this.#askToStay();
       }
     }
+  }
+
+  /** A broker usually leaves Raft before its removal is committed, so it rarely finds the removal in its own log. */
+  #mayBeRemoved(leaderlessChecks: number): boolean {
+    const { isExcluded, facts } = this.#deps;
+    const isUnattended = leaderlessChecks > 0 && leaderlessChecks % leaderlessChecksPerSurvey === 0;
+    return isExcluded() || isUnattended || this.#state.removed?.has(facts.incarnation) === true;
+  }
+
+  /** Asks the other members, which refuse to identify themselves to a removed broker. @throws {ClusterStartError} if one does */
+  async #assertNotRemoved(): Promise<void> {
+    await this.#deps.search.find();
   }
 
   async #enterAgain(): Promise<void> {

@@ -80,6 +80,7 @@ export class Participation {
       scope,
       facts,
       search: this.search,
+      isExcluded: () => this.#heartbeats?.exclusion !== undefined,
       log,
       logger,
       signal,
