@@ -115,7 +115,12 @@ export class ClusterNode {
     this.#deps = deps;
     this.#options = config.cluster;
     this.#clients = new PeerClients(tls);
-    this.#gate = new PeerGate({ state: () => this.state, isSecure: tls !== undefined, audit });
+    this.#gate = new PeerGate({
+      state: () => this.state,
+      isStateStale: () => this.#participation?.knowsMembers !== true,
+      isSecure: tls !== undefined,
+      audit,
+    });
     const routes = (router: ConnectRouter): void => this.#addRoutes(router);
     this.#server = new PeerServer({ tls, routes, gate: this.#gate, logger });
     this.#log = new AgreedLog({

@@ -89,6 +89,12 @@ export class Membership {
     return this.#waitsFor;
   }
 
+  /** Whether the local state has the current members. After a start it lacks some until the log has been replayed or received. */
+  get knowsMembers(): boolean {
+    const { log, facts } = this.#deps;
+    return this.#isStaying && log.isCaughtUp && this.#ownRecord?.incarnation === facts.incarnation;
+  }
+
   /** Forms the cluster, unless that was done before the last restart. */
   async form(): Promise<void> {
     const { config, identity, scope, facts, log, propose, logger } = this.#deps;

@@ -103,6 +103,11 @@ export class Participation {
     return this.#membership.waitsFor;
   }
 
+  /** Whether the local state has the cluster's current members. */
+  get knowsMembers(): boolean {
+    return this.#membership.knowsMembers;
+  }
+
   /** Opens the log, and joins or forms a cluster if the broker is in none, however long that takes. @returns whether it was in none */
   async start(): Promise<boolean> {
     const { identity, log } = this.#deps;

@@ -7,6 +7,8 @@ import { certificateRefusal, namesBroker } from "./peer-tls.ts";
 
 export interface PeerGateDeps {
   readonly state: () => ClusterState;
+  /** Whether the state may lack members, as it does after a start. Default: never. */
+  readonly isStateStale?: () => boolean;
   /** Whether callers must present certificates. */
   readonly isSecure: boolean;
   readonly audit: Pick<AuditLog, "refused">;
@@ -50,10 +52,12 @@ export class PeerGate {
     this.#refuse(context, nodeId, `the caller names itself ${nodeId}, and shows another certificate`);
   }
 
-  /** @throws {ConnectError} PERMISSION_DENIED when it is not the member that it says it is */
+  /** @throws {ConnectError} PERMISSION_DENIED when it is not the member that it says it is; UNAVAILABLE while that is unknown */
   assertMember(context: HandlerContext, nodeId: string): void {
     this.assertCaller(context, nodeId);
     if (this.#deps.state().members.has(nodeId)) return;
+    if (this.#deps.isStateStale?.())
+      throw new ConnectError(`this broker does not know yet whether ${nodeId} is a member`, Code.Unavailable);
     this.#refuse(context, nodeId, `${nodeId} is not a member of the cluster`);
   }
 
