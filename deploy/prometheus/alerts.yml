@@ -35,7 +35,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is repeatedly cut off from other brokers"
-          action: Look at the network between the brokers, and for machines that stand still.
+          action: Look at the network between the brokers.
       - alert: MonAcksSlow
         expr: histogram_quantile(0.99, sum by (le) (rate(mon_intake_ack_duration_seconds_bucket[5m]))) > 1
         for: 10m

@@ -139,7 +139,7 @@ test("queries by Prometheus's API are counted as those by gRPC are", async () =>
   expect(metricValue(exposition, "mon_query_errors_total", { code: "invalid_argument" })).toBe(1);
 });
 
-test("a member that stands still is missed by its data, and counted when it goes on", async () => {
+test("a member that stands still is missed by its data, and counted as a stall and not a partition", async () => {
   await using cluster = await BrokerCluster.start(["a", "b"]);
   await cluster.settled(["a", "b"]);
   const [asked, still] = [cluster.broker("a"), cluster.broker("b")];
@@ -147,9 +147,13 @@ test("a member that stands still is missed by its data, and counted when it goes
   expect(await value("mon_copies_missing_ratio")).toBe(0);
   still.signal("SIGSTOP");
   await vi.waitFor(async () => expect(await value("mon_copies_missing_ratio")).toBeGreaterThan(0), waiting);
-  expect(await value("mon_cluster_partitions_total")).toBe(0);
+  await vi.waitFor(async () => expect(await value("mon_cluster_members_unreachable")).toBe(1), waiting);
+  const stalls = await value("mon_cluster_stalls_total");
   still.signal("SIGCONT");
-  await vi.waitFor(async () => expect(await value("mon_cluster_partitions_total")).toBe(1), waiting);
+  await expect.poll(() => value("mon_cluster_stalls_total"), waiting).toBeGreaterThan(stalls);
+  await cluster.settled(["a", "b"]);
+  for (const broker of [asked, still])
+    expect(metricValue(await metricsOf(broker), "mon_cluster_partitions_total")).toBe(0);
 });
 
 async function metricsOf({ httpUrl }: BrokerProcess): Promise<string> {

@@ -394,6 +394,11 @@ export class ClusterNode {
     return this.#heartbeats?.splits;
   }
 
+  /** The total time for which this process has stalled, in milliseconds. */
+  get stalledMs(): number {
+    return this.#heartbeats?.stalledMs ?? 0;
+  }
+
   /** Whether a member, which may be this broker, is expected to accept writes. */
   takesReports(nodeId: string): boolean {
     if (nodeId !== this.nodeId) return this.#heartbeats?.takesReports(nodeId) ?? false;

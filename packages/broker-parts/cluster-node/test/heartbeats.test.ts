@@ -15,7 +15,9 @@ const epoch = 7;
 let nowMs: number;
 let heartbeats: Heartbeats;
 /** What the other member answers; undefined while it is silent. */
-let answer: { ringEpoch: number; refusesCopies: boolean; uptimeMs?: bigint; leadsTerm?: bigint } | undefined;
+let answer:
+  | { ringEpoch: number; refusesCopies: boolean; uptimeMs?: bigint; stalledMs?: bigint; leadsTerm?: bigint }
+  | undefined;
 
 /** Lets time go by, with a heartbeat every half second and its answer at once. */
 async function pass(ms: number): Promise<void> {
@@ -32,7 +34,8 @@ beforeEach(async () => {
   answer = { ringEpoch: epoch, refusesCopies: false };
   const ping = async () => {
     if (answer === undefined) throw new Error("connect ECONNREFUSED");
-    return create(PingResponseSchema, { ...answer, ringEpoch: BigInt(answer.ringEpoch) });
+    const uptimeMs = BigInt(3_600_000 + nowMs);
+    return create(PingResponseSchema, { uptimeMs, ...answer, ringEpoch: BigInt(answer.ringEpoch) });
   };
   heartbeats = new Heartbeats({
     nodeId: "a",
@@ -106,27 +109,57 @@ describe("signs of a split", () => {
     };
     answer = undefined;
     heartbeats.follow(state);
-    await pass(3_000);
-    answer = { ...well, uptimeMs: 3_600_000n };
+    await pass(8_000);
+    answer = well;
     await pass(2 * heartbeatMs);
     expect(heartbeats.healthOf("c")).toBe("alive");
     expect(heartbeats.splits.partitions).toBe(0);
   });
 
   it.each([
-    { started: "before it fell silent", uptimeMs: 3_600_000n, partitions: 1 },
-    { started: "since", uptimeMs: 500n, partitions: 0 },
-    { started: "when it does not say", uptimeMs: 0n, partitions: 0 },
+    { cause: "was running", reported: {}, partitions: 1, stalls: 0 },
+    { cause: "has restarted", reported: { uptimeMs: 500n }, partitions: 0, stalls: 0 },
+    { cause: "reports no uptime", reported: { uptimeMs: 0n }, partitions: 0, stalls: 0 },
+    { cause: "was suspended", reported: { uptimeMs: 3_601_000n }, partitions: 0, stalls: 0 },
+    { cause: "has stalled", reported: { stalledMs: 7_000n }, partitions: 0, stalls: 1 },
+    { cause: "has stalled only briefly", reported: { stalledMs: 2_000n }, partitions: 1, stalls: 1 },
   ])(
-    "are $partitions cuts where a silent member is back that started $started",
-    async ({ uptimeMs, partitions }) => {
+    "are $partitions partitions and $stalls stalls where a silent member $cause",
+    async ({ reported, partitions, stalls }) => {
       answer = undefined;
-      await pass(3_000);
-      expect(heartbeats.splits.partitions).toBe(0);
-      answer = { ...well, uptimeMs };
+      await pass(8_000);
+      answer = { ...well, ...reported };
       await pass(2 * heartbeatMs);
       expect(heartbeats.healthOf("b")).toBe("alive");
-      expect(heartbeats.splits.partitions).toBe(partitions);
+      expect([heartbeats.splits.partitions, heartbeats.splits.stalls]).toEqual([partitions, stalls]);
+    },
+  );
+
+  it.each([
+    { times: 1, stallMs: 20_000 },
+    { times: 30, stallMs: 300 },
+  ])("are none where this broker stalls $times times for $stallMs ms", async ({ times, stallMs }) => {
+    answer = undefined;
+    for (let i = 0; i < times; i++) {
+      nowMs += stallMs;
+      await pass(heartbeatMs);
+    }
+    answer = well;
+    await pass(2 * heartbeatMs);
+    expect(heartbeats.splits.partitions).toBe(0);
+  });
+
+  it.each([
+    { claim: "its old term", leadsTerm: 4n, secondLeaders: 0 },
+    { claim: "the term of its successor", leadsTerm: 5n, secondLeaders: 1 },
+  ])(
+    "are $secondLeaders second leaders where a stalled leader claims $claim",
+    async ({ leadsTerm, secondLeaders }) => {
+      answer = undefined;
+      await pass(3_000);
+      answer = { ...well, leadsTerm, stalledMs: 3_000n };
+      await pass(2 * heartbeatMs);
+      expect(heartbeats.splits.secondLeaders).toBe(secondLeaders);
     },
   );
 

@@ -64,8 +64,13 @@ export function addClusterMetrics(
   );
   counter(
     "mon_cluster_partitions_total",
-    "Times that a member was silent without having restarted: the network was partitioned, or its process stalled.",
+    "Times that a member was unreachable for more than 3 s while both it and this broker were running.",
     () => cluster.splits?.partitions ?? 0,
+  );
+  counter(
+    "mon_cluster_stalls_total",
+    "Times that another member's process stalled for more than 1.5 s.",
+    () => cluster.splits?.stalls ?? 0,
   );
   counter(
     "mon_raft_divergences_total",

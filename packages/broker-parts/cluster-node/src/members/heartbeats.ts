@@ -9,10 +9,11 @@ import {
 } from "@mon/cluster";
 import { type BrokerLoad, type CopyProgress, PeerService } from "@mon/proto";
 import type { PeerClients, PeerConnection } from "../peers/peer-clients.ts";
-import { type KnownLeader, SplitWatch } from "./split-watch.ts";
+import { type Contact, type KnownLeader, SplitWatch } from "./split-watch.ts";
+import { StallMeter } from "./stall-meter.ts";
 
 /** The last heartbeat response of a member. */
-export interface PeerAnswer {
+export interface PeerAnswer extends Contact {
   readonly incarnation: string;
   /** The epoch of its ring. */
   readonly epoch: number;
@@ -22,10 +23,6 @@ export interface PeerAnswer {
   readonly copying: CopyProgress | undefined;
   /** How busy it was; undefined when it did not report that. */
   readonly load: BrokerLoad | undefined;
-  /** The times of this response, of its first response, and of the start of its process, by the local monotonic clock. */
-  readonly atMs: number;
-  readonly firstMs: number;
-  readonly startedMs: number;
 }
 
 /** What heartbeats work with. */
@@ -67,6 +64,7 @@ export class Heartbeats {
   readonly splits: SplitWatch = new SplitWatch();
   readonly #deps: HeartbeatsDeps;
   readonly #detector: FailureDetector;
+  readonly #stalls = new StallMeter(defaultFailureDetectorOptions.heartbeatMs);
   readonly #answers = new Map<string, PeerAnswer>();
   readonly #silentSinceMs = new Map<string, number>();
   /** The members with a ping in flight, and when it was sent. */
@@ -92,6 +90,11 @@ export class Heartbeats {
     // A stall may have just ended, before `beat` could run and detect it.
     const sinceMs = this.#deps.monotonicNow() - this.#judgedMs;
     return this.#detector.isDoubtful || (this.#addresses.size > 0 && sinceMs > timeoutMs);
+  }
+
+  /** The total time for which this process has stalled, in milliseconds. */
+  get stalledMs(): number {
+    return this.#stalls.totalMs(this.#deps.monotonicNow());
   }
 
   /** Whether there are peers to compare this clock with. */
@@ -162,18 +165,15 @@ export class Heartbeats {
   beat(): HealthChange[] {
     const nowMs = this.#deps.monotonicNow();
     this.#judgedMs = nowMs;
+    this.#stalls.tick(nowMs);
     for (const [nodeId, address] of this.#addresses) void this.#ask(nodeId, address);
     const changes = this.#detector.judge(nowMs);
     // The only voter needs no confirmation after a stall, because nothing was committed without it. A member that has just joined
     // could not confirm it anyway, because it knows no members until it has the log.
     if (this.#deps.decidesAlone()) this.#detector.confirmed();
     for (const { nodeId, to, silentMs } of changes) {
-      const silentSinceMs = this.#silentSinceMs.get(nodeId);
-      if (to === "alive") {
-        this.#silentSinceMs.delete(nodeId);
-        const answer = this.#answers.get(nodeId);
-        if (silentSinceMs !== undefined && answer !== undefined) this.splits.returned(silentSinceMs, answer);
-      } else if (silentSinceMs === undefined) this.#silentSinceMs.set(nodeId, nowMs - silentMs);
+      if (to === "alive") this.#silentSinceMs.delete(nodeId);
+      else if (!this.#silentSinceMs.has(nodeId)) this.#silentSinceMs.set(nodeId, nowMs - silentMs);
     }
     return changes;
   }
@@ -201,12 +201,19 @@ export class Heartbeats {
       this.#detector.heard(nodeId, atMs, skewMs);
       const { incarnation, refusesCopies, copying, load } = answer;
       const answeredEpoch = Number(answer.ringEpoch);
-      const startedMs = atMs - Number(answer.uptimeMs);
-      const said = { incarnation, epoch: answeredEpoch, refusesCopies, copying, load };
-      const firstMs = this.#answers.get(nodeId)?.firstMs ?? atMs;
-      this.#answers.set(nodeId, { ...said, atMs, firstMs, startedMs });
+      const contact: Contact = {
+        atMs,
+        uptimeMs: Number(answer.uptimeMs),
+        stalledMs: Number(answer.stalledMs),
+        ownStalledMs: this.#stalls.totalMs(atMs),
+        leadsTerm: Number(answer.leadsTerm),
+      };
+      const previous = this.#answers.get(nodeId);
+      if (previous !== undefined) this.splits.compare(previous, contact);
+      const reported = { incarnation, epoch: answeredEpoch, refusesCopies, copying, load };
+      this.#answers.set(nodeId, { ...reported, ...contact });
       this.#denial = undefined;
-      this.splits.answered(nodeId, Number(answer.leadsTerm), known);
+      this.splits.answered(nodeId, contact.leadsTerm, known);
       if (epoch() >= answeredEpoch) this.#detector.confirmed();
     } catch (error) {
       // Any error counts as silence for the detector. Only a refusal is also recorded, for `exclusion`.

@@ -4,16 +4,45 @@ export interface KnownLeader {
   readonly term: number;
 }
 
-/** Counts signs of network partitions and of split brain, from the heartbeat responses of other members. */
+/** What a heartbeat response shows about the two brokers. Times are in milliseconds. */
+export interface Contact {
+  /** When it arrived, by the local monotonic clock. */
+  readonly atMs: number;
+  /** The age of the member's process; 0 if it is unknown. */
+  readonly uptimeMs: number;
+  /** The total duration of the member's stalls, and of this broker's. */
+  readonly stalledMs: number;
+  readonly ownStalledMs: number;
+  /** The term that the member claims to lead; 0 for none. */
+  readonly leadsTerm: number;
+}
+
+/** The shortest stall that is counted. It is the silence after which a member is suspect. */
+const stallMsMin = 1_500;
+/**
+ * A silence is a partition if both brokers were running for this long, and for this share of it. After a stall, a ping may first
+ * have to time out and a connection be reopened, and an overloaded process is not late in every period.
+ */
+const partitionMin = { ms: 3_000, share: 0.25 } as const;
+
+/** Counts network partitions, stalls and second leaders, from the heartbeat responses of other members. */
 export class SplitWatch {
   #partitions = 0;
+  #stalls = 0;
   #secondLeaders = 0;
   /** The last term that was counted. */
   #countedTerm = 0;
+  /** The last term whose leader has stalled, and so may not have noticed its successor. */
+  #stalledTerm = 0;
 
-  /** How often a member was silent while it was running: the network was partitioned, or its process stalled. */
+  /** How often a member was unreachable while both it and this broker were running. */
   get partitions(): number {
     return this.#partitions;
+  }
+
+  /** How often a member was silent because its process stalled. */
+  get stalls(): number {
+    return this.#stalls;
   }
 
   /** Terms that a member claimed to lead while this one followed another leader already. */
@@ -21,20 +50,23 @@ export class SplitWatch {
     return this.#secondLeaders;
   }
 
-  /**
-   * Records that a silent member responds again. It counts as a partition unless the member has only just joined or restarted.
-   *
-   * @param member - when it answered for the first time, and when its process started, by the same clock
-   */
-  returned(
-    silentSinceMs: number,
-    { firstMs, startedMs }: { readonly firstMs: number; readonly startedMs: number },
-  ): void {
-    if (Math.max(firstMs, startedMs) <= silentSinceMs) this.#partitions++;
+  /** Finds the cause of any silence between two consecutive responses of a member. */
+  compare(previous: Contact, current: Contact): void {
+    const silentMs = current.atMs - previous.atMs;
+    const hasRestarted = current.uptimeMs < silentMs;
+    if (hasRestarted) return;
+    const stalledMs = current.stalledMs - previous.stalledMs;
+    if (stalledMs > stallMsMin) this.#stalls++;
+    // The member's uptime does not advance while its machine is suspended.
+    const runningMs = current.uptimeMs - previous.uptimeMs - stalledMs;
+    if (stalledMs > 0 || silentMs - runningMs > stallMsMin)
+      this.#stalledTerm = Math.max(this.#stalledTerm, current.leadsTerm);
+    const cutOffMs = Math.min(silentMs, runningMs) - (current.ownStalledMs - previous.ownStalledMs);
+    if (cutOffMs > Math.max(partitionMin.ms, partitionMin.share * silentMs)) this.#partitions++;
   }
 
   /**
-   * Records a heartbeat response, and counts a second leader if the member claims a term that has another.
+   * Counts a second leader if a member claims a term that has another. Call it after {@link compare}.
    *
    * @param leadsTerm - the term that it claims to lead; 0 for none
    * @param known - this member's leader when the ping was sent, because a response from before an election proves nothing
@@ -42,6 +74,7 @@ export class SplitWatch {
   answered(nodeId: string, leadsTerm: number, { leaderId, term }: KnownLeader): void {
     if (leaderId === undefined || leaderId === nodeId) return;
     if (leadsTerm <= this.#countedTerm || leadsTerm > term) return;
+    if (leadsTerm < term && leadsTerm <= this.#stalledTerm) return;
     this.#countedTerm = leadsTerm;
     this.#secondLeaders++;
   }

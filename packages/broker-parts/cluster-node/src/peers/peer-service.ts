@@ -12,6 +12,7 @@ import { refusalTrailer } from "./refusal-trailer.ts";
 /** The member that answers; `ClusterNode` documents the methods. */
 interface AnsweringMember extends Admitter {
   readonly nodeId: string;
+  readonly stalledMs: number;
   takesReports(nodeId: string): boolean;
   copyingOf(nodeId: string): MessageInitShape<typeof CopyProgressSchema> | undefined;
   loadOf(nodeId: string): MessageInitShape<typeof BrokerLoadSchema> | undefined;
@@ -88,6 +89,7 @@ export function createPeerService({
         ringEpoch: BigInt(node.state.ring.epoch),
         refusesCopies: !node.takesReports(known.nodeId),
         uptimeMs: BigInt(Math.round(process.uptime() * 1_000)),
+        stalledMs: BigInt(Math.round(node.stalledMs)),
         leadsTerm: BigInt(status?.role === "leader" ? status.term : 0),
         ...(copying !== undefined && { copying }),
         ...(load !== undefined && { load }),
