@@ -28,7 +28,7 @@ export class Broker {
     const { created, cluster } = this.#deps;
     const { ports, configuration, alerts, administration, load } = this.#parts;
     const { clockWatch } = this.#parts.time;
-    const { lifecycle, readiness, availability } = this.#parts.health;
+    const { lifecycle, readiness, availability, availabilityPeers } = this.#parts.health;
     const { storeNode: store, replication } = this.#parts.storage;
     const { telemetry, descriptions } = this.#parts.ingestion;
     const hosts = this.#parts.hosts.node;
@@ -49,6 +49,7 @@ export class Broker {
       lifecycle.serve();
       readiness.start();
       await availability.start();
+      availabilityPeers?.start();
       await alerts.start();
       return addresses;
     } catch (error) {
@@ -70,7 +71,7 @@ export class Broker {
     const { cluster, logger } = this.#deps;
     const { inForce, configuration, alerts, administration, ports, load } = this.#parts;
     const { clockWatch } = this.#parts.time;
-    const { lifecycle, readiness, availability } = this.#parts.health;
+    const { lifecycle, readiness, availability, availabilityPeers } = this.#parts.health;
     const { storeNode: store, replication } = this.#parts.storage;
     const { intake, telemetry, metadataWriter, descriptions } = this.#parts.ingestion;
     const hosts = this.#parts.hosts.node;
@@ -97,6 +98,7 @@ export class Broker {
       administration.scaling,
       hosts,
       clockWatch,
+      availabilityPeers,
       availability,
       readiness,
       metadataWriter,
@@ -151,6 +153,7 @@ export class Broker {
       config: {
         routes: (router, gate) => {
           configuration.routes(router, gate);
+          health.availabilityPeers?.routes(router, gate);
           storage.storeNode.routes(router, gate);
           ingestion.descriptions.routes(router, gate);
           queries.usage.routes(router, gate);

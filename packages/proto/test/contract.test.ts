@@ -179,6 +179,7 @@ describe("services", () => {
       "mon.v1.AlertService/RemoveRules unary",
       "mon.v1.AlertService/ReplayRule server_streaming",
       "mon.v1.AlertService/SendTestNotification unary",
+      "mon.v1.AvailabilityPeerService/GetAvailability unary",
       "mon.v1.BoardService/CreateBoard unary",
       "mon.v1.BoardService/DeleteBoard unary",
       "mon.v1.BoardService/ListBoards unary",

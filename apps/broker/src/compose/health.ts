@@ -12,7 +12,7 @@ import {
   Readiness,
   RefusedNames,
 } from "@mon/server";
-import { ConnectionRefusals } from "@mon/server/internal";
+import { AvailabilityPeers, ConnectionRefusals } from "@mon/server/internal";
 import type { StoreNode } from "@mon/store-node";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
@@ -22,6 +22,8 @@ export interface Health {
   readonly lifecycle: Lifecycle;
   readonly readiness: Readiness;
   readonly availability: BrokerAvailability;
+  /** Undefined for a standalone broker. */
+  readonly availabilityPeers: AvailabilityPeers | undefined;
   readonly refusedNames: RefusedNames;
   readonly connectionRefusals: ConnectionRefusals;
   readonly collisions: Collisions;
@@ -82,10 +84,13 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
     monotonicNow,
     logger,
   });
+  const availabilityPeers =
+    cluster && availability.cluster && new AvailabilityPeers(availability.cluster, cluster);
   return {
     lifecycle,
     readiness,
     availability,
+    availabilityPeers,
     refusedNames,
     connectionRefusals,
     collisions,

@@ -1,4 +1,5 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
+export { AvailabilityPeers } from "./observe/availability-peers.ts";
 export { ConnectionRefusals } from "./ports/connection-refusals.ts";
 export { QueryRunner } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";

@@ -75,11 +75,11 @@ describe("Availability", () => {
     file: string,
     fromMs: number,
     toMs: number,
-    { endsWithBroker = true, isAvailable = true, stoodStillMs = 0 } = {},
+    { isAvailable = true, stoodStillMs = 0 } = {},
   ) {
     let nowMs = fromMs;
     const clock = { now: () => nowMs, monotonicNow: () => nowMs };
-    const deps = { file, endsWithBroker, isAvailable: () => isAvailable, ...clock, logger };
+    const deps = { file, isAvailable: () => isAvailable, ...clock, logger };
     const availability = new Availability(deps);
     expect(availability.shares()).toBeUndefined();
     await availability.start();
@@ -99,23 +99,11 @@ describe("Availability", () => {
     expect((await stat(file)).size).toBe(172_816);
   });
 
-  it("leaves the time out in which the broker did not run where others may have taken reports", async () => {
-    await using directory = await TempDirectory.create();
-    const file = join(directory.path, "cluster-availability.bin");
-    const options = { endsWithBroker: false };
-    await run(file, startMs, startMs + 30 * minuteMs, options);
-    const shares = await run(file, startMs + 50 * minuteMs, startMs + 59 * minuteMs, options);
-    expect(shares["1h"]).toBe(1);
-  });
-
-  it("counts the time in which the process stood still, unless others may have taken reports", async () => {
+  it("counts the time in which the process stood still", async () => {
     await using directory = await TempDirectory.create();
     const file = join(directory.path, "availability.bin");
     const shares = await run(file, startMs, startMs + 40 * minuteMs, { stoodStillMs: 10 * minuteMs });
     expect(shares["1h"]).toBeCloseTo(0.75, 2);
-    const options = { stoodStillMs: 10 * minuteMs, endsWithBroker: false };
-    const ofOthers = await run(`${file}.cluster`, startMs, startMs + 40 * minuteMs, options);
-    expect(ofOthers["1h"]).toBe(1);
   });
 
   it("begins a new record where the file is none, and does without one that cannot be written", async () => {

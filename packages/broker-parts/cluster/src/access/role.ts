@@ -175,6 +175,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ].map((method) => [`mon.v1.ReplicaService/${method}`, peers] as const),
   ["mon.v1.AlertPeerService/GetOwnAlerts", peers],
   ["mon.v1.RetentionPeerService/ExchangeRetention", peers],
+  ["mon.v1.AvailabilityPeerService/GetAvailability", peers],
   ["mon.v1.MetadataPeerService/PullMetadata", peers],
   ["mon.v1.UsagePeerService/ListUsage", peers],
   ["mon.v1.UsagePeerService/ListLimitedHosts", peers],

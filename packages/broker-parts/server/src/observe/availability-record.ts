@@ -1,12 +1,22 @@
 const minuteMs = 60_000;
 /** Minutes that are kept: 30 days. */
-const minutesMax = 43_200;
+export const minutesMax = 43_200;
 /** Identifies the format. */
 const magic = new TextEncoder().encode("monavl01");
 /** The size of the header: the magic bytes, and the end of the recorded time as a double. */
 const headBytes = magic.length + 8;
 /** The size of a minute's slot: the recorded milliseconds, and how many of them were available, 16 bits each. */
 const minuteBytes = 4;
+/** Two records of the same minute differ in length by up to this much, because of rounding, latency and clock skew. */
+const toleranceMs = 1_000;
+
+/** What is recorded about one minute. */
+export interface RecordedMinute {
+  /** Minutes since the Unix epoch. */
+  readonly minute: number;
+  readonly knownMs: number;
+  readonly availableMs: number;
+}
 
 /** A part of {@link AvailabilityRecord.bytes}. */
 export interface ByteRange {
@@ -63,6 +73,40 @@ export class AvailabilityRecord {
       available += this.#view.getUint16(placeOf(minute) + 2, true);
     }
     return known === 0 ? undefined : available / known;
+  }
+
+  /** Returns the record of a minute, which is empty outside the 30 days that are kept. */
+  at(minute: number): RecordedMinute {
+    const age = minuteOf(this.notedMs) - minute;
+    if (age < 0 || age >= minutesMax) return { minute, knownMs: 0, availableMs: 0 };
+    const place = placeOf(minute);
+    const knownMs = this.#view.getUint16(place, true);
+    return { minute, knownMs, availableMs: this.#view.getUint16(place + 2, true) };
+  }
+
+  /** Returns the minutes from a time on that have downtime. */
+  minutesWithDowntime(sinceMs: number): number[] {
+    const last = minuteOf(this.notedMs);
+    const minutes: number[] = [];
+    for (let minute = Math.max(0, minuteOf(sinceMs), last - minutesMax + 1); minute <= last; minute++) {
+      const { knownMs, availableMs } = this.at(minute);
+      if (availableMs < knownMs) minutes.push(minute);
+    }
+    return minutes;
+  }
+
+  /**
+   * Lowers a minute's downtime to that of another record of the same service. Time that the other record lacks remains downtime.
+   *
+   * @returns whether anything has changed
+   */
+  merge(other: RecordedMinute): boolean {
+    const { minute, knownMs, availableMs } = this.at(other.minute);
+    const lackingMs = knownMs - other.knownMs;
+    const downMs = Math.max(0, other.knownMs - other.availableMs) + (lackingMs > toleranceMs ? lackingMs : 0);
+    if (other.availableMs === 0 || knownMs - downMs <= availableMs) return false;
+    this.#view.setUint16(placeOf(minute) + 2, knownMs - downMs, true);
+    return true;
   }
 
   #add(minute: number, durationMs: number, isAvailable: boolean): void {

@@ -3,7 +3,7 @@ import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { addGauges, type Logger, makeDirectory, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
-import { AvailabilityRecord } from "./availability-record.ts";
+import { AvailabilityRecord, type RecordedMinute } from "./availability-record.ts";
 
 /** Dependencies of {@link Availability}. */
 export interface AvailabilityDeps {
@@ -11,8 +11,6 @@ export interface AvailabilityDeps {
   readonly file: string | undefined;
   /** Whether reports are accepted now. */
   readonly isAvailable: () => boolean;
-  /** Whether time in which this broker does not run, or is stalled, counts as unavailable. Otherwise it is unknown. */
-  readonly endsWithBroker: boolean;
   readonly now: () => number;
   readonly monotonicNow: () => number;
   readonly logger: Pick<Logger, "warn">;
@@ -38,7 +36,10 @@ const windows: Readonly<Record<"1h" | "1d" | "30d", number>> = {
 /** For each period, the share of time in which reports were accepted. */
 export type AvailabilityShares = Readonly<Record<keyof typeof windows, number>>;
 
-/** The share of time in which reports were accepted, over the past hour, day and 30 days, restarts included. */
+/**
+ * The share of time in which reports were accepted, over the past hour, day and 30 days. Time in which this broker was stopped or
+ * stalled is downtime, unless {@link merge} shows otherwise.
+ */
 export class Availability {
   readonly #deps: AvailabilityDeps;
   readonly #checking: Recurring = new Recurring(async () => {
@@ -52,6 +53,9 @@ export class Availability {
   #checks = 0;
   #writtenMs = 0;
   #canWrite = true;
+  /** The number of merges that changed the record, now and at the last write. */
+  #merges = 0;
+  #writtenMerges = 0;
 
   constructor(deps: AvailabilityDeps) {
     this.#deps = deps;
@@ -59,7 +63,7 @@ export class Availability {
 
   /** Continues the stored record, if there is one. */
   async start(): Promise<void> {
-    const { file, endsWithBroker, now, monotonicNow, logger } = this.#deps;
+    const { file, now, monotonicNow, logger } = this.#deps;
     if (file !== undefined) {
       try {
         makeDirectory(dirname(file));
@@ -70,7 +74,7 @@ export class Availability {
       }
     }
     const { notedMs } = this.#record;
-    if (endsWithBroker && notedMs > 0) this.#record.note(notedMs, now(), false);
+    if (notedMs > 0) this.#record.note(notedMs, now(), false);
     this.#checkedMs = monotonicNow();
     this.#checking.wake();
   }
@@ -103,22 +107,36 @@ export class Availability {
   /** Records the time since the last check. Does nothing before the start. */
   look(): void {
     if (this.#checkedMs === undefined) return;
-    const { isAvailable, endsWithBroker, now, monotonicNow } = this.#deps;
+    const { isAvailable, now, monotonicNow } = this.#deps;
     const nowMs = now();
     const passedMs = monotonicNow() - this.#checkedMs;
     this.#checkedMs += passedMs;
     const hasStalled = passedMs > stallMsMax;
-    if (endsWithBroker || !hasStalled)
-      this.#record.note(nowMs - passedMs, nowMs, !hasStalled && isAvailable());
+    this.#record.note(nowMs - passedMs, nowMs, !hasStalled && isAvailable());
+  }
+
+  /** Returns the record up to now; undefined before the start. */
+  read(): Pick<AvailabilityRecord, "at" | "minutesWithDowntime" | "notedMs"> | undefined {
+    this.look();
+    return this.#checkedMs === undefined ? undefined : this.#record;
+  }
+
+  /** Corrects the downtime with what another broker has recorded. */
+  merge(minutes: readonly RecordedMinute[]): void {
+    for (const minute of minutes) if (this.#record.merge(minute)) this.#merges++;
   }
 
   /** Writes the changed ranges. If this fails, the next write includes them. */
   async #write(file: FileHandle): Promise<void> {
     const { bytes, notedMs } = this.#record;
+    const merges = this.#merges;
+    // A merge may have changed any minute.
+    const sinceMs = merges === this.#writtenMerges ? this.#writtenMs : 0;
     try {
-      for (const { start, end } of this.#record.changesSince(this.#writtenMs))
+      for (const { start, end } of this.#record.changesSince(sinceMs))
         await file.write(bytes, start, end - start, start);
       this.#writtenMs = notedMs;
+      this.#writtenMerges = merges;
       this.#canWrite = true;
     } catch (error) {
       if (this.#canWrite) this.#deps.logger.warn({ err: error }, "could not write the availability file");

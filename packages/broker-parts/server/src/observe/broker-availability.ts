@@ -28,7 +28,7 @@ export class BrokerAvailability {
 
   constructor({ fileOf, isReady, cluster, ...deps }: BrokerAvailabilityDeps) {
     const file = fileOf("availability.bin");
-    this.own = new Availability({ ...deps, file, isAvailable: isReady, endsWithBroker: true });
+    this.own = new Availability({ ...deps, file, isAvailable: isReady });
     this.cluster =
       cluster &&
       new Availability({
@@ -37,7 +37,6 @@ export class BrokerAvailability {
         isAvailable: () =>
           isReady() ||
           [...cluster.state.members.keys()].some((id) => id !== cluster.nodeId && cluster.takesReports(id)),
-        endsWithBroker: false,
       });
   }
 
@@ -61,7 +60,7 @@ export class BrokerAvailability {
     this.cluster?.addTo(
       registry,
       "mon_cluster_availability_ratio",
-      "The share of time in which any broker of the cluster accepted reports, measured while this broker was running.",
+      "The share of time in which any broker of the cluster accepted reports. Time in which none ran counts as unavailable.",
     );
   }
 }

@@ -1098,8 +1098,7 @@ export type StatusResponse = Message<"mon.v1.StatusResponse"> & {
   availability?: Availability | undefined;
 
   /**
-   * The share of time in which any broker of its cluster accepted reports, as observed by this one; absent for a standalone
-   * broker.
+   * The share of time in which any broker of its cluster accepted reports; absent for a standalone broker.
    *
    * @generated from field: mon.v1.Availability cluster_availability = 14;
    */
