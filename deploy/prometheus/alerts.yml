@@ -16,6 +16,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not accept reports"
           action: "`monctl status` of that broker says why."
+      - alert: MonCanaryFailing
+        expr: mon_canary_consecutive_failures >= 2
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot {{ $labels.step }} its test samples"
+          action: The log of that broker says why.
       - alert: MonCopiesMissing
         expr: max(mon_copies_missing_ratio) > 0
         for: 15m

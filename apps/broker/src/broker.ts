@@ -51,6 +51,7 @@ export class Broker {
       await availability.start();
       availabilityPeers?.start();
       await alerts.start();
+      this.#parts.canary.start();
       return addresses;
     } catch (error) {
       telemetry.stop();
@@ -77,6 +78,7 @@ export class Broker {
     const hosts = this.#parts.hosts.node;
     const { drainTimeoutMs } = inForce.config.shutdown;
     lifecycle.drain();
+    this.#parts.canary.stop();
     configuration.stop();
     const cutOff = setTimeout(() => {
       logger.warn("cutting off calls that did not end in time");

@@ -3,9 +3,11 @@ import { OwnLoad, TokenBackup } from "@mon/cluster-node";
 import type { BrokerConfig } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
 import type { CallerPorts } from "@mon/server";
+import type { Canary } from "@mon/server/internal";
 import { type Administration, composeAdministration } from "./compose/administration.ts";
 import { composeAlerts } from "./compose/alerts.ts";
 import { composeBoards } from "./compose/boards.ts";
+import { composeCanary } from "./compose/canary.ts";
 import { composeConfiguration } from "./compose/configuration.ts";
 import { type BrokerDeps, createContext } from "./compose/context.ts";
 import type { Core } from "./compose/core.ts";
@@ -26,6 +28,7 @@ export interface BrokerParts extends Core {
   readonly inForce: { readonly config: BrokerConfig };
   readonly queries: Queries;
   readonly deletes: Deletes;
+  readonly canary: Canary;
   readonly alerts: AlertNode;
   readonly configuration: ConfigNode;
   readonly administration: Administration;
@@ -68,8 +71,9 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const protocols = composeProtocols(context, core);
   const queries = composeQueries(context, core);
   const deletes = composeDeletes(context, core, queries);
+  const canary = composeCanary(context, { ...core, queries, deletes });
   const portNames = new Map<number, string>();
-  const metrics = composeMetrics(context, { ...core, protocols, queries, portNames });
+  const metrics = composeMetrics(context, { ...core, protocols, queries, canary, portNames });
   const alerts = composeAlerts(context, { ...core, queries, metrics, portNames });
   const configuration = composeConfiguration(context, { ...core, metrics, configurable: () => parts });
   const administration = composeAdministration(context, {
@@ -100,6 +104,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     inForce: context.inForce,
     queries,
     deletes,
+    canary,
     alerts,
     configuration,
     administration,

@@ -13,6 +13,8 @@ export interface Deletes {
   readonly ofCluster: ClusterDeletes | undefined;
   readonly service: CallerServices["adminByGrpc"];
   readonly routes: Routes;
+  /** Returns a number that changes with every delete in the cluster, or undefined while this broker runs one. */
+  readonly generation: () => number | undefined;
 }
 
 export function composeDeletes(
@@ -36,8 +38,10 @@ export function composeDeletes(
       now: time.knownClock.now,
       logger,
     });
+  let ownDeletes = 0;
   const deleteSamples = async (deletion: Deletion): Promise<readonly string[]> => {
     await storeNode.deletes.prepare();
+    ownDeletes++;
     logger.info(deletion, "deleting samples");
     if (ofCluster === undefined) await storeNode.deletes.delete(deletion);
     const pendingBrokerIds = (await ofCluster?.delete(deletion, queries.deps.draining)) ?? [];
@@ -53,5 +57,9 @@ export function composeDeletes(
     deleteSamples,
     freeSpace: () => storeNode.deletes.freeSpace(),
   };
-  return { ofCluster, service: createDeleteService(deps), routes: deleteRoutes(deps) };
+  const generation = (): number | undefined =>
+    deps.deleteLimiter.inside > 0
+      ? undefined
+      : ownDeletes + (cluster?.state.deletes?.kept.at(-1)?.epoch ?? 0);
+  return { ofCluster, service: createDeleteService(deps), routes: deleteRoutes(deps), generation };
 }

@@ -1,4 +1,5 @@
 import { addCollisionMetrics, addProtocolMetrics, createMetrics } from "@mon/server";
+import type { Canary } from "@mon/server/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Protocols } from "./protocols.ts";
@@ -10,6 +11,7 @@ export type Metrics = ReturnType<typeof createMetrics>;
 interface MetricsDeps extends Core {
   readonly protocols: Protocols;
   readonly queries: Queries;
+  readonly canary: Canary;
   readonly portNames: ReadonlyMap<number, string>;
 }
 
@@ -37,6 +39,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
   deps.health.connectionRefusals.addTo(metrics);
   refusedNames.addTo(metrics);
   availability.addTo(metrics);
+  deps.canary.addTo(metrics);
   storeNode.addMetrics(metrics);
   hosts.node.addMetrics(metrics);
   queries.results.addMetrics(metrics);

@@ -7,6 +7,20 @@ export const brokerScenarios: readonly Scenario[] = [
     firesMs: minute,
     summaries: [[0, "broker b1 refuses reports"]],
   },
+  ...Object.entries({
+    write: "broker b1 cannot store its test samples",
+    query: "broker b1 cannot query its test samples",
+    verify: "broker b1 has lost or changed test samples that it had acknowledged",
+  }).map(
+    ([step, summary]): Scenario => ({
+      alert: "MonCanaryFailing",
+      series: {
+        [`mon_canary_consecutive_failures{step="${step}"}`]: (ms) => Math.max(0, Math.floor(ms / minute) + 1),
+      },
+      firesMs: minute,
+      summaries: [[2, summary]],
+    }),
+  ),
   {
     alert: "MonCertificateExpires",
     series: { 'mon_certificate_remaining_seconds{certificate="tls.certFile"}': steady(7e5, 6e5) },

@@ -1,6 +1,8 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 export { AvailabilityPeers } from "./observe/availability-peers.ts";
+export { Canary } from "./observe/canary.ts";
 export { ConnectionRefusals } from "./ports/connection-refusals.ts";
+export { openHostSeries } from "./prometheus-api/stored-series.ts";
 export { QueryRunner } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";
 export { QueryActivityNode } from "./query-activity/query-activity-node.ts";

@@ -36,6 +36,11 @@ const applyTimeoutMs = 60_000;
 /** How often a failed step is retried, and how often a delete polls for confirmations. */
 const stepPeriodMs = 250;
 const checkPeriodMs = 20;
+/**
+ * How often the members are notified during a long delete from a shared store. Their canaries would otherwise report the deleted
+ * samples as lost, after two checks that are a minute apart.
+ */
+const noticePeriodMs = 45_000;
 
 /**
  * Runs this broker's part of cluster-wide deletes: it proposes those that it receives, and applies and confirms all committed
@@ -88,8 +93,9 @@ export class ClusterDeletes {
     await this.check(deletion);
     if (cluster.state.scope === "local") return await this.#agree(this.#bounded(deletion), signal);
     const notice = { selectors: [], range: deletion.range };
+    const notifying = setInterval(() => this.#agree(notice, signal).catch(() => {}), noticePeriodMs);
     try {
-      await deleteFromStore(deletion);
+      await deleteFromStore(deletion).finally(() => clearInterval(notifying));
     } catch (error) {
       // Some samples may be gone, so the caches are cleared all the same.
       await this.#agree(notice, signal).catch(() => {});

@@ -12,6 +12,7 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonStoreDamaged: ["data_damaged"],
   MonCertificateExpires: ["certificate_ends"],
   MonReportsRefused: ["reports_refused", "store_unavailable", "clock_off"],
+  MonCanaryFailing: ["reports_refused", "store_unavailable"],
   MonBrokerDown: ["broker_down"],
   MonNoLeader: ["no_leader"],
   MonCopiesMissing: ["copies_missing"],

@@ -10,5 +10,5 @@ export { getUsage } from "../usage/usage-call.ts";
 export { answer } from "./answer.ts";
 export { evaluate } from "./evaluate-call.ts";
 export { answerFederation } from "./federation.ts";
-export { storedSeriesOf } from "./host-series-source.ts";
+export { HostSeriesSource, storedSeriesOf } from "./host-series-source.ts";
 export { RuleSeriesSource } from "./rule-series-source.ts";

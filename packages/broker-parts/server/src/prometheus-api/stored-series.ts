@@ -9,6 +9,17 @@ export async function openSeries(from: QuerySource): Promise<StoredSeries> {
   return storedSeriesOf(from.view());
 }
 
+/** Opens a view of the series of one host. */
+export async function openHostSeries(from: QuerySource, hostId: string): Promise<StoredSeries> {
+  const { HostSeriesSource } = await import("./engine.ts");
+  const view = from.view();
+  const missing = new Set<string>();
+  return {
+    source: new HostSeriesSource(view, nextQueryTurn, missing, [hostId]),
+    missing: () => [...missing, ...view.missing],
+  };
+}
+
 /** Opens a view of the last samples that rules wrote, from which their state is restored. */
 export async function openRuleSeries(from: QuerySource): Promise<StoredSeries> {
   const { RuleSeriesSource } = await import("./engine.ts");
