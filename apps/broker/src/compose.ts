@@ -98,6 +98,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     ackLatency: ingestion.telemetry.ackLatency,
     connections: () => ports.connections,
   });
+  load.addTo(metrics);
 
   const parts: BrokerParts = {
     ...core,

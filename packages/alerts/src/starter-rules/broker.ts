@@ -1,5 +1,10 @@
 import type { StarterRule } from "./rule.ts";
-import { bySign, duration } from "./value-text.ts";
+import { bySign, duration, percentage } from "./value-text.ts";
+
+/** Invalid and abandoned queries are left out, because the broker's operator cannot fix them. */
+const failedQueries =
+  'sum by (instance) (increase(mon_query_errors_total{code!~"canceled|invalid_argument|not_found|permission_denied"}[5m]))';
+const allQueries = "sum by (instance) (increase(mon_query_duration_seconds_count[5m]))";
 
 const canaryFailure = [
   '{{ if eq $labels.step "write" }}cannot store its test samples',
@@ -21,6 +26,27 @@ export const brokerRules: readonly StarterRule[] = [
     expr: "mon_canary_consecutive_failures >= 2",
     severity: "critical",
     summary: `broker {{ $labels.instance }} ${canaryFailure}`,
+  },
+  {
+    alert: "MonQueriesFailing",
+    expr: `clamp_max((${failedQueries} >= 3) / ${allQueries}, 1) > 0.05`,
+    for: "5m",
+    severity: "warning",
+    summary: `${percentage} of the queries to broker {{ $labels.instance }} fail`,
+  },
+  {
+    alert: "MonCpuBusy",
+    expr: "mon_cpu_utilization_ratio > 0.9",
+    for: "10m",
+    severity: "warning",
+    summary: `broker {{ $labels.instance }} uses ${percentage} of the CPU time that it can get`,
+  },
+  {
+    alert: "MonMemoryFull",
+    expr: "mon_memory_utilization_ratio > 0.9",
+    for: "5m",
+    severity: "warning",
+    summary: `broker {{ $labels.instance }} uses ${percentage} of its memory limit`,
   },
   {
     alert: "MonCertificateExpires",

@@ -1,4 +1,4 @@
-import { minute, type Scenario, steady } from "./scenario.ts";
+import { minute, rising, type Scenario, steady, stepMs } from "./scenario.ts";
 
 export const brokerScenarios: readonly Scenario[] = [
   {
@@ -21,6 +21,32 @@ export const brokerScenarios: readonly Scenario[] = [
       summaries: [[2, summary]],
     }),
   ),
+  {
+    alert: "MonQueriesFailing",
+    series: {
+      'mon_query_errors_total{code="unavailable"}': rising(0.1, 10),
+      'mon_query_errors_total{code="invalid_argument"}': rising(3, 0),
+      'mon_query_errors_total{code="canceled"}': rising(3, 0),
+      mon_query_duration_seconds_count: rising(10, 10),
+    },
+    firesMs: 5 * minute + stepMs,
+    summaries: [
+      [0.051, "5.1% of the queries to broker b1 fail"],
+      [1, "100% of the queries to broker b1 fail"],
+    ],
+  },
+  {
+    alert: "MonCpuBusy",
+    series: { mon_cpu_utilization_ratio: steady(0.89, 0.95) },
+    firesMs: 10 * minute,
+    summaries: [[0.95, "broker b1 uses 95% of the CPU time that it can get"]],
+  },
+  {
+    alert: "MonMemoryFull",
+    series: { mon_memory_utilization_ratio: steady(0.89, 0.95) },
+    firesMs: 5 * minute,
+    summaries: [[0.95, "broker b1 uses 95% of its memory limit"]],
+  },
   {
     alert: "MonCertificateExpires",
     series: { 'mon_certificate_remaining_seconds{certificate="tls.certFile"}': steady(7e5, 6e5) },

@@ -1,8 +1,16 @@
 import { availableParallelism } from "node:os";
 import { performance } from "node:perf_hooks";
+import { getHeapStatistics } from "node:v8";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { BrokerLoadSchema } from "@mon/proto";
-import { memoryLimitBytes, type RollingLatency, RollingRate } from "@mon/runtime";
+import {
+  addGauge,
+  memoryLimitBytes,
+  privateMemoryBytes,
+  type RollingLatency,
+  RollingRate,
+} from "@mon/runtime";
+import type { Registry } from "prom-client";
 
 /** The dependencies of {@link OwnLoad}. */
 export interface OwnLoadDeps {
@@ -41,6 +49,27 @@ export class OwnLoad {
 
   stop(): void {
     clearInterval(this.#timer);
+  }
+
+  addTo(registry: Registry): void {
+    addGauge(
+      registry,
+      "mon_cpu_utilization_ratio",
+      "CPU use over the last minute: that of all cores or that of the main thread, whichever is higher.",
+      () => this.cpu ?? 0,
+    );
+    addGauge(
+      registry,
+      "mon_memory_utilization_ratio",
+      "Memory use as a share of its limit: that of the process or that of the JavaScript heap, whichever is higher.",
+      () => {
+        const heap = getHeapStatistics();
+        return Math.max(
+          privateMemoryBytes() / memoryLimitBytes(),
+          heap.used_heap_size / heap.heap_size_limit,
+        );
+      },
+    );
   }
 
   /** The load in its wire form, up to a second old. Values that are not known yet are omitted. */
