@@ -1,6 +1,7 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { brokerSchema, loadConfig } from "@mon/config";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { dataStartMs, startBroker, type TestBroker } from "./support/broker.ts";
 import type { Finished } from "./support/monctl.ts";
@@ -85,6 +86,12 @@ describe("scale simulate", () => {
     const { decisions } = JSON.parse(stdout) as { decisions: { afterMs: number; desired: number }[] };
     return decisions.map(({ afterMs, desired }) => [afterMs / 1_000, desired]);
   };
+
+  it("adds a broker before the default limit on connections refuses agents", async () => {
+    const { limits } = loadConfig(brokerSchema, { set: ["nodeId=a", "dataDir=/unused"] }).config;
+    const decisions = await simulate("--connections", `${Math.floor(0.85 * limits.connectionsMax)}`);
+    expect(decisions).toContainEqual([30, 4]);
+  });
 
   it("says without a broker what would be decided, when and why", async () => {
     const { stdout } = await runToEnd(["scale", "simulate", "--cpu", "90%"]);

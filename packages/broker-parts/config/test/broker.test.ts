@@ -169,7 +169,7 @@ describe("the broker's configuration", () => {
         maxBrokers: 9,
         targetCpuPercent: 70,
         targetMemoryPercent: 75,
-        targetConnections: 5_000,
+        targetConnections: 3_000,
         ackP95Ms: 200,
         tolerancePercent: 10,
         warmUpMs: 120_000,

@@ -69,6 +69,7 @@ export class Scaling {
   configure(config: BrokerConfig): void {
     this.#scaler?.configure(scalingOptionsOf(config.scaling));
     this.#config = config;
+    this.#warnOfUnreachableTarget();
   }
 
   /** Lists the brokers that the provider has but the cluster does not know. @throws the provider's error */
@@ -79,6 +80,7 @@ export class Scaling {
   }
 
   start(): void {
+    this.#warnOfUnreachableTarget();
     if (this.#provider !== undefined) this.#timer = setInterval(() => this.#checkLeadership(), checkEveryMs);
   }
 
@@ -88,6 +90,16 @@ export class Scaling {
     clearInterval(this.#timer);
     await this.#turning;
     await this.#scaler?.stop();
+  }
+
+  #warnOfUnreachableTarget(): void {
+    const { targetConnections, tolerancePercent } = this.#config.scaling;
+    const { connectionsMax } = this.#config.limits;
+    if (!this.isOn || targetConnections * (1 + tolerancePercent / 100) < connectionsMax) return;
+    this.#deps.logger.warn(
+      { targetConnections, connectionsMax },
+      "agents are refused before their connections add a broker: lower scaling.targetConnections, or raise limits.connectionsMax",
+    );
   }
 
   #checkLeadership(): void {

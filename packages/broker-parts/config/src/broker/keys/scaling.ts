@@ -64,9 +64,10 @@ export const scalingKeys: Keys<ScalingConfig> = {
     description: "Target for the brokers' mean memory use.",
   }),
   targetConnections: key(integer({ min: 1, max: 1_000_000 }), {
-    default: 5_000,
+    default: 3_000,
     restart: false,
-    description: "Target for the mean number of agent connections per broker.",
+    description:
+      "Target for the mean number of agent connections per broker. Keep it well below `limits.connectionsMax`.",
   }),
   ackP95Ms: key(duration({ min: 1, max: 10 * minute }), {
     default: 200,
