@@ -10,6 +10,7 @@ const preloads = [
   "held-store",
   "mortal-leader",
   "rebinding-name",
+  "switched-fault",
 ].map((name) => new URL(`${name}.ts`, import.meta.url));
 
 const setUp: SetUp = bundled({ broker: preloads, agent: [], monctl: [] });
