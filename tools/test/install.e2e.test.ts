@@ -142,6 +142,22 @@ async function expectServing(prefix: string): Promise<void> {
   expect(await monctl("query", "temperature_celsius")).toMatch(/kitchen.* 21\.5/);
   await expect.poll(() => monctl("hosts")).toContain("mon-agent");
 
+  // The first token cuts off the other sender, but not mon's own agent.
+  const created = await run(
+    path.join(prefix, "bin/monctl"),
+    ["--broker", grpc, "token", "create", "admin"],
+    options,
+  );
+  expect(created.stderr).toContain("the hosts that are sending (1): kitchen.");
+  const headers = { authorization: `Bearer ${/mon_[\w-]+/.exec(created.stdout)![0]}` };
+  const query = new URLSearchParams({
+    query: `timestamp(system_memory_limit_bytes) > ${Date.now() / 1_000}`,
+  });
+  const get = async (route: string): Promise<string> =>
+    await (await fetch(`${http}${route}`, { headers })).text();
+  await expect.poll(() => get(`/api/v1/query?${query}`), { timeout: 60_000 }).toContain('"value"');
+  expect(await get("/metrics")).not.toContain("unauthenticated");
+
   mon.kill("SIGTERM");
   expect(await exited).toEqual([0, null]);
 }

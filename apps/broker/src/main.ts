@@ -17,6 +17,7 @@ import {
   systemClock,
 } from "@mon/runtime";
 import { loadPromql, Page } from "@mon/server";
+import { OwnAgent } from "@mon/server/internal";
 import { newestChunkVersion, StoreError } from "@mon/store";
 import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
 import { readAuthority } from "./authority-files.ts";
@@ -109,6 +110,9 @@ async function main(): Promise<void> {
   if (cluster !== undefined) found.assertSettled();
   const { created } = found;
   const authority = readAuthority(config);
+  const ownAgentToken = process.env.MON_AGENT_OWN_TOKEN;
+  // Brokers that the autoscaler starts must not inherit it.
+  delete process.env.MON_AGENT_OWN_TOKEN;
   const broker = new Broker({
     config,
     local,
@@ -121,6 +125,7 @@ async function main(): Promise<void> {
     authority,
     audit,
     cluster,
+    ownAgent: ownAgentToken ? new OwnAgent(ownAgentToken) : undefined,
     member,
     // The provider gets only the local configuration: new brokers receive the cluster-wide keys when they join.
     scalingProvider: cluster && (await createProvider({ config: local.own.config, cluster, authority })),

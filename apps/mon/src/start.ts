@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
@@ -44,7 +45,9 @@ interface LoggedProgram extends RunningProgram {
  */
 export async function start(brokerArgs: readonly string[]): Promise<number> {
   const { args, env, configFile } = brokerSetup(brokerArgs);
-  const broker = startLogged("broker", args, env);
+  // With this token the agent keeps working once the broker requires tokens. It is valid until the broker exits.
+  const token = `mon_${randomBytes(8).toString("hex")}_${randomBytes(32).toString("base64url")}`;
+  const broker = startLogged("broker", args, { ...env, MON_AGENT_OWN_TOKEN: token });
   const running = [broker];
   let isStopping = false;
   onStopSignal((count) => {
@@ -63,7 +66,10 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
     return code;
   }
 
-  const agent = startLogged("agent", ["--interval", "1s", "--broker", addresses.grpc]);
+  const agent = startLogged("agent", ["--interval", "1s", "--broker", addresses.grpc], {
+    ...process.env,
+    MON_AGENT_TOKEN: process.env.MON_AGENT_TOKEN || token,
+  });
   running.push(agent);
   void agent.exited.then((code) => {
     if (!isStopping)
@@ -109,7 +115,7 @@ function onStopSignal(handle: (count: number) => void): void {
 function startLogged(
   name: "broker" | "agent",
   args: readonly string[],
-  env?: NodeJS.ProcessEnv,
+  env: NodeJS.ProcessEnv,
 ): LoggedProgram {
   mkdirSync(logFolder, { recursive: true });
   const log = join(logFolder, `${name}.log`);

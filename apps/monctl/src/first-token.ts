@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import type { GetCallerResponse } from "@mon/proto";
 import type { Broker } from "./broker.ts";
 import { confirmed } from "./confirm.ts";
 import type { Context } from "./context.ts";
@@ -16,9 +17,13 @@ const namedHostsMax = 5;
  * @throws {MonctlError} MONCTL_CONFLICT if the user declines
  */
 export async function confirmFirstToken(context: Context, broker: Broker): Promise<void> {
-  if (!(await isOpen(broker))) return;
+  const caller = await callerOf(broker);
+  if (caller?.isOpen !== true) return;
   const { hosts, nextPageToken } = await broker.query.listHosts({ pageSize: 10_000 }, broker.call);
-  const sending = hosts.filter(({ lastSeenMs }) => context.now() - Number(lastSeenMs) < sendingMs);
+  const sending = hosts.filter(
+    ({ hostId, lastSeenMs }) =>
+      hostId !== caller.ownAgentHostId && context.now() - Number(lastSeenMs) < sendingMs,
+  );
   if (sending.length === 0) return;
   const names = sending.slice(0, namedHostsMax).map(({ hostId }) => printable(hostId));
   const count = `${nextPageToken === "" ? "" : "at least "}${sending.length}`;
@@ -29,12 +34,12 @@ export async function confirmFirstToken(context: Context, broker: Broker): Promi
     throw new MonctlError("MONCTL_CONFLICT", "no token was created");
 }
 
-async function isOpen({ access, call }: Broker): Promise<boolean> {
+async function callerOf({ access, call }: Broker): Promise<GetCallerResponse | undefined> {
   try {
-    return (await access.getCaller({}, call)).isOpen;
+    return await access.getCaller({}, call);
   } catch (error) {
     // Earlier releases do not have the method.
-    if (ConnectError.from(error).code === Code.Unimplemented) return false;
+    if (ConnectError.from(error).code === Code.Unimplemented) return undefined;
     throw error;
   }
 }

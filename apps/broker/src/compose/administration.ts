@@ -45,6 +45,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
     audit,
     now,
     adminToken: config.access.adminToken,
+    agentToken: context.ownAgent?.token,
     isGuarded: isGuarded(config),
   });
   const enrolment = new Enrolment({ cluster, authority, audit, now });
@@ -82,13 +83,14 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
 
 /** Creates the service that returns a caller's permissions and this broker's addresses. */
 function createCallerAccess(
-  { config, tls, peerTls }: Context,
+  { config, tls, peerTls, ownAgent }: Context,
   access: AccessControl,
   portNames: ReadonlyMap<number, string>,
 ): ReturnType<typeof createAccessService> {
   const portOf = (name: string): number => [...portNames].find(([, each]) => each === name)?.[0] ?? 0;
   return createAccessService({
     access,
+    ownAgent,
     listener: () => ({
       address: config.listen.address,
       grpcPort: portOf("grpc"),

@@ -9,6 +9,7 @@ import type { Clock } from "@mon/intake";
 import type { AuditLog, BrokerIdentity } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Page, TlsFiles } from "@mon/server";
+import type { OwnAgent } from "@mon/server/internal";
 import type { MetricStore } from "@mon/store";
 import type { CreatedStore, Migrations } from "@mon/store-node";
 import { version } from "../version.ts";
@@ -30,6 +31,8 @@ export interface BrokerDeps {
   /** The CA that signs certificates for brokers that present a join token; undefined if this broker has no CA key. */
   readonly authority: Authority | undefined;
   readonly audit: AuditLog;
+  /** Set if `mon` has started this broker together with an agent. */
+  readonly ownAgent?: OwnAgent | undefined;
   /** Undefined for a standalone broker. */
   readonly cluster: ClusterNode | undefined;
   /** The lazily loaded module that only cluster members need; undefined for a standalone broker. */

@@ -84,6 +84,7 @@ function createMonitorHandlers(context: Context, { time, health, ingestion, host
     budget,
     metadataWriter,
     liveness: hosts.liveness,
+    ownAgent: context.ownAgent,
     telemetry,
     clock: knownClock,
     draining: health.lifecycle.draining,

@@ -3,6 +3,7 @@ export { AvailabilityPeers } from "./observe/availability-peers.ts";
 export { Canary } from "./observe/canary.ts";
 export { ConnectionRefusals } from "./ports/connection-refusals.ts";
 export { openHostSeries } from "./prometheus-api/stored-series.ts";
+export { OwnAgent } from "./access/own-agent.ts";
 export { QueryRunner } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";
 export { QueryActivityNode } from "./query-activity/query-activity-node.ts";

@@ -127,9 +127,12 @@ export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: Cr
 function CutOffSenders({ query: { data, isLoading } }: { query: Query<ListHostsResponse> }): VNode {
   const t = useMessages(messages);
   const { clock } = usePageTools();
+  const ownHostId = useCaller().data?.ownAgentHostId;
   if (isLoading) return <Loading />;
   if (data === undefined) return <Notice tone="warning">{t.sendersUnknown}</Notice>;
-  const sending = data.hosts.filter(({ lastSeenMs }) => clock.now() - Number(lastSeenMs) < SENDING_MS);
+  const sending = data.hosts.filter(
+    ({ hostId, lastSeenMs }) => hostId !== ownHostId && clock.now() - Number(lastSeenMs) < SENDING_MS,
+  );
   const isLowerBound = data.partial || data.nextPageToken !== "";
   if (sending.length === 0)
     return isLowerBound ? (

@@ -106,13 +106,13 @@ export class Access {
       return { code: "PERMISSION_DENIED", reason: `${name} is not a member of the cluster` };
     }
     const known = tokens();
-    // When authentication is off, an invalid token is ignored.
-    if (token === undefined || (known !== undefined && isOpen())) return anonymous;
+    if (token === undefined) return anonymous;
     if (known === undefined) return notKnown;
     // The token is checked even if the address is throttled, because other callers may share the address and a check costs one
     // hash.
     const found = findToken("mon", token, known);
-    if (found === undefined) return this.#throttled(unknown, address, nowMs);
+    // When authentication is off, an invalid token is ignored. A valid one keeps its streams open when it is turned on.
+    if (found === undefined) return isOpen() ? anonymous : this.#throttled(unknown, address, nowMs);
     const { id, record } = found;
     const name = `token:${id}`;
     const refusal = refusalOf(record, nowMs);

@@ -25,6 +25,8 @@ export interface AccessControlDeps {
   readonly standalone?: { readonly state: TokenState };
   /** A token from the configuration that always has the role admin. */
   readonly adminToken: string | undefined;
+  /** A token that always has the role agent. */
+  readonly agentToken?: string | undefined;
   /** Whether callers need credentials even while there are no tokens. */
   readonly isGuarded: boolean;
   readonly audit: AuditLog;
@@ -59,7 +61,7 @@ export class AccessControl {
 
   constructor(deps: AccessControlDeps) {
     this.#deps = deps;
-    this.#own = ownTokens(deps.adminToken);
+    this.#own = new Map([...ownTokens(deps.agentToken, "agent"), ...ownTokens(deps.adminToken, "admin")]);
     this.#all = this.#own;
     this.#access = new Access({
       tokens: () => this.#tokens(),
@@ -160,19 +162,11 @@ function tokenOf(authorization: string): string {
   return /^[^:]*:(\S{1,200})$/.exec(Buffer.from(pair, "base64").toString())?.[1] ?? "";
 }
 
-/** Converts the configured admin token to a record, so that it is checked like all others. */
-function ownTokens(adminToken: string | undefined): Tokens {
-  const read = adminToken === undefined ? undefined : readToken("mon", adminToken);
+/** Converts a token that the broker was started with to a record, so that it is checked like all others. */
+function ownTokens(token: string | undefined, role: AccessToken["role"]): Tokens {
+  const read = token === undefined ? undefined : readToken("mon", token);
   if (read === undefined) return noTokens;
-  const { id, secretHash } = read;
-  const record = {
-    secretHash,
-    role: "admin",
-    hostPattern: "*",
-    createdAtMs: 0,
-    note: "access.adminToken",
-  } as const;
-  return new Map([[id, record]]);
+  return new Map([[read.id, { secretHash: read.secretHash, role, hostPattern: "*", createdAtMs: 0, note: "" }]]);
 }
 
 /** The name in the verified client certificate of a connection, if it has one. */

@@ -8,6 +8,7 @@ import { endpointsOf, type Listener } from "./endpoints.ts";
 /** Dependencies of {@link createAccessService}. */
 export interface AccessServiceDeps {
   readonly access: Pick<AccessControl, "isOpen" | "knowsTokens">;
+  readonly ownAgent?: { readonly hostId: string } | undefined;
   /** Read for each call, because certificates are renewed while the broker runs. */
   readonly listener: () => Listener;
 }
@@ -23,6 +24,7 @@ const roles = {
 /** Creates `mon.v1.AccessService`. */
 export function createAccessService({
   access,
+  ownAgent,
   listener,
 }: AccessServiceDeps): ServiceImpl<typeof AccessService> {
   return {
@@ -38,6 +40,7 @@ export function createAccessService({
         name,
         role: role === undefined ? AccessRole.UNSPECIFIED : roles[role],
         isOpen,
+        ownAgentHostId: isOpen ? (ownAgent?.hostId ?? "") : "",
         mayRead: may("mon.v1.QueryService/QueryRange"),
         mayWrite: may("mon.v1.MonitorService/Report"),
         mayAdminister: may("mon.v1.AdminService/CreateToken"),

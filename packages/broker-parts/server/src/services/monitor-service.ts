@@ -1,3 +1,4 @@
+import type { OwnAgent } from "../access/own-agent.ts";
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
@@ -49,6 +50,7 @@ export interface MonitorDeps {
   readonly budget: ByteBudget;
   readonly metadataWriter: MetadataWriter;
   readonly liveness: Liveness;
+  readonly ownAgent?: OwnAgent | undefined;
   readonly telemetry: Telemetry;
   readonly clock: Clock;
   /** Aborted when the broker stops. */
@@ -210,9 +212,10 @@ export class MonitorHandlers {
   }
 
   async #register(request: RegisterRequest, context: HandlerContext) {
-    const { identity, metadataWriter, liveness, clock } = this.#deps;
+    const { identity, metadataWriter, liveness, ownAgent, clock } = this.#deps;
+    const { caller } = context.values.get(connectionKey);
     assertHostId(request.hostId);
-    context.values.get(connectionKey).caller?.assertHost(request.hostId);
+    caller?.assertHost(request.hostId);
     assertMetadata(request.metadata);
     const own = { agent_name: request.agentName, agent_version: request.agentVersion };
     assertMetadata(own);
@@ -224,15 +227,17 @@ export class MonitorHandlers {
     await Promise.race([written, delay(registerMsMax, undefined, { ref: false })]);
     this.#deps.registered?.(request.hostId, request.agentVersion);
     liveness.beat(request.hostId, clock.now());
+    const isOwnAgent = ownAgent?.is(caller) === true;
+    if (isOwnAgent) ownAgent.hostId = request.hostId;
     return create(RegisterResponseSchema, {
       brokerId: identity.brokerId,
       brokerVersion: identity.version,
       heartbeatIntervalMs: this.#deps.heartbeatIntervalMs,
       messageBytesMax: this.#deps.messageBytesMax,
       samplesMax: this.#deps.samplesMax(),
-      brokerAddresses: [...(this.#deps.brokerAddresses?.() ?? [])],
       clusterId: this.#deps.clusterId?.() ?? "",
-      ring: this.#deps.ring?.(),
+      // Other members would refuse the token of this broker's own agent.
+      ...(!isOwnAgent && { brokerAddresses: [...(this.#deps.brokerAddresses?.() ?? [])], ring: this.#deps.ring?.() }),
     });
   }
 

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/access.proto.
  */
 export const file_mon_v1_access: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvYWNjZXNzLnByb3RvEgZtb24udjEiEgoQR2V0Q2FsbGVyUmVxdWVzdCKRAQoRR2V0Q2FsbGVyUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIgCgRyb2xlGAIgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSDwoHaXNfb3BlbhgDIAEoCBIQCghtYXlfcmVhZBgEIAEoCBIRCgltYXlfd3JpdGUYBSABKAgSFgoObWF5X2FkbWluaXN0ZXIYBiABKAgiFQoTR2V0RW5kcG9pbnRzUmVxdWVzdCKEAQoUR2V0RW5kcG9pbnRzUmVzcG9uc2USDQoFaG9zdHMYASADKAkSEwoLaXNfbG9vcGJhY2sYAiABKAgSEQoJZ3JwY19wb3J0GAMgASgNEhEKCWh0dHBfcG9ydBgEIAEoDRIPCgdoYXNfdGxzGAUgASgIEhEKCWF1dGhvcml0eRgGIAEoCTKcAQoNQWNjZXNzU2VydmljZRJACglHZXRDYWxsZXISGC5tb24udjEuR2V0Q2FsbGVyUmVxdWVzdBoZLm1vbi52MS5HZXRDYWxsZXJSZXNwb25zZRJJCgxHZXRFbmRwb2ludHMSGy5tb24udjEuR2V0RW5kcG9pbnRzUmVxdWVzdBocLm1vbi52MS5HZXRFbmRwb2ludHNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_admin]);
+  fileDesc("ChNtb24vdjEvYWNjZXNzLnByb3RvEgZtb24udjEiEgoQR2V0Q2FsbGVyUmVxdWVzdCKsAQoRR2V0Q2FsbGVyUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIgCgRyb2xlGAIgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSDwoHaXNfb3BlbhgDIAEoCBIQCghtYXlfcmVhZBgEIAEoCBIRCgltYXlfd3JpdGUYBSABKAgSFgoObWF5X2FkbWluaXN0ZXIYBiABKAgSGQoRb3duX2FnZW50X2hvc3RfaWQYByABKAkiFQoTR2V0RW5kcG9pbnRzUmVxdWVzdCKEAQoUR2V0RW5kcG9pbnRzUmVzcG9uc2USDQoFaG9zdHMYASADKAkSEwoLaXNfbG9vcGJhY2sYAiABKAgSEQoJZ3JwY19wb3J0GAMgASgNEhEKCWh0dHBfcG9ydBgEIAEoDRIPCgdoYXNfdGxzGAUgASgIEhEKCWF1dGhvcml0eRgGIAEoCTKcAQoNQWNjZXNzU2VydmljZRJACglHZXRDYWxsZXISGC5tb24udjEuR2V0Q2FsbGVyUmVxdWVzdBoZLm1vbi52MS5HZXRDYWxsZXJSZXNwb25zZRJJCgxHZXRFbmRwb2ludHMSGy5tb24udjEuR2V0RW5kcG9pbnRzUmVxdWVzdBocLm1vbi52MS5HZXRFbmRwb2ludHNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_admin]);
 
 /**
  * A request for the caller's permissions.
@@ -76,6 +76,13 @@ export type GetCallerResponse = Message<"mon.v1.GetCallerResponse"> & {
    * @generated from field: bool may_administer = 6;
    */
   mayAdminister: boolean;
+
+  /**
+   * While the broker is open: the host of the agent that `mon` has started, which keeps working after the first token. May be empty.
+   *
+   * @generated from field: string own_agent_host_id = 7;
+   */
+  ownAgentHostId: string;
 };
 
 /**
