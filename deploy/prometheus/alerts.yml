@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses reports: their senders keep them and try again"
           action: "`monctl status` of that broker says why."
+      - alert: MonSamplesRejected
+        expr: rate(mon_protocol_rejections_total{protocol!="import", reason!="unavailable"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses or rejects writes: {{ $labels.reason }}"
+          action: "`monctl rejections` names the senders, and says what to do."
       - alert: MonDiskFull
         expr: mon_disk_free_bytes / mon_disk_size_bytes < 0.1
         for: 5m
@@ -79,5 +86,5 @@ groups:
         expr: mon_certificate_remaining_seconds < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.certificate }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.certificate }} of {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ $value | humanizeDuration }}{{ end }}"
           action: Issue another certificate; the broker reads it without a restart.

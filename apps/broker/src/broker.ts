@@ -30,13 +30,14 @@ export class Broker {
     const { clockWatch } = this.#parts.time;
     const { lifecycle, readiness, availability, availabilityPeers } = this.#parts.health;
     const { storeNode: store, replication } = this.#parts.storage;
-    const { telemetry, descriptions } = this.#parts.ingestion;
+    const { telemetry, descriptions, rejectionFile } = this.#parts.ingestion;
     const hosts = this.#parts.hosts.node;
     telemetry.start();
     await store.open();
     try {
       await clockWatch.start(created.ownStore);
       await descriptions.start();
+      await rejectionFile.start();
       const addresses = await this.#listen();
       // Claim the Redis again: a broker that has just joined did not know its cluster id when it opened the store.
       if (cluster !== undefined) await created.redis?.claim();
@@ -57,7 +58,13 @@ export class Broker {
       telemetry.stop();
       clockWatch.stop();
       configuration.stop();
-      await Promise.all([ports.close(), hosts.discovery.stop(), descriptions.stop(), cluster?.stop()]);
+      await Promise.all([
+        ports.close(),
+        hosts.discovery.stop(),
+        descriptions.stop(),
+        rejectionFile.stop(),
+        cluster?.stop(),
+      ]);
       await this.#parts.deletes.ofCluster?.stop();
       await store.close();
       throw error;
@@ -74,7 +81,7 @@ export class Broker {
     const { clockWatch } = this.#parts.time;
     const { lifecycle, readiness, availability, availabilityPeers } = this.#parts.health;
     const { storeNode: store, replication } = this.#parts.storage;
-    const { intake, telemetry, metadataWriter, descriptions } = this.#parts.ingestion;
+    const { intake, telemetry, metadataWriter, descriptions, rejectionFile } = this.#parts.ingestion;
     const hosts = this.#parts.hosts.node;
     const { drainTimeoutMs } = inForce.config.shutdown;
     lifecycle.drain();
@@ -105,6 +112,7 @@ export class Broker {
       readiness,
       metadataWriter,
       descriptions,
+      rejectionFile,
       store,
       this.#parts.deletes.ofCluster,
       replication,

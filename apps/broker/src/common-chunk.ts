@@ -7,3 +7,4 @@ export * as commonAddress from "@mon/base/address";
 export * as commonInternal from "@mon/base/internal";
 export * as commonNode from "@mon/base/node";
 export * as commonAllocator from "@mon/runtime/allocator";
+export * as commonRejections from "@mon/store/internal-rejections";

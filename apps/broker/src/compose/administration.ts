@@ -44,6 +44,8 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
     standalone,
     audit,
     now,
+    refused: (operation, address, refusal) =>
+      deps.ingestion.failedWrites.addDenied({ operation, address }, refusal),
     adminToken: config.access.adminToken,
     agentToken: context.ownAgent?.token,
     isGuarded: isGuarded(config),
@@ -127,6 +129,7 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
     collisions,
     alerts: () => deps.alerts.firing(),
     limitedHosts: () => deps.queries.usage.limitedHosts(),
+    rejections: () => deps.hosts.node.watch.rejections.summary(),
     clusterId: () => cluster?.state.clusterId ?? "",
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
   });

@@ -4,17 +4,17 @@ import { ByteBudget } from "@mon/intake";
 import { createImportRoutes, createImportService, Importer } from "@mon/prometheus";
 import { ImportService } from "@mon/proto";
 import type { BulkLimits, Routes } from "@mon/rpc";
-import { ProtocolActivity } from "@mon/server";
 import { Kind } from "@mon/store";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
+import { createProtocolWrites, type ProtocolWrites } from "./protocol-writes.ts";
 
 /** The APIs that import historical data: VictoriaMetrics's import API, and the service that `monctl import` calls. */
 export interface Imports {
   readonly routes: Routes;
   readonly service: ReturnType<typeof createImportService>;
   readonly serviceLimits: Readonly<Record<string, BulkLimits>>;
-  readonly activity: ProtocolActivity;
+  readonly activity: ProtocolWrites;
 }
 
 /** Maximum size of a JSON line, and of a message of the import service. */
@@ -25,17 +25,24 @@ const elementsMax = 500_000;
 export function composeImports({ inForce }: Context, { time, health, storage, ingestion }: Core): Imports {
   const { knownClock } = time;
   const { draining } = health.lifecycle;
-  const activity = new ProtocolActivity();
+  const activity = createProtocolWrites("import", ingestion.history, ingestion.intake.rejected);
+  const { submit, rejected } = activity;
   const bufferBytesMax = Math.min(33_554_432, getHeapStatistics().heap_size_limit / 32);
   const importer = new Importer({
-    submit: (reports, mayReportFor) => ingestion.history.submit(reports, mayReportFor, activity.counters),
+    submit,
     describe: ingestion.descriptions.describe,
     bufferBytesMax,
     clock: knownClock,
     draining,
   });
   return {
-    routes: createImportRoutes({ importer, lineBytesMax: inputBytesMax, now: knownClock.now, draining }),
+    routes: createImportRoutes({
+      importer,
+      rejected,
+      lineBytesMax: inputBytesMax,
+      now: knownClock.now,
+      draining,
+    }),
     service: createImportService({
       importer,
       retention: storage.storeNode.retention,
@@ -50,8 +57,8 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
         numbersPerElement: 1,
         // Imports have their own byte budget, so that they cannot starve live reports.
         budget: new ByteBudget(bufferBytesMax),
-        refused: (error) =>
-          activity.rejected(error.code === Code.Unavailable ? "unavailable" : "malformed", 1),
+        refused: ({ code, rawMessage: message }, address = "") =>
+          rejected(code === Code.Unavailable ? "unavailable" : "malformed", 1, { address, message }),
       },
     },
     activity,

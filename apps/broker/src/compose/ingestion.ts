@@ -2,6 +2,7 @@ import type { HostNode } from "@mon/host-watch";
 import { ByteBudget, Intake, type ProtocolIntake } from "@mon/intake";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
+import { FailedWrites, RejectionFile } from "@mon/server/internal";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
 import { keyedDigest } from "../keyed-digest.ts";
 import type { Context } from "./context.ts";
@@ -19,6 +20,8 @@ export interface Ingestion {
   /** Limits the bytes in flight from callers. */
   readonly budget: ByteBudget;
   readonly telemetry: Telemetry;
+  readonly failedWrites: FailedWrites;
+  readonly rejectionFile: RejectionFile;
   readonly metadataWriter: MetadataWriter;
   readonly descriptions: MetricDescriptions;
   readonly samplesMax: () => number;
@@ -70,6 +73,8 @@ export function composeIngestion(
     history: intake.forHistory({ ...foreignRules, samplesMax: 1_000_000 }),
     budget: new ByteBudget(budgetsOf(config).agents),
     telemetry: new Telemetry(steadyClock, intake.counters),
+    failedWrites: new FailedWrites(intake.rejected),
+    rejectionFile: new RejectionFile({ log: intake.rejected, path: fileOf("rejections.json"), logger }),
     metadataWriter: new MetadataWriter({ store: replication ?? store, logger }),
     descriptions: new MetricDescriptions({
       brokerId: config.nodeId,

@@ -1,5 +1,5 @@
-import { addCollisionMetrics, addProtocolMetrics, createMetrics } from "@mon/server";
-import type { Canary } from "@mon/server/internal";
+import { addCollisionMetrics, createMetrics } from "@mon/server";
+import { addRejectionMetrics, addSampleMetric, type Canary } from "@mon/server/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Protocols } from "./protocols.ts";
@@ -33,7 +33,8 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
     dataDir: config.dataDir,
     now: () => clock.now(),
   });
-  addProtocolMetrics(metrics, intake.counters, protocols.activity, { import: protocols.imported });
+  addSampleMetric(metrics, intake.counters, protocols.activity, { import: protocols.imported });
+  addRejectionMetrics(metrics, intake.rejected, () => clock.now());
   addCollisionMetrics(metrics, collisions);
   ages.addTo(metrics);
   deps.health.connectionRefusals.addTo(metrics);

@@ -47,10 +47,8 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       ...alerts.routes,
     },
     hostNames: [...hostNames, config.cluster.advertisedHost ?? []].flat(),
-    refusedName: (header, value, path) => {
-      refusedNames.add(header, value);
-      protocols.countRefusedName(path);
-    },
+    failedWrites: ingestion.failedWrites,
+    refusedName: (header, value) => refusedNames.add(header, value),
     refusedAtLimit: (refusal) => connectionRefusals.add(refusal),
     page,
     access: administration.access,

@@ -2,19 +2,18 @@ import { createMetricsRoute, createMetricsService, MetricsExport, metricsService
 import { createRemoteWrite } from "@mon/prometheus";
 import { MetricsService } from "@mon/proto/otlp";
 import type { Routes } from "@mon/rpc";
-import { type CallerServices, MonitorHandlers, ProtocolActivity, Senders } from "@mon/server";
+import { type CallerServices, MonitorHandlers, Senders } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import { composeImports } from "./imports.ts";
+import { createProtocolWrites, type ProtocolWrites } from "./protocol-writes.ts";
 
 /** The protocols by which reports arrive: mon's own, Prometheus remote write, OTLP, and imports. */
 export interface Protocols {
   readonly services: Pick<CallerServices, "monitor" | "imports" | "others" | "otherLimits">;
   readonly routes: Routes;
-  readonly activity: Readonly<Record<"remote_write" | "otlp", ProtocolActivity>>;
-  readonly imported: ProtocolActivity;
-  /** Counts a request that the HTTP port rejected for its `Host` header, if its path belongs to one of the protocols. */
-  readonly countRefusedName: (path: string) => void;
+  readonly activity: Readonly<Record<"remote_write" | "otlp", ProtocolWrites>>;
+  readonly imported: ProtocolWrites;
 }
 
 /** Maximum decompressed size of a remote write or OTLP request. Senders such as vmagent retry a larger one indefinitely. */
@@ -24,9 +23,12 @@ const writeElementsMax = 1_000_000;
 
 export function composeProtocols(context: Context, core: Core): Protocols {
   const { health, ingestion, hosts } = core;
-  const { foreign, budget, descriptions, samplesMax, keepsNames } = ingestion;
-  const activity = { remote_write: new ProtocolActivity(), otlp: new ProtocolActivity() };
-  const writesBy = ({ counters, rejected }: ProtocolActivity) => ({
+  const { intake, foreign, budget, descriptions, samplesMax, keepsNames } = ingestion;
+  const activity = {
+    remote_write: createProtocolWrites("remote_write", foreign, intake.rejected),
+    otlp: createProtocolWrites("otlp", foreign, intake.rejected),
+  };
+  const writesBy = ({ submit, rejected }: ProtocolWrites) => ({
     rejected,
     draining: health.lifecycle.draining,
     budget,
@@ -34,10 +36,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     bodyBytesMax: writeBytesMax,
     describe: descriptions.describe,
     keepsNames,
-    submit: (
-      reports: Parameters<typeof foreign.submit>[0],
-      mayReportFor: ((hostId: string) => boolean) | undefined,
-    ) => foreign.submit(reports, mayReportFor, counters),
+    submit,
   });
   const otlpWrites = { ...writesBy(activity.otlp), elementsMax: writeElementsMax };
   const otlp = new MetricsExport({
@@ -61,10 +60,6 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     },
     activity,
     imported: imports.activity,
-    countRefusedName: (path) => {
-      if (path === "/api/v1/write") activity.remote_write.rejected("name_refused", 1);
-      if (path === "/v1/metrics") activity.otlp.rejected("name_refused", 1);
-    },
   };
 }
 
@@ -86,6 +81,7 @@ function createMonitorHandlers(context: Context, { time, health, ingestion, host
     liveness: hosts.liveness,
     ownAgent: context.ownAgent,
     telemetry,
+    failedWrites: ingestion.failedWrites,
     clock: knownClock,
     draining: health.lifecycle.draining,
     samplesMax,

@@ -99,7 +99,7 @@ export function composeStorage(
     restoreTarget: replication && member && new member.OwnersTarget(replication),
     backupDocuments,
     writeTo: (other) => intake().writeTo(other),
-    take: (fragments) => intake().take(fragments),
+    take: (fragments) => intake().takeQueued(fragments),
     isRefusing: () => refusal() !== undefined,
     isConfigSettled,
     share: router,

@@ -1,21 +1,42 @@
+import { type RejectionEffect, rejectionCauses } from "@mon/store/internal-rejections";
 import type { StarterRule } from "./rule.ts";
 import { duration } from "./value-text.ts";
+
+/**
+ * Selects the senders whose rejections have continued for a minute, the last within five. The broker restores both gauges after a
+ * restart, whereas the rate of a counter would end the alert then, and would miss senders that write rarely.
+ */
+function lasting(matchers: string): string {
+  return `mon_rejection_span_seconds{${matchers}} >= 1m and mon_rejection_age_seconds < 5m`;
+}
+
+/** Prints the alert's reason and its remedy. Both are in the summary, because chat messages show nothing else. */
+function advice(effect: RejectionEffect): string {
+  const branches = [...rejectionCauses]
+    .filter(([, cause]) => cause.effect === effect)
+    .map(([name, { title, remedy }]) => `{{ if eq $labels.reason "${name}" }}(${title}): ${remedy}{{ end }}`);
+  return branches.join("");
+}
 
 /** Rules about the writes that a broker receives. */
 export const intakeRules: readonly StarterRule[] = [
   {
     alert: "MonReportsRefused",
-    expr: "rate(mon_intake_reports_refused_total[5m]) > 0",
-    for: "1m",
+    expr: lasting('effect="refused"'),
     severity: "warning",
-    summary: "broker {{ $labels.instance }} has refused reports within the last 5 minutes",
+    summary: `broker {{ $labels.instance }} refuses writes from {{ $labels.sender }} ${advice("refused")}`,
   },
   {
     alert: "MonSamplesRejected",
-    expr: "sum by (instance) (rate(mon_intake_rejections_total[5m])) > 0",
-    for: "5m",
+    expr: lasting('effect="rejected", protocol!="import"'),
     severity: "warning",
-    summary: "broker {{ $labels.instance }} has rejected samples within the last 5 minutes",
+    summary: `broker {{ $labels.instance }} rejects samples from {{ $labels.sender }} ${advice("rejected")}`,
+  },
+  {
+    alert: "MonOutliersMarked",
+    expr: lasting('effect="marked", protocol!="import"'),
+    severity: "info",
+    summary: `broker {{ $labels.instance }} stores and marks samples from {{ $labels.sender }} ${advice("marked")}`,
   },
   {
     alert: "MonAcksSlow",

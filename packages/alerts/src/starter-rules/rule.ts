@@ -3,11 +3,9 @@ export interface StarterRule {
   readonly alert: string;
   readonly expr: string;
   readonly for?: string;
-  readonly severity: "critical" | "warning" | "none";
+  readonly severity: "critical" | "warning" | "info" | "none";
   /** A template that says what is wrong. It formats the value with the helpers of `value-text.ts`. */
   readonly summary: string;
-  /** A template that says what to do, where that depends on the alert's labels. */
-  readonly description?: string;
 }
 
 interface StarterGroup {
@@ -30,12 +28,12 @@ export function ruleFileOf(...groups: readonly StarterGroup[]): string {
   return ["groups:", ...lines, ""].join("\n");
 }
 
-function linesOf({ alert, expr, for: duration, severity, summary, description }: StarterRule): string[] {
+function linesOf({ alert, expr, for: duration, severity, summary }: StarterRule): string[] {
   return [
     `      - alert: ${alert}`,
     `        expr: ${JSON.stringify(expr)}`,
     ...(duration === undefined ? [] : [`        for: ${duration}`]),
     `        labels: { severity: ${severity} }`,
-    `        annotations: ${JSON.stringify({ runbook_url: runbook + alert, summary, description })}`,
+    `        annotations: ${JSON.stringify({ runbook_url: runbook + alert, summary })}`,
   ];
 }

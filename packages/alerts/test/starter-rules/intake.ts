@@ -1,17 +1,47 @@
-import { minute, rising, type Scenario, stepMs } from "./scenario.ts";
+import { minute, rising, type Scenario } from "./scenario.ts";
+
+/** The gauges of a sender whose writes all fail from the start of the scenario. */
+function rejections(effect: string, reason: string): Scenario["series"] {
+  const labels = `{effect="${effect}",reason="${reason}",protocol="otlp",sender="shop"}`;
+  return {
+    [`mon_rejection_span_seconds${labels}`]: (ms) => Math.max(0, ms) / 1_000,
+    [`mon_rejection_age_seconds${labels}`]: () => 1,
+  };
+}
 
 export const intakeScenarios: readonly Scenario[] = [
   {
     alert: "MonReportsRefused",
-    series: { mon_intake_reports_refused_total: rising(0, 5) },
-    firesMs: minute + stepMs,
-    summaries: [[0.5, "broker b1 has refused reports within the last 5 minutes"]],
+    series: rejections("refused", "unauthenticated"),
+    firesMs: minute,
+    summaries: [
+      [
+        60,
+        "broker b1 refuses writes from shop (token missing or invalid): give the sender a valid token of the role agent",
+      ],
+    ],
   },
   {
     alert: "MonSamplesRejected",
-    series: { 'mon_intake_rejections_total{reason="time"}': rising(0, 5) },
-    firesMs: 5 * minute + stepMs,
-    summaries: [[0.5, "broker b1 has rejected samples within the last 5 minutes"]],
+    series: rejections("rejected", "delta_temporality"),
+    firesMs: minute,
+    summaries: [
+      [
+        60,
+        "broker b1 rejects samples from shop (delta temporality): set the exporter's temporality to cumulative",
+      ],
+    ],
+  },
+  {
+    alert: "MonOutliersMarked",
+    series: rejections("marked", "outlier"),
+    firesMs: minute,
+    summaries: [
+      [
+        60,
+        "broker b1 stores and marks samples from shop (outlier): check the sensor, or widen the metric's range in intake.ranges",
+      ],
+    ],
   },
   {
     alert: "MonAcksSlow",

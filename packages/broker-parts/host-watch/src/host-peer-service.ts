@@ -75,9 +75,9 @@ export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<ty
       return { hostsDown: BigInt(hostsDown), ...(alarm !== undefined && { alarm: alarmMessage(alarm) }) };
     },
 
-    listOwnRejections({ nodeId, hostId }, context) {
+    listOwnRejections({ nodeId, hostId, summarize }, context) {
       assertMember(context, nodeId);
-      return { groups: rejections.own(hostId) };
+      return { groups: rejections.own(hostId, summarize) };
     },
   };
 }

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import type { HostState } from "@mon/hostmgr/hosts";
+import { RejectionLog } from "@mon/intake";
 import { ListOwnRejectionsResponseSchema, Reason } from "@mon/proto";
 import { describe, expect, it } from "vitest";
 import { episodesIn } from "../src/fleet/host-episodes.ts";
@@ -39,11 +40,12 @@ describe("the episodes of a host", () => {
 it("adds up the rejections of all brokers, and names those that do not answer", async () => {
   const group = { hostId: "a", name: "x" };
   const other = { ...group, reason: Reason.VALUE_NAN, count: 3n, firstMs: 20n, lastMs: 40n, message: "new" };
+  const log = new RejectionLog(() => 10);
+  // The other broker runs an earlier release, which sends no cause and no protocol.
+  log.record("value_nan", 2, { ...group, protocol: "unknown", address: "", message: "old" });
   const rejections = new Rejections({
     nodeId: "b1",
-    log: () => ({
-      recent: () => [{ ...group, reason: "value_nan", count: 2, firstMs: 10, lastMs: 30, message: "old" }],
-    }),
+    log: () => log,
     others: () => ["b2", "b3"],
     peerOf(id) {
       if (id === "b3") throw new Error("unavailable");
@@ -51,7 +53,34 @@ it("adds up the rejections of all brokers, and names those that do not answer", 
     },
   });
   expect(await rejections.list("a")).toMatchObject({
-    groups: [{ count: 5n, firstMs: 10n, lastMs: 40n, message: "new" }],
+    groups: [
+      {
+        reason: Reason.VALUE_NAN,
+        title: "value is NaN",
+        count: 5n,
+        firstMs: 10n,
+        lastMs: 40n,
+        message: "new",
+      },
+    ],
     silentBrokerIds: ["b3"],
   });
+});
+
+it("lists a rare cause of rejections beside one with many later senders", async () => {
+  let nowMs = 0;
+  const log = new RejectionLog(() => nowMs++);
+  for (let i = 0; i < 300; i++)
+    log.record(i === 0 ? "malformed" : "unauthenticated", 1, {
+      protocol: "mon",
+      address: `a${i}`,
+      message: "",
+    });
+  const { groups } = await new Rejections({
+    nodeId: "b1",
+    log: () => log,
+    others: () => [],
+    peerOf: () => ({}),
+  }).list("");
+  expect([groups.length, groups[0]!.address, groups.at(-1)!.cause]).toEqual([200, "a299", "malformed"]);
 });

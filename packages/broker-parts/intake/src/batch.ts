@@ -4,6 +4,7 @@ import { BatchBuffers } from "./batch-buffers.ts";
 import { quotable } from "./check-sample.ts";
 import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
+import type { Fault } from "./fault.ts";
 import { type KnownHost, KnownHosts } from "./known-hosts.ts";
 import { type CheckedSamples, type KnownLayout, KnownLayouts } from "./known-layouts.ts";
 import { type Digest, KnownScrapes } from "./known-scrapes.ts";
@@ -35,6 +36,8 @@ export interface ReadBatch {
   lentMemory?: readonly ArrayBuffer[];
   /** Reports with a future timestamp that may be retried, because this broker's clock may be behind. Absent if there are none. */
   refusals?: Refusal[];
+  /** Samples that are kept with the outlier flag, described like rejections. Absent if there are none. */
+  outliers?: Rejection[];
   /** Number of reports whose timestamp was not in milliseconds and was converted. */
   timestampsConverted: number;
 }
@@ -361,12 +364,10 @@ export class BatchReader {
     }
     const timestampMs = this.#takeTime(batch, reportIndex, hostId, header, nowMs);
     if (timestampMs === undefined) return samplesSent;
-    for (const { sampleIndex, name, reason, field, message } of faults) {
-      batch.rejections.push({
-        ...rejection(reportIndex, hostId, reason, field, message),
-        sampleIndex: sampleIndex!,
-        name,
-      });
+    for (const fault of faults) batch.rejections.push(sampleRejection(reportIndex, hostId, fault));
+    if (cleaned.outliers !== undefined) {
+      batch.outliers ??= [];
+      for (const fault of cleaned.outliers) batch.outliers.push(sampleRejection(reportIndex, hostId, fault));
     }
     if (places.length === 0) return samplesSent;
     const checked = learnable && checkedSamplesOf(cleaned, learnable.samples);
@@ -482,6 +483,11 @@ function rejection(
 ): Rejection {
   const path = `reports[${reportIndex}]`;
   return { reportIndex, hostId, name: "", reason, field: field === "" ? path : `${path}.${field}`, message };
+}
+
+function sampleRejection(reportIndex: number, hostId: string, fault: Fault): Rejection {
+  const { sampleIndex, name, reason, field, message } = fault;
+  return { ...rejection(reportIndex, hostId, reason, field, message), sampleIndex: sampleIndex!, name };
 }
 
 /** Creates the result for a batch that is rejected as a whole. */

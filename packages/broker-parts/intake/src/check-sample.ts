@@ -118,7 +118,12 @@ export function checkValue(
     return { reason: "value_infinite", field: ".value", message: `expected a finite number, got ${value}` };
   }
   if (range === undefined || range.action === "mark" || isInRange(range, value)) return undefined;
-  const message = `expected a value from ${range.min ?? "-Inf"} to ${range.max ?? "+Inf"}, got ${value}`;
+  return rangeFault(range, value);
+}
+
+/** Describes a value that is outside its range. */
+export function rangeFault({ min, max }: RangeRule, value: number): SampleFault {
+  const message = `expected a value from ${min ?? "-Inf"} to ${max ?? "+Inf"}, got ${value}`;
   return { reason: "value_out_of_range", field: ".value", message };
 }
 

@@ -2,7 +2,7 @@ import { SampleFlag } from "@mon/store";
 import { compareSeries, fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import type { BatchBuffers } from "./batch-buffers.ts";
 import { isHostId, isSameText, utf8Text } from "./characters.ts";
-import { checkTexts, checkValue, quotable, sampleValue } from "./check-sample.ts";
+import { checkTexts, checkValue, quotable, rangeFault, sampleValue } from "./check-sample.ts";
 import { EncodeBuffer } from "./encode-buffer.ts";
 import type { Fault, FoundFaults, SampleFault } from "./fault.ts";
 import type { CheckedSamples } from "./known-layouts.ts";
@@ -30,6 +30,8 @@ export interface CleanedReport {
   /** For each sample in the canonical bytes, its index in the report. */
   readonly places: readonly number[];
   readonly faults: readonly Fault[];
+  /** The samples that were marked as outliers; undefined if there are none. */
+  readonly outliers?: readonly Fault[] | undefined;
 }
 
 const noSamples: Fault = {
@@ -59,6 +61,7 @@ export class ReportCleaner {
   readonly #ascends: boolean[] = [];
   /** The sort order of the last fully valid report. It is tried first, because senders keep the order of their series. */
   #order: readonly number[] = [];
+  #outliers: Fault[] | undefined;
 
   /** @param pool - allocates the canonical bytes */
   constructor(rules: IntakeRules, ranges: RangeRules, pool: BatchBuffers) {
@@ -116,6 +119,7 @@ export class ReportCleaner {
     found?: FoundFaults,
   ): CleanedReport {
     const faults: Fault[] = [];
+    this.#outliers = undefined;
     let samples = 0;
     const reader = this.#reader;
     const { length } = fields;
@@ -163,7 +167,7 @@ export class ReportCleaner {
     const hostFault = checkHostId(headerBytes, header.hostStart, header.hostEnd);
     if (samplesSent === 0) faults.push(noSamples);
     faults.unshift(...[...headerFaults, hostFault].filter((fault) => fault !== undefined));
-    return { header, headerBytes, samplesSent, bytes, places, faults };
+    return { header, headerBytes, samplesSent, bytes, places, faults, outliers: this.#outliers };
   }
 
   /** Appends the canonical field of the current sample to the buffer. @returns the fault, if it has one */
@@ -171,7 +175,7 @@ export class ReportCleaner {
     const buffer = this.#buffer;
     const sample = this.#sample;
     const { nameStart, nameEnd } = sample;
-    const fault = this.#clean(sample);
+    const fault = this.#clean(sample, place);
     if (fault !== undefined) return faultOf(quotable(buffer.bytes, nameStart, nameEnd), place, fault);
     this.#starts[place] = buffer.length;
     writeSample(buffer, sample);
@@ -180,7 +184,7 @@ export class ReportCleaner {
   }
 
   /** Checks and translates a sample. @returns its fault, if it has one */
-  #clean(sample: SentSample): SampleFault | undefined {
+  #clean(sample: SentSample, place: number): SampleFault | undefined {
     const buffer = this.#buffer;
     const rules = this.#rules;
     if (sample.mistypedTag !== 0) return sampleTypeFault(sample.mistypedTag, sample.mistypedLabel);
@@ -197,8 +201,12 @@ export class ReportCleaner {
     if (valueFault !== undefined) return valueFault;
     if (range !== undefined) {
       const value = sampleValue(buffer.bytes, sample);
-      if (!Number.isNaN(value) && !isInRange(range, value))
+      if (!Number.isNaN(value) && !isInRange(range, value)) {
         sample.flags = (sample.flags | SampleFlag.outlier) >>> 0;
+        const name = quotable(buffer.bytes, sample.nameStart, sample.nameEnd);
+        this.#outliers ??= [];
+        this.#outliers.push(faultOf(name, place, rangeFault(range, value)));
+      }
     }
     sample.sortLabels(buffer.bytes);
     return undefined;
@@ -289,15 +297,15 @@ function placeTime(report: PlainReport, header: SentHeader): Fault | undefined {
 }
 
 /**
- * Returns what the layout cache needs of a report, or undefined if the report has a fault or a duplicate sample.
+ * Returns what the layout cache needs of a report, or undefined if the report has a fault, an outlier or a duplicate sample.
  *
  * @param sent - the report's encoded samples, without its other fields
  */
 export function checkedSamplesOf(
-  { bytes, places, faults, samplesSent }: CleanedReport,
+  { bytes, places, faults, outliers, samplesSent }: CleanedReport,
   sent: Uint8Array,
 ): CheckedSamples | undefined {
-  if (faults.length > 0 || places.length < samplesSent) return undefined;
+  if (faults.length > 0 || outliers !== undefined || places.length < samplesSent) return undefined;
   const checked = { sent, canonical: bytes, samples: places.length };
   return isEqual(sent, bytes) ? checked : { ...checked, places };
 }

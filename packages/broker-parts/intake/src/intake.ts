@@ -12,8 +12,10 @@ import { type HostLookup, InstanceGuard } from "./instance-guard.ts";
 import { assertIntegers } from "./integer-bounds.ts";
 import type { Digest } from "./known-scrapes.ts";
 import { LimitedSeriesLog } from "./limited-series.ts";
+import { logOutcome, logQueuedWrite } from "./log-outcome.ts";
 import type { Outcome } from "./outcome.ts";
 import type { PlainReport } from "./plain-report.ts";
+import type { Sender } from "./rejection-entry.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { storedOf } from "./stored-fragments.ts";
@@ -85,11 +87,13 @@ export interface ProtocolIntake {
    * Like {@link Intake.submit}.
    *
    * @param counters - updated in addition to the intake's own counters
+   * @param sender - under which the log records what is refused, rejected or marked
    */
   submit(
     reports: readonly (Uint8Array | PlainReport)[],
     mayReportFor?: ((hostId: string) => boolean) | undefined,
     counters?: IntakeCounters | undefined,
+    sender?: Sender | undefined,
   ): Promise<Outcome>;
 }
 
@@ -99,6 +103,7 @@ interface SubmitOptions {
   readonly mayQueue?: boolean;
   readonly judge?: TimeJudge | undefined;
   readonly counters?: IntakeCounters | undefined;
+  readonly sender?: Sender | undefined;
   readonly isCounted?: boolean;
   readonly isHistory?: boolean;
 }
@@ -128,7 +133,7 @@ export class Intake {
   readonly #queuedRepeats: Deduplicator;
   /** The series that were recently rejected for a series limit. */
   readonly limited: LimitedSeriesLog = new LimitedSeriesLog(() => monotonicNow(this.#clock));
-  /** Recent rejections. Like {@link counters}, it leaves out imports and the broker's own reports. */
+  /** What was recently refused, rejected or marked. Servers add what they turn away before it reaches the intake. */
   readonly rejected: RejectionLog = new RejectionLog(() => this.#clock.now());
   readonly #digest: Digest | undefined;
   readonly #layoutBytesMax: number;
@@ -247,8 +252,8 @@ export class Intake {
   #addProtocol(rules: Partial<IntakeRules>, options: SubmitOptions): ProtocolIntake {
     const protocol: ProtocolIntake = {
       rules,
-      submit: (reports, mayReportFor, counters) =>
-        this.#submit(this.#protocols.get(protocol)!, reports, { ...options, mayReportFor, counters }),
+      submit: (reports, mayReportFor, counters, sender) =>
+        this.#submit(this.#protocols.get(protocol)!, reports, { ...options, mayReportFor, counters, sender }),
     };
     this.#protocols.set(protocol, this.#readerOf(rules));
     return protocol;
@@ -263,6 +268,7 @@ export class Intake {
    * @param mayQueue - whether the sender accepts that reports are only queued; without a queue they are stored
    * @param judge - judges the times of this sender's reports; by default `IntakeDeps.judge`
    * @param protocol - a result of {@link forProtocol}, whose rules then apply instead of the intake's
+   * @param sender - under which the log records what is refused, rejected or marked
    */
   submit(
     reports: readonly (Uint8Array | PlainReport)[],
@@ -270,9 +276,10 @@ export class Intake {
     mayQueue = false,
     judge: TimeJudge | undefined = this.#judge,
     protocol?: ProtocolIntake | undefined,
+    sender?: Sender | undefined,
   ): Promise<Outcome> {
     const reader = (protocol && this.#protocols.get(protocol)) ?? this.#reader;
-    return this.#submit(reader, reports, { mayReportFor, mayQueue, judge });
+    return this.#submit(reader, reports, { mayReportFor, mayQueue, judge, sender });
   }
 
   /**
@@ -295,6 +302,13 @@ export class Intake {
       const writes = this.#withoutRepeats(fragments, listener, this.#deduplicator);
       if (writes.length > 0) this.#batcher.add(writes);
     });
+  }
+
+  /** Like {@link take}, for fragments from the queue. It also logs what the store rejects, because no outcome reports that. */
+  async takeQueued(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
+    const fates = await this.take(fragments);
+    for (let i = 0; i < fates.length; i++) logQueuedWrite(this.rejected, fragments[i]!, fates[i]!);
+    return fates;
   }
 
   /** Switches to another store. Resolves when all writes to the previous store have finished. */
@@ -364,7 +378,7 @@ export class Intake {
   #store(
     reader: BatchReader,
     batch: ReadBatch,
-    { mayQueue = false, counters, isCounted = true, isHistory = false }: SubmitOptions,
+    { mayQueue = false, counters, sender, isCounted = true, isHistory = false }: SubmitOptions,
   ): Promise<Outcome> {
     (isHistory ? this.#receivedHistory : this.#received)?.(batch.fragments);
     this.#instances?.noteHosts(batch.fragments);
@@ -373,10 +387,9 @@ export class Intake {
       const submission = new Submission(
         batch,
         (outcome) => {
-          if (isCounted) {
-            countOutcome(this.counters, batch, outcome);
-            this.rejected.add(outcome.rejections);
-          }
+          if (isCounted) countOutcome(this.counters, batch, outcome);
+          if (sender !== undefined) logOutcome(this.rejected, sender, batch, outcome);
+          else if (isCounted) this.rejected.add(outcome.rejections);
           if (counters !== undefined) countOutcome(counters, batch, outcome);
           // A refused fragment may still be in use by a write that timed out, so its memory is not reused.
           if (outcome.refusals.length === 0) reader.release(batch);

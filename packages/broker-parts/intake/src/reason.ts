@@ -1,27 +1,35 @@
+const reasons = [
+  "host_id_missing",
+  "host_id_invalid",
+  "timestamp_missing",
+  "timestamp_too_old",
+  "timestamp_too_new",
+  "samples_missing",
+  "too_many_samples",
+  "malformed",
+  "name_invalid",
+  "name_too_long",
+  "too_many_labels",
+  "label_name_invalid",
+  "label_value_invalid",
+  "label_duplicate",
+  "value_nan",
+  "value_infinite",
+  "value_out_of_range",
+  "duplicate_series",
+  "series_limit",
+  "kind_invalid",
+  "host_not_allowed",
+  "field_invalid",
+] as const;
+
 /** Why something is rejected: the names of `mon.v1.Reason` in lower case. */
-export type Reason =
-  | "host_id_missing"
-  | "host_id_invalid"
-  | "timestamp_missing"
-  | "timestamp_too_old"
-  | "timestamp_too_new"
-  | "samples_missing"
-  | "too_many_samples"
-  | "malformed"
-  | "name_invalid"
-  | "name_too_long"
-  | "too_many_labels"
-  | "label_name_invalid"
-  | "label_value_invalid"
-  | "label_duplicate"
-  | "value_nan"
-  | "value_infinite"
-  | "value_out_of_range"
-  | "duplicate_series"
-  | "series_limit"
-  | "kind_invalid"
-  | "host_not_allowed"
-  | "field_invalid";
+export type Reason = (typeof reasons)[number];
+
+/** Whether a cause is one that an outcome can name. */
+export function isReason(cause: string): cause is Reason {
+  return reasons.some((reason) => reason === cause);
+}
 
 /** A report or sample that will never be accepted, and why. */
 export interface Rejection {

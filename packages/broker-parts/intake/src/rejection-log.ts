@@ -1,6 +1,19 @@
-import type { Reason, Rejection } from "./reason.ts";
+import { isReason, type Reason, type Rejection } from "./reason.ts";
+import {
+  addAt,
+  type RejectionDetail,
+  type RejectionEntry,
+  type Sender,
+  senderOf,
+  stillKept,
+} from "./rejection-entry.ts";
+import { RejectionSummary } from "./rejection-summary.ts";
 
-/** Rejections with the same host, reason and metric. */
+/**
+ * Rejections with the same host, reason and metric.
+ *
+ * @deprecated Use {@link RejectionEntry}.
+ */
 export interface RejectionGroup {
   readonly hostId: string;
   readonly reason: Reason;
@@ -13,63 +26,109 @@ export interface RejectionGroup {
   message: string;
 }
 
-/** A group is forgotten this long after its last rejection. */
-const keptMs = 3_600_000;
-/** Beyond `namedGroups`, a host gets only one more group for each reason. */
-const limits = { hosts: 500, namedGroups: 16, messageLength: 300 } as const;
+/** Beyond `namedEntries`, a sender gets only one more entry for each cause and protocol. */
+const limits = { senders: 500, namedEntries: 16, nameLength: 128, messageLength: 300 } as const;
+const unknownSender: Sender = { protocol: "mon" };
 
-/** Counts recent rejections by host, reason and metric, in a few megabytes at most. */
+/**
+ * Records every write that is refused, rejected or marked as an outlier, whatever its protocol. It keeps an entry until an hour
+ * after its last rejection, in a few megabytes at most.
+ */
 export class RejectionLog {
   readonly #now: () => number;
   /** Ordered by the time of the last rejection, oldest first. */
-  readonly #hosts = new Map<string, RejectionGroup[]>();
+  readonly #senders = new Map<string, RejectionEntry[]>();
+  readonly #summary = new RejectionSummary();
+  readonly #totals = new Map<string, Pick<RejectionEntry, "protocol" | "cause" | "count">>();
 
   /** @param now - milliseconds since the Unix epoch */
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  add(rejections: readonly Rejection[]): void {
-    if (rejections.length === 0) return;
-    const nowMs = this.#now();
-    let current: { readonly hostId: string; readonly groups: RejectionGroup[] } | undefined;
-    for (const rejection of rejections) {
-      const { hostId, message } = rejection;
-      if (current?.hostId !== hostId) current = { hostId, groups: this.#touch(hostId, nowMs) };
-      const group = groupOf(current.groups, rejection, nowMs);
-      group.count++;
-      group.lastMs = nowMs;
-      group.message = message.slice(0, limits.messageLength);
+  /** Records the rejections of an outcome. */
+  add(rejections: readonly Rejection[], { protocol, address = "" }: Sender = unknownSender): void {
+    let count = 0;
+    for (let i = 0; i < rejections.length; i++) {
+      const { reason, hostId, name, message } = rejections[i]!;
+      const next = rejections[i + 1];
+      count++;
+      // A host at its series limit has thousands of consecutive rejections of one metric.
+      if (next?.reason === reason && next.hostId === hostId && next.name === name) continue;
+      this.record(reason, count, { protocol, address, hostId, name, message });
+      count = 0;
     }
   }
 
-  /** The groups of one host, or of all hosts, in no order. */
+  /** Records rejections of any cause. The cause and the protocol become labels, so senders must not be able to choose them. */
+  record(cause: string, count: number, detail: Sender & RejectionDetail): void {
+    const { protocol, address = "", hostId = "", name = "", message } = detail;
+    const nowMs = this.#now();
+    const entry = {
+      cause,
+      protocol,
+      address: address.replace(/^::ffff:(?=\d+\.)/, ""),
+      hostId: shortened(hostId, limits.nameLength),
+      name: shortened(name, limits.nameLength),
+      message: shortened(message, limits.messageLength),
+      count,
+      firstMs: nowMs,
+      lastMs: nowMs,
+    };
+    const key = `${cause} ${protocol}`;
+    this.#totals.set(key, { protocol, cause, count: (this.#totals.get(key)?.count ?? 0) + count });
+    this.#summary.add(entry, nowMs);
+    this.#addEntry(entry, nowMs);
+  }
+
+  /** Adds what {@link entries} and {@link summary} returned before a restart. Call it before anything is recorded. */
+  restore({ entries, summary }: Readonly<Record<"entries" | "summary", readonly RejectionEntry[]>>): void {
+    const nowMs = this.#now();
+    for (const entry of stillKept(entries, nowMs).reverse()) this.#addEntry(entry, nowMs);
+    for (const entry of stillKept(summary, nowMs)) this.#summary.add(entry, nowMs);
+  }
+
+  /** Returns an entry for each sender, cause, protocol and metric, the latest first. */
+  entries(hostId?: string): RejectionEntry[] {
+    const entries =
+      hostId === undefined ? [...this.#senders.values()].flat() : (this.#senders.get(hostId) ?? []);
+    return stillKept(entries, this.#now()).sort((a, b) => b.lastMs - a.lastMs);
+  }
+
+  /** Returns, for each cause and protocol, the entries of up to five senders, and one without host and address for all others. */
+  summary(): RejectionEntry[] {
+    return this.#summary.entries(this.#now());
+  }
+
+  /** Returns the counts since the log was created. */
+  totals(): Pick<RejectionEntry, "protocol" | "cause" | "count">[] {
+    return [...this.#totals.values()];
+  }
+
+  /** @deprecated Use {@link entries}, which also has the causes that are not a `Reason`. */
   recent(hostId?: string): Readonly<RejectionGroup>[] {
-    const groups = hostId === undefined ? [...this.#hosts.values()].flat() : (this.#hosts.get(hostId) ?? []);
-    return stillKept(groups, this.#now());
+    return this.entries().flatMap(({ cause, protocol, address, ...group }) =>
+      isReason(cause) && (hostId === undefined || group.hostId === hostId) ? { ...group, reason: cause } : [],
+    );
   }
 
-  #touch(hostId: string, nowMs: number): RejectionGroup[] {
-    const groups = stillKept(this.#hosts.get(hostId) ?? [], nowMs);
-    this.#hosts.delete(hostId);
-    this.#hosts.set(hostId, groups);
-    if (this.#hosts.size > limits.hosts) this.#hosts.delete(this.#hosts.keys().next().value!);
-    return groups;
+  #addEntry(entry: RejectionEntry, nowMs: number): void {
+    const sender = senderOf(entry);
+    const entries = stillKept(this.#senders.get(sender) ?? [], nowMs);
+    this.#senders.delete(sender);
+    this.#senders.set(sender, entries);
+    if (this.#senders.size > limits.senders) this.#senders.delete(this.#senders.keys().next().value!);
+    const indexOf = (name: string): number =>
+      entries.findIndex(
+        (each) => each.name === name && each.cause === entry.cause && each.protocol === entry.protocol,
+      );
+    const index = indexOf(entry.name);
+    if (index >= 0 || entries.length < limits.namedEntries) addAt(entries, index, entry);
+    else addAt(entries, indexOf(""), { ...entry, name: "" });
   }
 }
 
-function stillKept(groups: readonly RejectionGroup[], nowMs: number): RejectionGroup[] {
-  return groups.filter(({ lastMs }) => nowMs - lastMs < keptMs);
-}
-
-/** Finds or adds the group of a rejection. */
-function groupOf(groups: RejectionGroup[], rejection: Rejection, nowMs: number): RejectionGroup {
-  const { hostId, reason, name } = rejection;
-  const known = groups.find((group) => group.reason === reason && group.name === name);
-  if (known !== undefined) return known;
-  if (name !== "" && groups.length >= limits.namedGroups)
-    return groupOf(groups, { ...rejection, name: "" }, nowMs);
-  const added = { hostId, reason, name, count: 0, firstMs: nowMs, lastMs: nowMs, message: "" };
-  groups.push(added);
-  return added;
+/** Copies the start of a long string, because V8 keeps the whole string in memory for a slice of it. */
+function shortened(text: string, lengthMax: number): string {
+  return (text.length > lengthMax ? [...text.slice(0, lengthMax)].join("") : text).toWellFormed();
 }

@@ -45,6 +45,49 @@ describe("an intake", () => {
     });
   });
 
+  it("logs each outlier that is stored, and each refusal, with its sender", async () => {
+    const ranges = [{ metric: "a", min: 1, max: 9, action: "mark" }];
+    const { store, intake, report } = setUp({ rules: { ranges } });
+    const protocol = intake.forProtocol({});
+    const sender = { protocol: "otlp", address: "127.0.0.1" };
+    // A zero is part of a report's layout, so a cached layout would hide the second one.
+    const reports = [report("h", 5), report("h", 0), report("h", 0), report("h", 10), report("foreign", 10)];
+    const first = protocol.submit(reports, (hostId) => hostId === "h", undefined, sender);
+    await settle();
+    store.writes[0]!.finish();
+    await first;
+    const second = protocol.submit([report("h", 11)], undefined, undefined, sender);
+    await settle();
+    store.writes[1]!.finish([retry]);
+    await second;
+    expect(intake.rejected.summary()).toMatchObject([
+      { ...sender, cause: "host_not_allowed", hostId: "foreign" },
+      {
+        ...sender,
+        cause: "outlier",
+        hostId: "h",
+        name: "a",
+        count: 3,
+        message: "expected a value from 1 to 9, got 10",
+      },
+      { ...sender, cause: "unavailable", count: 1, message: "the disk is full" },
+    ]);
+  });
+
+  it("logs what the store rejects of a queued report", async () => {
+    const { store, clock, intake } = setUp();
+    const fragment = fragmentFromSamples("h", clock.now(), [
+      { name: "a", labels: [], kind: 1, value: 1, flags: 0 },
+    ]);
+    const taken = intake.takeQueued([fragment]);
+    await settle();
+    store.writes[0]!.finish([{ status: "rejected", reason: "too many series", refusedSamples: [0] }]);
+    await taken;
+    expect(intake.rejected.entries()).toMatchObject([
+      { cause: "series_limit", hostId: "h", name: "a", count: 1 },
+    ]);
+  });
+
   it("stores what a broker says of itself without counting it as delivered", async () => {
     const { store, intake, report } = setUp();
     const outcome = intake.forProtocol({}, false).submit([report("own", 1)]);

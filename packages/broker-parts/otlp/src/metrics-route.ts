@@ -40,9 +40,10 @@ export function createMetricsRoute(deps: MetricsRouteDeps): Route {
   return async (request, response, { caller }) => {
     const format = formatOf(request);
     if (format === undefined) {
+      const message = "content-type: expected application/x-protobuf or application/json";
       response.writeHead(415, { "content-type": "text/plain; charset=utf-8" });
-      response.end("content-type: expected application/x-protobuf or application/json\n");
-      deps.rejected("content_type", 1);
+      response.end(`${message}\n`);
+      deps.rejected("content_type", 1, { address: caller.address, message });
       return;
     }
     using reservation = new Reservation(deps.budget);
@@ -50,7 +51,7 @@ export function createMetricsRoute(deps: MetricsRouteDeps): Route {
       const message = await bodyOf(request, deps.bodyBytesMax, reservation)
         .then((body) => messageOf(body, format, deps.elementsMax))
         .catch((error: unknown) => {
-          if (error instanceof ConnectError) countRefusal(deps, error);
+          if (error instanceof ConnectError) countRefusal(deps, error, caller.address);
           throw error;
         });
       const answer = await deps.metrics.take(message, caller);

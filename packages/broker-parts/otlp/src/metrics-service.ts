@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
-import { type DescribeMetrics, HostNames, type ProtocolIntake } from "@mon/intake";
+import { type DescribeMetrics, HostNames, type ProtocolIntake, type RejectionDetail } from "@mon/intake";
 import type {
   ExportMetricsServiceRequest,
   ExportMetricsServiceResponse,
@@ -24,7 +24,7 @@ export interface OtlpDeps {
   /** Submits reports to the intake. Its rules must accept NaN and infinite values. */
   readonly submit: ProtocolIntake["submit"];
   /** Counts data points or requests that are rejected before they reach the intake. */
-  readonly rejected: (reason: string, count: number) => void;
+  readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** The most samples that may be submitted at a time; by default 5,000. */
   readonly samplesMax?: () => number;
   /** Returns the settings; called for each export. */
@@ -69,6 +69,8 @@ export class MetricsExport {
     const deps = this.#deps;
     if (deps.draining.aborted) throw stopping();
     const { promoteResourceAttributes = [], histogramRanges = [] } = deps.settings?.() ?? {};
+    const address = caller?.address ?? "";
+    const sender = { protocol: "otlp", address };
     const result = new ExportResult();
     const points = translate(request, {
       hosts: this.#hosts,
@@ -76,9 +78,9 @@ export class MetricsExport {
       promoteResourceAttributes,
       histogramRanges,
       keepsNames: deps.keepsNames?.() ?? false,
-      reject: (reason, count, message) => {
+      reject: (reason, count, message, subject) => {
         // A metric without data has no points, but still counts as one rejection.
-        deps.rejected(reason, Math.max(1, count));
+        deps.rejected(reason, Math.max(1, count), { ...subject, address, message });
         result.reject(count, message);
       },
       warn: (message) => result.warn(message),
@@ -95,7 +97,7 @@ export class MetricsExport {
       for (const { hostId, points } of reports)
         if (points.some(({ resource }) => resource.isInstance) && caller?.mayReportFor?.(hostId) !== false)
           deps.sawInstance?.(hostId);
-      const { refusals, rejections } = await deps.submit(reports, caller?.mayReportFor);
+      const { refusals, rejections } = await deps.submit(reports, caller?.mayReportFor, undefined, sender);
       const [refusal] = refusals;
       if (refusal !== undefined)
         throw new ConnectError(refusal.message, Code.Unavailable, { "retry-after": "1" });

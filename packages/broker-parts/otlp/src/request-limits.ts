@@ -29,9 +29,13 @@ const reasons: Partial<Record<Code, string>> = {
 };
 
 /** Counts a request that could not be read. Other errors, such as a sender that went away, are not rejections. */
-export function countRefusal({ rejected }: RequestLimits, { code }: ConnectError): void {
+export function countRefusal(
+  { rejected }: RequestLimits,
+  { code, rawMessage }: ConnectError,
+  address = "",
+): void {
   const reason = reasons[code];
-  if (reason !== undefined) rejected(reason, 1);
+  if (reason !== undefined) rejected(reason, 1, { address, message: rawMessage });
 }
 
 /** The limits for the port that serves `MetricsService`. */
@@ -41,6 +45,6 @@ export function metricsServiceLimits(limits: RequestLimits): BulkLimits {
     elementsMax: () => limits.elementsMax,
     numbersPerElement,
     budget: limits.budget,
-    refused: (error) => countRefusal(limits, error),
+    refused: (error, address) => countRefusal(limits, error, address),
   };
 }

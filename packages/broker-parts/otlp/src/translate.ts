@@ -32,15 +32,18 @@ export interface HistogramRange extends ValueRange {
   readonly metric: string;
 }
 
+type TranslationFailure = "name_invalid" | "no_data" | "no_value" | "delta_temporality";
+
 /** How a request is translated. */
 export interface TranslateOptions extends ResourceOptions {
   /** The first entry that matches a metric replaces that metric's default range. */
   readonly histogramRanges: readonly HistogramRange[];
   /** Called for data points that cannot be translated. For a metric without data, `points` is 0. */
   readonly reject: (
-    reason: "name_invalid" | "no_data" | "no_value" | "delta_temporality",
+    reason: TranslationFailure,
     points: number,
     message: string,
+    subject: { readonly hostId: string; readonly name: string },
   ) => void;
   /** Called when data is stored, but not as the sender expects. */
   readonly warn: (message: string) => void;
@@ -117,7 +120,8 @@ class MetricTranslator implements NamedMetric {
 
   *points(): Generator<TranslatedPoint, void, void> {
     const { name, data } = this.metric;
-    const { reject } = this.#options;
+    const reject = (reason: TranslationFailure, points: number, message: string): void =>
+      this.#options.reject(reason, points, message, { hostId: this.resource.hostId, name });
     if (data.value === undefined) {
       reject("no_data", 0, `${name}: the metric has no data of a known type`);
       return;

@@ -12,3 +12,10 @@ export class Refusal extends Error {
     this.status = status;
   }
 }
+
+/** The rejection reason that is counted for each non-retryable status. */
+export const reasonsByStatus: Readonly<Record<number, string>> = {
+  400: "malformed",
+  413: "message_too_large",
+  415: "content_type",
+};

@@ -5,6 +5,7 @@ import {
   HostNames,
   type Outcome,
   type ProtocolIntake,
+  type RejectionDetail,
 } from "@mon/intake";
 import { type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
@@ -12,7 +13,7 @@ import { buffers } from "./buffers.ts";
 import type { WritePart } from "./host-reports.ts";
 import { PartScheduler } from "./part-scheduler.ts";
 import { MalformedRequest } from "./proto-reader.ts";
-import { Refusal } from "./refusal.ts";
+import { Refusal, reasonsByStatus } from "./refusal.ts";
 import { RecentMetadata } from "./sent-metadata.ts";
 import { WriteRequest, type WriteVersion } from "./write-request.ts";
 
@@ -21,7 +22,7 @@ export interface RemoteWriteDeps {
   /** Submits reports to the intake. Its rules must accept NaN and infinite values. */
   readonly submit: ProtocolIntake["submit"];
   /** Counts samples or requests that are rejected before they reach the intake. */
-  readonly rejected: (reason: string, count: number) => void;
+  readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** Receives the type, help text and unit of metrics. */
   readonly describe?: DescribeMetrics;
   /** Limits the bytes of request bodies in flight. */
@@ -39,12 +40,6 @@ const namedMax = 5;
 const retryAfterSeconds = 1;
 const accepted =
   "application/x-protobuf;proto=io.prometheus.write.v2.Request, application/x-protobuf;proto=prometheus.WriteRequest";
-/** The rejection reason that is counted for each non-retryable status. */
-const rejections: Readonly<Record<number, string>> = {
-  400: "malformed",
-  413: "message_too_large",
-  415: "content_type",
-};
 
 /**
  * Serves `POST /api/v1/write`, Prometheus's remote write, in versions 1 and 2. Valid samples are stored even if others in the
@@ -57,6 +52,8 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   const recent = new RecentMetadata();
   const scheduler = new PartScheduler();
   return async (request, response, { caller }) => {
+    const { address } = caller;
+    const sender = { protocol: "remote_write", address };
     const tally = new Tally();
     let version: WriteVersion = 1;
     let status = 204;
@@ -68,21 +65,26 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
       recent.advance(performance.now());
       write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name), recent);
-      const submit = (part: WritePart): Promise<Outcome> => deps.submit(part.reports, caller.mayReportFor);
+      const submit = (part: WritePart): Promise<Outcome> =>
+        deps.submit(part.reports, caller.mayReportFor, undefined, sender);
       for await (const [part, outcome] of scheduler.run(write.parts(deps.samplesMax?.()), submit)) {
         tally.add(part, outcome);
         // A refusal throws above, so its buffer is not reused: the store may still be reading it for a write that timed out.
         buffers.give(part.reports[0]!);
       }
-      if (write.histograms > 0) deps.rejected("native_histogram", write.histograms);
+      if (write.histograms > 0)
+        deps.rejected("native_histogram", write.histograms, {
+          address,
+          message: "mon stores only classic histograms",
+        });
       problem = tally.problemWith(write.histograms);
       if (problem !== "") status = 400;
     } catch (error) {
       if (error instanceof MalformedRequest) status = 400;
       else if (error instanceof Refusal) status = error.status;
       else throw error;
-      const reason = (error instanceof Refusal ? error.reason : undefined) ?? rejections[status];
-      if (reason !== undefined) deps.rejected(reason, 1);
+      const reason = (error instanceof Refusal ? error.reason : undefined) ?? reasonsByStatus[status];
+      if (reason !== undefined) deps.rejected(reason, 1, { address, message: error.message });
       problem = error.message;
     }
     // Metadata is recorded even after a refusal, because the retry would skip it as recently seen.

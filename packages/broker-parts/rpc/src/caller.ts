@@ -14,6 +14,8 @@ import type { AuditEntry, AuditLog } from "./audit-log.ts";
 export interface CallerDeps {
   readonly access: Pick<Access, "recheck">;
   readonly audit: AuditLog;
+  /** Called when a call is refused, or must end because its caller has lost access. */
+  readonly refused?: ((operation: string, address: string, refusal: AccessRefusal) => void) | undefined;
   /** Milliseconds since the Unix epoch. */
   readonly now: () => number;
 }
@@ -92,6 +94,7 @@ export class Caller {
     const refusal = this.#principal === undefined ? undefined : hostRefusal(this.#principal, hostId);
     if (refusal === undefined) return;
     this.#deps.audit.refused(this.#entry, refusal.reason);
+    this.#deps.refused?.(this.#operation, this.address, refusal);
     throw callError(refusal);
   }
 
@@ -128,6 +131,7 @@ export class Caller {
 
   #refuse(refusal: AccessRefusal): void {
     this.#refusal = refusal;
+    this.#deps.refused?.(this.#operation, this.address, refusal);
     this.#deps.audit.refused(this.#entry, refusal.reason);
   }
 }

@@ -13,6 +13,7 @@ import { compressionGzip } from "@connectrpc/connect-node";
 import type { ByteBudget } from "@mon/intake";
 import { checkBinary, MessageError, messageFromJson } from "@mon/proto/check";
 import { frameHeadBytes } from "@mon/proto/frames";
+import { connectionKey } from "./connection.ts";
 import { withLongJson } from "./long-answers.ts";
 import { bodyTooLarge, gunzipBody, readChunks } from "./read-body.ts";
 import { Reservation } from "./reservation.ts";
@@ -31,8 +32,8 @@ export interface BulkLimits extends MessageLimits {
   readonly budget: ByteBudget;
   /** How many numbers in a list count as one element; see {@link checkBinary}. */
   readonly numbersPerElement: number;
-  /** Called with the error of each call whose message does not reach the method. */
-  readonly refused: (error: ConnectError) => void;
+  /** Called with the error and the caller's address of each call whose message does not reach the method. */
+  readonly refused: (error: ConnectError, address?: string) => void;
 }
 
 /** Returns the element limit for a message with up to `samplesMax` samples. In the worst case, each sample is a report of its own. */
@@ -93,16 +94,18 @@ export function checkedHandler(
       return withLongJson(checked, await handler(checked));
     }
     const encoding = request.header.get(isWhole ? "content-encoding" : "grpc-encoding") ?? "identity";
+    const refused = (error: ConnectError): void =>
+      bulk.refused(error, request.contextValues?.get(connectionKey).caller?.address);
     // Connect sends this error itself, and reads nothing.
     if (encoding !== "identity" && encoding !== compressionGzip.name)
-      bulk.refused(new ConnectError(`unknown compression ${encoding}`, Code.Unimplemented));
+      refused(new ConnectError(`unknown compression ${encoding}`, Code.Unimplemented));
     using reservation = new Reservation(bulk.budget);
     const body = reserved(piecesOf(request), limits.bytesMax, reservation);
     const checked = checkRequest({ ...request, body }, limits.bytesMax, check, {
       ...compressionGzip,
       decompress: (bytes, bytesMax) => gunzipBody(bytes, bytesMax, reservation),
     });
-    return await handler({ ...checked, body: reportingErrors(piecesOf(checked), bulk.refused) });
+    return await handler({ ...checked, body: reportingErrors(piecesOf(checked), refused) });
   };
   return Object.assign(serve, handler);
 }

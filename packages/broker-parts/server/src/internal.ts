@@ -1,11 +1,16 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
+
+export { OwnAgent } from "./access/own-agent.ts";
 export { AvailabilityPeers } from "./observe/availability-peers.ts";
 export { Canary } from "./observe/canary.ts";
+export { addSampleMetric } from "./observe/protocol-metrics.ts";
 export { ConnectionRefusals } from "./ports/connection-refusals.ts";
 export { openHostSeries } from "./prometheus-api/stored-series.ts";
-export { OwnAgent } from "./access/own-agent.ts";
 export { QueryRunner } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";
 export { QueryActivityNode } from "./query-activity/query-activity-node.ts";
 export { QueryLog } from "./query-activity/query-log.ts";
+export { FailedWrites } from "./rejections/failed-writes.ts";
+export { RejectionFile } from "./rejections/rejection-file.ts";
+export { addRejectionMetrics } from "./rejections/rejection-metrics.ts";
 export { callOf, runQuery } from "./services/guarded-query.ts";

@@ -2,6 +2,7 @@ import type { MetricStore } from "@mon/store";
 import type { AlertFacts, HealthFacts } from "./health/facts.ts";
 import { type Finding, findingText, isAboutHosts } from "./health/finding.ts";
 import { findingsFrom } from "./health/findings.ts";
+import { isAboutSenders } from "./health/rejection-findings.ts";
 
 /** The state of a broker. */
 export type State = "starting" | "serving" | "degraded" | "draining";
@@ -67,19 +68,22 @@ export class Lifecycle {
     this.#draining.abort();
   }
 
-  /** Computes the broker's health. Firing alerts and hosts at a series limit become findings, but do not change its state. */
+  /** Computes the broker's health. Firing alerts, hosts at a series limit and rejections become findings, but do not change its state. */
   async health(
     alerts: readonly AlertFacts[] = [],
     limitedHosts: HealthFacts["limitedHosts"] = [],
+    rejections: HealthFacts["rejections"] = [],
   ): Promise<Health> {
     if (this.#phase === "starting")
       return transientHealth("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
     if (this.#phase === "draining") return transientHealth("draining", "stopping");
     const store = await this.#store.stats();
-    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts };
+    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections };
     const findings = findingsFrom(facts);
     const problems = findings
-      .filter((finding) => finding.severity !== "notice" && !isAboutHosts(finding))
+      .filter(
+        (finding) => finding.severity !== "notice" && !isAboutHosts(finding) && !isAboutSenders(finding),
+      )
       // Alerts and their receivers say nothing about how this broker serves.
       .filter(({ kind }) => kind !== "broker_alert" && kind !== "alert_delivery")
       .map(findingText);

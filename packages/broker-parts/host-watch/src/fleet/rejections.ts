@@ -1,13 +1,13 @@
 import { create } from "@bufbuild/protobuf";
-import type { RejectionLog } from "@mon/intake";
-import { type RejectionGroup, RejectionGroupSchema } from "@mon/proto";
-import { reasonMessage } from "@mon/rpc";
+import type { RejectionEntry, RejectionLog } from "@mon/intake";
+import { Reason, type RejectionGroup, RejectionGroupSchema } from "@mon/proto";
+import { adviceFor } from "@mon/store/internal-rejections";
 import type { HostPeerClient } from "../host-cluster.ts";
 
 /** Dependencies of {@link Rejections}. */
 export interface RejectionsDeps {
   readonly nodeId: string;
-  readonly log: () => Pick<RejectionLog, "recent"> | undefined;
+  readonly log: () => Pick<RejectionLog, "entries" | "summary"> | undefined;
   /** The other brokers, by id. */
   readonly others: () => readonly string[];
   /** @throws {ConnectError} UNAVAILABLE for a broker that does not answer */
@@ -16,6 +16,7 @@ export interface RejectionsDeps {
 
 const groupsMax = 200;
 const peerTimeoutMs = 1_000;
+const reasons = Object.entries(Reason).map(([name, reason]) => ({ cause: name.toLowerCase(), reason }));
 
 /** The recent rejections of all brokers. Each broker knows those of the senders that are connected to it. */
 export class Rejections {
@@ -29,47 +30,96 @@ export class Rejections {
    * Returns this broker's rejections, the latest first.
    *
    * @param hostId - empty for all hosts
+   * @param summarize - whether to return the log's summary instead
    */
-  own(hostId: string): RejectionGroup[] {
-    const recent = this.#deps.log()?.recent(hostId === "" ? undefined : hostId) ?? [];
-    return recent
-      .sort((a, b) => b.lastMs - a.lastMs)
-      .slice(0, groupsMax)
-      .map((group) =>
-        create(RejectionGroupSchema, {
-          // The intake truncates these strings, possibly within a surrogate pair.
-          hostId: group.hostId.toWellFormed(),
-          name: group.name.toWellFormed(),
-          message: group.message.toWellFormed(),
-          reason: reasonMessage(group.reason),
-          count: BigInt(group.count),
-          firstMs: BigInt(Math.round(group.firstMs)),
-          lastMs: BigInt(Math.round(group.lastMs)),
-        }),
-      );
+  own(hostId: string, summarize = false): RejectionGroup[] {
+    return this.#own(hostId, summarize).map(groupOf);
   }
 
   /** Returns the rejections of all brokers, the latest first. An unreachable broker is listed, and causes no error. */
   async list(hostId: string): Promise<{ groups: RejectionGroup[]; silentBrokerIds: string[] }> {
+    const { entries, silentBrokerIds } = await this.#gather(hostId, false);
+    return { groups: limited(entries).map(groupOf), silentBrokerIds };
+  }
+
+  /** Returns the merged summaries of all brokers that respond. */
+  async summary(): Promise<RejectionEntry[]> {
+    return (await this.#gather("", true)).entries;
+  }
+
+  #own(hostId: string, summarize: boolean): RejectionEntry[] {
+    const log = this.#deps.log();
+    return limited((summarize ? log?.summary() : log?.entries(hostId || undefined)) ?? []);
+  }
+
+  async #gather(
+    hostId: string,
+    summarize: boolean,
+  ): Promise<{ entries: RejectionEntry[]; silentBrokerIds: string[] }> {
     const { nodeId, others, peerOf } = this.#deps;
     const ids = others();
+    const request = { nodeId, hostId, summarize };
     const answers = await Promise.allSettled(
-      ids.map(async (id) => peerOf(id).listOwnRejections?.({ nodeId, hostId }, { timeoutMs: peerTimeoutMs })),
+      ids.map(async (id) => peerOf(id).listOwnRejections?.(request, { timeoutMs: peerTimeoutMs })),
     );
     const lists = answers.map((answer) => (answer.status === "fulfilled" ? answer.value?.groups : undefined));
-    const all = [...this.own(hostId), ...lists.flatMap((list) => list ?? [])].sort((a, b) =>
-      Number(b.lastMs - a.lastMs),
+    const all = [...this.#own(hostId, summarize), ...lists.flatMap((list) => list?.map(entryOf) ?? [])];
+    const alike = Map.groupBy(all.sort(latestFirst), (entry) =>
+      JSON.stringify([
+        entry.hostId || entry.address,
+        entry.cause,
+        entry.protocol,
+        summarize ? "" : entry.name,
+      ]),
     );
-    const alike = Map.groupBy(all, (group) => JSON.stringify([group.hostId, group.reason, group.name]));
     return {
-      groups: [...alike.values()].slice(0, groupsMax).map((groups) => groups.reduce(merged)),
+      entries: [...alike.values()].map((entries) => entries.reduce(merged)),
       silentBrokerIds: ids.filter((_, index) => lists[index] === undefined),
     };
   }
 }
 
-function merged(later: RejectionGroup, earlier: RejectionGroup): RejectionGroup {
-  // biome-ignore lint/complexity/useMathMinMax: Math.min does not accept bigints.
-  const firstMs = earlier.firstMs < later.firstMs ? earlier.firstMs : later.firstMs;
-  return { ...later, firstMs, count: later.count + earlier.count };
+function latestFirst(a: RejectionEntry, b: RejectionEntry): number {
+  return b.lastMs - a.lastMs;
+}
+
+/** Selects the latest entries of each cause in turn, so that a cause with many senders does not displace the others. */
+function limited(entries: readonly RejectionEntry[]): RejectionEntry[] {
+  return [...Map.groupBy(entries.toSorted(latestFirst), ({ cause }) => cause).values()]
+    .flatMap((ofCause) => ofCause.map((entry, rank) => ({ entry, rank })))
+    .sort((a, b) => a.rank - b.rank)
+    .slice(0, groupsMax)
+    .map(({ entry }) => entry)
+    .sort(latestFirst);
+}
+
+function merged(later: RejectionEntry, earlier: RejectionEntry): RejectionEntry {
+  return { ...later, firstMs: Math.min(earlier.firstMs, later.firstMs), count: later.count + earlier.count };
+}
+
+function groupOf(entry: RejectionEntry): RejectionGroup {
+  return create(RejectionGroupSchema, {
+    ...entry,
+    ...adviceFor(entry.cause),
+    reason: reasons.find(({ cause }) => cause === entry.cause)?.reason ?? Reason.UNSPECIFIED,
+    count: BigInt(entry.count),
+    firstMs: BigInt(Math.round(entry.firstMs)),
+    lastMs: BigInt(Math.round(entry.lastMs)),
+  });
+}
+
+/** Brokers of earlier releases send a reason, but no cause and no protocol. */
+function entryOf(group: RejectionGroup): RejectionEntry {
+  const { hostId, address, name, message } = group;
+  return {
+    hostId,
+    address,
+    name,
+    message,
+    cause: group.cause || (reasons.find(({ reason }) => reason === group.reason)?.cause ?? ""),
+    protocol: group.protocol || "unknown",
+    count: Number(group.count),
+    firstMs: Number(group.firstMs),
+    lastMs: Number(group.lastMs),
+  };
 }

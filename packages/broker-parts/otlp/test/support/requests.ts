@@ -49,7 +49,7 @@ interface Translated {
   readonly points: TranslatedPoint[];
   /** Sample values by series selector. */
   readonly samples: Record<string, number>;
-  readonly rejections: Parameters<TranslateOptions["reject"]>[];
+  readonly rejections: [reason: string, points: number, message: string][];
   readonly warnings: string[];
 }
 
@@ -67,7 +67,7 @@ export function translated(
       histogramRanges: [],
       keepsNames: false,
       collide: ({ message }) => warnings.push(message),
-      reject: (...rejection) => rejections.push(rejection),
+      reject: (reason, points, message) => rejections.push([reason, points, message]),
       warn: (message) => warnings.push(message),
       ...options,
     }),

@@ -1,10 +1,11 @@
 import type { IncomingMessage } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
+import type { RejectionDetail } from "@mon/intake";
 import { type Route, type Routes, stopping } from "@mon/rpc";
 import { readJsonLines } from "../formats/json-lines.ts";
 import { readNativeStream } from "../formats/native-stream.ts";
 import { type LabelPair, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
-import { Refusal } from "../refusal.ts";
+import { Refusal, reasonsByStatus } from "../refusal.ts";
 import { ImportTally, samplesWere } from "./import-tally.ts";
 import type { Importer } from "./importer.ts";
 import { discardBody, streamedBody } from "./streamed-body.ts";
@@ -12,6 +13,8 @@ import { discardBody, streamedBody } from "./streamed-body.ts";
 /** Dependencies of {@link createImportRoutes}. */
 export interface ImportRoutesDeps {
   readonly importer: Pick<Importer, "run">;
+  /** Counts requests whose body cannot be read. */
+  readonly rejected?: (reason: string, count: number, detail: RejectionDetail) => void;
   /** The longest JSON line, after decompression. */
   readonly lineBytesMax: number;
   /** Milliseconds since the Unix epoch. */
@@ -40,7 +43,7 @@ export function createImportRoutes(deps: ImportRoutesDeps): Routes {
 }
 
 function importRoute(
-  { importer, now, draining }: ImportRoutesDeps,
+  { importer, rejected, now, draining }: ImportRoutesDeps,
   read: (body: AsyncIterable<Buffer>) => AsyncIterable<SeriesSamples>,
 ): Route {
   return async (request, response, { caller }) => {
@@ -59,6 +62,8 @@ function importRoute(
       await importer.run(source, caller, tally, stop.signal);
     } catch (error) {
       failure = failureOf(error);
+      const reason = reasonsByStatus[failure.status];
+      if (reason !== undefined) rejected?.(reason, 1, { address: caller.address, message: failure.message });
       if (failure.status !== 408) await discardBody(request, stop.signal);
     }
     const problems = [failure?.message ?? [], tally.problems(now())].flat();

@@ -23,7 +23,8 @@ export interface ImporterDeps {
 }
 
 /** The caller of an import. */
-export type ImportCaller = Pick<Caller, "name" | "mayReportFor" | "assertAllowed">;
+export type ImportCaller = Pick<Caller, "name" | "mayReportFor" | "assertAllowed"> &
+  Partial<Pick<Caller, "address">>;
 
 /** Maximum number of concurrent imports; further ones wait. Together with the buffer size, this bounds their total memory. */
 const importsMax = 4;
@@ -120,8 +121,10 @@ export class Importer {
 
   /** Submits a part until nothing of it is refused, or the attempts are used up. Never rejects. */
   async #submit({ reports }: ImportPart, caller: ImportCaller, signal: AbortSignal): Promise<Outcome> {
-    const { submit, clock, draining } = this.#deps;
-    let outcome = await submit(reports, caller.mayReportFor);
+    const { clock, draining } = this.#deps;
+    const sender = { protocol: "import", address: caller.address ?? "" };
+    const submit = (): Promise<Outcome> => this.#deps.submit(reports, caller.mayReportFor, undefined, sender);
+    let outcome = await submit();
     if (outcome.refusals.length === 0) {
       // The buffer is not reused after a refusal, because the store may still be reading it for a write that timed out.
       buffers.give(reports[0]!);
@@ -133,7 +136,7 @@ export class Importer {
       // The sleep rejects only when the signal aborts.
       await sleep(clock, backoff.next(), ended).catch(() => {});
       if (ended.aborted) break;
-      outcome = await submit(reports, caller.mayReportFor);
+      outcome = await submit();
     }
     return outcome;
   }

@@ -30,6 +30,7 @@ export interface AccessControlDeps {
   /** Whether callers need credentials even while there are no tokens. */
   readonly isGuarded: boolean;
   readonly audit: AuditLog;
+  readonly refused?: CallerDeps["refused"];
   /** Milliseconds since the Unix epoch. */
   readonly now: () => number;
 }
@@ -76,7 +77,7 @@ export class AccessControl {
         this.#lastUses.set(principal.tokenId, nowMs);
       return refusal;
     };
-    this.#callers = { access: { recheck }, audit: deps.audit, now: deps.now };
+    this.#callers = { access: { recheck }, audit: deps.audit, refused: deps.refused, now: deps.now };
   }
 
   /**
@@ -166,7 +167,9 @@ function tokenOf(authorization: string): string {
 function ownTokens(token: string | undefined, role: AccessToken["role"]): Tokens {
   const read = token === undefined ? undefined : readToken("mon", token);
   if (read === undefined) return noTokens;
-  return new Map([[read.id, { secretHash: read.secretHash, role, hostPattern: "*", createdAtMs: 0, note: "" }]]);
+  return new Map([
+    [read.id, { secretHash: read.secretHash, role, hostPattern: "*", createdAtMs: 0, note: "" }],
+  ]);
 }
 
 /** The name in the verified client certificate of a connection, if it has one. */

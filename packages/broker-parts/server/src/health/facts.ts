@@ -1,5 +1,5 @@
 import type { CopyCount, IdleSetting, MemberState, StoreScope } from "@mon/cluster";
-import type { Collision } from "@mon/intake";
+import type { Collision, RejectionEntry } from "@mon/intake";
 import type { ConnectionRefusal } from "../ports/connection-limiter.ts";
 import type { Severity } from "./finding.ts";
 
@@ -23,6 +23,8 @@ export interface HealthFacts {
   readonly collisions?: CollisionFacts | undefined;
   /** Hosts whose new series any broker has recently rejected. */
   readonly limitedHosts?: readonly LimitedHostFacts[] | undefined;
+  /** The summaries of the rejection logs of all brokers. */
+  readonly rejections?: readonly RejectionEntry[] | undefined;
   readonly config?: ConfigFacts | undefined;
   /** Retention reductions that are in their grace period, each with what is reduced, and how much will be deleted and when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;

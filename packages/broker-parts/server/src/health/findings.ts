@@ -4,6 +4,7 @@ import { clusterFindings } from "./cluster-findings.ts";
 import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
 import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { hostFindings } from "./host-findings.ts";
+import { rejectionFindings } from "./rejection-findings.ts";
 
 /** Maximum number of findings of one kind. Further ones are only counted. */
 const sameKindMax = 3;
@@ -33,7 +34,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...seriesLimitFindings(facts),
     ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];
-  return withAlerts(findings, facts).sort(
+  return withAlerts([...findings, ...rejectionFindings(facts, findings)], facts).sort(
     (a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity),
   );
 }

@@ -1,72 +1,39 @@
-import { createCounters, type IntakeCounters } from "@mon/intake";
+import type { IntakeCounters } from "@mon/intake";
 import { addCounters } from "@mon/runtime";
 import type { Registry } from "prom-client";
 
-/** Counts what was received over one protocol other than mon's own. */
-export class ProtocolActivity {
-  /** The counters for what was submitted to the intake. */
-  readonly counters: IntakeCounters = createCounters();
-  readonly #rejectedEarly = new Map<string, number>();
+type Protocols = Readonly<Record<string, { readonly counters: IntakeCounters }>>;
 
-  /** Counts what was rejected before it reached the intake. */
-  readonly rejected = (reason: string, count: number): void => {
-    this.#rejectedEarly.set(reason, (this.#rejectedEarly.get(reason) ?? 0) + count);
-  };
-
-  /** The counts of everything that was not stored, by reason. */
-  get rejections(): ReadonlyMap<string, number> {
-    const { rejections, reportsRefused } = this.counters;
-    const all = new Map<string, number>([["unavailable", reportsRefused]]);
-    for (const [reason, count] of [...this.#rejectedEarly, ...rejections])
-      all.set(reason, (all.get(reason) ?? 0) + count);
-    return all;
-  }
-}
+export const rejectionsMetric: Parameters<typeof addCounters>[1] = {
+  name: "mon_protocol_rejections_total",
+  help: "Samples, reports, requests and connections that were refused or rejected, by protocol and reason; senders repeat those with the reason unavailable.",
+  labelNames: ["protocol", "reason"],
+};
 
 /**
- * Registers the metrics for stored and rejected samples by protocol.
+ * Registers the metric for stored samples by protocol.
  *
  * @param all - the combined counters of mon's own protocol and of `others`
  * @param uncounted - protocols that are not included in `all`
  */
-export function addProtocolMetrics(
+export function addSampleMetric(
   registry: Registry,
   all: IntakeCounters,
-  others: Readonly<Record<string, ProtocolActivity>>,
-  uncounted: Readonly<Record<string, ProtocolActivity>> = {},
+  others: Protocols,
+  uncounted: Protocols,
 ): void {
-  const activities = Object.entries({ ...others, ...uncounted });
-  const nativeOf = (read: (counters: IntakeCounters) => number): number =>
-    Object.values(others).reduce((rest, { counters }) => rest - read(counters), read(all));
-  addCounters(
-    registry,
-    {
-      name: "mon_protocol_samples_total",
-      help: "Samples stored, by the protocol that brought them.",
-      labelNames: ["protocol"],
-    },
-    () => [
-      [{ protocol: "mon" }, nativeOf(({ samples }) => samples)] as const,
-      ...activities.map(([protocol, { counters }]) => [{ protocol }, counters.samples] as const),
+  const metric = {
+    name: "mon_protocol_samples_total",
+    help: "Samples stored, by the protocol that brought them.",
+    labelNames: ["protocol"],
+  };
+  addCounters(registry, metric, () => [
+    [
+      { protocol: "mon" },
+      Object.values(others).reduce((rest, { counters }) => rest - counters.samples, all.samples),
     ],
-  );
-  addCounters(
-    registry,
-    {
-      name: "mon_protocol_rejections_total",
-      help: "Samples, reports and requests that were not stored, by protocol and reason; senders repeat those with the reason unavailable.",
-      labelNames: ["protocol", "reason"],
-    },
-    () => [
-      ...Array.from(
-        all.rejections.keys(),
-        (reason) =>
-          [{ protocol: "mon", reason }, nativeOf(({ rejections }) => rejections.get(reason) ?? 0)] as const,
-      ),
-      [{ protocol: "mon", reason: "unavailable" }, nativeOf(({ reportsRefused }) => reportsRefused)] as const,
-      ...activities.flatMap(([protocol, { rejections }]) =>
-        Array.from(rejections, ([reason, count]) => [{ protocol, reason }, count] as const),
-      ),
-    ],
-  );
+    ...Object.entries({ ...others, ...uncounted }).map(
+      ([protocol, { counters }]) => [{ protocol }, counters.samples] as const,
+    ),
+  ]);
 }

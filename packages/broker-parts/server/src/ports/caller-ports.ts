@@ -28,6 +28,7 @@ import type { Logger } from "@mon/runtime";
 import type { AccessControl } from "../access/access-control.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { Telemetry } from "../observe/telemetry.ts";
+import type { FailedWrites } from "../rejections/failed-writes.ts";
 import { createHealthService } from "../services/health-service.ts";
 import type { MonitorHandlers } from "../services/monitor-service.ts";
 import { createReflectionServices } from "../services/reflection-service.ts";
@@ -85,6 +86,7 @@ export interface CallerPortsDeps {
   readonly hostNames: readonly string[];
   readonly refusedName?: HttpServerDeps["refusedName"];
   readonly refusedAtLimit?: HttpServerDeps["refusedAtLimit"];
+  readonly failedWrites?: FailedWrites | undefined;
   readonly limits: CallerLimits;
   /** Returns the current limit of samples per message. */
   readonly samplesMax: () => number;
@@ -185,6 +187,7 @@ export class CallerPorts {
       twinDecoders: { [pushPath]: (...message) => monitor.pushFromJson(...message) },
       closed: this.#closed.signal,
       telemetry: deps.telemetry,
+      failedWrites: deps.failedWrites,
       logger,
     } satisfies Partial<RpcOptions>;
     const byGrpc = new RpcHandler({

@@ -2,6 +2,7 @@ import type { Server, Socket } from "node:net";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { audiences } from "@mon/cluster";
 import { AddressLimit, type NodeRequest, type NodeResponse, refuseCall } from "@mon/rpc";
+import type { FailedWrites } from "../rejections/failed-writes.ts";
 
 /** The limits on the connections of one port. */
 export type ConnectionLimits = Readonly<Record<"connectionsMax" | "connectionsPerAddressMax", number>>;
@@ -21,6 +22,7 @@ interface LimiterOptions {
   /** Returns the number of connections between one threshold and the next, for a limit. */
   readonly stepOf: (max: number) => number;
   readonly refused: ((refusal: ConnectionRefusal) => void) | undefined;
+  readonly failedWrites?: FailedWrites | undefined;
 }
 
 /** The `Retry-After` of a refused request. */
@@ -72,7 +74,7 @@ export class ConnectionLimiter {
     if (kind === undefined) return undefined;
     const limit = this.#nearLimit(socket, steps[kind]);
     if (limit === undefined) return undefined;
-    this.#report(kind, limit, socket);
+    this.#report(kind, limit, socket, operation);
     const whose = limit === "connectionsMax" ? "to this port" : `from ${socket.remoteAddress}`;
     return `the connections ${whose} are close to limits.${limit} (${this.#limits[limit]}): try again shortly, with fewer connections`;
   }
@@ -110,7 +112,10 @@ export class ConnectionLimiter {
     refused: ConnectionRefusal["refused"],
     limit: keyof ConnectionLimits,
     { remoteAddress = "", localPort = 0 }: Partial<Ends>,
+    operation?: string,
   ): void {
+    const message = `port ${localPort} is at or near limits.${limit} (${this.#limits[limit]})`;
+    this.#options.failedWrites?.add("connection_limit", { operation, address: remoteAddress }, message);
     this.#options.refused?.({
       refused,
       limit,

@@ -7,6 +7,7 @@ import {
 } from "node:http2";
 import { guardRequests, listen, pathOf, SessionGuard, sessionLimits, withHeaderLimits } from "@mon/rpc";
 import { ConnectionLimiter, type ConnectionRefusal, refuseCallNearLimit } from "./connection-limiter.ts";
+import { watchHandshakes, watchHttp2 } from "./failed-connections.ts";
 import { endRequest, type RpcHandler } from "./rpc-handler.ts";
 import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls.ts";
 
@@ -64,7 +65,12 @@ export class GrpcServer {
       ),
     );
     this.#server.on("session", (session) => session.setLocalWindowSize(sessionWindowBytes));
-    this.#limiter = new ConnectionLimiter(this.#server, limits, { stepOf, refused });
+    const { failedWrites } = rpc;
+    if (failedWrites !== undefined) {
+      watchHttp2(this.#server, failedWrites);
+      if (tls !== undefined) watchHandshakes(this.#server, failedWrites);
+    }
+    this.#limiter = new ConnectionLimiter(this.#server, limits, { stepOf, refused, failedWrites });
     // The limiter enforces the limit for each address.
     this.#guard = new SessionGuard(
       { ...sessionLimits, unsentBytesMax, connectionsPerAddressMax: Number.POSITIVE_INFINITY },

@@ -21,6 +21,7 @@ import {
   refuseCallNearLimit,
   retryAfterSeconds,
 } from "./connection-limiter.ts";
+import { watchHandshakes, watchHttp1 } from "./failed-connections.ts";
 import { OwnNames } from "./own-names.ts";
 import type { Page } from "./page.ts";
 import type { RpcHandler } from "./rpc-handler.ts";
@@ -104,7 +105,16 @@ export class HttpServer {
       deps.logger,
     );
     this.#server.on("checkExpectation", expectation);
-    this.#limiter = new ConnectionLimiter(this.#server, limits, { stepOf, refused: deps.refusedAtLimit });
+    const { failedWrites } = deps.rpc;
+    if (failedWrites !== undefined) {
+      watchHttp1(this.#server, failedWrites);
+      if (tls !== undefined) watchHandshakes(this.#server, failedWrites);
+    }
+    this.#limiter = new ConnectionLimiter(this.#server, limits, {
+      stepOf,
+      refused: deps.refusedAtLimit,
+      failedWrites,
+    });
   }
 
   /** Uses other limits from the next connection on. */
@@ -168,7 +178,7 @@ export class HttpServer {
   }
 
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { rpc, page, routes, admit, refusedName } = this.#deps;
+    const { rpc, page, routes, admit } = this.#deps;
     const { host, origin } = request.headers;
     // Load balancers send health checks in HTTP/1.0 without a Host. Browsers always send one.
     if (host === undefined && request.httpVersion !== "1.0") {
@@ -176,7 +186,7 @@ export class HttpServer {
       return;
     }
     if (host !== undefined && !this.#names.allowsHost(host)) {
-      refusedName?.("Host", host, pathOf(request));
+      this.#recordRefusedName("Host", host, request);
       refuse(
         response,
         421,
@@ -185,7 +195,7 @@ export class HttpServer {
       return;
     }
     if (origin !== undefined && !this.#names.allowsOrigin(origin, host)) {
-      refusedName?.("Origin", origin, pathOf(request));
+      this.#recordRefusedName("Origin", origin, request);
       refuse(response, 403, `expected an Origin that is this broker's, got ${origin}; ${hostNamesHint}`);
       return;
     }
@@ -217,6 +227,12 @@ export class HttpServer {
       caller.ended(response.statusCode < 400 ? "ok" : String(response.statusCode));
       return;
     }
+    if (isMisdirectedWrite(request))
+      rpc.failedWrites?.add(
+        "wrong_path",
+        { address: request.socket.remoteAddress },
+        `no such route: POST ${path}`,
+      );
     const methods = methodsOf(routes, path);
     if (methods.length > 0 || (request.method !== "GET" && request.method !== "HEAD")) {
       const allowed = methods.length > 0 ? methods : ["GET", "HEAD"];
@@ -224,6 +240,23 @@ export class HttpServer {
       refuse(response, 405, `expected ${allowed.join(" or ")}, got ${request.method}`);
     } else if (!page.serve(path, request, response)) refuse(response, 404, "no such page");
   }
+
+  #recordRefusedName(header: "Host" | "Origin", value: string, request: IncomingMessage): void {
+    const { rpc, refusedName } = this.#deps;
+    const path = pathOf(request);
+    refusedName?.(header, value, path);
+    const operation = rpc.serves(path) ? path.slice(1) : `${request.method} ${path}`;
+    const address = request.socket.remoteAddress;
+    rpc.failedWrites?.add("name_refused", { operation, address }, `the ${header} is ${value}`);
+  }
+}
+
+/** Whether a request without a route looks like remote write or OTLP metrics. OpenTelemetry SDKs also send other signals by default. */
+function isMisdirectedWrite(request: IncomingMessage): boolean {
+  if (request.method !== "POST") return false;
+  const path = pathOf(request);
+  const isProtobuf = request.headers["content-type"]?.startsWith("application/x-protobuf") === true;
+  return path.endsWith("/v1/metrics") || (isProtobuf && !/\/(traces|logs|profiles|read)$/.test(path));
 }
 
 /** Sends the response for a caller that is denied access. */

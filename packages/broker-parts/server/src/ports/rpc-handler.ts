@@ -1,4 +1,5 @@
 import { constants, type Http2ServerRequest, type Http2ServerResponse, type Http2Session } from "node:http2";
+import type { DescMethod } from "@bufbuild/protobuf";
 import {
   Code,
   ConnectError,
@@ -28,6 +29,7 @@ import {
 } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Telemetry } from "../observe/telemetry.ts";
+import type { FailedWrites } from "../rejections/failed-writes.ts";
 
 /** How a port serves calls. */
 export interface RpcOptions {
@@ -63,6 +65,7 @@ export interface RpcOptions {
   /** Aborted when all calls must end. */
   readonly closed: AbortSignal;
   readonly telemetry: Telemetry;
+  readonly failedWrites?: FailedWrites | undefined;
   readonly logger: Logger;
 }
 
@@ -79,6 +82,9 @@ const answerBytesMax = 67_108_864;
 const elementsMaxDefault = 16_384;
 /** The longest timeout that a caller may set: a day, for streams. */
 const timeoutMsMax = 86_400_000;
+
+/** The causes of the statuses with which Connect refuses a request before the call begins. */
+const earlyCauses: Readonly<Record<number, string>> = { 415: "content_type", 505: "wrong_protocol" };
 
 /** The path of a call: `/package.Service/Method`. */
 const callPath = /^\/\w[\w.]*\.\w+\/\w+$/;
@@ -119,6 +125,11 @@ export class RpcHandler {
     return this.#options.logger;
   }
 
+  /** The record of failed writes, for those that do not reach this handler. */
+  get failedWrites(): FailedWrites | undefined {
+    return this.#options.failedWrites;
+  }
+
   /** Whether a path has the form of a call. The method may be unknown. */
   serves(path: string): boolean {
     return callPath.test(path);
@@ -134,6 +145,8 @@ export class RpcHandler {
     const path = pathOf(request);
     const served = this.#handlers.get(path);
     if (served === undefined) {
+      const attempt = { operation: path.slice(1), address: request.socket.remoteAddress };
+      this.failedWrites?.add("wrong_protocol", attempt, `this port does not serve ${attempt.operation}`);
       refuseUnknown(request, response);
       return;
     }
@@ -159,6 +172,10 @@ export class RpcHandler {
     }
     const values = createContextValues().set(connectionKey, connection);
     await answerByConnect(handler, request, response, { values, watch: (body) => progress.watch(body) });
+    const cause = earlyCauses[response.statusCode];
+    if (cause === undefined || caller.refusal !== undefined) return;
+    const message = `got ${type || "no content type"} over HTTP/${request.httpVersion}`;
+    this.failedWrites?.add(cause, { operation: path.slice(1), address: caller.address }, message);
   }
 
   #budget(request: NodeRequest): ByteBudget {
@@ -207,9 +224,9 @@ function handlersByPath(
     shutdownSignal: options.closed,
     jsonOptions: { ignoreUnknownFields: false },
     binaryOptions: { readUnknownFields: false },
-    requestGate: ({ signal, values }) => {
+    requestGate: ({ signal, values, method }) => {
       const { caller } = values.get(connectionKey);
-      signal.addEventListener("abort", () => ended(options, caller, signal.reason), { once: true });
+      signal.addEventListener("abort", () => ended(options, method, caller, signal.reason), { once: true });
       // Access is checked before the request message is read.
       caller?.assertAllowed();
     },
@@ -252,13 +269,21 @@ function handlersByPath(
  * Records the outcome of a call. Connect aborts a call's signal with the error that it sends. An interceptor cannot do this,
  * because it does not see decoding errors of unary calls.
  */
-function ended({ telemetry }: RpcOptions, caller: Caller | undefined, reason: unknown): void {
+function ended(
+  { telemetry, failedWrites, bulkServices }: RpcOptions,
+  { parent, name }: DescMethod,
+  caller: Caller | undefined,
+  reason: unknown,
+): void {
   caller?.ended(reason instanceof ConnectError ? codeName(reason) : "ok");
   if (!(reason instanceof ConnectError)) return;
   // Connect reports malformed messages as internal errors, but the caller sent them and must not retry.
   if (reason.code === Code.Internal && /^(parse binary:|decompression failed$)/.test(reason.rawMessage))
     Object.assign(reason, { code: Code.InvalidArgument });
   countCallError(telemetry, reason);
+  // Access control and the limits of bulk services record their own refusals.
+  if (caller?.refusal === undefined && bulkServices?.[parent.typeName] === undefined)
+    failedWrites?.addError({ operation: `${parent.typeName}/${name}`, address: caller?.address }, reason);
 }
 
 /** Counts a call that ended with an error, by the name of its code. */

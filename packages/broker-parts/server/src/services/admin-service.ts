@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
-import type { ByteBudget, Intake } from "@mon/intake";
+import type { ByteBudget, Intake, RejectionEntry } from "@mon/intake";
 import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema } from "@mon/proto";
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
@@ -39,6 +39,8 @@ export interface AdminDeps {
   readonly alerts?: () => Promise<readonly AlertFacts[]>;
   /** Hosts of the whole cluster that are at a series limit. */
   readonly limitedHosts?: () => Promise<readonly LimitedHostFacts[]>;
+  /** The summaries of the rejection logs of all brokers. */
+  readonly rejections?: () => Promise<readonly RejectionEntry[]>;
   readonly stored: StoreStatus;
   readonly intake: Intake;
   /** The collisions that were noticed when samples arrived. */
@@ -72,8 +74,12 @@ export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof Adm
   return {
     async status() {
       const { identity, lifecycle, clock, availability } = deps;
-      const [alerts, limitedHosts] = await Promise.all([deps.alerts?.(), deps.limitedHosts?.()]);
-      const { state, problems, findings, isReady } = await lifecycle.health(alerts, limitedHosts);
+      const [alerts, limitedHosts, rejections] = await Promise.all([
+        deps.alerts?.(),
+        deps.limitedHosts?.(),
+        deps.rejections?.(),
+      ]);
+      const { state, problems, findings, isReady } = await lifecycle.health(alerts, limitedHosts, rejections);
       return {
         brokerId: identity.brokerId,
         version: identity.version,

@@ -1,10 +1,9 @@
-import type { OwnAgent } from "../access/own-agent.ts";
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
-import type { ByteBudget, Intake, ProtocolIntake, TimeJudge } from "@mon/intake";
+import type { ByteBudget, Intake, ProtocolIntake, Sender, TimeJudge } from "@mon/intake";
 import {
   type HeartbeatRequest,
   HeartbeatResponseSchema,
@@ -28,10 +27,12 @@ import {
   outcomeMessage,
   stopping,
 } from "@mon/rpc";
+import type { OwnAgent } from "../access/own-agent.ts";
 import { bootIdHeader } from "../clock/senders.ts";
 import type { Telemetry } from "../observe/telemetry.ts";
 import { ReportCall } from "../ports/report-call.ts";
 import { countCallError } from "../ports/rpc-handler.ts";
+import type { FailedWrites } from "../rejections/failed-writes.ts";
 import { Admission, refusedOutcome } from "./admission.ts";
 import { type JsonPush, pushFromJson } from "./json-push.ts";
 import type { Liveness } from "./liveness.ts";
@@ -52,6 +53,7 @@ export interface MonitorDeps {
   readonly liveness: Liveness;
   readonly ownAgent?: OwnAgent | undefined;
   readonly telemetry: Telemetry;
+  readonly failedWrites?: FailedWrites | undefined;
   readonly clock: Clock;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
@@ -127,7 +129,7 @@ export class MonitorHandlers {
         admission: new Admission(connectionBudget, budget),
         mayReportFor: caller?.mayReportFor,
         acked: (durationMs) => telemetry.ackLatency.record(durationMs),
-        refused: (reports) => this.#countRefused(reports),
+        refused: (reports) => this.#countRefused(reports, caller),
         draining,
         signal: context.signal,
       });
@@ -151,13 +153,17 @@ export class MonitorHandlers {
       mayReportFor: connection.caller?.mayReportFor,
       assertAllowed: () => connection.caller?.assertAllowed(),
       acked: (durationMs) => telemetry.ackLatency.record(durationMs),
-      refused: (reports) => this.#countRefused(reports),
+      refused: (reports) => this.#countRefused(reports, connection.caller),
       draining,
       messageBytesMax,
       messageElementsMax: () => elementsMaxFor(this.#deps.samplesMax()),
       buffers: this.#buffers,
       progress,
-      failed: (error) => countCallError(telemetry, error),
+      failed: (error) => {
+        countCallError(telemetry, error);
+        const attempt = { operation: "mon.v1.MonitorService/Report", address: connection.caller?.address };
+        this.#deps.failedWrites?.addError(attempt, error);
+      },
     });
     try {
       await call.run();
@@ -177,7 +183,7 @@ export class MonitorHandlers {
     const bytes = "bytesSent" in batch ? batch.bytesSent : sizeOf(batch.reports);
     const refusal = await admission.enter(bytes, context.signal);
     if (refusal !== undefined) {
-      this.#countRefused(reports.length);
+      this.#countRefused(reports.length, caller);
       return refusedOutcome(reports.length, refusal);
     }
     const { intake } = this.#intakesFor(caller, context.requestHeader.get(bootIdHeader));
@@ -197,16 +203,18 @@ export class MonitorHandlers {
   ): Record<"intake" | "scrapeIntake", Pick<Intake, "submit">> {
     const { intake, judgeOf, scrapeProtocol } = this.#deps;
     const judge = caller && judgeOf?.(caller.address, typeof bootId === "string" ? bootId : undefined);
+    const sender = senderOf(caller);
     const intakeOf = (protocol: ProtocolIntake | undefined): Pick<Intake, "submit"> => ({
       submit: (reports, mayReportFor, mayQueue) =>
-        intake.submit(reports, mayReportFor, mayQueue, judge, protocol),
+        intake.submit(reports, mayReportFor, mayQueue, judge, protocol, sender),
     });
     return { intake: intakeOf(undefined), scrapeIntake: intakeOf(scrapeProtocol) };
   }
 
   /** Counts a batch that was not admitted, which the intake does not see. */
-  #countRefused(reports: number): void {
-    const { counters } = this.#deps.intake;
+  #countRefused(reports: number, caller: Caller | undefined): void {
+    const { counters, rejected } = this.#deps.intake;
+    rejected.record("unavailable", reports, { ...senderOf(caller), message: "too many bytes are in flight" });
     counters.batches++;
     counters.reportsRefused += reports;
   }
@@ -237,7 +245,10 @@ export class MonitorHandlers {
       samplesMax: this.#deps.samplesMax(),
       clusterId: this.#deps.clusterId?.() ?? "",
       // Other members would refuse the token of this broker's own agent.
-      ...(!isOwnAgent && { brokerAddresses: [...(this.#deps.brokerAddresses?.() ?? [])], ring: this.#deps.ring?.() }),
+      ...(!isOwnAgent && {
+        brokerAddresses: [...(this.#deps.brokerAddresses?.() ?? [])],
+        ring: this.#deps.ring?.(),
+      }),
     });
   }
 
@@ -251,6 +262,10 @@ export class MonitorHandlers {
     });
     return create(HeartbeatResponseSchema, { brokerTimeMs: BigInt(nowMs) });
   }
+}
+
+function senderOf(caller: Caller | undefined): Sender {
+  return { protocol: "mon", address: caller?.address ?? "" };
 }
 
 function sizeOf(reports: readonly Uint8Array[]): number {

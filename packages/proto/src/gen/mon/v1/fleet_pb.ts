@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/fleet.proto.
  */
 export const file_mon_v1_fleet: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvZmxlZXQucHJvdG8SBm1vbi52MSIoCg9HZXRGbGVldFJlcXVlc3QSFQoNa25vd25fdmVyc2lvbhgBIAEoCSJoChBHZXRGbGVldFJlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSIQoFaG9zdHMYAiABKAsyEi5tb24udjEuRmxlZXRIb3N0cxIgCgVhbGFybRgDIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0ioAMKCkZsZWV0SG9zdHMSDQoFdG90YWwYASABKA0SDAoEa2V5cxgCIAMoCRIhCgZzdGF0ZXMYAyADKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHNpbmNlX21zGAQgAygDEhYKDnJlYXNvbl9pbmRleGVzGAUgAygNEhkKEWxhYmVsX3NldF9pbmRleGVzGAYgAygNEhEKCWFkZHJlc3NlcxgHIAMoCRIUCgxzb3VyY2VfbWFza3MYCCADKA0SDwoHcmVhc29ucxgJIAMoCRImCgpsYWJlbF9zZXRzGAogAygLMhIubW9uLnYxLkhvc3RMYWJlbHMSOAoLbWFpbnRlbmFuY2UYCyADKAsyIy5tb24udjEuRmxlZXRIb3N0cy5NYWludGVuYW5jZUVudHJ5EiQKB291dGFnZXMYDCADKAsyEy5tb24udjEuRmxlZXRPdXRhZ2UaSwoQTWFpbnRlbmFuY2VFbnRyeRILCgNrZXkYASABKAkSJgoFdmFsdWUYAiABKAsyFy5tb24udjEuSG9zdE1haW50ZW5hbmNlOgI4ASI9CgtGbGVldE91dGFnZRIQCghzaW5jZV9tcxgBIAEoAxIMCgRrZXlzGAIgAygJEg4KBmNvbW1vbhgDIAEoCSJTChhHZXRGbGVldFJlc291cmNlc1JlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDEhUKDWtub3duX3ZlcnNpb24YAyABKAkiVwoZR2V0RmxlZXRSZXNvdXJjZXNSZXNwb25zZRIPCgd2ZXJzaW9uGAEgASgJEikKCXJlc291cmNlcxgCIAEoCzIWLm1vbi52MS5GbGVldFJlc291cmNlcyKnAQoORmxlZXRSZXNvdXJjZXMSDQoFYXRfbXMYASABKAMSEAoIaG9zdF9pZHMYAiADKAkSFAoMbGFzdF9zZWVuX21zGAMgAygDEgsKA2NwdRgEIAMoARIOCgZtZW1vcnkYBSADKAESDAoEZGlzaxgGIAMoARIUCgxtb3VudF9wb2ludHMYByADKAkSDAoEbG9hZBgIIAMoARIPCgdtaXNzaW5nGAkgAygJIjYKEkdldFRpbWVsaW5lUmVxdWVzdBIQCghzdGFydF9tcxgBIAEoAxIOCgZlbmRfbXMYAiABKAMikQEKE0dldFRpbWVsaW5lUmVzcG9uc2USJQoIZXBpc29kZXMYASADKAsyEy5tb24udjEuSG9zdEVwaXNvZGUSFgoOZXBpc29kZXNfdG90YWwYAiABKA0SKgoNY29uZmlnX2V2ZW50cxgDIAMoCzITLm1vbi52MS5Db25maWdFdmVudBIPCgdtaXNzaW5nGAQgAygJIl4KC0hvc3RFcGlzb2RlEgsKA2tleRgBIAEoCRIgCgVzdGF0ZRgCIAEoDjIRLm1vbi52MS5Ib3N0U3RhdGUSEAoIc3RhcnRfbXMYAyABKAMSDgoGZW5kX21zGAQgASgDIjsKC0NvbmZpZ0V2ZW50Eg8KB3ZlcnNpb24YASABKA0SDQoFYXRfbXMYAiABKAMSDAoEa2V5cxgDIAMoCSIoChVMaXN0UmVqZWN0aW9uc1JlcXVlc3QSDwoHaG9zdF9pZBgBIAEoCSJbChZMaXN0UmVqZWN0aW9uc1Jlc3BvbnNlEiYKBmdyb3VwcxgBIAMoCzIWLm1vbi52MS5SZWplY3Rpb25Hcm91cBIZChFzaWxlbnRfYnJva2VyX2lkcxgCIAMoCSKSAQoOUmVqZWN0aW9uR3JvdXASDwoHaG9zdF9pZBgBIAEoCRIeCgZyZWFzb24YAiABKA4yDi5tb24udjEuUmVhc29uEgwKBG5hbWUYAyABKAkSDQoFY291bnQYBCABKAQSEAoIZmlyc3RfbXMYBSABKAMSDwoHbGFzdF9tcxgGIAEoAxIPCgdtZXNzYWdlGAcgASgJMsACCgxGbGVldFNlcnZpY2USPQoIR2V0RmxlZXQSFy5tb24udjEuR2V0RmxlZXRSZXF1ZXN0GhgubW9uLnYxLkdldEZsZWV0UmVzcG9uc2USWAoRR2V0RmxlZXRSZXNvdXJjZXMSIC5tb24udjEuR2V0RmxlZXRSZXNvdXJjZXNSZXF1ZXN0GiEubW9uLnYxLkdldEZsZWV0UmVzb3VyY2VzUmVzcG9uc2USRgoLR2V0VGltZWxpbmUSGi5tb24udjEuR2V0VGltZWxpbmVSZXF1ZXN0GhsubW9uLnYxLkdldFRpbWVsaW5lUmVzcG9uc2USTwoOTGlzdFJlamVjdGlvbnMSHS5tb24udjEuTGlzdFJlamVjdGlvbnNSZXF1ZXN0Gh4ubW9uLnYxLkxpc3RSZWplY3Rpb25zUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_host, file_mon_v1_monitor]);
+  fileDesc("ChJtb24vdjEvZmxlZXQucHJvdG8SBm1vbi52MSIoCg9HZXRGbGVldFJlcXVlc3QSFQoNa25vd25fdmVyc2lvbhgBIAEoCSJoChBHZXRGbGVldFJlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSIQoFaG9zdHMYAiABKAsyEi5tb24udjEuRmxlZXRIb3N0cxIgCgVhbGFybRgDIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0ioAMKCkZsZWV0SG9zdHMSDQoFdG90YWwYASABKA0SDAoEa2V5cxgCIAMoCRIhCgZzdGF0ZXMYAyADKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHNpbmNlX21zGAQgAygDEhYKDnJlYXNvbl9pbmRleGVzGAUgAygNEhkKEWxhYmVsX3NldF9pbmRleGVzGAYgAygNEhEKCWFkZHJlc3NlcxgHIAMoCRIUCgxzb3VyY2VfbWFza3MYCCADKA0SDwoHcmVhc29ucxgJIAMoCRImCgpsYWJlbF9zZXRzGAogAygLMhIubW9uLnYxLkhvc3RMYWJlbHMSOAoLbWFpbnRlbmFuY2UYCyADKAsyIy5tb24udjEuRmxlZXRIb3N0cy5NYWludGVuYW5jZUVudHJ5EiQKB291dGFnZXMYDCADKAsyEy5tb24udjEuRmxlZXRPdXRhZ2UaSwoQTWFpbnRlbmFuY2VFbnRyeRILCgNrZXkYASABKAkSJgoFdmFsdWUYAiABKAsyFy5tb24udjEuSG9zdE1haW50ZW5hbmNlOgI4ASI9CgtGbGVldE91dGFnZRIQCghzaW5jZV9tcxgBIAEoAxIMCgRrZXlzGAIgAygJEg4KBmNvbW1vbhgDIAEoCSJTChhHZXRGbGVldFJlc291cmNlc1JlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDEhUKDWtub3duX3ZlcnNpb24YAyABKAkiVwoZR2V0RmxlZXRSZXNvdXJjZXNSZXNwb25zZRIPCgd2ZXJzaW9uGAEgASgJEikKCXJlc291cmNlcxgCIAEoCzIWLm1vbi52MS5GbGVldFJlc291cmNlcyKnAQoORmxlZXRSZXNvdXJjZXMSDQoFYXRfbXMYASABKAMSEAoIaG9zdF9pZHMYAiADKAkSFAoMbGFzdF9zZWVuX21zGAMgAygDEgsKA2NwdRgEIAMoARIOCgZtZW1vcnkYBSADKAESDAoEZGlzaxgGIAMoARIUCgxtb3VudF9wb2ludHMYByADKAkSDAoEbG9hZBgIIAMoARIPCgdtaXNzaW5nGAkgAygJIjYKEkdldFRpbWVsaW5lUmVxdWVzdBIQCghzdGFydF9tcxgBIAEoAxIOCgZlbmRfbXMYAiABKAMikQEKE0dldFRpbWVsaW5lUmVzcG9uc2USJQoIZXBpc29kZXMYASADKAsyEy5tb24udjEuSG9zdEVwaXNvZGUSFgoOZXBpc29kZXNfdG90YWwYAiABKA0SKgoNY29uZmlnX2V2ZW50cxgDIAMoCzITLm1vbi52MS5Db25maWdFdmVudBIPCgdtaXNzaW5nGAQgAygJIl4KC0hvc3RFcGlzb2RlEgsKA2tleRgBIAEoCRIgCgVzdGF0ZRgCIAEoDjIRLm1vbi52MS5Ib3N0U3RhdGUSEAoIc3RhcnRfbXMYAyABKAMSDgoGZW5kX21zGAQgASgDIjsKC0NvbmZpZ0V2ZW50Eg8KB3ZlcnNpb24YASABKA0SDQoFYXRfbXMYAiABKAMSDAoEa2V5cxgDIAMoCSIoChVMaXN0UmVqZWN0aW9uc1JlcXVlc3QSDwoHaG9zdF9pZBgBIAEoCSJbChZMaXN0UmVqZWN0aW9uc1Jlc3BvbnNlEiYKBmdyb3VwcxgBIAMoCzIWLm1vbi52MS5SZWplY3Rpb25Hcm91cBIZChFzaWxlbnRfYnJva2VyX2lkcxgCIAMoCSLzAQoOUmVqZWN0aW9uR3JvdXASDwoHaG9zdF9pZBgBIAEoCRIeCgZyZWFzb24YAiABKA4yDi5tb24udjEuUmVhc29uEgwKBG5hbWUYAyABKAkSDQoFY291bnQYBCABKAQSEAoIZmlyc3RfbXMYBSABKAMSDwoHbGFzdF9tcxgGIAEoAxIPCgdtZXNzYWdlGAcgASgJEg0KBWNhdXNlGAggASgJEhAKCHByb3RvY29sGAkgASgJEg8KB2FkZHJlc3MYCiABKAkSDgoGZWZmZWN0GAsgASgJEg0KBXRpdGxlGAwgASgJEg4KBnJlbWVkeRgNIAEoCTLAAgoMRmxlZXRTZXJ2aWNlEj0KCEdldEZsZWV0EhcubW9uLnYxLkdldEZsZWV0UmVxdWVzdBoYLm1vbi52MS5HZXRGbGVldFJlc3BvbnNlElgKEUdldEZsZWV0UmVzb3VyY2VzEiAubW9uLnYxLkdldEZsZWV0UmVzb3VyY2VzUmVxdWVzdBohLm1vbi52MS5HZXRGbGVldFJlc291cmNlc1Jlc3BvbnNlEkYKC0dldFRpbWVsaW5lEhoubW9uLnYxLkdldFRpbWVsaW5lUmVxdWVzdBobLm1vbi52MS5HZXRUaW1lbGluZVJlc3BvbnNlEk8KDkxpc3RSZWplY3Rpb25zEh0ubW9uLnYxLkxpc3RSZWplY3Rpb25zUmVxdWVzdBoeLm1vbi52MS5MaXN0UmVqZWN0aW9uc1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_host, file_mon_v1_monitor]);
 
 /**
  * A request for all hosts.
@@ -542,20 +542,20 @@ export const ListRejectionsResponseSchema: GenMessage<ListRejectionsResponse> = 
   messageDesc(file_mon_v1_fleet, 12);
 
 /**
- * Rejections with the same host, reason and metric.
+ * Rejections with the same sender, cause, protocol and metric. The sender is the host if that is known, and otherwise the address.
  *
  * @generated from message mon.v1.RejectionGroup
  */
 export type RejectionGroup = Message<"mon.v1.RejectionGroup"> & {
   /**
-   * The host as sent, cut to 128 characters.
+   * The host as sent, cut to 128 characters; empty if the write was not read that far.
    *
    * @generated from field: string host_id = 1;
    */
   hostId: string;
 
   /**
-   * The reason.
+   * The reason; unspecified for a cause that is not one of the enum.
    *
    * @generated from field: mon.v1.Reason reason = 2;
    */
@@ -569,7 +569,7 @@ export type RejectionGroup = Message<"mon.v1.RejectionGroup"> & {
   name: string;
 
   /**
-   * The number of rejected samples or reports.
+   * The number of samples, reports, requests or connections, whichever was turned away as a whole.
    *
    * @generated from field: uint64 count = 4;
    */
@@ -595,6 +595,48 @@ export type RejectionGroup = Message<"mon.v1.RejectionGroup"> & {
    * @generated from field: string message = 7;
    */
   message: string;
+
+  /**
+   * The cause: a reason in lower case, or another such as `unauthenticated`, `delta_temporality` or `outlier`.
+   *
+   * @generated from field: string cause = 8;
+   */
+  cause: string;
+
+  /**
+   * `mon`, `remote_write`, `otlp`, `import`, or `unknown`.
+   *
+   * @generated from field: string protocol = 9;
+   */
+  protocol: string;
+
+  /**
+   * The address from which the last one came; may be empty.
+   *
+   * @generated from field: string address = 10;
+   */
+  address: string;
+
+  /**
+   * `refused` if the data can be sent again, `rejected` if it is lost, or `marked` if it was stored as an outlier.
+   *
+   * @generated from field: string effect = 11;
+   */
+  effect: string;
+
+  /**
+   * The cause in English, for display.
+   *
+   * @generated from field: string title = 12;
+   */
+  title: string;
+
+  /**
+   * What to do about it in English, for display.
+   *
+   * @generated from field: string remedy = 13;
+   */
+  remedy: string;
 };
 
 /**
@@ -642,7 +684,7 @@ export const FleetService: GenService<{
     output: typeof GetTimelineResponseSchema;
   },
   /**
-   * What the brokers have rejected in the past hour. A broker forgets it when it restarts.
+   * What the brokers have refused, rejected or marked as an outlier in the past hour, in any protocol.
    *
    * @generated from rpc mon.v1.FleetService.ListRejections
    */

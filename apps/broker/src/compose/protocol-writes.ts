@@ -1,0 +1,30 @@
+import {
+  createCounters,
+  type IntakeCounters,
+  type ProtocolIntake,
+  type RejectionDetail,
+  type RejectionLog,
+} from "@mon/intake";
+
+/** The connection of a protocol other than mon's own to the intake. */
+export interface ProtocolWrites {
+  /** Counts what this protocol has submitted. */
+  readonly counters: IntakeCounters;
+  readonly submit: ProtocolIntake["submit"];
+  /** Records what the protocol rejects before it reaches the intake. */
+  readonly rejected: (cause: string, count: number, detail?: RejectionDetail) => void;
+}
+
+export function createProtocolWrites(
+  protocol: string,
+  intake: ProtocolIntake,
+  log: RejectionLog,
+): ProtocolWrites {
+  const counters = createCounters();
+  return {
+    counters,
+    submit: (reports, mayReportFor, _counters, sender) =>
+      intake.submit(reports, mayReportFor, counters, sender),
+    rejected: (cause, count, detail = { message: "" }) => log.record(cause, count, { ...detail, protocol }),
+  };
+}
