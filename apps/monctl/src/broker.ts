@@ -8,6 +8,7 @@ import {
   ChangeService,
   EnrollService,
   ExportService,
+  FleetService,
   HostService,
   ImportService,
   MonitorService,
@@ -31,6 +32,7 @@ export interface Broker {
   readonly promql: Client<typeof PromqlService>;
   readonly export: Client<typeof ExportService>;
   readonly usage: Client<typeof UsageService>;
+  readonly fleet: Client<typeof FleetService>;
   readonly queryActivity: Client<typeof QueryActivityService>;
   readonly changes: Client<typeof ChangeService>;
   readonly monitor: Client<typeof MonitorService>;
@@ -96,6 +98,7 @@ export async function connectBroker(
     promql: createClient(PromqlService, transport),
     export: createClient(ExportService, transport),
     usage: createClient(UsageService, transport),
+    fleet: createClient(FleetService, transport),
     queryActivity: createClient(QueryActivityService, transport),
     changes: createClient(ChangeService, transport),
     monitor: createClient(MonitorService, transport),

@@ -15,6 +15,7 @@ import { addPush } from "./commands/push.ts";
 import { addQueries } from "./commands/queries.ts";
 import { addQuery } from "./commands/query.ts";
 import { addRaft } from "./commands/raft.ts";
+import { addRejections } from "./commands/rejections.ts";
 import { addRing } from "./commands/ring.ts";
 import { addScale } from "./commands/scale.ts";
 import { addStatus } from "./commands/status.ts";
@@ -77,6 +78,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addUsage,
     addQuery,
     addQueries,
+    addRejections,
     addChanges,
     addExport,
     addPush,
