@@ -1,15 +1,13 @@
-import { Reason } from "@mon/proto";
+import { rejectionCauses } from "@mon/store/internal-rejections";
 import { describe, expect, it } from "vitest";
-import { type IntakePoint, POINTS_MAX, recentRejections, withPoint } from "../src/intake/intake-history.ts";
+import { type IntakePoint, POINTS_MAX, withPoint } from "../src/intake/intake-history.ts";
 import { adviceFor } from "../src/intake/rejection.ts";
 
-const point = (timeMs: number, count = 0, uptimeMs = timeMs): IntakePoint => ({
+const point = (timeMs: number, samplesPerSecond = 1): IntakePoint => ({
   timeMs,
-  samplesPerSecond: 1,
+  samplesPerSecond,
   ackP50Ms: null,
   ackP99Ms: null,
-  rejections: new Map([[Reason.VALUE_NAN, count]]),
-  uptimeMs,
 });
 
 describe("the history of a broker's intake", () => {
@@ -23,21 +21,13 @@ describe("the history of a broker's intake", () => {
   it("does not go back in time", () => {
     expect(withPoint([point(1), point(2)], point(2, 7))).toEqual([point(1), point(2, 7)]);
   });
-
-  it("counts rejections over the past minute only", () => {
-    const history = [point(0, 100), point(10_000, 150), point(40_000, 160), point(70_000, 163)];
-    expect(recentRejections(history, 60_000)).toEqual(new Map([[Reason.VALUE_NAN, 13]]));
-  });
-
-  it("counts from zero after a restart", () => {
-    const history = [point(0, 100, 50_000), point(2_000, 4, 1_000)];
-    expect(recentRejections(history, 60_000)).toEqual(new Map([[Reason.VALUE_NAN, 4]]));
-  });
 });
 
-it("every reason says what to do, and an unknown one is named by its number", () => {
-  for (const reason of Object.values(Reason)) {
-    if (reason !== Reason.UNSPECIFIED) expect(adviceFor(reason).title, String(reason)).not.toMatch(/^Reason/);
-  }
-  expect(adviceFor(99).title).toBe("Reason 99");
+it("translates every cause, and shows the broker's advice for one that it does not know", () => {
+  for (const [cause, advice] of rejectionCauses)
+    expect(adviceFor({ cause, ...advice }, "zh").remedy, cause).toMatch(/\p{Script=Han}/u);
+  expect(adviceFor({ cause: "new", title: "too new", remedy: "wait" }, "zh")).toEqual({
+    title: "Too new",
+    remedy: "Wait.",
+  });
 });

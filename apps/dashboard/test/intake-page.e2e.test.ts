@@ -24,11 +24,19 @@ it("counts rejections by reason as the status does, and says what to do", async 
   expect(await row.textContent()).toContain("Use letters, digits");
   const over = page.locator("dl > div", { hasText: "Series over limit" }).locator("dd");
   expect(await over.textContent()).toBe(String(status.store!.seriesOverLimit));
-  await page
-    .getByRole("table", { name: "Recent rejections by host" })
-    .getByRole("link", { name: "alpha" })
-    .waitFor();
+  await rejections.getByRole("link", { name: "alpha" }).waitFor();
   await page.getByRole("radio", { name: "Live" }).check();
   await page.getByRole("figure", { name: "Samples stored" }).locator("canvas").waitFor();
   expect(await accessibilityProblems(page)).toEqual([]);
+});
+
+it("shows on the overview what was refused before the page was opened", async () => {
+  await fetch(`${site.broker.httpUrl}/api/v1/push`, {
+    method: "POST",
+    headers: { "content-type": "application/x-protobuf" },
+  });
+  const page = await site.open("#/");
+  await page.getByRole("link", { name: "Writes from 127.0.0.1 were refused (wrong URL path)" }).click();
+  const row = page.getByRole("row", { name: "Wrong URL path" });
+  expect(await row.textContent()).toMatch(/127.0.0.1.*Send remote write to/);
 });

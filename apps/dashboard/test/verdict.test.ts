@@ -50,7 +50,6 @@ const usual = {
     alarm: undefined,
     usage: undefined,
     alerts: [],
-    rejections: [],
   },
 };
 const down = (key: string) => hostOf(key, { state: "down" });
@@ -141,10 +140,18 @@ describe("the problems", () => {
   });
 
   it("include rejected samples and a store that is behind", () => {
-    const full = status({ intake: { bytesInFlight: 90n, bytesInFlightMax: 100n } });
-    expect(problems({ status: full, rejections: [["Timestamp too old", 12]] })).toEqual([
+    const findings = [
+      {
+        kind: "samples_rejected",
+        severity: FindingSeverity.WARNING,
+        summary: "samples from shop were rejected",
+        remedy: "check the clock; monctl rejections has the details",
+      },
+    ];
+    const full = status({ findings, intake: { bytesInFlight: 90n, bytesInFlightMax: 100n } });
+    expect(problems({ status: full })).toEqual([
+      "warning: Samples from shop were rejected: Check the clock. > /settings/intake",
       expect.stringContaining("take 90.0 % of their memory limit"),
-      "warning: 12 samples rejected in the past minute: Timestamp too old > /settings/intake",
     ]);
   });
 

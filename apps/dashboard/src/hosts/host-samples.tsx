@@ -4,7 +4,7 @@ import { useRpc } from "../api/use-rpc.ts";
 import { useLanguage, useMessages } from "../i18n/language.ts";
 import { unitOfMetric } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
-import { adviceFor } from "../intake/rejection.ts";
+import { adviceFor, rejectionKey } from "../intake/rejection.ts";
 import { Age } from "../time/time.tsx";
 import { Card } from "../ui/card.tsx";
 import { Link } from "../ui/link.tsx";
@@ -14,7 +14,7 @@ import { VirtualTable } from "../ui/virtual-table.tsx";
 import { byName } from "./fleet.ts";
 import { messages } from "./messages.ts";
 
-/** What the brokers have rejected of a host in the past hour, and how to fix it. */
+/** What the brokers have rejected or marked of a host in the past hour, and how to fix it. */
 export function HostRejections({ hostId }: { hostId: string }): VNode {
   const t = useMessages(messages);
   const format = useFormat();
@@ -25,11 +25,11 @@ export function HostRejections({ hostId }: { hostId: string }): VNode {
     {
       id: "reason",
       title: t.reason,
-      cell: ({ reason, message }) => (
+      cell: (group) => (
         <>
-          {adviceFor(reason, language).title}
-          <small class="hosts-note">{message}</small>
-          <small class="hosts-note">{adviceFor(reason, language).remedy}</small>
+          {adviceFor(group, language).title}
+          <small class="hosts-note">{group.message}</small>
+          <small class="hosts-note">{adviceFor(group, language).remedy}</small>
         </>
       ),
     },
@@ -57,7 +57,7 @@ export function HostRejections({ hostId }: { hostId: string }): VNode {
               label={t.rejections}
               columns={columns}
               rows={groups}
-              rowKey={({ reason, name }) => `${reason} ${name}`}
+              rowKey={rejectionKey}
               empty={<p class="hosts-none">{t.noRejections}</p>}
             />
           </>

@@ -6,10 +6,6 @@ export interface IntakePoint {
   readonly samplesPerSecond: number;
   readonly ackP50Ms: number | null;
   readonly ackP99Ms: number | null;
-  /** Rejections since the broker started, by reason. */
-  readonly rejections: ReadonlyMap<number, number>;
-  /** The broker's uptime. A decrease means that it has restarted. */
-  readonly uptimeMs: number;
 }
 
 /** The number of readings that are kept: one hour at one every two seconds. */
@@ -28,8 +24,6 @@ export function pointFromStatus(status: StatusResponse): IntakePoint {
     samplesPerSecond: intake?.samplesPerSecond ?? 0,
     ackP50Ms: measured ? latency.p50Ms : null,
     ackP99Ms: measured ? latency.p99Ms : null,
-    rejections: new Map((intake?.rejections ?? []).map(({ reason, count }) => [reason, Number(count)])),
-    uptimeMs: Number(status.uptimeMs),
   };
 }
 
@@ -41,25 +35,6 @@ export function withPoint<Point extends { readonly timeMs: number }>(
   const before = history.at(-1);
   const kept = before !== undefined && before.timeMs >= point.timeMs ? history.slice(0, -1) : history;
   return [...kept.slice(-(POINTS_MAX - 1)), point];
-}
-
-/**
- * Returns the number of rejections in the past `spanMs` by reason, without zeros. It allows for counter resets.
- */
-export function recentRejections(history: readonly IntakePoint[], spanMs: number): Map<number, number> {
-  const last = history.at(-1);
-  const recent = new Map<number, number>();
-  if (last === undefined) return recent;
-  const span = history.filter((point) => point.timeMs >= last.timeMs - spanMs);
-  for (const [at, point] of span.slice(1).entries()) {
-    const before = span[at]!;
-    const restarted = point.uptimeMs < before.uptimeMs;
-    for (const [reason, count] of point.rejections) {
-      const rise = count - (restarted ? 0 : (before.rejections.get(reason) ?? 0));
-      if (rise > 0) recent.set(reason, (recent.get(reason) ?? 0) + rise);
-    }
-  }
-  return recent;
 }
 
 /**

@@ -7,7 +7,7 @@ import { Card, Properties } from "../ui/card.tsx";
 import { Loading } from "../ui/states.tsx";
 import { IntakeCharts } from "./intake-charts.tsx";
 import { messages } from "./messages.ts";
-import { RejectedHosts, Rejections } from "./rejections.tsx";
+import { Rejections } from "./rejections.tsx";
 
 /** The broker's ingestion rate and latency, its rejections, and the state of its process. */
 export function Intake(): VNode {
@@ -15,8 +15,7 @@ export function Intake(): VNode {
   if (status === null) return <Loading />;
   return (
     <>
-      <Rejections counts={status.intake?.rejections ?? []} history={history} />
-      <RejectedHosts />
+      <Rejections />
       <IntakeCharts history={history} />
       <div class="ui-grid">
         <Totals status={status} />
@@ -43,6 +42,7 @@ function Totals({ status: { intake, store } }: { status: StatusResponse }): VNod
           [t.inFlight, t.partOf(bytes(intake.bytesInFlight), bytes(intake.bytesInFlightMax))],
           [t.streams, format.count(intake.streams)],
           [t.repeated, format.count(intake.reportsRepeated)],
+          [t.rejected, format.count(intake.rejections.reduce((sum, { count }) => sum + count, 0n))],
           [t.refused, format.count(intake.reportsRefused)],
           [
             t.longest,

@@ -1,4 +1,4 @@
-import { FleetService, Reason, type ReasonCount, type RejectionGroup } from "@mon/proto";
+import { FleetService, type RejectionGroup } from "@mon/proto";
 import type { VNode } from "preact";
 import { useRpc } from "../api/use-rpc.ts";
 import { useLanguage, useMessages } from "../i18n/language.ts";
@@ -9,80 +9,32 @@ import { Card } from "../ui/card.tsx";
 import { Link } from "../ui/link.tsx";
 import { Loaded, Notice, PartialResult } from "../ui/states.tsx";
 import { type Column, Table } from "../ui/table.tsx";
-import { type IntakePoint, recentRejections } from "./intake-history.ts";
 import { messages } from "./messages.ts";
-import { adviceFor } from "./rejection.ts";
+import { adviceFor, rejectionKey } from "./rejection.ts";
 
-const GROUPS_MAX = 20;
-
-interface RejectionsProps {
-  /** Since the broker started. */
-  readonly counts: readonly ReasonCount[];
-  readonly history: readonly IntakePoint[];
-}
-
-/** What the broker rejected, why, and what to do about it. */
-export function Rejections({ counts, history }: RejectionsProps): VNode {
-  const t = useMessages(messages);
-  const format = useFormat();
-  const language = useLanguage();
-  const recent = recentRejections(history, 60_000);
-  const columns: Column<ReasonCount>[] = [
-    {
-      id: "reason",
-      title: t.reason,
-      isRowHeader: true,
-      cell: ({ reason }) => (
-        <>
-          {adviceFor(reason, language).title}
-          <small class="settings-note">{adviceFor(reason, language).remedy}</small>
-        </>
-      ),
-    },
-    {
-      id: "recent",
-      title: t.pastMinute,
-      isNumeric: true,
-      cell: ({ reason }) => format.count(recent.get(reason) ?? 0),
-    },
-    {
-      id: "all",
-      title: t.sinceStart,
-      isNumeric: true,
-      cell: ({ count }) => <data value={`${count}`}>{format.count(count)}</data>,
-    },
-  ];
-  return (
-    <Card title={t.rejections} isFlush>
-      <Table
-        label={t.rejections}
-        columns={columns}
-        rows={counts.filter(({ count }) => count > 0n).sort((a, b) => Number(b.count - a.count))}
-        rowKey={({ reason }) => `${reason}`}
-        empty={<Notice tone="good">{t.nothingRejected}</Notice>}
-      />
-    </Card>
-  );
-}
-
-/** The latest rejections of all brokers by host, reason and metric. It shows nothing while there are none. */
-export function RejectedHosts(): VNode | null {
+/** What all brokers have refused, rejected or marked in the past hour, and what to do about it. */
+export function Rejections(): VNode {
   const t = useMessages(messages);
   const format = useFormat();
   const language = useLanguage();
   const query = useRpc(FleetService.method.listRejections, {});
-  if (query.isLoading || query.data?.groups.length === 0) return null;
   const columns: Column<RejectionGroup>[] = [
     {
-      id: "host",
-      title: t.host,
+      id: "sender",
+      title: t.sender,
       isRowHeader: true,
-      cell: ({ hostId, reason }) =>
-        hostId === "" || reason === Reason.HOST_ID_INVALID ? (
-          <span class="settings-name">{hostId || "–"}</span>
-        ) : (
-          <Link to={pathOf("hosts", hostId)}>{hostId}</Link>
-        ),
+      cell: ({ hostId, address, protocol, cause }) => (
+        <>
+          {hostId === "" || cause === "host_id_invalid" ? (
+            <span class="settings-name">{hostId || address || "–"}</span>
+          ) : (
+            <Link to={pathOf("hosts", hostId)}>{hostId}</Link>
+          )}
+          <small class="settings-note">
+            {[hostId && address, protocol !== "unknown" && protocol].filter(Boolean).join(" · ")}
+          </small>
+        </>
+      ),
     },
     {
       id: "metric",
@@ -93,14 +45,20 @@ export function RejectedHosts(): VNode | null {
     {
       id: "reason",
       title: t.reason,
-      cell: ({ reason, message }) => (
+      cell: (group) => (
         <>
-          {adviceFor(reason, language).title}
-          <small class="settings-note settings-name">{message}</small>
+          {adviceFor(group, language).title} · {t.effects[group.effect]}
+          <small class="settings-note settings-name">{group.message}</small>
+          <small class="settings-note settings-name">{adviceFor(group, language).remedy}</small>
         </>
       ),
     },
-    { id: "count", title: t.count, isNumeric: true, cell: ({ count }) => format.count(count) },
+    {
+      id: "count",
+      title: t.count,
+      isNumeric: true,
+      cell: ({ count }) => <data value={`${count}`}>{format.count(count)}</data>,
+    },
     {
       id: "last",
       title: t.last,
@@ -110,16 +68,19 @@ export function RejectedHosts(): VNode | null {
     },
   ];
   return (
-    <Card title={t.byHost} isFlush>
+    <Card title={t.rejections} isFlush class="settings-rejections">
       <Loaded query={query}>
         {({ groups, silentBrokerIds }) => (
           <>
             <PartialResult warnings={silentBrokerIds.map(t.brokerSilent)} />
             <Table
-              label={t.byHost}
+              label={t.rejections}
               columns={columns}
-              rows={groups.slice(0, GROUPS_MAX)}
-              rowKey={({ hostId, reason, name }) => `${reason} ${hostId} ${name}`}
+              rows={groups}
+              rowKey={rejectionKey}
+              empty={
+                <Notice tone={silentBrokerIds.length === 0 ? "good" : "warning"}>{t.nothingRejected}</Notice>
+              }
             />
           </>
         )}

@@ -4,9 +4,6 @@ import { useState } from "preact/hooks";
 import { useClient } from "../api/use-rpc.ts";
 import type { FleetUsage } from "../hosts/fleet.ts";
 import type { FleetStatus } from "../hosts/use-fleet.ts";
-import { useLanguage } from "../i18n/language.ts";
-import { recentRejections } from "../intake/intake-history.ts";
-import { adviceFor } from "../intake/rejection.ts";
 import { useBrokerStatus, useRuleGroups } from "../shell/broker-state.tsx";
 import { usePermissions } from "../shell/permissions.ts";
 import { firingAlerts } from "../shell/problem-counts.ts";
@@ -20,8 +17,6 @@ import { type Problem, problemsOf } from "./problems.ts";
 import { useWording } from "./use-wording.ts";
 import { verdictOf } from "./verdict.ts";
 
-const REJECTIONS_SPAN_MS = 60_000;
-
 /** One verdict, and below it the problems by area. */
 export function HealthSummary({
   hosts,
@@ -31,7 +26,6 @@ export function HealthSummary({
   usage: FleetUsage | undefined;
 }): VNode {
   const wording = useWording();
-  const language = useLanguage();
   const broker = useBrokerStatus();
   const rules = useRuleGroups().data;
   const inputs = {
@@ -43,9 +37,6 @@ export function HealthSummary({
     pending: (rules?.groups ?? [])
       .flatMap((group) => group.rules.flatMap((rule) => rule.alerts))
       .filter(({ state, silenced }) => state === AlertState.PENDING && !silenced),
-    rejections: [...recentRejections(broker.history, REJECTIONS_SPAN_MS)].map(
-      ([reason, count]) => [adviceFor(reason, language).title, count] as const,
-    ),
   };
   const problems = problemsOf(inputs, wording);
   const haveRulesRun =

@@ -57,7 +57,6 @@ const en = {
   storeBehind: "The store is behind",
   storeBehindDetail: (share: string): string =>
     `Reports that wait for the store take ${share} of their memory limit.`,
-  rejected: (count: number): string => `${counted(count, "sample")} rejected in the past minute`,
   /** The broker describes its findings in English. Other languages add a title by the kind of finding. */
   findingTitles: {} as Readonly<Record<string, string>>,
   map: "Host map",
@@ -131,7 +130,6 @@ export const messages: Catalogue<OverviewMessages> = {
     moreAlerts: (count) => `另有 ${n(count)} 条告警触发中`,
     storeBehind: "存储写入滞后",
     storeBehindDetail: (share) => `等待写入的数据已占用内存上限的 ${share}。`,
-    rejected: (count) => `过去一分钟有 ${n(count)} 个样本被拒绝`,
     findingTitles: {
       reports_refused: "上报被拒绝",
       store_unavailable: "存储不可用",
@@ -157,6 +155,9 @@ export const messages: Catalogue<OverviewMessages> = {
       versions_differ: "Broker 版本不一致",
       setting_ignored: "配置项被忽略",
       name_refused: "请求的主机名被拒绝",
+      writes_refused: "写入请求被拒收",
+      samples_rejected: "样本被拒绝",
+      outliers_marked: "样本被标记为异常值",
       samples_collide: "样本冲突",
       retention_pending: "保留期变更待生效",
       config_unconfirmed: "配置尚未确认",

@@ -44,8 +44,6 @@ export interface ProblemInputs {
   readonly alerts: readonly Alert[];
   /** The alerts that will fire if their conditions last, and are not silenced. */
   readonly pending: readonly Alert[];
-  /** The rejections of the past minute, by the title of their reason. */
-  readonly rejections: readonly (readonly [reason: string, count: number])[];
 }
 
 const NAMES_MAX = 4;
@@ -62,7 +60,11 @@ const PLACES: readonly (readonly [kinds: RegExp, area: Problem["area"], to: stri
   [/^rule_file$/, "alerts", "/alerts/rules"],
   [/^alert_delivery$/, "alerts", "/alerts/deliveries"],
   [/^hosts_series_limit$/, "data", "/settings/storage"],
-  [/^(reports_refused|samples_collide)$/, "data", "/settings/intake"],
+  [
+    /^(reports_refused|writes_refused|samples_rejected|samples_collide|outliers_marked)$/,
+    "data",
+    "/settings/intake",
+  ],
   [/^(store_|retention_|data_damaged$)/, "broker", "/settings/storage"],
   [
     /^(config_|restart_needed$|setting_ignored$|name_refused$|connection_limit$)/,
@@ -203,24 +205,13 @@ function pendingNotice({ pending }: ProblemInputs, { t }: Wording): Problem[] {
   return [{ area: "alerts", tone: "waiting", title: t.pending(pending.length), detail, link }];
 }
 
-function intakeProblems({ status, rejections }: ProblemInputs, { t, format }: Wording): Problem[] {
+function intakeProblems({ status }: ProblemInputs, { t, format }: Wording): Problem[] {
   const place = { area: "data", tone: "warning", link: { to: "/settings/intake" } } as const;
-  const problems: Problem[] = [];
   const share =
     Number(status?.intake?.bytesInFlight ?? 0) /
     (Number(status?.intake?.bytesInFlightMax ?? 0) || Number.POSITIVE_INFINITY);
-  if (share > IN_FLIGHT_HIGH)
-    problems.push({
-      ...place,
-      title: t.storeBehind,
-      detail: t.storeBehindDetail(format.value(share, "ratio")),
-    });
-  if (rejections.length > 0) {
-    const reasons = rejections.toSorted((a, b) => b[1] - a[1]).map(([reason]) => reason);
-    const total = rejections.reduce((sum, [, count]) => sum + count, 0);
-    problems.push({ ...place, title: t.rejected(total), detail: shortList(reasons, t) });
-  }
-  return problems;
+  if (share <= IN_FLIGHT_HIGH) return [];
+  return [{ ...place, title: t.storeBehind, detail: t.storeBehindDetail(format.value(share, "ratio")) }];
 }
 
 function capitalised(text: string): string {

@@ -43,9 +43,11 @@ export function hostProblems(hosts: FindHostsResponse | undefined): ProblemCount
   };
 }
 
-/** Returns the broker's findings, except those about hosts and alerts, which have their own views. */
+/** Returns the broker's findings, except those about hosts, alerts and senders, which have their own views. */
 export function clusterFindings(findings: readonly Finding[]): Finding[] {
-  return findings.filter(({ kind }) => !/^hosts_|^alert_|_alerts?$/.test(kind));
+  return findings.filter(
+    ({ kind }) => !/^hosts_|^alert_|_alerts?$|^(writes_refused|samples_rejected|outliers_marked)$/.test(kind),
+  );
 }
 
 /** Counts the findings about the cluster, except notices. */
