@@ -10,27 +10,63 @@ export interface DatedRun {
   readonly date: string;
 }
 
+/** The content of a JSON file of results. */
+export interface RecordedRuns<Run> {
+  /** Each run has only the scenarios that no later one has repeated. */
+  readonly runs: readonly Run[];
+  /** Failed rounds stay here until someone finds their cause and deletes them. */
+  readonly unexplained: readonly string[];
+}
+
+interface ScenarioRun extends DatedRun {
+  readonly layout?: string;
+  readonly scenarios?: Readonly<Record<string, { readonly reasons: readonly string[] }>>;
+  /** The number of failed rounds, in a run without scenarios. */
+  readonly failures?: number;
+}
+
+/** Adds a run, which replaces the earlier results of its scenarios. */
+export function withRun<Run extends ScenarioRun>(before: RecordedRuns<Run>, run: Run): RecordedRuns<Run> {
+  const { date, commit, layout, scenarios = {}, failures = 0 } = run;
+  const kept = before.runs.flatMap((old) => {
+    const left = Object.entries(old.scenarios ?? {}).filter(
+      ([name]) => old.layout !== layout || !(name in scenarios),
+    );
+    return left.length === 0 ? [] : { ...old, scenarios: Object.fromEntries(left) };
+  });
+  const failed = Object.entries(scenarios).flatMap(([name, { reasons }]) =>
+    reasons.map((reason) => `${name}: ${reason.replaceAll("\n", " ")}`),
+  );
+  if (failures > 0) failed.push(`failed rounds: ${failures}`);
+  return {
+    runs: [...kept, run],
+    unexplained: [...before.unexplained, ...failed.map((text) => `${date}, ${commit}, ${text}`)],
+  };
+}
+
 /**
- * Appends a run to its JSON file in docs/benchmarks, and regenerates the Markdown page. Missing files are created.
+ * Records a run in its JSON file in docs/benchmarks, and regenerates the Markdown page.
  *
  * @param sources - the folders in which uncommitted changes add a `+` to the commit
  */
-export function appendRun<Run extends DatedRun>(
+export function recordRun<Run extends ScenarioRun>(
   name: string,
   sources: readonly string[],
   run: Omit<Run, keyof DatedRun>,
   pageOf: (runs: readonly Run[]) => string,
 ): void {
   const file = path.join(root, "docs", "benchmarks", `${name}.json`);
-  // The cast is safe, because only this function writes the file.
-  const before = fs.existsSync(file)
-    ? (JSON.parse(fs.readFileSync(file, "utf8")) as { runs: Run[] }).runs
-    : [];
   const date = new Date().toISOString().slice(0, 10);
   // The compiler cannot tell that adding the date and commit back yields a `Run`.
-  const runs = [...before, { commit: currentCommit(sources), date, ...run } as unknown as Run];
-  fs.writeFileSync(file, `${JSON.stringify({ runs }, undefined, 2)}\n`);
-  fs.writeFileSync(file.replace(/json$/, "md"), pageOf(runs));
+  const dated = { commit: currentCommit(sources), date, ...run } as unknown as Run;
+  const recorded = withRun<Run>(JSON.parse(fs.readFileSync(file, "utf8")), dated);
+  fs.writeFileSync(file, `${JSON.stringify(recorded, undefined, 2)}\n`);
+  fs.writeFileSync(file.replace(/json$/, "md"), pageOf(recorded.runs) + limitsOf(recorded.unexplained));
+}
+
+/** Returns the dates of some runs, for a table cell. */
+export function datesOf(runs: readonly DatedRun[]): string {
+  return [...new Set(runs.map(({ date }) => date))].join(", ");
 }
 
 /** Renders a Markdown table whose first column is text and whose other columns are numbers. */
@@ -53,16 +89,12 @@ export function reasonsOf<Result extends { readonly seed: number }>(
   });
 }
 
-/** Renders the Markdown section that lists the failed rounds. */
-export function failuresOf(
-  runs: readonly (DatedRun & {
-    readonly scenarios: Readonly<Record<string, { readonly reasons: readonly string[] }>>;
-  })[],
-): string {
-  const failures = runs.flatMap(({ commit, date, scenarios }) =>
-    Object.entries(scenarios).flatMap(([name, { reasons }]) =>
-      reasons.map((reason) => `- ${date}, ${commit}, ${name}: ${reason.replaceAll("\n", " ")}\n`),
-    ),
-  );
-  return `## Rounds that failed\n\n${failures.join("") || "None.\n"}`;
+function limitsOf(unexplained: readonly string[]): string {
+  if (unexplained.length === 0) return "";
+  return `
+## Limits
+
+These rounds failed, and their cause is not known. Each stays in the JSON file until it is explained, even if later runs pass.
+
+${unexplained.map((failure) => `- ${failure}\n`).join("")}`;
 }

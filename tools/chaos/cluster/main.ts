@@ -7,7 +7,7 @@ import { Disk } from "../faults/disk.ts";
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
-import { appendClusterRun } from "./run-record.ts";
+import { recordClusterRun } from "./run-record.ts";
 import { type Scenario, type ScenarioName, scenarioNames, scenarios } from "./scenario.ts";
 import { type Setting, type SettingName, settingNames, settings } from "./setting.ts";
 
@@ -23,7 +23,7 @@ const help = `Kills, pauses, cuts off, adds, removes and restarts brokers of a c
   --plant      injects a bug: one report of each round is never sent but counts as acknowledged; the run fails
                unless every round detects it
   --json       results as JSON on standard output, progress on standard error
-  --write      add the run to docs/benchmarks/chaos-cluster.json, and write the page; also --ledger
+  --write      record the run in docs/benchmarks/chaos-cluster.json, and write the page; also --ledger
   --help
 
 Throughout a round, hosts report to random brokers and agents report through @mon/client. The writers record what is
@@ -81,7 +81,7 @@ export async function runClusterChaos(args: readonly string[]): Promise<number> 
     log(`what was never sent was noticed in ${caught} of ${results.length} rounds`);
     return caught === results.length ? 0 : 1;
   }
-  if (values.write || values.ledger) appendClusterRun({ firstSeed, calmMs, scenarios: totalsOf(results) });
+  if (values.write || values.ledger) recordClusterRun({ firstSeed, calmMs, scenarios: totalsOf(results) });
   return exitCodeOf(countRounds(results, judge));
 }
 

@@ -1,4 +1,4 @@
-import { appendRun, type DatedRun, failuresOf, tableOf } from "../recorded-runs.ts";
+import { type DatedRun, datesOf, recordRun, tableOf } from "../recorded-runs.ts";
 import type { ClusterTotal } from "./main.ts";
 
 const sources = [
@@ -19,9 +19,9 @@ interface ClusterRun extends DatedRun {
   readonly scenarios: Readonly<Record<string, ClusterTotal>>;
 }
 
-/** Appends a run to the recorded results. */
-export function appendClusterRun(run: Omit<ClusterRun, keyof DatedRun>): void {
-  appendRun<ClusterRun>("chaos-cluster", sources, run, pageOf);
+/** Records a run as the latest one. */
+export function recordClusterRun(run: Omit<ClusterRun, keyof DatedRun>): void {
+  recordRun<ClusterRun>("chaos-cluster", sources, run, pageOf);
 }
 
 /** What happens in each scenario. */
@@ -58,7 +58,7 @@ function rowOf(name: string): string {
   return `${scenario}${setting!.startsWith("redis") ? ", Redis" : ""}`;
 }
 
-/** Renders the Markdown page with the totals of all runs. */
+/** Renders the Markdown page. */
 function pageOf(runs: readonly ClusterRun[]): string {
   const totalsByRow = Map.groupBy(
     runs.flatMap(({ scenarios }) => Object.entries(scenarios)),
@@ -74,6 +74,7 @@ function pageOf(runs: readonly ClusterRun[]): string {
         values.length === 0 ? undefined : Math.max(...values);
       return [
         name in faults ? `${name}: ${faults[name]}` : name,
+        datesOf(runs.filter(({ scenarios }) => Object.keys(scenarios).some((each) => rowOf(each) === name))),
         ...[sum(({ rounds }) => rounds), sum(({ failures }) => failures)],
         ...[sum(({ acknowledged }) => acknowledged), sum(({ lost, doubled }) => lost + doubled)],
         seconds(most(totals.flatMap((total) => total.writableMs))),
@@ -81,12 +82,12 @@ function pageOf(runs: readonly ClusterRun[]): string {
       ];
     });
   const head = [
-    ...["scenario", "rounds", "failed", "acknowledged", "lost or doubled"],
+    ...["scenario", "date", "rounds", "failed", "acknowledged", "lost or doubled"],
     ...["writable again, s", "sent again, %"],
   ];
   return `# Clusters under faults
 
-\`npm run chaos -- cluster --write\` adds a run to [chaos-cluster.json](chaos-cluster.json), which has all figures by setting, commit
+\`npm run chaos -- cluster --write\` records the latest run in [chaos-cluster.json](chaos-cluster.json), which has all figures by setting, commit
 and seed, and writes this page. Agents report 48 hosts to three or four real brokers while a fault happens. Afterwards every broker must
 return all acknowledged reports, each once and unchanged, and nothing else, and all must have the same state. Otherwise the round failed.
 
@@ -95,8 +96,7 @@ Brokers have embedded stores, or share a Redis. The last two columns have the wo
 acknowledged, and the share of reports that were sent more than once.
 
 \`tools/test/cluster-chaos.e2e.test.ts\` checks that the run finds one lost report in 100,000 (\`--plant\`).
-
-${failuresOf(runs)}`;
+`;
 }
 
 function percent(part: number | undefined): string {

@@ -20,7 +20,7 @@ import { integerOption } from "../integer-option.ts";
 import { Cluster } from "./cluster.ts";
 import { faultKinds } from "./fault.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
-import { appendRaftRun } from "./run-record.ts";
+import { recordRaftRun } from "./run-record.ts";
 
 const help = `Kills, pauses and cuts off real processes of a key-value service on @mon/raft.
 
@@ -35,7 +35,7 @@ const help = `Kills, pauses and cuts off real processes of a key-value service o
   --plant P      ${plants.join(" or ")}: injects a bug; the run fails unless a round detects it
   --json         results as JSON on standard output, progress on standard error
   --quiet        no line for each fault
-  --ledger       add the run to docs/benchmarks/chaos-raft.json
+  --ledger       record the run in docs/benchmarks/chaos-raft.json
   --help
 
 Faults: SIGKILL and restart, SIGSTOP and SIGCONT, partitions in both and in one direction, full disks (root), transfers of
@@ -104,7 +104,7 @@ export async function runRaftChaos(args: readonly string[]): Promise<number> {
   const total = totalOf(results);
   say(`${JSON.stringify(total)}${plant === undefined ? "" : `; ${plant} caught in ${caught} rounds`}`);
   if (values.json) console.log(JSON.stringify({ firstSeed, network, plant, total, rounds: results }));
-  if (values.ledger && plant === undefined) appendRaftRun({ firstSeed, network, durationMs, ...total });
+  if (values.ledger && plant === undefined) recordRaftRun({ firstSeed, network, durationMs, ...total });
   if (total.failures === 0 || plant !== undefined) await rm(directory, { recursive: true });
   else say(`what the members had on disk: ${directory}`);
   if (plant !== undefined) return caught > 0 ? 0 : 1;

@@ -1,4 +1,4 @@
-import { appendRun, type DatedRun, tableOf } from "../recorded-runs.ts";
+import { type DatedRun, recordRun, tableOf } from "../recorded-runs.ts";
 import type { ChaosTotal } from "./main.ts";
 
 const sources = ["packages/raft/src", "packages/raft-level/src", "packages/raft-connect/src"];
@@ -10,34 +10,33 @@ interface RaftRun extends DatedRun, ChaosTotal {
   readonly durationMs: number;
 }
 
-/** Appends a run to the recorded results. */
-export function appendRaftRun(run: Omit<RaftRun, keyof DatedRun>): void {
-  appendRun<RaftRun>("chaos-raft", sources, run, pageOf);
+/** Records a run as the latest one. */
+export function recordRaftRun(run: Omit<RaftRun, keyof DatedRun>): void {
+  recordRun<RaftRun>("chaos-raft", sources, run, pageOf);
 }
 
-/** Renders the Markdown page of all runs, with one row for each commit, newest first. */
+/** Renders the Markdown page. */
 function pageOf(runs: readonly RaftRun[]): string {
-  const byCommit = Map.groupBy(runs.toReversed(), ({ commit }) => commit);
-  const groups: (readonly [string, readonly RaftRun[]])[] = [...byCommit, ["all", runs]];
-  const rows = groups.map(([commit, own]) => {
-    const sum = (of: (run: RaftRun) => number): string =>
-      own.reduce((all, run) => all + of(run), 0).toLocaleString("en");
-    return [
-      commit === "all" ? commit : `${own[0]!.date}, ${commit}`,
-      ...[sum(({ rounds }) => rounds), sum(({ invalid }) => invalid), sum(({ failures }) => failures)],
-      ...[sum(({ operations }) => operations), sum(({ keys }) => keys), sum(({ illegal }) => illegal)],
-      ...[
-        sum(({ unknown }) => unknown),
-        sum(({ faults }) => Object.values(faults).reduce((a, b) => a + b, 0)),
-      ],
+  const rows = runs.map((run) => {
+    const faults = Object.values(run.faults).reduce((sum, count) => sum + count, 0);
+    const counts = [
+      run.rounds,
+      run.invalid,
+      run.failures,
+      run.operations,
+      run.keys,
+      run.illegal,
+      run.unknown,
+      faults,
     ];
+    return [`${run.date}, ${run.commit}`, ...counts.map((count) => count.toLocaleString("en"))];
   });
   const head = [
     ...["commit", "rounds", "invalid", "failed", "operations", "histories", "illegal", "unknown", "faults"],
   ];
   return `# Raft under faults
 
-\`npm run chaos -- raft --ledger\` adds a run to [chaos-raft.json](chaos-raft.json), which has its seeds and faults by kind, and writes
+\`npm run chaos -- raft --ledger\` records the latest run in [chaos-raft.json](chaos-raft.json), which has its seeds and faults by kind, and writes
 this page. Clients use a key-value service on \`@mon/raft\`: three or five processes with disks and networks of their own.
 
 ${tableOf(head, rows)}

@@ -15,7 +15,7 @@ import {
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
-import { appendRedisRun } from "./run-record.ts";
+import { recordRedisRun } from "./run-record.ts";
 import { scenarioNames, scenarios, scenariosOf } from "./scenario.ts";
 import { type Plant, plants } from "./workload.ts";
 
@@ -30,7 +30,7 @@ const help = `Kills, pauses, empties, fills and reshards real servers below @mon
   --calm N     milliseconds of load before a fault and after it (default 1500)
   --plant P    ${plants.join(" or ")}: injects a bug; the run fails unless every round detects it
   --json       results as JSON on standard output, progress on standard error
-  --ledger     add the run to docs/benchmarks/chaos-redis.json
+  --ledger     record the run in docs/benchmarks/chaos-redis.json
   --help
 
 Hosts report throughout a round, and the writer records what is acknowledged. A round passes if reads, under load and at
@@ -95,7 +95,7 @@ export async function runRedisChaos(args: readonly string[]): Promise<number> {
   log(tableOf(totals));
   if (values.json) console.log(JSON.stringify({ layout, firstSeed, plant, totals, rounds: results }));
   if (values.ledger && plant === undefined)
-    appendRedisRun({ redis: redisVersion(), layout, firstSeed, calmMs, scenarios: totals });
+    recordRedisRun({ redis: redisVersion(), layout, firstSeed, calmMs, scenarios: totals });
   if (plant !== undefined) {
     const missed = results.filter(({ doubled, lost }) => doubled.length + lost.length === 0);
     log(`${plant} caught in ${results.length - missed.length} of ${results.length} rounds`);

@@ -1,5 +1,5 @@
 import type { RedisLayout } from "@mon/redis-store";
-import { appendRun, type DatedRun, failuresOf, tableOf } from "../recorded-runs.ts";
+import { type DatedRun, datesOf, recordRun, tableOf } from "../recorded-runs.ts";
 import type { RedisTotal } from "./main.ts";
 
 const sources = [
@@ -13,16 +13,15 @@ const sources = [
 /** Rounds of one command, on one commit. */
 interface RedisRun extends DatedRun {
   readonly redis: string;
-  /** Absent means `packed`. */
-  readonly layout?: RedisLayout;
+  readonly layout: RedisLayout;
   readonly firstSeed: number;
   readonly calmMs: number;
   readonly scenarios: Readonly<Record<string, RedisTotal>>;
 }
 
-/** Appends a run to the recorded results. */
-export function appendRedisRun(run: Omit<RedisRun, keyof DatedRun>): void {
-  appendRun<RedisRun>("chaos-redis", sources, run, pageOf);
+/** Records a run as the latest one. */
+export function recordRedisRun(run: Omit<RedisRun, keyof DatedRun>): void {
+  recordRun<RedisRun>("chaos-redis", sources, run, pageOf);
 }
 
 /** What happens in each scenario. */
@@ -41,7 +40,7 @@ const faults: Readonly<Record<string, string>> = {
 
 /** The totals of each scenario in the runs of one layout. */
 function layoutTable(all: readonly RedisRun[], wanted: RedisLayout): string {
-  const runs = all.filter(({ layout = "packed" }) => layout === wanted);
+  const runs = all.filter(({ layout }) => layout === wanted);
   const names = [...new Set(runs.flatMap(({ scenarios }) => Object.keys(scenarios)))];
   const rows = names.map((name) => {
     const totals = runs.flatMap(({ scenarios }) => scenarios[name] ?? []);
@@ -49,6 +48,7 @@ function layoutTable(all: readonly RedisRun[], wanted: RedisLayout): string {
       totals.reduce((all, total) => all + of(total), 0).toLocaleString("en");
     return [
       name in faults ? `${name}: ${faults[name]}` : name,
+      datesOf(runs.filter(({ scenarios }) => name in scenarios)),
       sum(({ rounds }) => rounds),
       sum(({ invalid }) => invalid),
       sum(({ failures }) => failures),
@@ -61,6 +61,7 @@ function layoutTable(all: readonly RedisRun[], wanted: RedisLayout): string {
   });
   const head = [
     "scenario",
+    "date",
     "rounds",
     "invalid",
     "failed",
@@ -73,12 +74,12 @@ function layoutTable(all: readonly RedisRun[], wanted: RedisLayout): string {
   return tableOf(head, rows);
 }
 
-/** Renders the Markdown page of all runs. */
+/** Renders the Markdown page. */
 function pageOf(runs: readonly RedisRun[]): string {
   const versions = [...new Set(runs.map(({ redis }) => redis))].join(", ");
   return `# Redis under faults
 
-\`npm run chaos -- redis --ledger\` adds a run to [chaos-redis.json](chaos-redis.json), which has its commit and seeds, and writes this page.
+\`npm run chaos -- redis --ledger\` records the latest run in [chaos-redis.json](chaos-redis.json), which has its commit and seeds, and writes this page.
 96 hosts report through \`@mon/redis-store\` to Redis ${versions} without persistence while a fault happens. What was acknowledged is compared with
 the writer's own list, during and after it.
 
@@ -94,6 +95,5 @@ ${layoutTable(runs, "plain")}
 - **Longest stall**: the longest time in which no host had a report acknowledged. A primary counts as dead after a second.
 
 \`tools/test/redis-chaos.e2e.test.ts\` checks that the run finds one lost or doubled report in 200 (\`--plant\`).
-
-${failuresOf(runs)}`;
+`;
 }
