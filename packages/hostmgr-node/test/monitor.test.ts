@@ -53,6 +53,7 @@ it("hosts on real sockets are found healthy, down when they are gone, and health
   for (const key of gone) await servers.get(key)![Symbol.asyncDispose]();
   expect(await become("down", 3)).toEqual(gone);
   expect(monitor.host("host-1")?.transitions.at(-1)?.evidence).toContain("ECONNREFUSED");
+  expect(monitor.host("host-1")?.checks.get("tcp")?.last?.isAnswered).toBe(true);
   for (const key of gone) servers.set(key, await rawServer(() => {}, ports.get(key)));
   expect(await become("healthy", 3)).toEqual(gone);
   await monitor.stop();

@@ -38,12 +38,6 @@ export {
   worstStatus,
 } from "./checks/check-state.ts";
 export {
-  type Doubt,
-  defaultProberDoubtOptions,
-  ProberDoubt,
-  type ProberDoubtOptions,
-} from "./checks/prober-doubt.ts";
-export {
   bodyBytesMax,
   type GrpcReading,
   type HttpReading,
@@ -58,6 +52,8 @@ export {
   type SecondOpinionOptions,
   SecondOpinions,
 } from "./checks/second-opinion.ts";
+export type { PeerCounts } from "./decision/broker-condition.ts";
+export type { Doubt, GuardAlarm } from "./decision/failing-hosts.ts";
 export { AddressSpace, type AddressSpaceOptions, addressesMax } from "./discovery/address-space.ts";
 export {
   type AgentIdentity,
@@ -125,6 +121,18 @@ export {
   ScanPace,
   type ScanPaceOptions,
 } from "./discovery/scan-pace.ts";
+export {
+  defaultMassFailureGuardOptions,
+  type GuardRound,
+  MassFailureGuard,
+  type MassFailureGuardOptions,
+} from "./legacy/mass-failure-guard.ts";
+export {
+  defaultProberDoubtOptions,
+  ProberDoubt,
+  type ProberDoubtOptions,
+} from "./legacy/prober-doubt.ts";
+export { type CutOff, SilenceDetector } from "./legacy/silence-detector.ts";
 export { defaultFlapDampingOptions, FlapDamping, type FlapDampingOptions } from "./registry/flap-damping.ts";
 export type {
   Host,
@@ -158,13 +166,6 @@ export {
   hostsPerCommandMax,
 } from "./registry/hosts-command.ts";
 export { HostsFsm, type HostsOutcome } from "./registry/hosts-fsm.ts";
-export {
-  defaultMassFailureGuardOptions,
-  type GuardAlarm,
-  type GuardRound,
-  MassFailureGuard,
-  type MassFailureGuardOptions,
-} from "./registry/mass-failure-guard.ts";
 export type { MachineIdentity } from "./registry/series-evidence.ts";
 export type { HostHandover, Takeover } from "./registry/takeover.ts";
 export {
@@ -174,9 +175,7 @@ export {
   type WatchOptions,
 } from "./registry/transition-feed.ts";
 export { defaultVerdictOptions, type Verdict, type VerdictOptions, verdictOn } from "./registry/verdict.ts";
-export type { CutOff } from "./silence/cut-off.ts";
 export { type Outage, outagesOf } from "./silence/outage.ts";
-export { type KnownRhythm, ReportRhythm } from "./silence/report-rhythm.ts";
 export {
   defaultSilenceDetectorOptions,
   type FormerRhythm,
@@ -185,7 +184,7 @@ export {
   type KeptRhythm,
   type MayEnd,
   type Reporting,
-  SilenceDetector,
   type SilenceDetectorOptions,
   type SilenceScan,
-} from "./silence/silence-detector.ts";
+} from "./silence/report-deadlines.ts";
+export { type KnownRhythm, ReportRhythm } from "./silence/report-rhythm.ts";

@@ -5,11 +5,10 @@ import { readmeSnippets, runSnippet, snippetTypeErrors } from "../../../tools/ha
 import {
   defaultCheckSchedulerOptions,
   defaultCheckThresholds,
-  defaultMassFailureGuardOptions,
-  defaultProberDoubtOptions,
   defaultScalingRunnerOptions,
   defaultScanPaceOptions,
   defaultSecondOpinionOptions,
+  defaultSilenceDetectorOptions,
   defaultVerdictOptions,
 } from "../src/index.ts";
 
@@ -31,8 +30,7 @@ describe("the README", () => {
     const defaults: Readonly<Record<string, object>> = {
       registry: { ...defaultVerdictOptions, ...defaultCheckThresholds },
       scheduler: defaultCheckSchedulerOptions,
-      guard: defaultMassFailureGuardOptions,
-      doubt: defaultProberDoubtOptions,
+      silence: defaultSilenceDetectorOptions,
       opinions: defaultSecondOpinionOptions,
       pace: defaultScanPaceOptions,
       runner: defaultScalingRunnerOptions,

@@ -8,6 +8,8 @@ export interface CheckOutcome {
   readonly status: CheckStatus;
   /** A human-readable result of at most 4 KB. It never includes an HTTP body, so checks cannot be used to read internal pages. */
   readonly output: string;
+  /** Set for a failure that the host itself has caused, by refusing the connection or by its response. The network works then. */
+  readonly isAnswered?: boolean;
 }
 
 /**
@@ -21,6 +23,17 @@ export async function outcomeOf(
   signal: AbortSignal,
   nowMs: () => number,
 ): Promise<CheckOutcome> {
+  const { status, output } = await runCheck(check, probes, signal, nowMs);
+  return { status, output };
+}
+
+/** Like {@link outcomeOf}, but also sets {@link CheckOutcome.isAnswered}. */
+export async function runCheck(
+  check: CheckSpec,
+  probes: Probes,
+  signal: AbortSignal,
+  nowMs: () => number,
+): Promise<CheckOutcome> {
   try {
     switch (check.kind) {
       case "tcp":
@@ -28,10 +41,10 @@ export async function outcomeOf(
         return { status: "passing", output: `${check.host}:${check.port} accepts connections` };
       case "http": {
         const beganMs = nowMs();
-        return ofHttp(check, await probes.get(check.url, { signal }), nowMs() - beganMs);
+        return answered(ofHttp(check, await probes.get(check.url, { signal }), nowMs() - beganMs));
       }
       case "grpc":
-        return ofGrpc(check, await probes.grpcHealth(check, { signal }));
+        return answered(ofGrpc(check, await probes.grpcHealth(check, { signal })));
       case "script":
         return ofScript(await probes.run(check, { signal }));
       default:
@@ -39,8 +52,23 @@ export async function outcomeOf(
     }
   } catch (error) {
     const reason = signal.aborted ? signal.reason : error;
-    return { status: "critical", output: reason instanceof Error ? reason.message : String(reason) };
+    const output = reason instanceof Error ? reason.message : String(reason);
+    return { status: "critical", output, ...(isFromHost(reason) && { isAnswered: true }) };
   }
+}
+
+function answered(outcome: CheckOutcome): CheckOutcome {
+  return outcome.status === "critical" ? { ...outcome, isAnswered: true } : outcome;
+}
+
+/** The codes of errors that only a packet from the host can cause. */
+const answerCodes: readonly unknown[] = ["ECONNREFUSED", "ECONNRESET", "HOST_IO_BAD_ANSWER"];
+const causesMax = 4;
+
+/** Whether an error or one of its causes shows that the host has responded. */
+function isFromHost(error: unknown, depth = 0): boolean {
+  if (!(error instanceof Error) || depth > causesMax) return false;
+  return ("code" in error && answerCodes.includes(error.code)) || isFromHost(error.cause, depth + 1);
 }
 
 function ofHttp(

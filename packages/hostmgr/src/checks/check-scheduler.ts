@@ -19,7 +19,7 @@ export interface CheckSchedulerDeps {
   readonly clock: Clock;
   /** Called with each result. Must not throw. */
   readonly checked: (hostKey: string, result: CheckResult) => void;
-  /** The current factor for timeouts, at least 1: see {@link ProberDoubt.stretch}. */
+  /** The current factor for timeouts, at least 1. */
   readonly stretch?: () => number;
 }
 
@@ -275,11 +275,11 @@ export class CheckScheduler {
     const abort = new AbortController();
     entry.abort = abort;
     let isReported = false;
-    const report = ({ status, output }: CheckOutcome): void => {
+    const report = (outcome: CheckOutcome): void => {
       if (isReported || entry.isGone || this.#state !== "running") return;
       isReported = true;
       const durationMs = Math.max(0, monotonicNow(clock) - beganAt);
-      checked(hostKey, { checkId: check.checkId, status, atMs: beganMs, durationMs, output });
+      checked(hostKey, { ...outcome, checkId: check.checkId, atMs: beganMs, durationMs });
     };
     const timer = clock.setTimeout(() => {
       this.#timeouts++;

@@ -10,6 +10,8 @@ export interface CheckResult {
   readonly durationMs: number;
   /** A human-readable result of at most 4 KB. */
   readonly output: string;
+  /** See `CheckOutcome.isAnswered`. */
+  readonly isAnswered?: boolean;
 }
 
 /** How many results in a row change a check's status. */

@@ -1,5 +1,5 @@
 import { type Clock, monotonicNow } from "@mon/base";
-import { outcomeOf } from "./check-outcome.ts";
+import { type CheckOutcome, runCheck } from "./check-outcome.ts";
 import type { CheckScheduler, ScheduledCheck } from "./check-scheduler.ts";
 import type { CheckSpec } from "./check-spec.ts";
 import type { Probes } from "./probes.ts";
@@ -35,10 +35,19 @@ export class HostChecks {
     this.#specs.delete(hostKey);
   }
 
+  /** Runs a check now, within its timeout, and does not record the result. */
+  async runOnce(spec: CheckSpec, signal: AbortSignal): Promise<CheckOutcome> {
+    const timeout = new AbortController();
+    const timer = this.#clock.setTimeout(() => timeout.abort(), spec.timeoutMs);
+    const outcome = await this.#scheduled(spec).run(AbortSignal.any([signal, timeout.signal]));
+    timer.cancel();
+    return outcome;
+  }
+
   #scheduled(spec: CheckSpec): ScheduledCheck {
     const { checkId, intervalMs, timeoutMs } = spec;
     const run: ScheduledCheck["run"] = (signal) =>
-      outcomeOf(spec, this.#probes, signal, () => monotonicNow(this.#clock));
+      runCheck(spec, this.#probes, signal, () => monotonicNow(this.#clock));
     return { checkId, intervalMs, timeoutMs, run };
   }
 }

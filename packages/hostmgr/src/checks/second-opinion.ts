@@ -26,7 +26,7 @@ type Opinion =
   | { readonly is: "down" | "up" | "unknown"; readonly atMs: number };
 
 /**
- * Opinions of other brokers about failing hosts, for a broker that does not trust its own checks. There is one request for a host
+ * Opinions of other brokers about hosts that do not respond to this broker's checks. There is one request for a host
  * at a time, and none while its opinion is valid. An expired opinion is renewed only when it is needed again.
  */
 export class SecondOpinions {
@@ -91,7 +91,7 @@ export class SecondOpinions {
     try {
       is = await this.#confirmer.confirm(hostKey, this.#abort.signal);
     } catch {
-      // Without an answer the host keeps its state, and a later call asks again.
+      // A later call asks again.
       is = "unknown";
     }
     this.#opinions.set(hostKey, { is, atMs: this.#now() });

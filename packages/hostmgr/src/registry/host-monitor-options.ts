@@ -2,17 +2,18 @@ import type { Clock } from "@mon/base";
 import type { CheckSchedulerOptions } from "../checks/check-scheduler.ts";
 import type { CheckSpec } from "../checks/check-spec.ts";
 import type { CheckResult } from "../checks/check-state.ts";
-import type { ProberDoubtOptions } from "../checks/prober-doubt.ts";
 import type { Probes } from "../checks/probes.ts";
 import type { Confirmer, SecondOpinionOptions } from "../checks/second-opinion.ts";
-import type { FormerRhythm, SilenceDetectorOptions } from "../silence/silence-detector.ts";
+import type { PeerCounts } from "../decision/broker-condition.ts";
+import type { MassFailureGuardOptions } from "../legacy/mass-failure-guard.ts";
+import type { ProberDoubtOptions } from "../legacy/prober-doubt.ts";
+import type { FormerRhythm, SilenceDetectorOptions } from "../silence/report-deadlines.ts";
 import type { Host } from "./host.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { HostRegistryOptions } from "./host-registry.ts";
 import type { OwnerOf } from "./host-share.ts";
 import type { HostWriterOptions } from "./host-writer.ts";
 import type { HostsCommand } from "./hosts-command.ts";
-import type { MassFailureGuardOptions } from "./mass-failure-guard.ts";
 import type { HostHandover } from "./takeover.ts";
 
 export interface HostMonitorDeps {
@@ -27,11 +28,13 @@ export interface HostMonitorDeps {
   readonly agreed: { record(key: string): HostRecord | undefined; records(): Iterable<HostRecord> };
   /** Replicates a command. Resolves once it is applied on this broker, and rejects if the outcome is unknown. */
   readonly propose: (command: HostsCommand) => Promise<void>;
-  /** Asks other brokers about a host. Without it, a monitor whose own network seems broken marks no host as down. */
+  /** Counts the other brokers that watch hosts. By default there is one if `confirmer` is set, and it is reachable. */
+  readonly peers?: (() => PeerCounts) | undefined;
+  /** Asks other brokers about a host that does not respond to this broker's checks. */
   readonly confirmer?: Confirmer | undefined;
   /** The longest delay of the event loop since the last call, in milliseconds. */
   readonly loopLagMs?: (() => number) | undefined;
-  /** Whether this broker can reach all other brokers that hosts may report to. By default, it is assumed to. */
+  /** Whether this broker is able to receive reports. By default, it is assumed to be. */
   readonly canHear?: (() => boolean) | undefined;
   /** Returns a host's reporting pattern as saved before this broker restarted; see {@link HostMonitor.rhythms}. */
   readonly formerRhythm?: ((key: string) => FormerRhythm | undefined) | undefined;
@@ -44,7 +47,9 @@ export interface HostMonitorDeps {
 export interface HostMonitorOptions {
   readonly registry?: HostRegistryOptions;
   readonly scheduler?: Partial<CheckSchedulerOptions>;
+  /** @deprecated Use `silence`. Only `windowMs` still applies, as the duration of `HostMonitor.force`. */
   readonly guard?: Partial<MassFailureGuardOptions>;
+  /** @deprecated Use `silence`. Only `loopLagMsMax` still applies. */
   readonly doubt?: Partial<ProberDoubtOptions>;
   readonly opinions?: Partial<SecondOpinionOptions>;
   readonly writer?: HostWriterOptions;

@@ -1,11 +1,15 @@
 import type { Timer } from "@mon/base";
-import { outcomeOf } from "../checks/check-outcome.ts";
 import { CheckScheduler, type CheckSchedulerStats } from "../checks/check-scheduler.ts";
 import type { CheckResult } from "../checks/check-state.ts";
 import { HostChecks } from "../checks/host-checks.ts";
-import type { Doubt } from "../checks/prober-doubt.ts";
-import type { HeardReport, KeptRhythm } from "../silence/silence-detector.ts";
-import { DownGate } from "./down-gate.ts";
+import { SecondOpinions } from "../checks/second-opinion.ts";
+import { BrokerCondition } from "../decision/broker-condition.ts";
+import { type Doubt, FailingHosts, type GuardAlarm } from "../decision/failing-hosts.ts";
+import {
+  defaultSilenceDetectorOptions,
+  type HeardReport,
+  type KeptRhythm,
+} from "../silence/report-deadlines.ts";
 import { type Host, type HostSighting, type HostSource, isHealth, type Maintenance } from "./host.ts";
 import type { HostMonitorDeps, HostMonitorOptions } from "./host-monitor-options.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
@@ -13,7 +17,6 @@ import { isHistoryOnly, profileAfter } from "./host-profile.ts";
 import { HostRegistry, type RegistryTransition } from "./host-registry.ts";
 import { HostShare, type OwnerOf } from "./host-share.ts";
 import { HostWriter, type HostWriterStats } from "./host-writer.ts";
-import type { GuardAlarm } from "./mass-failure-guard.ts";
 import { MonitorClock } from "./monitor-clock.ts";
 import { ReportTracker } from "./report-tracker.ts";
 import { type MachineIdentity, SeriesEvidence } from "./series-evidence.ts";
@@ -43,25 +46,31 @@ const mixedMs = 1_800_000;
 const tickMs = 1_000;
 /** All hosts are evaluated once in this many ticks, which finds overdue heartbeats and expired leases. */
 const ticksPerSweep = 5;
+/** For how long {@link HostMonitor.force} applies, in milliseconds. */
+const forcedMs = 120_000;
+/** A longer delay of the event loop may have caused timeouts, in milliseconds. */
+const loopLagMsMax = 200;
 
 /**
  * Watches a broker's share of the hosts: it runs their checks, decides their states, publishes changes, and replicates the
- * records that all brokers need. When its own network may be the cause of failures, it marks no host as down without
- * confirmation. For the hosts of other brokers, it has only the replicated records.
+ * records that all brokers need. For the hosts of other brokers, it has only the replicated records.
  *
- * The {@link HostRegistry} holds the hosts, the `ReportTracker` finds those that are silent, the `DownGate` decides which failing
- * hosts may be marked as down, and the {@link HostWriter} replicates their records.
+ * The {@link HostRegistry} holds the hosts, the `ReportTracker` finds those that are overdue, `decideDown` decides whether a failing
+ * host is down or only suspect, and the {@link HostWriter} replicates their records.
  *
  * created → running → stopped.
  */
 export class HostMonitor {
   readonly #deps: HostMonitorDeps;
+  readonly #options: HostMonitorOptions;
   readonly #clock: MonitorClock;
   readonly #registry: HostRegistry;
   readonly #share: HostShare;
   readonly #scheduler: CheckScheduler;
   readonly #checks: HostChecks;
-  readonly #gate: DownGate;
+  readonly #condition: BrokerCondition;
+  readonly #failing: FailingHosts;
+  readonly #opinions: SecondOpinions | undefined;
   readonly #reports: ReportTracker;
   readonly #writer: HostWriter;
   readonly #evidence = new SeriesEvidence();
@@ -74,26 +83,32 @@ export class HostMonitor {
   readonly #early = new Map<string, HostHandover>();
   /** The earliest monotonic time of the next search for hosts to evict. */
   #nextSpareMs = Number.NEGATIVE_INFINITY;
+  #forcedUntilMs = Number.NEGATIVE_INFINITY;
   #ticks = 0;
   #timer: Timer | undefined;
   #scanTimer: Timer | undefined;
   #state: "created" | "running" | "stopped" = "created";
 
   constructor(deps: HostMonitorDeps, options: HostMonitorOptions = {}) {
-    const { self, ownerOf, confirmer, agreed, propose, canHear, formerRhythm } = deps;
+    const { self, ownerOf, confirmer, agreed, propose, checksOf, formerRhythm } = deps;
+    const silence = { ...defaultSilenceDetectorOptions, ...options.silence };
     const clock = new MonitorClock(deps.clock);
     const registry = new HostRegistry(options.registry);
+    const condition = new BrokerCondition(clock.monotonicNow(), silence.scanMs, silence);
+    const opinions = confirmer && new SecondOpinions(confirmer, () => clock.monotonicNow(), options.opinions);
     this.#deps = deps;
+    this.#options = options;
     this.#clock = clock;
     this.#registry = registry;
     this.#share = new HostShare(self, ownerOf);
-    this.#gate = new DownGate({ clock, registry, confirmer }, options);
+    this.#condition = condition;
+    this.#opinions = opinions;
+    this.#failing = new FailingHosts(
+      { clock, registry, condition, checksOf, opinions },
+      silence.silentHostsMin,
+    );
     this.#scheduler = new CheckScheduler(
-      {
-        clock: deps.clock,
-        checked: (key, result) => this.#checked(key, result),
-        stretch: () => this.#gate.stretch,
-      },
+      { clock: deps.clock, checked: (key, result) => this.#checked(key, result) },
       options.scheduler,
     );
     this.#checks = new HostChecks(this.#scheduler, deps.probes, deps.clock);
@@ -112,12 +127,12 @@ export class HostMonitor {
         clock,
         registry,
         writer: this.#writer,
-        canHear,
+        condition,
         formerRhythm,
         updated: (key) => this.#updated.add(key),
         ended: (key) => this.unsee(key, "report"),
       },
-      options.silence,
+      silence,
     );
   }
 
@@ -129,6 +144,7 @@ export class HostMonitor {
   start(): void {
     if (this.#state !== "created") return;
     this.#state = "running";
+    this.#observe();
     this.agreedOn(undefined);
     this.#scheduler.start();
     this.#arm();
@@ -146,7 +162,7 @@ export class HostMonitor {
     this.#scanTimer?.cancel();
     this.#scanTimer = undefined;
     this.#feed.close();
-    await Promise.all([this.#scheduler.stop(), this.#gate.stop()]);
+    await Promise.all([this.#scheduler.stop(), this.#opinions?.stop()]);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -187,6 +203,7 @@ export class HostMonitor {
     if (seen === undefined) return undefined;
     if (kind !== undefined)
       this.#registry.setProfile(seen.key, profileAfter(seen, kind, atMs, this.#reports.shortLivedMs));
+    this.#reports.saveRhythm(seen.key);
     const host = this.#registry.host(seen.key)!;
     // The sighting may have identified a host that was known only by its address.
     if (before !== undefined && before !== host.key && this.#registry.host(before) === undefined)
@@ -231,6 +248,7 @@ export class HostMonitor {
     if (!this.isMine(key)) return false;
     this.#followClock();
     this.#registry.heartbeat(key, atMs);
+    this.#condition.heard(key, this.#clock.toMonotonic(atMs));
     this.#updated.add(key);
     return true;
   }
@@ -243,7 +261,7 @@ export class HostMonitor {
    */
   reported(key: string, report: HeardReport): boolean {
     if (!this.isMine(key)) return false;
-    this.#reports.heard(key, report);
+    this.#reports.heard(key, report, this.#failing.isOverdue(key));
     return true;
   }
 
@@ -290,19 +308,29 @@ export class HostMonitor {
   /**
    * Replicates a host's record at once if it has changed. Use it before acknowledging a change that the next owner could not detect
    * itself, such as maintenance. It never rejects: after a failure, the record is written with a later batch.
+   *
+   * @returns whether the record is replicated
    */
-  async replicate(key: string): Promise<void> {
-    await this.#writer.writeNow(key, this.#clock.now());
+  async commit(key: string): Promise<boolean> {
+    return await this.#writer.commit(key, this.#clock.now());
   }
 
-  /** Changes two options at run time; see {@link HostRegistry.setHeartbeatMs} and `SilenceDetectorOptions.shortLivedMs`. */
+  /** @deprecated Use {@link commit}, which returns whether it has succeeded. */
+  async replicate(key: string): Promise<void> {
+    await this.commit(key);
+  }
+
+  /** Changes options at run time; see {@link HostRegistry.setHeartbeatMs} and `SilenceDetectorOptions`. */
   configure({
     heartbeatMs,
     shortLivedMs,
+    doubtTimeoutMs = this.#condition.doubtTimeoutMs,
   }: {
     readonly heartbeatMs: number;
     readonly shortLivedMs: number;
+    readonly doubtTimeoutMs?: number | undefined;
   }): void {
+    this.#condition.doubtTimeoutMs = doubtTimeoutMs;
     this.#registry.setHeartbeatMs(heartbeatMs);
     this.#reports.setShortLivedMs(shortLivedMs);
   }
@@ -382,15 +410,13 @@ export class HostMonitor {
    * Runs a host's checks once, as a second opinion for another broker that suspects it is down.
    *
    * @param signal - aborts the checks; those that have not passed by then fail
-   * @returns whether any check passes; undefined if this broker does not know the host, or most of its own checks are failing
+   * @returns whether any check passes; undefined if this broker does not know the host, or may be cut off itself
    */
   async look(key: string, signal: AbortSignal): Promise<boolean | undefined> {
-    const { probes, checksOf } = this.#deps;
+    const { checksOf } = this.#deps;
     const host = this.#registry.host(key);
     if (host === undefined) return undefined;
-    const outcomes = await Promise.all(
-      checksOf(host).map((spec) => outcomeOf(spec, probes, signal, () => this.#clock.monotonicNow())),
-    );
+    const outcomes = await Promise.all(checksOf(host).map((spec) => this.#checks.runOnce(spec, signal)));
     if (outcomes.some(({ status }) => status !== "critical")) return true;
     return this.doubt?.isCutOff === true ? undefined : false;
   }
@@ -424,41 +450,41 @@ export class HostMonitor {
     return this.#feed.watch(options);
   }
 
-  /** Set while the mass-failure guard keeps hosts from being marked as down. */
+  /** Set while many hosts are failing, and this broker keeps them suspect because it doubts that they are down. */
   get alarm(): GuardAlarm | undefined {
-    const { cutOff } = this.#reports;
-    const alarm = this.#gate.alarm ?? (cutOff && { ...cutOff, endsAtMs: undefined });
-    if (alarm === undefined) return undefined;
-    const { sinceMs, endsAtMs } = alarm;
-    return {
-      ...alarm,
-      sinceMs: this.#clock.toWall(sinceMs),
-      endsAtMs: endsAtMs === undefined ? undefined : this.#clock.toWall(endsAtMs),
-    };
+    const { alarm } = this.#failing;
+    return alarm && { ...alarm, sinceMs: this.#clock.toWall(alarm.sinceMs) };
   }
 
-  /** When nearly all hosts stopped reporting, if they have. None is then marked silent, because this broker may be cut off. */
+  /** When nearly all hosts of a standalone broker stopped reporting, for as long as they are only suspect. */
   get cutOffSinceMs(): number | undefined {
-    const { cutOff } = this.#reports;
-    return cutOff && this.#clock.toWall(cutOff.sinceMs);
+    const { unheardSinceMs } = this.#condition;
+    return unheardSinceMs === undefined ? undefined : this.#clock.toWall(unheardSinceMs);
   }
 
-  /** Set while this broker does not trust its own checks. */
+  /** Since when this member of a cluster has reached neither peers nor hosts. It marks no remote host as down meanwhile. */
+  get isolatedSinceMs(): number | undefined {
+    const { isolatedSinceMs } = this.#condition;
+    return isolatedSinceMs === undefined ? undefined : this.#clock.toWall(isolatedSinceMs);
+  }
+
+  /** Set while this broker keeps any failing host suspect. */
   get doubt(): Doubt | undefined {
-    const { doubt } = this.#gate;
+    const { doubt } = this.#failing;
     return doubt && { ...doubt, sinceMs: this.#clock.toWall(doubt.sinceMs) };
   }
 
   /**
-   * Overrides the mass-failure guard and the broker's doubt: marks failing hosts as down now, and for a window those that begin
-   * to fail.
+   * Overrides all doubts: marks failing hosts as down now, and for two minutes those that begin to fail.
    *
    * @returns how many hosts were marked as down
    */
   force(): number {
     if (this.#state !== "running") return 0;
-    this.#gate.force();
-    return this.#scan() + this.#judge([...this.#share.hostKeys], true);
+    this.#forcedUntilMs = this.#clock.monotonicNow() + (this.#options.guard?.windowMs ?? forcedMs);
+    this.#observe();
+    this.#reports.scan();
+    return this.#judge(true);
   }
 
   stats(): HostMonitorStats {
@@ -478,11 +504,10 @@ export class HostMonitor {
   #tick(): void {
     if (this.#state !== "running") return;
     const atMs = this.#clock.monotonicNow();
-    const lagMs = this.#deps.loopLagMs?.();
-    if (lagMs !== undefined) this.#gate.looped(lagMs);
-    const isSweep = this.#ticks++ % ticksPerSweep === 0;
-    this.#judge(isSweep ? [...this.#share.hostKeys] : [...this.#updated], isSweep);
-    this.#updated.clear();
+    const lagMs = this.#deps.loopLagMs?.() ?? 0;
+    if (lagMs > (this.#options.doubt?.loopLagMsMax ?? loopLagMsMax))
+      this.#condition.interrupted(atMs - lagMs, atMs);
+    if (this.#observe()) this.#judge(this.#ticks++ % ticksPerSweep === 0);
     // Never rejects, and does nothing while a write is running.
     void this.#writer.write(atMs, this.#clock.now());
     this.#arm();
@@ -490,37 +515,39 @@ export class HostMonitor {
 
   #armScan(): void {
     this.#scanTimer = this.#deps.clock.setTimeout(() => {
-      this.#scan();
+      if (this.#observe() && this.#reports.scan()) this.#judge(false);
       this.#armScan();
     }, this.#reports.scanMs);
   }
 
-  /** Finds hosts that are silent. @returns how many went down */
-  #scan(): number {
-    const changed = this.#reports.scan(this.#gate.isForced);
-    return changed.length === 0 ? 0 : this.#judge(changed, false);
+  /** Records this broker's own condition. @returns whether hosts may be evaluated now */
+  #observe(): boolean {
+    const { canHear, peers, confirmer } = this.#deps;
+    const atMs = this.#clock.monotonicNow();
+    const all = confirmer === undefined ? 0 : 1;
+    return this.#condition.observe(atMs, canHear?.() ?? true, peers?.() ?? { all, reachable: all });
   }
 
-  /** Evaluates hosts. @returns how many went down */
-  #judge(keys: readonly string[], isSweep: boolean): number {
+  /** Evaluates the hosts that are updated or failing, or all hosts. @returns how many went down */
+  #judge(isSweep: boolean): number {
     this.#followClock();
     const nowMs = this.#clock.now();
     const atMs = this.#clock.monotonicNow();
-    const mayFall = this.#gate.beginRound(keys, isSweep, nowMs);
-    const transitions = this.#registry.judge(nowMs, mayFall, keys);
+    const keys = [...(isSweep ? this.#share.hostKeys : this.#updated)];
+    this.#updated.clear();
+    const down = this.#failing.decide(keys, nowMs, atMs < this.#forcedUntilMs);
+    const transitions = this.#registry.judge(nowMs, ({ key }) => down.has(key), [...keys, ...down]);
     for (const { key, from, to } of transitions) {
       if (to === "forgotten") this.#drop(key);
       // A new host changes its state several times in a row, which is no flapping.
       else if (from !== undefined && isHealth(from)) this.#writer.changed(key, atMs);
       else this.#writer.touched(key);
     }
-    const fallen = transitions.filter(({ to }) => to === "down").map(({ key }) => key);
-    this.#gate.endRound(fallen);
     for (const key of keys) if (this.isMine(key) && this.#registry.host(key) === undefined) this.#drop(key);
     for (const [key, goneAtMs] of isSweep ? this.#gone : [])
       if (atMs - goneAtMs > goneMs && this.#deps.agreed.record(key) === undefined) this.#gone.delete(key);
     this.#feed.publish(transitions);
-    return fallen.length;
+    return transitions.filter(({ to }) => to === "down").length;
   }
 
   /** After a step of the wall clock, shifts the times of all hosts by the same amount, so that none appears late or early. */
@@ -531,9 +558,9 @@ export class HostMonitor {
   }
 
   #checked(key: string, result: CheckResult): void {
-    const host = this.#registry.host(key);
-    if (host === undefined) return;
-    this.#gate.checked(host, result);
+    if (this.#registry.host(key) === undefined) return;
+    if (result.status !== "critical" || result.isAnswered === true)
+      this.#condition.heard(key, this.#clock.monotonicNow());
     this.#registry.checked(key, result);
     this.#deps.checked?.(key, result);
     this.#updated.add(key);
@@ -553,6 +580,7 @@ export class HostMonitor {
     });
     this.#reports.takeOver(key, record);
     this.#schedule(host);
+    this.#updated.add(key);
     this.#writer.touched(key);
   }
 
@@ -564,7 +592,7 @@ export class HostMonitor {
 
   #unwatch(key: string): void {
     this.#checks.delete(key);
-    this.#gate.forget(key);
+    this.#failing.forget(key);
     this.#reports.forget(key);
     this.#evidence.forget(key);
     this.#updated.delete(key);

@@ -79,8 +79,10 @@ export function withLabels(host: Host, labels: { readonly given?: Labels; readon
 /** The labels of a host's replicated record. The profile is left out when the record has no room for it. */
 export function recordLabelsOf({ labels, profile }: Host): Labels {
   if (profile === undefined || labels.size >= labelsMax) return labels;
-  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames } = profile;
-  const value = JSON.stringify([kind, firstReportMs, mixedUntilMs, labelNames]);
+  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames, rhythm } = profile;
+  // Older brokers ignore the elements after the label names.
+  const lengths = rhythm === undefined ? [] : [rhythm.intervalMs, rhythm.silentAfterMs];
+  const value = JSON.stringify([kind, firstReportMs, mixedUntilMs, labelNames, ...lengths]);
   return value.length > labelValueLengthMax ? labels : new Map(labels).set(profileLabel, value);
 }
 
@@ -95,13 +97,16 @@ export function splitRecordLabels(all: Labels): Pick<Host, "labels" | "profile">
 
 function parseProfile(value: string): HostProfile | undefined {
   try {
-    const [kind, firstReportMs, mixedUntilMs, labelNames] = JSON.parse(value);
+    const [kind, firstReportMs, mixedUntilMs, labelNames, intervalMs, silentAfterMs] = JSON.parse(value);
     if (!hostKinds.includes(kind) || !Array.isArray(labelNames)) return undefined;
     return {
       kind,
       firstReportMs: Number(firstReportMs) || undefined,
       mixedUntilMs: Number(mixedUntilMs) || undefined,
       labelNames,
+      ...([intervalMs, silentAfterMs].every((ms) => Number.isFinite(ms) && ms > 0) && {
+        rhythm: { intervalMs, silentAfterMs },
+      }),
     };
   } catch {
     // The next report of the host gives it a new profile.

@@ -5,7 +5,7 @@ import {
   defaultCheckThresholds,
   newCheck,
 } from "../checks/check-state.ts";
-import type { Reporting } from "../silence/silence-detector.ts";
+import type { Reporting } from "../silence/report-deadlines.ts";
 import {
   addressesMax,
   evidenceMax,

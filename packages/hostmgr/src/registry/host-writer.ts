@@ -2,6 +2,7 @@ import { FlapDamping, type FlapDampingOptions } from "./flap-damping.ts";
 import type { Host } from "./host.ts";
 import { type HostRecord, recordOf, rowOf } from "./host-record.ts";
 import type { HostsCommand } from "./hosts-command.ts";
+import { failedCheckReason, isWorse } from "./verdict.ts";
 
 /** Limits for the replication of hosts. */
 export interface HostWriterOptions extends Partial<FlapDampingOptions> {
@@ -15,6 +16,8 @@ export interface HostWriterOptions extends Partial<FlapDampingOptions> {
 
 /** Hosts that are compared with their records at a time, which takes about 10 ms. */
 const comparedMax = 2_000;
+/** The recovery of a flapping host is replicated when it has lasted this many milliseconds. */
+const settledMs = 180_000;
 
 export interface HostWriterDeps {
   /** Whether this broker watches a host, and so writes its record. */
@@ -37,7 +40,8 @@ export interface HostWriterStats {
 
 /**
  * Replicates the records of the hosts that this broker watches, with a limited number of commands a minute. It writes only
- * records that differ. A flapping host is written once, with its previous state and a flag, and again when it stops flapping.
+ * records that differ. The record of a flapping host gets a worse state at once, and a better one when that has lasted three
+ * minutes, so damping never hides a failure.
  *
  * The queue holds only the keys of hosts whose records may be out of date, so several changes of a host result in one write of
  * its latest state.
@@ -50,7 +54,9 @@ export class HostWriter {
   readonly #hostsPerWrite: number;
   readonly #behind = new Set<string>();
   /** For each host, the last command that changes it and has no outcome yet. */
-  readonly #inFlight = new Map<string, Promise<void>>();
+  readonly #inFlight = new Map<string, Promise<boolean>>();
+  /** The flapping hosts that have changed within {@link settledMs}, with the time of their last change. */
+  readonly #unsettled = new Map<string, number>();
   #tokens: number;
   #filledMs: number;
   #isWriting = false;
@@ -79,6 +85,7 @@ export class HostWriter {
   /** Queues a host whose state has changed, and counts the change for flap damping. */
   changed(key: string, nowMs: number): void {
     this.#damping.changed(key, nowMs);
+    if (this.#damping.isFlapping(key)) this.#unsettled.set(key, nowMs);
     this.#behind.add(key);
   }
 
@@ -98,6 +105,11 @@ export class HostWriter {
   async write(nowMs: number, atMs: number = nowMs): Promise<void> {
     this.#fill(nowMs);
     for (const key of this.#damping.calm(nowMs)) this.#behind.add(key);
+    for (const [key, changedMs] of this.#unsettled) {
+      if (nowMs - changedMs < settledMs) continue;
+      this.#unsettled.delete(key);
+      this.#behind.add(key);
+    }
     if (this.#isWriting || this.#tokens < 1) return;
     const command = this.#commandFor(this.#behind, atMs);
     if (command === undefined) return;
@@ -107,35 +119,47 @@ export class HostWriter {
     this.#isWriting = false;
   }
 
-  /** Like {@link write} for one host, but regardless of the limit and of commands in flight for other hosts. */
+  /** @deprecated Use {@link commit}, which returns whether it has succeeded. */
   async writeNow(key: string, atMs: number): Promise<void> {
+    await this.commit(key, atMs);
+  }
+
+  /**
+   * Like {@link write} for one host, but regardless of the limit and of commands in flight for other hosts.
+   *
+   * @returns false if the command has failed, so that the host waits for a later one
+   */
+  async commit(key: string, atMs: number): Promise<boolean> {
     // A change that undoes a command in flight equals the replicated record until that command is applied.
     const earlier = this.#inFlight.get(key);
     if (earlier !== undefined) await earlier;
     const command = this.#commandFor([key], atMs);
-    if (command !== undefined) await this.#propose(command);
+    return command === undefined || (await this.#propose(command));
   }
 
-  async #propose(command: HostsCommand): Promise<void> {
+  async #propose(command: HostsCommand): Promise<boolean> {
     const keys = [...command.put.map(({ key }) => key), ...command.forget];
     const sent = this.#send(command);
     for (const key of keys) this.#inFlight.set(key, sent);
-    await sent;
+    const isCommitted = await sent;
     for (const key of keys) {
       if (this.#inFlight.get(key) === sent) this.#inFlight.delete(key);
       // Compare the host again. Even a successful command has no effect on a record that has a later time, which a broker with
       // a fast clock may have written.
       this.#behind.add(key);
     }
+    return isCommitted;
   }
 
-  async #send(command: HostsCommand): Promise<void> {
+  async #send(command: HostsCommand): Promise<boolean> {
     try {
       await this.#deps.propose(command);
       this.#writes++;
+      return true;
     } catch {
       // No leader, or no majority: the next command tries again.
       this.#failures++;
+      return false;
     }
   }
 
@@ -178,10 +202,19 @@ export class HostWriter {
     return put.length + forget.length === 0 ? undefined : { atMs, put, forget };
   }
 
-  /** The record to write. A flapping host keeps the state of its last record. */
+  /** The record to write. A flapping host keeps the state of its last record, with some exceptions. */
   #wanted(host: Host, agreed: HostRecord | undefined): HostRecord {
     if (!this.#damping.isFlapping(host.key)) return recordOf(host);
-    const { state, sinceMs, reason } = agreed ?? recordOf(host);
+    if (agreed === undefined || this.#overridesDamping(host, agreed)) return recordOf(host, true);
+    const { state, sinceMs, reason } = agreed;
     return { ...recordOf(host, true), state, sinceMs, reason };
+  }
+
+  /** Whether a flapping host has become worse, has settled in another state, or has resumed its reports (P10). */
+  #overridesDamping({ key, state, reporting }: Host, agreed: HostRecord): boolean {
+    if (state === agreed.state) return false;
+    const hasReturned =
+      agreed.state === "down" && agreed.reason !== failedCheckReason && reporting?.is === "regular";
+    return isWorse(state, agreed.state) || hasReturned || !this.#unsettled.has(key);
   }
 }

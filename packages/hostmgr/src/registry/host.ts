@@ -1,5 +1,5 @@
 import type { CheckState, CheckStatus } from "../checks/check-state.ts";
-import type { Reporting } from "../silence/silence-detector.ts";
+import type { Reporting } from "../silence/report-deadlines.ts";
 
 /** How a host became known: from a scan, a multicast beacon, the host file, a registration, or its own reports. */
 export type HostSource = "scan" | "multicast" | "file" | "api" | "report";
@@ -15,7 +15,7 @@ export type HostState =
   | "healthy"
   /** A check has a warning. */
   | "degraded"
-  /** Its heartbeat is late, or it is failing while the broker does not trust its own checks. */
+  /** Its report or heartbeat is late, or it is failing while the broker doubts that it is down. */
   | "suspect"
   | "down"
   /** It was down for so long that it is deleted. */
@@ -41,6 +41,8 @@ export interface HostProfile {
   readonly labelNames: readonly string[];
   /** Until this time several machines are assumed to report under the host's id. */
   readonly mixedUntilMs: number | undefined;
+  /** Roughly how often the host reports, so that its next owner knows when it is overdue. */
+  readonly rhythm?: { readonly intervalMs: number; readonly silentAfterMs: number };
 }
 
 /** One observation of a host by one source. */

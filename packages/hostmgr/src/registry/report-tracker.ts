@@ -1,24 +1,28 @@
+import type { BrokerCondition } from "../decision/broker-condition.ts";
 import {
-  defaultSilenceDetectorOptions,
   type HeardReport,
   type KeptRhythm,
-  SilenceDetector,
+  ReportDeadlines,
+  type Reporting,
   type SilenceDetectorOptions,
-} from "../silence/silence-detector.ts";
+} from "../silence/report-deadlines.ts";
 import type { HostMonitorDeps } from "./host-monitor-options.ts";
 import { mayEnd } from "./host-profile.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { HostRegistry } from "./host-registry.ts";
 import type { HostWriter } from "./host-writer.ts";
 import type { MonitorClock } from "./monitor-clock.ts";
-import { reportReasons } from "./verdict.ts";
+import { failedCheckReason, reportReasons } from "./verdict.ts";
 
 /** How long a host that was unregistered may take to stop, in milliseconds. */
 const stoppingMs = 3_600_000;
+/** A rhythm is replicated again when its timeout has changed by this factor, so that jitter causes no writes. */
+const rhythmFactor = 1.4;
 
-export interface ReportTrackerDeps extends Pick<HostMonitorDeps, "canHear" | "formerRhythm"> {
+export interface ReportTrackerDeps extends Pick<HostMonitorDeps, "formerRhythm"> {
   readonly clock: MonitorClock;
   readonly registry: HostRegistry;
+  readonly condition: BrokerCondition;
   readonly writer: Pick<HostWriter, "touched">;
   /** Called when a host must be evaluated again. */
   readonly updated: (key: string) => void;
@@ -26,22 +30,26 @@ export interface ReportTrackerDeps extends Pick<HostMonitorDeps, "canHear" | "fo
   readonly ended: (key: string) => void;
 }
 
-/** Feeds the reports of watched hosts to a {@link SilenceDetector}, and writes what it finds to the registry. */
+/** Feeds the reports of watched hosts to {@link ReportDeadlines}, and writes what it finds to the registry. */
 export class ReportTracker {
   /** The interval at which the caller must call {@link scan}, in milliseconds. */
   readonly scanMs: number;
   readonly #deps: ReportTrackerDeps;
-  readonly #silence: SilenceDetector;
+  readonly #deadlines: ReportDeadlines;
   #shortLivedMs: number;
 
-  constructor(deps: ReportTrackerDeps, options: Partial<SilenceDetectorOptions> = {}) {
-    const { clock, registry } = deps;
+  constructor(deps: ReportTrackerDeps, options: SilenceDetectorOptions) {
+    const { clock, registry, condition } = deps;
     this.#deps = deps;
-    this.scanMs = options.scanMs ?? defaultSilenceDetectorOptions.scanMs;
-    this.#shortLivedMs = options.shortLivedMs ?? defaultSilenceDetectorOptions.shortLivedMs;
-    this.#silence = new SilenceDetector(clock.monotonicNow(), options, (key, lastMs) => {
-      const host = registry.host(key);
-      return host && mayEnd(host, clock.toWall(lastMs), this.#shortLivedMs);
+    this.scanMs = options.scanMs;
+    this.#shortLivedMs = options.shortLivedMs;
+    this.#deadlines = new ReportDeadlines(clock.monotonicNow(), options, {
+      mayEnd: (key, lastMs) => {
+        const host = registry.host(key);
+        return host && mayEnd(host, clock.toWall(lastMs), this.#shortLivedMs);
+      },
+      isDown: (key) => registry.host(key)?.state === "down",
+      mayHaveMissed: (sinceMs) => condition.mayHaveMissed(sinceMs),
     });
   }
 
@@ -52,61 +60,83 @@ export class ReportTracker {
 
   setShortLivedMs(shortLivedMs: number): void {
     this.#shortLivedMs = shortLivedMs;
-    this.#silence.setShortLivedMs(shortLivedMs);
+    this.#deadlines.setShortLivedMs(shortLivedMs);
   }
 
-  /** Set while nearly all hosts are silent. Its time is monotonic. */
-  get cutOff(): SilenceDetector["cutOff"] {
-    return this.#silence.cutOff;
+  /**
+   * Records a report, whose time is that of the wall clock.
+   *
+   * @param isUrgent - whether the registry needs the time of this report even if the host reports regularly
+   */
+  heard(key: string, report: HeardReport, isUrgent: boolean): void {
+    const { clock, condition } = this.#deps;
+    const atMs = clock.toMonotonic(report.atMs);
+    condition.heard(key, atMs);
+    if (!this.#deadlines.heard(key, { ...report, atMs }) && !isUrgent) return;
+    this.#publish(key);
+    this.saveRhythm(key);
   }
 
-  /** Records a report, whose time is that of the wall clock. */
-  heard(key: string, report: HeardReport): void {
-    const atMs = this.#deps.clock.toMonotonic(report.atMs);
-    if (this.#silence.heard(key, { ...report, atMs })) this.#publish(key);
+  /** Copies a host's rhythm to its replicated profile, if it has changed much. */
+  saveRhythm(key: string): void {
+    const { registry, writer } = this.#deps;
+    const profile = registry.host(key)?.profile;
+    const learned = this.#deadlines.rhythm(key);
+    if (profile === undefined || learned === undefined) return;
+    const ratio = (profile.rhythm?.silentAfterMs ?? 0) / learned.silentAfterMs;
+    if (ratio < rhythmFactor && ratio > 1 / rhythmFactor) return;
+    const rhythm = {
+      intervalMs: Math.ceil(learned.intervalMs),
+      silentAfterMs: Math.ceil(learned.silentAfterMs),
+    };
+    registry.setProfile(key, { ...profile, rhythm });
+    writer.touched(key);
   }
 
   /** Expects an unregistered host to stop. It may go on reporting for a while, until it is shut down. */
   expectStop(key: string): void {
-    this.#silence.heard(key, { atMs: this.#deps.clock.monotonicNow(), delayMs: -stoppingMs, isLast: true });
+    this.#deadlines.heard(key, { atMs: this.#deps.clock.monotonicNow(), delayMs: -stoppingMs, isLast: true });
   }
 
   /** Expects reports of a host that this broker takes over, if it reported before. */
   takeOver(key: string, record: HostRecord | undefined): void {
-    const { clock, formerRhythm } = this.#deps;
-    const former = formerRhythm?.(key);
-    if (record === undefined || (former === undefined && !isByReports(record))) return;
+    const { clock, registry, condition, formerRhythm } = this.#deps;
+    const saved = formerRhythm?.(key);
+    const host = registry.host(key);
+    if (record === undefined || host === undefined) return;
+    const is = reportingOf(record);
+    const shared = host.sources.has("report") ? host.profile?.rhythm : undefined;
+    // The record has no time of the last report, but a host that was not late has reported about an interval ago.
+    const former =
+      saved ??
+      (shared && { ...shared, awayMs: 0, lastMs: is === "regular" ? clock.now() - shared.intervalMs : 0 });
+    if (former === undefined && !isByReports(record)) return;
     const lastMs = clock.toMonotonic(Math.max(record.sinceMs, former?.lastMs ?? 0));
-    const isSilent = record.state === "down" && isByReports(record);
-    this.#silence.expect(key, lastMs, isSilent, former);
+    const isLastKnown = saved !== undefined && !condition.hasPeers;
+    this.#deadlines.expect(key, { lastMs, is, former, isLastKnown }, clock.monotonicNow());
     this.#publish(key);
   }
 
-  /** Finds the hosts that are late, are silent or have ended. @returns those whose state may have changed */
-  scan(isForced: boolean): readonly string[] {
-    const { clock, canHear } = this.#deps;
-    const {
-      changed,
-      ended,
-      lapsed = [],
-    } = this.#silence.scan(clock.monotonicNow(), canHear?.() ?? true, isForced);
+  /** Finds the hosts that are late, are silent or have ended. @returns whether any has become late or silent */
+  scan(): boolean {
+    const { changed, ended, lapsed = [] } = this.#deadlines.scan(this.#deps.clock.monotonicNow());
     for (const key of lapsed) this.#lapse(key);
     for (const key of ended) {
       this.#deps.ended(key);
       this.#publish(key);
     }
     for (const key of changed) this.#publish(key);
-    return changed;
+    return changed.length > 0;
   }
 
   /** The rhythms of all hosts, with times of the wall clock. */
   *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
-    for (const [key, rhythm] of this.#silence.rhythms())
+    for (const [key, rhythm] of this.#deadlines.rhythms())
       yield [key, { ...rhythm, lastMs: this.#deps.clock.toWall(rhythm.lastMs) }];
   }
 
   forget(key: string): void {
-    this.#silence.forget(key);
+    this.#deadlines.forget(key);
   }
 
   /** Handles a host that stopped before its interval was known. An instance is ended, and a sender's age is reset. */
@@ -121,10 +151,17 @@ export class ReportTracker {
 
   #publish(key: string): void {
     const { clock, registry, updated } = this.#deps;
-    const reporting = this.#silence.reporting(key);
+    const reporting = this.#deadlines.reporting(key);
     registry.report(key, reporting && { ...reporting, lastMs: clock.toWall(reporting.lastMs) });
     updated(key);
   }
+}
+
+/** The reporting state with which a host is taken over. It does not improve until a report arrives. */
+function reportingOf({ state, reason }: HostRecord): Reporting["is"] {
+  if (reason.startsWith(failedCheckReason)) return "regular";
+  if (state === "down") return "silent";
+  return state === "suspect" || reason === reportReasons.missing ? "late" : "regular";
 }
 
 /** Whether the reports of a host decided its state. */

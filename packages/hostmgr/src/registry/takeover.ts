@@ -1,7 +1,7 @@
 import { type CheckState, type CheckStatus, newCheck } from "../checks/check-state.ts";
-import type { Host, HostState } from "./host.ts";
+import type { Host } from "./host.ts";
 import type { HostRecord } from "./host-record.ts";
-import type { VerdictOptions } from "./verdict.ts";
+import { failedCheckReason, lateAfterIntervals, type VerdictOptions } from "./verdict.ts";
 
 /** The part of a host's state that is not replicated. Its owner sends it to the next owner. */
 export type HostHandover = Pick<
@@ -29,16 +29,17 @@ export function takenOver(
   { record, handedOver, checkIds, nowMs }: Takeover,
   { heartbeatMs, heartbeatsMissedMax }: VerdictOptions,
 ): Host {
-  const status = record && statusOf(record.state);
+  const status = record && statusOf(record);
   const checks = new Map(
     [...checkIds].map((checkId) => {
       const [here, there] = [host.checks.get(checkId), handedOver?.checks.get(checkId)];
       return [checkId, newer(here, there) ?? { ...newCheck, status }];
     }),
   );
-  // For a host that is already down, backdate the last heartbeat by this much, so that it stays down.
-  const overdueMs = (host.formerHeartbeatMs ?? heartbeatMs) * heartbeatsMissedMax;
-  const expectedMs = host.state === "down" ? host.sinceMs - overdueMs : nowMs;
+  // The last heartbeat is backdated for a host that is down or suspect, so that it keeps its state until the next one.
+  const intervalMs = host.formerHeartbeatMs ?? heartbeatMs;
+  const lateMs = host.state === "suspect" ? Math.ceil(intervalMs * lateAfterIntervals) + 1 : 0;
+  const expectedMs = host.state === "down" ? host.sinceMs - intervalMs * heartbeatsMissedMax : nowMs - lateMs;
   const lastHeartbeatMs =
     latest(host.lastHeartbeatMs, handedOver?.lastHeartbeatMs) ?? (record?.isBeating ? expectedMs : undefined);
   const sources = new Map(
@@ -68,8 +69,8 @@ function newer(a: CheckState | undefined, b: CheckState | undefined): CheckState
 }
 
 /** The status of checks without a result, derived from the state of the host. */
-function statusOf(state: HostState): CheckStatus | undefined {
-  if (state === "down") return "critical";
+function statusOf({ state, reason }: HostRecord): CheckStatus | undefined {
+  if (state === "down" || reason.startsWith(failedCheckReason)) return "critical";
   if (state === "degraded") return "warning";
   return state === "healthy" || state === "suspect" ? "passing" : undefined;
 }

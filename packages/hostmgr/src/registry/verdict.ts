@@ -26,13 +26,12 @@ export interface Verdict {
 }
 
 /** A heartbeat is late after 1.5 intervals, since clocks and networks are not exact. */
-const lateAfterIntervals = 1.5;
+export const lateAfterIntervals = 1.5;
 
 /**
  * Returns the state of a host from its reports, checks and heartbeats. The worst of them decides. It is a pure function.
  *
- * @param mayFall - whether the host may be marked as down by checks and heartbeats; otherwise it is suspect, because the broker
- *   does not trust its own checks, or too many hosts are failing at once
+ * @param mayFall - whether a failing host may be marked as down, which `decideDown` decides; otherwise it is suspect
  */
 export function verdictOn(
   host: Host,
@@ -52,8 +51,9 @@ export function verdictOn(
     (isSilent ? reports : worseOf(worseOf(byChecks(host), byHeartbeat(host, nowMs, options)), reports)) ??
     ({ state: "registered", reason: "nothing is known of its health", evidence: "" } satisfies Verdict);
   if (worst.state !== "down") return worst;
-  if (!mayFall && !isSilent && host.state !== "down") {
-    return { state: "suspect", reason: `${worst.reason}; not confirmed`, evidence: worst.evidence };
+  if (!mayFall && host.state !== "down") {
+    const reason = isSilent ? reportReasons.late : `${worst.reason}; not confirmed`;
+    return { state: "suspect", reason, evidence: worst.evidence };
   }
   const isExpected = host.sources.has("file") || host.sources.has("api");
   // Count from the transition, because `sinceMs` of a silent host is its last known report, which may be much earlier.
@@ -66,10 +66,15 @@ export function verdictOn(
 
 const badness: readonly HostState[] = ["healthy", "degraded", "suspect", "down"];
 
+/** Whether the first state is a worse state of health than the second. */
+export function isWorse(state: HostState, other: HostState): boolean {
+  return badness.indexOf(state) > badness.indexOf(other);
+}
+
 /** The worse verdict; the first of two equal ones. */
 function worseOf(a: Verdict | undefined, b: Verdict | undefined): Verdict | undefined {
   if (a === undefined || b === undefined) return a ?? b;
-  return badness.indexOf(b.state) > badness.indexOf(a.state) ? b : a;
+  return isWorse(b.state, a.state) ? b : a;
 }
 
 const allPass: Verdict = Object.freeze({ state: "healthy", reason: "all checks pass", evidence: "" });
@@ -83,6 +88,8 @@ export const reportReasons = {
   /** The host's agent is alive, but sends no reports. */
   missing: "it sends heartbeats, but no reports",
 } as const;
+
+export const failedCheckReason = "a check fails";
 
 function byReports({ reporting, lastHeartbeatMs = 0 }: Host): Verdict | undefined {
   if (reporting === undefined) return undefined;
@@ -112,12 +119,12 @@ function byChecks({ checks }: Host): Verdict | undefined {
   if (status === "passing") return allPass;
   const evidence = [...checks.values()].find((check) => check.status === status)?.last?.output ?? "";
   return status === "critical"
-    ? { state: "down", reason: "a check fails", evidence }
+    ? { state: "down", reason: failedCheckReason, evidence }
     : { state: "degraded", reason: "a check warns", evidence };
 }
 
 function byHeartbeat(
-  { lastHeartbeatMs, formerHeartbeatMs }: Host,
+  { lastHeartbeatMs, formerHeartbeatMs, reporting, lastReportMs = 0 }: Host,
   nowMs: number,
   { heartbeatMs: usualMs, heartbeatsMissedMax }: VerdictOptions,
 ): Verdict | undefined {
@@ -127,6 +134,13 @@ function byHeartbeat(
   const isOverdue = silentMs >= heartbeatMs * heartbeatsMissedMax;
   if (!isOverdue && silentMs <= heartbeatMs * lateAfterIntervals) return beats;
   const evidence = `no heartbeat since ${new Date(lastHeartbeatMs).toISOString()}`;
+  // A report that arrived after the next heartbeat was due shows that the host is alive.
+  if (
+    isOverdue &&
+    reporting?.is === "regular" &&
+    lastReportMs > lastHeartbeatMs + heartbeatMs * lateAfterIntervals
+  )
+    return { state: "degraded", reason: "it sends reports, but no heartbeats", evidence };
   return isOverdue
     ? { state: "down", reason: "its heartbeat is overdue", evidence }
     : { state: "suspect", reason: "its heartbeat is late", evidence };

@@ -104,18 +104,19 @@ export class ReportRhythm {
 
   /** How long the host may go without a report before it counts as silent. */
   get silentAfterMs(): number {
+    // After a long gap, allow another one like it, because the host may have switched to a longer interval.
+    const hasJustReturned = this.#lastMs === this.#returnedMs;
+    const allowanceMs = hasJustReturned ? this.#silentGapMs * silentIntervalsMin : 0;
+    return Math.max(this.usualSilentAfterMs, Math.min(unknownSilentMs, allowanceMs));
+  }
+
+  /** Like {@link silentAfterMs}, but without the allowance for the first report after a long gap. */
+  get usualSilentAfterMs(): number {
     if (!this.#isKnown) return unknownSilentMs;
     const intervalMs = Math.max(this.#intervalMs, intervalMsMin);
     if (this.#deviation > deviationMax) return intervalMs * irregularIntervals;
     const usualMs = intervalMs * Math.max(silentIntervalsMin, 2 + 3 * this.#deviation);
-    // After a long gap, allow another one like it, because the host may have switched to a longer interval.
-    const hasJustReturned = this.#lastMs === this.#returnedMs;
-    const allowanceMs = hasJustReturned ? this.#silentGapMs * silentIntervalsMin : 0;
-    return Math.max(
-      usualMs,
-      intervalMs * silentIntervalsMax - scanMs,
-      Math.min(unknownSilentMs, allowanceMs),
-    );
+    return Math.max(usualMs, intervalMs * silentIntervalsMax - scanMs);
   }
 
   /** Counts a report whose gap is not known, and learns nothing from it. */

@@ -70,6 +70,15 @@ describe("a host that only reports", () => {
     await world[Symbol.asyncDispose]();
   });
 
+  it("is degraded, and not down, when only its heartbeats stop (P10)", async () => {
+    const { world, monitor, report } = await reporting();
+    monitor.heartbeat("web-1", world.clock.now());
+    const lines = told(monitor);
+    await report(["web-1", "web-2"], 600_000);
+    expect(lines.at(-1)).toBe("web-1: suspect → degraded, it sends reports, but no heartbeats");
+    await world[Symbol.asyncDispose]();
+  });
+
   it("is deleted when it stops after it was unregistered, even if it goes on for a while", async () => {
     const { world, monitor, report } = await reporting();
     expect(monitor.unsee("web-2", "api")).toBe(true);
@@ -138,7 +147,7 @@ describe("when the clock is set", () => {
     await world[Symbol.asyncDispose]();
   });
 
-  it("the alarm of the mass-failure guard ends at the same time", async () => {
+  it("the alarm of a mass failure keeps its age", async () => {
     await using world = await alone(10);
     const { monitor } = world.broker("a");
     for (const id of hostIds(10)) world.dead.add(id);
@@ -338,7 +347,7 @@ describe("brokers", () => {
     world.report("web");
     await world.clock.advance(90_000);
     // Just after a check, so that rounds are whole.
-    world.dead.add("web");
+    world.refusing.add("web");
     while (world.broker("a").monitor.host("web")?.checks.get("tcp")?.failures !== 2)
       await world.clock.advance(1_000);
     await world.reshare(() => "b", handsOver === "early" ? 100 : 0);
@@ -351,7 +360,7 @@ describe("brokers", () => {
     // The host returns to the first broker, which must not mark it as healthy before two successes.
     await world.clock.advance(20_000);
     expect(back).toEqual(["web: healthy → down, a check fails"]);
-    world.dead.clear();
+    world.refusing.clear();
     await world.reshare(() => "a");
     await world.clock.advance(round - 2_000);
     expect(back).toHaveLength(1);
@@ -465,8 +474,8 @@ describe("a broker that does not trust its results", () => {
     expect(monitor.host("host-3")?.state).toBe("down");
   });
 
-  it("does not mark a host as down that another broker finds up", async () => {
-    await using world = new Brokers(["a", "b"], () => "a", { guard: { shareMax: 1 } });
+  it("keeps a host suspect that another broker finds up", async () => {
+    await using world = new Brokers(["a", "b"], () => "a");
     world.start();
     for (const id of hostIds(20)) world.report(id);
     await world.clock.advance(90_000);
@@ -474,7 +483,7 @@ describe("a broker that does not trust its results", () => {
     for (const id of hostIds(15)) world.dead.add(`a>${id}`);
     await world.clock.advance(6 * round);
     expect(states(monitor)).toEqual({ healthy: 5, suspect: 15 });
-    expect(monitor.doubt?.reason).toMatch(/^\d+ of \d+ hosts failed within a round$/);
+    expect(monitor.doubt?.reason).toBe("other brokers have not confirmed the failure");
     expect(monitor.host("host-0")?.transitions.at(-1)?.reason).toBe("a check fails; not confirmed");
     // One of the hosts really is dead.
     world.dead.add("host-3");
@@ -485,37 +494,53 @@ describe("a broker that does not trust its results", () => {
     expect([states(monitor), monitor.doubt]).toEqual([{ healthy: 20 }, undefined]);
   });
 
-  it("because of a late event loop asks others, too", async () => {
-    await using world = new Brokers(["a", "b"], () => "a");
-    world.start();
-    for (const id of hostIds(20)) world.report(id);
-    await world.clock.advance(90_000);
+  it("because of a late event loop waits for five minutes at most (P11)", async () => {
+    await using world = await alone(20);
     world.lagMs.set("a", 500);
-    world.dead.add("a>host-1");
-    await world.clock.advance(4 * round);
+    world.dead.add("host-1");
+    await world.clock.advance(11 * round);
     expect(states(world.broker("a").monitor)).toEqual({ healthy: 19, suspect: 1 });
-    world.lagMs.clear();
-    await world.clock.advance(8 * round);
+    await world.clock.advance(2 * round + 2_000);
     expect(states(world.broker("a").monitor)).toEqual({ healthy: 19, down: 1 });
   });
 });
 
 describe("when many hosts fail at once", () => {
-  it("at most 15 % are marked as down until an administrator overrides the guard", async () => {
+  it.each([2, 8])("%i of 20 are down without delay, because the others respond", async (count) => {
     await using world = await alone(20);
-    world.clock.pace = 1 + 1e-7;
     const { monitor } = world.broker("a");
-    for (const id of hostIds(8)) world.dead.add(id);
-    await world.clock.advance(4 * round);
-    expect(states(monitor)).toEqual({ healthy: 12, suspect: 5, down: 3 });
-    expect(monitor.alarm).toMatchObject({ sinceMs: expect.toSatisfy(Number.isInteger), endsAtMs: undefined });
-    expect(monitor.alarm!.failing / monitor.alarm!.of).toBeGreaterThan(0.15);
-    expect(monitor.force()).toBe(5);
-    expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 12, down: 8 }, undefined]);
-    // The override also applies to hosts that fail in the next two minutes.
-    for (const id of hostIds(16)) world.dead.add(id);
-    await world.clock.advance(3 * round + 6_000);
-    expect(states(monitor)).toEqual({ healthy: 4, down: 16 });
+    for (const id of hostIds(count)) world.dead.add(id);
+    await world.clock.advance(3 * round + 1_000);
+    expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 20 - count, down: count }, undefined]);
+  });
+
+  it("by refusing connections, all are down without delay (P11)", async () => {
+    await using world = await alone(20);
+    world.lagMs.set("a", 500);
+    for (const id of hostIds(20)) world.refusing.add(id);
+    await world.clock.advance(3 * round + 1_000);
+    expect(states(world.broker("a").monitor)).toEqual({ down: 20 });
+  });
+
+  it("the alarm counts all of them, and they go down together after five minutes (P11, P12)", async () => {
+    await using world = await alone(20);
+    const { monitor } = world.broker("a");
+    for (const id of hostIds(20)) world.dead.add(id);
+    await world.clock.advance(11 * round);
+    expect(states(monitor)).toEqual({ suspect: 20 });
+    expect(monitor.alarm).toMatchObject({ failing: 20, of: 20 });
+    await world.clock.advance(2 * round);
+    expect([states(monitor), monitor.alarm]).toEqual([{ down: 20 }, undefined]);
+    expect(new Set(Array.from(monitor.hosts, ({ sinceMs }) => sinceMs)).size).toBe(1);
+  });
+
+  it("an override also applies to those that fail in the next two minutes", async () => {
+    await using world = await alone(20);
+    const { monitor } = world.broker("a");
+    expect(monitor.force()).toBe(0);
+    for (const id of hostIds(20)) world.dead.add(id);
+    await world.clock.advance(3 * round + 1_000);
+    expect(states(monitor)).toEqual({ down: 20 });
   });
 
   it("and the broker does not trust itself, they are marked as down after an override", async () => {
@@ -528,18 +553,17 @@ describe("when many hosts fail at once", () => {
     expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 2, down: 18 }, undefined]);
   });
 
-  it("and recover, the alarm ends after two good windows, and a host that is still failing goes down", async () => {
+  it("and recover, the alarm ends, and a host that is still failing goes down", async () => {
     await using world = await alone(20);
     const { monitor } = world.broker("a");
-    for (const id of hostIds(8)) world.dead.add(id);
+    for (const id of hostIds(20)) world.dead.add(id);
     await world.clock.advance(4 * round);
     world.dead.clear();
     world.dead.add("host-0");
     await world.clock.advance(2 * round + 6_000);
-    expect(states(monitor)).toEqual({ healthy: 19, suspect: 1 });
-    expect(monitor.alarm?.endsAtMs).toBeGreaterThan(world.clock.now());
-    await world.clock.advance(245_000);
-    expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 19, down: 1 }, undefined]);
+    expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 19, suspect: 1 }, undefined]);
+    await world.clock.advance(6 * round);
+    expect(states(monitor)).toEqual({ healthy: 19, down: 1 });
   });
 
   it("those that another broker finds down, too, are marked as down at once", async () => {
@@ -552,7 +576,7 @@ describe("when many hosts fail at once", () => {
     await world.clock.advance(4 * round);
     for (const { monitor } of world.brokers)
       expect(states(monitor)).toEqual({ healthy: 8, suspect: 4, down: 8 });
-    expect(world.broker("a").monitor.alarm).toBeDefined();
+    expect(world.broker("a").monitor.doubt).toBeDefined();
   });
 
   it("those that were never up are marked as down at once, without an alarm", async () => {
@@ -576,11 +600,7 @@ describe("when many hosts fail at once", () => {
     for (const id of hostIds(15)) monitor.unsee(id, "report");
     world.dead.add("host-19");
     await world.clock.advance(4 * round);
-    // One of five is more than 15%. The alarm reports the figures from when it began.
-    expect(monitor.alarm).toMatchObject({ failing: 1, of: 5 });
-    monitor.unsee("host-18", "report");
-    await world.clock.advance(300_000);
-    expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 3, down: 1 }, undefined]);
+    expect([states(monitor), monitor.alarm]).toEqual([{ healthy: 4, down: 1 }, undefined]);
   });
 });
 

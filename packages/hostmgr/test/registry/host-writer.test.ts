@@ -197,6 +197,19 @@ describe("a writer", () => {
     expect(writes.length).toBeLessThanOrEqual(6);
   });
 
+  it("writes the failure of a flapping host at once, and its recovery after three minutes (P10)", async () => {
+    const { fsm, writer, see, turn } = setUp();
+    see("a");
+    for (let i = 0; i <= 20; i++) turn("a", i % 2 === 1, i * 1_000);
+    const stateAt = (nowMs: number) => writer.write(nowMs).then(() => fsm.record("a")?.state);
+    expect(await stateAt(21_000)).toBe("healthy");
+    turn("a", true, 30_000);
+    expect(await stateAt(31_000)).toBe("down");
+    turn("a", false, minute);
+    expect([await stateAt(3 * minute), await stateAt(4 * minute)]).toEqual(["down", "healthy"]);
+    expect(fsm.record("a")?.isFlapping).toBe(true);
+  });
+
   it("writes the current state in the end, within its limit of commands", async () => {
     const step = fc.record({
       host: fc.nat(4),

@@ -98,10 +98,10 @@ it("a host that reported before a restart is silent when it does not return", ()
   expect(hosts.detector.reporting("web-3")?.is).toBe("silent");
 });
 
-it("calls no host silent when nearly all are at once, since this broker is cut off", () => {
+it("waits when nearly all hosts stop at once, since this broker may be cut off", () => {
   const hosts = new Hosts({ localHosts: ["here"] });
   hosts.pass(11 * minute, [...names(10), "here"]);
-  const found = hosts.pass(30 * minute, ["here"]);
+  const found = hosts.pass(4 * minute, ["here"]);
   expect(found).toHaveLength(10);
   expect(found).not.toContainEqual(expect.stringContaining("silent"));
   expect(hosts.detector.cutOff).toMatchObject({ of: 10 });
@@ -120,16 +120,16 @@ it("calls hosts silent when half of them are at once, or an administrator says s
   expect(hosts.detector.scan(hosts.nowMs, true, true).changed).toHaveLength(5);
 });
 
-it("time in which the event loop stood still, or other brokers could not be reached, is no silence", () => {
+it("a stall or an unreachable broker delays the silence of a host, but not its lateness", () => {
   const hosts = new Hosts();
   hosts.pass(11 * minute, names(3));
   hosts.nowMs += 10 * minute;
-  expect(hosts.pass(15 * second, names(3))).toEqual([]);
-  expect(hosts.pass(10 * minute, names(2), false)).toEqual([]);
-  expect(hosts.pass(5 * minute, names(2))).toEqual(["web-3 late", "web-3 silent"]);
+  expect(hosts.pass(15 * second, names(3))).toEqual(names(3).map((key) => `${key} late`));
+  expect(hosts.pass(5 * minute, names(2), false)).toEqual(["web-3 late"]);
+  expect(hosts.pass(30 * second, names(2), false)).toEqual(["web-3 silent"]);
 });
 
-it("learns no rhythm from gaps in which the listening time stood still", () => {
+it("learns the true interval while it is stalled again and again", () => {
   const hosts = new Hosts();
   for (let i = 0; i < 12; i++) {
     hosts.pass(9 * second, [], false);

@@ -30,6 +30,8 @@ export class Brokers {
   readonly brokers: Broker[] = [];
   /** Unreachable hosts: `host` for all brokers, or `broker>host` for one. */
   readonly dead: Set<string> = new Set();
+  /** Hosts that refuse connections. */
+  readonly refusing: Set<string> = new Set();
   /** By how much each broker's event loop is late. */
   readonly lagMs: Map<string, number> = new Map();
   /** Whether a broker sends a handover when it loses a host. */
@@ -87,6 +89,7 @@ export class Brokers {
     });
     const connect = async ({ host }: { readonly host: string }): Promise<void> => {
       probed.push(host);
+      if (this.refusing.has(host)) throw Object.assign(new Error("refused"), { code: "ECONNREFUSED" });
       if (this.isDead(id, host)) throw new Error(`${host} does not answer`);
     };
     const confirmer: Confirmer = {

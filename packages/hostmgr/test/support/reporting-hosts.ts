@@ -44,6 +44,7 @@ const quietMs = hour;
 /** The number of times a day that the broker is cut off, and the longest duration. */
 const cutOffsPerDay = 4;
 const cutOffMsMax = 10 * minute;
+const doubtMs = 5 * minute;
 /** The number of times a day that a tenth of all hosts dies at once. */
 const racksPerDay = 8;
 /** The extra time allowed for detecting deaths that the broker could not notice at once. */
@@ -79,6 +80,7 @@ export function simulateHosts({ hosts: count, lengthMs, seed }: SimulationOption
   const outcome = { reports: 0, deaths: 0, stops: 0, restarts: 0, slowestIntervals: 0 };
   const unnamed = new Set<SimulatedHost>();
   let deafUntilMs = 0;
+  let cutOffSinceMs = 0;
 
   const hear = (host: SimulatedHost, atMs: number, delayMs: number): void => {
     outcome.reports++;
@@ -115,6 +117,7 @@ export function simulateHosts({ hosts: count, lengthMs, seed }: SimulationOption
     }
   };
   const happen = (host: SimulatedHost, nowMs: number, kind = random() * 3): void => {
+    if (detector.reporting(host.key)?.is === "silent") return;
     if (host.fate !== "reports" || host.backlog > 0 || nowMs - host.changedMs < quietMs) return;
     if (kind < 1) end(host, "dead", nowMs);
     else if (kind < 2) end(host, "stopped", nowMs);
@@ -134,6 +137,7 @@ export function simulateHosts({ hosts: count, lengthMs, seed }: SimulationOption
       if (Math.ceil(host.nextMs / scanMs) === scan) report(host, nowMs);
     calendar.delete(scan);
     const canHear = nowMs >= deafUntilMs;
+    if (nowMs >= deafUntilMs + excusedMs) cutOffSinceMs = nowMs;
     if (nowMs > quietMs && canHear) {
       if (random() < perScan) happen(hosts[Math.floor(random() * count)]!, nowMs);
       if (random() < (racksPerDay * scanMs) / (24 * hour))
@@ -145,6 +149,8 @@ export function simulateHosts({ hosts: count, lengthMs, seed }: SimulationOption
       if (detector.reporting(key)?.is !== "silent") continue;
       const host = byKey.get(key)!;
       const intervals = (nowMs - host.heardMs) / host.intervalMs;
+      // A doubt delays the verdict by five minutes at most, so a long cut-off makes live hosts silent.
+      if (isExcused && host.fate === "reports" && nowMs - cutOffSinceMs >= doubtMs) continue;
       if (!unnamed.delete(host)) mistakes.push(`${nowMs}: ${key} is called silent, and ${host.fate}`);
       else if (!isExcused) outcome.slowestIntervals = Math.max(outcome.slowestIntervals, intervals);
     }
@@ -158,7 +164,7 @@ export function simulateHosts({ hosts: count, lengthMs, seed }: SimulationOption
 }
 
 /** Mulberry32: numbers from 0 to 1, the same for each seed. */
-function randomOf(seed: number): () => number {
+export function randomOf(seed: number): () => number {
   let state = seed;
   return () => {
     state = (state + 0x6d2b79f5) | 0;

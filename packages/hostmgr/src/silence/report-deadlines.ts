@@ -1,5 +1,5 @@
-import { type CutOff, type CutOffOptions, cutOffOf, defaultCutOffOptions } from "./cut-off.ts";
-import { ListeningTime, returnTimeMs } from "./listening-time.ts";
+import { type DoubtOptions, defaultDoubtOptions } from "../decision/broker-condition.ts";
+import { reconnectMs, returnedIntervals } from "../decision/down-decision.ts";
 import { type KnownRhythm, ReportRhythm } from "./report-rhythm.ts";
 import { ShortLivedKinds } from "./short-lived.ts";
 
@@ -43,8 +43,8 @@ export interface FormerRhythm extends KeptRhythm {
   readonly awayMs: number;
 }
 
-export interface SilenceDetectorOptions extends CutOffOptions {
-  /** The interval at which {@link SilenceDetector.scan} is called. Default 250 ms. */
+export interface SilenceDetectorOptions extends DoubtOptions {
+  /** The interval at which hosts are scanned for overdue reports. Default 250 ms. */
   readonly scanMs: number;
   /** How long it may take until this broker learns of a report that another broker received. Default 0 ms. */
   readonly newsDelayMs: number;
@@ -56,7 +56,7 @@ export interface SilenceDetectorOptions extends CutOffOptions {
 }
 
 export const defaultSilenceDetectorOptions: SilenceDetectorOptions = Object.freeze({
-  ...defaultCutOffOptions,
+  ...defaultDoubtOptions,
   scanMs: 250,
   newsDelayMs: 0,
   shortLivedMs: 600_000,
@@ -87,35 +87,46 @@ const lateShare = 0.7;
 const lateMsMin = 5_000;
 /** After this time a host that stopped early is not expected to return, in milliseconds. */
 const awayMs = 3_600_000;
-/** After reconnecting, a sender is expected to report within this many intervals. */
-const returnedIntervals = 1.5;
-/** A gap between reports is not learned from if the broker was able to receive reports for less than this fraction of it. */
-const listenedShareMin = 0.75;
+/** A gap of more than this many intervals means that a report was lost. */
+const lostIntervals = 1.5;
+/** How long a host may be late while its interval may have changed, in milliseconds. */
+const allowanceMsMax = 300_000;
+
+export interface ReportDeadlinesDeps {
+  readonly mayEnd: MayEnd;
+  /** Whether a silent host has been marked as down. */
+  readonly isDown: (key: string) => boolean;
+  /** Whether this broker may have missed reports since a time. */
+  readonly mayHaveMissed: (sinceMs: number) => boolean;
+}
+
+/** What is known of a host that was reporting before this broker began to watch it. */
+export interface Expectation {
+  readonly lastMs: number;
+  readonly is: Reporting["is"];
+  /** Its saved pattern, which applies until the interval is learned again. Without it the host may be silent for 15 minutes. */
+  readonly former: FormerRhythm | undefined;
+  /** Whether no broker has received a report since `lastMs`. Otherwise the wait for the next report begins now. */
+  readonly isLastKnown?: boolean;
+}
 
 /**
- * Finds hosts that have stopped reporting, each by its own interval. It does no I/O, and the caller supplies monotonic times.
- *
- * Only time in which this broker can receive reports counts as silence; see `ListeningTime`. When nearly all hosts fall silent at
- * once, this broker's network is the likelier cause, and none is marked as silent; see `cutOffOf`.
+ * Finds hosts whose reports are late or have stopped, each by its own interval. It states the facts whatever their cause, and
+ * `decideDown` draws the conclusion. It does no I/O, and the caller supplies monotonic times.
  */
-export class SilenceDetector {
+export class ReportDeadlines {
   #options: SilenceDetectorOptions;
-  readonly #time: ListeningTime;
+  readonly #deps: ReportDeadlinesDeps;
   readonly #hosts = new Map<string, TrackedHost>();
   readonly #shortLived = new ShortLivedKinds();
-  readonly #mayEnd: MayEnd;
-  #cutOff: CutOff | undefined;
-  /** The earliest listening time at which any host can change its state. Earlier scans return at once. */
+  #scannedMs: number;
+  /** The earliest time at which any host can change its state. Earlier scans return at once. */
   #dueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    nowMs: number,
-    options: Partial<SilenceDetectorOptions> = {},
-    mayEnd: MayEnd = () => undefined,
-  ) {
-    this.#mayEnd = mayEnd;
-    this.#options = { ...defaultSilenceDetectorOptions, ...options };
-    this.#time = new ListeningTime(nowMs, this.#options.scanMs);
+  constructor(nowMs: number, options: SilenceDetectorOptions, deps: ReportDeadlinesDeps) {
+    this.#scannedMs = nowMs;
+    this.#options = options;
+    this.#deps = deps;
   }
 
   /** Changes {@link SilenceDetectorOptions.shortLivedMs} for hosts that stop from now on. */
@@ -128,11 +139,6 @@ export class SilenceDetector {
     return this.#hosts.size;
   }
 
-  /** Set while nearly all hosts have stopped reporting. None is marked as silent meanwhile. */
-  get cutOff(): CutOff | undefined {
-    return this.#cutOff;
-  }
-
   /** Returns a host's reporting state; undefined if it has not reported often enough for its interval to be known. */
   reporting(key: string): Reporting | undefined {
     const host = this.#hosts.get(key);
@@ -141,10 +147,19 @@ export class SilenceDetector {
       : undefined;
   }
 
+  /** Returns a host's usual rhythm; undefined while it is not known. */
+  rhythm(key: string): KeptRhythm | undefined {
+    const host = this.#hosts.get(key);
+    if (host?.intervalMs === undefined) return undefined;
+    return { intervalMs: host.intervalMs, silentAfterMs: host.usualSilentAfterMs, lastMs: host.lastMs };
+  }
+
   /** The rhythms that are known, by key. */
   *rhythms(): Generator<readonly [key: string, rhythm: KeptRhythm]> {
-    for (const [key, { intervalMs, silentAfterMs, lastMs }] of this.#hosts)
-      if (intervalMs !== undefined) yield [key, { intervalMs, silentAfterMs, lastMs }];
+    for (const key of this.#hosts.keys()) {
+      const rhythm = this.rhythm(key);
+      if (rhythm !== undefined) yield [key, rhythm];
+    }
   }
 
   /** Counts a report. O(1). @returns whether the host was late, silent or not known until now */
@@ -158,12 +173,12 @@ export class SilenceDetector {
       this.#dueMs = Number.NEGATIVE_INFINITY;
       return false;
     }
-    // An old report counts only as part of a backlog, that is, if it continues the reports of a host that is not silent yet.
-    const isBacklog = host !== undefined && host.is !== "silent" && timestampMs > host.timestampMs;
+    const isDown = host?.is === "silent" && this.#deps.isDown(key);
+    // An old report counts only as part of a backlog, that is, if it continues the reports of a host that is not down yet.
+    const isBacklog = host !== undefined && !isDown && timestampMs > host.timestampMs;
     if (delayMs > freshMs && !isBacklog) return false;
-    const listenedMs = this.#time.at(atMs);
     if (host === undefined) {
-      const rhythm = new ReportRhythm(listenedMs, delayMs, known);
+      const rhythm = new ReportRhythm(atMs, delayMs, known);
       const heard = new TrackedHost(rhythm, atMs, false);
       heard.timestampMs = timestampMs;
       this.#hosts.set(key, heard);
@@ -171,45 +186,50 @@ export class SilenceDetector {
       return heard.isKnown;
     }
     // Samples from before the silence do not end it, even if they arrive now.
-    if (host.is === "silent" && timestampMs <= host.timestampMs) return false;
+    if (isDown && timestampMs <= host.timestampMs) return false;
     host.timestampMs = timestampMs;
     const wasKnown = host.isKnown;
-    // The host was wrongly taken for silent, so the interval that was saved before the restart no longer applies.
-    if (host.is === "silent" && !host.isExpected) host.former = undefined;
+    // A gap is not learned from if this broker may have caused it, or if too few others are known to recognize it as an outage. A
+    // second one in a row is, since the interval may have changed.
+    host.isGapSkipped =
+      !host.isGapSkipped &&
+      !host.isExpected &&
+      atMs - host.lastMs > lostIntervals * (host.intervalMs ?? Number.POSITIVE_INFINITY) &&
+      (host.rhythm.intervalMs === undefined || this.#deps.mayHaveMissed(host.lastMs));
+    // The host was wrongly taken for silent, so its saved interval no longer applies.
+    if (isDown && !host.isExpected && !host.isGapSkipped) host.former = undefined;
     if (host.isExpected || (known !== undefined && host.rhythm.intervalMs === undefined))
-      host.rhythm = new ReportRhythm(listenedMs, delayMs, known);
-    else if (listenedMs - host.rhythm.lastMs < (atMs - host.lastMs) * listenedShareMin)
-      host.rhythm.skipTo(listenedMs, delayMs);
-    else host.rhythm.heard(listenedMs, delayMs);
+      host.rhythm = new ReportRhythm(atMs, delayMs, known);
+    else if (host.isGapSkipped) host.rhythm.skipTo(atMs, delayMs);
+    else host.rhythm.heard(atMs, delayMs);
     if (atMs > host.lastMs) host.lastMs = atMs;
     if (timestampMs > host.endMs) host.endMs = Number.POSITIVE_INFINITY;
     host.isExpected = false;
     host.updateDeadlines();
     this.#dueMs = Math.min(this.#dueMs, host.lateMs);
     // A delayed notification of an old report does not make a late or silent host regular again.
-    if (host.is === "regular" || this.#time.now >= host.lateMs) return host.isKnown !== wasKnown;
+    if (host.is === "regular" || this.#scannedMs >= host.lateMs) return host.isKnown !== wasKnown;
     host.is = "regular";
     return true;
   }
 
-  /**
-   * Starts tracking a host that was reporting before this broker began to watch it.
-   *
-   * @param isSilent - whether the host was already silent
-   * @param former - its saved pattern, which applies until the interval is learned again. Without it the host may be silent for
-   * 15 minutes
-   */
-  expect(key: string, lastMs: number, isSilent: boolean, former?: FormerRhythm): void {
+  /** Starts tracking a host that was reporting before this broker began to watch it. */
+  expect(
+    key: string,
+    { lastMs, is, former, isLastKnown }: Expectation,
+    nowMs: number = this.#scannedMs,
+  ): void {
     const known = this.#hosts.get(key);
     if (known !== undefined) {
       known.isSettled = true;
       return;
     }
-    const host = new TrackedHost(new ReportRhythm(this.#time.now), lastMs, true);
-    if (isSilent) host.is = "silent";
+    const host = new TrackedHost(new ReportRhythm(nowMs), lastMs, true);
+    host.is = is;
     host.isExpected = true;
     host.former = former;
     host.updateDeadlines();
+    if (isLastKnown === true) host.lateMs -= nowMs - lastMs;
     this.#dueMs = Math.min(this.#dueMs, host.lateMs);
     this.#hosts.set(key, host);
   }
@@ -218,57 +238,41 @@ export class SilenceDetector {
     this.#hosts.delete(key);
   }
 
-  /**
-   * Finds the hosts that are late or silent now. O(hosts), and O(1) until the first of them can be late.
-   *
-   * @param canHear - whether this broker learns of all reports that other brokers receive
-   * @param isForced - whether to mark hosts as silent even if a cut-off is suspected
-   */
-  scan(nowMs: number, canHear = true, isForced = false): SilenceScan {
-    this.#time.advance(nowMs, canHear && this.#cutOff === undefined);
-    const listenedMs = this.#time.now - this.#options.newsDelayMs;
+  /** Finds the hosts that are late or silent now. O(hosts), and O(1) until the first of them can be late. */
+  scan(nowMs: number): SilenceScan {
+    this.#scannedMs = nowMs;
+    const knownMs = nowMs - this.#options.newsDelayMs;
     const changed: string[] = [];
     const ended: string[] = [];
-    if (listenedMs < this.#dueMs) return { changed, ended };
+    if (knownMs < this.#dueMs) return { changed, ended };
     this.#dueMs = Number.POSITIVE_INFINITY;
-    const overdue: string[] = [];
     const away: string[] = [];
     const lapsed: string[] = [];
     for (const [key, host] of this.#hosts) {
       this.#dueMs = Math.min(this.#dueMs, host.dueMs);
-      if (listenedMs < host.lateMs) continue;
+      if (knownMs < host.lateMs) continue;
       if (host.is === "silent") {
         // The end marker may arrive after the host was already marked as silent.
         if (host.hasEnded) ended.push(key);
-        else if (!host.isSettled && listenedMs >= host.silentMs + awayMs) away.push(key);
-      } else if (listenedMs >= host.silentMs) {
+        else if (!host.isSettled && knownMs >= host.silentMs + awayMs) away.push(key);
+      } else if (knownMs >= host.silentMs) {
         const outcome = this.#classify(key, host);
-        (outcome === "ended" ? ended : outcome === "lapsed" ? lapsed : overdue).push(key);
-      } else if (host.is === "regular" && !host.hasEnded && this.#mayEnd(key, host.lastMs) !== true) {
+        (outcome === "ended" ? ended : outcome === "lapsed" ? lapsed : changed).push(key);
+        host.is = "silent";
+      } else if (host.is === "regular" && !host.hasEnded && this.#deps.mayEnd(key, host.lastMs) !== true) {
         host.is = "late";
         changed.push(key);
       }
     }
     if (away.length > 0) ended.push(...this.#shortLived.learn(away));
     for (const key of [...ended, ...lapsed]) this.#hosts.delete(key);
-    // Keep scanning while hosts are overdue. During a cut-off the listening time is paused, so `#dueMs` would never be reached.
-    if (overdue.length > 0) this.#dueMs = Number.NEGATIVE_INFINITY;
-    this.#cutOff = isForced
-      ? undefined
-      : cutOffOf(this.#hosts, overdue, nowMs, this.#options, this.#cutOff, this.#mayEnd);
-    const is = isForced || (this.#cutOff === undefined && this.#time.isRunning) ? "silent" : "late";
-    for (const key of overdue) {
-      const host = this.#hosts.get(key)!;
-      if (host.is !== is) changed.push(key);
-      host.is = is;
-    }
     return { changed, ended, lapsed };
   }
 
   /** Decides on a host whose reports have stopped. */
   #classify(key: string, host: TrackedHost): "ended" | "lapsed" | "overdue" {
     if (host.hasEnded) return "ended";
-    const mayEnd = this.#mayEnd(key, host.lastMs);
+    const mayEnd = this.#deps.mayEnd(key, host.lastMs);
     if (mayEnd === undefined) {
       host.isSettled ||= host.rhythm.ageMs >= this.#options.shortLivedMs;
       return !host.isSettled && this.#shortLived.has(key) ? "ended" : "overdue";
@@ -283,7 +287,7 @@ export class SilenceDetector {
 class TrackedHost {
   is: Reporting["is"] = "regular";
   rhythm: ReportRhythm;
-  /** When its last report arrived, by the monotonic clock. `lateMs` and `silentMs` are in listening time. */
+  /** When its last report arrived, by the monotonic clock. */
   lastMs: number;
   /** The timestamp of its last report, by the monotonic clock. */
   timestampMs: number;
@@ -293,7 +297,11 @@ class TrackedHost {
   endMs: number = Number.POSITIVE_INFINITY;
   /** Whether the host was taken over by `expect`, and has not reported since. */
   isExpected = false;
+  /** Whether the gap before the last report was left out of the rhythm. */
+  isGapSkipped = false;
   former: FormerRhythm | undefined;
+  /** The usual timeout when the interval was last known. It applies while the interval is learned again. */
+  #usualMs: number | undefined;
   lateMs = 0;
   silentMs = 0;
 
@@ -314,12 +322,16 @@ class TrackedHost {
     return this.rhythm.intervalMs ?? this.former?.intervalMs;
   }
 
+  get usualSilentAfterMs(): number {
+    return this.rhythm.intervalMs === undefined ? this.silentAfterMs : this.rhythm.usualSilentAfterMs;
+  }
+
   get silentAfterMs(): number {
     const { rhythm, former } = this;
     return (rhythm.intervalMs === undefined ? (former ?? rhythm) : rhythm).silentAfterMs;
   }
 
-  /** The earliest listening time at which a scan can change the host's state. */
+  /** The earliest time at which a scan can change the host's state. */
   get dueMs(): number {
     if (this.is !== "silent" || this.hasEnded) return this.is === "late" ? this.silentMs : this.lateMs;
     return this.isSettled ? Number.POSITIVE_INFINITY : this.silentMs + awayMs;
@@ -333,9 +345,12 @@ class TrackedHost {
   updateDeadlines(): void {
     const { lastMs } = this.rhythm;
     const former = this.isExpected ? this.former : undefined;
-    const returnedMs = former ? returnTimeMs(former.awayMs) + returnedIntervals * former.intervalMs : 0;
-    const silentAfterMs = Math.max(this.silentAfterMs, returnedMs);
-    this.silentMs = lastMs + silentAfterMs;
-    this.lateMs = lastMs + Math.max(silentAfterMs * lateShare, Math.min(silentAfterMs, lateMsMin));
+    const returnedMs = former ? reconnectMs(former.awayMs) + returnedIntervals * former.intervalMs : 0;
+    if (this.intervalMs !== undefined) this.#usualMs = this.usualSilentAfterMs;
+    const usualMs = Math.min(this.#usualMs ?? this.silentAfterMs, this.silentAfterMs);
+    this.lateMs = lastMs + Math.max(usualMs * lateShare, Math.min(usualMs, lateMsMin));
+    // Allowances do not postpone the lateness, and postpone the silence by a limited time (P10, P11).
+    const allowedMs = Math.min(lastMs + this.silentAfterMs, this.lateMs + allowanceMsMax);
+    this.silentMs = Math.max(allowedMs, lastMs + usualMs, lastMs + returnedMs);
   }
 }

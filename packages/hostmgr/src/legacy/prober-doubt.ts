@@ -1,3 +1,5 @@
+import type { Doubt } from "../decision/failing-hosts.ts";
+
 /** When a prober does not trust its own results. */
 export interface ProberDoubtOptions {
   /** The length of a round, in which each host is checked once. Default 30,000 ms. */
@@ -20,15 +22,6 @@ export const defaultProberDoubtOptions: ProberDoubtOptions = Object.freeze({
   scoreMax: 7,
 });
 
-/** Why a prober does not trust its results. */
-export interface Doubt {
-  readonly score: number;
-  readonly sinceMs: number;
-  readonly reason: string;
-  /** Whether most hosts failed in this round or the last one. Then the results are of no use to other brokers either. */
-  readonly isCutOff: boolean;
-}
-
 /**
  * Decides whether a prober can trust its results. When most of its hosts fail within a round, or its event loop is late, its own
  * network or processor is the likelier cause. Each such round raises a score, each other round lowers it. While the score is
@@ -36,6 +29,7 @@ export interface Doubt {
  *
  * Hosts that are down already do not count. Otherwise a fleet that is half switched off would raise the score for ever.
  *
+ * @deprecated Its doubt has no time limit, so `HostMonitor` no longer uses it. See `HostMonitor.doubt`.
  * @see Dadgar, Phillips, Currey, Lifeguard: Local Health Awareness for More Accurate Failure Detection, 2018, §IV-A
  */
 export class ProberDoubt {

@@ -1,3 +1,5 @@
+import type { GuardAlarm } from "../decision/failing-hosts.ts";
+
 /** The thresholds at which simultaneous failures are treated as suspicious. */
 export interface MassFailureGuardOptions {
   /** The fraction of hosts that may go down within a window. Default 0.15. When more fail, none is marked as down. */
@@ -26,23 +28,12 @@ export interface GuardRound {
   readonly looking: number;
 }
 
-/** An alarm of the guard. */
-export interface GuardAlarm {
-  readonly sinceMs: number;
-  /** The hosts that were failing, or had gone down within the window, when the alarm began. */
-  readonly failing: number;
-  readonly of: number;
-  /** When it ends if no more hosts fail; undefined while too many are failing. */
-  readonly endsAtMs: number | undefined;
-}
-
 /**
  * Keeps hosts from being marked as down when many fail at once, because the likelier cause is the broker's own network. An alarm
  * begins when more than a share of the hosts are failing or went down within a window. It ends after some windows without that,
  * or by {@link force}.
  *
- * Unlike Eureka's self-preservation mode the alarm always ends: hosts that were removed on purpose and hosts that are already
- * down do not count.
+ * @deprecated Its alarm lasts as long as the hosts fail, so `HostMonitor` no longer uses it. See `HostMonitor.alarm`.
  */
 export class MassFailureGuard {
   readonly #options: MassFailureGuardOptions;

@@ -1,0 +1,188 @@
+import type { CheckSpec } from "../checks/check-spec.ts";
+import type { CheckState } from "../checks/check-state.ts";
+import type { SecondOpinions } from "../checks/second-opinion.ts";
+import { type Host, isHealth } from "../registry/host.ts";
+import type { HostRegistry } from "../registry/host-registry.ts";
+import type { MonitorClock } from "../registry/monitor-clock.ts";
+import { failedCheckReason, reportReasons, verdictOn } from "../registry/verdict.ts";
+import type { BrokerCondition } from "./broker-condition.ts";
+import { type DoubtReason, decideDown, type Failure, type PeerOpinion } from "./down-decision.ts";
+
+/** A mass failure whose hosts are still suspect, because the broker doubts that they are down. */
+export interface GuardAlarm {
+  readonly sinceMs: number;
+  /** The hosts that are late or failing now. */
+  readonly failing: number;
+  /** The watched hosts that are not down. */
+  readonly of: number;
+  /** Only the deprecated `MassFailureGuard` sets this. */
+  readonly endsAtMs: number | undefined;
+}
+
+/** Why a broker keeps failing hosts suspect. */
+export interface Doubt {
+  /** Always 1, except from the deprecated `ProberDoubt`. */
+  readonly score: number;
+  readonly sinceMs: number;
+  readonly reason: string;
+  /** Whether the broker may have lost its network. Then its checks are of no use to other brokers either. */
+  readonly isCutOff: boolean;
+}
+
+export interface FailingHostsDeps {
+  readonly clock: MonitorClock;
+  readonly registry: HostRegistry;
+  readonly condition: BrokerCondition;
+  readonly checksOf: (host: Host) => readonly CheckSpec[];
+  readonly opinions: SecondOpinions | undefined;
+}
+
+interface HostFailure extends Failure {
+  /** Whether another broker's checks can show that only the route from this broker is broken. */
+  readonly needsOpinion: boolean;
+}
+
+const doubtTexts: Readonly<Record<DoubtReason, string>> = {
+  unverified: "a failed check has to run again",
+  isolated: "this broker reaches neither other brokers nor hosts",
+  unconfirmed: "other brokers have not confirmed the failure",
+  interrupted: "this broker may have missed reports",
+  "cut off": "this broker may be cut off from its hosts",
+};
+
+/** Tracks the hosts that are failing but not down yet, and applies {@link decideDown} to them. Its times are monotonic. */
+export class FailingHosts {
+  readonly #deps: FailingHostsDeps;
+  readonly #alarmHostsMin: number;
+  readonly #failures = new Map<string, HostFailure>();
+  /** The hosts that the census counts, and those among them that are late or failing. */
+  readonly #standing = new Set<string>();
+  readonly #overdue = new Set<string>();
+  /** The doubt about the host that has been suspect for longest. */
+  #doubt: { readonly sinceMs: number; readonly reason: DoubtReason } | undefined;
+
+  constructor(deps: FailingHostsDeps, alarmHostsMin: number) {
+    this.#deps = deps;
+    this.#alarmHostsMin = alarmHostsMin;
+  }
+
+  get alarm(): GuardAlarm | undefined {
+    const failing = this.#overdue.size;
+    if (this.#doubt === undefined || failing < this.#alarmHostsMin) return undefined;
+    return { sinceMs: this.#doubt.sinceMs, failing, of: this.#standing.size, endsAtMs: undefined };
+  }
+
+  get doubt(): Doubt | undefined {
+    if (this.#doubt === undefined) return undefined;
+    const { sinceMs, reason } = this.#doubt;
+    const isCutOff = reason === "isolated" || reason === "cut off";
+    return { score: 1, sinceMs, reason: doubtTexts[reason], isCutOff };
+  }
+
+  /** Whether a remote host is late or failing, and not down yet. */
+  isOverdue(key: string): boolean {
+    return this.#overdue.has(key);
+  }
+
+  /**
+   * Reads the evidence about some hosts again, and decides on all failing hosts. O(keys + failing hosts).
+   *
+   * @param keys - must include every host whose evidence has improved since the last call
+   * @param nowMs - the time of the wall clock
+   * @returns the hosts that the caller must mark as down
+   */
+  decide(keys: Iterable<string>, nowMs: number, isForced: boolean): ReadonlySet<string> {
+    for (const key of keys) this.#inspect(key, nowMs);
+    const view = this.#deps.condition.assess(
+      { standing: this.#standing.size, overdue: this.#overdue.size, failures: this.#failures.values() },
+      isForced,
+    );
+    const down = new Set<string>();
+    this.#doubt = undefined;
+    for (const [key, failure] of this.#failures) {
+      const decision = decideDown(failure, this.#opinionOn(key, failure), view);
+      if (decision === "down") down.add(key);
+      else if (this.#doubt === undefined || failure.sinceMs < this.#doubt.sinceMs)
+        this.#doubt = { sinceMs: failure.sinceMs, reason: decision };
+    }
+    for (const key of down) this.forget(key);
+    return down;
+  }
+
+  forget(key: string): void {
+    this.#failures.delete(key);
+    this.#standing.delete(key);
+    this.#overdue.delete(key);
+  }
+
+  #opinionOn(key: string, { needsOpinion }: HostFailure): PeerOpinion {
+    const { opinions, condition } = this.#deps;
+    if (!needsOpinion || opinions === undefined || !condition.hasPeers) return "unknown";
+    return opinions.opinionOf(key) ?? "pending";
+  }
+
+  #inspect(key: string, nowMs: number): void {
+    const { registry, condition } = this.#deps;
+    const host = registry.host(key);
+    const verdict = host && verdictOn(host, nowMs, true, registry.verdictOptions);
+    if (
+      !host ||
+      !verdict ||
+      !isHealth(verdict.state) ||
+      (host.state === "down" && verdict.state === "down")
+    ) {
+      this.forget(key);
+      return;
+    }
+    const failure = verdict.state === "down" ? this.#failureOf(host, verdict.reason) : undefined;
+    if (failure === undefined) this.#failures.delete(key);
+    else this.#failures.set(key, failure);
+    const isCounted = wasUp(host) && !condition.isLocal(key) && failure?.kind !== "answered";
+    const isOverdue = failure !== undefined || verdict.state === "suspect" || hasUnansweredCheck(host);
+    include(this.#standing, key, isCounted);
+    include(this.#overdue, key, isCounted && isOverdue);
+  }
+
+  #failureOf(host: Host, reason: string): HostFailure {
+    const { clock, registry, condition, checksOf } = this.#deps;
+    const { key, state, checks, reporting } = host;
+    // The replicated record has this time, so neither a restart nor a new owner extends the deadline.
+    const sinceMs = state === "suspect" ? clock.toMonotonic(host.sinceMs) : clock.monotonicNow();
+    const failure = { sinceMs, isLocal: condition.isLocal(key), needsOpinion: false };
+    const failed = [...checks.values()].flatMap(({ status, last }) =>
+      status === "critical" && last?.status === "critical" ? [last] : [],
+    );
+    if (failed.some(({ isAnswered }) => isAnswered)) return { ...failure, kind: "answered", intervalMs: 0 };
+    if (reason !== failedCheckReason) {
+      const reportMs = reason === reportReasons.silent ? reporting?.intervalMs : undefined;
+      const intervalMs = reportMs ?? host.formerHeartbeatMs ?? registry.verdictOptions.heartbeatMs;
+      return { ...failure, kind: "silent", intervalMs };
+    }
+    const spec = checksOf(host).find(({ checkId }) => checkId === failed[0]?.checkId);
+    if (spec === undefined) return { ...failure, kind: "unverified", intervalMs: 0 };
+    // Other brokers report whether any check passes, which says nothing about one service of a live host.
+    const needsOpinion = [...checks.values()].every(isUnanswered);
+    return { ...failure, kind: "unanswered", intervalMs: spec.intervalMs, needsOpinion };
+  }
+}
+
+function include(keys: Set<string>, key: string, isIncluded: boolean): void {
+  if (isIncluded) keys.add(key);
+  else keys.delete(key);
+}
+
+function isUnanswered({ last }: CheckState): boolean {
+  return last?.status === "critical" && last.isAnswered !== true;
+}
+
+function hasUnansweredCheck({ checks }: Host): boolean {
+  return checks.size > 0 && [...checks.values()].some(isUnanswered);
+}
+
+/** Whether a host was ever up, as this broker or a previous owner found. One that never was says nothing about the network. */
+function wasUp({ lastReportMs, lastHeartbeatMs, state, transitions }: Host): boolean {
+  if (lastReportMs !== undefined || lastHeartbeatMs !== undefined) return true;
+  // The host may have been suspect since its first evaluation, so use the state before that.
+  const before = state === "suspect" ? transitions.at(-1)?.from : state;
+  return before === undefined || isHealth(before);
+}

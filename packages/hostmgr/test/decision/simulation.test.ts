@@ -1,0 +1,40 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import { type FleetScenario, FleetSimulation } from "../support/fleet-simulation.ts";
+
+const isFull = process.env.MON_TEST === "full";
+
+const seconds = (min: number, max: number): fc.Arbitrary<number> =>
+  fc.integer({ min, max }).map((count) => count * 1_000);
+
+function scenarios(min: number, max: number): fc.Arbitrary<FleetScenario> {
+  const fault = fc.record({
+    fault: fc.constantFrom("stall", "restart", "split", "cut"),
+    afterMs: seconds(5, 400),
+    lengthMs: fc.oneof(seconds(1, 60), seconds(61, 600)),
+  });
+  return fc.record({
+    seed: fc.integer(),
+    hosts: fc.integer({ min, max }),
+    brokers: fc.constantFrom(1, 3),
+    dyingShare: fc.oneof(fc.constant(100), fc.nat(100), fc.nat(100)).map((percent) => percent / 100),
+    isSudden: fc.boolean(),
+    faults: fc.array(fault, { maxLength: 3 }),
+  });
+}
+
+it.each([
+  { min: 1, max: 10, runs: isFull ? 1_000 : 40 },
+  { min: 11, max: 200, runs: isFull ? 300 : 15 },
+  { min: 5_000, max: 5_000, runs: isFull ? 6 : 1 },
+])(
+  "of $min to $max hosts, no overdue one is healthy, each dead one is down in time, and no live one is (P10, P11)",
+  { timeout: 400_000 },
+  async ({ min, max, runs }) => {
+    const property = fc.asyncProperty(scenarios(min, max), async (scenario) => {
+      const { down, dead } = await new FleetSimulation(scenario).run();
+      expect(down).toEqual(Array(scenario.brokers).fill(dead));
+    });
+    await fc.assert(property, { numRuns: runs, endOnFailure: true });
+  },
+);
