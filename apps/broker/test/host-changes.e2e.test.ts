@@ -23,3 +23,18 @@ it("acknowledged changes of hosts survive when all brokers are killed at once", 
     .poll(async () => (await cluster.broker("b").hosts.findHosts({ text: "web-" })).hosts)
     .toMatchObject(keys.map((key) => ({ key, maintenance: change.maintenance, labels: { rack: "7" } })));
 });
+
+it("a change of a host that cannot be replicated says so", async () => {
+  await using cluster = await BrokerCluster.start(ids);
+  await cluster.settled(ids);
+  const { hosts } = cluster.broker("a");
+  for (let i = 0; i < 9; i++) await vi.waitFor(() => hosts.registerHost({ hostId: `web-${i}` }), waiting);
+  const { key } = (await hosts.findHosts({})).hosts.find(({ brokerId }) => brokerId === "a")!;
+  await Promise.all(["b", "c"].map((nodeId) => cluster.broker(nodeId).kill()));
+
+  const maintenance = { reason: "new disk" };
+  await expect(hosts.updateHost({ key, maintenance, labels: { values: { rack: "7" } } })).rejects.toThrow(
+    `[unavailable] the change of host ${key} could not be replicated: it applies only on broker a for now`,
+  );
+  expect((await hosts.getHost({ key })).host).toMatchObject({ maintenance, labels: { rack: "7" } });
+});

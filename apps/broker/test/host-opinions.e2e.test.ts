@@ -4,19 +4,18 @@ import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
-import { HostService, HostSource, HostState } from "@mon/proto";
+import { HostService, HostState } from "@mon/proto";
 import { expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { agentOf, LoopbackServer } from "./support/identity-server.ts";
 
-it("hosts that die at once stay suspect on every broker until they are forced down", async () => {
-  await using temp = await TempDirectory.create();
+it("hosts that only their owner cannot reach stay suspect until they are forced down", async () => {
   const ids = ["a", "b", "c"];
   await using lasting = await LoopbackServer.start("127.0.0.1", 0, agentOf("lasting"));
   await using dying = await LoopbackServer.start("127.0.0.1", 0, agentOf("dying"));
-  const hostIds = Array.from({ length: 48 }, (_, i) => (i < 6 ? `lasting-${i}` : `dying-${i}`));
+  const hostIds = Array.from({ length: 48 }, (_, i) => (i < 30 ? `lasting-${i}` : `dying-${i}`));
   const ruleOf = (hosts: string, { port }: LoopbackServer) => ({
     hosts,
     port,
@@ -26,34 +25,38 @@ it("hosts that die at once stay suspect on every broker until they are forced do
     intervalMs: 1_000,
     timeoutMs: 900,
   });
-  const file = join(temp.path, "hosts.json");
-  await writeFile(file, JSON.stringify(hostIds.map((hostId) => ({ hostId }))));
   const checks = JSON.stringify([ruleOf("lasting-*", lasting), ruleOf("dying-*", dying)]);
-  await using cluster = await BrokerCluster.start(ids, [
-    ...["--set", `hosts.file=${file}`, "--set", `hosts.checks=${checks}`],
-    ...["--set", 'hosts.ranges=["127.0.0.0/8"]'],
-  ]);
+  // Without `hosts.ranges`, broker "a" may not connect to loopback addresses.
+  await using cluster = await BrokerCluster.start(["a"], ["--set", `hosts.checks=${checks}`]);
+  for (const nodeId of ["b", "c"]) await cluster.add(nodeId, ["--set", 'hosts.ranges=["127.0.0.0/8"]']);
   await cluster.settled(ids);
-  const hosts = createClient(HostService, cluster.broker("b").transport);
-  /** Resolves when the dying hosts are in the expected state, the others are up, and the given brokers are alarmed. */
-  const dyingAre = (expected: HostState, alarmed: readonly string[] = []): Promise<void> =>
+  const { hosts, monitor } = cluster.broker("b");
+  const report = { timestampMs: BigInt(Date.now()), samples: [{ name: "node_load1", value: 1 }] };
+  await monitor.push({ reports: hostIds.map((hostId) => ({ hostId, ...report })) });
+  /** Resolves with the list when the hosts of "a" and the other dying hosts have these states, and the rest are healthy. */
+  const statesAre = (ofA: HostState, ofDying: HostState) =>
     vi.waitFor(async () => {
-      const { hosts: found, alarm } = await hosts.findHosts({ sources: [HostSource.FILE], pageSize: 100 });
-      const states = Object.fromEntries(found.map(({ key, state }) => [key, state]));
-      const stateOf = (hostId: string) => (hostId.startsWith("dying") ? expected : HostState.HEALTHY);
-      expect(states).toEqual(Object.fromEntries(hostIds.map((hostId) => [hostId, stateOf(hostId)])));
-      expect(/^\d+ of \d+ hosts of (.*) failed at once/.exec(alarm)?.[1] ?? "").toBe(alarmed.join(", "));
+      const found = await hosts.findHosts({ pageSize: 100 });
+      expect(found.hosts).toHaveLength(hostIds.length);
+      for (const { key, brokerId, state } of found.hosts)
+        expect(state, key).toBe(
+          brokerId === "a" ? ofA : key.startsWith("dying") ? ofDying : HostState.HEALTHY,
+        );
+      expect(/^\d+ of \d+ hosts of a failed at once/.test(found.alarm)).toBe(ofA === HostState.SUSPECT);
+      return found.hosts;
     }, waiting);
 
-  await dyingAre(HostState.HEALTHY);
-  await dying[Symbol.asyncDispose]();
-  await dyingAre(HostState.SUSPECT, ids);
+  const all = await statesAre(HostState.SUSPECT, HostState.HEALTHY);
   const { brokers } = await hosts.forceDown({});
-  expect(brokers.map(({ brokerId, alarm, problem }) => [brokerId, alarm !== undefined, problem])).toEqual(
-    ids.map((nodeId) => [nodeId, true, ""]),
-  );
-  expect(brokers.reduce((sum, { hostsDown }) => sum + hostsDown, 0n)).toBe(42n);
-  await dyingAre(HostState.DOWN);
+  expect(
+    brokers.map(({ brokerId, alarm, hostsDown }) => [brokerId, alarm !== undefined, Number(hostsDown)]),
+  ).toEqual([
+    ["a", true, all.filter(({ brokerId }) => brokerId === "a").length],
+    ["b", false, 0],
+    ["c", false, 0],
+  ]);
+  await dying[Symbol.asyncDispose]();
+  await statesAre(HostState.DOWN, HostState.DOWN);
   // All brokers know why.
   const { hosts: down } = await hosts.findHosts({ states: [HostState.DOWN], pageSize: 100 });
   expect(new Set(down.map(({ lastTransition }) => lastTransition?.reason))).toEqual(

@@ -4,6 +4,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { promisify } from "node:util";
 import { HostState } from "@mon/proto";
 import { expect, it, onTestFinished } from "vitest";
+import { openBlackHole } from "../../../tools/harness/black-hole.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { damagedRoutes } from "./support/damaged-routes.ts";
 import { HOSTILE_TEXTS } from "./support/fleet.ts";
@@ -108,7 +109,7 @@ it("says that the store is damaged and that results are partial, and shows unfin
 it.runIf(process.env.MON_TEST === "full")(
   "marks hosts that fail all at once as down, when an admin confirms it",
   async () => {
-    // The guard only counts hosts that were up, so the port is open at first.
+    // The alarm only counts hosts that were up, so the port is open at first.
     const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
     onTestFinished(() => void server.close());
     await once(server, "listening");
@@ -131,7 +132,9 @@ it.runIf(process.env.MON_TEST === "full")(
     const count = async (state: HostState): Promise<bigint> =>
       (await alarmed.hosts.findHosts({ states: [state] })).total;
     await expect.poll(() => count(HostState.HEALTHY)).toBe(8n);
-    server.close();
+    await server[Symbol.asyncDispose]();
+    // A refused connection would mark the hosts as down without a confirmation.
+    await using _blackHole = await openBlackHole(port);
     await expect.poll(() => count(HostState.SUSPECT)).toBe(8n);
     await page.getByText("8 hosts are suspect").waitFor();
     await button.click();

@@ -90,7 +90,7 @@ describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
       /^9 hosts have gone down; .*\n\n.*\nmon-1 +9 of 10 hosts +9\nmon-2 +- +no answer\n$/,
     );
     expect(forced.stderr).toContain(
-      "mon-2 did not answer, so its mass-failure guard may still be active: mon-2 is silent",
+      "mon-2 did not answer, so its failing hosts may still be suspect: mon-2 is silent",
     );
     const { stdout } = await runToEnd(["hosts", "force", "--json", "--broker", alarmed.url]);
     expect(JSON.parse(stdout)).toEqual({

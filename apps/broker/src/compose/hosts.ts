@@ -30,6 +30,7 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     store,
     source: storage.source,
     liveness,
+    isReady: () => health.readiness.isReady,
     clock: time.knownClock,
     draining: health.lifecycle.draining,
     logger,

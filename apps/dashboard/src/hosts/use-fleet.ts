@@ -8,7 +8,7 @@ import { type Fleet, type FleetUsage, fleetFrom, usageFrom } from "./fleet.ts";
 export interface FleetStatus {
   /** Keeps its identity until a host changes. */
   readonly fleet: Fleet;
-  /** Set while a mass-failure guard is active. */
+  /** Set while a broker keeps the hosts of a mass failure suspect. */
   readonly alarm: HostAlarm | undefined;
 }
 

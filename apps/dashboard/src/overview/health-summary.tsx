@@ -81,7 +81,7 @@ function ProblemItem({ problem: { tone, title, detail, link, mayForceDown } }: {
   );
 }
 
-/** Overrides the mass-failure guards of all brokers, after a confirmation. */
+/** Makes all brokers mark their failing hosts as down, after a confirmation. */
 function ForceDown(): VNode {
   const { t } = useWording();
   const client = useClient(HostService);

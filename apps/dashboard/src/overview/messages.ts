@@ -43,7 +43,7 @@ const en = {
   oldData: (count: number): string =>
     `${counted(count, "host")} ${count === 1 ? "has" : "have"} no recent data`,
   guard: (failing: number, all: number): string => `${n(failing)} of ${counted(all, "host")} failed at once`,
-  guardDetail: "They are not marked as down, because the broker's own network is the more likely cause.",
+  guardDetail: "They are not marked as down yet, because the broker's own network may be the cause.",
   forceDown: "Mark as down",
   forceDownTitle: "Mark unreachable hosts as down",
   forceDownEffect:
@@ -118,7 +118,7 @@ export const messages: Catalogue<OverviewMessages> = {
     inState: (count, state) => `${n(count)} 台主机${state}`,
     oldData: (count) => `${n(count)} 台主机近期无数据`,
     guard: (failing, all) => `${n(all)} 台主机中有 ${n(failing)} 台同时失联`,
-    guardDetail: "更可能是 Broker 自身的网络故障，因此暂未将它们标记为宕机。",
+    guardDetail: "可能是 Broker 自身的网络故障，因此暂未将它们标记为宕机。",
     forceDown: "标记为宕机",
     forceDownTitle: "将失联主机标记为宕机",
     forceDownEffect:
@@ -143,6 +143,7 @@ export const messages: Catalogue<OverviewMessages> = {
       certificate_ends: "证书即将或已经过期",
       not_a_member: "该 Broker 不是集群成员",
       host_list: "主机文件有误",
+      broker_isolated: "此 Broker 与其他 Broker 和主机均已失联",
       hosts_unheard: "收不到任何上报",
       hosts_mixed: "多台机器使用同一主机名",
       hosts_series_limit: "主机的序列数已达上限",

@@ -52,7 +52,14 @@ const RULES_MAX = 6;
 /** From this share of their limit on, the bytes that wait for the store are a problem. */
 const IN_FLIGHT_HIGH = 0.8;
 /** Hosts and alerts are listed from their own data, and the verdict says that a broker starts or stops. */
-const LISTED_ELSEWHERE = ["hosts_silent", "hosts_alert", "broker_alert", "starting", "draining"];
+const LISTED_ELSEWHERE = [
+  "hosts_silent",
+  "hosts_suspect",
+  "hosts_alert",
+  "broker_alert",
+  "starting",
+  "draining",
+];
 
 /** Where each kind of finding is explained. All other kinds concern the cluster. */
 const PLACES: readonly (readonly [kinds: RegExp, area: Problem["area"], to: string])[] = [

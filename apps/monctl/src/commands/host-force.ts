@@ -7,13 +7,13 @@ import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import type { View } from "../view.ts";
 
-/** Adds `hosts force`, which overrides the mass-failure guard so that failing hosts are marked down. */
+/** Adds `hosts force`, which marks failing hosts down without waiting for the doubts of brokers to end. */
 export function addHostForce(hosts: Command, choose: Choose): void {
   hosts
     .command("force")
-    .summary("override the mass-failure guard, and mark failing hosts down")
+    .summary("mark failing hosts down now")
     .description(
-      "If more than 15 % of a broker's hosts fail at once, it assumes a fault of its own and leaves them suspect. If you know that they are " +
+      "While its own network may be the cause, a broker leaves failing hosts suspect, for up to hosts.doubtTimeoutMs. If you know that they are " +
         "down, this command marks them down on all brokers, along with any that fail in the next two minutes. Exits 1 when a broker does not answer.",
     )
     .addHelpText("after", examples("monctl hosts force", "monctl hosts force --json | jq .hostsDown"))
@@ -37,7 +37,7 @@ function forcedView(brokers: readonly ForcedBroker[]): View {
     ids: brokers.map(({ brokerId }) => printable(brokerId)),
     notes: silent.map(
       ({ brokerId, problem }) =>
-        `${printable(brokerId)} did not answer, so its mass-failure guard may still be active: ${printable(problem)}`,
+        `${printable(brokerId)} did not answer, so its failing hosts may still be suspect: ${printable(problem)}`,
     ),
     table: ({ headers, style }) => {
       const went = hostsDown === 1n ? "1 host has" : `${hostsDown} hosts have`;

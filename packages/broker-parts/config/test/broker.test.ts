@@ -118,6 +118,7 @@ describe("the broker's configuration", () => {
         checks: [],
         scriptFolders: [],
         shortLivedMs: 600_000,
+        doubtTimeoutMs: 300_000,
         scan: { ranges: [], excludes: [], port: 7_410, intervalMs: 3_600_000, probesPerSecond: 500 },
         multicast: { secret: undefined, group: "239.255.77.79", port: 7_446, interfaces: [] },
       },

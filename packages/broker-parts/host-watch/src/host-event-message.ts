@@ -95,7 +95,7 @@ export function eventOf({ key, word }: wire.HostWord, aheadMs = 0): HostEvent | 
 const { TAKEN, REFUSED, ELSEWHERE } = wire.HostWordFate;
 
 export function outcomeMessage(outcome: HostEventOutcome): wire.HostWordFate {
-  return { applied: TAKEN, refused: REFUSED, "not owner": ELSEWHERE }[outcome];
+  return { applied: TAKEN, unreplicated: TAKEN, refused: REFUSED, "not owner": ELSEWHERE }[outcome];
 }
 
 export function outcomeOf(fate: wire.HostWordFate): HostEventOutcome {

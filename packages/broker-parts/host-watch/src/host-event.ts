@@ -28,6 +28,8 @@ export type HostEvent = { readonly key: string } & (
 
 export type HostEventOutcome =
   | "applied"
+  /** The owner has applied a requested change, but could not replicate it yet. */
+  | "unreplicated"
   /** The host is unknown, the source did not name it, or the limit of hosts is reached. */
   | "refused"
   /** Another broker watches the host. */

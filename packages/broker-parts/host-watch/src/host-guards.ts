@@ -15,7 +15,7 @@ export interface HostGuardsDeps {
   readonly logger: Logger;
 }
 
-/** The result of overriding one broker's mass-failure guard. */
+/** The result of overriding one broker's doubts. */
 export interface ForcedBroker {
   readonly brokerId: string;
   /** The alarm that it ended, if there was one. */
@@ -29,7 +29,7 @@ export interface ForcedBroker {
 const alarmOptions: CallOptions = { timeoutMs: 1_000 };
 const forceOptions: CallOptions = { timeoutMs: 5_000 };
 
-/** The mass-failure guards of all brokers. Each guards the hosts that its broker watches. */
+/** Reads and overrides the doubts of all brokers about their failing hosts. */
 export class HostGuards {
   readonly #deps: HostGuardsDeps;
 
@@ -37,7 +37,7 @@ export class HostGuards {
     this.#deps = deps;
   }
 
-  /** Set while this broker's guard is active: then it marks no host as down without confirmation by another broker. */
+  /** Set while this broker keeps the hosts of a mass failure suspect. */
   get ownAlarm(): GuardAlarm | undefined {
     return this.#deps.own.alarm;
   }
@@ -59,21 +59,19 @@ export class HostGuards {
     return alarms;
   }
 
-  /**
-   * Overrides this broker's guard: marks the hosts whose checks fail as down now, and for two minutes those that begin to fail.
-   */
+  /** Marks this broker's failing hosts as down now, and for two minutes those that begin to fail. */
   forceOwn(): Omit<ForcedBroker, "problem"> {
     const { nodeId: brokerId, own, logger } = this.#deps;
     const { alarm } = own;
     const hostsDown = own.force();
     logger.warn(
       { hostsDown, wasActive: alarm !== undefined },
-      "mass-failure guard overridden by an administrator",
+      "failing hosts marked as down by an administrator",
     );
     return { brokerId, alarm, hostsDown };
   }
 
-  /** Overrides all brokers' guards. @returns the results, sorted by broker id */
+  /** Overrides all brokers' doubts. @returns the results, sorted by broker id */
   async force(): Promise<readonly ForcedBroker[]> {
     const { nodeId, others, peerOf } = this.#deps;
     const forced = others().map(async (brokerId): Promise<ForcedBroker> => {

@@ -13,7 +13,7 @@ export function isHostUp({ state }: Pick<Host, "state">): boolean | undefined {
   return isKnown ? state !== "down" : undefined;
 }
 
-/** Registers the metrics for hosts by state, for the hosts that this broker watches, and for its mass-failure guard. */
+/** Registers the metrics for hosts by state, for the hosts that this broker watches, and for its doubts about them. */
 export function addHostMetrics(
   registry: Registry,
   watch: {
@@ -75,10 +75,18 @@ export function addHostMetrics(
   });
   new Gauge({
     name: "mon_hosts_alarm",
-    help: "Hosts that failed at once and set off this broker's mass-failure guard; 0 while the guard is inactive.",
+    help: "Overdue hosts of a mass failure that this broker keeps suspect, because it may be the cause itself; otherwise 0.",
     registers: [registry],
     collect() {
       this.set(watch.guards.ownAlarm?.failing ?? 0);
+    },
+  });
+  new Gauge({
+    name: "mon_broker_isolated",
+    help: "1 while this member of a cluster reaches neither other brokers nor hosts, otherwise 0.",
+    registers: [registry],
+    collect() {
+      this.set(watch.silence.isolatedSinceMs === undefined ? 0 : 1);
     },
   });
 }

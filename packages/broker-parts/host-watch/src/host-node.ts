@@ -44,6 +44,8 @@ export interface HostNodeDeps {
   readonly source: QuerySource;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
   readonly liveness: { lastHeartbeatMs(hostId: string): number };
+  /** Whether the broker accepts reports. Default: always. */
+  readonly isReady?: () => boolean;
   readonly clock: Clock;
   /** Aborted when the broker begins to stop. */
   readonly draining: AbortSignal;
@@ -87,6 +89,7 @@ export class HostNode {
       addresses,
       agents,
       history: this.#history,
+      isReady: deps.isReady,
       rejected: () => deps.intake().rejected,
       clock,
       logger,
@@ -128,8 +131,8 @@ export class HostNode {
   }
 
   /**
-   * Applies `hosts.checks`, `hosts.ranges`, `hosts.shortLivedMs`, `hosts.scan` and `agents.heartbeatIntervalMs`. Unchanged
-   * checks keep running. A running scan is cancelled if it includes addresses that are no longer allowed.
+   * Applies the settings under `hosts` that need no restart, and `agents.heartbeatIntervalMs`. Unchanged checks keep running. A
+   * running scan is cancelled if it includes addresses that are no longer allowed.
    *
    * @throws {ConfigError} for an invalid check, or ranges that may not be scanned; then nothing has changed
    */

@@ -92,12 +92,18 @@ export class HostOwners {
    * Sends an event to the host's owner, and waits for the outcome.
    *
    * @returns whether the owner applied it
-   * @throws {ConnectError} UNAVAILABLE when the owner does not answer
+   * @throws {ConnectError} UNAVAILABLE when the owner does not answer, or cannot replicate a requested change
    */
   async send(event: HostEvent): Promise<boolean> {
     const owner = this.ownerOf(event.key);
     const [outcome] = owner === undefined ? [] : await askOwner(owner, this.#send(owner, [event]));
     if (outcome === "applied" || outcome === "refused") return outcome === "applied";
+    if (outcome === "unreplicated") {
+      const problem = `the change of host ${event.key} could not be replicated`;
+      const effect = `it applies only on broker ${owner} for now, and may be lost`;
+      const remedy = "repeat it when a majority of the brokers is reachable";
+      throw new ConnectError(`${problem}: ${effect}; ${remedy}`, Code.Unavailable);
+    }
     throw new ConnectError("the host is moving to another broker: try again in a second", Code.Unavailable);
   }
 

@@ -35,11 +35,14 @@ export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<ty
       assertMember(context, nodeId);
       assertCount("events", words);
       const aheadMs = now() - Number(timeMs);
-      const fates = words.map(async (message) => {
-        const event = eventOf(message, aheadMs);
-        return outcomeMessage(event === undefined ? "refused" : await accept(event));
-      });
-      return { fates: await Promise.all(fates) };
+      const outcomes = await Promise.all(
+        words.map(async (message) => {
+          const event = eventOf(message, aheadMs);
+          return event === undefined ? "refused" : await accept(event);
+        }),
+      );
+      const unreplicated = outcomes.flatMap((outcome, index) => (outcome === "unreplicated" ? [index] : []));
+      return { fates: outcomes.map(outcomeMessage), unreplicated };
     },
 
     askForHost({ nodeId, key }, context) {

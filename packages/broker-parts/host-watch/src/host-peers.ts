@@ -1,7 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type ClusterState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
-import type { Confirmer, Host } from "@mon/hostmgr/hosts";
+import type { Confirmer, Host, PeerCounts } from "@mon/hostmgr/hosts";
 import { HostState } from "@mon/proto";
 import type { HostPeerClient } from "./host-cluster.ts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
@@ -28,16 +28,30 @@ const lookTimeoutMs = 8_000;
 const activityTimeoutMs = 1_000;
 /** Maximum number of hosts in one request for activity. */
 const activityPerRequest = 250;
+/** A peer counts as lost when it was unreachable at this many polls in a row. A stall of this broker counts as one poll. */
+const lostPolls = 10;
+/** After this many polls, senders are assumed to have left a member that is marked as down. */
+const abandonedPolls = 300;
 
 /**
  * Divides the watching of hosts between the brokers of a cluster, and calls the other brokers. A host is watched by the owner
  * of its key on the ring; unlike the keys of samples, this key does not include the time. The hosts of members that are down or
  * leaving move to the others. Members and ring are replicated through Raft, so two brokers claim the same host only while one
  * of them lags behind.
+ *
+ * A cluster cannot mark members as down without a majority, and never marks more than a third of them (R35). In those cases each broker
+ * leaves its lost peers out of the ring itself. Their hosts would otherwise keep their last state.
  */
 export class HostPeers implements Confirmer {
   readonly #deps: HostPeersDeps;
+  #state: ClusterState | undefined;
   #ring: HashRing | undefined;
+  #others: readonly string[] = [];
+  /** For each member that is marked as down, the number of polls since then. */
+  #downPolls = new Map<string, number>();
+  /** For each peer, the number of consecutive polls at which it was unreachable. */
+  #missedPolls = new Map<string, number>();
+  #substituted: readonly string[] = [];
 
   constructor(deps: HostPeersDeps) {
     this.#deps = deps;
@@ -48,12 +62,43 @@ export class HostPeers implements Confirmer {
    *
    * @returns whether the owners of hosts may have changed
    */
-  follow({ ring, members }: ClusterState): boolean {
-    const active = ring.members.filter(({ id }) => members.get(id)?.state === "active");
+  follow(state: ClusterState): boolean {
+    const { ring, members } = state;
+    const all = ring.members.filter(({ id }) => members.get(id)?.state === "active");
+    this.#state = state;
+    this.#others = all.map(({ id }) => id).filter((id) => id !== this.#deps.nodeId);
+    const down = ring.members.filter(({ id }) => members.get(id)?.state === "down");
+    this.#downPolls = new Map(down.map(({ id }) => [id, this.#downPolls.get(id) ?? 0]));
+    this.#substituted = this.#toSubstitute(state);
+    const active = all.filter(({ id }) => !this.#substituted.includes(id));
     const next = active.length === 0 ? undefined : ringOf({ ...ring, members: active });
     const isSame = next?.fingerprint === this.#ring?.fingerprint;
     this.#ring = next;
     return !isSame;
+  }
+
+  /** Checks which peers are reachable. Call it every second. @returns whether the owners of hosts may have changed */
+  poll(): boolean {
+    const unreachable = this.#others.filter((id) => !this.#isReachable(id));
+    this.#missedPolls = new Map(unreachable.map((id) => [id, (this.#missedPolls.get(id) ?? 0) + 1]));
+    for (const [id, polls] of this.#downPolls) this.#downPolls.set(id, polls + 1);
+    const state = this.#state;
+    return (
+      state !== undefined &&
+      this.#toSubstitute(state).join() !== this.#substituted.join() &&
+      this.follow(state)
+    );
+  }
+
+  /** The lost peers whose hosts the reachable brokers watch, although the cluster has not marked those peers as down. */
+  get substituted(): readonly string[] {
+    return this.#substituted;
+  }
+
+  #toSubstitute({ ring: { members } }: ClusterState): readonly string[] {
+    const lost = this.#others.filter((id) => this.#isLost(id));
+    const remaining = 1 + this.#others.length - lost.length;
+    return members.length - remaining > members.length / 3 ? lost : [];
   }
 
   /** Undefined while no member is active. */
@@ -63,14 +108,28 @@ export class HostPeers implements Confirmer {
 
   /** The other brokers that watch hosts, by id. */
   get others(): readonly string[] {
-    const ids = this.#ring?.members.map(({ id }) => id) ?? [];
-    return ids.filter((id) => id !== this.#deps.nodeId);
+    return this.#others;
   }
 
-  /** Whether all other brokers are reachable. Hosts may be reporting to any of them. */
-  get isConnected(): boolean {
+  /** How many of the other brokers are reachable. Hosts may be reporting to any of them, even to one that has just gone down. */
+  get counts(): PeerCounts {
+    const reachable = this.#others.filter((id) => this.#isReachable(id)).length;
+    const down = [...this.#downPolls.values()].filter((polls) => polls < abandonedPolls).length;
+    return { all: this.#others.length + down, reachable };
+  }
+
+  /** Whether no other broker has been reachable for some seconds. */
+  get areAllLost(): boolean {
+    return this.#others.every((id) => this.#isLost(id));
+  }
+
+  #isLost(nodeId: string): boolean {
+    return (this.#missedPolls.get(nodeId) ?? 0) >= lostPolls;
+  }
+
+  #isReachable(nodeId: string): boolean {
     try {
-      for (const id of this.others) this.#deps.hostPeerOf(id);
+      this.#deps.hostPeerOf(nodeId);
       return true;
     } catch {
       return false;
@@ -81,8 +140,10 @@ export class HostPeers implements Confirmer {
   async send(nodeId: string, events: readonly HostEvent[]): Promise<readonly HostEventOutcome[]> {
     const { nodeId: self, hostPeerOf, now } = this.#deps;
     const request = { nodeId: self, words: events.map(eventMessage), timeMs: BigInt(now()) };
-    const { fates } = await hostPeerOf(nodeId).tellOfHosts(request, { timeoutMs: callTimeoutMs });
-    return fates.map(outcomeOf);
+    const { fates, unreplicated } = await hostPeerOf(nodeId).tellOfHosts(request, {
+      timeoutMs: callTimeoutMs,
+    });
+    return fates.map((fate, index) => (unreplicated.includes(index) ? "unreplicated" : outcomeOf(fate)));
   }
 
   /**
@@ -124,7 +185,7 @@ export class HostPeers implements Confirmer {
   }
 
   /**
-   * Asks all other brokers whether a host is alive, since its heartbeats may reach any of them. It is down when at least one
+   * Asks all other brokers to run the checks of a host that does not respond to this one. It is down when at least one
    * finds it down, none finds it up, and all answer; a broker that cannot tell does not count.
    */
   async confirm(key: string, signal: AbortSignal): Promise<"down" | "up" | "unknown"> {

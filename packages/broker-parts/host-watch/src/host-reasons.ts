@@ -19,6 +19,7 @@ const reasons: readonly (readonly [number, string])[] = [
   [14, "its reports are late"],
   [15, "its reports stopped"],
   [16, "it sends heartbeats, but no reports"],
+  [17, "it sends reports, but no heartbeats"],
 ];
 const texts = new Map(reasons);
 const codes = new Map(reasons.map(([code, text]) => [text, code]));

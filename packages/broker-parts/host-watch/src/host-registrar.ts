@@ -53,7 +53,8 @@ export class HostRegistrar {
    * @param sent - the request, which is validated against {@link registrationSchema}
    * @param by - the caller. If its token is limited to some hosts, the agent at the address has to confirm the host id
    * @throws {HostRequestError} with the code `invalid` or `full`
-   * @throws {ConnectError} PERMISSION_DENIED, or UNAVAILABLE if the broker that watches the host does not respond
+   * @throws {ConnectError} PERMISSION_DENIED, or UNAVAILABLE if the broker that watches the host does not respond or
+   *   cannot replicate the change
    */
   async register(sent: unknown, by: Registrant | undefined, signal: AbortSignal): Promise<Registration> {
     const { hostId, address, labels, leaseMs } = checked(registrationSchema, sent);
@@ -97,11 +98,13 @@ export class HostRegistrar {
         expected: "a time in the future",
         value: untilMs,
       });
-    if (labels !== undefined) assertKnown(key, await hosts.relabel(key, new Map(Object.entries(labels))));
-    if (maintenance === undefined) return;
-    const begun =
-      maintenance === null ? undefined : { untilMs, by: by?.name ?? "", reason: maintenance.reason ?? "" };
-    assertKnown(key, await hosts.maintain(key, begun));
+    const begun = maintenance ? { untilMs, by: by?.name ?? "", reason: maintenance.reason ?? "" } : undefined;
+    // Both parts are sent at once, so that the second is applied even if the first cannot be replicated.
+    const areKnown = await Promise.all([
+      labels === undefined || hosts.relabel(key, new Map(Object.entries(labels))),
+      maintenance === undefined || hosts.maintain(key, begun),
+    ]);
+    assertKnown(key, !areKnown.includes(false));
   }
 
   /**
@@ -118,10 +121,9 @@ export class HostRegistrar {
   /** Removes a host until it is seen again, unless a file lists it. @throws as {@link unregister} */
   async forget(key: string, by: Registrant | undefined): Promise<void> {
     by?.assertHost(key);
-    let wasKnown = false;
-    for (const source of ["api", "scan", "multicast", "report"] as const)
-      if (await this.#deps.hosts.unsee(key, source)) wasKnown = true;
-    assertKnown(key, wasKnown);
+    const sources = ["api", "scan", "multicast", "report"] as const;
+    const wereKnown = await Promise.all(sources.map((source) => this.#deps.hosts.unsee(key, source)));
+    assertKnown(key, wereKnown.includes(true));
   }
 
   /**

@@ -212,7 +212,7 @@ function alarmText(alarms: ReadonlyMap<string, GuardAlarm>): string {
   const sinceMs = Math.min(...all.map((alarm) => alarm.sinceMs));
   const since = `${new Date(sinceMs).toISOString().slice(0, 16).replace("T", " ")} UTC`;
   const brokers = [...alarms.keys()].sort().join(", ");
-  return `${failing} of ${watched} hosts of ${brokers} failed at once, ${since}: the mass-failure guard keeps them from being marked as down`;
+  return `${failing} of ${watched} hosts of ${brokers} failed at once, ${since}: they are suspect for now, because the broker's own network may be the cause`;
 }
 
 /** Returns the result of a promise, or undefined after `timeMs`. The promise can be awaited again. */

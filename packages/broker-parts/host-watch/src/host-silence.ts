@@ -4,11 +4,12 @@ import type { Outage } from "@mon/hostmgr/hosts";
 export interface HostSilence {
   /** Groups of hosts that stopped reporting together, the largest group first. */
   readonly outages: readonly Outage[];
-  /**
-   * Since when almost none of this broker's hosts has reported. While this is set, no host is marked as silent, because the
-   * broker itself may be cut off.
-   */
+  /** The hosts that are overdue but not down yet, sorted. Those in maintenance are left out. */
+  readonly suspect?: readonly string[];
+  /** Since when almost none of a standalone broker's hosts has reported. It is set for as long as they are only suspect. */
   readonly unheardSinceMs: number | undefined;
+  /** Since when this member of a cluster has reached neither peers nor hosts. */
+  readonly isolatedSinceMs?: number | undefined;
   /** Host ids that several machines report under. If only one of those machines stops, that goes unnoticed. */
   readonly mixed?: readonly string[];
 }

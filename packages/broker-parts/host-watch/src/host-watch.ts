@@ -21,7 +21,7 @@ import {
 import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node";
 import { HostPeerService } from "@mon/proto";
 import { peerMessageBytesMax } from "@mon/rpc";
-import { type Logger, pause } from "@mon/runtime";
+import { type Logger, pause, Recurring } from "@mon/runtime";
 import type { Fragment, MetricStore } from "@mon/store";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import type { AllowedAddresses } from "./allowed-addresses.ts";
@@ -59,7 +59,7 @@ export interface HostWatchDeps {
   /** The file that lists hosts, the checks, and the addresses that checks may connect to. */
   readonly config: Pick<
     BrokerConfig["hosts"],
-    "file" | "ranges" | "checks" | "scriptFolders" | "shortLivedMs"
+    "file" | "ranges" | "checks" | "scriptFolders" | "shortLivedMs" | "doubtTimeoutMs"
   >;
   readonly addresses: AllowedAddresses;
   readonly agents: Pick<AgentVerifier, "verify">;
@@ -71,6 +71,8 @@ export interface HostWatchDeps {
   readonly heartbeatMs: number;
   /** The time of a host's last heartbeat to this broker; 0 without any. */
   readonly lastHeartbeatMs: (hostId: string) => number;
+  /** Whether the broker accepts reports. Default: always. */
+  readonly isReady?: (() => boolean) | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -81,6 +83,7 @@ const silenceKeptMs = 1_000;
 const reportLeaseMs = 172_800_000;
 /** How long a report keeps a host known if the host has only old or derived samples. */
 const historyLeaseMs = 86_400_000;
+const pollPeersMs = 1_000;
 const versionMax = 128;
 /** The page size for reading hosts from the store, and the delay before a retry, in milliseconds. */
 const storedPageSize = 1_000;
@@ -117,6 +120,9 @@ export class HostWatch {
   #logging: Promise<void> = Promise.resolve();
   #importing: Promise<void> = Promise.resolve();
   #loading: Promise<void> = Promise.resolve();
+  readonly #polling = new Recurring(async () => this.#reshare((peers) => peers.poll()), pollPeersMs);
+  /** The brokers that get no handovers when they return, because they may have watched their hosts all the time. */
+  #substituted: readonly string[] = [];
   readonly #stopped = new AbortController();
 
   /** @throws {RangeError} for an invalid range */
@@ -161,14 +167,18 @@ export class HostWatch {
         formerRhythm: (key) => this.#rhythms?.take(key),
         checked: (key, result) => history.checked(key, result),
         loopLagMs: () => this.#lag?.read() ?? 0,
-        canHear: () => this.#peers?.isConnected ?? true,
-        handOver: (_, key, handover) => this.#owners.enqueue({ key, is: "handover", handover }),
+        canHear: deps.isReady,
+        peers: () => this.#peers?.counts ?? { all: 0, reachable: 0 },
+        handOver: (to, key, handover) => {
+          if (!this.#substituted.includes(to)) this.#owners.enqueue({ key, is: "handover", handover });
+        },
       },
       {
         registry: { heartbeatMs, hostsMax: watchedHostsMax() },
         silence: {
           localHosts: [hostname()],
           shortLivedMs: config.shortLivedMs,
+          ...(config.doubtTimeoutMs !== undefined && { doubtTimeoutMs: config.doubtTimeoutMs }),
           newsDelayMs: cluster === undefined ? 0 : newsDelayMs,
         },
       },
@@ -213,14 +223,14 @@ export class HostWatch {
 
   /** Replaces the settings that can change. @throws {ConfigError} for an invalid check; then nothing has changed */
   configure(
-    { checks, ranges, shortLivedMs }: Pick<BrokerConfig["hosts"], "checks" | "ranges" | "shortLivedMs">,
+    { checks, ranges, shortLivedMs, doubtTimeoutMs }: Omit<HostWatchDeps["config"], "file" | "scriptFolders">,
     heartbeatMs: number = this.#heartbeatMs,
   ): void {
     this.#checks = new CheckRules({ ...this.#deps.config, checks, ranges });
     if (this.#deps.addresses.configure(ranges)) this.#listed?.readAgain();
     this.#heartbeatMs = heartbeatMs;
     this.#owners.setSendEveryMs(sendPeriodMs(heartbeatMs));
-    this.#monitor.configure({ heartbeatMs, shortLivedMs });
+    this.#monitor.configure({ heartbeatMs, shortLivedMs, doubtTimeoutMs });
     this.#monitor.reconfigure();
   }
 
@@ -247,10 +257,17 @@ export class HostWatch {
     const atMs = monotonicNow(this.#deps.clock);
     if (this.#silence === undefined || atMs - this.#silence.atMs >= silenceKeptMs) {
       const { cutOffSinceMs: unheardSinceMs } = this.#monitor;
+      // Peers seem unreachable for a moment after each stall, so an isolation is reported only once they count as lost.
+      const isolatedSinceMs = this.#peers?.areAllLost ? this.#monitor.isolatedSinceMs : undefined;
       const hosts = [...this.#monitor.hosts];
       const nowMs = this.#deps.clock.now();
       const mixed = hosts.filter(({ profile }) => (profile?.mixedUntilMs ?? 0) > nowMs).map(({ key }) => key);
-      this.#silence = { atMs, found: { outages: outagesOf(hosts), unheardSinceMs, mixed } };
+      const suspect = hosts
+        .filter(({ state, maintenance }) => state === "suspect" && maintenance === undefined)
+        .map(({ key }) => key)
+        .sort();
+      const found = { outages: outagesOf(hosts), suspect, unheardSinceMs, isolatedSinceMs, mixed };
+      this.#silence = { atMs, found };
     }
     return this.#silence.found;
   }
@@ -318,7 +335,8 @@ export class HostWatch {
    * Adds a host, or confirms that a source still names it.
    *
    * @returns the host's key; undefined when there are too many hosts
-   * @throws {ConnectError} UNAVAILABLE when the host's owner does not answer, as the other async methods below
+   * @throws {ConnectError} UNAVAILABLE when the host's owner does not answer or cannot replicate the change, as the other async
+   *   methods below
    */
   async see(sighting: HostSighting): Promise<string | undefined> {
     const event = this.#sightingEvent(sighting);
@@ -353,7 +371,10 @@ export class HostWatch {
     if (this.#peers === undefined) {
       this.#monitor.start();
       this.#loading = this.#loadFromStore();
-    } else this.#importing = this.#importOwnHosts();
+    } else {
+      this.#importing = this.#importOwnHosts();
+      this.#polling.wake();
+    }
     this.#logging = this.#log();
     await this.#listed?.start();
     this.#owners.start();
@@ -362,6 +383,7 @@ export class HostWatch {
   /** Cancels running checks and requests. Idempotent, and safe before the start. */
   async stop(): Promise<void> {
     this.#stopped.abort();
+    await this.#polling.stop();
     await this.#listed?.stop();
     await this.#owners.stop();
     await this.#monitor.stop();
@@ -412,7 +434,14 @@ export class HostWatch {
   }
 
   follow(state: ClusterState): void {
-    if (this.#peers?.follow(state) !== true) return;
+    this.#reshare((peers) => peers.follow(state));
+  }
+
+  /** @param update - updates the ring, and returns whether the owners of hosts may have changed */
+  #reshare(update: (peers: HostPeers) => boolean): void {
+    if (this.#peers === undefined) return;
+    this.#substituted = this.#peers.substituted;
+    if (!update(this.#peers)) return;
     this.#monitor.reshare((key) => this.#owners.ownerOf(key));
     // A previous owner drops the changes that it has not replicated yet, such as a new address.
     this.#listed?.repeat();
@@ -519,7 +548,10 @@ export class HostWatch {
   /** Checks from this broker whether a host is alive. Returns undefined if it cannot tell. */
   async #look(key: string, signal: AbortSignal): Promise<boolean | undefined> {
     const { clock, lastHeartbeatMs } = this.#deps;
-    const heartbeatMs = this.#monitor.host(key)?.formerHeartbeatMs ?? this.#heartbeatMs;
+    const host = this.#monitor.host(key);
+    if (host !== undefined && this.#checks.of(host).length > 0) return await this.#monitor.look(key, signal);
+    // Brokers of earlier releases also ask about hosts whose heartbeats are missing.
+    const heartbeatMs = host?.formerHeartbeatMs ?? this.#heartbeatMs;
     const silentMs = clock.now() - lastHeartbeatMs(key);
     if (silentMs < heartbeatMs * defaultVerdictOptions.heartbeatsMissedMax) return true;
     return await this.#monitor.look(key, signal);

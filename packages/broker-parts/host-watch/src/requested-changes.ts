@@ -2,10 +2,7 @@ import type { Clock } from "@mon/base";
 import type { HostMonitor } from "@mon/hostmgr/hosts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 
-/**
- * A change is acknowledged after this long even if it is not replicated, so that hosts can still be changed without a majority. It is
- * shorter than the timeout of the broker that has forwarded the change.
- */
+/** How long a change waits for its replication. This is shorter than the timeout of the broker that has forwarded the change. */
 const replicationMsMax = 3_000;
 
 /** Whether an event is a change that a user has requested. Its source does not repeat it, so the next owner would not learn of it. */
@@ -21,13 +18,14 @@ export function isRequestedChange(event: HostEvent): boolean {
  * @returns "not owner" if the host has moved meanwhile, because its new owner may have started from the previous record
  */
 export async function replicateChange(
-  monitor: Pick<HostMonitor, "replicate" | "owns">,
+  monitor: Pick<HostMonitor, "commit" | "owns">,
   key: string,
   clock: Clock,
 ): Promise<HostEventOutcome> {
-  const timeout = Promise.withResolvers<void>();
-  const timer = clock.setTimeout(timeout.resolve, replicationMsMax);
-  await Promise.race([monitor.replicate(key), timeout.promise]);
+  const timeout = Promise.withResolvers<boolean>();
+  const timer = clock.setTimeout(() => timeout.resolve(false), replicationMsMax);
+  const isReplicated = await Promise.race([monitor.commit(key), timeout.promise]);
   timer.cancel();
-  return monitor.owns(key) ? "applied" : "not owner";
+  if (!monitor.owns(key)) return "not owner";
+  return isReplicated ? "applied" : "unreplicated";
 }

@@ -3,7 +3,7 @@ import { type Fragment, fragmentFromSamples, Kind, noInstance } from "@mon/store
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import type { HostNode } from "../src/index.ts";
-import { startedOn } from "./support/started-node.ts";
+import { configOf, startedOn } from "./support/started-node.ts";
 
 const second = 1_000;
 const minute = 60 * second;
@@ -189,6 +189,16 @@ describe("a host whose reports stop", () => {
       expect(statesOf(node)).toEqual({ machine: "down", registered: "down", service: "down" });
     },
   );
+
+  it("is suspect while all hosts are silent, and down after hosts.doubtTimeoutMs (P11)", async () => {
+    const node = await startedOn(undefined);
+    node.configure(configOf("hosts.doubtTimeoutMs=2m"));
+    await pass(node, minute, () => [..."abcdef"].map((hostId) => reportOf(hostId, { node_load1: 1 })));
+    await pass(node, 2 * minute);
+    expect(node.watch.silence).toMatchObject({ suspect: [..."abcdef"], outages: [] });
+    await pass(node, 2 * intervalMs);
+    expect(node.watch.silence).toMatchObject({ suspect: [], outages: [{ hosts: [..."abcdef"] }] });
+  });
 
   it("does not become a machine by running again and again", async () => {
     const node = await startedOn(undefined, set);

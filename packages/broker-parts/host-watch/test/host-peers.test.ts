@@ -1,6 +1,6 @@
 import { Code, ConnectError, createClient, createRouterTransport } from "@connectrpc/connect";
 import { emptyClusterState, type Member } from "@mon/cluster";
-import { HostPeerService, HostState } from "@mon/proto";
+import { HostPeerService, HostState, HostWordFate } from "@mon/proto";
 import { expect, it } from "vitest";
 import { HostPeers } from "../src/host-peers.ts";
 
@@ -16,6 +16,10 @@ function peersWith(found: Readonly<Record<string, HostState | "silent">> = {}): 
       const state = found[nodeId];
       if (state === undefined || state === "silent") throw new ConnectError("it is down", Code.Unavailable);
       const transport = createRouterTransport(({ rpc }) => {
+        rpc(HostPeerService.method.tellOfHosts, () => ({
+          fates: [HostWordFate.TAKEN, HostWordFate.TAKEN],
+          unreplicated: [1],
+        }));
         rpc(HostPeerService.method.lookAtHost, () => ({ state }));
       });
       return createClient(HostPeerService, transport);
@@ -36,7 +40,7 @@ function stateOf(down: readonly string[] = []) {
 }
 
 it("the hosts of a member that is down go to the others, and no other host changes its owner", () => {
-  const peers = peersWith();
+  const peers = peersWith({ c: HEALTHY });
   expect(peers.ownerOf("web-1")).toBeUndefined();
   expect(peers.follow(stateOf())).toBe(true);
   const hosts = Array.from({ length: 100 }, (_, i) => `web-${i}`);
@@ -44,9 +48,33 @@ it("the hosts of a member that is down go to the others, and no other host chang
   expect(new Set(before)).toEqual(new Set(ids));
   expect(peers.follow(stateOf())).toBe(false);
   expect(peers.follow(stateOf(["b"]))).toBe(true);
+  // Hosts may still be reporting to that member.
+  expect(peers.counts.all).toBe(2);
+  for (let second = 0; second < 300; second++) peers.poll();
+  expect(peers.counts.all).toBe(1);
   for (const [i, key] of hosts.entries())
     if (before[i] === "b") expect(["a", "c"]).toContain(peers.ownerOf(key));
     else expect(peers.ownerOf(key)).toBe(before[i]);
+});
+
+it("a broker without a majority watches the hosts of its lost peers until they return (P10)", () => {
+  const found: Record<string, HostState | "silent"> = { b: HEALTHY };
+  const peers = peersWith(found);
+  peers.follow(stateOf());
+  const owners = () => new Set(Array.from({ length: 100 }, (_, i) => peers.ownerOf(`web-${i}`)));
+  const polls = (count: number) => Array.from({ length: count }, () => peers.poll());
+  // The cluster marks one of three members as down by itself.
+  expect(polls(20)).not.toContain(true);
+  found.b = "silent";
+  expect(polls(20).indexOf(true)).toBe(9);
+  expect([owners(), peers.counts]).toEqual([new Set(["a"]), { all: 2, reachable: 0 }]);
+  found.b = HEALTHY;
+  expect([peers.poll(), owners()]).toEqual([true, new Set(ids)]);
+});
+
+it("a broker learns which forwarded changes their owner could not replicate", async () => {
+  const events = ["web-1", "web-2"].map((key) => ({ key, is: "unseen", source: "api" }) as const);
+  expect(await peersWith({ b: HEALTHY }).send("b", events)).toEqual(["applied", "unreplicated"]);
 });
 
 it.each([

@@ -36,6 +36,7 @@ it("each reason for a state has its own number, and can be read back from it", (
     [down, forgetAfterMs],
     ...(["regular", "late", "silent"] as const).map((is) => [reportingAs(is), 0] as const),
     [{ ...reportingAs("silent"), lastHeartbeatMs: 20_000 }, 20_000],
+    [{ ...reportingAs("regular"), lastHeartbeatMs: 0, lastReportMs: 3 * heartbeatMs }, 3 * heartbeatMs],
   ];
   const reasons = cases.map(([host, nowMs, mayFall = true]) => verdictOn(host, nowMs, mayFall).reason);
   const codes = reasons.map(codeOfReason);

@@ -99,6 +99,14 @@ describe("findings", () => {
       ],
     ],
     [
+      "an isolated broker, and its suspect hosts",
+      { silence: { outages: [], unheardSinceMs: undefined, isolatedSinceMs: nowMs, suspect: ["a", "b"] } },
+      [
+        "critical: this broker has reached neither other brokers nor hosts since 22:13 UTC: it cannot tell whether hosts are down, and shows them as suspect",
+        "warning: 2 hosts suspect: a, b",
+      ],
+    ],
+    [
       "many events in few lines, after the silence of all",
       {
         silence: {

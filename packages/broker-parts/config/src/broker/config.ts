@@ -216,6 +216,7 @@ export interface BrokerConfig {
     /** Absolute paths; empty: no scripts are run. */
     readonly scriptFolders: readonly string[];
     readonly shortLivedMs: number;
+    readonly doubtTimeoutMs?: number;
     readonly scan: {
       /** The ranges that are scanned periodically. Empty disables periodic scans. */
       readonly ranges: readonly string[];

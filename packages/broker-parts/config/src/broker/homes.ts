@@ -38,6 +38,7 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     agents: "cluster",
     "hosts.checks": "cluster",
     "hosts.shortLivedMs": "cluster",
+    "hosts.doubtTimeoutMs": "cluster",
     "hosts.scan": "cluster",
     scaling: "cluster",
     "scaling.provider": "node",

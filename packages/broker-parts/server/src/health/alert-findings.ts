@@ -18,7 +18,8 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonBrokerDown: ["broker_down"],
   MonNoLeader: ["no_leader"],
   MonCopiesMissing: ["copies_missing"],
-  ManyHostsSilent: ["hosts_silent", "hosts_unheard"],
+  MonBrokerIsolated: ["broker_isolated"],
+  ManyHostsSilent: ["hosts_suspect", "hosts_silent", "hosts_unheard"],
   ManyHostsDown: ["hosts_silent", "hosts_unheard"],
 };
 

@@ -48,6 +48,10 @@ export interface SilenceFacts {
   }[];
   /** Since when almost no host has reported, which suggests that this broker is cut off; undefined while hosts report. */
   readonly unheardSinceMs: number | undefined;
+  /** The hosts that are overdue but not down yet. */
+  readonly suspect?: readonly string[];
+  /** Since when this member of a cluster has reached neither peers nor hosts. */
+  readonly isolatedSinceMs?: number | undefined;
   /** The ids under which several machines report. */
   readonly mixed?: readonly string[];
 }

@@ -9,7 +9,35 @@ const day = 86_400_000;
 
 /** What is wrong with hosts that report to this broker or its cluster. */
 export function hostFindings(facts: SilenceFacts, nowMs: number): readonly Finding[] {
-  return [...silenceFindings(facts, nowMs), ...(facts.mixed ?? []).map(mixedFinding)];
+  const { isolatedSinceMs, suspect = [], mixed = [] } = facts;
+  return [
+    ...(isolatedSinceMs === undefined ? [] : [isolationFinding(isolatedSinceMs, nowMs)]),
+    ...silenceFindings(facts, nowMs),
+    ...(suspect.length === 0 ? [] : [suspectFinding(suspect)]),
+    ...mixed.map(mixedFinding),
+  ];
+}
+
+function isolationFinding(sinceMs: number, nowMs: number): Finding {
+  return {
+    kind: "broker_isolated",
+    severity: "critical",
+    summary: `this broker has reached neither other brokers nor hosts since ${timeText(sinceMs, nowMs)}`,
+    meaning: "it cannot tell whether hosts are down, and shows them as suspect",
+    remedy: "check the network of this broker; if the hosts are down, run `monctl hosts force`",
+    brokerIds: [],
+  };
+}
+
+function suspectFinding(hosts: readonly string[]): Finding {
+  return {
+    kind: "hosts_suspect",
+    severity: "warning",
+    summary: `${counted(hosts.length, "host")} suspect: ${listed(hosts)}`,
+    meaning: "",
+    remedy: "`monctl hosts --state suspect` lists them",
+    brokerIds: [],
+  };
 }
 
 function mixedFinding(hostId: string): Finding {

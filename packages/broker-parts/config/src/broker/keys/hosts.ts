@@ -37,6 +37,12 @@ export const hostsKeys: Keys<BrokerConfig["hosts"]> = {
     description:
       "A sender that has reported for this long counts as a machine, and is down when it stops. Pods and senders with a `service.instance.id` never do.",
   }),
+  doubtTimeoutMs: key(duration({ min: 0, max: hour }), {
+    default: 5 * minute,
+    restart: false,
+    description:
+      "Longest time for which a failing host stays suspect instead of down, while the broker's own network or a stall may be the cause.",
+  }),
   scan: {
     ranges: key(list(range, { of: "ranges of addresses", itemsMax: 256 }), {
       default: [],

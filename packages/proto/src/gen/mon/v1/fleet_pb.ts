@@ -58,7 +58,7 @@ export type GetFleetResponse = Message<"mon.v1.GetFleetResponse"> & {
   hosts?: FleetHosts | undefined;
 
   /**
-   * The combined alarms of the brokers whose mass-failure guards are active; absent for none.
+   * The combined alarms of the brokers that keep the hosts of a mass failure suspect; absent for none.
    *
    * @generated from field: mon.v1.HostAlarm alarm = 3;
    */

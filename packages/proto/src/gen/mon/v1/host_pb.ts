@@ -843,7 +843,7 @@ export const ForcedBrokerSchema: GenMessage<ForcedBroker> = /*@__PURE__*/
   messageDesc(file_mon_v1_host, 21);
 
 /**
- * An alarm: so many hosts are unreachable at once that the broker marks none as down.
+ * An alarm: many hosts are unreachable, and the broker keeps them suspect because it may be the cause itself.
  *
  * @generated from message mon.v1.HostAlarm
  */
@@ -856,21 +856,21 @@ export type HostAlarm = Message<"mon.v1.HostAlarm"> & {
   sinceMs: bigint;
 
   /**
-   * Hosts that were unreachable then, or went down in the two minutes before.
+   * Hosts that are overdue now.
    *
    * @generated from field: uint64 failing = 2;
    */
   failing: bigint;
 
   /**
-   * Hosts that the broker monitored then.
+   * Hosts that the broker monitors, and that are not down.
    *
    * @generated from field: uint64 watched = 3;
    */
   watched: bigint;
 
   /**
-   * The end, if all hosts stay reachable until then, in milliseconds since the Unix epoch; 0 while hosts are unreachable.
+   * The expected end, in milliseconds since the Unix epoch. Since version 0.3.0 it is always 0.
    *
    * @generated from field: int64 ends_at_ms = 4;
    */
@@ -1566,8 +1566,8 @@ export const HostService: GenService<{
     output: typeof UnregisterHostResponseSchema;
   },
   /**
-   * Makes all brokers mark unreachable hosts as down, however many, now and for the next two minutes. By itself a broker marks
-   * none when very many of its hosts are unreachable at once, because its own network is the more likely cause.
+   * Makes all brokers mark unreachable hosts as down, however many, now and for the next two minutes. By itself a broker keeps
+   * them suspect for up to `hosts.doubtTimeoutMs` if its own network may be the cause.
    *
    * @generated from rpc mon.v1.HostService.ForceDown
    */
