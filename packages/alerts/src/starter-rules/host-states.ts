@@ -4,10 +4,18 @@ import { counted } from "./value-text.ts";
 /** Rules about the hosts that one broker watches. They read that broker's own metrics. */
 export const hostWatchRules: readonly StarterRule[] = [
   {
+    alert: "MonBrokerIsolated",
+    expr: "mon_broker_isolated == 1",
+    for: "15s",
+    severity: "critical",
+    summary: "broker {{ $labels.instance }} reaches neither other brokers nor hosts",
+  },
+  {
     alert: "ManyHostsSilent",
-    expr: "mon_hosts_alarm > 0",
+    expr: "mon_hosts_alarm > 0 unless mon_broker_isolated == 1",
     severity: "critical",
     summary: `${counted("host", "hosts")} of broker {{ $labels.instance }} stopped reporting`,
+    summarizes: "HostDown",
   },
 ];
 
@@ -24,6 +32,7 @@ export const hostStateRules: readonly StarterRule[] = [
     expr: "count(mon_host_up == 0) > 5 and count(mon_host_up == 0) > 0.2 * count(mon_host_up)",
     severity: "critical",
     summary: `${counted("host is", "hosts are")} down`,
+    summarizes: "HostDown",
   },
   {
     alert: "TargetDown",

@@ -6,6 +6,8 @@ export interface StarterRule {
   readonly severity: "critical" | "warning" | "info" | "none";
   /** A template that says what is wrong. It formats the value with the helpers of `value-text.ts`. */
   readonly summary: string;
+  /** The rule whose alerts this one counts. Only Alertmanagers get such an alert, so that an outage causes one message. */
+  readonly summarizes?: string;
 }
 
 interface StarterGroup {
@@ -28,12 +30,12 @@ export function ruleFileOf(...groups: readonly StarterGroup[]): string {
   return ["groups:", ...lines, ""].join("\n");
 }
 
-function linesOf({ alert, expr, for: duration, severity, summary }: StarterRule): string[] {
+function linesOf({ alert, expr, for: duration, severity, ...annotations }: StarterRule): string[] {
   return [
     `      - alert: ${alert}`,
     `        expr: ${JSON.stringify(expr)}`,
     ...(duration === undefined ? [] : [`        for: ${duration}`]),
     `        labels: { severity: ${severity} }`,
-    `        annotations: ${JSON.stringify({ runbook_url: runbook + alert, summary })}`,
+    `        annotations: ${JSON.stringify({ runbook_url: runbook + alert, ...annotations })}`,
   ];
 }

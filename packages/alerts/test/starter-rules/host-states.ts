@@ -2,6 +2,12 @@ import { minute, type Scenario, steady } from "./scenario.ts";
 
 export const hostStateScenarios: readonly Scenario[] = [
   {
+    alert: "MonBrokerIsolated",
+    series: { mon_broker_isolated: steady(0, 1), mon_hosts_alarm: steady(0, 6) },
+    firesMs: 15_000,
+    summaries: [[1, "broker b1 reaches neither other brokers nor hosts"]],
+  },
+  {
     alert: "ManyHostsSilent",
     series: { mon_hosts_alarm: steady(0, 6) },
     firesMs: 0,

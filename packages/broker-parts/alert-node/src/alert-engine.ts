@@ -6,7 +6,9 @@ import type { Labels } from "@mon/promql";
 import type { RuleGroupSchema } from "@mon/proto";
 import { Recurring } from "@mon/runtime";
 import type { AlertAgreement } from "./agreement.ts";
+import type { HostStates } from "./host-states.ts";
 import type { Receivers } from "./notifiers/receivers.ts";
+import { postponedAlerts } from "./outage-notifications.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
 import { ruleMessage, withLateness } from "./rule-group-message.ts";
 import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.ts";
@@ -15,6 +17,7 @@ import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.
 export interface AlertEngineDeps extends Omit<RuleGroupsDeps, "changed" | "config" | "hasAllRules"> {
   readonly config: AlertsConfig;
   readonly agreement: AlertAgreement;
+  readonly hostStates: HostStates;
   /** The engine takes ownership: it notifies, reconfigures and stops the receivers. */
   readonly receivers: Receivers;
 }
@@ -169,12 +172,13 @@ export class AlertEngine {
     const unready = new Set(
       rules.flatMap((rule) => unreadyAlertsOf(rule, nowMs)).map(({ labels }) => labels.key),
     );
-    this.#receivers.notify({
-      alerts: this.#groups.alerts,
-      isSilenced: this.#silencer(),
-      isUnready: ({ key }) => unready.has(key),
-      nowMs,
-    });
+    const facts = { isSilenced: this.#silencer(), isUnready: ({ key }: Labels) => unready.has(key), nowMs };
+    const alerts = this.#groups.own.flatMap(({ file, evaluator }) =>
+      file === "starter" ? evaluator.alerts : [],
+    );
+    for (const { labels } of postponedAlerts({ ...facts, alerts, hostStates: this.#deps.hostStates }))
+      unready.add(labels.key);
+    this.#receivers.notify({ ...facts, alerts: this.#groups.alerts });
   }
 }
 

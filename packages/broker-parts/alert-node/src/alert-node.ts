@@ -281,6 +281,7 @@ export class AlertNode {
         writer: "rules",
       }),
       agreement: cluster?.alerts ?? this.#own,
+      hostStates,
       receivers,
     });
     await this.#engine.start();

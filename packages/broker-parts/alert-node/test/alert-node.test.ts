@@ -72,6 +72,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
   const logger = pino({ level: "silent" });
   const receivers = new Receivers(config, { nodeId: "b1", senders: () => 1, clock, logger });
   engine = new AlertEngine({
+    hostStates: () => [],
     nodeId: "b1",
     config,
     receivers,

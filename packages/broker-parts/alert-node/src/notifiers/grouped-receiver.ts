@@ -164,7 +164,10 @@ export class GroupedReceiver implements Receiver {
   }
 }
 
-/** Alerts with severity `none`, such as the always-firing watchdog, are meant only for an Alertmanager. */
-function isForPeople({ labels }: Alert): boolean {
-  return labels.get("severity") !== "none";
+/**
+ * Some alerts are meant only for an Alertmanager: those with severity `none`, such as the always-firing watchdog, and those that
+ * summarize the alerts of another rule, whose grouped message has their count already.
+ */
+function isForPeople({ labels, annotations }: Alert): boolean {
+  return labels.get("severity") !== "none" && !annotations.has("summarizes");
 }

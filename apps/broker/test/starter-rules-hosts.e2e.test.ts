@@ -1,0 +1,101 @@
+import { createClient } from "@connectrpc/connect";
+import { AlertService, AlertState, HostState } from "@mon/proto";
+import { expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
+import { AlertInbox } from "./support/alert-inbox.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
+
+const timeout = 300_000;
+const isFull = process.env.MON_TEST === "full";
+const hostIds = Array.from({ length: 12 }, (_, i) => `web-${i + 10}`);
+
+/** Reports for all hosts twice a second, until it is disposed of. */
+function startReports({ monitor }: BrokerProcess): Disposable {
+  return setInterval(() => {
+    const report = { timestampMs: BigInt(Date.now()), samples: [{ name: "node_load1", value: 1 }] };
+    // A refused report is not repeated, because the next one follows.
+    monitor.push({ reports: hostIds.map((hostId) => ({ hostId, ...report })) }).catch(() => {});
+  }, 500);
+}
+
+async function allAre({ hosts }: BrokerProcess, state: HostState): Promise<void> {
+  const keys = async () => (await hosts.findHosts({ states: [state] })).hosts.map(({ key }) => key);
+  await expect.poll(keys, waiting).toEqual(hostIds);
+}
+
+/** Returns the summaries of a rule's firing alerts. */
+async function summariesOf({ transport }: BrokerProcess, name: string): Promise<unknown[]> {
+  const { groups } = await createClient(AlertService, transport).listRuleGroups({});
+  return groups
+    .flatMap(({ rules }) => rules.flatMap(({ alerts }) => alerts))
+    .filter(({ labels, state }) => labels.alertname === name && state === AlertState.FIRING)
+    .map(({ annotations }) => annotations.summary);
+}
+
+async function findingsOf({ admin }: BrokerProcess): Promise<string[]> {
+  return (await admin.status({})).findings.map(({ kind }) => kind);
+}
+
+it("ManyHostsSilent, HostDown and ManyHostsDown fire with one message when all hosts stop, and end when they return (P10, P12)", {
+  timeout,
+}, async () => {
+  await using inbox = await AlertInbox.start();
+  await using broker = await BrokerProcess.start({ args: [...inbox.args, "--node-id", "a"] });
+  const firing = (name: string) => expect.poll(() => summariesOf(broker, name), waiting);
+  {
+    using _reports = startReports(broker);
+    await allAre(broker, HostState.HEALTHY);
+  }
+  await allAre(broker, HostState.SUSPECT);
+  await firing("ManyHostsSilent").toEqual(["12 hosts of broker a stopped reporting"]);
+  await expect.poll(() => findingsOf(broker), waiting).toContain("hosts_suspect");
+
+  await broker.hosts.forceDown({});
+  await firing("ManyHostsDown").toEqual(["12 hosts are down"]);
+  await firing("ManyHostsSilent").toEqual([]);
+  await inbox.fires("HostDown");
+  await vi.waitFor(async () => {
+    const { deliveries } = await createClient(AlertService, broker.transport).listDeliveries({});
+    const sent = deliveries.filter(
+      ({ receiver, summary }) => receiver === "webhook" && summary.includes("Host"),
+    );
+    expect(sent.map(({ summary }) => summary)).toEqual(["HostDown: 12 firing"]);
+  }, waiting);
+
+  using _reports = startReports(broker);
+  await inbox.ends("HostDown");
+  await firing("ManyHostsDown").toEqual([]);
+});
+
+it.runIf(isFull)(
+  "MonBrokerIsolated fires when a member loses its peers and hosts, and ends when they return (P10, P11)",
+  { timeout },
+  async () => {
+    await using inbox = await AlertInbox.start();
+    const ids = ["a", "b", "c"];
+    await using cluster = await BrokerCluster.start(ids, [
+      ...inbox.args,
+      "--set",
+      "hosts.doubtTimeoutMs=10s",
+    ]);
+    await cluster.settled(ids);
+    const broker = cluster.broker("a");
+    {
+      using _reports = startReports(cluster.broker("b"));
+      await allAre(broker, HostState.HEALTHY);
+      await Promise.all(["b", "c"].map((nodeId) => cluster.broker(nodeId).kill()));
+    }
+    await inbox.fires("MonBrokerIsolated");
+    // By the time that this rule fires, any other doubt would have ended.
+    await expect.poll(() => summariesOf(broker, "MonNoLeader"), waiting).toHaveLength(1);
+    await allAre(broker, HostState.SUSPECT);
+    expect(inbox.firing).toEqual(["MonBrokerIsolated"]);
+    expect(await findingsOf(broker)).toContain("broker_isolated");
+
+    using _reports = startReports(broker);
+    await Promise.all(["b", "c"].map((nodeId) => cluster.restart(nodeId)));
+    await inbox.ends("MonBrokerIsolated");
+    await allAre(broker, HostState.HEALTHY);
+  },
+);
