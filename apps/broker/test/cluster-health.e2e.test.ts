@@ -89,7 +89,6 @@ describe("the health of a cluster", { timeout: 300_000 }, () => {
     const options = { preload: [...inbox.preload, switchedFault], env: { FAULT: "network" } };
     await using cluster = await BrokerCluster.start(three, inbox.args, options);
     await cluster.settled(three);
-    await inbox.fires("MonWatchdog");
     const brokers = [...cluster.brokers.values()];
     const leader = cluster.broker((await cluster.broker("a").admin.getRaftStatus({})).leaderId);
     const follower = brokers.find((broker) => broker !== leader)!;
