@@ -95,6 +95,8 @@ const unpackedPrograms = {
     conda: [],
     shared: "share/prometheus/alertmanager",
   },
+  /** An S3-compatible server for the tests of backups. */
+  seaweedfs: { files: ["bin/weed"], apt: [], conda: ["seaweedfs"] },
   /** Postfix's mail server for tests. */
   "smtp-sink": { files: ["sbin/smtp-sink"], apt: ["postfix"], conda: [] },
   "kube-apiserver": {

@@ -40,6 +40,7 @@ const purePackages: ReadonlySet<string> = new Set([
 
 /** The other third-party packages that each runtime, io or service package may import. An io package has one driver. */
 const drivers: Readonly<Record<string, readonly string[]>> = {
+  "@mon/backup-storage": ["s3mini"],
   "@mon/client": ["@connectrpc/connect", "@connectrpc/connect-node"],
   "@mon/hostmgr-node": ["@kubernetes/client-node"],
   "@mon/level-directory": ["level"],

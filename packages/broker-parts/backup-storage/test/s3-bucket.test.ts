@@ -1,0 +1,62 @@
+import { afterEach, expect, it, vi } from "vitest";
+import { collect } from "../../../../tools/harness/collect.ts";
+import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
+import { openBackupStorage } from "../src/index.ts";
+import { partBytesOf, partsOf } from "../src/parts.ts";
+import { S3Bucket } from "../src/s3-bucket.ts";
+
+const s3 = { endpoint: "http://127.0.0.1:9000/", accessKeyId: "id", secretAccessKey: "secret" };
+
+afterEach(() => void vi.unstubAllGlobals());
+
+it.each([
+  [s3.endpoint, "http://127.0.0.1:9000/backups/mon/file"],
+  ["http://{bucket}.localhost", "http://backups.localhost/mon/file"],
+])("the endpoint %s gives the URL %s, and a redirect is not followed", async (endpoint, url) => {
+  const fetch = vi.fn(async () => new Response("", { status: 307 }));
+  vi.stubGlobal("fetch", fetch);
+  const storage = openBackupStorage("s3://backups/mon", { s3: { ...s3, endpoint } });
+  await expect(storage.remove("file")).rejects.toThrow("status 307");
+  expect(fetch.mock.calls).toEqual([[url, expect.objectContaining({ redirect: "manual" })]]);
+});
+
+it.each(Object.keys(s3))("%s has no default", (key) => {
+  expect(() => openBackupStorage("s3://backups", { s3: { ...s3, [key]: undefined } })).toThrow(
+    "needs an S3 endpoint",
+  );
+});
+
+it("a request to a server that never responds ends after five attempts", async () => {
+  const clock = new VirtualClock(0);
+  const fetch = vi.fn(async (_: string, { signal }: { signal: AbortSignal }) => {
+    clock.advanceSync(300_000);
+    signal.throwIfAborted();
+  });
+  vi.stubGlobal("fetch", fetch);
+  const failure = new S3Bucket("backups", s3, clock)
+    .request("delete file", undefined, (client) => client.deleteObject("file"))
+    .catch(String);
+  for (const delayMs of [500, 1_000, 2_000, 4_000]) {
+    await expect.poll(() => clock.nextMs! - clock.now()).toBe(delayMs);
+    clock.advanceSync(delayMs);
+  }
+  expect(await failure).toContain("no response within 300 s");
+  expect(fetch).toHaveBeenCalledTimes(5);
+});
+
+it.each([
+  [[], [""]],
+  [
+    ["a", "", "bcde"],
+    ["ab", "cde"],
+  ],
+  [["abcdef"], ["ab", "cde", "f"]],
+])("the pieces %j become the parts %j", async (pieces, parts) => {
+  const bytes = pieces.map((piece) => Buffer.from(piece));
+  expect((await collect(partsOf(bytes, (number) => number + 1))).map(String)).toEqual(parts);
+});
+
+it("10,000 parts hold the documented 523 GiB", () => {
+  const sizes = Array.from({ length: 10_000 }, (_, i) => partBytesOf(i + 1));
+  expect(Math.floor(sizes.reduce((a, b) => a + b) / 2 ** 30)).toBe(523);
+});
