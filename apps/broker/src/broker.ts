@@ -53,6 +53,7 @@ export class Broker {
       availabilityPeers?.start();
       await alerts.start();
       this.#parts.canary.start();
+      this.#parts.backups.loaded();
       return addresses;
     } catch (error) {
       telemetry.stop();

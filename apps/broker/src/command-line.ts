@@ -22,10 +22,12 @@ export interface Instruction {
   readonly action: "run" | "check" | "print" | "recover";
   /** The options of the `recover` action. */
   readonly recovery: {
-    /** The backup file to recover from. If undefined, the broker recovers from its own state. */
+    /** The backup file, directory or S3 URL to recover from. If undefined, the broker recovers from its own state. */
     readonly backup: string | undefined;
     /** Whether `--yes` was given. Without it, recovery is a dry run. */
     readonly isAgreed: boolean;
+    /** Whether the broker starts after the recovery, instead of exiting. */
+    readonly thenStart: boolean;
   };
 }
 
@@ -53,9 +55,10 @@ export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv)
     .option("--print-config", "print the effective configuration, with the origin of each value, and exit")
     .option(
       "--recover-cluster [backup]",
-      "after losing a majority of the voters: preview how this broker would continue alone, from its own state or a cluster backup, and exit",
+      "after losing a majority of the voters: preview how this broker would continue alone, from its own state or from a backup (a file, a directory or an S3 URL), and exit",
     )
     .option("--yes", "with --recover-cluster: perform the recovery, and exit")
+    .option("--start", "with --recover-cluster and --yes: start the broker after the recovery")
     .option("--set <path=value>", "set any key by its path; repeatable", collect, [])
     .addHelpText("after", examples)
     .showHelpAfterError("(run with --help for usage)")
@@ -72,9 +75,11 @@ export function readCommandLine(argv: readonly string[], env: NodeJS.ProcessEnv)
     defaults: { nodeId: nodeIdFrom(hostname()) },
     readSecret: (path) => textOf(readFileSync(path)),
   });
-  const { recoverCluster, yes: isAgreed = false } = options;
+  const { recoverCluster, yes: isAgreed = false, start: thenStart = false } = options;
+  if (thenStart && !(recoverCluster && isAgreed))
+    command.error("error: --start needs --recover-cluster and --yes");
   const backup = typeof recoverCluster === "string" ? recoverCluster : undefined;
-  return { read, action: actionOf(options), recovery: { backup, isAgreed } };
+  return { read, action: actionOf(options), recovery: { backup, isAgreed, thenStart } };
 }
 
 /** @throws {ConfigError} when the configuration is invalid */

@@ -1,11 +1,12 @@
 import type { AlertNode } from "@mon/alert-node";
-import { OwnLoad, TokenBackup } from "@mon/cluster-node";
+import { OwnLoad } from "@mon/cluster-node";
 import type { BrokerConfig } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
 import type { CallerPorts } from "@mon/server";
 import type { Canary } from "@mon/server/internal";
 import { type Administration, composeAdministration } from "./compose/administration.ts";
 import { composeAlerts } from "./compose/alerts.ts";
+import { type Backups, composeBackups } from "./compose/backups.ts";
 import { composeBoards } from "./compose/boards.ts";
 import { composeCanary } from "./compose/canary.ts";
 import { composeConfiguration } from "./compose/configuration.ts";
@@ -29,6 +30,7 @@ export interface BrokerParts extends Core {
   readonly queries: Queries;
   readonly deletes: Deletes;
   readonly canary: Canary;
+  readonly backups: Backups;
   readonly alerts: AlertNode;
   readonly configuration: ConfigNode;
   readonly administration: Administration;
@@ -55,10 +57,13 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     configuration,
   }));
   const boards = composeBoards(context);
-  const { cluster, standaloneTokens: standalone } = context;
-  const tokenBackup = new TokenBackup({ cluster, standalone, now: time.knownClock.now });
+  const backups: Backups = composeBackups(context, {
+    time,
+    boards,
+    stateful: () => ({ configuration, hosts: hosts.node, alerts }),
+  });
   const storage: Storage = composeStorage(context, {
-    backupDocuments: [boards.backup, tokenBackup],
+    backups,
     time,
     health,
     intake: () => ingestion.intake,
@@ -103,6 +108,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const parts: BrokerParts = {
     ...core,
     inForce: context.inForce,
+    backups,
     queries,
     deletes,
     canary,

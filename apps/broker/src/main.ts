@@ -74,7 +74,7 @@ async function main(): Promise<void> {
     const say = (text: string): void => void process.stdout.write(text);
     const { recoverCluster } = await import("@mon/cluster-node/member");
     await recoverCluster({ config, tls: readPeerTls(config), version, say }, recovery);
-    return;
+    if (!recovery.thenStart) return;
   }
   const logger = createLogger(config.nodeId, config.log.level);
   const certificates = new Certificates(config, logger);

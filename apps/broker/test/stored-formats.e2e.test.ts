@@ -2,13 +2,14 @@ import { copyFile, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { AccessRole, BoardService } from "@mon/proto";
+import { verifyBackup } from "@mon/store/backup";
 import { expect, it } from "vitest";
-import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 
-// One standalone broker wrote both fixtures. They are never written again: a new version of a format gets a new file.
+// The fixtures are never written again: a new version of a format gets a new file.
 const fixture = (name: string): string => join(import.meta.dirname, "fixtures/formats", name);
-/** The admin's token of that broker, which existed only for this purpose. */
+/** The admin's token of the standalone broker that wrote the first two, which existed only for this purpose. */
 const token = "mon_8d4dd863effe2e70_Ko7dcBaTXedDZPKC13JZg1hf0OLTV966hJLXeNsWAPQ";
 const headers = { authorization: `Bearer ${token}` };
 const timeout = 300_000;
@@ -43,4 +44,34 @@ it("restores the boards and the tokens of a backup with documents", { timeout },
   await expectTokens(broker);
   const { boards } = await createClient(BoardService, broker.transport).listBoards({}, { headers });
   expect(boards).toMatchObject([{ name: "Shop", charts: [{ title: "负载", query: 'load1{region="eu"}' }] }]);
+});
+
+it("restores the state in a cluster's scheduled backup, and recovers the cluster from it", {
+  timeout,
+}, async () => {
+  await using broker = await BrokerProcess.start({ args: ["--set", "store.kind=memory"] });
+  const file = fixture("scheduled-1.backup");
+  const { documents = {} } = (await verifyBackup([await readFile(file)])).header;
+  async function* messages(name: string, text: string) {
+    yield { name, chunk: Buffer.from(text) };
+  }
+  for (const name of ["settings", "hosts", "silences", "rules"]) {
+    for (const invalid of ["", "null", '{"format":2}'])
+      await expect(broker.admin.restoreState(messages(name, invalid))).rejects.toMatchObject({
+        code: Code.InvalidArgument,
+      });
+    expect(await broker.admin.restoreState(messages(name, documents[name]!))).toMatchObject({ added: 1 });
+  }
+  expect((await broker.hosts.getHost({ key: "db-1" })).host?.labels).toEqual({ rack: "机架 7" });
+  const { stdout } = await runBroker([
+    "--node-id",
+    "a",
+    "--data-dir",
+    join(broker.directory, "empty"),
+    "--recover-cluster",
+    file,
+  ]);
+  expect(stdout).toMatch(
+    /tokens \(1\)\n.*settings \(1\), hosts \(\d\), rule files \(1\), silences \(1\), boards \(1\)/,
+  );
 });

@@ -74,6 +74,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
           isOpen: () => access.isOpen,
           now,
         }),
+        listSigners: async () => (context.peerTls === undefined ? {} : await enrolment.listSigners()),
         ...deps.configuration.service,
       },
       adminByGrpc: storeNode.streamingService,

@@ -67,6 +67,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         connectionLimits: connectionRefusals.facts,
         collisions: collisionFactsOf(collisions),
         config: configuration.facts,
+        backupFailure: storeNode.backupFailure,
         pendingRetentions: storeNode.pendingRetentions,
         certificates: certificates(),
         cluster: cluster && clusterFactsOf(cluster, replication, now()),

@@ -4,8 +4,9 @@ import { type QuerySource, StoreSource } from "@mon/query";
 import { WatchHub } from "@mon/rpc";
 import { ReportAges } from "@mon/server";
 import type { Fragment } from "@mon/store";
-import { type BackupDocument, StoreNode } from "@mon/store-node";
+import { StoreNode } from "@mon/store-node";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
+import type { Backups } from "./backups.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Time } from "./time.ts";
@@ -30,14 +31,14 @@ export interface Storage {
 interface StorageDeps {
   readonly time: Time;
   readonly health: Health;
-  readonly backupDocuments: readonly BackupDocument[];
+  readonly backups: Backups;
   readonly intake: () => Intake;
   readonly isConfigSettled: () => boolean;
 }
 
 export function composeStorage(
   context: Context,
-  { time, health, backupDocuments, intake, isConfigSettled }: StorageDeps,
+  { time, health, backups, intake, isConfigSettled }: StorageDeps,
 ): Storage {
   const { config, inForce, identity, created, migrations, store, cluster, member, clock, logger } = context;
   const { knownClock, clockCheck, clockProblem } = time;
@@ -97,7 +98,8 @@ export function composeStorage(
     draining,
     logger,
     restoreTarget: replication && member && new member.OwnersTarget(replication),
-    backupDocuments,
+    backupDocuments: backups.documents,
+    backupState: backups.state,
     writeTo: (other) => intake().writeTo(other),
     take: (fragments) => intake().takeQueued(fragments),
     isRefusing: () => refusal() !== undefined,

@@ -37,6 +37,13 @@ export const storageRules: readonly StarterRule[] = [
     summary: `the last backup of broker {{ $labels.instance }} is ${duration} old`,
   },
   {
+    alert: "MonBackupFailed",
+    // Without any complete backup, MonBackupMissing fires instead.
+    expr: "mon_backup_failed == 1 and mon_backup_age_seconds",
+    severity: "warning",
+    summary: "the last backup of broker {{ $labels.instance }} failed or is incomplete",
+  },
+  {
     alert: "MonBackupMissing",
     expr: "mon_backup_failures_total > 0 and mon_backup_interval_seconds unless mon_backup_age_seconds",
     severity: "warning",

@@ -50,6 +50,12 @@ export const storageScenarios: readonly Scenario[] = [
     ],
   },
   {
+    alert: "MonBackupFailed",
+    series: { mon_backup_failed: steady(0, 1), mon_backup_age_seconds: steady(60, 60) },
+    firesMs: 0,
+    summaries: [[1, "the last backup of broker b1 failed or is incomplete"]],
+  },
+  {
     alert: "MonBackupMissing",
     series: { mon_backup_failures_total: steady(0, 1), mon_backup_interval_seconds: steady(3_600, 3_600) },
     firesMs: 0,

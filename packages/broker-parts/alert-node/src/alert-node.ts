@@ -9,6 +9,7 @@ import type { Route, Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { OwnAgreement } from "./agreement.ts";
+import { type AlertBackup, createRulesBackup, createSilencesBackup } from "./alert-backups.ts";
 import type { AlertCluster } from "./alert-cluster.ts";
 import {
   type AlertsRequest,
@@ -83,6 +84,8 @@ export class AlertNode {
   readonly service: ServiceImpl<typeof AlertService>;
   /** The Prometheus-compatible endpoints `/api/v1/rules` and `/api/v1/alerts`. */
   readonly routes: Routes;
+  /** The silences and the applied rules, for backups. */
+  readonly backups: readonly AlertBackup[];
   readonly #deps: AlertNodeDeps;
   readonly #own: OwnAgreement;
   #firing: readonly FiringAlert[] = [];
@@ -103,6 +106,7 @@ export class AlertNode {
     const now = (): number => deps.clock.now();
     this.#own = new OwnAgreement(deps.file, now);
     const agreement = deps.cluster?.alerts ?? this.#own;
+    this.backups = [createSilencesBackup(agreement, now), createRulesBackup(agreement)];
     this.service = createAlertService({
       all: (request) => this.#all(request),
       agreement,

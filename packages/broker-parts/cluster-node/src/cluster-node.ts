@@ -56,6 +56,7 @@ import { PeerGate } from "./peers/peer-gate.ts";
 import { addPeerRoutes } from "./peers/peer-routes.ts";
 import { PeerServer } from "./peers/peer-server.ts";
 import type { PeerTls } from "./peers/peer-tls.ts";
+import { ClusterBackup } from "./recovery/cluster-backup.ts";
 import { forwardTo } from "./shared-store/forwarding.ts";
 
 /** The dependencies of a {@link ClusterNode}. */
@@ -93,6 +94,7 @@ const learnTokensMs = { newMember: 30_000, member: 3_000 } as const;
  *     created ─▶ listening ─▶ joining or forming, if it is new ─▶ member ─▶ stopped
  */
 export class ClusterNode {
+  readonly backup: ClusterBackup = new ClusterBackup(this, () => this.#log.isReplaying);
   readonly #deps: ClusterNodeDeps;
   readonly #clients: PeerClients;
   readonly #gate: PeerGate;

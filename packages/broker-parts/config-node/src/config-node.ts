@@ -8,6 +8,7 @@ import { ConfigFileWatch } from "./config-file-watch.ts";
 import { type BrokerReport, ConfigPeers, type MemberGate } from "./config-peers.ts";
 import { type ConfigService, createConfigService } from "./config-service.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
+import { SettingsBackup } from "./settings-backup.ts";
 import { StandaloneLog, type VersionLog } from "./version-log.ts";
 import { VersionReconciler } from "./version-reconciler.ts";
 
@@ -44,6 +45,7 @@ const waitMs = 5_000;
 /** Manages the configuration of a running broker: it follows the file and the cluster's versions, and accepts changes. */
 export class ConfigNode {
   readonly service: ConfigService;
+  readonly backup: SettingsBackup;
   readonly #deps: ConfigNodeDeps;
   readonly #log: VersionLog;
   readonly #peers: ConfigPeers;
@@ -57,7 +59,7 @@ export class ConfigNode {
 
   constructor(deps: ConfigNodeDeps) {
     this.#deps = deps;
-    const { local, cluster, now } = deps;
+    const { local, cluster, now, previewRetention = async () => [] } = deps;
     const { nodeId } = local.started.config;
     const own = (): Settings => Object.fromEntries(local.ownValues.map(({ key, value }) => [key, value]));
     const log = cluster?.configVersions ?? new StandaloneLog(local.file, own);
@@ -79,10 +81,15 @@ export class ConfigNode {
       peers,
       cluster,
       now,
-      previewRetention: deps.previewRetention ?? (async () => []),
+      previewRetention,
       until: (isWanted) => this.#until(() => isWanted(log.state), waitMs),
     });
     this.service = createConfigService({ nodeId, local, log, changes, peers, cluster });
+    this.backup = new SettingsBackup(
+      log,
+      changes,
+      async () => (await previewRetention(local.loaded.config)).length > 0,
+    );
     this.#fileWatch = local.configFile && new ConfigFileWatch(local.configFile.path, local.configFile.text);
   }
 

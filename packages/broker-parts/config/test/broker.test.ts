@@ -34,7 +34,17 @@ describe("the broker's configuration", () => {
         retentionMs: 7 * 86_400_000,
         retentionRules: [],
         retentionGraceMs: 86_400_000,
-        backup: { everyMs: 0, keep: 7, directory: undefined },
+        backup: {
+          everyMs: 0,
+          keep: 7,
+          directory: undefined,
+          s3: {
+            endpoint: undefined,
+            region: "us-east-1",
+            accessKeyId: undefined,
+            secretAccessKey: undefined,
+          },
+        },
         level: {
           generationBytes: 32 * 2 ** 20,
           generationAgeMs: 1_800_000,
@@ -211,9 +221,22 @@ describe("the broker's configuration", () => {
     }
   });
 
+  test.each([
+    [
+      "directory=s3://backups/mon",
+      "needs store.backup.s3.endpoint, store.backup.s3.accessKeyId, store.backup.s3.secretAccessKey",
+    ],
+    ["directory=s3:/backups", "expected a path, or s3://<bucket>/<prefix>"],
+    ["directory=https://localhost/backups", "expected a path, or s3://<bucket>/<prefix>"],
+    ["s3.endpoint=https://{bucket}.localhost", "an S3 endpoint is configured, and not used"],
+    ["s3.endpoint=localhost:9000", "expected an http or https URL"],
+  ])("refuses store.backup.%s alone", (setting, message) => {
+    expect(configErrorOf(() => load({ set: [`store.backup.${setting}`] })).message).toContain(message);
+  });
+
   test("can be changed live, but for what is read once: addresses, files, the store's kind and its buffers", () => {
     const once =
-      /^(nodeId|dataDir|insecure|tls|access\.adminToken|listen\.(?!hostNames)|cluster\.(?!replaceAfter|voters|copyBytes)|store\.(kind|level|backup\.directory|redis\.(?!\w+RetentionMs|clean))|intake\.dedup|hosts\.(file|scriptFolders|multicast)|scaling\.(provider|process|webhook|kubernetes))/;
+      /^(nodeId|dataDir|insecure|tls|access\.adminToken|listen\.(?!hostNames)|cluster\.(?!replaceAfter|voters|copyBytes)|store\.(kind|level|backup\.(directory|s3)|redis\.(?!\w+RetentionMs|clean))|intake\.dedup|hosts\.(file|scriptFolders|multicast)|scaling\.(provider|process|webhook|kubernetes))/;
     const keys = describeSchema(brokerSchema);
     expect(keys.filter(({ restart }) => restart)).toEqual(keys.filter(({ path }) => once.test(path)));
   });

@@ -15,6 +15,7 @@ import { AgentVerifier } from "./agent-verifier.ts";
 import { AllowedAddresses } from "./allowed-addresses.ts";
 import { Discovery } from "./discovery.ts";
 import { createFleetService, type FleetHandlers, type FleetSources } from "./fleet/fleet-service.ts";
+import { HostBackup } from "./host-backup.ts";
 import type { HostCluster } from "./host-cluster.ts";
 import { HostHistoryReader } from "./host-history-reader.ts";
 import { HostHistoryWriter } from "./host-history-writer.ts";
@@ -58,6 +59,7 @@ export class HostNode {
   readonly discovery: Discovery;
   readonly service: ServiceImpl<typeof HostService>;
   readonly routes: Routes;
+  readonly backup: HostBackup;
   readonly #deps: HostNodeDeps;
   readonly #history: HostHistoryWriter;
   #config: Pick<BrokerConfig, "hosts" | "agents">;
@@ -98,6 +100,7 @@ export class HostNode {
       heartbeatMs: config.agents.heartbeatIntervalMs,
       lastHeartbeatMs: (hostId) => liveness.lastHeartbeatMs(hostId),
     });
+    this.backup = new HostBackup(this.watch, clock);
     this.discovery = new Discovery({
       config,
       version,

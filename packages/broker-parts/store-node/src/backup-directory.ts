@@ -1,111 +1,139 @@
-import { createReadStream } from "node:fs";
-import { mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
-import { join } from "node:path";
-import { syncDirectoryOf } from "@mon/runtime";
-import { type BackupSummary, verifyBackup } from "@mon/store/backup";
+import {
+  type BackupStorage,
+  parseScheduledName,
+  readBackupHeader,
+  type ScheduledFile,
+  scheduledFiles,
+  scheduledName,
+} from "@mon/backup-storage";
+import { BackupError, type BackupSummary, verifyBackup } from "@mon/store/backup";
 
-/** A complete backup file. */
-export interface KeptBackup {
-  readonly path: string;
-  /** When the backup was started, in milliseconds since the Unix epoch, as parsed from its file name. */
-  readonly createdAtMs: number;
+/** A backup file that was written to its end. */
+export interface KeptBackup extends ScheduledFile {
+  /** False if it lacks some of the broker's data. */
+  readonly isComplete: boolean;
 }
 
-/** The size of each read from a backup file. */
-const pieceBytes = 131_072;
+/** A new backup. */
+export interface AddedBackup extends BackupSummary {
+  /** Describes what the backup lacks; empty if it is complete. */
+  readonly omissions: readonly string[];
+}
 
-/** Manages one broker's backups, `mon-<broker>-<time>.backup`, in a directory that other brokers may share. */
+/** Which backups {@link BackupDirectory.prune} keeps. */
+export interface PruneOptions {
+  /** The number of complete backups to keep, and the maximum number of incomplete ones. */
+  readonly keep: number;
+  /** When the latest backup was started. Backups dated after it come from a wrong clock, and count as the oldest. */
+  readonly lastMs: number;
+  /** The store's retention. A backup that is older has only expired samples. */
+  readonly retentionMs: number;
+}
+
+/** A text file with this suffix marks the backup of the same name as incomplete. S3 cannot rename the backup itself. */
+const markerSuffix = ".incomplete";
+
+/** Manages one broker's backups in a directory or a bucket that other brokers may share. */
 export class BackupDirectory {
-  readonly #path: string;
+  readonly #storage: BackupStorage;
   readonly #brokerId: string;
 
-  constructor(path: string, brokerId: string) {
-    this.#path = path;
+  constructor(storage: BackupStorage, brokerId: string) {
+    this.#storage = storage;
     this.#brokerId = brokerId;
   }
 
-  /** The broker's backups, oldest first; none while there is no directory. */
+  /** Lists the broker's backups, oldest first. */
   async list(): Promise<readonly KeptBackup[]> {
-    const names = await readdir(this.#path).catch((error: unknown) => {
-      if (isMissing(error)) return [];
-      throw error;
-    });
-    return names
-      .flatMap((name) => {
-        const createdAtMs = this.#timeIn(name, ".backup");
-        return createdAtMs === undefined ? [] : [{ path: join(this.#path, name), createdAtMs }];
-      })
-      .sort((a, b) => a.createdAtMs - b.createdAtMs);
+    const files = await this.#storage.list();
+    const names = new Set(files.map(({ name }) => name));
+    return scheduledFiles(files)
+      .filter(({ brokerId }) => brokerId === this.#brokerId)
+      .map((file) => ({ ...file, isComplete: !names.has(file.name + markerSuffix) }))
+      .reverse();
+  }
+
+  /** Removes what interrupted backups have left: partial files or uploads, and markers without a backup. */
+  async removeLeftovers(): Promise<void> {
+    const backupOf = (name: string): string =>
+      name.endsWith(markerSuffix) ? name.slice(0, -markerSuffix.length) : name;
+    const isOwn = (name: string): boolean => parseScheduledName(backupOf(name))?.brokerId === this.#brokerId;
+    const names = new Set((await this.#storage.list()).map(({ name }) => name));
+    for (const name of names) if (isOwn(name) && !names.has(backupOf(name))) await this.#storage.remove(name);
+    await this.#storage.removeUnfinished(isOwn);
   }
 
   /**
-   * Writes a backup atomically: it is synced and verified under a temporary name, and then renamed. Only its owner may read it.
+   * Writes and verifies a backup. The marker of an incomplete one is stored first, so that a crash cannot make it look complete.
    *
-   * Partial files of interrupted backups are removed first, because they may take up the space that this one needs.
-   *
-   * @param signal - aborts the verification; the caller must abort `pieces` separately
-   * @throws errors of `pieces` and of the file system, and a {@link BackupError} if the file fails verification
+   * @param known - what the backup lacks other than unreadable samples
+   * @throws errors of `pieces` and of the storage, and a `BackupError` if the file fails verification
    */
   async add(
     createdAtMs: number,
     pieces: AsyncIterable<Uint8Array>,
-    signal: AbortSignal,
-  ): Promise<BackupSummary> {
-    await mkdir(this.#path, { recursive: true });
-    for (const name of await readdir(this.#path))
-      if (this.#timeIn(name, ".backup.partial") !== undefined)
-        await rm(join(this.#path, name), { force: true }).catch(() => {});
-    const time = new Date(createdAtMs).toISOString().replaceAll(":", "");
-    const path = join(this.#path, `mon-${this.#brokerId}-${time}.backup`);
-    const partial = `${path}.partial`;
+    known: readonly string[] = [],
+  ): Promise<AddedBackup> {
+    const name = scheduledName(this.#brokerId, createdAtMs);
+    let added: AddedBackup;
+    await this.#storage.write(name, pieces, {
+      check: async (written) => {
+        const summary = await verifyBackup(written);
+        const omissions =
+          summary.partitionsDamaged === 0 ? known : ["some samples are lost or cannot be read", ...known];
+        added = { ...summary, omissions };
+        if (omissions.length === 0) return;
+        const lines = [...omissions, ...summary.damage].map((line) => Buffer.from(`${line}\n`));
+        await this.#storage.write(name + markerSuffix, lines);
+      },
+    });
+    return added!;
+  }
+
+  /**
+   * Deletes old backups. Complete and incomplete ones are counted separately, so that an incomplete one never evicts a complete one.
+   *
+   * @returns the number of deleted backups
+   * @throws the storage's error if one cannot be deleted; the others are still deleted
+   */
+  async prune({ keep, lastMs, retentionMs }: PruneOptions): Promise<number> {
+    const all = (await this.list()).toSorted(
+      (a, b) => Number(b.createdAtMs > lastMs) - Number(a.createdAtMs > lastMs),
+    );
+    const isExpired = ({ createdAtMs }: KeptBackup): boolean => createdAtMs < lastMs - retentionMs;
+    const complete = all.filter(({ isComplete }) => isComplete);
+    const incomplete = all.filter(({ isComplete }) => !isComplete);
+    const isLastComplete = all.at(-1)?.isComplete === true;
+    const old = incomplete.filter(
+      (backup, i) => i < incomplete.length - keep || (isLastComplete && isExpired(backup)),
+    );
+    if (isLastComplete)
+      for (const [i, backup] of complete.slice(0, -keep).entries())
+        if (isExpired(backup) || !(await this.#isLastOfStore(backup, complete[i + 1]!))) old.push(backup);
+    const errors: unknown[] = [];
+    for (const backup of old) await this.#remove(backup).catch((error: unknown) => errors.push(error));
+    if (errors.length > 0) throw errors[0];
+    return old.length;
+  }
+
+  /** A broker that has lost its disk backs up its new, empty store. That must not evict the last backup of the lost store. */
+  async #isLastOfStore(backup: KeptBackup, next: KeptBackup): Promise<boolean> {
+    const storeId = await this.#storeIdOf(backup);
+    return storeId !== undefined && storeId !== (await this.#storeIdOf(next));
+  }
+
+  /** Returns undefined for a file that is not a valid backup. */
+  async #storeIdOf({ name }: KeptBackup): Promise<string | undefined> {
     try {
-      const file = await open(partial, "w", 0o600);
-      try {
-        for await (const piece of pieces) await file.writeFile(piece);
-        await file.sync();
-      } finally {
-        await file.close();
-      }
-      const summary = await verifyBackup(createReadStream(partial, { highWaterMark: pieceBytes, signal }));
-      await rename(partial, path);
-      syncDirectoryOf(path);
-      return summary;
+      return (await readBackupHeader(this.#storage.read(name))).storeId;
     } catch (error) {
-      await rm(partial, { force: true });
+      if (error instanceof BackupError) return undefined;
       throw error;
     }
   }
 
-  /**
-   * Deletes all but the newest `keep` backups. Those dated after `lastMs` come from a wrong clock, and count as the oldest.
-   *
-   * @param lastMs - when the latest backup was started
-   * @returns the number of deleted backups
-   * @throws the file system's error if one cannot be deleted; the others are still deleted
-   */
-  async prune(keep: number, lastMs: number): Promise<number> {
-    const all = await this.list();
-    const isPast = ({ createdAtMs }: KeptBackup): boolean => createdAtMs <= lastMs;
-    const old = [...all.filter((one) => !isPast(one)), ...all.filter(isPast)].slice(0, -keep);
-    await Promise.all(old.map(({ path }) => rm(path, { force: true })));
-    return old.length;
+  async #remove({ name, isComplete }: KeptBackup): Promise<void> {
+    await this.#storage.remove(name);
+    if (!isComplete) await this.#storage.remove(name + markerSuffix);
   }
-
-  /** Bytes of a backup; 0 when it is gone. */
-  async bytesOf({ path }: KeptBackup): Promise<number> {
-    return (await stat(path).catch(() => undefined))?.size ?? 0;
-  }
-
-  #timeIn(name: string, ending: string): number | undefined {
-    const start = `mon-${this.#brokerId}-`;
-    if (!name.startsWith(start) || !name.endsWith(ending)) return undefined;
-    const time = /^(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)$/.exec(
-      name.slice(start.length, -ending.length),
-    );
-    return time === null ? undefined : Date.parse(`${time[1]}:${time[2]}:${time[3]}`);
-  }
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof Error && "code" in error && error.code === "ENOENT";
 }

@@ -2,6 +2,10 @@
 interface RestoreOptions {
   readonly dryRun: boolean;
   readonly withTokens?: boolean;
+  /** The caller's name. */
+  readonly author?: string;
+  /** Reports a consequence of the restore to the caller. */
+  readonly warn?: (text: string) => void;
 }
 
 /** State that a broker keeps outside its store and includes in the store's backups, such as its boards. */
@@ -10,17 +14,53 @@ export interface BackupDocument {
   readonly name: string;
   /** Returns the current state, or undefined if there is nothing to save. */
   save(): string | undefined;
+  /** Why the last call of {@link save} could not read the state; undefined if it could. */
+  readonly problem?: string | undefined;
   /** Adds the saved items that the broker lacks, and returns their number. Called after the whole backup was verified. */
   restore(saved: string, options: RestoreOptions): Promise<number>;
 }
 
+/** The state that changes how a broker behaves, such as settings and rules. Only `RestoreState` restores it. */
+export interface BackupState {
+  /** Called only after the broker was composed. */
+  documents(): readonly BackupDocument[];
+  /** Describes the broker's cluster; undefined for a standalone broker. */
+  membership(): string | undefined;
+  /** Waits until the state is up to date, and returns what only scheduled backups include. */
+  prepare(signal: AbortSignal): Promise<SavedState>;
+}
+
+/** The documents of one backup. */
+export interface SavedState {
+  readonly documents: Readonly<Record<string, string>> | undefined;
+  /** Describes the state that is missing or may be outdated. */
+  readonly omissions: readonly string[];
+}
+
 /** Returns the documents for a backup by name, or undefined if there are none. */
-export function saveDocuments(documents: readonly BackupDocument[] = []): Record<string, string> | undefined {
-  const entries = documents.flatMap((document) => {
-    const saved = document.save();
-    return saved === undefined ? [] : [[document.name, saved] as const];
-  });
+export function saveDocuments(
+  documents: readonly BackupDocument[] = [],
+  state?: BackupState,
+): Record<string, string> | undefined {
+  const entries = [
+    ...[...documents, ...(state?.documents() ?? [])].map((document) => [document.name, document.save()]),
+    ["membership", state?.membership()],
+  ].filter(([, saved]) => saved !== undefined);
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+/** Returns the documents for a scheduled backup. */
+export async function saveState(
+  documents: readonly BackupDocument[],
+  state: BackupState | undefined,
+  signal: AbortSignal,
+): Promise<SavedState> {
+  const prepared = await state?.prepare(signal);
+  const all = { ...saveDocuments(documents, state), ...prepared?.documents };
+  return {
+    documents: Object.keys(all).length === 0 ? undefined : all,
+    omissions: [...(prepared?.omissions ?? []), ...documents.flatMap(({ problem }) => problem ?? [])],
+  };
 }
 
 /** Restores the documents of a backup, and ignores unknown ones. Returns the number of added items by name. */

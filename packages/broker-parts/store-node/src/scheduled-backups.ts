@@ -1,11 +1,12 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import type { BackupStorage } from "@mon/backup-storage";
+import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import type { MetricStore } from "@mon/store";
 import { createBackup } from "@mon/store/backup";
 import { Counter, Gauge, type Registry } from "prom-client";
-import type { BackupDirectory } from "./backup-directory.ts";
-import { type BackupDocument, saveDocuments } from "./backup-documents.ts";
+import { type AddedBackup, BackupDirectory } from "./backup-directory.ts";
+import type { SavedState } from "./backup-documents.ts";
 
 /** When backups are made, and how many are kept. */
 export interface BackupSchedule {
@@ -17,9 +18,11 @@ export interface BackupSchedule {
 /** What scheduled backups work with. */
 export interface ScheduledBackupsDeps {
   readonly store: MetricStore;
-  /** What backups include in addition to the store. */
-  readonly documents?: readonly BackupDocument[] | undefined;
-  readonly directory: BackupDirectory;
+  /** Returns what a backup includes in addition to the store. */
+  readonly saveState: (signal: AbortSignal) => Promise<SavedState>;
+  /** Opens the destination. The signal aborts when the schedule stops. */
+  readonly openStorage: (signal: AbortSignal) => BackupStorage;
+  readonly retentionMs: () => number;
   /** The initial schedule, which {@link ScheduledBackups.configure} changes. */
   readonly schedule: BackupSchedule;
   readonly brokerId: string;
@@ -32,16 +35,28 @@ export interface ScheduledBackupsDeps {
   readonly logger: Logger;
 }
 
+/** Why the last scheduled backup counts as failed. */
+export interface BackupFailure {
+  /** Whether a file was written that lacks some data. Otherwise no file was written. */
+  readonly isIncomplete: boolean;
+  readonly reason: string;
+  /** When the newest complete backup was started, in milliseconds since the Unix epoch; undefined if none is known. */
+  readonly lastCompleteMs: number | undefined;
+}
+
 /** The retry delay after a failed backup, in milliseconds, unless the next one is due earlier. */
 const retryDelayMs = 60_000;
+/** The first retry delay after an incomplete backup. It is long and then doubles, because each attempt writes a whole file. */
+const incompleteRetryMs = 900_000;
 
 /**
- * Backs up a store periodically, and deletes old backups. The time of the last backup is read from the file names, so a restart
- * does not shift the schedule.
+ * Backs up a store periodically, and deletes old backups. The time of the last complete backup is read from the file names, so a
+ * restart does not shift the schedule.
  */
 export class ScheduledBackups {
   readonly #deps: ScheduledBackupsDeps;
   readonly #stopped = new AbortController();
+  readonly #directory: BackupDirectory;
   #schedule: BackupSchedule;
   #isStarted = false;
   #timer: Timer | undefined;
@@ -49,10 +64,19 @@ export class ScheduledBackups {
   #lastMs: number | undefined;
   #lastBytes = 0;
   #failures = 0;
+  #incompleteInRow = 0;
+  #failure: Omit<BackupFailure, "lastCompleteMs"> | undefined;
 
   constructor(deps: ScheduledBackupsDeps) {
     this.#deps = deps;
     this.#schedule = deps.schedule;
+    this.#directory = new BackupDirectory(deps.openStorage(this.#stopped.signal), deps.brokerId);
+  }
+
+  /** Undefined if the last backup was complete, or if none is scheduled. */
+  get failure(): BackupFailure | undefined {
+    if (this.#failure === undefined || this.#schedule.everyMs === 0) return undefined;
+    return { ...this.#failure, lastCompleteMs: this.#lastMs };
   }
 
   /** Call it when the store is open. */
@@ -91,7 +115,7 @@ export class ScheduledBackups {
     };
     gauge(
       "mon_backup_age_seconds",
-      "Time since the newest scheduled backup was started; absent while there is none.",
+      "Time since the newest complete scheduled backup was started; absent while there is none.",
       () => (this.#lastMs === undefined ? undefined : (this.#deps.clock.now() - this.#lastMs) / 1_000),
     );
     gauge(
@@ -99,11 +123,14 @@ export class ScheduledBackups {
       "The configured interval between backups.",
       () => this.#schedule.everyMs / 1_000,
     );
-    gauge("mon_backup_bytes", "Bytes of the newest scheduled backup.", () => this.#lastBytes);
+    gauge("mon_backup_bytes", "Bytes of the newest complete scheduled backup.", () => this.#lastBytes);
+    gauge("mon_backup_failed", "1 if the last scheduled backup failed or is incomplete, otherwise 0.", () =>
+      Number(this.#failure !== undefined),
+    );
     const failures = (): number => this.#failures;
     new Counter({
       name: "mon_backup_failures_total",
-      help: "Scheduled backups that could not be made.",
+      help: "Scheduled backups that could not be made, or are incomplete.",
       registers: [registry],
       collect() {
         this.reset();
@@ -113,21 +140,24 @@ export class ScheduledBackups {
   }
 
   async #find(): Promise<void> {
-    const { directory, clock, logger } = this.#deps;
+    const { clock, logger } = this.#deps;
     const { everyMs } = this.#schedule;
     this.#timer?.cancel();
     if (everyMs === 0) return;
     try {
       // Backups dated in the future are ignored, because they would delay the next one until then.
-      const last = (await directory.list()).findLast(({ createdAtMs }) => createdAtMs <= clock.now());
-      if (last !== undefined) {
-        this.#lastMs = last.createdAtMs;
-        this.#lastBytes = await directory.bytesOf(last);
-      }
+      const past = (await this.#directory.list()).filter(({ createdAtMs }) => createdAtMs <= clock.now());
+      const last = past.findLast(({ isComplete }) => isComplete);
+      this.#lastMs = last?.createdAtMs;
+      this.#lastBytes = last?.bytes ?? 0;
+      const newest = past.at(-1);
+      if (newest?.isComplete === false)
+        this.#failure ??= { isIncomplete: true, reason: `${newest.name} lacks some data` };
     } catch (error) {
       logger.warn({ err: error }, "could not look for backups that were made before");
     }
-    this.#plan(this.#lastMs === undefined ? 0 : this.#lastMs + everyMs - clock.now());
+    const lastMs = this.#failure === undefined ? this.#lastMs : undefined;
+    this.#plan(lastMs === undefined ? 0 : lastMs + everyMs - clock.now());
   }
 
   #plan(waitMs: number): void {
@@ -141,53 +171,83 @@ export class ScheduledBackups {
   }
 
   async #make(): Promise<void> {
-    const { directory, clock, logger } = this.#deps;
+    const { clock, logger } = this.#deps;
     const { everyMs } = this.#schedule;
     const createdAtMs = clock.now();
     const beganAt = monotonicNow(clock);
     const tookMs = (): number => monotonicNow(clock) - beganAt;
     try {
-      const { bytes, fragments, partitions, partitionsDamaged } = await directory.add(
-        createdAtMs,
-        this.#pieces(createdAtMs),
-        this.#stopped.signal,
-      );
-      this.#lastMs = createdAtMs;
-      this.#lastBytes = bytes;
+      const { bytes, fragments, partitions, partitionsDamaged, omissions } = await this.#write(createdAtMs);
+      this.#record(createdAtMs, bytes, omissions);
       const removed = await this.#prune(createdAtMs);
       const facts = { bytes, fragments, partitions, removed, durationMs: tookMs() };
-      if (partitionsDamaged === 0) logger.info(facts, "made a scheduled backup");
-      else logger.error({ ...facts, partitionsDamaged }, "made a scheduled backup of what could be read");
-      this.#plan(everyMs - tookMs());
+      if (omissions.length === 0) {
+        logger.info(facts, "made a scheduled backup");
+        this.#plan(everyMs - tookMs());
+      } else {
+        logger.error(
+          { ...facts, partitionsDamaged, omissions },
+          "made a scheduled backup of what could be read",
+        );
+        this.#plan(backoffMs(this.#incompleteInRow - 1, incompleteRetryMs, everyMs));
+      }
     } catch (error) {
       if (this.#stopped.signal.aborted) return;
       this.#failures++;
+      this.#failure = { isIncomplete: false, reason: error instanceof Error ? error.message : String(error) };
       logger.error({ err: error }, "could not make a scheduled backup");
       this.#plan(Math.min(retryDelayMs, everyMs));
     }
   }
 
-  /** Deletes old backups. It never rejects, because the new backup is complete and the next run retries. */
+  async #write(createdAtMs: number): Promise<AddedBackup> {
+    const { saveState, logger } = this.#deps;
+    // Leftovers may take up the space that this backup needs, but failing to remove them must not prevent it.
+    await this.#directory
+      .removeLeftovers()
+      .catch((error: unknown) => logger.warn({ err: error }, "could not remove unfinished backups"));
+    const state = await saveState(this.#stopped.signal);
+    return await this.#directory.add(createdAtMs, this.#pieces(createdAtMs, state), state.omissions);
+  }
+
+  #record(createdAtMs: number, bytes: number, omissions: readonly string[]): void {
+    if (omissions.length > 0) {
+      this.#failures++;
+      this.#incompleteInRow++;
+      this.#failure = { isIncomplete: true, reason: omissions.join(", and ") };
+      return;
+    }
+    this.#lastMs = createdAtMs;
+    this.#lastBytes = bytes;
+    this.#incompleteInRow = 0;
+    this.#failure = undefined;
+  }
+
+  /** Deletes old backups. It never rejects, because the new backup is stored and the next run retries. */
   async #prune(createdAtMs: number): Promise<number> {
-    const { directory, mayDelete, logger } = this.#deps;
+    const { mayDelete, retentionMs, logger } = this.#deps;
     if (mayDelete?.() === false) return 0;
     try {
-      return await directory.prune(this.#schedule.keep, createdAtMs);
+      return await this.#directory.prune({
+        keep: this.#schedule.keep,
+        lastMs: createdAtMs,
+        retentionMs: retentionMs(),
+      });
     } catch (error) {
       logger.error({ err: error }, "could not delete old backups");
       return 0;
     }
   }
 
-  async *#pieces(createdAtMs: number): AsyncGenerator<Uint8Array> {
-    const { store, storeId, documents, brokerId, monVersion } = this.#deps;
+  async *#pieces(createdAtMs: number, { documents }: SavedState): AsyncGenerator<Uint8Array> {
+    const { store, storeId, brokerId, monVersion } = this.#deps;
     const { signal } = this.#stopped;
     for await (const piece of createBackup(store, {
       createdAtMs,
       monVersion,
       storeId: storeId(),
       brokerId,
-      documents: saveDocuments(documents),
+      documents,
       signal,
     })) {
       yield piece;

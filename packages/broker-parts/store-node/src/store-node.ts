@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
+import { openBackupStorage } from "@mon/backup-storage";
 import type { Clock } from "@mon/base";
 import type { BrokerConfig } from "@mon/config";
 import type { AdminService } from "@mon/proto";
@@ -8,8 +9,7 @@ import type { Logger } from "@mon/runtime";
 import type { Fragment, MetricStore, Partition, WriteFate } from "@mon/store";
 import type { RestoreTarget } from "@mon/store/backup";
 import type { Registry } from "prom-client";
-import { BackupDirectory } from "./backup-directory.ts";
-import type { BackupDocument } from "./backup-documents.ts";
+import { type BackupDocument, type BackupState, saveState } from "./backup-documents.ts";
 import type { CreatedStore } from "./create-store.ts";
 import { GraceNode, type PendingMessage } from "./grace/grace-node.ts";
 import type { GraceCluster, PeerGate } from "./grace/grace-peers.ts";
@@ -20,11 +20,12 @@ import { addRedisMetrics } from "./redis-metrics.ts";
 import type { RedisPart } from "./redis-part.ts";
 import { redisServers } from "./redis-status.ts";
 import { longestRetentionMs, type Retention } from "./retention.ts";
-import { ScheduledBackups } from "./scheduled-backups.ts";
+import { type BackupFailure, ScheduledBackups } from "./scheduled-backups.ts";
 import { limitsOf } from "./series-limits.ts";
 import { createBackupService } from "./services/backup-service.ts";
 import { createCleanService } from "./services/clean-service.ts";
 import { createMigrationService } from "./services/migration-service.ts";
+import { createStateService } from "./services/state-service.ts";
 import { StoreDeletes } from "./store-deletes.ts";
 import { Upkeep } from "./upkeep.ts";
 
@@ -39,6 +40,7 @@ export interface StoreNodeDeps {
   readonly restoreTarget: RestoreTarget | undefined;
   /** What backups include in addition to the store. */
   readonly backupDocuments?: readonly BackupDocument[] | undefined;
+  readonly backupState?: BackupState | undefined;
   /** Redirects reports to another store. Resolves when no write to the previous one is in flight. */
   readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
   /** Stores reports that were queued. */
@@ -94,7 +96,7 @@ export class StoreNode {
   /** The migration calls of `AdminService`. */
   readonly migrationService: Handlers<"startMigration" | "getMigration" | "cancelMigration">;
   /** The long-running streaming calls of `AdminService`. */
-  readonly streamingService: Handlers<"backup" | "restore" | "cleanStore">;
+  readonly streamingService: Handlers<"backup" | "restore" | "restoreState" | "cleanStore">;
   /** `ApplyRetention`. */
   readonly retentionService: Handlers<"applyRetention">;
   /** Reports that are acknowledged before they are stored. */
@@ -156,12 +158,17 @@ export class StoreNode {
         store: this.store,
         target: deps.restoreTarget ?? this.store,
         documents: deps.backupDocuments,
+        state: deps.backupState,
         storeId: () => this.#inUse.storeId(),
         retention: () => this.retention,
         clock,
         logger,
         draining,
       }),
+      ...createStateService(
+        () => [...(deps.backupState?.documents() ?? []), ...(deps.backupDocuments ?? [])],
+        logger,
+      ),
       ...createCleanService({
         redis: () => this.redis,
         clockProblem: () => (clockCheck.isAhead ? clockCheck.problem : undefined),
@@ -213,6 +220,11 @@ export class StoreNode {
   /** Human-readable warnings that need an operator's attention. */
   get warnings(): readonly string[] {
     return this.#deps.migrations?.warnings ?? [];
+  }
+
+  /** Undefined unless the last scheduled backup failed or is incomplete. */
+  get backupFailure(): BackupFailure | undefined {
+    return this.#backups.failure;
   }
 
   /** Returns the status of the store's Redis servers, or none for a local store. */
@@ -316,15 +328,16 @@ export class StoreNode {
 
   #scheduledBackups(): ScheduledBackups {
     const { config, identity, clock, clockCheck, isConfigSettled, logger } = this.#deps;
-    const { directory = join(config.dataDir, "backups"), ...schedule } = config.store.backup;
+    const { directory = join(config.dataDir, "backups"), s3, ...schedule } = config.store.backup;
     return new ScheduledBackups({
       store: this.store,
       storeId: () => this.#inUse.storeId(),
-      documents: this.#deps.backupDocuments,
+      saveState: (signal) => saveState(this.#deps.backupDocuments ?? [], this.#deps.backupState, signal),
+      retentionMs: () => this.retentionMs,
       schedule,
       clock,
       logger,
-      directory: new BackupDirectory(directory, config.nodeId),
+      openStorage: (signal) => openBackupStorage(directory, { s3, signal }),
       mayDelete: () => clockCheck.problem === undefined && isConfigSettled(),
       brokerId: identity.brokerId,
       monVersion: identity.version,

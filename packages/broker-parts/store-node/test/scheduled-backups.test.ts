@@ -1,5 +1,6 @@
 import { createReadStream } from "node:fs";
 import { mkdir, readdir, writeFile } from "node:fs/promises";
+import { openBackupStorage } from "@mon/backup-storage";
 import { createLogger } from "@mon/runtime";
 import { fragmentFromSamples, Kind, MemoryStore, StoreError } from "@mon/store";
 import { createBackup, verifyBackup } from "@mon/store/backup";
@@ -9,7 +10,8 @@ import { metricValue } from "../../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { BackupDirectory } from "../src/backup-directory.ts";
-import { ScheduledBackups } from "../src/scheduled-backups.ts";
+import { saveState } from "../src/backup-documents.ts";
+import { ScheduledBackups, type ScheduledBackupsDeps } from "../src/scheduled-backups.ts";
 
 const logger = createLogger("b1", "silent");
 const day = 86_400_000;
@@ -27,17 +29,26 @@ async function turn(clock: VirtualClock): Promise<number> {
   return clock.nextMs!;
 }
 
-async function setUp(path: string, clock: VirtualClock, store: MemoryStore, keep = 2) {
-  const directory = new BackupDirectory(path, "b1");
+async function setUp(
+  path: string,
+  clock: VirtualClock,
+  store: MemoryStore,
+  keep = 2,
+  deps: Partial<ScheduledBackupsDeps> = {},
+) {
+  const directory = new BackupDirectory(openBackupStorage(path), "b1");
   const backups = new ScheduledBackups({
     store,
-    directory,
+    openStorage: (signal) => openBackupStorage(path, { signal }),
+    saveState: async () => ({ documents: undefined, omissions: [] }),
+    retentionMs: () => 7 * day,
     clock,
     logger,
     schedule: { everyMs: day, keep },
     brokerId: "b1",
     monVersion: "0.1.0",
     storeId: () => "s",
+    ...deps,
   });
   const registry = new Registry();
   backups.addMetrics(registry);
@@ -62,7 +73,11 @@ describe("scheduled backups", () => {
     const clock = new VirtualClock(startMs);
     await mkdir(path);
     const others = ["mon-b2-2020-01-01T000000.000Z.backup", "notes.txt"];
-    for (const name of [...others, "mon-b1-2020-01-01T000000.000Z.backup.partial"])
+    for (const name of [
+      ...others,
+      "mon-b1-2020-01-01T000000.000Z.backup.partial",
+      "mon-b1-2020-01-01T000000.000Z.backup.incomplete",
+    ])
       await writeFile(`${path}/${name}`, "x");
     const { backups, directory, metrics } = await setUp(path, clock, store);
     for (let made = 0; made < 4; made++) {
@@ -71,10 +86,11 @@ describe("scheduled backups", () => {
     }
     const kept = await directory.list();
     expect(kept.map(({ createdAtMs }) => createdAtMs)).toEqual([startMs + 2 * day, startMs + 3 * day]);
-    expect(await verifyBackup(createReadStream(kept[0]!.path))).toMatchObject({ fragments: 1, hosts: 1 });
-    expect((await readdir(path)).filter((name) => !kept.some((one) => one.path.endsWith(name)))).toEqual(
-      others,
-    );
+    expect(await verifyBackup(createReadStream(`${path}/${kept[0]!.name}`))).toMatchObject({
+      fragments: 1,
+      hosts: 1,
+    });
+    expect((await readdir(path)).filter((name) => !kept.some((one) => one.name === name))).toEqual(others);
     clock.set(clock.now() + 3_600_000);
     expect(metricValue(await metrics(), "mon_backup_age_seconds")).toBe(3_600);
     expect(metricValue(await metrics(), "mon_backup_bytes")).toBeGreaterThan(100);
@@ -102,6 +118,75 @@ describe("scheduled backups", () => {
     failing.mockRestore();
     fire(clock);
     await expect.poll(() => directory.list()).toHaveLength(1);
+    await backups.stop();
+  });
+
+  it("count as failed if incomplete, evict no complete one, and are limited in number, also after a restart", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new VirtualClock(startMs);
+    const first = await setUp(temp.path, clock, store);
+    const kinds = async () => (await first.directory.list()).map(({ isComplete }) => isComplete);
+    for (let made = 0; made < 2; made++) await turn(clock);
+    const damage = vi.spyOn(store, "exportPartition").mockImplementation(() => {
+      throw new StoreError("STORE_CORRUPT", "bad checksum");
+    });
+    for (const minutes of [15, 30, 60]) expect((await turn(clock)) - clock.now()).toBe(minutes * 60_000);
+    const failure = { isIncomplete: true, lastCompleteMs: startMs + day };
+    expect(first.backups.failure).toMatchObject(failure);
+    expect(metricValue(await first.metrics(), "mon_backup_failures_total")).toBe(3);
+    expect(metricValue(await first.metrics(), "mon_backup_age_seconds")).toBeGreaterThan(86_400);
+    expect(await kinds()).toEqual([true, true, false, false]);
+    await first.backups.stop();
+    clock.advanceSync(1_000);
+
+    const { backups, metrics } = await setUp(temp.path, clock, store);
+    expect(backups.failure).toMatchObject(failure);
+    expect(metricValue(await metrics(), "mon_backup_failed")).toBe(1);
+    damage.mockRestore();
+    await turn(clock);
+    expect(backups.failure).toBeUndefined();
+    expect(await kinds()).toEqual([true, false, false, true]);
+    for (let made = 0; made < 8; made++) await turn(clock);
+    expect(await readdir(temp.path)).toHaveLength(2);
+    await backups.stop();
+  });
+
+  it("are incomplete if a part of the state could not be saved", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new VirtualClock(startMs);
+    const boards = {
+      name: "boards",
+      problem: "the boards cannot be read",
+      save: () => undefined,
+      restore: async () => 0,
+    };
+    const { backups, directory } = await setUp(temp.path, clock, store, 1, {
+      saveState: (signal) => saveState([boards], undefined, signal),
+    });
+    await turn(clock);
+    expect(backups.failure).toEqual({
+      isIncomplete: true,
+      reason: boards.problem,
+      lastCompleteMs: undefined,
+    });
+    expect(await directory.list()).toMatchObject([{ isComplete: false }]);
+    await backups.stop();
+  });
+
+  it("of a new disk do not evict the last one of the lost disk until its samples have expired", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new VirtualClock(startMs);
+    const { backups, directory } = await setUp(temp.path, clock, store, 1, {
+      storeId: () => (clock.now() <= startMs + day ? "lost" : "new"),
+    });
+    const days = async () => (await directory.list()).map(({ createdAtMs }) => (createdAtMs - startMs) / day);
+    for (let made = 0; made <= 8; made++) await turn(clock);
+    expect(await days()).toEqual([1, 8]);
+    await turn(clock);
+    expect(await days()).toEqual([9]);
     await backups.stop();
   });
 
@@ -180,13 +265,13 @@ describe("scheduled backups", () => {
   it("are not read back when the broker stops", async () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();
-    const directory = new BackupDirectory(temp.path, "b1");
     const stop = new AbortController();
+    const directory = new BackupDirectory(openBackupStorage(temp.path, { signal: stop.signal }), "b1");
     const pieces = async function* () {
       yield* createBackup(store, { createdAtMs: startMs, storeId: "s", brokerId: "b1", monVersion: "0.1.0" });
       stop.abort(new Error("stopped"));
     };
-    await expect(directory.add(startMs, pieces(), stop.signal)).rejects.toThrow();
+    await expect(directory.add(startMs, pieces())).rejects.toThrow();
     expect(await readdir(temp.path)).toEqual([]);
   });
 });

@@ -87,6 +87,20 @@ export class Enrolment {
     );
   }
 
+  /** Returns the members that can sign, and those that did not respond. */
+  async listSigners(): Promise<{ nodeIds: string[]; silentNodeIds: string[] }> {
+    const { members } = memberOf(this.#deps.cluster).state;
+    const asked = [...members.values()]
+      .filter(hasNotLeft)
+      .map(({ nodeId }) => nodeId)
+      .sort();
+    const certificates = await Promise.all(asked.map((nodeId) => this.#authorityOf(nodeId)));
+    return {
+      nodeIds: asked.filter((_, i) => certificates[i]),
+      silentNodeIds: asked.filter((_, i) => certificates[i] === undefined),
+    };
+  }
+
   /**
    * Issues a certificate to a machine, locally or through a broker that can sign.
    *
@@ -122,7 +136,7 @@ export class Enrolment {
   /** Returns the certificate of a broker's authority, "" if it cannot sign, or undefined if it does not respond. */
   async #authorityOf(nodeId: string): Promise<string | undefined> {
     const node = memberOf(this.#deps.cluster);
-    if (nodeId === node.nodeId) return this.ownAuthority;
+    if (nodeId === node.nodeId) return this.ownAuthority ?? "";
     try {
       const answer = await node
         .peer(nodeId)

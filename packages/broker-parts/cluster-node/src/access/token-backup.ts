@@ -10,7 +10,7 @@ interface TokenBackupDeps {
   readonly now: () => number;
 }
 
-/** Saves the tokens of a standalone broker, as hashes, in the backups of its store. Those of a cluster are in the backup of its state. */
+/** Saves the tokens of a standalone broker or of a cluster, as hashes, in the backups of a store. */
 export class TokenBackup {
   readonly name = "tokens";
   readonly #deps: TokenBackupDeps;
@@ -21,9 +21,8 @@ export class TokenBackup {
 
   save(): string | undefined {
     const { cluster, standalone } = this.#deps;
-    return cluster === undefined && standalone.state.tokens.size > 0
-      ? encodeTokens(standalone.state)
-      : undefined;
+    const { state } = cluster ?? standalone;
+    return state.tokens.size > 0 ? encodeTokens(state) : undefined;
   }
 
   /**

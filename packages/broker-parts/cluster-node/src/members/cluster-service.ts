@@ -2,7 +2,6 @@ import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import {
   type ClusterCommand,
   type ClusterState,
-  encodeStateBackup,
   leaveCommands,
   type Member,
   type RingState,
@@ -11,7 +10,6 @@ import {
   type MemberState as State,
   softwareVersion,
 } from "@mon/cluster";
-import { newestOf } from "@mon/config/versions";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
 import { answered } from "../agreement/answered.ts";
 import type { ClusterNode } from "../cluster-node.ts";
@@ -158,18 +156,8 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
     },
 
     async backupCluster() {
-      const state = await stateFor(false);
-      const { number, settings } = newestOf(member().configVersions.state);
-      const snapshot = await member().snapshot();
-      return {
-        // The snapshot contains the settings too, but earlier releases read only the `settings` field.
-        backup: encodeStateBackup({
-          state,
-          snapshot,
-          createdAtMs: Date.now(),
-          ...(number > 0 && { settings }),
-        }),
-      };
+      await stateFor(false);
+      return { backup: await member().backup.file() };
     },
   };
 }

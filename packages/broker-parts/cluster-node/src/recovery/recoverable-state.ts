@@ -1,11 +1,12 @@
-import { readFileSync } from "node:fs";
 import { decodeStateBackup } from "@mon/cluster";
+import type { BrokerConfig } from "@mon/config";
 import type { Settings } from "@mon/config/versions";
 import { type ConfState, decodeConfState, emptyConfState, type LogPosition, origin } from "@mon/raft";
 import type { LevelStorage } from "@mon/raft-level";
 import { Agreement } from "../agreement/agreement.ts";
 import { replicatedParts } from "../agreement/replicated-parts.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
+import { findStateBackup } from "./find-state-backup.ts";
 
 /** What the brokers of a lost cluster had agreed on. */
 export interface RecoverableState {
@@ -60,14 +61,18 @@ export async function readRecoverableState({
   return { agreement, conf, last, atMs, hasAllParts: true };
 }
 
-/** Reads a backup of a cluster's state. @throws {ClusterStartError} if the file is unreadable or is not such a backup */
-export async function readRecoverableStateIn(backup: string): Promise<RecoverableState> {
+/** Reads a backup of a cluster's state. @throws {ClusterStartError} if the location is unreadable or has no such backup */
+export async function readRecoverableStateIn(
+  backup: string,
+  { config, say }: { readonly config: BrokerConfig; readonly say: (text: string) => void },
+): Promise<RecoverableState> {
   try {
-    const agreement = new Agreement();
-    const { state, createdAtMs, settings, snapshot } = decodeStateBackup(
-      readFileSync(backup),
-      agreement.knownVersion,
+    const { path, bytes } = await findStateBackup(backup, config.store.backup, (problem) =>
+      say(`skipped ${problem}\n`),
     );
+    if (path !== backup) say(`backup  ${path}\n`);
+    const agreement = new Agreement();
+    const { state, createdAtMs, settings, snapshot } = decodeStateBackup(bytes, agreement.knownVersion);
     const voters = [...state.members.values()].filter((member) => member.state !== "left");
     const conf = { ...emptyConfState, voters: voters.map(({ nodeId }) => nodeId) };
     if (snapshot !== undefined) await agreement.restoreBytes(snapshot);

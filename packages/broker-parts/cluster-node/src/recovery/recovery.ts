@@ -27,7 +27,7 @@ export interface RecoveryDeps {
 
 /** The options of a recovery. */
 export interface RecoveryRequest {
-  /** The path of a backup of the cluster's state, or undefined to use the broker's own log. */
+  /** A file, directory or S3 URL with a backup of the cluster's state, or undefined to use the broker's own log. */
   readonly backup: string | undefined;
   /** Whether the operator has confirmed the recovery. Otherwise it is only described. */
   readonly isAgreed: boolean;
@@ -53,7 +53,8 @@ export async function recoverCluster(
   const { dataDir } = deps.config;
   const known = IdentityFile.find(deps.config)?.identity;
   if (backup !== undefined) {
-    if (known === undefined) return await continueAlone(deps, await readRecoverableStateIn(backup), isAgreed);
+    if (known === undefined)
+      return await continueAlone(deps, await readRecoverableStateIn(backup, deps), isAgreed);
     const reason = `the data directory ${dataDir} belongs to the cluster ${known.clusterId}: recover it without a backup, or take identity.json and raft out of it`;
     throw new ClusterStartError("data", reason);
   }
@@ -76,7 +77,7 @@ async function continueAlone(deps: RecoveryDeps, lost: RecoverableState, isAgree
     return;
   }
   await createCluster(deps, lost);
-  say(`\nDone. Start ${nodeId} as always; others join it.\n`);
+  say(`\nDone. From now on, start ${nodeId} without --recover-cluster; others join it.\n`);
 }
 
 /** Creates a log that starts from the recovered state, with this broker as its only member. */

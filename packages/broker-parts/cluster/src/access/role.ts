@@ -87,6 +87,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.AdminService/EstimateCopySize", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],
+  ["mon.v1.AdminService/RestoreState", admins],
   ["mon.v1.AdminService/CleanStore", admins],
   ["mon.v1.AdminService/ApplyRetention", admins],
   ["mon.v1.AdminService/DeleteSeries", admins],
@@ -107,6 +108,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.AdminService/ListTokens", admins],
   ["mon.v1.AdminService/RevokeToken", admins],
   ["mon.v1.AdminService/CreateJoinToken", admins],
+  ["mon.v1.AdminService/ListSigners", admins],
   ...[
     "GetConfig",
     "ChangeConfig",

@@ -110,8 +110,15 @@ export interface BrokerConfig {
       /** 0 disables scheduled backups. */
       readonly everyMs: number;
       readonly keep: number;
-      /** Undefined: `backups` in `dataDir`. */
+      /** A path or `s3://bucket/prefix`. Undefined: `backups` in `dataDir`. */
       readonly directory: string | undefined;
+      /** How to reach the bucket of `directory`. The schema always sets it. */
+      readonly s3?: {
+        readonly endpoint: string | undefined;
+        readonly region: string;
+        readonly accessKeyId: string | undefined;
+        readonly secretAccessKey: string | undefined;
+      };
     };
     readonly level: {
       readonly generationBytes: number;

@@ -7,6 +7,7 @@ import { scalingRules } from "./keys/scaling.ts";
 import { areAddresses, hasMulticast } from "./values.ts";
 
 const listenPorts = ["grpcPort", "httpPort", "otlpGrpcPort", "otlpHttpPort"] as const;
+const requiredS3Keys = ["endpoint", "accessKeyId", "secretAccessKey"] as const;
 
 /** Constraints that involve several keys. */
 export const rules: readonly Rule<BrokerConfig>[] = [
@@ -142,6 +143,33 @@ export const rules: readonly Rule<BrokerConfig>[] = [
     paths: ["store.backup.everyMs"],
     check: ({ store: { backup } }) =>
       backup.everyMs === 0 || backup.everyMs >= minute ? undefined : "0, or at least a minute",
+  },
+  {
+    paths: ["store.backup.directory"],
+    check({
+      store: {
+        backup: { directory = "" },
+      },
+    }) {
+      const isUrl = /^\w+:\/\/|^s3:/i.test(directory);
+      return !isUrl || /^s3:\/\/\w[\w.-]*(\/|$)/.test(directory)
+        ? undefined
+        : "a path, or s3://<bucket>/<prefix>";
+    },
+  },
+  {
+    paths: ["store.backup.directory", ...requiredS3Keys.map((name) => `store.backup.s3.${name}`)],
+    isMessage: true,
+    check({ store: { backup } }) {
+      if (!backup.directory?.startsWith("s3://")) {
+        if (backup.s3?.endpoint === undefined) return undefined;
+        return "an S3 endpoint is configured, and not used: set store.backup.directory to s3://<bucket>/<prefix>";
+      }
+      const missing = requiredS3Keys.filter((name) => backup.s3?.[name] === undefined);
+      return missing.length === 0
+        ? undefined
+        : `needs ${missing.map((name) => `store.backup.s3.${name}`).join(", ")}`;
+    },
   },
   {
     paths: ["store.kind", "store.retentionRules"],

@@ -6,6 +6,8 @@ import { type BoardStore, stateAfter } from "./board-store.ts";
 /** Saves boards in the backups of a store, and restores them. */
 export class BoardBackup {
   readonly name = "boards";
+  /** Why the last call of {@link save} could not read the boards. */
+  problem: string | undefined;
   readonly #store: BoardStore;
   readonly #logger: Pick<Logger, "error">;
 
@@ -18,9 +20,11 @@ export class BoardBackup {
   save(): string | undefined {
     try {
       const { state } = this.#store;
+      this.problem = undefined;
       return state.boards.length === 0 ? undefined : encodeBoards(state);
     } catch (error) {
       this.#logger.error({ err: error }, "the backup does not include the boards");
+      this.problem = "the boards cannot be read";
       return undefined;
     }
   }
@@ -47,9 +51,7 @@ export class BoardBackup {
       return missing.length;
     } catch (error) {
       const { rawMessage, code } = ConnectError.from(error, Code.InvalidArgument);
-      const outcome = dryRun
-        ? "the boards cannot be restored"
-        : "the samples were restored, but not all boards";
+      const outcome = dryRun ? "the boards cannot be restored" : "not all boards were restored";
       throw new ConnectError(`${outcome}: ${rawMessage}`, code);
     }
   }

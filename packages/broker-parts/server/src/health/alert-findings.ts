@@ -10,6 +10,8 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonNotReady: ["reports_refused", "store_unavailable", "clock_off"],
   MonStoreUnavailable: ["store_unavailable"],
   MonStoreDamaged: ["data_damaged"],
+  MonBackupFailed: ["backup_failed"],
+  MonBackupMissing: ["backup_failed"],
   MonCertificateExpires: ["certificate_ends"],
   MonReportsRefused: ["writes_refused", "reports_refused", "store_unavailable", "clock_off"],
   MonSamplesRejected: ["samples_rejected"],

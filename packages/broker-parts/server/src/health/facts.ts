@@ -26,6 +26,7 @@ export interface HealthFacts {
   /** The summaries of the rejection logs of all brokers. */
   readonly rejections?: readonly RejectionEntry[] | undefined;
   readonly config?: ConfigFacts | undefined;
+  readonly backupFailure?: BackupFailureFacts | undefined;
   /** Retention reductions that are in their grace period, each with what is reduced, and how much will be deleted and when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;
   /** Alerts that fire, without silenced ones. */
@@ -66,6 +67,14 @@ export interface ConfigFacts {
   readonly overridden: readonly Readonly<Record<"key" | "value" | "source" | "inForce", string>>[];
   /** A version that is rolled back unless it is confirmed. */
   readonly unconfirmed: { readonly version: number; readonly leftMs: number } | undefined;
+}
+
+/** A scheduled backup that failed or is incomplete. */
+export interface BackupFailureFacts {
+  readonly isIncomplete: boolean;
+  readonly reason: string;
+  /** When the newest complete backup was started; undefined if none is known. */
+  readonly lastCompleteMs: number | undefined;
 }
 
 /** A problem of one broker with the notifications to one receiver. */

@@ -23,6 +23,7 @@ export const findingKinds = [
   "log_unusable",
   "ring_change_hangs",
   "certificate_ends",
+  "backup_failed",
   "not_a_member",
   "host_list",
   "broker_isolated",

@@ -1,5 +1,6 @@
 import { lengthOfTime } from "@mon/runtime";
 import { withAlerts } from "./alert-findings.ts";
+import { backupFindings } from "./backup-findings.ts";
 import { clusterFindings } from "./cluster-findings.ts";
 import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
 import { type Finding, type FindingKind, severities } from "./finding.ts";
@@ -26,6 +27,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...certificates.flatMap((certificate) => certificateFinding(certificate, nowMs) ?? []),
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
+    ...backupFindings(facts),
     ...deliveryFindings(facts),
     ...retentionFindings(facts),
     ...connectionLimitFindings(facts),

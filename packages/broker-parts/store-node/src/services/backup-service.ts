@@ -12,7 +12,12 @@ import {
   type RestoreTarget,
   restoreBackup,
 } from "@mon/store/backup";
-import { type BackupDocument, restoreDocuments, saveDocuments } from "../backup-documents.ts";
+import {
+  type BackupDocument,
+  type BackupState,
+  restoreDocuments,
+  saveDocuments,
+} from "../backup-documents.ts";
 import type { Retention } from "../retention.ts";
 
 /** What the calls work with. */
@@ -24,6 +29,7 @@ export interface BackupDeps {
   readonly target: RestoreTarget;
   /** What backups include in addition to the store. */
   readonly documents?: readonly BackupDocument[] | undefined;
+  readonly state?: BackupState | undefined;
   /** Returns the id of the store's content, or "" if it has none. */
   readonly storeId: () => string;
   /** Returns the store's retention. Older data is not restored. */
@@ -33,6 +39,9 @@ export interface BackupDeps {
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
 }
+
+/** A larger frame, such as a header with many hosts, is split over several messages. */
+const chunkBytesMax = 524_288;
 
 /** `Backup` and `Restore` of `mon.v1.AdminService`. One of each at a time. */
 export function createBackupService(
@@ -69,7 +78,7 @@ export function createBackupService(
 }
 
 async function* piecesOf(
-  { identity, store, storeId, documents, clock, logger, draining }: BackupDeps,
+  { identity, store, storeId, documents, state, clock, logger, draining }: BackupDeps,
   context: HandlerContext,
 ) {
   let counts: BackupCounts | undefined;
@@ -79,15 +88,18 @@ async function* piecesOf(
     monVersion: identity.version,
     storeId: storeId(),
     brokerId: identity.brokerId,
-    documents: saveDocuments(documents),
+    documents: saveDocuments(documents, state),
     signal: AbortSignal.any([context.signal, draining]),
     onProgress: (now) => {
       counts = now;
     },
   });
-  for await (const chunk of pieces) {
-    bytes += chunk.length;
-    yield { chunk, progress: { bytes: BigInt(bytes), ...progressOf(counts) } };
+  for await (const piece of pieces) {
+    for (let offset = 0; offset < piece.length; offset += chunkBytesMax) {
+      const chunk = piece.subarray(offset, offset + chunkBytesMax);
+      bytes += chunk.length;
+      yield { chunk, progress: { bytes: BigInt(bytes), ...progressOf(counts) } };
+    }
     // Yield to the event loop, because compressing pieces back to back would delay reports.
     await nextTurn();
   }

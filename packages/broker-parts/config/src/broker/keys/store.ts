@@ -1,9 +1,9 @@
 import { key } from "../../key.ts";
 import type { Keys } from "../../schema.ts";
 import { day, GiB, MiB, minute, second } from "../../units.ts";
-import { boolean, bytes, duration, integer, list, oneOf } from "../../value-type.ts";
+import { boolean, bytes, duration, integer, list, oneOf, text } from "../../value-type.ts";
 import type { BrokerConfig } from "../config.ts";
-import { path, retention, retentionRule } from "../values.ts";
+import { httpUrl, isPlainUrl, path, retention, retentionRule, withoutPassword } from "../values.ts";
 import { redisKeys } from "./redis.ts";
 
 /** The store on disk. */
@@ -44,6 +44,40 @@ const levelKeys: Keys<BrokerConfig["store"]["level"]> = {
   }),
 };
 
+/** The S3-compatible storage of scheduled backups. */
+const s3Keys: Keys<NonNullable<BrokerConfig["store"]["backup"]["s3"]>> = {
+  endpoint: key(
+    text({
+      what: httpUrl,
+      lengthMax: 1_024,
+      accepts: (url) => isPlainUrl(url, /^https?:$/) && /^\w+:\/\/[^@?#]+$/.test(url),
+      shown: withoutPassword,
+    }),
+    {
+      optional: "none",
+      restart: true,
+      description:
+        "URL of the S3 server. The bucket's name replaces `{bucket}` in it, or else is appended as a path.",
+    },
+  ),
+  region: key(text({ what: "a region", lengthMax: 64 }), {
+    default: "us-east-1",
+    restart: true,
+    description: "Region of the bucket.",
+  }),
+  accessKeyId: key(text({ what: "an access key id", lengthMax: 256 }), {
+    optional: "none",
+    restart: true,
+    description: "Id of the access key for the bucket.",
+  }),
+  secretAccessKey: key(text({ what: "a secret access key", lengthMax: 1_024 }), {
+    optional: "none",
+    restart: true,
+    secret: true,
+    description: "Secret of the access key for the bucket.",
+  }),
+};
+
 /** Which store is used, how long it keeps data, and its backups. */
 export const storeKeys: Keys<BrokerConfig["store"]> = {
   kind: key(oneOf("level", "memory", "redis"), {
@@ -80,13 +114,16 @@ export const storeKeys: Keys<BrokerConfig["store"]> = {
     keep: key(integer({ min: 1, max: 10_000 }), {
       default: 7,
       restart: false,
-      description: "Number of scheduled backups to keep. The oldest is deleted when a new one is complete.",
+      description:
+        "Number of complete scheduled backups to keep. At most as many incomplete ones are kept in addition.",
     }),
     directory: key(path, {
       optional: "`backups` in `dataDir`",
       restart: true,
-      description: "Directory for scheduled backups, preferably on another disk.",
+      description:
+        "Directory for scheduled backups, preferably on another disk, or `s3://<bucket>/<prefix>`.",
     }),
+    s3: s3Keys,
   },
   level: levelKeys,
   redis: redisKeys,

@@ -22,7 +22,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/admin.proto.
  */
 export const file_mon_v1_admin: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvYWRtaW4ucHJvdG8SBm1vbi52MSIjChJMaXN0TWVtYmVyc1JlcXVlc3QSDQoFc3RhbGUYASABKAgipQEKE0xpc3RNZW1iZXJzUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRImCgdtZW1iZXJzGAIgAygLMhUubW9uLnYxLkNsdXN0ZXJNZW1iZXISEQoJbGVhZGVyX2lkGAMgASgJEhcKD2lzX3N0b3JlX3NoYXJlZBgEIAEoCBImCgdyZW1vdmVkGAUgAygLMhUubW9uLnYxLlJlbW92ZWRCcm9rZXIiNwoNUmVtb3ZlZEJyb2tlchIPCgdub2RlX2lkGAEgASgJEhUKDXJlbW92ZWRfYXRfbXMYAiABKAMiHwoOR2V0UmluZ1JlcXVlc3QSDQoFc3RhbGUYASABKAgixgEKD0dldFJpbmdSZXNwb25zZRIfCgRyaW5nGAEgASgLMhEubW9uLnYxLlJpbmdTdGF0ZRIiCgdwZW5kaW5nGAIgASgLMhEubW9uLnYxLlJpbmdTdGF0ZRIRCgl1bmRyYWluZWQYAyADKAkSEAoIdW5jb3BpZWQYBCADKAkSJQoHY29weWluZxgFIAMoCzIULm1vbi52MS5Db3B5UHJvZ3Jlc3MSDwoHd2FpdGluZxgGIAMoCRIRCgl1bmNsZWFyZWQYByADKAkiXQoOU2V0UmluZ1JlcXVlc3QSEwoGY29waWVzGAEgASgNSACIAQESKwoHbWVtYmVycxgCIAMoCzIaLm1vbi52MS5SaW5nTWVtYmVyU2V0dGluZ3NCCQoHX2NvcGllcyJhChJSaW5nTWVtYmVyU2V0dGluZ3MSDwoHbm9kZV9pZBgBIAEoCRITCgZ3ZWlnaHQYAiABKAFIAIgBARIRCgR6b25lGAMgASgJSAGIAQFCCQoHX3dlaWdodEIHCgVfem9uZSIlCg9TZXRSaW5nUmVzcG9uc2USEgoKaXNfcGVuZGluZxgBIAEoCCIWChRBYm9ydEhhbmRPdmVyUmVxdWVzdCImChVBYm9ydEhhbmRPdmVyUmVzcG9uc2USDQoFZXBvY2gYASABKAQiFgoUR2V0UmFmdFN0YXR1c1JlcXVlc3Qi8gEKFUdldFJhZnRTdGF0dXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgJEgwKBHJvbGUYAiABKAkSDAoEdGVybRgDIAEoBBIRCglsZWFkZXJfaWQYBCABKAkSEgoKbGFzdF9pbmRleBgFIAEoBBIRCgljb21taXR0ZWQYBiABKAQSDwoHYXBwbGllZBgHIAEoBBISCgpzdGF0ZV9oYXNoGAggASgJEg4KBnZvdGVycxgJIAMoCRIQCghsZWFybmVycxgKIAMoCRIrCglmb2xsb3dlcnMYCyADKAsyGC5tb24udjEuRm9sbG93ZXJQcm9ncmVzcyJUChBGb2xsb3dlclByb2dyZXNzEg8KB25vZGVfaWQYASABKAkSDQoFbWF0Y2gYAiABKAQSDQoFc3RhdGUYAyABKAkSEQoJaXNfYWN0aXZlGAQgASgIIh8KDExlYXZlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIjMKDUxlYXZlUmVzcG9uc2USIgoFc3RhdGUYASABKA4yEy5tb24udjEuTWVtYmVyU3RhdGUiNAoNUmVtb3ZlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEhIKCm1heV9yZXR1cm4YAiABKAgiEAoOUmVtb3ZlUmVzcG9uc2UiIQoOUmVhZG1pdFJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCSIRCg9SZWFkbWl0UmVzcG9uc2UiLAoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIhwKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlIhYKFEJhY2t1cENsdXN0ZXJSZXF1ZXN0IicKFUJhY2t1cENsdXN0ZXJSZXNwb25zZRIOCgZiYWNrdXAYASABKAwiagoSQ3JlYXRlVG9rZW5SZXF1ZXN0EiAKBHJvbGUYASABKA4yEi5tb24udjEuQWNjZXNzUm9sZRIUCgxob3N0X3BhdHRlcm4YAiABKAkSDgoGdHRsX21zGAMgASgEEgwKBG5vdGUYBCABKAkiSwoTQ3JlYXRlVG9rZW5SZXNwb25zZRINCgV0b2tlbhgBIAEoCRIlCgRpbmZvGAIgASgLMhcubW9uLnYxLkFjY2Vzc1Rva2VuSW5mbyKqAQoPQWNjZXNzVG9rZW5JbmZvEgoKAmlkGAEgASgJEiAKBHJvbGUYAiABKA4yEi5tb24udjEuQWNjZXNzUm9sZRIUCgxob3N0X3BhdHRlcm4YAyABKAkSFQoNZXhwaXJlc19hdF9tcxgEIAEoAxIVCg1jcmVhdGVkX2F0X21zGAUgASgDEgwKBG5vdGUYBiABKAkSFwoPbGFzdF91c2VkX2F0X21zGAcgASgDIkMKDUpvaW5Ub2tlbkluZm8SCgoCaWQYASABKAkSDwoHbm9kZV9pZBgCIAEoCRIVCg1leHBpcmVzX2F0X21zGAMgASgDIhMKEUxpc3RUb2tlbnNSZXF1ZXN0ImkKEkxpc3RUb2tlbnNSZXNwb25zZRInCgZ0b2tlbnMYASADKAsyFy5tb24udjEuQWNjZXNzVG9rZW5JbmZvEioKC2pvaW5fdG9rZW5zGAIgAygLMhUubW9uLnYxLkpvaW5Ub2tlbkluZm8iIAoSUmV2b2tlVG9rZW5SZXF1ZXN0EgoKAmlkGAEgASgJIhUKE1Jldm9rZVRva2VuUmVzcG9uc2UiOQoWQ3JlYXRlSm9pblRva2VuUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEg4KBnR0bF9tcxgCIAEoBCJ3ChdDcmVhdGVKb2luVG9rZW5SZXNwb25zZRINCgV0b2tlbhgBIAEoCRIjCgRpbmZvGAIgASgLMhUubW9uLnYxLkpvaW5Ub2tlbkluZm8SEQoJYXV0aG9yaXR5GAMgASgJEhUKDWFnZW50X2FkZHJlc3MYBCABKAkiDwoNU3RhdHVzUmVxdWVzdCKwAwoOU3RhdHVzUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgJEg8KB3ZlcnNpb24YAiABKAkSIgoFc3RhdGUYAyABKA4yEy5tb24udjEuQnJva2VyU3RhdGUSEAoIcHJvYmxlbXMYBCADKAkSDwoHdGltZV9tcxgFIAEoAxIRCgl1cHRpbWVfbXMYBiABKAQSJAoGaW50YWtlGAcgASgLMhQubW9uLnYxLkludGFrZVN0YXR1cxIiCgVzdG9yZRgIIAEoCzITLm1vbi52MS5TdG9yZVN0YXR1cxImCgdwcm9jZXNzGAkgASgLMhUubW9uLnYxLlByb2Nlc3NTdGF0dXMSEgoKY2x1c3Rlcl9pZBgKIAEoCRIhCghmaW5kaW5ncxgLIAMoCzIPLm1vbi52MS5GaW5kaW5nEhcKD3JlZnVzZXNfcmVwb3J0cxgMIAEoCBIqCgxhdmFpbGFiaWxpdHkYDSABKAsyFC5tb24udjEuQXZhaWxhYmlsaXR5EjIKFGNsdXN0ZXJfYXZhaWxhYmlsaXR5GA4gASgLMhQubW9uLnYxLkF2YWlsYWJpbGl0eSJQCgxBdmFpbGFiaWxpdHkSFAoMaG91cl9wZXJjZW50GAEgASgBEhMKC2RheV9wZXJjZW50GAIgASgBEhUKDW1vbnRoX3BlcmNlbnQYAyABKAEi4AIKDEludGFrZVN0YXR1cxIPCgdiYXRjaGVzGAEgASgEEg8KB3JlcG9ydHMYAiABKAQSDwoHc2FtcGxlcxgDIAEoBBIYChByZXBvcnRzX3JlcGVhdGVkGAQgASgEEhcKD3JlcG9ydHNfcmVmdXNlZBgFIAEoBBInCgpyZWplY3Rpb25zGAYgAygLMhMubW9uLnYxLlJlYXNvbkNvdW50EhcKD2J5dGVzX2luX2ZsaWdodBgHIAEoBBIbChNieXRlc19pbl9mbGlnaHRfbWF4GAggASgEEg8KB3N0cmVhbXMYCSABKA0SJAoLYWNrX2xhdGVuY3kYCiABKAsyDy5tb24udjEuTGF0ZW5jeRIaChJyZXBvcnRzX3Blcl9zZWNvbmQYCyABKAESGgoSc2FtcGxlc19wZXJfc2Vjb25kGAwgASgBEhwKFHRpbWVzdGFtcHNfY29udmVydGVkGA0gASgEIjwKC1JlYXNvbkNvdW50Eh4KBnJlYXNvbhgBIAEoDjIOLm1vbi52MS5SZWFzb24SDQoFY291bnQYAiABKAQiSAoHTGF0ZW5jeRINCgVjb3VudBgBIAEoBBIOCgZwNTBfbXMYAiABKAESDgoGcDk5X21zGAMgASgBEg4KBm1heF9tcxgEIAEoASLIAgoLU3RvcmVTdGF0dXMSDAoEa2luZBgBIAEoCRImCgpkdXJhYmlsaXR5GAIgASgOMhIubW9uLnYxLkR1cmFiaWxpdHkSDQoFaG9zdHMYAyABKAQSDgoGc2VyaWVzGAQgASgEEg0KBWJ5dGVzGAUgASgEEhQKDHJldGVudGlvbl9tcxgGIAEoBBIRCgljb25mbGljdHMYByABKAQSDgoGZGFtYWdlGAggAygJEhAKCGxvY2F0aW9uGAkgASgJEhkKEXNlcmllc19vdmVyX2xpbWl0GAogASgEEhAKCHdhcm5pbmdzGAsgAygJEiQKB3NlcnZlcnMYDCADKAsyEy5tb24udjEuU3RvcmVTZXJ2ZXISDgoGY29waWVzGA0gASgNEicKCHNlZ21lbnRzGA4gASgLMhUubW9uLnYxLlNlZ21lbnRTdGF0dXMilAEKDVNlZ21lbnRTdGF0dXMSGAoQZGlyZWN0b3J5X2Zvcm1hdBgBIAEoDRINCgVjb3VudBgCIAEoDRIVCg1tZXJnZV9iYWNrbG9nGAMgASgNEhUKDWlzX2NvbnZlcnRpbmcYBCABKAgSEwoLY2h1bmtfYnl0ZXMYBSABKAQSFwoPY29udmVydGVkX2J5dGVzGAYgASgEIvUBCgtTdG9yZVNlcnZlchIMCgRuYW1lGAEgASgJEg8KB3ZlcnNpb24YAiABKAkSDwoHcHJvYmxlbRgDIAEoCRIQCghyZXBsaWNhcxgEIAEoDRITCgtwZXJzaXN0ZW5jZRgFIAEoCRINCgVieXRlcxgGIAEoBBIRCglieXRlc19tYXgYByABKAQSFQoNZnJhZ21lbnRhdGlvbhgIIAEoARIPCgdicmVha2VyGAkgASgJEhMKC2Nvbm5lY3Rpb25zGAogASgNEhcKD2Nvbm5lY3Rpb25zX21heBgLIAEoDRIXCg9ldmljdGlvbl9wb2xpY3kYDCABKAkiOgoRQ2xlYW5TdG9yZVJlcXVlc3QSDwoHZHJ5X3J1bhgBIAEoCBIUCgxwdXJnZV9tZW1vcnkYAiABKAgiiQIKEkNsZWFuU3RvcmVSZXNwb25zZRIPCgdpc19kb25lGAEgASgIEgwKBGtleXMYAiABKAQSEgoKa2V5c190b3RhbBgDIAEoBBIUCgxrZXlzX3JlbW92ZWQYBCABKAQSFAoMZXhwaXJpZXNfc2V0GAUgASgEEhYKDmJsb2Nrc19yZW1vdmVkGAYgASgEEhYKDnNlcmllc19yZW1vdmVkGAcgASgEEhUKDWhvc3RzX3JlbW92ZWQYCCABKAQSEwoLaG9zdHNfZm91bmQYCSABKAQSEgoKZWxhcHNlZF9tcxgKIAEoBBIkCgdzZXJ2ZXJzGAsgAygLMhMubW9uLnYxLlN0b3JlU2VydmVyIrcBCg1Qcm9jZXNzU3RhdHVzEgsKA3BpZBgBIAEoDRIWCg5yZXNpZGVudF9ieXRlcxgCIAEoBBISCgpoZWFwX2J5dGVzGAMgASgEEhMKC2NwdV9zZWNvbmRzGAQgASgBEh8KF2V2ZW50X2xvb3BfZGVsYXlfcDk5X21zGAUgASgBEhoKEm1lbW9yeV9saW1pdF9ieXRlcxgGIAEoBBIbChNtZW1vcnlfYm91bmRzX2J5dGVzGAcgASgEIhUKE0dldERpc2tTcGFjZVJlcXVlc3QiZgoUR2V0RGlza1NwYWNlUmVzcG9uc2USEgoKc2l6ZV9ieXRlcxgBIAEoBBISCgpmcmVlX2J5dGVzGAIgASgEEhcKCnVzZWRfYnl0ZXMYAyABKARIAIgBAUINCgtfdXNlZF9ieXRlcyIZChdFc3RpbWF0ZUNvcHlTaXplUmVxdWVzdCI4ChhFc3RpbWF0ZUNvcHlTaXplUmVzcG9uc2USEgoFYnl0ZXMYASABKARIAIgBAUIICgZfYnl0ZXMiDwoNQmFja3VwUmVxdWVzdCJJCg5CYWNrdXBSZXNwb25zZRINCgVjaHVuaxgBIAEoDBIoCghwcm9ncmVzcxgCIAEoCzIWLm1vbi52MS5CYWNrdXBQcm9ncmVzcyJxCg5CYWNrdXBQcm9ncmVzcxINCgVieXRlcxgBIAEoBBISCgpwYXJ0aXRpb25zGAIgASgEEhoKEnBhcnRpdGlvbnNfZGFtYWdlZBgDIAEoBBIRCglmcmFnbWVudHMYBCABKAQSDQoFaG9zdHMYBSABKAQiRQoOUmVzdG9yZVJlcXVlc3QSDwoHZHJ5X3J1bhgBIAEoCBINCgVjaHVuaxgCIAEoDBITCgt3aXRoX3Rva2VucxgDIAEoCCLRAgoPUmVzdG9yZVJlc3BvbnNlEhIKCnBhcnRpdGlvbnMYASABKAQSEQoJZnJhZ21lbnRzGAIgASgEEiAKGGZyYWdtZW50c19wYXN0X3JldGVudGlvbhgDIAEoBBINCgVob3N0cxgEIAEoBBIcChRob3N0c19wYXN0X3JldGVudGlvbhgFIAEoBBIaChJwYXJ0aXRpb25zX2RhbWFnZWQYBiABKAQSDQoFYnl0ZXMYByABKAQSJgoKZHVyYWJpbGl0eRgIIAEoDjISLm1vbi52MS5EdXJhYmlsaXR5EhQKDGtlZXBfZnJvbV9tcxgJIAEoAxIxCgVhZGRlZBgKIAMoCzIiLm1vbi52MS5SZXN0b3JlUmVzcG9uc2UuQWRkZWRFbnRyeRosCgpBZGRlZEVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDToCOAEiVwoVU3RhcnRNaWdyYXRpb25SZXF1ZXN0EgoKAnRvGAEgASgJEhwKFGJ5dGVzX3Blcl9zZWNvbmRfbWF4GAIgASgEEhQKDG9sZGVzdF9maXJzdBgDIAEoCCJEChZTdGFydE1pZ3JhdGlvblJlc3BvbnNlEioKCW1pZ3JhdGlvbhgBIAEoCzIXLm1vbi52MS5NaWdyYXRpb25TdGF0dXMiFQoTR2V0TWlncmF0aW9uUmVxdWVzdCJCChRHZXRNaWdyYXRpb25SZXNwb25zZRIqCgltaWdyYXRpb24YASABKAsyFy5tb24udjEuTWlncmF0aW9uU3RhdHVzIhgKFkNhbmNlbE1pZ3JhdGlvblJlcXVlc3QiRQoXQ2FuY2VsTWlncmF0aW9uUmVzcG9uc2USKgoJbWlncmF0aW9uGAEgASgLMhcubW9uLnYxLk1pZ3JhdGlvblN0YXR1cyKSAwoPTWlncmF0aW9uU3RhdHVzEiUKBXBoYXNlGAEgASgOMhYubW9uLnYxLk1pZ3JhdGlvblBoYXNlEgwKBGZyb20YAiABKAkSCgoCdG8YAyABKAkSFQoNc3RhcnRlZF9hdF9tcxgEIAEoAxIWCg5zd2l0Y2hlZF9hdF9tcxgFIAEoAxISCgpwYXJ0aXRpb25zGAYgASgEEhcKD3BhcnRpdGlvbnNfZG9uZRgHIAEoBBIRCglmcmFnbWVudHMYCCABKAQSDQoFYnl0ZXMYCSABKAQSGAoQYnl0ZXNfcGVyX3NlY29uZBgKIAEoARIcChRieXRlc19wZXJfc2Vjb25kX21heBgLIAEoBBIUCgxyZW1haW5pbmdfbXMYDCABKAQSGAoQc2FtcGxlc192ZXJpZmllZBgNIAEoBBIQCghyZXBhaXJlZBgOIAEoBBIVCg1iYWNrbG9nX2J5dGVzGA8gASgEEg8KB3Byb2JsZW0YECABKAkSDgoGZGFtYWdlGBEgAygJEg4KBmNvbmZpZxgSIAEoCSqIAQoKQWNjZXNzUm9sZRIbChdBQ0NFU1NfUk9MRV9VTlNQRUNJRklFRBAAEhUKEUFDQ0VTU19ST0xFX0FHRU5UEAESFgoSQUNDRVNTX1JPTEVfUkVBREVSEAISFQoRQUNDRVNTX1JPTEVfQURNSU4QAxIXChNBQ0NFU1NfUk9MRV9NRVRSSUNTEAQqlgEKC0Jyb2tlclN0YXRlEhwKGEJST0tFUl9TVEFURV9VTlNQRUNJRklFRBAAEhkKFUJST0tFUl9TVEFURV9TVEFSVElORxABEhgKFEJST0tFUl9TVEFURV9TRVJWSU5HEAISGQoVQlJPS0VSX1NUQVRFX0RFR1JBREVEEAMSGQoVQlJPS0VSX1NUQVRFX0RSQUlOSU5HEAQqxgEKDk1pZ3JhdGlvblBoYXNlEh8KG01JR1JBVElPTl9QSEFTRV9VTlNQRUNJRklFRBAAEhsKF01JR1JBVElPTl9QSEFTRV9DT1BZSU5HEAESHQoZTUlHUkFUSU9OX1BIQVNFX1ZFUklGWUlORxACEhwKGE1JR1JBVElPTl9QSEFTRV9TV0lUQ0hFRBADEh0KGU1JR1JBVElPTl9QSEFTRV9DQU5DRUxMRUQQBBIaChZNSUdSQVRJT05fUEhBU0VfRkFJTEVEEAUy7xEKDEFkbWluU2VydmljZRI3CgZTdGF0dXMSFS5tb24udjEuU3RhdHVzUmVxdWVzdBoWLm1vbi52MS5TdGF0dXNSZXNwb25zZRJJCgxHZXREaXNrU3BhY2USGy5tb24udjEuR2V0RGlza1NwYWNlUmVxdWVzdBocLm1vbi52MS5HZXREaXNrU3BhY2VSZXNwb25zZRJVChBFc3RpbWF0ZUNvcHlTaXplEh8ubW9uLnYxLkVzdGltYXRlQ29weVNpemVSZXF1ZXN0GiAubW9uLnYxLkVzdGltYXRlQ29weVNpemVSZXNwb25zZRI5CgZCYWNrdXASFS5tb24udjEuQmFja3VwUmVxdWVzdBoWLm1vbi52MS5CYWNrdXBSZXNwb25zZTABEjwKB1Jlc3RvcmUSFi5tb24udjEuUmVzdG9yZVJlcXVlc3QaFy5tb24udjEuUmVzdG9yZVJlc3BvbnNlKAESRQoKQ2xlYW5TdG9yZRIZLm1vbi52MS5DbGVhblN0b3JlUmVxdWVzdBoaLm1vbi52MS5DbGVhblN0b3JlUmVzcG9uc2UwARJPCg5BcHBseVJldGVudGlvbhIdLm1vbi52MS5BcHBseVJldGVudGlvblJlcXVlc3QaHi5tb24udjEuQXBwbHlSZXRlbnRpb25SZXNwb25zZRJLCgxEZWxldGVTZXJpZXMSGy5tb24udjEuRGVsZXRlU2VyaWVzUmVxdWVzdBocLm1vbi52MS5EZWxldGVTZXJpZXNSZXNwb25zZTABEk8KDlN0YXJ0TWlncmF0aW9uEh0ubW9uLnYxLlN0YXJ0TWlncmF0aW9uUmVxdWVzdBoeLm1vbi52MS5TdGFydE1pZ3JhdGlvblJlc3BvbnNlEkkKDEdldE1pZ3JhdGlvbhIbLm1vbi52MS5HZXRNaWdyYXRpb25SZXF1ZXN0GhwubW9uLnYxLkdldE1pZ3JhdGlvblJlc3BvbnNlElIKD0NhbmNlbE1pZ3JhdGlvbhIeLm1vbi52MS5DYW5jZWxNaWdyYXRpb25SZXF1ZXN0Gh8ubW9uLnYxLkNhbmNlbE1pZ3JhdGlvblJlc3BvbnNlEkYKC0xpc3RNZW1iZXJzEhoubW9uLnYxLkxpc3RNZW1iZXJzUmVxdWVzdBobLm1vbi52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlEjoKB0dldFJpbmcSFi5tb24udjEuR2V0UmluZ1JlcXVlc3QaFy5tb24udjEuR2V0UmluZ1Jlc3BvbnNlEkwKDUdldFJhZnRTdGF0dXMSHC5tb24udjEuR2V0UmFmdFN0YXR1c1JlcXVlc3QaHS5tb24udjEuR2V0UmFmdFN0YXR1c1Jlc3BvbnNlEjQKBUxlYXZlEhQubW9uLnYxLkxlYXZlUmVxdWVzdBoVLm1vbi52MS5MZWF2ZVJlc3BvbnNlEjcKBlJlbW92ZRIVLm1vbi52MS5SZW1vdmVSZXF1ZXN0GhYubW9uLnYxLlJlbW92ZVJlc3BvbnNlEjoKB1JlYWRtaXQSFi5tb24udjEuUmVhZG1pdFJlcXVlc3QaFy5tb24udjEuUmVhZG1pdFJlc3BvbnNlEkwKDUFib3J0SGFuZE92ZXISHC5tb24udjEuQWJvcnRIYW5kT3ZlclJlcXVlc3QaHS5tb24udjEuQWJvcnRIYW5kT3ZlclJlc3BvbnNlEjoKB1NldFJpbmcSFi5tb24udjEuU2V0UmluZ1JlcXVlc3QaFy5tb24udjEuU2V0UmluZ1Jlc3BvbnNlElsKElRyYW5zZmVyTGVhZGVyc2hpcBIhLm1vbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0GiIubW9uLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEkwKDUJhY2t1cENsdXN0ZXISHC5tb24udjEuQmFja3VwQ2x1c3RlclJlcXVlc3QaHS5tb24udjEuQmFja3VwQ2x1c3RlclJlc3BvbnNlEkYKC0NyZWF0ZVRva2VuEhoubW9uLnYxLkNyZWF0ZVRva2VuUmVxdWVzdBobLm1vbi52MS5DcmVhdGVUb2tlblJlc3BvbnNlEkMKCkxpc3RUb2tlbnMSGS5tb24udjEuTGlzdFRva2Vuc1JlcXVlc3QaGi5tb24udjEuTGlzdFRva2Vuc1Jlc3BvbnNlEkYKC1Jldm9rZVRva2VuEhoubW9uLnYxLlJldm9rZVRva2VuUmVxdWVzdBobLm1vbi52MS5SZXZva2VUb2tlblJlc3BvbnNlElIKD0NyZWF0ZUpvaW5Ub2tlbhIeLm1vbi52MS5DcmVhdGVKb2luVG9rZW5SZXF1ZXN0Gh8ubW9uLnYxLkNyZWF0ZUpvaW5Ub2tlblJlc3BvbnNlEkAKCUdldENvbmZpZxIYLm1vbi52MS5HZXRDb25maWdSZXF1ZXN0GhkubW9uLnYxLkdldENvbmZpZ1Jlc3BvbnNlEkkKDENoYW5nZUNvbmZpZxIbLm1vbi52MS5DaGFuZ2VDb25maWdSZXF1ZXN0GhwubW9uLnYxLkNoYW5nZUNvbmZpZ1Jlc3BvbnNlEk8KDlJvbGxCYWNrQ29uZmlnEh0ubW9uLnYxLlJvbGxCYWNrQ29uZmlnUmVxdWVzdBoeLm1vbi52MS5Sb2xsQmFja0NvbmZpZ1Jlc3BvbnNlEkwKDUNvbmZpcm1Db25maWcSHC5tb24udjEuQ29uZmlybUNvbmZpZ1JlcXVlc3QaHS5tb24udjEuQ29uZmlybUNvbmZpZ1Jlc3BvbnNlElsKEkxpc3RDb25maWdWZXJzaW9ucxIhLm1vbi52MS5MaXN0Q29uZmlnVmVyc2lvbnNSZXF1ZXN0GiIubW9uLnYxLkxpc3RDb25maWdWZXJzaW9uc1Jlc3BvbnNlElIKD0dldENvbmZpZ1N0YXR1cxIeLm1vbi52MS5HZXRDb25maWdTdGF0dXNSZXF1ZXN0Gh8ubW9uLnYxLkdldENvbmZpZ1N0YXR1c1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_cluster, file_mon_v1_config, file_mon_v1_delete, file_mon_v1_finding, file_mon_v1_monitor, file_mon_v1_retention]);
+  fileDesc("ChJtb24vdjEvYWRtaW4ucHJvdG8SBm1vbi52MSIjChJMaXN0TWVtYmVyc1JlcXVlc3QSDQoFc3RhbGUYASABKAgipQEKE0xpc3RNZW1iZXJzUmVzcG9uc2USEgoKY2x1c3Rlcl9pZBgBIAEoCRImCgdtZW1iZXJzGAIgAygLMhUubW9uLnYxLkNsdXN0ZXJNZW1iZXISEQoJbGVhZGVyX2lkGAMgASgJEhcKD2lzX3N0b3JlX3NoYXJlZBgEIAEoCBImCgdyZW1vdmVkGAUgAygLMhUubW9uLnYxLlJlbW92ZWRCcm9rZXIiNwoNUmVtb3ZlZEJyb2tlchIPCgdub2RlX2lkGAEgASgJEhUKDXJlbW92ZWRfYXRfbXMYAiABKAMiHwoOR2V0UmluZ1JlcXVlc3QSDQoFc3RhbGUYASABKAgixgEKD0dldFJpbmdSZXNwb25zZRIfCgRyaW5nGAEgASgLMhEubW9uLnYxLlJpbmdTdGF0ZRIiCgdwZW5kaW5nGAIgASgLMhEubW9uLnYxLlJpbmdTdGF0ZRIRCgl1bmRyYWluZWQYAyADKAkSEAoIdW5jb3BpZWQYBCADKAkSJQoHY29weWluZxgFIAMoCzIULm1vbi52MS5Db3B5UHJvZ3Jlc3MSDwoHd2FpdGluZxgGIAMoCRIRCgl1bmNsZWFyZWQYByADKAkiXQoOU2V0UmluZ1JlcXVlc3QSEwoGY29waWVzGAEgASgNSACIAQESKwoHbWVtYmVycxgCIAMoCzIaLm1vbi52MS5SaW5nTWVtYmVyU2V0dGluZ3NCCQoHX2NvcGllcyJhChJSaW5nTWVtYmVyU2V0dGluZ3MSDwoHbm9kZV9pZBgBIAEoCRITCgZ3ZWlnaHQYAiABKAFIAIgBARIRCgR6b25lGAMgASgJSAGIAQFCCQoHX3dlaWdodEIHCgVfem9uZSIlCg9TZXRSaW5nUmVzcG9uc2USEgoKaXNfcGVuZGluZxgBIAEoCCIWChRBYm9ydEhhbmRPdmVyUmVxdWVzdCImChVBYm9ydEhhbmRPdmVyUmVzcG9uc2USDQoFZXBvY2gYASABKAQiFgoUR2V0UmFmdFN0YXR1c1JlcXVlc3Qi8gEKFUdldFJhZnRTdGF0dXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgJEgwKBHJvbGUYAiABKAkSDAoEdGVybRgDIAEoBBIRCglsZWFkZXJfaWQYBCABKAkSEgoKbGFzdF9pbmRleBgFIAEoBBIRCgljb21taXR0ZWQYBiABKAQSDwoHYXBwbGllZBgHIAEoBBISCgpzdGF0ZV9oYXNoGAggASgJEg4KBnZvdGVycxgJIAMoCRIQCghsZWFybmVycxgKIAMoCRIrCglmb2xsb3dlcnMYCyADKAsyGC5tb24udjEuRm9sbG93ZXJQcm9ncmVzcyJUChBGb2xsb3dlclByb2dyZXNzEg8KB25vZGVfaWQYASABKAkSDQoFbWF0Y2gYAiABKAQSDQoFc3RhdGUYAyABKAkSEQoJaXNfYWN0aXZlGAQgASgIIh8KDExlYXZlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIjMKDUxlYXZlUmVzcG9uc2USIgoFc3RhdGUYASABKA4yEy5tb24udjEuTWVtYmVyU3RhdGUiNAoNUmVtb3ZlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEhIKCm1heV9yZXR1cm4YAiABKAgiEAoOUmVtb3ZlUmVzcG9uc2UiIQoOUmVhZG1pdFJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCSIRCg9SZWFkbWl0UmVzcG9uc2UiLAoZVHJhbnNmZXJMZWFkZXJzaGlwUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIhwKGlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlIhYKFEJhY2t1cENsdXN0ZXJSZXF1ZXN0IicKFUJhY2t1cENsdXN0ZXJSZXNwb25zZRIOCgZiYWNrdXAYASABKAwiFAoSTGlzdFNpZ25lcnNSZXF1ZXN0IkAKE0xpc3RTaWduZXJzUmVzcG9uc2USEAoIbm9kZV9pZHMYASADKAkSFwoPc2lsZW50X25vZGVfaWRzGAIgAygJImoKEkNyZWF0ZVRva2VuUmVxdWVzdBIgCgRyb2xlGAEgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSFAoMaG9zdF9wYXR0ZXJuGAIgASgJEg4KBnR0bF9tcxgDIAEoBBIMCgRub3RlGAQgASgJIksKE0NyZWF0ZVRva2VuUmVzcG9uc2USDQoFdG9rZW4YASABKAkSJQoEaW5mbxgCIAEoCzIXLm1vbi52MS5BY2Nlc3NUb2tlbkluZm8iqgEKD0FjY2Vzc1Rva2VuSW5mbxIKCgJpZBgBIAEoCRIgCgRyb2xlGAIgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSFAoMaG9zdF9wYXR0ZXJuGAMgASgJEhUKDWV4cGlyZXNfYXRfbXMYBCABKAMSFQoNY3JlYXRlZF9hdF9tcxgFIAEoAxIMCgRub3RlGAYgASgJEhcKD2xhc3RfdXNlZF9hdF9tcxgHIAEoAyJDCg1Kb2luVG9rZW5JbmZvEgoKAmlkGAEgASgJEg8KB25vZGVfaWQYAiABKAkSFQoNZXhwaXJlc19hdF9tcxgDIAEoAyITChFMaXN0VG9rZW5zUmVxdWVzdCJpChJMaXN0VG9rZW5zUmVzcG9uc2USJwoGdG9rZW5zGAEgAygLMhcubW9uLnYxLkFjY2Vzc1Rva2VuSW5mbxIqCgtqb2luX3Rva2VucxgCIAMoCzIVLm1vbi52MS5Kb2luVG9rZW5JbmZvIiAKElJldm9rZVRva2VuUmVxdWVzdBIKCgJpZBgBIAEoCSIVChNSZXZva2VUb2tlblJlc3BvbnNlIjkKFkNyZWF0ZUpvaW5Ub2tlblJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIOCgZ0dGxfbXMYAiABKAQidwoXQ3JlYXRlSm9pblRva2VuUmVzcG9uc2USDQoFdG9rZW4YASABKAkSIwoEaW5mbxgCIAEoCzIVLm1vbi52MS5Kb2luVG9rZW5JbmZvEhEKCWF1dGhvcml0eRgDIAEoCRIVCg1hZ2VudF9hZGRyZXNzGAQgASgJIg8KDVN0YXR1c1JlcXVlc3QisAMKDlN0YXR1c1Jlc3BvbnNlEhEKCWJyb2tlcl9pZBgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEiIKBXN0YXRlGAMgASgOMhMubW9uLnYxLkJyb2tlclN0YXRlEhAKCHByb2JsZW1zGAQgAygJEg8KB3RpbWVfbXMYBSABKAMSEQoJdXB0aW1lX21zGAYgASgEEiQKBmludGFrZRgHIAEoCzIULm1vbi52MS5JbnRha2VTdGF0dXMSIgoFc3RvcmUYCCABKAsyEy5tb24udjEuU3RvcmVTdGF0dXMSJgoHcHJvY2VzcxgJIAEoCzIVLm1vbi52MS5Qcm9jZXNzU3RhdHVzEhIKCmNsdXN0ZXJfaWQYCiABKAkSIQoIZmluZGluZ3MYCyADKAsyDy5tb24udjEuRmluZGluZxIXCg9yZWZ1c2VzX3JlcG9ydHMYDCABKAgSKgoMYXZhaWxhYmlsaXR5GA0gASgLMhQubW9uLnYxLkF2YWlsYWJpbGl0eRIyChRjbHVzdGVyX2F2YWlsYWJpbGl0eRgOIAEoCzIULm1vbi52MS5BdmFpbGFiaWxpdHkiUAoMQXZhaWxhYmlsaXR5EhQKDGhvdXJfcGVyY2VudBgBIAEoARITCgtkYXlfcGVyY2VudBgCIAEoARIVCg1tb250aF9wZXJjZW50GAMgASgBIuACCgxJbnRha2VTdGF0dXMSDwoHYmF0Y2hlcxgBIAEoBBIPCgdyZXBvcnRzGAIgASgEEg8KB3NhbXBsZXMYAyABKAQSGAoQcmVwb3J0c19yZXBlYXRlZBgEIAEoBBIXCg9yZXBvcnRzX3JlZnVzZWQYBSABKAQSJwoKcmVqZWN0aW9ucxgGIAMoCzITLm1vbi52MS5SZWFzb25Db3VudBIXCg9ieXRlc19pbl9mbGlnaHQYByABKAQSGwoTYnl0ZXNfaW5fZmxpZ2h0X21heBgIIAEoBBIPCgdzdHJlYW1zGAkgASgNEiQKC2Fja19sYXRlbmN5GAogASgLMg8ubW9uLnYxLkxhdGVuY3kSGgoScmVwb3J0c19wZXJfc2Vjb25kGAsgASgBEhoKEnNhbXBsZXNfcGVyX3NlY29uZBgMIAEoARIcChR0aW1lc3RhbXBzX2NvbnZlcnRlZBgNIAEoBCI8CgtSZWFzb25Db3VudBIeCgZyZWFzb24YASABKA4yDi5tb24udjEuUmVhc29uEg0KBWNvdW50GAIgASgEIkgKB0xhdGVuY3kSDQoFY291bnQYASABKAQSDgoGcDUwX21zGAIgASgBEg4KBnA5OV9tcxgDIAEoARIOCgZtYXhfbXMYBCABKAEiyAIKC1N0b3JlU3RhdHVzEgwKBGtpbmQYASABKAkSJgoKZHVyYWJpbGl0eRgCIAEoDjISLm1vbi52MS5EdXJhYmlsaXR5Eg0KBWhvc3RzGAMgASgEEg4KBnNlcmllcxgEIAEoBBINCgVieXRlcxgFIAEoBBIUCgxyZXRlbnRpb25fbXMYBiABKAQSEQoJY29uZmxpY3RzGAcgASgEEg4KBmRhbWFnZRgIIAMoCRIQCghsb2NhdGlvbhgJIAEoCRIZChFzZXJpZXNfb3Zlcl9saW1pdBgKIAEoBBIQCgh3YXJuaW5ncxgLIAMoCRIkCgdzZXJ2ZXJzGAwgAygLMhMubW9uLnYxLlN0b3JlU2VydmVyEg4KBmNvcGllcxgNIAEoDRInCghzZWdtZW50cxgOIAEoCzIVLm1vbi52MS5TZWdtZW50U3RhdHVzIpQBCg1TZWdtZW50U3RhdHVzEhgKEGRpcmVjdG9yeV9mb3JtYXQYASABKA0SDQoFY291bnQYAiABKA0SFQoNbWVyZ2VfYmFja2xvZxgDIAEoDRIVCg1pc19jb252ZXJ0aW5nGAQgASgIEhMKC2NodW5rX2J5dGVzGAUgASgEEhcKD2NvbnZlcnRlZF9ieXRlcxgGIAEoBCL1AQoLU3RvcmVTZXJ2ZXISDAoEbmFtZRgBIAEoCRIPCgd2ZXJzaW9uGAIgASgJEg8KB3Byb2JsZW0YAyABKAkSEAoIcmVwbGljYXMYBCABKA0SEwoLcGVyc2lzdGVuY2UYBSABKAkSDQoFYnl0ZXMYBiABKAQSEQoJYnl0ZXNfbWF4GAcgASgEEhUKDWZyYWdtZW50YXRpb24YCCABKAESDwoHYnJlYWtlchgJIAEoCRITCgtjb25uZWN0aW9ucxgKIAEoDRIXCg9jb25uZWN0aW9uc19tYXgYCyABKA0SFwoPZXZpY3Rpb25fcG9saWN5GAwgASgJIjoKEUNsZWFuU3RvcmVSZXF1ZXN0Eg8KB2RyeV9ydW4YASABKAgSFAoMcHVyZ2VfbWVtb3J5GAIgASgIIokCChJDbGVhblN0b3JlUmVzcG9uc2USDwoHaXNfZG9uZRgBIAEoCBIMCgRrZXlzGAIgASgEEhIKCmtleXNfdG90YWwYAyABKAQSFAoMa2V5c19yZW1vdmVkGAQgASgEEhQKDGV4cGlyaWVzX3NldBgFIAEoBBIWCg5ibG9ja3NfcmVtb3ZlZBgGIAEoBBIWCg5zZXJpZXNfcmVtb3ZlZBgHIAEoBBIVCg1ob3N0c19yZW1vdmVkGAggASgEEhMKC2hvc3RzX2ZvdW5kGAkgASgEEhIKCmVsYXBzZWRfbXMYCiABKAQSJAoHc2VydmVycxgLIAMoCzITLm1vbi52MS5TdG9yZVNlcnZlciK3AQoNUHJvY2Vzc1N0YXR1cxILCgNwaWQYASABKA0SFgoOcmVzaWRlbnRfYnl0ZXMYAiABKAQSEgoKaGVhcF9ieXRlcxgDIAEoBBITCgtjcHVfc2Vjb25kcxgEIAEoARIfChdldmVudF9sb29wX2RlbGF5X3A5OV9tcxgFIAEoARIaChJtZW1vcnlfbGltaXRfYnl0ZXMYBiABKAQSGwoTbWVtb3J5X2JvdW5kc19ieXRlcxgHIAEoBCIVChNHZXREaXNrU3BhY2VSZXF1ZXN0ImYKFEdldERpc2tTcGFjZVJlc3BvbnNlEhIKCnNpemVfYnl0ZXMYASABKAQSEgoKZnJlZV9ieXRlcxgCIAEoBBIXCgp1c2VkX2J5dGVzGAMgASgESACIAQFCDQoLX3VzZWRfYnl0ZXMiGQoXRXN0aW1hdGVDb3B5U2l6ZVJlcXVlc3QiOAoYRXN0aW1hdGVDb3B5U2l6ZVJlc3BvbnNlEhIKBWJ5dGVzGAEgASgESACIAQFCCAoGX2J5dGVzIkMKE1Jlc3RvcmVTdGF0ZVJlcXVlc3QSDAoEbmFtZRgBIAEoCRIPCgdkcnlfcnVuGAIgASgIEg0KBWNodW5rGAMgASgMIjcKFFJlc3RvcmVTdGF0ZVJlc3BvbnNlEg0KBWFkZGVkGAEgASgNEhAKCHdhcm5pbmdzGAIgAygJIg8KDUJhY2t1cFJlcXVlc3QiSQoOQmFja3VwUmVzcG9uc2USDQoFY2h1bmsYASABKAwSKAoIcHJvZ3Jlc3MYAiABKAsyFi5tb24udjEuQmFja3VwUHJvZ3Jlc3MicQoOQmFja3VwUHJvZ3Jlc3MSDQoFYnl0ZXMYASABKAQSEgoKcGFydGl0aW9ucxgCIAEoBBIaChJwYXJ0aXRpb25zX2RhbWFnZWQYAyABKAQSEQoJZnJhZ21lbnRzGAQgASgEEg0KBWhvc3RzGAUgASgEIkUKDlJlc3RvcmVSZXF1ZXN0Eg8KB2RyeV9ydW4YASABKAgSDQoFY2h1bmsYAiABKAwSEwoLd2l0aF90b2tlbnMYAyABKAgi0QIKD1Jlc3RvcmVSZXNwb25zZRISCgpwYXJ0aXRpb25zGAEgASgEEhEKCWZyYWdtZW50cxgCIAEoBBIgChhmcmFnbWVudHNfcGFzdF9yZXRlbnRpb24YAyABKAQSDQoFaG9zdHMYBCABKAQSHAoUaG9zdHNfcGFzdF9yZXRlbnRpb24YBSABKAQSGgoScGFydGl0aW9uc19kYW1hZ2VkGAYgASgEEg0KBWJ5dGVzGAcgASgEEiYKCmR1cmFiaWxpdHkYCCABKA4yEi5tb24udjEuRHVyYWJpbGl0eRIUCgxrZWVwX2Zyb21fbXMYCSABKAMSMQoFYWRkZWQYCiADKAsyIi5tb24udjEuUmVzdG9yZVJlc3BvbnNlLkFkZGVkRW50cnkaLAoKQWRkZWRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKA06AjgBIlcKFVN0YXJ0TWlncmF0aW9uUmVxdWVzdBIKCgJ0bxgBIAEoCRIcChRieXRlc19wZXJfc2Vjb25kX21heBgCIAEoBBIUCgxvbGRlc3RfZmlyc3QYAyABKAgiRAoWU3RhcnRNaWdyYXRpb25SZXNwb25zZRIqCgltaWdyYXRpb24YASABKAsyFy5tb24udjEuTWlncmF0aW9uU3RhdHVzIhUKE0dldE1pZ3JhdGlvblJlcXVlc3QiQgoUR2V0TWlncmF0aW9uUmVzcG9uc2USKgoJbWlncmF0aW9uGAEgASgLMhcubW9uLnYxLk1pZ3JhdGlvblN0YXR1cyIYChZDYW5jZWxNaWdyYXRpb25SZXF1ZXN0IkUKF0NhbmNlbE1pZ3JhdGlvblJlc3BvbnNlEioKCW1pZ3JhdGlvbhgBIAEoCzIXLm1vbi52MS5NaWdyYXRpb25TdGF0dXMikgMKD01pZ3JhdGlvblN0YXR1cxIlCgVwaGFzZRgBIAEoDjIWLm1vbi52MS5NaWdyYXRpb25QaGFzZRIMCgRmcm9tGAIgASgJEgoKAnRvGAMgASgJEhUKDXN0YXJ0ZWRfYXRfbXMYBCABKAMSFgoOc3dpdGNoZWRfYXRfbXMYBSABKAMSEgoKcGFydGl0aW9ucxgGIAEoBBIXCg9wYXJ0aXRpb25zX2RvbmUYByABKAQSEQoJZnJhZ21lbnRzGAggASgEEg0KBWJ5dGVzGAkgASgEEhgKEGJ5dGVzX3Blcl9zZWNvbmQYCiABKAESHAoUYnl0ZXNfcGVyX3NlY29uZF9tYXgYCyABKAQSFAoMcmVtYWluaW5nX21zGAwgASgEEhgKEHNhbXBsZXNfdmVyaWZpZWQYDSABKAQSEAoIcmVwYWlyZWQYDiABKAQSFQoNYmFja2xvZ19ieXRlcxgPIAEoBBIPCgdwcm9ibGVtGBAgASgJEg4KBmRhbWFnZRgRIAMoCRIOCgZjb25maWcYEiABKAkqiAEKCkFjY2Vzc1JvbGUSGwoXQUNDRVNTX1JPTEVfVU5TUEVDSUZJRUQQABIVChFBQ0NFU1NfUk9MRV9BR0VOVBABEhYKEkFDQ0VTU19ST0xFX1JFQURFUhACEhUKEUFDQ0VTU19ST0xFX0FETUlOEAMSFwoTQUNDRVNTX1JPTEVfTUVUUklDUxAEKpYBCgtCcm9rZXJTdGF0ZRIcChhCUk9LRVJfU1RBVEVfVU5TUEVDSUZJRUQQABIZChVCUk9LRVJfU1RBVEVfU1RBUlRJTkcQARIYChRCUk9LRVJfU1RBVEVfU0VSVklORxACEhkKFUJST0tFUl9TVEFURV9ERUdSQURFRBADEhkKFUJST0tFUl9TVEFURV9EUkFJTklORxAEKsYBCg5NaWdyYXRpb25QaGFzZRIfChtNSUdSQVRJT05fUEhBU0VfVU5TUEVDSUZJRUQQABIbChdNSUdSQVRJT05fUEhBU0VfQ09QWUlORxABEh0KGU1JR1JBVElPTl9QSEFTRV9WRVJJRllJTkcQAhIcChhNSUdSQVRJT05fUEhBU0VfU1dJVENIRUQQAxIdChlNSUdSQVRJT05fUEhBU0VfQ0FOQ0VMTEVEEAQSGgoWTUlHUkFUSU9OX1BIQVNFX0ZBSUxFRBAFMoQTCgxBZG1pblNlcnZpY2USNwoGU3RhdHVzEhUubW9uLnYxLlN0YXR1c1JlcXVlc3QaFi5tb24udjEuU3RhdHVzUmVzcG9uc2USSQoMR2V0RGlza1NwYWNlEhsubW9uLnYxLkdldERpc2tTcGFjZVJlcXVlc3QaHC5tb24udjEuR2V0RGlza1NwYWNlUmVzcG9uc2USVQoQRXN0aW1hdGVDb3B5U2l6ZRIfLm1vbi52MS5Fc3RpbWF0ZUNvcHlTaXplUmVxdWVzdBogLm1vbi52MS5Fc3RpbWF0ZUNvcHlTaXplUmVzcG9uc2USOQoGQmFja3VwEhUubW9uLnYxLkJhY2t1cFJlcXVlc3QaFi5tb24udjEuQmFja3VwUmVzcG9uc2UwARI8CgdSZXN0b3JlEhYubW9uLnYxLlJlc3RvcmVSZXF1ZXN0GhcubW9uLnYxLlJlc3RvcmVSZXNwb25zZSgBEksKDFJlc3RvcmVTdGF0ZRIbLm1vbi52MS5SZXN0b3JlU3RhdGVSZXF1ZXN0GhwubW9uLnYxLlJlc3RvcmVTdGF0ZVJlc3BvbnNlKAESRQoKQ2xlYW5TdG9yZRIZLm1vbi52MS5DbGVhblN0b3JlUmVxdWVzdBoaLm1vbi52MS5DbGVhblN0b3JlUmVzcG9uc2UwARJPCg5BcHBseVJldGVudGlvbhIdLm1vbi52MS5BcHBseVJldGVudGlvblJlcXVlc3QaHi5tb24udjEuQXBwbHlSZXRlbnRpb25SZXNwb25zZRJLCgxEZWxldGVTZXJpZXMSGy5tb24udjEuRGVsZXRlU2VyaWVzUmVxdWVzdBocLm1vbi52MS5EZWxldGVTZXJpZXNSZXNwb25zZTABEk8KDlN0YXJ0TWlncmF0aW9uEh0ubW9uLnYxLlN0YXJ0TWlncmF0aW9uUmVxdWVzdBoeLm1vbi52MS5TdGFydE1pZ3JhdGlvblJlc3BvbnNlEkkKDEdldE1pZ3JhdGlvbhIbLm1vbi52MS5HZXRNaWdyYXRpb25SZXF1ZXN0GhwubW9uLnYxLkdldE1pZ3JhdGlvblJlc3BvbnNlElIKD0NhbmNlbE1pZ3JhdGlvbhIeLm1vbi52MS5DYW5jZWxNaWdyYXRpb25SZXF1ZXN0Gh8ubW9uLnYxLkNhbmNlbE1pZ3JhdGlvblJlc3BvbnNlEkYKC0xpc3RNZW1iZXJzEhoubW9uLnYxLkxpc3RNZW1iZXJzUmVxdWVzdBobLm1vbi52MS5MaXN0TWVtYmVyc1Jlc3BvbnNlEjoKB0dldFJpbmcSFi5tb24udjEuR2V0UmluZ1JlcXVlc3QaFy5tb24udjEuR2V0UmluZ1Jlc3BvbnNlEkwKDUdldFJhZnRTdGF0dXMSHC5tb24udjEuR2V0UmFmdFN0YXR1c1JlcXVlc3QaHS5tb24udjEuR2V0UmFmdFN0YXR1c1Jlc3BvbnNlEjQKBUxlYXZlEhQubW9uLnYxLkxlYXZlUmVxdWVzdBoVLm1vbi52MS5MZWF2ZVJlc3BvbnNlEjcKBlJlbW92ZRIVLm1vbi52MS5SZW1vdmVSZXF1ZXN0GhYubW9uLnYxLlJlbW92ZVJlc3BvbnNlEjoKB1JlYWRtaXQSFi5tb24udjEuUmVhZG1pdFJlcXVlc3QaFy5tb24udjEuUmVhZG1pdFJlc3BvbnNlEkwKDUFib3J0SGFuZE92ZXISHC5tb24udjEuQWJvcnRIYW5kT3ZlclJlcXVlc3QaHS5tb24udjEuQWJvcnRIYW5kT3ZlclJlc3BvbnNlEjoKB1NldFJpbmcSFi5tb24udjEuU2V0UmluZ1JlcXVlc3QaFy5tb24udjEuU2V0UmluZ1Jlc3BvbnNlElsKElRyYW5zZmVyTGVhZGVyc2hpcBIhLm1vbi52MS5UcmFuc2ZlckxlYWRlcnNoaXBSZXF1ZXN0GiIubW9uLnYxLlRyYW5zZmVyTGVhZGVyc2hpcFJlc3BvbnNlEkwKDUJhY2t1cENsdXN0ZXISHC5tb24udjEuQmFja3VwQ2x1c3RlclJlcXVlc3QaHS5tb24udjEuQmFja3VwQ2x1c3RlclJlc3BvbnNlEkYKC0NyZWF0ZVRva2VuEhoubW9uLnYxLkNyZWF0ZVRva2VuUmVxdWVzdBobLm1vbi52MS5DcmVhdGVUb2tlblJlc3BvbnNlEkMKCkxpc3RUb2tlbnMSGS5tb24udjEuTGlzdFRva2Vuc1JlcXVlc3QaGi5tb24udjEuTGlzdFRva2Vuc1Jlc3BvbnNlEkYKC1Jldm9rZVRva2VuEhoubW9uLnYxLlJldm9rZVRva2VuUmVxdWVzdBobLm1vbi52MS5SZXZva2VUb2tlblJlc3BvbnNlElIKD0NyZWF0ZUpvaW5Ub2tlbhIeLm1vbi52MS5DcmVhdGVKb2luVG9rZW5SZXF1ZXN0Gh8ubW9uLnYxLkNyZWF0ZUpvaW5Ub2tlblJlc3BvbnNlEkYKC0xpc3RTaWduZXJzEhoubW9uLnYxLkxpc3RTaWduZXJzUmVxdWVzdBobLm1vbi52MS5MaXN0U2lnbmVyc1Jlc3BvbnNlEkAKCUdldENvbmZpZxIYLm1vbi52MS5HZXRDb25maWdSZXF1ZXN0GhkubW9uLnYxLkdldENvbmZpZ1Jlc3BvbnNlEkkKDENoYW5nZUNvbmZpZxIbLm1vbi52MS5DaGFuZ2VDb25maWdSZXF1ZXN0GhwubW9uLnYxLkNoYW5nZUNvbmZpZ1Jlc3BvbnNlEk8KDlJvbGxCYWNrQ29uZmlnEh0ubW9uLnYxLlJvbGxCYWNrQ29uZmlnUmVxdWVzdBoeLm1vbi52MS5Sb2xsQmFja0NvbmZpZ1Jlc3BvbnNlEkwKDUNvbmZpcm1Db25maWcSHC5tb24udjEuQ29uZmlybUNvbmZpZ1JlcXVlc3QaHS5tb24udjEuQ29uZmlybUNvbmZpZ1Jlc3BvbnNlElsKEkxpc3RDb25maWdWZXJzaW9ucxIhLm1vbi52MS5MaXN0Q29uZmlnVmVyc2lvbnNSZXF1ZXN0GiIubW9uLnYxLkxpc3RDb25maWdWZXJzaW9uc1Jlc3BvbnNlElIKD0dldENvbmZpZ1N0YXR1cxIeLm1vbi52MS5HZXRDb25maWdTdGF0dXNSZXF1ZXN0Gh8ubW9uLnYxLkdldENvbmZpZ1N0YXR1c1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_cluster, file_mon_v1_config, file_mon_v1_delete, file_mon_v1_finding, file_mon_v1_monitor, file_mon_v1_retention]);
 
 /**
  * A request for the members.
@@ -669,6 +669,49 @@ export const BackupClusterResponseSchema: GenMessage<BackupClusterResponse> = /*
   messageDesc(file_mon_v1_admin, 22);
 
 /**
+ * A request for the brokers that sign certificates.
+ *
+ * @generated from message mon.v1.ListSignersRequest
+ */
+export type ListSignersRequest = Message<"mon.v1.ListSignersRequest"> & {
+};
+
+/**
+ * Describes the message mon.v1.ListSignersRequest.
+ * Use `create(ListSignersRequestSchema)` to create a new message.
+ */
+export const ListSignersRequestSchema: GenMessage<ListSignersRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_admin, 23);
+
+/**
+ * The brokers that sign certificates.
+ *
+ * @generated from message mon.v1.ListSignersResponse
+ */
+export type ListSignersResponse = Message<"mon.v1.ListSignersResponse"> & {
+  /**
+   * The members that have the authority's key, without those that have left.
+   *
+   * @generated from field: repeated string node_ids = 1;
+   */
+  nodeIds: string[];
+
+  /**
+   * The members that did not respond, and may have the key.
+   *
+   * @generated from field: repeated string silent_node_ids = 2;
+   */
+  silentNodeIds: string[];
+};
+
+/**
+ * Describes the message mon.v1.ListSignersResponse.
+ * Use `create(ListSignersResponseSchema)` to create a new message.
+ */
+export const ListSignersResponseSchema: GenMessage<ListSignersResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_admin, 24);
+
+/**
  * Creates an access token.
  *
  * @generated from message mon.v1.CreateTokenRequest
@@ -708,7 +751,7 @@ export type CreateTokenRequest = Message<"mon.v1.CreateTokenRequest"> & {
  * Use `create(CreateTokenRequestSchema)` to create a new message.
  */
 export const CreateTokenRequestSchema: GenMessage<CreateTokenRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 23);
+  messageDesc(file_mon_v1_admin, 25);
 
 /**
  * The token.
@@ -736,7 +779,7 @@ export type CreateTokenResponse = Message<"mon.v1.CreateTokenResponse"> & {
  * Use `create(CreateTokenResponseSchema)` to create a new message.
  */
 export const CreateTokenResponseSchema: GenMessage<CreateTokenResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 24);
+  messageDesc(file_mon_v1_admin, 26);
 
 /**
  * A token, without its secret.
@@ -799,7 +842,7 @@ export type AccessTokenInfo = Message<"mon.v1.AccessTokenInfo"> & {
  * Use `create(AccessTokenInfoSchema)` to create a new message.
  */
 export const AccessTokenInfoSchema: GenMessage<AccessTokenInfo> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 25);
+  messageDesc(file_mon_v1_admin, 27);
 
 /**
  * A join token, without its secret.
@@ -834,7 +877,7 @@ export type JoinTokenInfo = Message<"mon.v1.JoinTokenInfo"> & {
  * Use `create(JoinTokenInfoSchema)` to create a new message.
  */
 export const JoinTokenInfoSchema: GenMessage<JoinTokenInfo> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 26);
+  messageDesc(file_mon_v1_admin, 28);
 
 /**
  * A request for the tokens.
@@ -849,7 +892,7 @@ export type ListTokensRequest = Message<"mon.v1.ListTokensRequest"> & {
  * Use `create(ListTokensRequestSchema)` to create a new message.
  */
 export const ListTokensRequestSchema: GenMessage<ListTokensRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 27);
+  messageDesc(file_mon_v1_admin, 29);
 
 /**
  * The tokens.
@@ -877,7 +920,7 @@ export type ListTokensResponse = Message<"mon.v1.ListTokensResponse"> & {
  * Use `create(ListTokensResponseSchema)` to create a new message.
  */
 export const ListTokensResponseSchema: GenMessage<ListTokensResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 28);
+  messageDesc(file_mon_v1_admin, 30);
 
 /**
  * Revokes a token.
@@ -898,7 +941,7 @@ export type RevokeTokenRequest = Message<"mon.v1.RevokeTokenRequest"> & {
  * Use `create(RevokeTokenRequestSchema)` to create a new message.
  */
 export const RevokeTokenRequestSchema: GenMessage<RevokeTokenRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 29);
+  messageDesc(file_mon_v1_admin, 31);
 
 /**
  * The token is revoked.
@@ -913,7 +956,7 @@ export type RevokeTokenResponse = Message<"mon.v1.RevokeTokenResponse"> & {
  * Use `create(RevokeTokenResponseSchema)` to create a new message.
  */
 export const RevokeTokenResponseSchema: GenMessage<RevokeTokenResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 30);
+  messageDesc(file_mon_v1_admin, 32);
 
 /**
  * Creates a join token.
@@ -941,7 +984,7 @@ export type CreateJoinTokenRequest = Message<"mon.v1.CreateJoinTokenRequest"> & 
  * Use `create(CreateJoinTokenRequestSchema)` to create a new message.
  */
 export const CreateJoinTokenRequestSchema: GenMessage<CreateJoinTokenRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 31);
+  messageDesc(file_mon_v1_admin, 33);
 
 /**
  * The join token.
@@ -983,7 +1026,7 @@ export type CreateJoinTokenResponse = Message<"mon.v1.CreateJoinTokenResponse"> 
  * Use `create(CreateJoinTokenResponseSchema)` to create a new message.
  */
 export const CreateJoinTokenResponseSchema: GenMessage<CreateJoinTokenResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 32);
+  messageDesc(file_mon_v1_admin, 34);
 
 /**
  * A request for the status.
@@ -998,7 +1041,7 @@ export type StatusRequest = Message<"mon.v1.StatusRequest"> & {
  * Use `create(StatusRequestSchema)` to create a new message.
  */
 export const StatusRequestSchema: GenMessage<StatusRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 33);
+  messageDesc(file_mon_v1_admin, 35);
 
 /**
  * The status of a broker.
@@ -1110,7 +1153,7 @@ export type StatusResponse = Message<"mon.v1.StatusResponse"> & {
  * Use `create(StatusResponseSchema)` to create a new message.
  */
 export const StatusResponseSchema: GenMessage<StatusResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 34);
+  messageDesc(file_mon_v1_admin, 36);
 
 /**
  * The share of time in which reports were accepted, in percent.
@@ -1145,7 +1188,7 @@ export type Availability = Message<"mon.v1.Availability"> & {
  * Use `create(AvailabilitySchema)` to create a new message.
  */
 export const AvailabilitySchema: GenMessage<Availability> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 35);
+  messageDesc(file_mon_v1_admin, 37);
 
 /**
  * Received reports since the start of the broker. Counters only increase until a restart.
@@ -1250,7 +1293,7 @@ export type IntakeStatus = Message<"mon.v1.IntakeStatus"> & {
  * Use `create(IntakeStatusSchema)` to create a new message.
  */
 export const IntakeStatusSchema: GenMessage<IntakeStatus> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 36);
+  messageDesc(file_mon_v1_admin, 38);
 
 /**
  * The number of rejections for one reason.
@@ -1278,7 +1321,7 @@ export type ReasonCount = Message<"mon.v1.ReasonCount"> & {
  * Use `create(ReasonCountSchema)` to create a new message.
  */
 export const ReasonCountSchema: GenMessage<ReasonCount> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 37);
+  messageDesc(file_mon_v1_admin, 39);
 
 /**
  * A distribution of durations, in milliseconds. All 0 without measurements.
@@ -1320,7 +1363,7 @@ export type Latency = Message<"mon.v1.Latency"> & {
  * Use `create(LatencySchema)` to create a new message.
  */
 export const LatencySchema: GenMessage<Latency> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 38);
+  messageDesc(file_mon_v1_admin, 40);
 
 /**
  * The status of a store.
@@ -1433,7 +1476,7 @@ export type StoreStatus = Message<"mon.v1.StoreStatus"> & {
  * Use `create(StoreStatusSchema)` to create a new message.
  */
 export const StoreStatusSchema: GenMessage<StoreStatus> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 39);
+  messageDesc(file_mon_v1_admin, 41);
 
 /**
  * The segment files of an embedded store, and the conversion of its chunks to them.
@@ -1489,7 +1532,7 @@ export type SegmentStatus = Message<"mon.v1.SegmentStatus"> & {
  * Use `create(SegmentStatusSchema)` to create a new message.
  */
 export const SegmentStatusSchema: GenMessage<SegmentStatus> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 40);
+  messageDesc(file_mon_v1_admin, 42);
 
 /**
  * The status of a server of a store.
@@ -1587,7 +1630,7 @@ export type StoreServer = Message<"mon.v1.StoreServer"> & {
  * Use `create(StoreServerSchema)` to create a new message.
  */
 export const StoreServerSchema: GenMessage<StoreServer> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 41);
+  messageDesc(file_mon_v1_admin, 43);
 
 /**
  * Cleans a Redis store.
@@ -1615,7 +1658,7 @@ export type CleanStoreRequest = Message<"mon.v1.CleanStoreRequest"> & {
  * Use `create(CleanStoreRequestSchema)` to create a new message.
  */
 export const CleanStoreRequestSchema: GenMessage<CleanStoreRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 42);
+  messageDesc(file_mon_v1_admin, 44);
 
 /**
  * The progress and result of a cleaning; with `dry_run`, what it would do.
@@ -1706,7 +1749,7 @@ export type CleanStoreResponse = Message<"mon.v1.CleanStoreResponse"> & {
  * Use `create(CleanStoreResponseSchema)` to create a new message.
  */
 export const CleanStoreResponseSchema: GenMessage<CleanStoreResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 43);
+  messageDesc(file_mon_v1_admin, 45);
 
 /**
  * The status of a process.
@@ -1769,7 +1812,7 @@ export type ProcessStatus = Message<"mon.v1.ProcessStatus"> & {
  * Use `create(ProcessStatusSchema)` to create a new message.
  */
 export const ProcessStatusSchema: GenMessage<ProcessStatus> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 44);
+  messageDesc(file_mon_v1_admin, 46);
 
 /**
  * A request for the disk space.
@@ -1784,7 +1827,7 @@ export type GetDiskSpaceRequest = Message<"mon.v1.GetDiskSpaceRequest"> & {
  * Use `create(GetDiskSpaceRequestSchema)` to create a new message.
  */
 export const GetDiskSpaceRequestSchema: GenMessage<GetDiskSpaceRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 45);
+  messageDesc(file_mon_v1_admin, 47);
 
 /**
  * The disk space. The size is 0 for a broker without a data directory.
@@ -1819,7 +1862,7 @@ export type GetDiskSpaceResponse = Message<"mon.v1.GetDiskSpaceResponse"> & {
  * Use `create(GetDiskSpaceResponseSchema)` to create a new message.
  */
 export const GetDiskSpaceResponseSchema: GenMessage<GetDiskSpaceResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 46);
+  messageDesc(file_mon_v1_admin, 48);
 
 /**
  * A request for the size of a copy.
@@ -1834,7 +1877,7 @@ export type EstimateCopySizeRequest = Message<"mon.v1.EstimateCopySizeRequest"> 
  * Use `create(EstimateCopySizeRequestSchema)` to create a new message.
  */
 export const EstimateCopySizeRequestSchema: GenMessage<EstimateCopySizeRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 47);
+  messageDesc(file_mon_v1_admin, 49);
 
 /**
  * The size of a copy.
@@ -1855,7 +1898,70 @@ export type EstimateCopySizeResponse = Message<"mon.v1.EstimateCopySizeResponse"
  * Use `create(EstimateCopySizeResponseSchema)` to create a new message.
  */
 export const EstimateCopySizeResponseSchema: GenMessage<EstimateCopySizeResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 48);
+  messageDesc(file_mon_v1_admin, 50);
+
+/**
+ * A part of a backup's document to restore.
+ *
+ * @generated from message mon.v1.RestoreStateRequest
+ */
+export type RestoreStateRequest = Message<"mon.v1.RestoreStateRequest"> & {
+  /**
+   * `settings`, `hosts`, `silences`, `rules`, `boards` or `tokens`. Valid in the first message.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Only counts, without changes. Valid in the first message.
+   *
+   * @generated from field: bool dry_run = 2;
+   */
+  dryRun: boolean;
+
+  /**
+   * The document's next bytes in UTF-8, in parts of any size.
+   *
+   * @generated from field: bytes chunk = 3;
+   */
+  chunk: Uint8Array;
+};
+
+/**
+ * Describes the message mon.v1.RestoreStateRequest.
+ * Use `create(RestoreStateRequestSchema)` to create a new message.
+ */
+export const RestoreStateRequestSchema: GenMessage<RestoreStateRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_admin, 51);
+
+/**
+ * The result of restoring a document; with `dry_run`, what it would do.
+ *
+ * @generated from message mon.v1.RestoreStateResponse
+ */
+export type RestoreStateResponse = Message<"mon.v1.RestoreStateResponse"> & {
+  /**
+   * The number of items that were added.
+   *
+   * @generated from field: uint32 added = 1;
+   */
+  added: number;
+
+  /**
+   * Consequences that an operator should know of, such as a shorter retention.
+   *
+   * @generated from field: repeated string warnings = 2;
+   */
+  warnings: string[];
+};
+
+/**
+ * Describes the message mon.v1.RestoreStateResponse.
+ * Use `create(RestoreStateResponseSchema)` to create a new message.
+ */
+export const RestoreStateResponseSchema: GenMessage<RestoreStateResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_admin, 52);
 
 /**
  * A request for a backup.
@@ -1870,7 +1976,7 @@ export type BackupRequest = Message<"mon.v1.BackupRequest"> & {
  * Use `create(BackupRequestSchema)` to create a new message.
  */
 export const BackupRequestSchema: GenMessage<BackupRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 49);
+  messageDesc(file_mon_v1_admin, 53);
 
 /**
  * A part of a backup.
@@ -1898,7 +2004,7 @@ export type BackupResponse = Message<"mon.v1.BackupResponse"> & {
  * Use `create(BackupResponseSchema)` to create a new message.
  */
 export const BackupResponseSchema: GenMessage<BackupResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 50);
+  messageDesc(file_mon_v1_admin, 54);
 
 /**
  * The progress of a backup.
@@ -1947,7 +2053,7 @@ export type BackupProgress = Message<"mon.v1.BackupProgress"> & {
  * Use `create(BackupProgressSchema)` to create a new message.
  */
 export const BackupProgressSchema: GenMessage<BackupProgress> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 51);
+  messageDesc(file_mon_v1_admin, 55);
 
 /**
  * A part of a backup to restore.
@@ -1982,7 +2088,7 @@ export type RestoreRequest = Message<"mon.v1.RestoreRequest"> & {
  * Use `create(RestoreRequestSchema)` to create a new message.
  */
 export const RestoreRequestSchema: GenMessage<RestoreRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 52);
+  messageDesc(file_mon_v1_admin, 56);
 
 /**
  * The result of a restore; with `dry_run`, what it would do.
@@ -2066,7 +2172,7 @@ export type RestoreResponse = Message<"mon.v1.RestoreResponse"> & {
  * Use `create(RestoreResponseSchema)` to create a new message.
  */
 export const RestoreResponseSchema: GenMessage<RestoreResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 53);
+  messageDesc(file_mon_v1_admin, 57);
 
 /**
  * Starts or resumes a migration of the store.
@@ -2102,7 +2208,7 @@ export type StartMigrationRequest = Message<"mon.v1.StartMigrationRequest"> & {
  * Use `create(StartMigrationRequestSchema)` to create a new message.
  */
 export const StartMigrationRequestSchema: GenMessage<StartMigrationRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 54);
+  messageDesc(file_mon_v1_admin, 58);
 
 /**
  * The started migration.
@@ -2123,7 +2229,7 @@ export type StartMigrationResponse = Message<"mon.v1.StartMigrationResponse"> & 
  * Use `create(StartMigrationResponseSchema)` to create a new message.
  */
 export const StartMigrationResponseSchema: GenMessage<StartMigrationResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 55);
+  messageDesc(file_mon_v1_admin, 59);
 
 /**
  * A request for the progress of the migration.
@@ -2138,7 +2244,7 @@ export type GetMigrationRequest = Message<"mon.v1.GetMigrationRequest"> & {
  * Use `create(GetMigrationRequestSchema)` to create a new message.
  */
 export const GetMigrationRequestSchema: GenMessage<GetMigrationRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 56);
+  messageDesc(file_mon_v1_admin, 60);
 
 /**
  * Its progress.
@@ -2159,7 +2265,7 @@ export type GetMigrationResponse = Message<"mon.v1.GetMigrationResponse"> & {
  * Use `create(GetMigrationResponseSchema)` to create a new message.
  */
 export const GetMigrationResponseSchema: GenMessage<GetMigrationResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 57);
+  messageDesc(file_mon_v1_admin, 61);
 
 /**
  * Cancels a migration.
@@ -2174,7 +2280,7 @@ export type CancelMigrationRequest = Message<"mon.v1.CancelMigrationRequest"> & 
  * Use `create(CancelMigrationRequestSchema)` to create a new message.
  */
 export const CancelMigrationRequestSchema: GenMessage<CancelMigrationRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 58);
+  messageDesc(file_mon_v1_admin, 62);
 
 /**
  * The cancelled migration.
@@ -2195,7 +2301,7 @@ export type CancelMigrationResponse = Message<"mon.v1.CancelMigrationResponse"> 
  * Use `create(CancelMigrationResponseSchema)` to create a new message.
  */
 export const CancelMigrationResponseSchema: GenMessage<CancelMigrationResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 59);
+  messageDesc(file_mon_v1_admin, 63);
 
 /**
  * The progress of a migration.
@@ -2335,7 +2441,7 @@ export type MigrationStatus = Message<"mon.v1.MigrationStatus"> & {
  * Use `create(MigrationStatusSchema)` to create a new message.
  */
 export const MigrationStatusSchema: GenMessage<MigrationStatus> = /*@__PURE__*/
-  messageDesc(file_mon_v1_admin, 60);
+  messageDesc(file_mon_v1_admin, 64);
 
 /**
  * The role of a caller.
@@ -2571,6 +2677,17 @@ export const AdminService: GenService<{
     output: typeof RestoreResponseSchema;
   },
   /**
+   * Adds the items of one document in a backup's header that the broker or its cluster lacks. Existing items are never replaced.
+   * One call at a time: another gets `UNAVAILABLE`.
+   *
+   * @generated from rpc mon.v1.AdminService.RestoreState
+   */
+  restoreState: {
+    methodKind: "client_streaming";
+    input: typeof RestoreStateRequestSchema;
+    output: typeof RestoreStateResponseSchema;
+  },
+  /**
    * Removes expired data that a Redis store still has, and repairs its indexes; the broker also does this by itself from time to
    * time. Sends its progress about once a second, and at the end. One at a time: another gets `UNAVAILABLE`.
    * `FAILED_PRECONDITION` for another kind of store.
@@ -2784,6 +2901,16 @@ export const AdminService: GenService<{
     methodKind: "unary";
     input: typeof CreateJoinTokenRequestSchema;
     output: typeof CreateJoinTokenResponseSchema;
+  },
+  /**
+   * Asks the members which of them have the authority's key. Both lists are empty in a cluster without certificates.
+   *
+   * @generated from rpc mon.v1.AdminService.ListSigners
+   */
+  listSigners: {
+    methodKind: "unary";
+    input: typeof ListSignersRequestSchema;
+    output: typeof ListSignersResponseSchema;
   },
   /**
    * All keys of the configuration, with their values and sources. Only admins may call this and the following methods; a standalone

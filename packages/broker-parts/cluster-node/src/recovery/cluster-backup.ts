@@ -1,0 +1,79 @@
+import { promisify } from "node:util";
+import { zstdCompress, zstdDecompressSync } from "node:zlib";
+import type { BackupMembership } from "@mon/backup-storage";
+import type { ClusterState } from "@mon/cluster";
+import { encodeStateBackup } from "@mon/cluster";
+import type { VersionsState } from "@mon/config/versions";
+import { newestOf } from "@mon/config/versions";
+import { pause } from "@mon/runtime";
+import type { AgreedLog } from "../agreement/agreed-log.ts";
+
+/** What a backup needs of a cluster member. */
+interface Member extends Pick<AgreedLog, "read" | "snapshot"> {
+  readonly state: ClusterState;
+  readonly configVersions: { readonly state: VersionsState };
+  raftStatus(): { readonly applied: number } | undefined;
+}
+
+/** How long a scheduled backup waits for a majority, and the delay between its attempts, in milliseconds. */
+const catchUpMsMax = 30_000;
+const retryMs = 500;
+
+/** Saves the replicated state of a cluster, as this member knows it. */
+export class ClusterBackup {
+  readonly #member: Member;
+  readonly #isReplaying: () => boolean;
+
+  /** @param isReplaying - true until services such as the host watcher have received the replicated state */
+  constructor(member: Member, isReplaying: () => boolean) {
+    this.#member = member;
+    this.#isReplaying = isReplaying;
+  }
+
+  /** Returns the content of a `cluster.backup` file. */
+  async file(): Promise<Uint8Array> {
+    const { state, configVersions } = this.#member;
+    const { number, settings } = newestOf(configVersions.state);
+    const snapshot = await this.#member.snapshot();
+    // The snapshot contains the settings too, but earlier releases read only the `settings` field.
+    return encodeStateBackup({ state, snapshot, createdAtMs: Date.now(), ...(number > 0 && { settings }) });
+  }
+
+  /** Returns the document `membership`, or undefined while the cluster is unknown. */
+  membership(): string | undefined {
+    const { clusterId, scope, ring } = this.#member.state;
+    if (clusterId === "") return undefined;
+    const brokerIds = scope === "local" ? ring.members.map(({ id }) => id) : [];
+    const appliedIndex = this.#member.raftStatus()?.applied ?? 0;
+    return JSON.stringify({ clusterId, appliedIndex, brokerIds } satisfies BackupMembership);
+  }
+
+  /** Catches up with the leader, and returns the document `cluster`. Without a majority, it has the last state that is known here. */
+  async prepare(signal: AbortSignal): Promise<{ documents: Record<string, string>; omissions: string[] }> {
+    const isCurrent = await this.#catchUp(signal);
+    const omissions = isCurrent
+      ? []
+      : ["the cluster's state may be outdated or partial, because no majority responded"];
+    if (this.#member.state.clusterId === "") return { documents: {}, omissions };
+    const compressed = await promisify(zstdCompress)(await this.file());
+    return { documents: { cluster: compressed.toString("base64") }, omissions };
+  }
+
+  async #catchUp(stopped: AbortSignal): Promise<boolean> {
+    const timeout = AbortSignal.timeout(catchUpMsMax);
+    const signal = AbortSignal.any([stopped, timeout]);
+    while (!timeout.aborted) {
+      stopped.throwIfAborted();
+      // A read fails during an election.
+      const state = await this.#member.read({ signal }).catch(() => undefined);
+      if (state !== undefined && !this.#isReplaying()) return true;
+      await pause(retryMs, signal);
+    }
+    return false;
+  }
+}
+
+/** Returns the `cluster.backup` file that the document `cluster` contains. */
+export function stateFileOf(document: string): Uint8Array {
+  return zstdDecompressSync(Buffer.from(document, "base64"));
+}
