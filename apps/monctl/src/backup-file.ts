@@ -87,8 +87,11 @@ async function writeAndSync<T>(
 /** @throws {MonctlError} MONCTL_CONFLICT if the path already exists */
 export async function assertAbsent(file: string): Promise<void> {
   const found = await stat(file).catch(() => undefined);
-  if (found === undefined) return;
-  throw new MonctlError("MONCTL_CONFLICT", `${file} already exists`, {
+  if (found !== undefined) throw alreadyExists(file);
+}
+
+export function alreadyExists(file: string): MonctlError {
+  return new MonctlError("MONCTL_CONFLICT", `${file} already exists`, {
     hint: "choose another name, or replace it with --force",
   });
 }

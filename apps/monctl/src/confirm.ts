@@ -10,6 +10,7 @@ export async function confirmed(context: Context, warning: string, question: str
   output.note(warning);
   if (!isInteractive) return true;
   output.note(`${question} [y/N]`);
-  for await (const line of stdin) return /^\s*y(es)?\s*$/i.test(Buffer.from(line).toString());
-  return false;
+  // Leaving a `for await` loop would close the input, and a command may ask a second question.
+  const { done, value } = await stdin[Symbol.asyncIterator]().next();
+  return done !== true && /^\s*y(es)?\s*$/i.test(Buffer.from(value).toString());
 }

@@ -28,3 +28,5 @@ process.exitCode = await run({
   stop: stop.signal,
   now: Date.now,
 });
+// A terminal from which an answer was read would keep the process running.
+if (process.stdin.isTTY) process.stdin.destroy();

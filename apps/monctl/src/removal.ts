@@ -6,13 +6,14 @@ import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 import { enumWord } from "./json.ts";
 import { isAlive, isDead, lossOf, nextRemovalStep, type RemovalSituation } from "./removal-step.ts";
+import { signerWarning } from "./signer-warning.ts";
 import { printable } from "./text.ts";
 
 /** The options of a removal. */
 export interface RemovalOptions {
   /** Whether to wait until the broker is no longer a member. If false, the command returns at the first step that has to wait. */
   readonly wait: boolean;
-  /** Whether to skip the confirmation when the broker has the only copy of some data. */
+  /** Whether to skip the confirmation when the broker has the only copy of some data, or of the CA's key. */
   readonly yes: boolean;
   /** Whether the broker only gives up its share, and will rejoin with a new disk. */
   readonly mayReturn?: boolean;
@@ -57,6 +58,13 @@ export async function removeBroker(
   const { output, stop, now } = context;
   const { broker, close } = await brokerBeside(context, nodeId);
   try {
+    const warning = await signerWarning(broker, nodeId);
+    if (warning !== undefined) {
+      // A broker that only gets a new disk usually keeps its configuration files.
+      if (options.yes || options.mayReturn) output.note(warning);
+      else if (!(await confirmed(context, warning, `remove ${nodeId}?`)))
+        throw new MonctlError("MONCTL_CONFLICT", `${nodeId} was not removed`);
+    }
     return await runRemoval(nodeId, options, {
       broker,
       answers: (member) => answersHere(context, member),

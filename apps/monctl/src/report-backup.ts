@@ -1,7 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { BackupProgress, RestoreRequestSchema, RestoreResponse } from "@mon/proto";
 import { type BackupSummary, verifyBackup } from "@mon/store/backup";
-import { backupError, readPieces, sizeOf, writeWhole } from "./backup-file.ts";
+import { backupError } from "./backup-file.ts";
+import { fileAt } from "./backup-location.ts";
 import { type Broker, eachMessageWithin, sendWithin } from "./broker.ts";
 import type { Context } from "./context.ts";
 import { formatBytes } from "./units.ts";
@@ -18,24 +19,27 @@ export async function saveReports(context: Context, broker: Broker, file: string
       yield chunk;
     }
   };
-  return await checked(context, file, () => writeWhole(file, pieces(), verifyBackup));
+  return await checked(context, file, () => fileAt(context, file).write(pieces(), verifyBackup));
 }
 
 /** Verifies a whole backup file. @throws {MonctlError} with the byte offset if it is not a backup, or is corrupt */
 export async function checkReports(context: Context, file: string): Promise<BackupSummary> {
-  const size = await sizeOf(file);
+  const size = await fileAt(context, file).size();
   return await checked(context, file, () => verifyBackup(withProgress(context, "checked", file, size)));
 }
 
-/** Restores a backup into the broker's store, or into those of its cluster. @throws {MonctlError} */
+/**
+ * Restores a backup into the broker's store, or into those of its cluster. Call {@link checkReports} first, so that nothing is stored
+ * from a corrupt file.
+ *
+ * @throws {MonctlError}
+ */
 export async function restoreReports(
   context: Context,
   file: string,
   options: { readonly dryRun: boolean; readonly withTokens?: boolean },
 ): Promise<RestoreResponse> {
-  // Verify the file first, so that nothing is stored from a corrupt one.
-  await checkReports(context, file);
-  const size = await sizeOf(file);
+  const size = await fileAt(context, file).size();
   const broker = await context.broker();
   const { settings, output, stop } = context;
   const requests = async function* (): AsyncGenerator<MessageInitShape<typeof RestoreRequestSchema>> {
@@ -58,13 +62,13 @@ async function checked<T>({ output }: Context, file: string, run: () => Promise<
 }
 
 async function* withProgress(
-  { output, now, stop }: Context,
+  { output, now, stop, env }: Context,
   done: string,
   file: string,
   size: number,
 ): AsyncGenerator<Uint8Array> {
   let bytes = 0;
-  for await (const piece of readPieces(file)) {
+  for await (const piece of fileAt({ env, stop }, file).read()) {
     stop.throwIfAborted();
     bytes += piece.length;
     output.progress(`${done} ${formatBytes(bytes)} of ${formatBytes(size)}`, now());

@@ -1,12 +1,14 @@
 import type { Command } from "commander";
-import { assertAbsent } from "../backup-file.ts";
+import { fileAt, s3Help } from "../backup-location.ts";
 import { backupView, restoreView } from "../backup-view.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { examples } from "../help.ts";
 import { checkReports, restoreReports, saveReports } from "../report-backup.ts";
+import { documentsIn, restoreDocument, stateAfterSamples, stateBeforeSamples } from "../state-restore.ts";
 
 interface RestoreOptions {
   readonly dryRun?: boolean;
+  readonly state?: boolean;
   readonly tokens?: boolean;
 }
 
@@ -15,7 +17,7 @@ export function addBackup(program: Command, choose: Choose): void {
   const backup = program
     .command("backup")
     .summary("back up a broker's store, check a backup, restore it")
-    .description("Writes a broker's whole store to a file, checks such a file, and restores it.")
+    .description(`Writes a broker's whole store to a file, checks such a file, and restores it. ${s3Help}`)
     .addHelpText(
       "after",
       examples(
@@ -38,7 +40,7 @@ function addCreate(backup: Command, choose: Choose): void {
         "appears when it is complete, checked and synced. Exits 1 when the store could not be read in full; the file then " +
         "has the rest.",
     )
-    .argument("<file>", "where to write it")
+    .argument("<file>", "where to write it: a path or an S3 URL")
     .option("--force", "replace an existing file")
     .addHelpText(
       "after",
@@ -61,7 +63,7 @@ function addVerify(backup: Command, choose: Choose): void {
       "Reads a backup to its end and shows what is in it. Exits 1, and prints the byte offset, when the file is not a backup, or is " +
         "truncated or corrupt. Needs no broker.",
     )
-    .argument("<file>", "the backup")
+    .argument("<file>", "the backup: a path or an S3 URL")
     .addHelpText(
       "after",
       examples("monctl backup verify mon.backup", "monctl backup verify mon.backup --json"),
@@ -77,14 +79,16 @@ function addRestore(backup: Command, choose: Choose): void {
       "Checks a backup and adds its data to a broker's store, except for what is past the broker's retention. Stored data " +
         "is not changed or removed. If the restore is interrupted run it again.",
     )
-    .argument("<file>", "the backup")
+    .argument("<file>", "the backup: a path or an S3 URL")
     .option("--dry-run", "say what would be restored, and write nothing")
+    .option("--state", "also add its settings, hosts, silences and rules")
     .option("--tokens", "also add its tokens, even those revoked since; callers then need a token")
     .addHelpText(
       "after",
       examples(
         "monctl backup restore mon.backup --dry-run",
         "monctl backup restore mon.backup",
+        "monctl backup restore mon.backup --state --tokens",
         "monctl backup restore mon.backup --broker https://mon-2:7400 --ca ca.pem",
       ),
     )
@@ -94,7 +98,7 @@ function addRestore(backup: Command, choose: Choose): void {
 }
 
 async function create(context: Context, file: string, force: boolean): Promise<number> {
-  if (!force) await assertAbsent(file);
+  if (!force) await fileAt(context, file).assertAbsent();
   const summary = await saveReports(context, await context.broker(), file);
   await showOnce(context, async () => backupView(file, summary));
   return summary.partitionsDamaged === 0 ? 0 : 1;
@@ -106,9 +110,24 @@ async function verify(context: Context, file: string): Promise<number> {
 }
 
 async function restore(context: Context, file: string, options: RestoreOptions): Promise<number> {
-  const { dryRun = false, tokens: withTokens = false } = options;
-  const answer = await restoreReports(context, file, { dryRun, withTokens });
-  if ("tokens" in answer.added && !withTokens)
+  const { dryRun = false, state = false, tokens = false } = options;
+  const { header } = await checkReports(context, file);
+  const restoreState = async (names: readonly string[]): Promise<Record<string, number>> => {
+    const added: Record<string, number> = {};
+    if (state)
+      for (const name of documentsIn(header, names))
+        added[name] = await restoreDocument(context, header, name, dryRun);
+    return added;
+  };
+  const before = await restoreState(stateBeforeSamples);
+  // Tokens go with the last call, because further calls may need one of them.
+  const answer = await restoreReports(context, file, { dryRun, withTokens: tokens && !state });
+  const after = await restoreState([...stateAfterSamples, ...(tokens ? ["tokens"] : [])]);
+
+  const omitted = state ? [] : documentsIn(header, [...stateBeforeSamples, ...stateAfterSamples]);
+  if (omitted.length > 0) context.output.note(`the backup also has ${omitted.join(", ")}: --state adds them`);
+  if ("tokens" in answer.added && !tokens)
     context.output.note("the backup also has tokens: --tokens adds them");
-  return await showOnce(context, async () => restoreView(file, dryRun, answer));
+  const added = { ...before, ...answer.added, ...after };
+  return await showOnce(context, async () => restoreView(file, dryRun, { ...answer, added }));
 }

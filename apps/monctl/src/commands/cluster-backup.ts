@@ -1,17 +1,17 @@
-import { mkdir, readdir } from "node:fs/promises";
-import { join } from "node:path";
+import { mkdir } from "node:fs/promises";
 import { Readable } from "node:stream";
+import { isS3Url } from "@mon/backup-storage";
 import { decodeStateBackup } from "@mon/cluster";
 import { type ClusterMember, MemberState, PeerHealth } from "@mon/proto";
 import type { Command } from "commander";
-import { assertAbsent, writeWhole } from "../backup-file.ts";
+import { fileAt, s3Help, storageAt } from "../backup-location.ts";
+import { type Part, runParts } from "../backup-parts.ts";
 import type { Broker } from "../broker.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
-import { restoreReports, saveReports } from "../report-backup.ts";
+import { saveReports } from "../report-backup.ts";
 import { readFiles, readPassphrase, sealFiles } from "../sealed-files.ts";
-import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import { formatBytes } from "../units.ts";
 import type { View } from "../view.ts";
@@ -19,7 +19,6 @@ import type { View } from "../view.ts";
 /** The file names in a full backup. If each broker has its own store, there is one file `reports-<id>.backup` for each. */
 const stateName = "cluster.backup";
 const filesName = "files.backup";
-const reportsName = /^reports(-.+)?\.backup$/;
 
 interface BackupOptions {
   readonly all?: boolean;
@@ -28,7 +27,7 @@ interface BackupOptions {
   readonly passphraseFile?: string;
 }
 
-/** Adds `cluster backup` and `cluster restore`. */
+/** Adds `cluster backup`. */
 export function addClusterBackup(cluster: Command, choose: Choose): void {
   cluster
     .command("backup")
@@ -38,7 +37,7 @@ export function addClusterBackup(cluster: Command, choose: Choose): void {
         "If all brokers are lost, mon-broker --recover-cluster <file> " +
         "restarts the cluster from it. With --all it writes a directory with the state, the reports of each broker " +
         "or of the shared store, and with --files the certificates and keys of this machine, encrypted. Exits 1 when " +
-        "a part could not be saved, and names it; the other parts are still saved.",
+        `a part could not be saved, and names it; the other parts are still saved. ${s3Help}`,
     )
     .argument("<path>", "the file, or with --all the directory")
     .option("--all", "also back up the reports of all brokers")
@@ -60,41 +59,26 @@ export function addClusterBackup(cluster: Command, choose: Choose): void {
         options.all ? backUpAll(context, path, options) : backUpState(context, path, options),
       ),
     );
-  cluster
-    .command("restore")
-    .summary("add the reports of a full backup to the cluster")
-    .description(
-      "Adds the reports of all brokers in a directory of cluster backup --all to the cluster. Nothing that is stored is changed or " +
-        "removed, so it is safe to repeat. Exits 1 when a file could not be restored, and names it.",
-    )
-    .argument("<directory>", "the backup")
-    .option("--dry-run", "say what would be restored, and write nothing")
-    .addHelpText(
-      "after",
-      examples("monctl cluster restore /backups --dry-run", "monctl cluster restore /backups"),
-    )
-    .action((directory: string, options: { dryRun?: boolean }) =>
-      choose(commonFormats, (context) => restoreAll(context, directory, options.dryRun ?? false)),
-    );
 }
 
 async function backUpState(context: Context, file: string, { force, files }: BackupOptions): Promise<number> {
   if (files !== undefined) throw new MonctlError("MONCTL_USAGE", "--files needs --all");
-  if (!force) await assertAbsent(file);
-  return await showOnce(context, async () => stateView(await saveState(await context.broker(), file)));
+  if (!force) await fileAt(context, file).assertAbsent();
+  return await showOnce(context, async () => stateView(await saveState(context, file)));
 }
 
 /** Writes the cluster's replicated state to a file, replacing any existing one. */
-async function saveState({ admin, call }: Broker, file: string): Promise<SavedState> {
+async function saveState(context: Context, file: string): Promise<SavedState> {
+  const { admin, call } = await context.broker();
   const { backup } = await admin.backupCluster({}, call);
   // Accept any state version, because all versions have the fields that are read here.
   const { clusterId, members, tokens } = decodeStateBackup(backup, Number.POSITIVE_INFINITY).state;
-  await writeBytes(file, backup);
+  await writeBytes(context, file, backup);
   return { file, clusterId, members: members.size, tokens: tokens.size };
 }
 
-async function writeBytes(file: string, bytes: Uint8Array): Promise<void> {
-  await writeWhole(file, Readable.from([bytes]), async (written) => {
+async function writeBytes(context: Context, file: string, bytes: Uint8Array): Promise<void> {
+  await fileAt(context, file).write(Readable.from([bytes]), async (written) => {
     for await (const _ of written);
   });
 }
@@ -117,19 +101,6 @@ function stateView(saved: SavedState): View {
   };
 }
 
-/** One file of a full backup. `run` saves or restores it, and resolves with a summary. */
-interface Part {
-  readonly what: string;
-  readonly file: string;
-  readonly run: () => Promise<string>;
-}
-
-interface PartResult extends Omit<Part, "run"> {
-  /** The summary, or null if the part failed. */
-  readonly result: string | null;
-  readonly error: string | null;
-}
-
 async function backUpAll(context: Context, directory: string, options: BackupOptions): Promise<number> {
   const { files, passphraseFile, force = false } = options;
   if ((files === undefined) !== (passphraseFile === undefined))
@@ -138,12 +109,13 @@ async function backUpAll(context: Context, directory: string, options: BackupOpt
   const passphrase = passphraseFile === undefined ? "" : await readPassphrase(passphraseFile);
   const broker = await context.broker();
   const { members, isStoreShared } = await broker.admin.listMembers({ stale: true }, broker.call);
-  const at = (name: string): string => join(directory, name);
+  const storage = storageAt(context, directory);
+  const at = (name: string): string => storage.pathOf(name);
   const parts: Part[] = [
     {
       what: "cluster",
       file: at(stateName),
-      run: async () => `${(await saveState(broker, at(stateName))).members} members`,
+      run: async () => `${(await saveState(context, at(stateName))).members} members`,
     },
     ...(isStoreShared
       ? [reportsPart(context, at("reports.backup"), "reports", (use) => use(broker))]
@@ -158,14 +130,14 @@ async function backUpAll(context: Context, directory: string, options: BackupOpt
   if (files !== undefined) {
     const run = async (): Promise<string> => {
       const found = await readFiles(files);
-      await writeBytes(at(filesName), await sealFiles(found, passphrase));
+      await writeBytes(context, at(filesName), await sealFiles(found, passphrase));
       return `${found.length} files, encrypted`;
     };
     parts.push({ what: `files in ${files}`, file: at(filesName), run });
   }
-  await mkdir(directory, { recursive: true, mode: 0o700 });
-  if (!force) for (const { file } of parts) await assertAbsent(file);
-  return await runParts(context, directory, parts);
+  if (!isS3Url(directory)) await mkdir(directory, { recursive: true, mode: 0o700 });
+  if (!force) for (const { file } of parts) await fileAt(context, file).assertAbsent();
+  return await runParts(context, { directory }, parts);
 }
 
 /** Whether a member may have data. A joining member has none yet, but one that has left may still have data to hand over. */
@@ -204,58 +176,4 @@ async function withBroker<Result>(
   } finally {
     broker.close();
   }
-}
-
-async function restoreAll(context: Context, directory: string, dryRun: boolean): Promise<number> {
-  const names = await readdir(directory).catch((cause: Error) => {
-    throw new MonctlError("MONCTL_NOT_FOUND", `cannot read ${directory}: ${cause.message}`, { cause });
-  });
-  const parts = names
-    .filter((name) => reportsName.test(name))
-    .sort()
-    .map((name): Part => {
-      const file = join(directory, name);
-      const run = async (): Promise<string> => {
-        const { fragments, hosts } = await restoreReports(context, file, { dryRun });
-        return `${fragments} reports of ${hosts} hosts ${dryRun ? "would be restored" : "restored"}`;
-      };
-      return { what: name, file, run };
-    });
-  if (parts.length === 0)
-    throw new MonctlError(
-      "MONCTL_NOT_FOUND",
-      `there is no reports.backup or reports-<broker>.backup in ${directory}`,
-    );
-  return await runParts(context, directory, parts);
-}
-
-/** Runs the parts in order, and continues after a failure. @returns the exit code: 1 if any part failed */
-async function runParts(context: Context, directory: string, parts: readonly Part[]): Promise<number> {
-  const { output, stop } = context;
-  const results: PartResult[] = [];
-  for (const [at, { what, file, run }] of parts.entries()) {
-    output.note(printable(`${what} (${at + 1} of ${parts.length})`));
-    try {
-      results.push({ what, file, result: await run(), error: null });
-    } catch (reason) {
-      stop.throwIfAborted();
-      results.push({ what, file, result: null, error: MonctlError.from(reason).message });
-    }
-  }
-  const failed = results.filter(({ error }) => error !== null).length;
-  await showOnce(context, async () => ({
-    document: { directory, failed, parts: results },
-    rows: results,
-    ids: results.map(({ file }) => printable(file)),
-    notes: failed === 0 ? [] : [`${failed} of ${results.length} parts failed`],
-    table: ({ headers, style }) =>
-      formatTable(
-        ["WHAT", "FILE", "RESULT"].map((title) => ({ title })),
-        results.map(({ what, file, result, error }) =>
-          [what, file, result ?? `failed: ${error}`].map(printable),
-        ),
-        { headers, styleHeader: (line) => style("dim", line) },
-      ),
-  }));
-  return failed === 0 ? 0 : 1;
 }

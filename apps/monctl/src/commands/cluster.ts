@@ -4,6 +4,7 @@ import { type Choose, type Context, commonFormats, showOnce, showRepeatedly } fr
 import { examples, watchOption } from "../help.ts";
 import { enumWord, jsonInteger } from "../json.ts";
 import { removeBroker } from "../removal.ts";
+import { signerWarning } from "../signer-warning.ts";
 import { formatTable } from "../table.ts";
 import { printable } from "../text.ts";
 import { formatAge } from "../time.ts";
@@ -11,6 +12,7 @@ import { formatNumber } from "../units.ts";
 import type { View } from "../view.ts";
 import { addClusterBackup } from "./cluster-backup.ts";
 import { addRestartNeeded } from "./cluster-restart.ts";
+import { addClusterRestore } from "./cluster-restore.ts";
 
 /** Adds `cluster` and its commands. */
 export function addCluster(program: Command, choose: Choose): void {
@@ -29,6 +31,7 @@ export function addCluster(program: Command, choose: Choose): void {
   addReadmit(cluster, choose);
   addRestartNeeded(cluster, choose);
   addClusterBackup(cluster, choose);
+  addClusterRestore(cluster, choose);
 }
 
 function addMembers(cluster: Command, choose: Choose): void {
@@ -67,8 +70,10 @@ function addLeave(cluster: Command, choose: Choose): void {
     .action((nodeId: string) =>
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
-          const { admin, call } = await context.broker();
-          const { state } = await admin.leave({ nodeId }, call);
+          const broker = await context.broker();
+          const warning = await signerWarning(broker, nodeId);
+          const { state } = await broker.admin.leave({ nodeId }, broker.call);
+          if (warning !== undefined) context.output.note(warning);
           const note = `keep ${nodeId} running until monctl cluster shows it as left`;
           const notes = state === MemberState.LEAVING ? [printable(note)] : [];
           return { ...outcomeView({ broker: nodeId, state: enumWord(MemberState, state) }), notes };
@@ -84,7 +89,7 @@ function addRemove(cluster: Command, choose: Choose): void {
     .description(
       "Removes a broker, and waits until that is done. A running broker first hands over its data and its vote; the data of a dead one is " +
         "copied again from others. The broker cannot come back until cluster readmit. If the command is interrupted run it " +
-        "again. It asks before it discards the only copy of reports.",
+        "again. It asks before it discards the only copy of reports, or removes the only broker that has ca.key.",
     )
     .argument("<broker>", "its id")
     .option("--no-wait", "do not wait; run the command again later to finish")

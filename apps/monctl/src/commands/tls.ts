@@ -1,11 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
-import { formatHostAndPort } from "@mon/base/address";
+import { buffer } from "node:stream/consumers";
+import { formatHostAndPort, parseHostAndPort } from "@mon/base/address";
 import { Authority, createKeyPair, provePossession } from "@mon/certificates";
 import { certifiedNameOf, createToken, type Role, tokenIdBytes, tokenSecretBytes, uriOf } from "@mon/cluster";
 import { Argument, type Command } from "commander";
-import { readPieces } from "../backup-file.ts";
+import { fileAt } from "../backup-location.ts";
 import { connectBroker } from "../broker.ts";
 import { brokerFile, ownHosts } from "../broker-files.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
@@ -208,36 +209,88 @@ function addRestore(tls: Command, choose: Choose): void {
     .summary("restore the certificates of a backup")
     .description(
       "Decrypts the certificates, keys and tokens that cluster backup --all --files has saved, and writes them to a directory. " +
-        "Needs no broker.",
+        "With --node-id it writes the files of another broker instead: a new certificate from the saved CA, and a configuration that " +
+        "joins the cluster. Needs no broker.",
     )
-    .argument("<file>", "files.backup of the backup")
+    .argument("<file>", "files.backup of the backup: a path or an S3 URL")
     .requiredOption(
       "--out <directory>",
       "where to write them; use their original directory, because the configuration has their paths",
     )
     .requiredOption("--passphrase-file <file>", "file with the passphrase of the backup")
+    .option("--node-id <name>", "write the files of this broker, which joins the recovered one")
+    .option(
+      "--host <name>",
+      "with --node-id: its name or address; repeatable (default: as in the backup)",
+      gather,
+    )
+    .option(
+      "--join <addresses>",
+      "with --node-id: the peer ports of other brokers (default: as in the backup)",
+    )
+    .option("--listen <address>", "with --node-id: the address that its ports listen on (default: 0.0.0.0)")
     .option("--force", forceHelp)
     .addHelpText(
       "after",
-      examples("monctl tls restore /backups/files.backup --out /etc/mon --passphrase-file passphrase"),
+      examples(
+        "monctl tls restore /backups/files.backup --out /etc/mon --passphrase-file passphrase",
+        "monctl tls restore /backups/files.backup --out /etc/mon --passphrase-file passphrase --node-id mon-2",
+      ),
     )
-    .action((file: string, options: { out: string; passphraseFile: string; force?: boolean }) =>
-      choose(commonFormats, (context) => showOnce(context, () => restore(file, options))),
+    .action((file: string, options: RestoreOptions) =>
+      choose(commonFormats, (context) => showOnce(context, () => restore(context, file, options))),
     );
 }
 
-async function restore(
-  file: string,
-  { out, passphraseFile, force = false }: { out: string; passphraseFile: string; force?: boolean },
-): Promise<View> {
+interface RestoreOptions extends Partial<BrokerOptions> {
+  readonly out: string;
+  readonly passphraseFile: string;
+  readonly join?: string;
+}
+
+async function restore(context: Context, file: string, options: RestoreOptions): Promise<View> {
+  const { out, nodeId, passphraseFile, force = false } = options;
+  if (nodeId === undefined && (options.host ?? options.join ?? options.listen) !== undefined)
+    throw new MonctlError("MONCTL_USAGE", "--host, --join and --listen need --node-id");
   const passphrase = await readPassphrase(passphraseFile);
-  const pieces: Uint8Array[] = [];
-  for await (const piece of readPieces(file)) pieces.push(piece);
-  const files = await openSealedFiles(Buffer.concat(pieces), passphrase).catch((cause: Error) => {
-    throw new MonctlError("MONCTL_FAILURE", `cannot decrypt ${file}: ${cause.message}`, { cause });
-  });
-  const result = await writeFiles(out, files, force);
-  return filesView(out, result, []);
+  const saved = await openSealedFiles(await buffer(fileAt(context, file).read()), passphrase).catch(
+    (cause: Error) => {
+      throw new MonctlError("MONCTL_FAILURE", `cannot decrypt ${file}: ${cause.message}`, { cause });
+    },
+  );
+  if (nodeId === undefined) return filesView(out, await writeFiles(out, saved, force), []);
+  const result = await writeFiles(out, joiningFiles(saved, options, context.now()), force);
+  return filesView(out, result, [`mon-broker --config ${shellWord(join(out, "broker.yaml"))}`]);
+}
+
+/** Creates the files that `tls join` would write, from the saved CA and the saved addresses of the members. */
+function joiningFiles(
+  saved: readonly NewFile[],
+  { listen = "0.0.0.0", ...options }: RestoreOptions,
+  nowMs: number,
+): NewFile[] {
+  const { nodeId, directory, hosts: given } = brokerOf({ ...options, listen });
+  const texts = new Map(saved.map(({ name, text }) => [name, Buffer.from(text).toString()]));
+  const [certificate, key] = [texts.get("ca.pem"), texts.get("ca.key")];
+  if (certificate === undefined || key === undefined)
+    throw new MonctlError("MONCTL_NOT_FOUND", "the backup lacks ca.pem or ca.key, which --node-id needs");
+  const { [nodeId]: address = "", ...others }: Record<string, string> = JSON.parse(
+    texts.get("peers.json") ?? "{}",
+  );
+  const peers = options.join?.split(",") ?? Object.values(others);
+  if (peers.length === 0)
+    throw new MonctlError(
+      "MONCTL_USAGE",
+      `the backup names no broker that ${nodeId} could join: add --join <host:port>`,
+    );
+  const savedHost = options.host === undefined ? parseHostAndPort(address)?.host : undefined;
+  const hosts = savedHost === undefined ? given : [savedHost];
+  const authority = checked(() => Authority.from(certificate, key));
+  return [
+    { name: "ca.pem", text: certificate, isSecret: false },
+    ...certified(authority, "broker", { role: "peer", name: nodeId, hosts: [...hosts, ...ownHosts], nowMs }),
+    brokerFile({ nodeId, hosts, listen, directory, join: peers, isFirst: false }),
+  ];
 }
 
 function brokerOptions(command: Command): Command {

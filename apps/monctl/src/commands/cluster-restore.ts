@@ -1,0 +1,116 @@
+import { basename } from "node:path";
+import type { RestoreResponse } from "@mon/proto";
+import type { Command } from "commander";
+import { s3Help, storageAt } from "../backup-location.ts";
+import { type Part, runParts } from "../backup-parts.ts";
+import { type Choose, type Context, commonFormats } from "../context.ts";
+import { MonctlError } from "../errors.ts";
+import { examples } from "../help.ts";
+import { checkReports, restoreReports } from "../report-backup.ts";
+import { planRestore } from "../restore-plan.ts";
+import { documentsIn, restoreDocument, stateAfterSamples, stateBeforeSamples } from "../state-restore.ts";
+import { printable } from "../text.ts";
+
+interface RestoreOptions {
+  readonly dryRun?: boolean;
+  readonly state: boolean;
+  readonly tokens?: boolean;
+}
+
+/** Adds `cluster restore`. */
+export function addClusterRestore(cluster: Command, choose: Choose): void {
+  cluster
+    .command("restore")
+    .summary("restore a directory of backups")
+    .description(
+      "Restores the newest scheduled backups in a directory, and the files of cluster backup --all, into a cluster or a standalone " +
+        "broker. It adds the reports, boards, settings, hosts, silences and rules that are missing, so it is safe to repeat. " +
+        `Exits 1 when a part could not be restored, and names it. ${s3Help}`,
+    )
+    .argument("<directory>", "the directory or S3 URL with the backups")
+    .option("--dry-run", "say what would be restored, and write nothing")
+    .option("--tokens", "also add the tokens, even those revoked since; callers then need a token")
+    .option("--no-state", "leave out settings, hosts, silences and rules")
+    .addHelpText(
+      "after",
+      examples(
+        "monctl cluster restore /backups --dry-run",
+        "monctl cluster restore /backups --tokens",
+        "monctl cluster restore s3://backups/mon",
+      ),
+    )
+    .action((directory: string, options: RestoreOptions) =>
+      choose(commonFormats, (context) => restoreAll(context, directory, options)),
+    );
+}
+
+async function restoreAll(
+  context: Context,
+  directory: string,
+  { dryRun = false, state, tokens }: RestoreOptions,
+): Promise<number> {
+  const storage = storageAt(context, directory);
+  const plan = await planRestore(storage, (name) => checkReports(context, storage.pathOf(name))).catch(
+    (cause: Error) => {
+      throw new MonctlError("MONCTL_NOT_FOUND", `cannot read ${directory}: ${cause.message}`, { cause });
+    },
+  );
+  const { samples, states, unreadable, missingBrokers } = plan;
+  if (samples.length + unreadable.length === 0)
+    throw new MonctlError(
+      "MONCTL_NOT_FOUND",
+      `there is no scheduled backup, reports.backup or reports-<broker>.backup in ${directory}`,
+    );
+
+  const stateParts = (names: readonly string[]): Part[] =>
+    states.flatMap(({ name, header }) =>
+      documentsIn(header, names).map((what) => ({
+        what,
+        file: storage.pathOf(name),
+        run: async () =>
+          `${await restoreDocument(context, header, what, dryRun)} ${dryRun ? "would be added" : "added"}`,
+      })),
+    );
+  // Tokens come last, because further calls may need one of them.
+  const tokenParts = stateParts(["tokens"]);
+  const parts = [
+    ...unreadable.map(({ name, error }) => ({
+      what: name,
+      file: storage.pathOf(name),
+      run: () => Promise.reject(error),
+    })),
+    ...(state ? stateParts(stateBeforeSamples) : []),
+    ...samples.map(({ name }) => reportsPart(context, storage.pathOf(name), dryRun)),
+    ...(state ? stateParts(stateAfterSamples) : []),
+    ...(tokens ? tokenParts : []),
+  ];
+  const code = await runParts(context, { directory, missingBrokers }, parts);
+  if (missingBrokers.length > 0)
+    context.output.note(
+      printable(
+        `${directory} lacks a backup of ${missingBrokers.join(", ")}: reports without a copy on another broker may be missing`,
+      ),
+    );
+  if (!tokens && tokenParts.length > 0) context.output.note("the backup also has tokens: --tokens adds them");
+  return code;
+}
+
+function reportsPart(context: Context, file: string, dryRun: boolean): Part {
+  return {
+    what: basename(file),
+    file,
+    run: async () => resultText(await restoreReports(context, file, { dryRun }), dryRun),
+  };
+}
+
+function resultText(response: RestoreResponse, dryRun: boolean): string {
+  const { fragments, hosts, added, fragmentsPastRetention, partitionsDamaged } = response;
+  return [
+    `${fragments} reports of ${hosts} hosts ${dryRun ? "would be restored" : "restored"}`,
+    ...(added.boards ? [`boards (${added.boards})`] : []),
+    ...(fragmentsPastRetention > 0n
+      ? [`${fragmentsPastRetention} reports are past the broker's retention`]
+      : []),
+    ...(partitionsDamaged > 0n ? ["this backup is incomplete: see monctl backup verify"] : []),
+  ].join("; ");
+}
