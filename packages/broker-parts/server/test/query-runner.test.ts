@@ -1,6 +1,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { dispatcherOf } from "../src/queries/evaluate-task.ts";
 import { QueryRunner } from "../src/queries/query-runner.ts";
 
 const MiB = 2 ** 20;
@@ -23,6 +24,21 @@ describe("when all slots are taken", () => {
       expect(await query.run(async () => i)).toBe(i);
     }
     expect([limiter.inside, limiter.waiting]).toEqual([1, 0]);
+  });
+
+  it("a short query does not wait for the trials of queries that were long before", async () => {
+    const { limiter, runner, begin } = setUp();
+    limiter.enter();
+    vi.spyOn(dispatcherOf(runner), "wasLong").mockImplementation((text) => text === "long");
+    const held = Promise.withResolvers<void>();
+    const burst = Array.from({ length: 20 }, async () => {
+      using query = runner.begin({ api: "test", text: "long", timeoutMs: 60_000 });
+      await query.run(() => held.promise);
+    });
+    using short = begin();
+    expect(await short.run(async () => "done")).toBe("done");
+    held.resolve();
+    await Promise.all(burst);
   });
 
   it("a long query is stopped, and repeated when it has a slot", async () => {

@@ -28,6 +28,7 @@ export class QueryRunner {
   readonly running: Set<RunningQuery> = new Set();
   readonly #deps: QueryRunnerDeps;
   readonly #trials = new ConcurrencyLimiter(trialsMax, "queries");
+  readonly #trialsOfLong = new ConcurrencyLimiter(1, "queries");
   readonly #total = new Int32Array(new SharedArrayBuffer(4));
   /** It is created by the first evaluation; see `evaluate-task.ts`. */
   dispatcher: TaskDispatcher | undefined;
@@ -58,7 +59,7 @@ export class QueryRunner {
     const { limiter, draining, limits } = this.#deps;
     const query = new RunningQuery(call, {
       limiter,
-      trials: this.#trials,
+      waitForTrial: (signal) => this.#waitForTrial(call.text, signal),
       draining,
       memory: { total: this.#total, bytesMax: limits.memoryBytesMax ?? 2 ** 30 },
       onEnd: (ended) => {
@@ -67,6 +68,18 @@ export class QueryRunner {
     });
     this.running.add(query);
     return query;
+  }
+
+  /**
+   * An expression that was long the last time is still tried, because its range may be shorter now. It has a separate queue, so that
+   * a burst of such queries does not delay the others.
+   */
+  async #waitForTrial(text: string, signal: AbortSignal): Promise<() => void> {
+    const endTrial = await this.#trials.wait(signal);
+    // This is checked after the wait, because the first queries of a burst show that it is long.
+    if (this.dispatcher?.wasLong(text) !== true) return endTrial;
+    endTrial();
+    return await this.#trialsOfLong.wait(signal);
   }
 }
 

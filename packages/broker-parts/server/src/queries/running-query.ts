@@ -29,8 +29,8 @@ export interface QueryCall {
 export interface RunningQueryDeps {
   /** A query needs a slot here to run for long. */
   readonly limiter: ConcurrencyLimiter;
-  /** Limits the queries that are tried while they wait for a slot. */
-  readonly trials: ConcurrencyLimiter;
+  /** Waits until the query may be tried without a slot, and returns the function that ends the trial. */
+  readonly waitForTrial: (signal: AbortSignal) => Promise<() => void>;
   readonly draining: AbortSignal;
   readonly memory: { readonly total: Int32Array<SharedArrayBuffer>; readonly bytesMax: number };
   readonly onEnd: (query: RunningQuery) => void;
@@ -189,7 +189,7 @@ export class RunningQuery implements Disposable {
   }
 
   async #admit<T>(work: (attempt: Attempt) => Promise<T>): Promise<T> {
-    const { limiter, trials } = this.#deps;
+    const { limiter, waitForTrial } = this.#deps;
     if (this.call.isRule || this.call.needsNoSlot) return await this.#attempt(work, this.signal);
     if (limiter.inside < limiter.max) {
       this.#leave = limiter.enter();
@@ -200,7 +200,9 @@ export class RunningQuery implements Disposable {
     // If the query needs the slot, it gets the error below.
     slot.catch(() => {});
     // This fails when the wait for a slot has ended first.
-    const endTrial = this.call.runsOnce ? undefined : await trials.wait(queued.signal).catch(() => undefined);
+    const endTrial = this.call.runsOnce
+      ? undefined
+      : await waitForTrial(queued.signal).catch(() => undefined);
     if (endTrial !== undefined) {
       void slot.then(endTrial, () => {});
       const trial = childOf(this.signal);

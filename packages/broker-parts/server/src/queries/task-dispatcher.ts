@@ -44,6 +44,11 @@ export class TaskDispatcher {
     };
   }
 
+  /** Whether the last evaluation of an expression was long. */
+  wasLong(text: string): boolean {
+    return this.#longQueries.has(text);
+  }
+
   async run<Name extends TaskName>(
     attempt: Attempt,
     task: Task<Name>,
@@ -87,7 +92,7 @@ export class TaskDispatcher {
     };
     void need(1 / shortTasksPerWorker);
     try {
-      const prefersWorker = this.#longQueries.has(text) || (!isRule && this.#onMainThread > 0);
+      const prefersWorker = this.wasLong(text) || (!isRule && this.#onMainThread > 0);
       const result = await runOn(prefersWorker ? pool?.pick() : undefined);
       if (share < 1) this.#longQueries.delete(text);
       return result;
