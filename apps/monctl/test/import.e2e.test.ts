@@ -192,3 +192,23 @@ describe.each(["Prometheus", "VictoriaMetrics"])("a real %s", { timeout: 300_000
     await expectSameResults(broker.httpUrl, source());
   });
 });
+
+it("vmctl vm-native copies exactly the samples within its time filter", { timeout: 300_000 }, async () => {
+  await using broker = await BrokerProcess.start();
+  const seconds = Array.from({ length: 50 }, (_, i) => Math.floor(times.ended) - 3_000 + 60 * i);
+  const body = seconds.map((second, i) => `power ${i} ${second}000\n`).join("");
+  await fetch(`${victoria}/api/v1/import/prometheus`, { method: "POST", body });
+  const samplesIn = async (url: string) => Object.values(await ask(url, "power[1h]", times.ended)).flat();
+  await until("the samples", async () => {
+    await fetch(`${victoria}/internal/force_flush`);
+    return (await samplesIn(victoria)).length === seconds.length;
+  });
+  await vmctl(
+    "vm-native",
+    `--vm-native-src-addr=${victoria}`,
+    `--vm-native-dst-addr=${broker.httpUrl}`,
+    `--vm-native-filter-time-start=${seconds[10]}`,
+    `--vm-native-filter-time-end=${seconds[29]}`,
+  );
+  expect(await samplesIn(broker.httpUrl)).toEqual(seconds.map((second, i) => [second, `${i}`]).slice(10, 30));
+});

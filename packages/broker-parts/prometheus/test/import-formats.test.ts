@@ -159,10 +159,10 @@ describe("the native format", () => {
   const column = (bytes: Buffer): Buffer => Buffer.concat([Buffer.of(bytes.length), bytes]);
 
   /** Three samples a second apart, whose first mantissa is 150 and whose exponent is −2. */
-  function streamOf(isNew: boolean, encoding: number, values: Buffer, startMs = 0): Buffer {
+  function streamOf(isNew: boolean, encoding: number, values: Buffer, startMs = 0, endMs = 2 * t): Buffer {
     const range = Buffer.alloc(16);
-    range.writeBigInt64BE(BigInt(startMs));
-    range.writeBigInt64BE(BigInt(2 * t), 8);
+    range.writeBigInt64BE(BigInt(2 * startMs));
+    range.writeBigInt64BE(BigInt(2 * endMs), 8);
     const head = [
       varints(t, ...(isNew ? [t + 2_000] : []), 150),
       Buffer.of(3),
@@ -189,8 +189,8 @@ describe("the native format", () => {
   });
 
   it("leaves out the samples of a block that are outside of the stream's range", async () => {
-    const [series] = await plain(readNativeStream(chunksOf(streamOf(true, 3, varints(), t + 1))));
-    expect(series!.timestampsMs).toEqual([t + 1_000, t + 2_000]);
+    const [series] = await plain(readNativeStream(chunksOf(streamOf(true, 3, varints(), t + 1, t + 1_000))));
+    expect(series!.timestampsMs).toEqual([t + 1_000]);
   });
 
   it("names the block that is cut off or damaged", async () => {

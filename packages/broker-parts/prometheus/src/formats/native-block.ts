@@ -105,6 +105,11 @@ function valuesOf(mantissas: BigInt64Array, exponent: number): Float64Array {
   return values;
 }
 
+/** Decodes the zigzag encoding, in which the lowest bit is the sign. */
+export function fromZigzag(value: bigint): bigint {
+  return (value >> 1n) ^ -(value & 1n);
+}
+
 /** Reads varints of 64 bits. */
 class VarintReader {
   readonly #bytes: Buffer;
@@ -126,8 +131,7 @@ class VarintReader {
 
   /** Reads a zigzag-encoded varint. */
   signed(): bigint {
-    const value = this.unsigned();
-    return (value >> 1n) ^ -(value & 1n);
+    return fromZigzag(this.unsigned());
   }
 
   bytes(length: number): Buffer {

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { ChunkReader } from "./chunk-reader.ts";
-import { type BlockLayout, decodeNativeBlock } from "./native-block.ts";
+import { type BlockLayout, decodeNativeBlock, fromZigzag } from "./native-block.ts";
 import { type LabelPair, MalformedInput, type SeriesSamples } from "./series-samples.ts";
 
 /** VictoriaMetrics's own limit for the labels of a series, and for a block. */
@@ -21,7 +21,9 @@ export async function* readNativeStream(
   const range = await stream.read(16);
   if (range.length < 16)
     throw new MalformedInput("expected the output of /api/v1/export/native, got less than its header");
-  const [startMs, endMs] = [Number(range.readBigInt64BE(0)), Number(range.readBigInt64BE(8))];
+  // VictoriaMetrics zigzag-encodes all signed integers, including those of fixed width.
+  const startMs = Number(fromZigzag(range.readBigUInt64BE(0)));
+  const endMs = Number(fromZigzag(range.readBigUInt64BE(8)));
   const layouts: BlockLayout[] = ["since 1.82", "before 1.82"];
   for (let number = 1; ; number++) {
     let series: SeriesSamples;
