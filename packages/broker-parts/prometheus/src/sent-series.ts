@@ -66,6 +66,8 @@ export class SentSeries {
       this.#nameEnd = valueEnd;
       return;
     }
+    // A label with an empty value counts as absent.
+    if (valueStart === valueEnd) return;
     const labels = this.#labels;
     labels[this.#labelsEnd++] = nameStart;
     labels[this.#labelsEnd++] = nameEnd;
@@ -74,8 +76,6 @@ export class SentSeries {
     this.#labelBytes += fieldBytes(fieldBytes(nameBytes) + fieldBytes(valueEnd - valueStart));
     if (this.#labelBytes > seriesBytesMax)
       throw new MalformedRequest(`a series has more than ${seriesBytesMax} bytes of labels: shorten them`);
-    // A label with an empty value counts as absent.
-    if (valueStart === valueEnd) return;
     const rank = rankOf(view, nameStart, nameBytes);
     this.#hasInstance ||= rank === instanceRank;
     if (rank >= this.#hostRank) return;

@@ -83,7 +83,7 @@ it("stores the same series for the same hosts as remote write, whatever the size
   const labels = fc.record(
     {
       __name__: fc.constantFrom("up", "x.y", "z"),
-      instance: value.filter((text) => text !== ""),
+      instance: value,
       job: value,
       host: value,
       host_name: value,

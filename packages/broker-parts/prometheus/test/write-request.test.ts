@@ -53,6 +53,13 @@ describe.each([
     ]);
   });
 
+  it("treats an empty instance as no instance", () => {
+    const labels = { __name__: "last_run", job: "backup" };
+    const reports = reportsOf(read([{ ...up, labels: { ...labels, instance: "" } }]));
+    expect(reports).toHaveLength(1);
+    expect(reports).toEqual(reportsOf(read([{ ...up, labels }])));
+  });
+
   it("marks series that have no instance, as recording rules make them", () => {
     const labels = { __name__: "job:up:sum", job: "node" };
     expect(reportsOf(read([{ ...up, labels }]))).toMatchObject([
