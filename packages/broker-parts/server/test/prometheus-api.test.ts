@@ -324,3 +324,26 @@ it("explains which series and how many samples a query would read", async () => 
     data: [{ selector: "sent_total[5m]", after: end - 420, until: end, series: 2, samples: 14, examples }],
   });
 });
+
+it("/federate keeps names distinct that underscores would merge", async () => {
+  const sample = (name: string, ...labels: string[]) => ({
+    name,
+    labels: labels.map((label) => ({ name: label, value: "1" })),
+    kind: Kind.gauge,
+    value: 1,
+  });
+  await report("site", nowMs, [
+    ...["温度", "湿度", "a.b", "a_b"].map((name) => sample(name)),
+    sample("c.d", "e.f", "g.h", "g_h"),
+    sample("room", "机房", "楼层"),
+  ]);
+  const text = await (await fetch(new URL('/federate?match[]={instance="site"}', address))).text();
+  expect(text.match(/^[^#\s]+/gm)).toEqual([
+    'U__a_2e_b{instance="site"}',
+    'a_b{instance="site"}',
+    'c_d{e_f="1",U__g_2e_h="1",g_h="1",instance="site"}',
+    'room{instance="site",U___673a__623f_="1",U___697c__5c42_="1"}',
+    'U___6e29__5ea6_{instance="site"}',
+    'U___6e7f__5ea6_{instance="site"}',
+  ]);
+});

@@ -43,8 +43,35 @@ function nameText(name: string, isClassic: boolean, escaping: Escaping): string 
     case "allow-utf-8":
       return `"${escapedText(name)}"`;
     case "underscores":
-      return name.replace(/^\d|\W/gu, "_");
+      return withUnderscores(name);
     case "values":
-      return `U__${name.replace(/^\d|[\W_]/gu, (one) => (one === "_" ? "__" : `_${one.codePointAt(0)!.toString(16)}_`))}`;
+      return withCodePoints(name);
   }
+}
+
+/**
+ * Maps each name that is not classic to a distinct classic one. It uses the scheme `underscores`, and `values` for names that would
+ * then collide. Names outside ASCII always use `values`, so that their spelling does not depend on the other names.
+ */
+export function classicNames(
+  names: Iterable<string>,
+  isClassic: (name: string) => boolean,
+): Map<string, string> {
+  const replacements = new Map<string, string>();
+  const alike = Map.groupBy(names, (name) => {
+    if (isClassic(name)) return name;
+    return /\P{ASCII}/u.test(name) ? withCodePoints(name) : withUnderscores(name);
+  });
+  for (const [written, group] of alike)
+    for (const name of group)
+      if (!isClassic(name)) replacements.set(name, group.length === 1 ? written : withCodePoints(name));
+  return replacements;
+}
+
+function withUnderscores(name: string): string {
+  return name.replace(/^\d|\W/gu, "_");
+}
+
+function withCodePoints(name: string): string {
+  return `U__${name.replace(/^\d|[\W_]/gu, (one) => (one === "_" ? "__" : `_${one.codePointAt(0)!.toString(16)}_`))}`;
 }

@@ -1,12 +1,18 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { nextQueryTurn } from "@mon/base/internal";
-import { formatNumber, Labels } from "@mon/promql";
+import { formatNumber, isLabelName, Labels } from "@mon/promql";
 import type { Caller } from "@mon/rpc";
 import { bitsAt, staleBits } from "../export/format.ts";
 import { runnerOf } from "../queries/query-runner.ts";
 import { ApiError } from "./api-error.ts";
 import type { PrometheusRoutesDeps } from "./endpoint.ts";
-import { type Escaping, metricNameText, seriesText } from "./exposition.ts";
+import {
+  classicNames,
+  type Escaping,
+  isClassicMetricName,
+  metricNameText,
+  seriesText,
+} from "./exposition.ts";
 import { HostSeriesSource } from "./host-series-source.ts";
 import { Parameters } from "./parameters.ts";
 import { parseSelectors } from "./series-selection.ts";
@@ -96,13 +102,17 @@ async function lastValues(
 
 function* textOf(byName: ReadonlyMap<string, LastValue[]>, escaping: Escaping): Generator<string> {
   let text = "";
-  for (const name of [...byName.keys()].sort()) {
+  const needsClassic = escaping === "underscores";
+  const metricNames = classicNames(needsClassic ? byName.keys() : [], isClassicMetricName);
+  for (const storedName of [...byName.keys()].sort()) {
+    const series = byName.get(storedName)!.sort((a, b) => Labels.compare(a.labels, b.labels));
+    const name = metricNames.get(storedName) ?? storedName;
+    const labelNames = classicNames(needsClassic ? labelNamesOf(series) : [], isLabelName);
     text += `# TYPE ${metricNameText(name, escaping)} untyped\n`;
-    for (const { labels, timestampMs, value } of byName
-      .get(name)!
-      .sort((a, b) => Labels.compare(a.labels, b.labels))) {
+    for (const { labels, timestampMs, value } of series) {
+      const all = Array.from(labels, ([label, text]) => [labelNames.get(label) ?? label, text] as const);
       // With `honor_labels`, the empty label keeps the scraper from adding this broker's address.
-      const all = labels.get("instance") === "" ? [...labels, ["instance", ""] as const] : labels;
+      if (labels.get("instance") === "") all.push(["instance", ""]);
       text += `${seriesText(name, all, escaping)} ${formatNumber(value)} ${timestampMs}\n`;
       if (text.length < pieceLength) continue;
       yield text;
@@ -110,6 +120,12 @@ function* textOf(byName: ReadonlyMap<string, LastValue[]>, escaping: Escaping): 
     }
   }
   yield text;
+}
+
+function labelNamesOf(series: readonly LastValue[]): Set<string> {
+  const names = new Set<string>();
+  for (const { labels } of series) for (const [name] of labels) names.add(name);
+  return names;
 }
 
 function escapingOf(accept: string): Escaping {
