@@ -425,6 +425,7 @@ describe("the ports of a broker", { timeout }, () => {
     ["an Origin that is none", { headers: { origin: "null" } }, 403],
     ["a method that nothing has", { path: "/healthz", method: "DELETE" }, 405],
     ["a path that nothing has", { path: "/none" }, 404],
+    ["a POST to a path that nothing has", { path: "/api/v1/import/none", method: "POST" }, 404],
     ["a path that climbs", { path: "/../package.json" }, 404],
     ["headers of more than 8 KiB", { headers: { "x-large": "x".repeat(8_200) } }, 431],
     ["localhost", { path: "/healthz", headers: { host: "localhost:1" } }, 200],

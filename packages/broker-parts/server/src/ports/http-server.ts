@@ -30,7 +30,7 @@ import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls
 /** What the HTTP port serves. */
 export interface HttpServerDeps {
   readonly rpc: RpcHandler;
-  readonly page: Pick<Page, "serve">;
+  readonly page: Pick<Page, "serve"> & Partial<Pick<Page, "has">>;
   /** The routes that are not RPCs. */
   readonly routes: Routes;
   /** Authenticates a request, and checks whether it may call the route. */
@@ -234,11 +234,13 @@ export class HttpServer {
         `no such route: POST ${path}`,
       );
     const methods = methodsOf(routes, path);
-    if (methods.length > 0 || (request.method !== "GET" && request.method !== "HEAD")) {
+    const isRead = request.method === "GET" || request.method === "HEAD";
+    // The target `*` names the server itself.
+    if (methods.length > 0 || (!isRead && (path === "*" || page.has?.(path) === true))) {
       const allowed = methods.length > 0 ? methods : ["GET", "HEAD"];
       response.setHeader("allow", allowed.join(", "));
       refuse(response, 405, `expected ${allowed.join(" or ")}, got ${request.method}`);
-    } else if (!page.serve(path, request, response)) refuse(response, 404, "no such page");
+    } else if (!isRead || !page.serve(path, request, response)) refuse(response, 404, "no such page");
   }
 
   #recordRefusedName(header: "Host" | "Origin", value: string, request: IncomingMessage): void {

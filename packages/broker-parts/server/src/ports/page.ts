@@ -65,9 +65,17 @@ export class Page {
     return new Page(assets);
   }
 
+  has(path: string): boolean {
+    return this.#assetAt(path) !== undefined;
+  }
+
+  #assetAt(path: string): Asset | undefined {
+    return this.#assets.get(path === "/" ? "/index.html" : path);
+  }
+
   /** @returns whether there is such a file */
   serve(path: string, request: IncomingMessage, response: ServerResponse): boolean {
-    const asset = this.#assets.get(path === "/" ? "/index.html" : path);
+    const asset = this.#assetAt(path);
     if (asset === undefined) return false;
     const policy = response.getHeader("content-security-policy");
     if (policy !== undefined && asset.scriptHashes.length > 0)
