@@ -79,6 +79,25 @@ describe("files", () => {
     ]);
   });
 
+  it("have each sample counted as stored, duplicate, filtered or rejected, also in a dry run", async () => {
+    const files = [
+      await fileOf("counted.jsonl", lineOf({ __name__: "counted" }, [nowMs - 2, nowMs - 1, nowMs - 2, nowMs + 1])),
+      await fileOf("counted.prom", `counted 2 ${nowMs - 1}\ncounted{a="${"x".repeat(3_000)}"} 1 ${nowMs}\n`),
+      // This time is in January 1970. It would be accepted if its milliseconds were read as seconds.
+      await fileOf("counted.csv", `time,counted\n${new Date(nowMs / 1_000).toISOString()},1\n`),
+    ];
+    const args = ["import", ...files, "--end", String(nowMs)];
+    const counts = { samplesRead: 7, samplesDuplicate: 2, samplesFiltered: 1, samplesRejected: 2 };
+    for (const [flags, samplesStored] of [[["--dry-run"], 0], [[], 2]] as const) {
+      const { code, stdout } = await run(...args, ...flags, "--json");
+      expect([code, JSON.parse(stdout)]).toMatchObject([1, { ...counts, samplesStored }]);
+      expect(await countOf("counted")).toBe(samplesStored);
+    }
+    expect((await run(...args)).stdout).toMatch(
+      /^incomplete: stored 2 of 7 samples.*\nfound 2 duplicate samples.*\nfiltered 1 sample .*\nrejected 1 /,
+    );
+  });
+
   it("are not imported at all if a line is malformed", async () => {
     const file = await fileOf("bad.jsonl", `${lineOf({ __name__: "bad" }, [nowMs])}{"metric"}\n`);
     expect(await run("import", file)).toEqual({

@@ -28,12 +28,11 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
   const activity = createProtocolWrites("import", ingestion.history, ingestion.intake.rejected);
   const { submit, rejected } = activity;
   const bufferBytesMax = Math.min(33_554_432, getHeapStatistics().heap_size_limit / 32);
+  const shared = { bufferBytesMax, clock: knownClock, draining };
   const importer = new Importer({
     submit,
     describe: ingestion.descriptions.describe,
-    bufferBytesMax,
-    clock: knownClock,
-    draining,
+    ...shared,
   });
   return {
     routes: createImportRoutes({
@@ -45,6 +44,7 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
     }),
     service: createImportService({
       importer,
+      dryRunImporter: new Importer({ submit: ingestion.history.check, describe: () => {}, ...shared }),
       retention: storage.storeNode.retention,
       aheadMs: () => inForce.config.intake.aheadMs,
       storedName: (name) => ingestion.intake.storedName(name, Kind.unspecified),

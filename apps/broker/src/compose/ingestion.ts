@@ -1,5 +1,5 @@
 import type { HostNode } from "@mon/host-watch";
-import { ByteBudget, Intake, type ProtocolIntake } from "@mon/intake";
+import { ByteBudget, type HistoryIntake, Intake, type ProtocolIntake } from "@mon/intake";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
 import { FailedWrites, RejectionFile } from "@mon/server/internal";
@@ -16,7 +16,7 @@ export interface Ingestion {
   /** A view of the intake with the validation rules of Prometheus and OpenTelemetry. */
   readonly foreign: ProtocolIntake;
   /** A view of the intake for imported historical data. */
-  readonly history: ProtocolIntake;
+  readonly history: HistoryIntake;
   /** Limits the bytes in flight from callers. */
   readonly budget: ByteBudget;
   readonly telemetry: Telemetry;
@@ -69,8 +69,8 @@ export function composeIngestion(
   return {
     intake,
     foreign: intake.forProtocol(foreignRules),
-    // An import limits its batches by their bytes.
-    history: intake.forHistory({ ...foreignRules, samplesMax: 1_000_000 }),
+    // An import limits its batches by their bytes, and its readers have already converted the timestamps.
+    history: intake.forHistory({ ...foreignRules, samplesMax: 1_000_000, exactTimestamps: true }),
     budget: new ByteBudget(budgetsOf(config).agents),
     telemetry: new Telemetry(steadyClock, intake.counters),
     failedWrites: new FailedWrites(intake.rejected),

@@ -29,7 +29,7 @@ type SourceJob = Pick<ImportJob, "identity" | "open">;
 
 const allSeries = '{__name__=~".+"}';
 
-/** Adds `import`: copies history from a server or from files. Exits 1 when any sample is not stored. */
+/** Adds `import`: copies history from a server or from files. Exits 1 when any sample is rejected or missing. */
 export function addImport(program: Command, choose: Choose): void {
   const ofFiles = (flags: string, description: string): Option =>
     new Option(flags, description).conflicts("from");
@@ -39,13 +39,13 @@ export function addImport(program: Command, choose: Choose): void {
     .description(
       "Copies history from a server that has Prometheus's remote read or VictoriaMetrics's export, or from files of JSON lines, " +
         "Prometheus or OpenMetrics text, or CSV, which may be gzipped. It first says what is older than the retention, and exits " +
-        "with 1 unless every sample is stored. After an interruption the same command resumes. Importing twice changes nothing.",
+        "with 1 if a sample is rejected or missing. After an interruption the same command resumes. Importing twice changes nothing.",
     )
     .argument("[files...]", "files to read; - for standard input")
     .option("--start <when>", `the first time to import: ${instantHelp} (default: the oldest sample)`)
     .option("--end <when>", "the last time to import (default: now for a server)")
     .option("--label <name=value>", "a label that every series gets; may be repeated", gather)
-    .option("--dry-run", "only say how many samples there are, and how many would be rejected")
+    .option("--dry-run", "validate and count the samples, but store nothing")
     .option("--restart", "begin again instead of resuming")
     .optionsGroup("Options for a server:")
     .option("--from <url>", "the root of its API, or its endpoint for remote read or export")

@@ -7,7 +7,7 @@ import type { TimeRange } from "./series-filters.ts";
 import type { Step } from "./source.ts";
 import { emptyTotals, type MetricCount } from "./totals.ts";
 
-/** The progress of an import. Its totals cover all completed steps, and never include rejections. */
+/** The progress of an import. Its totals cover all completed steps, and never include rejected or filtered samples. */
 export interface Checkpoint extends Step {
   /** The range as it was resolved at the first start, so that `--start 30d` means the same when the import resumes. */
   readonly range: TimeRange;
@@ -17,6 +17,8 @@ export interface Checkpoint extends Step {
 interface SavedCheckpoint extends Omit<Checkpoint, "totals"> {
   readonly version: typeof version;
   readonly samples: number;
+  /** How many of the samples were duplicates. Releases before 0.3.0 do not write it. */
+  readonly duplicate?: number;
   readonly metrics: readonly [string, MetricCount][];
   readonly renamed: readonly [string, string][];
 }
@@ -53,10 +55,11 @@ export class CheckpointFile {
     try {
       const saved: SavedCheckpoint = JSON.parse(await readFile(this.#path, "utf8"));
       if (saved.version !== version) return undefined;
-      const { range, position, fraction, samples } = saved;
+      const { range, position, fraction, samples, duplicate = 0 } = saved;
       const counts = {
         read: samples,
-        stored: samples,
+        stored: samples - duplicate,
+        duplicate,
         metrics: new Map(saved.metrics),
         renamed: new Map(saved.renamed),
       };
@@ -71,7 +74,12 @@ export class CheckpointFile {
   async save({ range, position, fraction, totals }: Checkpoint): Promise<void> {
     const path = this.#path;
     if (path === undefined || this.#state === "failed") return;
-    const counts = { samples: totals.read, metrics: [...totals.metrics], renamed: [...totals.renamed] };
+    const counts = {
+      samples: totals.read,
+      duplicate: totals.duplicate,
+      metrics: [...totals.metrics],
+      renamed: [...totals.renamed],
+    };
     const saved: SavedCheckpoint = { version, range, position, fraction, ...counts };
     try {
       await mkdir(dirname(path), { recursive: true, mode: 0o700 });

@@ -5,7 +5,7 @@ import { formatNumber } from "../units.ts";
 import { type CsvOptions, openCsv } from "./csv/csv-file.ts";
 import { isSampleLine, readExposition } from "./exposition-file.ts";
 import { contentOf, type InputFile } from "./input-file.ts";
-import { type TimeRange, within } from "./series-filters.ts";
+import { type CountFiltered, type TimeRange, within } from "./series-filters.ts";
 import type { ImportSource, Step, Survey, TakeStep } from "./source.ts";
 import { emptyTotals } from "./totals.ts";
 
@@ -18,7 +18,7 @@ export interface FileOptions extends CsvOptions {
   encoding?: string;
 }
 
-type ReadFile = () => AsyncIterable<SeriesSamples>;
+type ReadFile = (filtered: CountFiltered) => AsyncIterable<SeriesSamples>;
 
 const lineBytesMax = 268_435_456;
 /** The number of samples between two checkpoints. */
@@ -34,6 +34,8 @@ export class FileSource implements ImportSource {
   readonly #range: TimeRange;
   #samples: number | undefined;
   #position = 0;
+  /** The samples that the current pass over the files has filtered. */
+  #filtered = 0;
 
   private constructor(context: Context, files: ReadonlyMap<InputFile, ReadFile>, range: TimeRange) {
     this.name = Array.from(files.keys(), ({ name }) => name).join(", ");
@@ -62,6 +64,7 @@ export class FileSource implements ImportSource {
   async survey(_accepted: TimeRange, _isWhole: boolean, check: TakeStep): Promise<Survey> {
     const totals = emptyTotals();
     await check(this.#reporting(), totals);
+    totals.filtered = this.#filtered;
     return { totals, isEstimate: false };
   }
 
@@ -85,6 +88,8 @@ export class FileSource implements ImportSource {
         const totals = emptyTotals();
         await take(step(this.#position + stepSamples), totals);
         this.#position = read;
+        // A resumed import also reads the files from their start, so the last step has the whole count.
+        if (isDone) totals.filtered = this.#filtered;
         yield { totals, position: read, fraction: this.fractionAfter(0) };
       }
     } finally {
@@ -113,9 +118,13 @@ export class FileSource implements ImportSource {
   }
 
   async *#series(): AsyncGenerator<SeriesSamples, void, void> {
+    this.#filtered = 0;
+    const filtered: CountFiltered = (samples) => {
+      this.#filtered += samples;
+    };
     for (const [file, read] of this.#files) {
       try {
-        yield* within(read(), this.#range);
+        yield* within(read(filtered), this.#range, filtered);
       } catch (error) {
         throw naming(file, error);
       }

@@ -29,7 +29,7 @@ export function surveyWarnings({ totals, isEstimate }: Survey, accepted: TimeRan
   return Array.from(totals.rejected.values(), ({ reason, samples, oldestMs, example }) => {
     const amount = `${isEstimate ? "about " : ""}${plural(samples, "sample")}`;
     if (reason === "timestamp_too_new")
-      return `${amount} would be rejected for being in the future, such as ${printable(example)} at ${formatInstant(oldestMs)}; check the clocks and the time zone, or leave them out with --end now`;
+      return `${amount} would be rejected for being in the future, such as ${printable(example)}; check the clocks and the time zone, or leave them out with --end now`;
     if (reason !== "timestamp_too_old")
       return `${amount} would be rejected (${reason}), such as ${printable(example)}`;
     const retention = formatDuration(Math.round((nowMs - accepted.startMs) / 60_000) * 60_000);
@@ -45,9 +45,10 @@ export function surveyView(
   warnings: readonly string[],
 ): View {
   const document = { source, dryRun: true, estimated: isEstimate, ...totalsDocument(totals) };
-  const amount = `${isEstimate ? "about " : ""}${plural(totals.read, "sample")}`;
-  const line = `${printable(source)} has ${amount}${isEstimate ? "" : extentOf(totals)}; nothing was imported\n`;
-  return { document, rows: [document], ids: [], notes: warnings, table: () => line };
+  const amount = `${isEstimate ? "about " : ""}${plural(document.samplesRead, "sample")}`;
+  const line = `${printable(source)} has ${amount}${isEstimate ? "" : extentOf(totals)}; nothing was imported`;
+  const lines = [line, ...skippedLines(totals)];
+  return { document, rows: [document], ids: [], notes: warnings, table: () => `${lines.join("\n")}\n` };
 }
 
 export function resultView(result: ImportResult, nowMs: number): View {
@@ -62,9 +63,10 @@ export function resultView(result: ImportResult, nowMs: number): View {
   };
   const amount = isComplete(result)
     ? `imported ${plural(totals.stored, "sample")}`
-    : `incomplete: stored ${digits(totals.stored)} of ${plural(totals.read, "sample")}`;
+    : `incomplete: stored ${digits(totals.stored)} of ${plural(document.samplesRead, "sample")}`;
   const lines = [
     `${amount}${extentOf(totals)} in ${formatDuration(durationMs)}`,
+    ...skippedLines(totals),
     ...Array.from(totals.rejected.values(), (rejected) => rejectedLine(rejected, nowMs)),
     ...(comparison === undefined ? [] : comparisonLines(comparison)),
   ];
@@ -77,15 +79,17 @@ export function resultView(result: ImportResult, nowMs: number): View {
   };
 }
 
-function totalsDocument(totals: Totals): Record<string, unknown> {
+function totalsDocument(totals: Totals): Record<string, unknown> & { readonly samplesRead: number } {
   const span = spanOf(totals);
   const rejections = [...totals.rejected.values()];
   return {
     metrics: totals.metrics.size,
     firstMs: span?.firstMs ?? null,
     lastMs: span?.lastMs ?? null,
-    samplesRead: totals.read,
+    samplesRead: totals.read + totals.filtered,
     samplesStored: totals.stored,
+    samplesDuplicate: totals.duplicate,
+    samplesFiltered: totals.filtered,
     samplesRejected: rejections.reduce((sum, { samples }) => sum + samples, 0),
     rejections,
   };
@@ -95,6 +99,16 @@ function extentOf(totals: Totals): string {
   const span = spanOf(totals);
   if (span === undefined) return "";
   return ` of ${plural(totals.metrics.size, "metric")} from ${formatInstant(span.firstMs)} to ${formatInstant(span.lastMs)}`;
+}
+
+/** Describes the samples that are neither stored nor rejected. */
+function skippedLines({ duplicate, filtered }: Totals): string[] {
+  const duplicates = `found ${plural(duplicate, "duplicate sample")}; a series keeps the greatest value for each timestamp`;
+  return [...(duplicate > 0 ? [duplicates] : []), ...(filtered > 0 ? [filteredLine(filtered)] : [])];
+}
+
+export function filteredLine(samples: number): string {
+  return `filtered ${plural(samples, "sample")} outside --start and --end, or without a numeric value`;
 }
 
 function rejectedLine({ reason, samples, oldestMs, example }: Rejected, nowMs: number): string {

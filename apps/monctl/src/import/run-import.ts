@@ -6,7 +6,7 @@ import type { Selector } from "../selector.ts";
 import { printable } from "../text.ts";
 import { type Checkpoint, CheckpointFile } from "./checkpoint.ts";
 import { compareCounts } from "./compare-counts.ts";
-import { isComplete, resultView, surveyView, surveyWarnings } from "./import-view.ts";
+import { filteredLine, isComplete, resultView, surveyView, surveyWarnings } from "./import-view.ts";
 import { Progress } from "./progress.ts";
 import { outside, type TimeRange, withLabels } from "./series-filters.ts";
 import type { ImportSource, TakeStep } from "./source.ts";
@@ -38,14 +38,15 @@ export async function runImport(context: Context, job: ImportJob): Promise<numbe
   const { source, range } = await job.open(resumed?.range);
 
   if (resumed === undefined) {
-    const check: TakeStep = (series, totals) =>
-      upload(context, outside(counting(withLabels(series, job.labels), totals), accepted), {
-        dryRun: true,
-        totals,
-      });
+    const check: TakeStep = (series, totals) => {
+      const all = counting(withLabels(series, job.labels), totals);
+      // A real import validates every sample as it stores it, so it only asks in advance about those outside the accepted range.
+      return upload(context, job.dryRun ? all : outside(all, accepted), { dryRun: true, totals });
+    };
     const survey = await source.survey(accepted, job.dryRun, check).finally(() => output.endProgress());
     const warnings = surveyWarnings(survey, accepted, now());
     if (job.dryRun) {
+      if (survey.totals.read === 0) warnings.push(noSamples(source, survey.totals).message);
       await showOnce(context, async () => surveyView(source.name, survey, warnings));
       return warnings.length === 0 ? 0 : 1;
     }
@@ -64,7 +65,7 @@ export async function runImport(context: Context, job: ImportJob): Promise<numbe
         "the sample counts were not compared, because this token may not query; an admin's token may do both",
       );
     await file.remove();
-    if (totals.read === 0) throw noSamples(source);
+    if (totals.read === 0) throw noSamples(source, totals);
     const result = { source: source.name, totals, comparison, durationMs: now() - beganMs };
     await showOnce(context, async () => resultView(result, now()));
     return isComplete(result) ? 0 : 1;
@@ -94,11 +95,14 @@ async function copy(
     upload(context, counting(withLabels(series, labels), ofStep), {
       dryRun: false,
       totals: ofStep,
-      answered: () => progress.show(totals.stored + ofStep.stored, source.fractionAfter(ofStep.stored)),
+      answered: () => {
+        const samples = ofStep.stored + ofStep.duplicate;
+        progress.show(totals.stored + totals.duplicate + samples, source.fractionAfter(samples));
+      },
     });
   for await (const step of source.steps(start.position, store)) {
     addTotals(totals, step.totals);
-    progress.show(totals.stored, step.fraction);
+    progress.show(totals.stored + totals.duplicate, step.fraction);
     // Stop saving checkpoints after a rejection, so that a later run retries those samples once the cause is fixed.
     if (totals.rejected.size === 0) await file.save({ ...step, totals, range });
   }
@@ -114,8 +118,9 @@ function storedSelector({ name, matchers }: Selector, labels: readonly LabelPair
   };
 }
 
-function noSamples({ name, selector }: ImportSource): MonctlError {
-  return new MonctlError("MONCTL_NOT_FOUND", `found no samples in ${printable(name)}`, {
+function noSamples({ name, selector }: ImportSource, { filtered }: Totals): MonctlError {
+  const cause = filtered === 0 ? "" : `: ${filteredLine(filtered)}`;
+  return new MonctlError("MONCTL_NOT_FOUND", `found no samples in ${printable(name)}${cause}`, {
     ...(selector !== undefined && { hint: "check --match, --start and --end" }),
   });
 }

@@ -8,9 +8,12 @@ export interface TimeRange {
 
 type Source = AsyncIterable<SeriesSamples>;
 
+/** Receives the number of samples that a filter has dropped. */
+export type CountFiltered = (samples: number) => void;
+
 /** The samples within a range. */
-export function within(source: Source, { startMs, endMs }: TimeRange): Source {
-  return keeping(source, (timestampMs) => timestampMs >= startMs && timestampMs <= endMs);
+export function within(source: Source, { startMs, endMs }: TimeRange, filtered?: CountFiltered): Source {
+  return keeping(source, (timestampMs) => timestampMs >= startMs && timestampMs <= endMs, filtered);
 }
 
 /** The samples outside of a range. */
@@ -28,11 +31,16 @@ export async function* withLabels(source: Source, extra: readonly LabelPair[]): 
 }
 
 /** Keeps the samples whose timestamps pass a test, and drops series that become empty. */
-async function* keeping(source: Source, isKept: (timestampMs: number) => boolean): Source {
+async function* keeping(
+  source: Source,
+  isKept: (timestampMs: number) => boolean,
+  filtered?: CountFiltered,
+): Source {
   for await (const series of source) {
     const { timestampsMs, values } = series;
     let count = 0;
     for (let i = 0; i < timestampsMs.length; i++) if (isKept(timestampsMs[i]!)) count++;
+    filtered?.(values.length - count);
     if (count === 0) continue;
     if (count === values.length) {
       yield series;

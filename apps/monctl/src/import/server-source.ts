@@ -170,5 +170,5 @@ function extrapolated(part: Totals, fraction: number): Totals {
   const rejected = new Map(
     Array.from(part.rejected, ([reason, one]) => [reason, { ...one, samples: scaled(one.samples) }]),
   );
-  return { ...part, read: scaled(part.read), rejected };
+  return { ...part, read: scaled(part.read), duplicate: scaled(part.duplicate), rejected };
 }

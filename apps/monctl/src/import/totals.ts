@@ -15,10 +15,14 @@ export interface MetricCount {
   lastMs: number;
 }
 
-/** The counts of samples that an import, or one step of it, has read, stored and rejected. */
+/** The counts of samples that an import, or one step of it, has read. */
 export interface Totals {
+  /** The samples that passed the filters. Each ends up stored, duplicate or rejected. */
   read: number;
+  /** The samples of files that are outside `--start` and `--end`, or whose value is text. */
+  filtered: number;
   stored: number;
+  duplicate: number;
   /** The rejected samples, by reason. */
   readonly rejected: Map<string, Rejected>;
   /** The counts by metric name in the source. */
@@ -28,12 +32,22 @@ export interface Totals {
 }
 
 export function emptyTotals(): Totals {
-  return { read: 0, stored: 0, rejected: new Map(), metrics: new Map(), renamed: new Map() };
+  return {
+    read: 0,
+    filtered: 0,
+    stored: 0,
+    duplicate: 0,
+    rejected: new Map(),
+    metrics: new Map(),
+    renamed: new Map(),
+  };
 }
 
 export function addTotals(totals: Totals, step: Totals): void {
   totals.read += step.read;
   totals.stored += step.stored;
+  totals.filtered += step.filtered;
+  totals.duplicate += step.duplicate;
   for (const rejected of step.rejected.values()) addRejected(totals, rejected);
   for (const [name, count] of step.metrics) addCount(totals, name, count);
   for (const [name, storedName] of step.renamed) totals.renamed.set(name, storedName);

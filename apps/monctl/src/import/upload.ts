@@ -14,9 +14,9 @@ const timeoutMsMin = 600_000;
 
 /** How series are sent. */
 export interface UploadOptions {
-  /** Whether the broker only checks the timestamps. */
+  /** Whether the broker only validates the samples. */
   readonly dryRun: boolean;
-  /** Accumulates the counts of stored and rejected samples. */
+  /** Accumulates the counts of stored, duplicate and rejected samples. */
   readonly totals: Totals;
   /** Called after each response. */
   readonly answered?: () => void;
@@ -89,7 +89,9 @@ async function send(
     () => imports.importSeries({ series, dryRun }, call),
     isBrokerUnavailable,
   );
-  totals.stored += Number(response.samplesStored);
+  const duplicate = Number(response.samplesDuplicate ?? 0);
+  totals.duplicate += duplicate;
+  if (!dryRun) totals.stored += Number(response.samplesStored) - duplicate;
   for (const { reason, samples, oldestMs, example } of response.rejected)
     addRejected(totals, { reason, samples: Number(samples), oldestMs: Number(oldestMs), example });
   for (const [name, storedName] of Object.entries(response.renamed)) totals.renamed.set(name, storedName);

@@ -20,6 +20,7 @@ export type { Fault, FoundFaults } from "./fault.ts";
 export { HostNames, hostLabelNames } from "./host-names.ts";
 export type { HostLookup } from "./instance-guard.ts";
 export {
+  type HistoryIntake,
   Intake,
   type IntakeDeps,
   type IntakeOptions,

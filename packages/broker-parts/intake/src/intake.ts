@@ -19,7 +19,7 @@ import type { Sender } from "./rejection-entry.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { storedOf } from "./stored-fragments.ts";
-import { Submission, type WriteListener } from "./submission.ts";
+import { predictedOutcome, Submission, type WriteListener } from "./submission.ts";
 import type { TimeJudge } from "./time-judge.ts";
 import { isTranslated, translatedName } from "./translate.ts";
 
@@ -94,6 +94,15 @@ export interface ProtocolIntake {
     mayReportFor?: ((hostId: string) => boolean) | undefined,
     counters?: IntakeCounters | undefined,
     sender?: Sender | undefined,
+  ): Promise<Outcome>;
+}
+
+/** A view of an {@link Intake} for imported samples. */
+export interface HistoryIntake extends ProtocolIntake {
+  /** Validates reports as `submit` does, but stores and counts nothing. Only a store can apply the limits on series. */
+  check(
+    reports: readonly (Uint8Array | PlainReport)[],
+    mayReportFor?: ((hostId: string) => boolean) | undefined,
   ): Promise<Outcome>;
 }
 
@@ -237,7 +246,7 @@ export class Intake {
    * Like {@link forProtocol}, for samples that are imported from another system. They count neither as a sign of life of their
    * host nor as evidence about the clock. The intake's counters, on which alerts are based, leave them out.
    */
-  forHistory(rules: Partial<IntakeRules>): ProtocolIntake {
+  forHistory(rules: Partial<IntakeRules>): HistoryIntake {
     const live = this.#judge;
     const judge: TimeJudge | undefined = live && {
       heard: () => {},
@@ -246,7 +255,15 @@ export class Intake {
       },
       behind: undefined,
     };
-    return this.#addProtocol(rules, { isCounted: false, isHistory: true, judge });
+    const options = { isCounted: false, isHistory: true, judge };
+    const protocol = this.#addProtocol(rules, options);
+    const check: HistoryIntake["check"] = async (reports, mayReportFor) => {
+      const reader = this.#protocols.get(protocol)!;
+      const batch = await this.#validate(reader, reports, { ...options, mayReportFor });
+      reader.release(batch);
+      return predictedOutcome(batch);
+    };
+    return Object.assign(protocol, { check });
   }
 
   #addProtocol(rules: Partial<IntakeRules>, options: SubmitOptions): ProtocolIntake {
@@ -362,16 +379,25 @@ export class Intake {
     reports: readonly (Uint8Array | PlainReport)[],
     options: SubmitOptions,
   ): Promise<Outcome> {
+    const valid = this.#validate(reader, reports, options);
+    return valid instanceof Promise
+      ? valid.then((batch) => this.#store(reader, batch, options))
+      : this.#store(reader, valid, options);
+  }
+
+  /** Applies the rules and the sender's permissions. Returns a promise only if hosts have to be looked up. */
+  #validate(
+    reader: BatchReader,
+    reports: readonly (Uint8Array | PlainReport)[],
+    options: SubmitOptions,
+  ): ReadBatch | Promise<ReadBatch> {
     const { mayReportFor, judge } = options;
     const read = reader.read(reports, this.#clock.now(), judge, options.isHistory);
     const last = read.fragments.at(-1);
     if (last !== undefined) judge?.heard(last.hostId, last.timestampMs);
-    if (mayReportFor === undefined) return this.#store(reader, read, options);
+    if (mayReportFor === undefined) return read;
     const ofHosts = keepHosts(read, mayReportFor);
-    const allowed = this.#instances?.check(ofHosts, mayReportFor) ?? ofHosts;
-    return allowed instanceof Promise
-      ? allowed.then((batch) => this.#store(reader, batch, options))
-      : this.#store(reader, allowed, options);
+    return this.#instances?.check(ofHosts, mayReportFor) ?? ofHosts;
   }
 
   /** Stores a batch that has passed all checks. */

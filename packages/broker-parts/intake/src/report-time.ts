@@ -2,7 +2,7 @@ import type { Reason } from "./reason.ts";
 import type { IntakeRules } from "./rules.ts";
 import { millisecondsOf, type SentHeader } from "./sent-header.ts";
 import type { TimeJudge } from "./time-judge.ts";
-import { type ReadTimestamp, readTimestamp } from "./timestamp.ts";
+import { type ReadTimestamp, readMilliseconds, readTimestamp } from "./timestamp.ts";
 
 /** The time of a report as sent. */
 export type SentTimestamp = Pick<SentHeader, "timestampHigh" | "timestampLow" | "time">;
@@ -24,17 +24,17 @@ export function judgeTime(
   { timestampHigh, timestampLow, time }: SentTimestamp,
   hostId: string,
   nowMs: number,
-  { behindMs, behindMsOf, aheadMs }: IntakeRules,
+  { behindMs, behindMsOf, aheadMs, exactTimestamps = false }: IntakeRules,
   judge: TimeJudge | undefined,
 ): JudgedTime {
-  const isMissing = timestampHigh === 0 && timestampLow === 0;
+  const isMissing = timestampHigh === 0 && timestampLow === 0 && (!exactTimestamps || time !== undefined);
   if (isMissing && time === undefined) {
     const message = "expected timestamp_ms or time, got neither";
     return { verdict: "rejected", reason: "timestamp_missing", field: "timestamp_ms", message };
   }
   const read = isMissing
     ? { timestampMs: millisecondsOf(time!), converted: false }
-    : readTimestamp(timestampHigh, timestampLow);
+    : (exactTimestamps ? readMilliseconds : readTimestamp)(timestampHigh, timestampLow);
   const { timestampMs } = read;
   const field = isMissing ? "time" : "timestamp_ms";
   judge?.heard(hostId, timestampMs);

@@ -42,6 +42,8 @@ export interface IntakeRules {
   readonly behindMsOf?: (hostId: string) => number;
   /** How far a report's timestamp may be ahead of the clock, in milliseconds. Default 10 minutes. */
   readonly aheadMs: number;
+  /** Whether `timestamp_ms` is always signed milliseconds. By default its unit is inferred from its magnitude, and 0 means absent. */
+  readonly exactTimestamps?: boolean;
   /** Maximum number of samples in a batch. Default 10,000. A batch with more is rejected as a whole. */
   readonly samplesMax: number;
   /** Maximum number of labels of a series. Default 32. */

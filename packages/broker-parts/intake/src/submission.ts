@@ -110,6 +110,19 @@ export class Submission implements WriteListener {
   }
 }
 
+/** Returns the outcome that a batch would have if the store accepted all of its fragments. */
+export function predictedOutcome({ sampleCounts, rejections, refusals = [] }: ReadBatch): Outcome {
+  return {
+    reportsStored: sampleCounts.length,
+    samplesStored: sampleCounts.reduce((sum, count) => sum + count, 0),
+    durability: undefined,
+    copies: 0,
+    rejections,
+    refusals,
+    retryDelayMs: 0,
+  };
+}
+
 function weaker(a: Durability | undefined, b: Durability): Durability {
   if (a === undefined || a === b) return b;
   return durabilityOrder.indexOf(a) < durabilityOrder.indexOf(b) ? a : b;

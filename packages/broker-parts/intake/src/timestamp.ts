@@ -19,3 +19,8 @@ export function readTimestamp(high: number, low: number): ReadTimestamp {
   const exact = (BigInt(high) << 32n) | BigInt(low);
   return { timestampMs: Number(exact / (sent < 1e17 ? 1_000n : 1_000_000n)), converted: true };
 }
+
+/** Reads a timestamp that is known to be a signed number of milliseconds. */
+export function readMilliseconds(high: number, low: number): ReadTimestamp {
+  return { timestampMs: (high | 0) * 2 ** 32 + low, converted: false };
+}

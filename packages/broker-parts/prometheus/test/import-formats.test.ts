@@ -189,8 +189,10 @@ describe("the native format", () => {
   });
 
   it("leaves out the samples of a block that are outside of the stream's range", async () => {
-    const [series] = await plain(readNativeStream(chunksOf(streamOf(true, 3, varints(), t + 1, t + 1_000))));
-    expect(series!.timestampsMs).toEqual([t + 1_000]);
+    const stream = streamOf(true, 3, varints(), t + 1, t + 1_000);
+    const filtered: number[] = [];
+    const [series] = await plain(readNativeStream(chunksOf(stream), (samples) => filtered.push(samples)));
+    expect([series!.timestampsMs, filtered]).toEqual([[t + 1_000], [2]]);
   });
 
   it("names the block that is cut off or damaged", async () => {

@@ -6,7 +6,7 @@ import { encodeWrite, type SentSeries } from "../../../../tools/harness/encode-w
 import { waiting } from "../../../../tools/harness/waiting.ts";
 import type { SeriesSamples } from "../src/formats.ts";
 import { ImportTally } from "../src/import/import-tally.ts";
-import { Importer } from "../src/import/importer.ts";
+import { type ImportCaller, Importer } from "../src/import/importer.ts";
 import { WriteRequest } from "../src/write-request.ts";
 
 const nowMs = 1_800_000_000_000;
@@ -15,6 +15,7 @@ const rules = {
   infinite: "keep",
   utf8Names: true,
   exactRepeats: true,
+  exactTimestamps: true,
   samplesMax: 1_000_000,
 } as const;
 const caller = { name: "token:1", mayReportFor: undefined, assertAllowed: () => {} };
@@ -36,20 +37,22 @@ async function setUp({
   const store = new MemoryStore();
   await store.open();
   const intake = new Intake({ store, clock: stopped, ...deps });
-  const { submit } = intake.forHistory(rules);
-  const importer = new Importer({
-    submit,
-    describe: () => {},
-    bufferBytesMax,
-    clock: hurried,
-    draining: never,
-  });
-  const run = async (series: Iterable<SeriesSamples>): Promise<ImportTally> => {
-    const tally = new ImportTally();
-    await importer.run(series, caller, tally, never);
-    return tally;
+  const history = intake.forHistory(rules);
+  const runWith = (submit: typeof history.submit) => {
+    const importer = new Importer({
+      submit,
+      describe: () => {},
+      bufferBytesMax,
+      clock: hurried,
+      draining: never,
+    });
+    return async (series: Iterable<SeriesSamples>, sender: ImportCaller = caller): Promise<ImportTally> => {
+      const tally = new ImportTally();
+      await importer.run(series, sender, tally, never);
+      return tally;
+    };
   };
-  return { store, intake, run };
+  return { store, intake, run: runWith(history.submit), dryRun: runWith(history.check) };
 }
 
 function samplesOf({ labels, samples }: SentSeries): SeriesSamples {
@@ -110,11 +113,59 @@ it("stores the same series for the same hosts as remote write, whatever the size
         for (const part of new WriteRequest(encodeWrite([one]), 1, hosts, hosts.idOf(caller.name)).parts())
           await submit(part.reports);
       const tally = await imported.run(all.map(samplesOf));
-      expect([tally.stored, tally.rejected]).toEqual([all.flatMap(({ samples }) => samples).length, []]);
+      expect([tally.stored + tally.duplicate, tally.rejected]).toEqual([
+        all.flatMap(({ samples }) => samples).length,
+        [],
+      ]);
       expect(await contentOf(imported.store)).toEqual(await contentOf(written.store));
     }),
     { numRuns: 60 },
   );
+});
+
+it("counts each sample once, as stored, duplicate or rejected, and a dry run counts the same", async () => {
+  const labels = fc.record({
+    __name__: fc.constantFrom("a", "b"),
+    instance: fc.constantFrom("web", "db"),
+    note: fc.constantFrom("", "x".repeat(3_000)),
+  });
+  const sample = fc.tuple(fc.constantFrom(nowMs / 2, nowMs - 2, nowMs - 1, nowMs), fc.nat(2));
+  const sent = fc.array(fc.record({ labels, samples: fc.array(sample, { maxLength: 4 }) }), {
+    minLength: 10,
+  });
+  const sender = { ...caller, mayReportFor: (hostId: string) => hostId === "web" };
+  await fc.assert(
+    fc.asyncProperty(sent, async (all) => {
+      const { run, dryRun, store } = await setUp();
+      const read = all.flatMap(({ labels, samples }) => samples.map(([atMs]) => ({ ...labels, atMs })));
+      const valid = read.filter(
+        ({ instance, note, atMs }) => instance === "web" && note === "" && atMs > nowMs / 2,
+      );
+      const distinct = new Set(valid.map((one) => JSON.stringify(one))).size;
+      for (const importing of [dryRun, run]) {
+        expect(await contentOf(store)).toEqual([]);
+        const { stored, duplicate, rejected } = await importing(all.map(samplesOf), sender);
+        expect([stored, duplicate, rejected.reduce((sum, { samples }) => sum + samples, 0)]).toEqual([
+          distinct,
+          valid.length - distinct,
+          read.length - valid.length,
+        ]);
+      }
+    }),
+    { numRuns: 60 },
+  );
+});
+
+it.each([
+  [nowMs / 1_000, "timestamp_too_old"],
+  [0, "timestamp_too_old"],
+  [-86_400_000, "timestamp_too_old"],
+  [nowMs * 1_000, "timestamp_too_new"],
+])("does not read the timestamp %i in another unit", async (timestampMs, reason) => {
+  const { run } = await setUp();
+  const { rejected } = await run([samplesOf({ labels: { __name__: "a" }, samples: [[timestampMs, 1]] })]);
+  const example = expect.stringContaining(`got ${new Date(timestampMs).toISOString()}`);
+  expect(rejected).toEqual([{ reason, samples: 1, oldestMs: timestampMs, example }]);
 });
 
 it("gathers the series of a host into one report for each instant", async () => {

@@ -12,10 +12,12 @@ const partBytesMax = 1_048_576;
  *
  * The format is not documented. This follows `lib/protoparser/native` and `lib/storage/block.go` of versions 1.79 and later.
  *
+ * @param filtered - called with the number of samples that are dropped from a block
  * @throws {MalformedInput} that names the block
  */
 export async function* readNativeStream(
   chunks: AsyncIterable<Buffer>,
+  filtered?: (samples: number) => void,
 ): AsyncGenerator<SeriesSamples, void, void> {
   await using stream = new ChunkReader(chunks);
   const range = await stream.read(16);
@@ -39,6 +41,7 @@ export async function* readNativeStream(
     const { labels, timestampsMs, values } = series;
     const start = timestampsMs.findLastIndex((timestampMs) => timestampMs < startMs) + 1;
     const end = timestampsMs.findLastIndex((timestampMs) => timestampMs <= endMs) + 1;
+    filtered?.(values.length - Math.max(0, end - start));
     yield { labels, timestampsMs: timestampsMs.subarray(start, end), values: values.subarray(start, end) };
   }
 }

@@ -30,21 +30,31 @@ const statuses: Partial<Record<Code, number>> = {
 };
 
 /**
- * VictoriaMetrics's import API, which `vmctl` calls. The response is 204 only if every sample is stored. Otherwise it says how many
- * were, and why the others were not. Repeating a request is safe.
+ * VictoriaMetrics's import API, which `vmctl` calls. The response is 204 only if no sample is rejected. Otherwise it says how many
+ * were stored, and why the others were not. Repeating a request is safe.
  *
  * @see https://docs.victoriametrics.com/victoriametrics/single-server-victoriametrics/#how-to-import-time-series-data
  */
 export function createImportRoutes(deps: ImportRoutesDeps): Routes {
   return {
     "POST /api/v1/import": importRoute(deps, (body) => readJsonLines(body, deps.lineBytesMax)),
-    "POST /api/v1/import/native": importRoute(deps, readNativeStream),
+    "POST /api/v1/import/native": importRoute(deps, (body, { tally }) =>
+      readNativeStream(body, (samples) => {
+        tally.filtered += samples;
+      }),
+    ),
   };
 }
 
+/** Parses the body of a request in one format. */
+type ReadBody = (
+  body: AsyncIterable<Buffer>,
+  request: { readonly query: URLSearchParams; readonly tally: ImportTally },
+) => AsyncIterable<SeriesSamples>;
+
 function importRoute(
   { importer, rejected, now, draining }: ImportRoutesDeps,
-  read: (body: AsyncIterable<Buffer>) => AsyncIterable<SeriesSamples>,
+  read: ReadBody,
 ): Route {
   return async (request, response, { caller }) => {
     const stop = new AbortController();
@@ -58,7 +68,8 @@ function importRoute(
     const tally = new ImportTally();
     let failure: Failure | undefined;
     try {
-      const source = withLabels(read(streamedBody(request, stop.signal)), extraLabelsOf(request));
+      const query = queryOf(request);
+      const source = withLabels(read(streamedBody(request, stop.signal), { query, tally }), extraLabelsOf(query));
       await importer.run(source, caller, tally, stop.signal);
     } catch (error) {
       failure = failureOf(error);
@@ -66,6 +77,7 @@ function importRoute(
       if (reason !== undefined) rejected?.(reason, 1, { address: caller.address, message: failure.message });
       if (failure.status !== 408) await discardBody(request, stop.signal);
     }
+    response.setHeaders(countHeaders(tally));
     const problems = [failure?.message ?? [], tally.problems(now())].flat();
     if (problems.length === 0) {
       response.writeHead(204).end();
@@ -78,6 +90,16 @@ function importRoute(
     response.writeHead(status, { "content-type": "text/plain; charset=utf-8" });
     response.end(`${[...problems, stored].join("\n")}\n`);
   };
+}
+
+/** The counts are headers because `vmctl` requires status 204, which has no body. */
+function countHeaders({ stored, duplicate, filtered, rejected }: ImportTally): Map<string, number> {
+  return new Map([
+    ["mon-samples-stored", stored],
+    ["mon-samples-duplicate", duplicate],
+    ["mon-samples-filtered", filtered],
+    ["mon-samples-rejected", rejected.reduce((sum, { samples }) => sum + samples, 0)],
+  ]);
 }
 
 interface Failure {
@@ -94,9 +116,12 @@ function failureOf(error: unknown): Failure {
   throw error;
 }
 
+function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
+  return new URLSearchParams(url.slice(url.indexOf("?") + 1));
+}
+
 /** The labels of the parameters `extra_label=name=value`, which `vmctl --vm-extra-label` sends. */
-function extraLabelsOf({ url = "" }: IncomingMessage): ReadonlyMap<string, string> {
-  const query = new URLSearchParams(url.slice(url.indexOf("?") + 1));
+function extraLabelsOf(query: URLSearchParams): ReadonlyMap<string, string> {
   return new Map(
     query.getAll("extra_label").map((text): LabelPair => {
       const split = text.indexOf("=");

@@ -8,6 +8,8 @@ import type { ImportCaller, Importer } from "./importer.ts";
 /** Dependencies of {@link createImportService}. */
 export interface ImportServiceDeps {
   readonly importer: Pick<Importer, "run" | "hostOf">;
+  /** An importer that validates samples without storing them. If it is absent, a dry run checks only timestamps. */
+  readonly dryRunImporter?: Pick<Importer, "run">;
   /** The retention in milliseconds: the shortest of any host, and that of a given host. */
   readonly retention: { readonly shortestMs: number; of(hostId: string): number };
   /** How far a timestamp may be ahead of the clock, in milliseconds. */
@@ -24,7 +26,7 @@ const anyone: ImportCaller = { name: "anonymous", mayReportFor: undefined, asser
 export function createImportService(
   deps: ImportServiceDeps,
 ): Omit<ServiceImpl<typeof ImportService>, "countSamples"> {
-  const { importer, retention, aheadMs, storedName, now } = deps;
+  const { importer, dryRunImporter, retention, aheadMs, storedName, now } = deps;
   return {
     getImportRange: () => ({
       oldestMs: BigInt(Math.ceil(now() - retention.shortestMs)),
@@ -35,12 +37,13 @@ export function createImportService(
       const caller = values.get(connectionKey).caller ?? anyone;
       const series = request.series.map(samplesOf);
       const tally = new ImportTally();
-      if (request.dryRun)
-        for (const one of series) checkTimestamps(deps, importer.hostOf(one, caller), one, tally);
-      else await importer.run(series, caller, tally, signal);
+      const chosen = request.dryRun ? dryRunImporter : importer;
+      if (chosen !== undefined) await chosen.run(series, caller, tally, signal);
+      else for (const one of series) checkTimestamps(deps, importer.hostOf(one, caller), one, tally);
       const names = [...new Set(series.map(({ labels }) => metricNameOf(labels)))];
       return {
-        samplesStored: BigInt(tally.stored),
+        samplesStored: BigInt(request.dryRun ? 0 : tally.stored + tally.duplicate),
+        samplesDuplicate: BigInt(tally.duplicate),
         rejected: tally.rejected.map(({ reason, samples, oldestMs, example }) => ({
           reason,
           samples: BigInt(samples),

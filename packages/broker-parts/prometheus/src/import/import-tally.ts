@@ -16,9 +16,13 @@ export function samplesWere(samples: number): string {
   return samples === 1 ? "1 sample was" : `${samples} samples were`;
 }
 
-/** Counts the stored and rejected samples of an import. */
+/** Counts each sample of an import once: as stored, duplicate, filtered or rejected. */
 export class ImportTally {
   stored = 0;
+  /** Valid samples that repeat the series and timestamp of another sample in the same buffer. */
+  duplicate = 0;
+  /** Samples outside the time range that the input declares. */
+  filtered = 0;
   readonly #rejected = new Map<Reason, RejectedSamples>();
 
   get rejected(): readonly Readonly<RejectedSamples>[] {
@@ -26,13 +30,26 @@ export class ImportTally {
   }
 
   /** Counts a submitted part. Its outcome must have no refusals. */
-  add({ samples, sampleCounts, timestampsMs }: ImportPart, { rejections }: Outcome): void {
-    this.stored += samples;
-    for (const { reportIndex, sampleIndex, reason, hostId, name, message } of rejections) {
-      const count = sampleIndex === undefined ? sampleCounts[reportIndex]! : 1;
-      this.stored -= count;
-      this.reject(reason, count, timestampsMs[reportIndex]!, `${name || "samples"} of ${hostId}: ${message}`);
+  add({ samples, sampleCounts, timestampsMs, duplicates }: ImportPart, outcome: Outcome): void {
+    let valid = samples;
+    let stored = outcome.samplesStored;
+    for (const sampleIndexes of duplicates.values()) stored -= sampleIndexes.length;
+    for (const [report, rejections] of Map.groupBy(outcome.rejections, ({ reportIndex }) => reportIndex)) {
+      // The rejection of a whole report includes the samples that were also rejected individually.
+      const whole = rejections.find(({ sampleIndex }) => sampleIndex === undefined);
+      const count = whole === undefined ? 1 : sampleCounts[report]!;
+      const repeated = new Set(duplicates.get(report));
+      for (const { sampleIndex, reason, hostId, name, message } of whole === undefined
+        ? rejections
+        : [whole]) {
+        this.reject(reason, count, timestampsMs[report]!, `${name || "samples"} of ${hostId}: ${message}`);
+        valid -= count;
+        // A rejected duplicate was subtracted above, although the outcome does not count it as stored.
+        stored += sampleIndex === undefined ? repeated.size : Number(repeated.has(sampleIndex));
+      }
     }
+    this.stored += stored;
+    this.duplicate += valid - stored;
   }
 
   reject(reason: Reason, samples: number, oldestMs: number, example: string): void {

@@ -12,7 +12,7 @@ import { SeriesBuffer } from "./series-buffer.ts";
 
 /** Dependencies of {@link Importer}. */
 export interface ImporterDeps {
-  /** Submits reports as history, with the validation rules of remote write. It must accept 1 MiB of samples at a time. */
+  /** Submits reports as history, with the validation rules of remote write and `exactTimestamps`. It must accept 1 MiB at a time. */
   readonly submit: ProtocolIntake["submit"];
   readonly describe: DescribeMetrics;
   /** Maximum bytes of series that one import buffers before it stores them. */
@@ -53,7 +53,7 @@ export class Importer {
   /**
    * Stores all series of a source, which is read only as fast as the store accepts them.
    *
-   * @param tally - receives the counts of stored and rejected samples, even if the import fails
+   * @param tally - receives the counts of the samples, even if the import fails
    * @throws {MalformedInput} from the source, after the preceding series are stored
    * @throws {ConnectError} UNAVAILABLE if the store keeps refusing or the broker stops; other codes if the import is cancelled
    *   or the caller loses access

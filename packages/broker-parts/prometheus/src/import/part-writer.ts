@@ -6,6 +6,8 @@ import { type WritePart, writeReportHead } from "../host-reports.ts";
 export interface ImportPart extends WritePart {
   /** The timestamp of each report. */
   readonly timestampsMs: readonly number[];
+  /** The indexes of the samples that repeat the series and timestamp of another sample, by the index of their report. */
+  readonly duplicates: ReadonlyMap<number, readonly number[]>;
 }
 
 /** Where a series is in the memory of a `SeriesBuffer`. */
@@ -42,6 +44,7 @@ export class PartWriter implements ImportPart {
   readonly reports: Uint8Array[] = [];
   readonly sampleCounts: number[] = [];
   readonly timestampsMs: number[] = [];
+  readonly duplicates: Map<number, readonly number[]> = new Map();
   samples = 0;
   readonly #target: Memory;
   #written = 0;
@@ -65,6 +68,8 @@ export class PartWriter implements ImportPart {
     index: number,
   ): void {
     const start = writeReportHead(this.#target, this.#written, hostId, timestampMs);
+    // Unlike live reports, history has signed timestamps, so that a rejection names the time that was read.
+    if (timestampMs < 0) this.#target.view.setBigInt64(start - 8, BigInt(timestampMs), true);
     const last = this.#last;
     const end =
       last?.list === list && this.#repeat(last, start, source.view, index)
@@ -75,6 +80,11 @@ export class PartWriter implements ImportPart {
     this.timestampsMs.push(timestampMs);
     this.samples += list.length;
     this.#written = end;
+  }
+
+  /** Records which samples of the last report are duplicates. */
+  markDuplicates(sampleIndexes: readonly number[]): void {
+    if (sampleIndexes.length > 0) this.duplicates.set(this.reports.length - 1, sampleIndexes);
   }
 
   /**

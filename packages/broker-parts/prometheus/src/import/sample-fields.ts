@@ -10,7 +10,7 @@ import { putVarint, varintSize } from "../proto-writer.ts";
 export function fieldsOf(
   hostId: string,
   { labels, instanceIsHost, kind }: SeriesSamples,
-): { readonly name: Uint8Array; readonly rest: Uint8Array } {
+): { readonly name: Buffer; readonly rest: Buffer } {
   const isDerived = (name: string, value: string): boolean =>
     instanceIsHost === true && name === "instance" && value === hostId;
   const kept = labels.filter(

@@ -5,18 +5,25 @@ import { reportHeadBytes } from "../host-reports.ts";
 import { putVarint } from "../proto-writer.ts";
 import { type BufferedSeries, type ImportPart, PartWriter, partBytesMax } from "./part-writer.ts";
 import { fieldsOf } from "./sample-fields.ts";
+import { SeriesTimestamps, type TimestampColumn, timestampColumnOf } from "./series-timestamps.ts";
+
+/** The samples of a series that were added in one call. */
+interface SeriesEntry extends BufferedSeries {
+  /** The timestamps of all entries of the same series, and the index of this entry's column among them. */
+  readonly timestamps: SeriesTimestamps;
+  readonly column: number;
+}
 
 /** Series of one host that have the same timestamps, as those of one scrape target do. */
-interface SeriesGroup {
+interface SeriesGroup extends TimestampColumn {
   readonly hostId: string;
-  readonly timestampsMs: Float64Array;
-  readonly series: BufferedSeries[];
+  readonly series: SeriesEntry[];
 }
 
 /** A part should hold several reports of the same series, because the intake checks the series only in the first. */
 const reportBytesMax = partBytesMax / 8;
-/** Estimated heap size of the objects for one series and for one group. */
-const objectBytes = { series: 100, group: 400 } as const;
+/** Estimated heap size of the objects for one entry, one distinct series and one group. */
+const objectBytes = { entry: 100, series: 250, group: 400 } as const;
 const emptyValueField = Uint8Array.of(tag.value, 0, 0, 0, 0, 0, 0, 0, 0);
 const empty = new Memory(Buffer.alloc(0));
 
@@ -28,6 +35,8 @@ const empty = new Memory(Buffer.alloc(0));
 export class SeriesBuffer implements Disposable {
   /** The groups of series, keyed by host, number of samples, and a hash of the timestamps. */
   readonly #groups = new Map<string, SeriesGroup[]>();
+  /** The timestamps of each series, keyed by host and encoded labels. */
+  readonly #timestamps = new Map<string, SeriesTimestamps>();
   #memory = empty;
   #written = 0;
   #otherBytes = 0;
@@ -51,15 +60,21 @@ export class SeriesBuffer implements Disposable {
     const end = this.#written;
     this.#memory.bytes.set(valueBytes, end);
     this.#written += valueBytes.length;
-    this.#otherBytes += objectBytes.series;
+    const group = this.#groupOf(hostId, timestampsMs);
+    const timestamps = this.#timestampsOf(hostId + name.toString("latin1") + rest.toString("latin1"));
+    const searchBytesBefore = timestamps.searchBytes;
+    const column = timestamps.add(group);
+    this.#otherBytes += objectBytes.entry + timestamps.searchBytes - searchBytesBefore;
     const valueOffset = end - withValueStart - rest.length - 8;
-    this.#groupOf(hostId, timestampsMs).series.push({
+    group.series.push({
       start,
       withValueStart,
       end,
       valueOffset,
       valuesStart: end,
       stride,
+      timestamps,
+      column,
     });
   }
 
@@ -69,6 +84,8 @@ export class SeriesBuffer implements Disposable {
     for (const { hostId, timestampsMs, series } of [...this.#groups.values()].flat()) {
       for (const { list, bytes } of this.#seriesLists(series)) {
         const reportBytes = reportHeadBytes + hostId.length + bytes;
+        const duplicates = list.map(({ timestamps, column }) => timestamps.duplicatesOf(column));
+        const withDuplicates = [...list.keys()].filter((sample) => duplicates[sample] !== undefined);
         for (let index = 0; index < timestampsMs.length; index++) {
           if (open !== undefined && !open.hasRoomFor(reportBytes)) {
             yield open;
@@ -76,10 +93,13 @@ export class SeriesBuffer implements Disposable {
           }
           open ??= new PartWriter(reportBytes);
           open.addReport(hostId, timestampsMs[index]!, this.#memory, list, index);
+          if (withDuplicates.length > 0)
+            open.markDuplicates(withDuplicates.filter((sample) => duplicates[sample]![index] === 1));
         }
       }
     }
     this.#groups.clear();
+    this.#timestamps.clear();
     this.#written = this.#otherBytes = 0;
     if (open !== undefined) yield open;
   }
@@ -92,11 +112,11 @@ export class SeriesBuffer implements Disposable {
    * Sorts series into canonical order, and splits them into lists that fit into a report. A duplicate of a series goes into a
    * separate report, so that the store merges the two (R4).
    */
-  #seriesLists(series: BufferedSeries[]): { readonly list: BufferedSeries[]; bytes: number }[] {
+  #seriesLists(series: SeriesEntry[]): { readonly list: SeriesEntry[]; bytes: number }[] {
     const { bytes, view } = this.#memory;
     const compare = (a: BufferedSeries, b: BufferedSeries): number =>
       compareSeries(bytes, a.start, b.start, view);
-    const lists: { readonly list: BufferedSeries[]; bytes: number }[] = [];
+    const lists: { readonly list: SeriesEntry[]; bytes: number }[] = [];
     const openByRepeat: typeof lists = [];
     let repeat = 0;
     for (const [index, one] of series.sort(compare).entries()) {
@@ -112,13 +132,23 @@ export class SeriesBuffer implements Disposable {
     return lists;
   }
 
+  #timestampsOf(key: string): SeriesTimestamps {
+    let timestamps = this.#timestamps.get(key);
+    if (timestamps === undefined) {
+      timestamps = new SeriesTimestamps();
+      this.#timestamps.set(key, timestamps);
+      this.#otherBytes += objectBytes.series + key.length;
+    }
+    return timestamps;
+  }
+
   #groupOf(hostId: string, timestampsMs: Float64Array): SeriesGroup {
     const key = `${hostId} ${timestampsMs.length} ${hashOf(timestampsMs)}`;
     const candidates = this.#groups.get(key) ?? [];
     const last = candidates.at(-1);
     if (last !== undefined && Buffer.compare(bytesOf(last.timestampsMs), bytesOf(timestampsMs)) === 0)
       return last;
-    const group: SeriesGroup = { hostId, timestampsMs: timestampsMs.slice(), series: [] };
+    const group: SeriesGroup = { hostId, ...timestampColumnOf(timestampsMs), series: [] };
     candidates.push(group);
     this.#groups.set(key, candidates);
     this.#otherBytes += objectBytes.group + timestampsMs.byteLength;

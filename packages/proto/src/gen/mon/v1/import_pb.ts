@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/import.proto.
  */
 export const file_mon_v1_import: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvaW1wb3J0LnByb3RvEgZtb24udjEiFwoVR2V0SW1wb3J0UmFuZ2VSZXF1ZXN0Ij4KFkdldEltcG9ydFJhbmdlUmVzcG9uc2USEQoJb2xkZXN0X21zGAEgASgDEhEKCW5ld2VzdF9tcxgCIAEoAyLHAQoOSW1wb3J0ZWRTZXJpZXMSHQoGbGFiZWxzGAEgAygLMg0ubW9uLnYxLkxhYmVsEhUKDXRpbWVzdGFtcHNfbXMYAiABKAwSDgoGdmFsdWVzGAMgASgMEg8KB2hvc3RfaWQYBCABKAkSGAoQaW5zdGFuY2VfaXNfaG9zdBgFIAEoCBIaCgRraW5kGAYgASgOMgwubW9uLnYxLktpbmQSKAoIbWV0YWRhdGEYByABKAsyFi5tb24udjEuTWV0cmljTWV0YWRhdGEiTgoTSW1wb3J0U2VyaWVzUmVxdWVzdBImCgZzZXJpZXMYASADKAsyFi5tb24udjEuSW1wb3J0ZWRTZXJpZXMSDwoHZHJ5X3J1bhgCIAEoCCJWCg9SZWplY3RlZFNhbXBsZXMSDgoGcmVhc29uGAEgASgJEg8KB3NhbXBsZXMYAiABKAQSEQoJb2xkZXN0X21zGAMgASgDEg8KB2V4YW1wbGUYBCABKAkixQEKFEltcG9ydFNlcmllc1Jlc3BvbnNlEhYKDnNhbXBsZXNfc3RvcmVkGAEgASgEEikKCHJlamVjdGVkGAIgAygLMhcubW9uLnYxLlJlamVjdGVkU2FtcGxlcxI6CgdyZW5hbWVkGAMgAygLMikubW9uLnYxLkltcG9ydFNlcmllc1Jlc3BvbnNlLlJlbmFtZWRFbnRyeRouCgxSZW5hbWVkRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJaChNDb3VudFNhbXBsZXNSZXF1ZXN0EiEKCG1hdGNoZXJzGAEgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYAiABKAMSDgoGZW5kX21zGAMgASgDIjIKEU1ldHJpY1NhbXBsZUNvdW50EgwKBG5hbWUYASABKAkSDwoHc2FtcGxlcxgCIAEoBCJCChRDb3VudFNhbXBsZXNSZXNwb25zZRIqCgdtZXRyaWNzGAEgAygLMhkubW9uLnYxLk1ldHJpY1NhbXBsZUNvdW50MvYBCg1JbXBvcnRTZXJ2aWNlEk8KDkdldEltcG9ydFJhbmdlEh0ubW9uLnYxLkdldEltcG9ydFJhbmdlUmVxdWVzdBoeLm1vbi52MS5HZXRJbXBvcnRSYW5nZVJlc3BvbnNlEkkKDEltcG9ydFNlcmllcxIbLm1vbi52MS5JbXBvcnRTZXJpZXNSZXF1ZXN0GhwubW9uLnYxLkltcG9ydFNlcmllc1Jlc3BvbnNlEkkKDENvdW50U2FtcGxlcxIbLm1vbi52MS5Db3VudFNhbXBsZXNSZXF1ZXN0GhwubW9uLnYxLkNvdW50U2FtcGxlc1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_metadata, file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChNtb24vdjEvaW1wb3J0LnByb3RvEgZtb24udjEiFwoVR2V0SW1wb3J0UmFuZ2VSZXF1ZXN0Ij4KFkdldEltcG9ydFJhbmdlUmVzcG9uc2USEQoJb2xkZXN0X21zGAEgASgDEhEKCW5ld2VzdF9tcxgCIAEoAyLHAQoOSW1wb3J0ZWRTZXJpZXMSHQoGbGFiZWxzGAEgAygLMg0ubW9uLnYxLkxhYmVsEhUKDXRpbWVzdGFtcHNfbXMYAiABKAwSDgoGdmFsdWVzGAMgASgMEg8KB2hvc3RfaWQYBCABKAkSGAoQaW5zdGFuY2VfaXNfaG9zdBgFIAEoCBIaCgRraW5kGAYgASgOMgwubW9uLnYxLktpbmQSKAoIbWV0YWRhdGEYByABKAsyFi5tb24udjEuTWV0cmljTWV0YWRhdGEiTgoTSW1wb3J0U2VyaWVzUmVxdWVzdBImCgZzZXJpZXMYASADKAsyFi5tb24udjEuSW1wb3J0ZWRTZXJpZXMSDwoHZHJ5X3J1bhgCIAEoCCJWCg9SZWplY3RlZFNhbXBsZXMSDgoGcmVhc29uGAEgASgJEg8KB3NhbXBsZXMYAiABKAQSEQoJb2xkZXN0X21zGAMgASgDEg8KB2V4YW1wbGUYBCABKAki+wEKFEltcG9ydFNlcmllc1Jlc3BvbnNlEhYKDnNhbXBsZXNfc3RvcmVkGAEgASgEEikKCHJlamVjdGVkGAIgAygLMhcubW9uLnYxLlJlamVjdGVkU2FtcGxlcxI6CgdyZW5hbWVkGAMgAygLMikubW9uLnYxLkltcG9ydFNlcmllc1Jlc3BvbnNlLlJlbmFtZWRFbnRyeRIeChFzYW1wbGVzX2R1cGxpY2F0ZRgEIAEoBEgAiAEBGi4KDFJlbmFtZWRFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQhQKEl9zYW1wbGVzX2R1cGxpY2F0ZSJaChNDb3VudFNhbXBsZXNSZXF1ZXN0EiEKCG1hdGNoZXJzGAEgAygLMg8ubW9uLnYxLk1hdGNoZXISEAoIc3RhcnRfbXMYAiABKAMSDgoGZW5kX21zGAMgASgDIjIKEU1ldHJpY1NhbXBsZUNvdW50EgwKBG5hbWUYASABKAkSDwoHc2FtcGxlcxgCIAEoBCJCChRDb3VudFNhbXBsZXNSZXNwb25zZRIqCgdtZXRyaWNzGAEgAygLMhkubW9uLnYxLk1ldHJpY1NhbXBsZUNvdW50MvYBCg1JbXBvcnRTZXJ2aWNlEk8KDkdldEltcG9ydFJhbmdlEh0ubW9uLnYxLkdldEltcG9ydFJhbmdlUmVxdWVzdBoeLm1vbi52MS5HZXRJbXBvcnRSYW5nZVJlc3BvbnNlEkkKDEltcG9ydFNlcmllcxIbLm1vbi52MS5JbXBvcnRTZXJpZXNSZXF1ZXN0GhwubW9uLnYxLkltcG9ydFNlcmllc1Jlc3BvbnNlEkkKDENvdW50U2FtcGxlcxIbLm1vbi52MS5Db3VudFNhbXBsZXNSZXF1ZXN0GhwubW9uLnYxLkNvdW50U2FtcGxlc1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_metadata, file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * Asks for the timestamps that the broker accepts.
@@ -138,7 +138,7 @@ export type ImportSeriesRequest = Message<"mon.v1.ImportSeriesRequest"> & {
   series: ImportedSeries[];
 
   /**
-   * Stores nothing, and only counts the samples that would be rejected for their timestamps.
+   * Validates and counts the samples, but stores nothing. The limits on series are not checked.
    *
    * @generated from field: bool dry_run = 2;
    */
@@ -201,7 +201,7 @@ export const RejectedSamplesSchema: GenMessage<RejectedSamples> = /*@__PURE__*/
  */
 export type ImportSeriesResponse = Message<"mon.v1.ImportSeriesResponse"> & {
   /**
-   * Samples that are stored, now or before.
+   * Samples that are stored, now or before, including duplicates. It is 0 in a dry run.
    *
    * @generated from field: uint64 samples_stored = 1;
    */
@@ -220,6 +220,13 @@ export type ImportSeriesResponse = Message<"mon.v1.ImportSeriesResponse"> & {
    * @generated from field: map<string, string> renamed = 3;
    */
   renamed: { [key: string]: string };
+
+  /**
+   * Valid samples that repeat the series and timestamp of another sample of the request. Brokers before 0.3.0 do not count them.
+   *
+   * @generated from field: optional uint64 samples_duplicate = 4;
+   */
+  samplesDuplicate?: bigint | undefined;
 };
 
 /**
