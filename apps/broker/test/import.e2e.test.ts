@@ -123,6 +123,33 @@ describe.each(["level", "packed", "plain"])("an import into the store %s", (kind
 
   if (kind !== "level") return;
 
+  it("reads Prometheus's text format, and counts the samples in headers", async () => {
+    const body = `# TYPE text gauge\ntext{instance=""} 1 ${nowMs - 2_000}\ntext 2\ntext 3\n`;
+    const url = `${broker.httpUrl}/api/v1/import/prometheus?extra_label=job=x&timestamp=${nowMs}`;
+    const { status, headers } = await fetch(url, { method: "POST", body });
+    const counts = ["stored", "duplicate", "filtered", "rejected"].map((name) =>
+      headers.get(`mon-samples-${name}`),
+    );
+    expect([status, counts]).toEqual([204, ["2", "1", "0", "0"]]);
+    expect(await valuesOf('text{job="x"}')).toEqual([
+      [
+        [nowMs / 1_000 - 2, "1"],
+        [nowMs / 1_000, "3"],
+      ],
+    ]);
+  });
+
+  it("gives text without a timestamp the current time, and names a malformed line or parameter", async () => {
+    expect(await post(broker, "current 1\ncurrent one\n", {}, "/prometheus")).toEqual({
+      status: 400,
+      text: expect.stringMatching(/^line 2: expected a sample.*\n1 sample was stored/),
+    });
+    expect((await samplesOf(broker.httpUrl, "current[5m]", Date.now() / 1_000 + 1)).size).toBe(1);
+    expect((await post(broker, "a 1", {}, "/prometheus?timestamp=soon")).text).toMatch(
+      /^timestamp: expected/,
+    );
+  });
+
   it("stores the lines before a malformed one, and names that", async () => {
     const good = lineOf({ __name__: "before", team: "x" }, [nowMs]);
     const { status, text } = await post(

@@ -1,7 +1,7 @@
 import { bitsOf, type SeriesSamples, staleMarkerBits } from "@mon/prometheus/formats";
 import { describe, expect, it } from "vitest";
 import { type CsvOptions, openCsv } from "../src/import/csv/csv-file.ts";
-import { readExposition } from "../src/import/exposition-file.ts";
+import { readExposition } from "@mon/prometheus/internal";
 import { formatSeries } from "../src/selector.ts";
 
 const nowMs = Date.parse("2026-12-27T12:00:00Z");

@@ -3,7 +3,7 @@ import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { formatNumber } from "../units.ts";
 import { type CsvOptions, openCsv } from "./csv/csv-file.ts";
-import { isSampleLine, readExposition } from "./exposition-file.ts";
+import { isSampleLine, readExposition } from "@mon/prometheus/internal";
 import { contentOf, type InputFile } from "./input-file.ts";
 import { type CountFiltered, type TimeRange, within } from "./series-filters.ts";
 import type { ImportSource, Step, Survey, TakeStep } from "./source.ts";

@@ -2,6 +2,7 @@ import { zstdCompressSync } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeXorChunk } from "../src/formats/decode-xor-chunk.ts";
+import { readExposition } from "../src/formats/exposition.ts";
 import { readNativeStream } from "../src/formats/native-stream.ts";
 import {
   bitsOf,
@@ -143,6 +144,15 @@ describe("JSON lines", () => {
       { numRuns: 500 },
     );
   });
+});
+
+it("the text format yields its series before long labels fill the memory", async () => {
+  let lines = 0;
+  const input = async function* (): AsyncGenerator<Buffer> {
+    while (lines < 1_000) yield Buffer.from(`a{b="${String(lines++).padEnd(900)}"} 1 ${t}\n`);
+  };
+  await readExposition(input(), { lineBytesMax: 1_000 }).next();
+  expect(lines).toBe(9);
 });
 
 describe("the native format", () => {

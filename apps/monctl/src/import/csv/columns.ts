@@ -2,7 +2,7 @@ import { isHostId, type LabelPair, MalformedInput } from "@mon/prometheus/format
 import { MonctlError } from "../../errors.ts";
 import { parseSelector } from "../../selector.ts";
 import { printable } from "../../text.ts";
-import type { SeriesIdentity } from "../sample-gatherer.ts";
+import type { SeriesIdentity } from "@mon/prometheus/internal";
 import { type CsvHeader, normalTitle } from "./header.ts";
 
 /**

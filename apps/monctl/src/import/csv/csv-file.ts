@@ -1,6 +1,6 @@
 import { MalformedInput, parseNanBits, type SeriesSamples } from "@mon/prometheus/formats";
-import { SampleGatherer } from "../sample-gatherer.ts";
-import { atLine, type TextLine, textLines } from "../text-lines.ts";
+import { SampleGatherer } from "@mon/prometheus/internal";
+import { atLine, type TextLine, textLines } from "@mon/prometheus/internal";
 import { describeColumns, type Role, rolesOf, SeriesNamer } from "./columns.ts";
 import { type CsvHeader, findHeader } from "./header.ts";
 import { type DecimalMark, isMissing, notANumber, parseNumber } from "./numbers.ts";

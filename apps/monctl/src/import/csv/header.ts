@@ -1,5 +1,5 @@
 import { MalformedInput } from "@mon/prometheus/formats";
-import type { TextLine } from "../text-lines.ts";
+import type { TextLine } from "@mon/prometheus/internal";
 import { isNumber } from "./numbers.ts";
 import { type CsvRecord, RecordParser } from "./records.ts";
 import { parseTime } from "./timestamps.ts";

@@ -38,6 +38,7 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ["POST /v1/metrics", agents],
   ["POST /api/v1/import", agents],
   ["POST /api/v1/import/native", agents],
+  ["POST /api/v1/import/prometheus", agents],
   ["POST /api/v1/read", readers],
   ...["query", "query_range", "series", "labels", "format_query", "parse_query", "explain"].flatMap(
     (path) => [[`GET /api/v1/${path}`, readers] as const, [`POST /api/v1/${path}`, readers] as const],

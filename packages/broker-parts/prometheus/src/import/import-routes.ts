@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { RejectionDetail } from "@mon/intake";
 import { type Route, type Routes, stopping } from "@mon/rpc";
+import { parseEpochTime, readExposition } from "../formats/exposition.ts";
 import { readJsonLines } from "../formats/json-lines.ts";
 import { readNativeStream } from "../formats/native-stream.ts";
 import { type LabelPair, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
@@ -23,6 +24,9 @@ export interface ImportRoutesDeps {
   readonly draining: AbortSignal;
 }
 
+/** The longest line of the text format, which holds a single sample. */
+const textLineBytesMax = 262_144;
+
 const statuses: Partial<Record<Code, number>> = {
   [Code.Unauthenticated]: 401,
   [Code.PermissionDenied]: 403,
@@ -43,6 +47,12 @@ export function createImportRoutes(deps: ImportRoutesDeps): Routes {
         tally.filtered += samples;
       }),
     ),
+    "POST /api/v1/import/prometheus": importRoute(deps, (body, { query }) =>
+      readExposition(body, {
+        defaultTimestampMs: timestampOf(query) ?? Math.floor(deps.now()),
+        lineBytesMax: textLineBytesMax,
+      }),
+    ),
   };
 }
 
@@ -52,10 +62,7 @@ type ReadBody = (
   request: { readonly query: URLSearchParams; readonly tally: ImportTally },
 ) => AsyncIterable<SeriesSamples>;
 
-function importRoute(
-  { importer, rejected, now, draining }: ImportRoutesDeps,
-  read: ReadBody,
-): Route {
+function importRoute({ importer, rejected, now, draining }: ImportRoutesDeps, read: ReadBody): Route {
   return async (request, response, { caller }) => {
     const stop = new AbortController();
     const onDraining = (): void => stop.abort(stopping());
@@ -69,7 +76,10 @@ function importRoute(
     let failure: Failure | undefined;
     try {
       const query = queryOf(request);
-      const source = withLabels(read(streamedBody(request, stop.signal), { query, tally }), extraLabelsOf(query));
+      const source = withLabels(
+        read(streamedBody(request, stop.signal), { query, tally }),
+        extraLabelsOf(query),
+      );
       await importer.run(source, caller, tally, stop.signal);
     } catch (error) {
       failure = failureOf(error);
@@ -118,6 +128,16 @@ function failureOf(error: unknown): Failure {
 
 function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
   return new URLSearchParams(url.slice(url.indexOf("?") + 1));
+}
+
+/** Parses the parameter `timestamp`, which applies to samples without their own. */
+function timestampOf(query: URLSearchParams): number | undefined {
+  const text = query.get("timestamp");
+  try {
+    return text ? parseEpochTime(text) : undefined;
+  } catch (error) {
+    throw error instanceof MalformedInput ? new Refusal(400, `timestamp: ${error.message}`) : error;
+  }
 }
 
 /** The labels of the parameters `extra_label=name=value`, which `vmctl --vm-extra-label` sends. */

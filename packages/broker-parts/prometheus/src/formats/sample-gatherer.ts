@@ -1,4 +1,4 @@
-import { bitsOf, type SeriesSamples } from "@mon/prometheus/formats";
+import { bitsOf, type SeriesSamples } from "./series-samples.ts";
 
 /** The labels and metadata of a series, without its samples. */
 export type SeriesIdentity = Omit<SeriesSamples, "timestampsMs" | "values">;

@@ -1,5 +1,6 @@
 import { isUtf8 } from "node:buffer";
-import { LineSplitter, MalformedInput } from "@mon/prometheus/formats";
+import { LineSplitter } from "./line-splitter.ts";
+import { MalformedInput } from "./series-samples.ts";
 
 /** A line without its ending. */
 export interface TextLine {
@@ -9,7 +10,7 @@ export interface TextLine {
 }
 
 /** The limit is high because the header line of a wide CSV file has a title for each of thousands of series. */
-const lineBytesMax = 16 * 1_048_576;
+const defaultLineBytesMax = 16 * 1_048_576;
 
 /**
  * Splits UTF-8 into lines, and yields one array of lines for each chunk. Lines end with LF or CRLF. If the first chunk has no LF,
@@ -17,15 +18,16 @@ const lineBytesMax = 16 * 1_048_576;
  *
  * @throws {MalformedInput} that names the line
  */
-export async function* textLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<TextLine[], void, void> {
+export async function* textLines(
+  chunks: AsyncIterable<Buffer>,
+  lineBytesMax: number = defaultLineBytesMax,
+): AsyncGenerator<TextLine[], void, void> {
   const splitter = new LineSplitter(lineBytesMax);
   const decode = (line: Buffer): TextLine => {
     const number = splitter.lineNumber;
     const text = line.toString("utf8", 0, line.at(-1) === 0x0d ? line.length - 1 : line.length);
     if (!text.includes("\ufffd") || isUtf8(line)) return { number, text };
-    throw new MalformedInput(
-      `line ${number}: it is not UTF-8; name the file's encoding, for example with --encoding windows-1252`,
-    );
+    throw new MalformedInput(`line ${number}: it is not UTF-8`);
   };
   let endsWithCr: boolean | undefined;
   for await (const chunk of chunks) {
