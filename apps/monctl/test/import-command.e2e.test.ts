@@ -81,14 +81,20 @@ describe("files", () => {
 
   it("have each sample counted as stored, duplicate, filtered or rejected, also in a dry run", async () => {
     const files = [
-      await fileOf("counted.jsonl", lineOf({ __name__: "counted" }, [nowMs - 2, nowMs - 1, nowMs - 2, nowMs + 1])),
+      await fileOf(
+        "counted.jsonl",
+        lineOf({ __name__: "counted" }, [nowMs - 2, nowMs - 1, nowMs - 2, nowMs + 1]),
+      ),
       await fileOf("counted.prom", `counted 2 ${nowMs - 1}\ncounted{a="${"x".repeat(3_000)}"} 1 ${nowMs}\n`),
       // This time is in January 1970. It would be accepted if its milliseconds were read as seconds.
       await fileOf("counted.csv", `time,counted\n${new Date(nowMs / 1_000).toISOString()},1\n`),
     ];
     const args = ["import", ...files, "--end", String(nowMs)];
     const counts = { samplesRead: 7, samplesDuplicate: 2, samplesFiltered: 1, samplesRejected: 2 };
-    for (const [flags, samplesStored] of [[["--dry-run"], 0], [[], 2]] as const) {
+    for (const [flags, samplesStored] of [
+      [["--dry-run"], 0],
+      [[], 2],
+    ] as const) {
       const { code, stdout } = await run(...args, ...flags, "--json");
       expect([code, JSON.parse(stdout)]).toMatchObject([1, { ...counts, samplesStored }]);
       expect(await countOf("counted")).toBe(samplesStored);
@@ -96,6 +102,21 @@ describe("files", () => {
     expect((await run(...args)).stdout).toMatch(
       /^incomplete: stored 2 of 7 samples.*\nfound 2 duplicate samples.*\nfiltered 1 sample .*\nrejected 1 /,
     );
+  });
+
+  it.each([
+    ["csv", `time,room,gbk_csv\n${nowMs},ROOM,1\n`],
+    ["prom", `gbk_prom{room="ROOM"} 1 ${nowMs}\n`],
+    ["jsonl", lineOf({ __name__: "gbk_jsonl", room: "ROOM" }, [nowMs])],
+  ])("in GBK are imported with the encoding that the error suggests: %s", async (format, text) => {
+    const file = await fileOf(
+      `gbk.${format}`,
+      Buffer.from(text.replace("ROOM", "\xbb\xfa\xb7\xbf"), "latin1"),
+    );
+    expect((await run("import", file, "--encoding", "utf-8")).stderr).toContain("it is not valid utf-8");
+    const [advice] = /--encoding \S+/.exec((await run("import", file)).stderr)!;
+    expect((await run("import", file, ...advice.split(" "))).code).toBe(0);
+    expect(await countOf(`gbk_${format}{room="机房"}`)).toBe(1);
   });
 
   it("are not imported at all if a line is malformed", async () => {

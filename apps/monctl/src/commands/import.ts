@@ -65,7 +65,7 @@ export function addImport(program: Command, choose: Choose): void {
     .optionsGroup("Options for files:")
     .addOption(ofFiles("--format <format>", "their format, if it is not recognised").choices(fileFormats))
     .addOption(
-      ofFiles("--encoding <name>", "their encoding, such as windows-1252, unless it is UTF-8 or UTF-16"),
+      ofFiles("--encoding <name>", "their encoding, such as gbk or windows-1252, unless it is UTF-8 or UTF-16"),
     )
     .addOption(ofFiles("--metric <name>", "CSV: the metric's name, if the file does not have it"))
     .addOption(ofFiles("--time-column <title>", "CSV: the column with the timestamps"))

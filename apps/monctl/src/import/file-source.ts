@@ -1,9 +1,10 @@
 import { MalformedInput, readJsonLines, type SeriesSamples } from "@mon/prometheus/formats";
+import { isSampleLine, readExposition } from "@mon/prometheus/internal";
 import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { formatNumber } from "../units.ts";
 import { type CsvOptions, openCsv } from "./csv/csv-file.ts";
-import { isSampleLine, readExposition } from "@mon/prometheus/internal";
+import { encodingAdvice } from "./encoding-advice.ts";
 import { contentOf, type InputFile } from "./input-file.ts";
 import { type CountFiltered, type TimeRange, within } from "./series-filters.ts";
 import type { ImportSource, Step, Survey, TakeStep } from "./source.ts";
@@ -55,7 +56,7 @@ export class FileSource implements ImportSource {
     for (const file of files)
       readers.set(
         file,
-        await readerOf(context, file, options).catch((error: unknown) => Promise.reject(naming(file, error))),
+        await readerOf(context, file, options).catch((error: unknown) => rethrow(context, file, error)),
       );
     return new FileSource(context, readers, range);
   }
@@ -126,7 +127,7 @@ export class FileSource implements ImportSource {
       try {
         yield* within(read(filtered), this.#range, filtered);
       } catch (error) {
-        throw naming(file, error);
+        await rethrow(this.#context, file, error);
       }
     }
   }
@@ -160,8 +161,14 @@ function formatOf(name: string, head: string): FileFormat {
   return isText ? "prometheus" : "csv";
 }
 
-function naming({ name }: InputFile, error: unknown): unknown {
-  return error instanceof MalformedInput
-    ? new MonctlError("MONCTL_USAGE", `${name}: ${error.message}`, { cause: error })
-    : error;
+/** Rethrows malformed input as a usage error that names the file and, if its bytes are not UTF-8, its likely encoding. */
+async function rethrow({ stop }: Context, file: InputFile, error: unknown): Promise<never> {
+  if (!(error instanceof MalformedInput)) throw error;
+  const parts = [`${file.name}: ${error.message}`];
+  if (/\b(not|in) UTF-8/.test(error.message)) {
+    const advice = encodingAdvice(contentOf(file, undefined, stop), lineBytesMax);
+    // A further defect later in the file must not hide the first one.
+    parts.push(await advice.catch(() => "name its encoding with --encoding"));
+  }
+  throw new MonctlError("MONCTL_USAGE", parts.join("; "), { cause: error });
 }

@@ -23,6 +23,7 @@ const chunkSize = 262_144;
 const signatures = {
   gzip: Buffer.of(0x1f, 0x8b),
   zstd: Buffer.of(0x28, 0xb5, 0x2f, 0xfd),
+  utf8: Buffer.of(0xef, 0xbb, 0xbf),
   zip: Buffer.from("PK\x03\x04"),
   xls: Buffer.of(0xd0, 0xcf, 0x11, 0xe0),
 } as const;
@@ -77,7 +78,19 @@ export async function* contentOf(
   for await (const chunk of decompressed(file, signal)) {
     if (isFirst) decoder = decoderFor(chunk, encoding);
     isFirst = false;
-    yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }));
+    yield decoder === undefined ? chunk : decode(decoder, chunk);
+  }
+  if (decoder !== undefined) yield decode(decoder, undefined);
+}
+
+/** Converts a chunk to UTF-8. @param chunk - undefined at the end of the file */
+function decode(decoder: TextDecoder, chunk: Buffer | undefined): Buffer {
+  try {
+    return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+  } catch {
+    throw new MalformedInput(
+      `it is not valid ${decoder.encoding}: import it without --encoding to get a suggestion`,
+    );
   }
 }
 
@@ -110,7 +123,8 @@ function decoderFor(head: Buffer, encoding: string | undefined): TextDecoder | u
     );
   if (head[0] === 0xff && head[1] === 0xfe) return new TextDecoder("utf-16le");
   if (head[0] === 0xfe && head[1] === 0xff) return new TextDecoder("utf-16be");
-  if (encoding !== undefined && head[0] !== 0xef) return new TextDecoder(encoding);
+  if (encoding !== undefined && !beginsWith(head, signatures.utf8))
+    return new TextDecoder(encoding, { fatal: true });
   // All supported formats start with ASCII characters, and in UTF-16 every other byte of those is zero.
   if (head.length >= 4 && head[0] !== 0 && head[1] === 0 && head[3] === 0) return new TextDecoder("utf-16le");
   if (head.length >= 4 && head[0] === 0 && head[1] !== 0 && head[2] === 0) return new TextDecoder("utf-16be");
