@@ -1,7 +1,7 @@
 import { bitsOf, type SeriesSamples, staleMarkerBits } from "@mon/prometheus/formats";
+import { readExposition } from "@mon/prometheus/internal";
 import { describe, expect, it } from "vitest";
 import { type CsvOptions, openCsv } from "../src/import/csv/csv-file.ts";
-import { readExposition } from "@mon/prometheus/internal";
 import { encodingAdvice } from "../src/import/encoding-advice.ts";
 import { formatSeries } from "../src/selector.ts";
 
@@ -116,6 +116,12 @@ describe("CSV", () => {
       { labelColumn: ["cpu"] },
       'a{cpu="0"} 1 2026-12-24T00:00:00.000Z',
     ],
+    [
+      "time,a,b\n2026-12-24,1,3 GiB",
+      '--ignore-column "b"',
+      { ignoreColumn: ["B"] },
+      "a 1 2026-12-24T00:00:00.000Z",
+    ],
   ])("names the option that decides %j", async (text, problem, options, line) => {
     await expect(csv(text)).rejects.toThrow(problem);
     expect(await csv(text, options)).toEqual([line]);
@@ -173,6 +179,130 @@ describe("CSV", () => {
       );
     },
   );
+
+  it.each([
+    ["Europe/Berlin", "2026-10-25T01:00Z"],
+    ["Europe/Berlin", "2026-03-29T01:00Z"],
+    ["Australia/Lord_Howe", "2026-04-04T15:00Z"],
+  ])("reads local times at any step across the clock change in %s at %s", async (timezone, change) => {
+    const local = new Intl.DateTimeFormat("sv", {
+      timeZone: timezone,
+      dateStyle: "short",
+      timeStyle: "medium",
+    });
+    // The file begins near the change, just before it, or long before it.
+    for (const step of [5, 30, 45, 60, 90, 120, 360, 1_440])
+      for (const shift of [-50, -15, 0, 20])
+        for (const rowsBefore of [0, 1, 14]) {
+          const times = Array.from(
+            { length: 30 },
+            (_, i) => new Date(Date.parse(change) + 60_000 * (shift + step * (i - rowsBefore))),
+          );
+          const rows = times.map((time, i) => `${local.format(time)},${i}`);
+          const lines = times.map((time, i) => `a ${i} ${time.toISOString()}`).sort();
+          for (const ordered of [rows, rows.toReversed()])
+            expect(await csv(["time,a", ...ordered].join("\n"), { timezone })).toEqual(lines);
+        }
+  });
+
+  it("reads a daily time as its first occurrence, and a date as the start of its day", async () => {
+    const daily = [23, 24, 25, 26, 27].map((day) => `2026-10-${day} 02:30,${day}`).join("\n");
+    expect(await csv(`time,a\n${daily}`, { timezone: "Europe/Berlin" })).toContain(
+      "a 25 2026-10-25T00:30:00.000Z",
+    );
+    expect(await csv("time,a\n2024-09-08,1", { timezone: "America/Santiago" })).toEqual([
+      "a 1 2024-09-08T04:00:00.000Z",
+    ]);
+  });
+
+  it("refuses a repeated time among rows that are not in order", async () => {
+    const rows = ["01:00", "02:30", "00:00"].map((time) => `2026-10-25 ${time},1`).join("\n");
+    await expect(csv(`time,a\n${rows}`, { timezone: "Europe/Berlin" })).rejects.toThrow(/^line 3: .* twice/);
+  });
+
+  const at = "2026-12-24T18:30:00.000Z";
+
+  it("leaves out the columns that an option names, which must exist and not be the time", async () => {
+    const text = `id,time,metric,value\n7,${at},a,1`;
+    expect(await csv(text, { ignoreColumn: ["id"] })).toEqual([`a 1 ${at}`]);
+    await expect(csv(text, { ignoreColumn: ["di"] })).rejects.toThrow('no column "di" for --ignore-column');
+    await expect(csv(text, { ignoreColumn: ["time"] })).rejects.toThrow("which has the timestamps");
+  });
+
+  it("accepts two values within a millisecond, unless their times are equal", async () => {
+    const text = (digit: number) =>
+      `time,a\n2026-12-24 18:30:00.000001,1\n2026-12-24 18:30:00.00000${digit},2`;
+    expect(await csv(text(2))).toEqual([`a 1 ${at}`, `a 2 ${at}`]);
+    await expect(csv(text(1))).rejects.toThrow("an earlier row has another value");
+  });
+
+  it("reads every table of concatenated files whose columns differ", async () => {
+    expect(await csv(`time,a\n${at},1\nb,time,c\n2,${at},3`)).toEqual([
+      `a 1 ${at}`,
+      `b 2 ${at}`,
+      `c 3 ${at}`,
+    ]);
+  });
+
+  it("reads Zabbix's history and trends, although an item's id looks like a spreadsheet's date", async () => {
+    const history = "itemid,clock,value,ns\n46380,1798137000,1,999\n46380,1798137000,2,250999999";
+    expect(await csv(history, { metric: "a" })).toEqual([
+      `a{itemid="46380"} 1 ${at}`,
+      'a{itemid="46380"} 2 2026-12-24T18:30:00.250Z',
+    ]);
+    expect(await csv("itemid,clock,num,value_min,value_max\n7,1798137000,60,1,2")).toEqual([
+      `value_max{itemid="7"} 2 ${at}`,
+      `value_min{itemid="7"} 1 ${at}`,
+    ]);
+  });
+
+  it("reads the tables of InfluxDB 2, with a series for each field", async () => {
+    const text = [
+      "#group,false,false,true,true,false,false,true,true",
+      "#datatype,string,long,dateTime:RFC3339,dateTime:RFC3339,dateTime:RFC3339,double,string,string",
+      "#default,_result,,,,,,,",
+      ",result,table,_start,_stop,_time,_value,_field,_measurement",
+      `,,0,2026-12-01T00:00:00Z,2026-12-27T00:00:00Z,${at},1.5,used,mem`,
+      "",
+      "#group,false,false,false,false,true,true,true,true,true",
+      ",result,table,_time,_value,_field,_measurement,host,name,tags",
+      `,,1,${at},true,ok,disk,a,sda,ssd`,
+      `,,2,${at},ext4,type,disk,a,sda,ssd`,
+      "",
+      "#group,false,false,false,true,true,false,false",
+      ",result,table,_time,_measurement,core,idle,governor",
+      `,,3,${at},cpu,0,97,powersave`,
+    ].join("\r\n");
+    expect(await csv(text)).toEqual([
+      `cpu_idle{core="0"} 97 ${at}`,
+      `disk_ok{host="a",name="sda",tags="ssd"} 1 ${at}`,
+      `mem_used 1.5 ${at}`,
+    ]);
+    expect(await csv(text, { metric: "a" })).toContain(`a{_field="used",_measurement="mem"} 1.5 ${at}`);
+  });
+
+  it("reads Home Assistant's history, and counts the states that are text", async () => {
+    const text = [
+      "entity_id,state,last_changed,current_temperature,hvac_action",
+      "sensor.power,unavailable,2026-12-24T18:00:00.000Z",
+      `sensor.power,21.5,${at}`,
+      `switch.pump,on,${at}`,
+      `climate.hall,heat,${at},19,idle`,
+    ].join("\n");
+    const notes: string[] = [];
+    const filtered: number[] = [];
+    const read = await openCsv(
+      { content: () => chunksOf(text), nowMs, note: (note) => notes.push(note) },
+      {},
+    );
+    expect(await linesOf(read((samples) => filtered.push(samples)))).toEqual([
+      `current_temperature{entity_id="climate.hall"} 19 ${at}`,
+      `state{entity_id="sensor.power"} 21.5 ${at}`,
+      `state{entity_id="switch.pump"} 1 ${at}`,
+    ]);
+    expect(filtered).toEqual([1, 1]);
+    expect(notes).toContain('values that are text are filtered, such as "heat" in line 5');
+  });
 
   it("makes Grafana's legends labels of the metric that an option names", async () => {
     expect(await csv('Time,web-1,"{instance=""b""}"\n1798137000000,1,2', { metric: "load" })).toEqual([
@@ -235,7 +365,11 @@ it.each([
   ["windows-1252", "Zürich °C", "5afc7269636820b043"],
   ["windows-1252", "é", "e9"],
 ])("suggests the encoding %s first for %s", async (name, text, hex) => {
-  const content = Buffer.concat([Buffer.from("time,"), Buffer.from(hex, "hex"), Buffer.from("\n1798137000,1")]);
+  const content = Buffer.concat([
+    Buffer.from("time,"),
+    Buffer.from(hex, "hex"),
+    Buffer.from("\n1798137000,1"),
+  ]);
   const [first] = (await encodingAdvice(chunksOf(content), 1_000)).split(", or ");
   expect(first).toBe(`use --encoding ${name} if "${text}" is right`);
 });

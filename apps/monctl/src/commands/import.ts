@@ -65,7 +65,10 @@ export function addImport(program: Command, choose: Choose): void {
     .optionsGroup("Options for files:")
     .addOption(ofFiles("--format <format>", "their format, if it is not recognised").choices(fileFormats))
     .addOption(
-      ofFiles("--encoding <name>", "their encoding, such as gbk or windows-1252, unless it is UTF-8 or UTF-16"),
+      ofFiles(
+        "--encoding <name>",
+        "their encoding, such as gbk or windows-1252, unless it is UTF-8 or UTF-16",
+      ),
     )
     .addOption(ofFiles("--metric <name>", "CSV: the metric's name, if the file does not have it"))
     .addOption(ofFiles("--time-column <title>", "CSV: the column with the timestamps"))
@@ -74,6 +77,9 @@ export function addImport(program: Command, choose: Choose): void {
         "--label-column <title>",
         "CSV: a column of numbers that is a label; may be repeated",
       ).argParser(gather),
+    )
+    .addOption(
+      ofFiles("--ignore-column <title>", "CSV: a column to leave out; may be repeated").argParser(gather),
     )
     .addOption(
       ofFiles("--decimal <mark>", "CSV: the decimal mark, if the file is ambiguous").choices([
@@ -101,6 +107,7 @@ export function addImport(program: Command, choose: Choose): void {
         `monctl import --from http://victoria:8428 --match '{job="node"}' --start 30d`,
         "monctl import history.jsonl.gz",
         "monctl import meter.csv --label instance=basement --timezone Europe/Berlin",
+        "monctl import readings.csv --metric temperature --ignore-column id",
       ),
     )
     .action((names: string[], options: ImportOptions) =>

@@ -1,32 +1,21 @@
 import { isHostId, type LabelPair, MalformedInput } from "@mon/prometheus/formats";
+import type { SeriesIdentity } from "@mon/prometheus/internal";
 import { MonctlError } from "../../errors.ts";
 import { parseSelector } from "../../selector.ts";
 import { printable } from "../../text.ts";
-import type { SeriesIdentity } from "@mon/prometheus/internal";
 import { type CsvHeader, normalTitle } from "./header.ts";
+import type { Role } from "./role.ts";
 
-/**
- * The role of a CSV column.
- *
- * - `series`: a metric's name, which may be followed by labels in braces.
- * - `labels`: several labels.
- * - `host`, `kind`, `nan`: the columns of these names that `monctl export` writes.
- * - `undecided`: becomes `value` if its cells turn out to be numbers, and `label` otherwise.
- */
-export type Role =
-  | "time"
-  | "value"
-  | "series"
-  | "labels"
-  | "label"
-  | "host"
-  | "kind"
-  | "nan"
-  | "ignored"
-  | "undecided";
+/** The command-line options that affect the roles of columns. */
+export interface ColumnOptions {
+  metric?: string;
+  labelColumn?: string[];
+  ignoreColumn?: string[];
+}
 
+const valueTitle = /^(_?value|__value__)$/;
 const rolesByTitle: readonly (readonly [RegExp, Role])[] = [
-  [/^(_?value|__value__)$/, "value"],
+  [valueTitle, "value"],
   [/^(metric|metric[ _]?name|__name__|series)$/, "series"],
   [/^(labels|tags)$/, "labels"],
   [/^(host|hostname|host_name|host_id|instance|job)$/, "label"],
@@ -45,31 +34,41 @@ const monColumns: ReadonlyMap<string, Role> = new Map([
  * @throws {MalformedInput}
  */
 export function rolesOf(
-  { titles, timeColumns }: CsvHeader,
-  labelTitles: readonly string[],
-  hasMetric: boolean,
+  header: CsvHeader,
+  { metric, labelColumn = [], ignoreColumn = [] }: ColumnOptions,
 ): Role[] {
+  const { titles, timeColumns } = header;
+  const hasMetric = metric !== undefined;
   const normal = titles.map(normalTitle);
-  const forced = labelTitles.map(normalTitle);
-  const unknown = labelTitles.find((title) => !normal.includes(normalTitle(title)));
-  if (unknown !== undefined)
-    throw new MalformedInput(`the header has no column "${unknown}" for --label-column`);
-  const twice = titles.find((title, column) => title !== "" && titles.indexOf(title) < column);
+  const forced = labelColumn.map(normalTitle);
+  const ignored = ignoreColumn.map(normalTitle);
+  const time = timeColumns.find((column) => ignored.includes(normal[column]!));
+  if (time !== undefined)
+    throw new MalformedInput(
+      `--ignore-column names "${titles[time]}", which has the timestamps: choose another column for them with --time-column`,
+    );
+  const twice = titles.find(
+    (title, column) => title !== "" && titles.indexOf(title) < column && !ignored.includes(normal[column]!),
+  );
   if (twice !== undefined)
     throw new MalformedInput(`two columns have the title ${JSON.stringify(twice)}: give each its own`);
   const isOfMon = ["host", "series", "time_ms"].every((title) => normal.includes(title));
   const roles = normal.map((title, column): Role => {
     if (timeColumns.includes(column)) return "time";
+    if (ignored.includes(title)) return "ignored";
     if (forced.includes(title)) return "label";
     // Data frames write their row numbers first, without a title.
     if (title === "" && column === 0) return "ignored";
     const known =
+      exportedRole(header, normal, column, hasMetric) ??
       (isOfMon ? monColumns.get(title) : undefined) ??
       rolesByTitle.find(([pattern]) => pattern.test(title))?.[1];
     return known ?? (/^(time|timestamp|date|datetime)$/.test(title) ? "ignored" : "undecided");
   });
-  if (!roles.includes("value")) return roles;
-  const name = roles.includes("series") || hasMetric ? -1 : normal.indexOf("name");
+  const isLong = roles.some((role, column) => role === "value" && valueTitle.test(normal[column]!));
+  if (!isLong) return roles;
+  const name =
+    roles.includes("series") || hasMetric || ignored.includes("name") ? -1 : normal.indexOf("name");
   const series = roles.indexOf("series");
   return roles.map((role, column) => {
     if (column === name) return "series";
@@ -79,18 +78,54 @@ export function rolesOf(
   });
 }
 
+/** Returns the role that a column has in the export of a known program, if any. @param normal - the normalised titles */
+function exportedRole(
+  { knownExport, groupKey }: CsvHeader,
+  normal: readonly string[],
+  column: number,
+  hasMetric: boolean,
+): Role | undefined {
+  const role = knownExport?.roles.get(normal[column]!);
+  // `--metric` replaces the name, so its parts must become labels to keep the series apart.
+  if (role !== undefined) return hasMetric && (role === "prefix" || role === "series") ? "label" : role;
+  if (groupKey === undefined || normal[column] === "_value") return undefined;
+  if (groupKey[column] === "true") return "label";
+  // After `pivot()`, the columns outside the group key are fields.
+  const isPivoted = !normal.includes("_value") && groupKey[normal.indexOf("_measurement")] === "true";
+  return isPivoted ? "value" : undefined;
+}
+
+/** Checks that each column that an option names is in some header. @throws {MalformedInput} */
+export function assertColumnsExist(headers: readonly CsvHeader[], options: ColumnOptions): void {
+  const known = new Set(headers.flatMap(({ titles }) => titles.map(normalTitle)));
+  const named = { "--label-column": options.labelColumn, "--ignore-column": options.ignoreColumn };
+  for (const [option, titles] of Object.entries(named)) {
+    const unknown = titles?.find((title) => !known.has(normalTitle(title)));
+    if (unknown !== undefined)
+      throw new MalformedInput(`the header has no column "${unknown}" for ${option}`);
+  }
+}
+
+const roleDescriptions: Readonly<Record<string, readonly Role[]>> = {
+  "time in": ["time", "nanoseconds"],
+  "metric in": ["prefix", "series"],
+  "values in": ["value"],
+  "labels in": ["label"],
+  ignoring: ["ignored"],
+};
+
 /** Describes the role of each column for the user, because titles become metric and label names verbatim. */
 export function describeColumns(titles: readonly string[], roles: readonly Role[]): string {
   const shownMax = 5;
-  const parts = Object.entries({ time: "time", series: "metric", value: "values", label: "labels" }).flatMap(
-    ([role, word]) => {
-      const own = titles.filter((_, column) => roles[column] === role);
-      const shown = own.slice(0, shownMax).map((title) => JSON.stringify(title.slice(0, 60)));
-      return own.length === 0
-        ? []
-        : `${word} in ${shown.join(", ")}${own.length > shownMax ? ` and ${own.length - shownMax} more` : ""}`;
-    },
-  );
+  const parts = Object.entries(roleDescriptions).flatMap(([words, described]) => {
+    const own = titles.filter(
+      (title, column) => described.includes(roles[column]!) && (title !== "" || roles[column] === "time"),
+    );
+    const shown = own.slice(0, shownMax).map((title) => JSON.stringify(title.slice(0, 60)));
+    return own.length === 0
+      ? []
+      : `${words} ${shown.join(", ")}${own.length > shownMax ? ` and ${own.length - shownMax} more` : ""}`;
+  });
   return printable(parts.join("; "));
 }
 
@@ -108,7 +143,7 @@ export class SeriesNamer {
     this.#roles = roles;
     this.#metric = metric;
     this.#identifying = [...roles.keys()].filter((column) =>
-      ["series", "labels", "label", "host", "kind"].includes(roles[column]!),
+      ["prefix", "series", "labels", "label", "host", "kind"].includes(roles[column]!),
     );
   }
 
@@ -124,9 +159,17 @@ export class SeriesNamer {
     const isPlain =
       /^_*value_*$/i.test(title) ||
       (this.#roles.includes("series") && this.#roles.filter((role) => role === "value").length === 1);
+    const prefix = cellOf("prefix");
+    const nameParts = [prefix, cellOf("series"), isPlain ? "" : title].filter((part) => part !== "");
+    const named: LabelPair[] =
+      prefix === ""
+        ? [
+            ...this.#named(cellOf("series"), false),
+            ...(isPlain ? [] : this.#named(title, this.#roles.includes("series"))),
+          ]
+        : [["__name__", nameParts.join("_")]];
     const labels: LabelPair[] = [
-      ...this.#named(cellOf("series"), false),
-      ...(isPlain ? [] : this.#named(title, this.#roles.includes("series"))),
+      ...named,
       ...labelsOf(cellOf("labels")),
       ...this.#identifying.flatMap((column): LabelPair[] =>
         this.#roles[column] === "label" ? [[labelName(this.#titles[column]!), cells[column] ?? ""]] : [],

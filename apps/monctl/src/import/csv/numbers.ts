@@ -10,9 +10,9 @@ const patterns: Readonly<Record<DecimalMark, RegExp>> = {
 };
 const separators: Readonly<Record<DecimalMark, RegExp>> = { point: /[,\s'’]/g, comma: /[.\s'’]/g };
 
-/** Whether a cell marks a missing value, as spreadsheets, Grafana, R and databases write it. */
+/** Whether a cell marks a missing value, as spreadsheets, Grafana, Home Assistant, R and databases write it. */
 export function isMissing(cell: string): boolean {
-  return /^(?:|[-–—]|#?n\/?a|null|none|undefined|\\N)$/i.test(cell.trim());
+  return /^(?:|[-–—]|#?n\/?a|null|none|undefined|unavailable|unknown|\\N)$/i.test(cell.trim());
 }
 
 /** Parses a number. @returns undefined if the cell is not a number with this decimal mark */

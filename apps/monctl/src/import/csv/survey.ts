@@ -1,9 +1,10 @@
 import { MalformedInput } from "@mon/prometheus/formats";
-import type { Role } from "./columns.ts";
 import { DateOrderEvidence } from "./date-order.ts";
 import type { CsvHeader } from "./header.ts";
 import { DecimalEvidence, type DecimalMark, hasUnit, isMissing, notANumber } from "./numbers.ts";
 import type { CsvRecord } from "./records.ts";
+import type { Role } from "./role.ts";
+import type { TimeZone } from "./time-zone.ts";
 import { type DateOrder, notATime, parseTime } from "./timestamps.ts";
 
 /** What has been learned about a column from its cells so far. */
@@ -20,19 +21,25 @@ export function timeCellOf({ timeColumns: [date, clock] }: CsvHeader, cells: rea
   return clock === undefined ? text : `${text} ${cells[clock] ?? ""}`;
 }
 
-/** Scans all rows of a file to resolve what a single cell cannot: the column roles, the decimal mark and the date order. */
+/** Scans all rows of a table to resolve what a single cell cannot: the column roles, the decimal mark and the date order. */
 export class CsvSurvey {
   /** Whether any timestamp has no zone. */
   hasLocalTimes = false;
+  /** Whether any timestamp may be in the hour that is repeated when daylight saving time ends. */
+  hasRepeatedTimes = false;
+  /** The first value that is filtered for being text. */
+  filteredText: ColumnEvidence["text"];
   /** The number of rows without a value. */
   emptyRows = 0;
   readonly #header: CsvHeader;
   readonly #roles: readonly Role[];
   readonly #columns: ReadonlyMap<number, ColumnEvidence>;
   readonly #dates: DateOrderEvidence;
+  readonly #zone: TimeZone;
   #lastTime: string | undefined;
 
-  constructor(header: CsvHeader, roles: readonly Role[], nowMs: number) {
+  constructor(header: CsvHeader, roles: readonly Role[], zone: TimeZone, nowMs: number) {
+    this.#zone = zone;
     this.#header = header;
     this.#roles = roles;
     const columns = [...roles.keys()].filter(
@@ -46,16 +53,24 @@ export class CsvSurvey {
 
   /** @throws {MalformedInput} */
   add({ line, cells }: CsvRecord): void {
-    const { titles, delimiter } = this.#header;
+    const { titles, delimiter, knownExport } = this.#header;
     const time = timeCellOf(this.#header, cells);
     if (time !== this.#lastTime) {
       const written = parseTime(time);
       if (written === undefined) throw notATime(time);
       this.#dates.add(written, time, line);
-      this.hasLocalTimes ||= written.offsetMs === undefined;
+      const { shownMs, offsetMs } = written;
+      if (offsetMs === undefined) {
+        const readings = typeof shownMs === "number" ? [shownMs] : Object.values(shownMs);
+        this.hasLocalTimes = true;
+        this.hasRepeatedTimes ||= readings.some((ms) => this.#zone.instantsOf(ms).length > 1);
+      }
       this.#lastTime = time;
     }
-    if (cells.length < titles.length || cells.findLastIndex((cell) => cell !== "") >= titles.length) {
+    if (
+      cells.length < (knownExport?.cellsMin ?? titles.length) ||
+      cells.findLastIndex((cell) => cell !== "") >= titles.length
+    ) {
       const remedy =
         delimiter === "," && cells.length > titles.length
           ? ": a cell with a comma, also a decimal one, needs quotes"
@@ -66,13 +81,15 @@ export class CsvSurvey {
     }
     let hasValue = false;
     for (const [column, evidence] of this.#columns) {
-      const cell = cells[column]!;
+      const cell = cells[column] ?? "";
       if (isMissing(cell)) continue;
       if (titles[column] === "")
         throw new MalformedInput(`column ${column + 1} has "${cell.slice(0, 100)}", but no title`);
       if (evidence.decimals.add(cell, line)) hasValue = evidence.hasNumber = true;
-      else if (this.#roles[column] === "value") throw notANumber(cell, titles[column]!);
-      else evidence.text ??= { line, cell };
+      else if (this.#roles[column] !== "value") evidence.text ??= { line, cell };
+      else if (knownExport?.words === undefined) throw notANumber(cell, titles[column]!);
+      else if (knownExport.words.has(cell.toLowerCase())) hasValue = true;
+      else this.filteredText ??= { line, cell };
     }
     if (!hasValue) this.emptyRows++;
   }
@@ -85,9 +102,14 @@ export class CsvSurvey {
       if (text === undefined) return hasNumber ? "value" : "ignored";
       if (!hasNumber && !hasUnit(text.cell)) return "label";
       const title = this.#header.titles[column]!;
-      throw new MalformedInput(
-        `line ${text.line}: ${notANumber(text.cell, title).message}; if the column is a label, add --label-column ${JSON.stringify(title)}`,
-      );
+      const problem = `line ${text.line}: ${notANumber(text.cell, title).message}`;
+      // Without its only column of numbers, the file would have no samples.
+      const hasOther = [...this.#columns].some(([other, evidence]) => other !== column && evidence.hasNumber);
+      const quoted = JSON.stringify(title);
+      const remedy = hasOther
+        ? `to leave the column out, add --ignore-column ${quoted}; if it is a label, add --label-column ${quoted}`
+        : "correct or empty such cells";
+      throw new MalformedInput(`${problem}; ${remedy}`);
     });
   }
 

@@ -13,6 +13,7 @@ export interface WrittenTime {
   readonly offsetMs: number | undefined;
 }
 
+const hourMs = 3_600_000;
 const dayMs = 86_400_000;
 /** Spreadsheets count days from 1899-12-30. Numbers in this range are dates from 1982 to 2119. */
 const serial = { min: 30_000, max: 80_000, unixEpoch: 25_569 } as const;
@@ -127,7 +128,11 @@ export function instantsOf(cell: string, order: DateOrder, zone: TimeZone): numb
   if (written === undefined) throw notATime(cell);
   const shownMs = typeof written.shownMs === "number" ? written.shownMs : written.shownMs[order];
   if (shownMs === undefined) throw new MalformedInput(`"${cell}" is not a date in the order ${order}`);
-  return written.offsetMs === undefined ? zone.instantsOf(shownMs) : [shownMs - written.offsetMs];
+  if (written.offsetMs !== undefined) return [shownMs - written.offsetMs];
+  const instants = zone.instantsOf(shownMs);
+  if (instants.length === 1 || shownMs % dayMs !== 0 || cell.includes(":")) return instants;
+  // A date without a time means the start of the day, also in zones that change their clocks at midnight.
+  return [...instants, ...zone.instantsOf(shownMs + hourMs)].slice(0, 1);
 }
 
 export function notATime(cell: string): MalformedInput {
