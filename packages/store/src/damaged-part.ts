@@ -4,6 +4,8 @@ import type { TimeRange } from "./sample/time-range.ts";
 export interface DamagedPart {
   /** Names it in logs. */
   readonly name: string;
+  /** Its id in `MetricStore.lossRecords`. */
+  readonly lossId?: string;
   /** Its partitions start in this range. */
   readonly range: TimeRange;
   /** Stores its readable data again. Afterwards checksums and pieces exclude the part, but reads still report the loss. */

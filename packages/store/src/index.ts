@@ -22,6 +22,7 @@ export { StoreError, type StoreErrorCode } from "./errors.ts";
 export { blockMs, blockStart } from "./fragment/block.ts";
 export { FoldedSum } from "./fragment/folded-sum.ts";
 export { type Fragment, fragmentFromSamples, fragmentId, type SampleInput } from "./fragment/fragment.ts";
+export type { Loss, LostCopy } from "./loss/loss.ts";
 export {
   type CompiledMatchers,
   type Condition,

@@ -3,6 +3,18 @@
  *
  * @packageDocumentation
  */
+
+export {
+  describeRange,
+  extentOf,
+  type LossExtent,
+  listedHosts,
+  lossId,
+  lossWithoutCopies,
+  overlaps,
+} from "./loss/loss.ts";
+export { LossLedger } from "./loss/loss-ledger.ts";
+export { type LossRecord, remainingLoss } from "./loss/loss-record.ts";
 export { type PackedRuns, packRuns, unpackRuns } from "./read/packed-runs.ts";
 export { selectByTime } from "./read/select-by-host.ts";
 export { instanceOf, listSubset } from "./read/series-subset.ts";

@@ -1,6 +1,7 @@
 import type { LabelTally } from "./catalogue/label-tally.ts";
 import type { ChangeLog } from "./change-log.ts";
 import type { Fragment } from "./fragment/fragment.ts";
+import type { Loss } from "./loss/loss.ts";
 import type { CompiledMatchers, Matcher } from "./matcher/matcher.ts";
 import type { SeriesColumn, SeriesRun } from "./read/columns.ts";
 import type { MemoryAccount } from "./read/memory-account.ts";
@@ -307,6 +308,8 @@ export interface StoreLimits {
 export interface VerifyOptions {
   /** The read rate limit, which leaves disk bandwidth for other work. Default 8 MiB. */
   readonly bytesPerSecondMax?: number;
+  /** Called with the number of bytes that have been verified so far. */
+  readonly onProgress?: (bytes: number) => void;
   /** Aborts the verification with the signal's reason. */
   readonly signal?: AbortSignal;
 }
@@ -500,4 +503,17 @@ export interface MetricStore extends AsyncDisposable {
    * @throws {StoreError} STORE_UNAVAILABLE if the verification cannot continue
    */
   verify?(options?: VerifyOptions): Promise<VerifyResult>;
+  /**
+   * Lists the losses that the store has detected. Each keeps its id while the store has it. The method is absent if the store cannot
+   * detect any.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  lossRecords?(): Promise<readonly Loss[]>;
+  /**
+   * Stops reporting a loss, after its samples have been restored or given up. Readable samples are kept. An unknown id is ignored.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  endLoss?(id: string): Promise<void>;
 }

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
 import { StoreError } from "../errors.ts";
+import type { Loss } from "../loss/loss.ts";
 import type { MetricStore, Partition } from "../store.ts";
+import { lossMarker } from "./backup-losses.ts";
 import { encodeDocument, type HostDocument } from "./document.ts";
 import { BlockWriter } from "./fragment-block.ts";
 import { encodeFrame, type FrameType, firstChecksum, frameType, preamble } from "./frame.ts";
@@ -8,7 +10,10 @@ import { pack } from "./packed.ts";
 import { type BackupCounts, type BackupHeader, BackupTally } from "./summary.ts";
 
 /** The methods of a store that a backup needs. */
-export type BackupSource = Pick<MetricStore, "kind" | "partitions" | "exportPartition" | "hosts">;
+export type BackupSource = Pick<MetricStore, "kind" | "partitions" | "exportPartition" | "hosts"> & {
+  /** As in `MetricStore`. A source that remembers ended losses also lists those that were found since `foundSinceMs`. */
+  lossRecords?(foundSinceMs?: number): Promise<readonly Loss[]>;
+};
 
 /** Options of {@link createBackup}. */
 export interface CreateBackupOptions extends Pick<BackupHeader, "createdAtMs" | "monVersion" | "documents"> {
@@ -35,7 +40,7 @@ const hostsPerFrame = 500;
  * included fragment may be newer than an omitted one, which is harmless because fragments are independent.
  *
  * A partition that the store cannot read in full (`STORE_CORRUPT`) is backed up as far as it can be read and marked;
- * see {@link BackupCounts.partitionsDamaged}.
+ * see {@link BackupCounts.partitionsDamaged}. The backup also lists the losses that the store has at its start or at its end.
  *
  * @throws {StoreError} any other error of the store; the bytes yielded so far are then not a valid backup
  */
@@ -56,6 +61,7 @@ export async function* createBackup(
     return encoded.bytes;
   };
 
+  const lostBefore = await store.lossRecords?.();
   yield preamble.slice();
   const header = { createdAtMs, monVersion, storeKind: store.kind, storeId, brokerId, documents };
   yield frame(frameType.header, encodeDocument(header));
@@ -63,12 +69,19 @@ export async function* createBackup(
     for await (const block of blocksOf(store, partition, tally))
       yield frame(frameType.fragments, pack(block));
   }
+  // Reading may have revealed damage, and a repair may have ended a loss after its partitions were read.
+  const lost = [...((await store.lossRecords?.(createdAtMs)) ?? []), ...(lostBefore ?? [])];
+  const losses = [...new Map(lost.map((loss) => [loss.id, loss])).values()];
+  for (const { reason } of losses) {
+    tally.addPartition(true);
+    yield frame(frameType.fragments, pack(new BlockWriter(lossMarker).end(reason)));
+  }
   for await (const hosts of metadataOf(store)) {
     tally.hosts += hosts.length;
     yield frame(frameType.hosts, pack(encodeDocument(hosts)));
   }
   const sha256 = digest.digest("hex");
-  yield frame(frameType.trailer, encodeDocument({ ...tally.counts, sha256 }));
+  yield frame(frameType.trailer, encodeDocument({ ...tally.counts, sha256, ...(lostBefore && { losses }) }));
   return tally.counts;
 }
 

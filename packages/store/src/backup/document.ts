@@ -1,3 +1,4 @@
+import { isLoss, type Loss } from "../loss/loss.ts";
 import { invalidAt } from "./backup-error.ts";
 import type { BackupCounts, BackupHeader } from "./summary.ts";
 
@@ -12,6 +13,8 @@ export interface HostDocument {
 /** The content of the last frame: the counts, and a checksum of everything before it. */
 export interface TrailerDocument extends BackupCounts {
   readonly sha256: string;
+  /** Absent if the store, or the release that made the backup, did not track losses. */
+  readonly losses?: readonly Loss[] | undefined;
 }
 
 const textEncoder = new TextEncoder();
@@ -47,17 +50,21 @@ export function decodeHosts(bytes: Uint8Array, offset: number): readonly HostDoc
 
 /** @throws {BackupError} */
 export function decodeTrailer(bytes: Uint8Array, offset: number): TrailerDocument {
-  const { sha256, partitions, partitionsDamaged, fragments, hosts, startMs, endMs } = fieldsOf(bytes, offset);
+  const { sha256, partitions, partitionsDamaged, fragments, hosts, startMs, endMs, losses } = fieldsOf(
+    bytes,
+    offset,
+  );
   const isTrailer =
     typeof sha256 === "string" &&
     typeof partitions === "number" &&
     typeof partitionsDamaged === "number" &&
     typeof fragments === "number" &&
     typeof hosts === "number" &&
+    (losses === undefined || (Array.isArray(losses) && losses.every(isLoss))) &&
     (startMs === null || typeof startMs === "number") &&
     (endMs === null || typeof endMs === "number");
   if (!isTrailer) throw invalidAt(offset, "a trailer", "another document");
-  return { sha256, partitions, partitionsDamaged, fragments, hosts, startMs, endMs };
+  return { sha256, partitions, partitionsDamaged, fragments, hosts, startMs, endMs, losses };
 }
 
 function isHost(value: unknown): value is HostDocument {

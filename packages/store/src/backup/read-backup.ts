@@ -2,6 +2,7 @@ import { blockMs, blockStart } from "../fragment/block.ts";
 import type { Fragment } from "../fragment/fragment.ts";
 import type { Partition } from "../store.ts";
 import { invalidAt } from "./backup-error.ts";
+import { DamagedPartitions, isLossMarker } from "./backup-losses.ts";
 import type { Pieces } from "./byte-source.ts";
 import { decodeHeader, decodeHosts, decodeTrailer, type HostDocument } from "./document.ts";
 import { decodeFragmentBlock, type FragmentBlock } from "./fragment-block.ts";
@@ -63,6 +64,7 @@ export async function verifyBackup(pieces: Pieces): Promise<BackupSummary> {
 class Contents {
   readonly #tally = new BackupTally();
   readonly #damage: string[] = [];
+  readonly #damaged = new DamagedPartitions();
   #fragmentBytes = 0;
   #ids = new IdSum();
   /** The number of fragments read of the current partition. */
@@ -90,18 +92,21 @@ class Contents {
   async close(frame: Frame, header: BackupHeader, frames: FrameReader): Promise<BackupSummary> {
     const { offset, payload } = frame;
     if (this.#partition !== undefined) throw invalidAt(offset, this.#expected, "the trailer");
-    const { sha256, ...told } = decodeTrailer(payload, offset);
+    const { sha256, losses: listed, ...told } = decodeTrailer(payload, offset);
     const { counts } = this.#tally;
     const agrees = Object.entries(counts).every(([name, count]) => told[name as keyof typeof told] === count);
     if (!agrees || sha256 !== frames.sha256())
       throw invalidAt(offset, "a trailer that agrees with what came before", "another");
     await frames.end();
+    const losses = this.#damaged.addTo(listed ?? []);
     return {
       ...counts,
       header,
       bytes: frames.offset,
       fragmentBytes: this.#fragmentBytes,
       damage: this.#damage,
+      ...(losses.length > 0 && { losses }),
+      ...(listed && { tracksLosses: true }),
       sha256,
     };
   }
@@ -135,13 +140,20 @@ class Contents {
     const isWhole =
       end.fragments === this.#fragments && end.idSumHigh === this.#ids.high && end.idSumLow === this.#ids.low;
     if (!isWhole) throw invalidAt(offset, "the fragments that were exported", "others");
-    const { hostId, blockStartMs } = this.#partition!;
     this.#tally.addPartition(end.damage !== "");
-    if (end.damage !== "" && this.#damage.length < damageMax)
-      this.#damage.push(`${hostId}, block ${blockStartMs}: ${end.damage}`);
+    if (end.damage !== "") this.#noteDamage(this.#partition!, end.damage);
     this.#partition = undefined;
     this.#ids = new IdSum();
     this.#fragments = 0;
+  }
+
+  #noteDamage(partition: Partition, reason: string): void {
+    const isMarker = isLossMarker(partition);
+    if (!isMarker) this.#damaged.add(partition);
+    if (this.#damage.length < damageMax)
+      this.#damage.push(
+        isMarker ? reason : `${partition.hostId}, block ${partition.blockStartMs}: ${reason}`,
+      );
   }
 }
 

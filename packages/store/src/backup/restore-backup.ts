@@ -24,7 +24,7 @@ export interface RestoreBackupOptions {
 }
 
 /** The result of a restore. */
-export interface RestoreResult {
+export interface RestoreResult extends Pick<BackupSummary, "losses" | "tracksLosses"> {
   readonly header: BackupHeader;
   /** Partitions of which at least one fragment was restored. */
   readonly partitions: number;
@@ -83,8 +83,16 @@ export async function restoreBackup(
     await parts.return(undefined as never);
     await restore.ended();
   }
-  const { header, bytes, partitionsDamaged } = summary;
-  return { header, bytes, partitionsDamaged, durability: store.durability, ...restore.counts };
+  const { header, bytes, partitionsDamaged, losses, tracksLosses } = summary;
+  return {
+    header,
+    bytes,
+    partitionsDamaged,
+    durability: store.durability,
+    ...restore.counts,
+    ...(losses && { losses }),
+    ...(tracksLosses && { tracksLosses }),
+  };
 }
 
 class Restore {

@@ -1,3 +1,5 @@
+import type { Loss } from "../loss/loss.ts";
+
 /** Where and when a backup was made. */
 export interface BackupHeader {
   /** In milliseconds since the Unix epoch. The backup contains every write that was acknowledged before this time. */
@@ -18,7 +20,10 @@ export interface BackupHeader {
 export interface BackupCounts {
   /** The number of partitions. A partition is one hour of one host. */
   readonly partitions: number;
-  /** Partitions that were partly unreadable when the backup was made. Their readable fragments are included. */
+  /**
+   * Partitions that were partly unreadable when the backup was made, plus an empty one for each loss of the store. Readable fragments
+   * are included. The backup is complete if this is 0.
+   */
   readonly partitionsDamaged: number;
   readonly fragments: number;
   /** Hosts whose metadata is included. */
@@ -37,6 +42,10 @@ export interface BackupSummary extends BackupCounts {
   readonly fragmentBytes: number;
   /** Describes the first hundred damaged partitions. */
   readonly damage: readonly string[];
+  /** What the backup lacks; absent if it is not known to lack anything. */
+  readonly losses?: readonly Loss[];
+  /** Whether the backup was made of a store that lists its losses. Otherwise it may lack samples without saying so. */
+  readonly tracksLosses?: boolean;
   /** SHA-256 of everything before the trailer, in hexadecimal. */
   readonly sha256: string;
 }
