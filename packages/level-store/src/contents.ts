@@ -35,11 +35,12 @@ import {
 } from "./partitions/removal.ts";
 import { Reads } from "./reads.ts";
 import { type Recovered, recover } from "./recovery.ts";
-import { hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
+import { damagedSegmentName, hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
 import { Trim } from "./trim.ts";
 import { Burst } from "./write/burst.ts";
 import { Flusher } from "./write/flusher.ts";
+import { WriteTimes } from "./write/write-times.ts";
 import { Writer } from "./write/writer.ts";
 import { hostOf, type WriterHost } from "./write/writer-host.ts";
 
@@ -82,6 +83,7 @@ export class Contents {
   readonly unreadable: Set<string>;
   readonly journal: Journal;
   readonly writer: Writer;
+  readonly writeTimes: WriteTimes;
   /** Reads the hosts that the catalogue has evicted. */
   readonly stored: StoredHosts;
   readonly segments: SegmentList;
@@ -119,7 +121,8 @@ export class Contents {
     this.database = database;
     this.catalogue = recovered.catalogue;
     this.storeId = recovered.version.storeId;
-    this.unreadable = new Set([...recovered.unreadable, ...recovered.segments.missing]);
+    this.unreadable = new Set(recovered.unreadable);
+    this.writeTimes = new WriteTimes(recovered.lastWriteMs);
     this.segments = recovered.segments;
     this.#burst = new Burst(options.generationBytes / 8);
     this.#hosts = recovered.hosts;
@@ -170,6 +173,7 @@ export class Contents {
       now,
       wait,
       retentionMs: deps.retentionMs,
+      writeTimes: this.writeTimes,
       noteUnreadable: (reason) => this.noteUnreadable(reason),
       onRetry: deps.onMergeRetry,
       signal: this.#end.signal,
@@ -289,7 +293,8 @@ export class Contents {
       for (const { file } of generations) await (await file).sync();
       await this.#batches.append((batch) => {
         if (isNew) batch.put(versionKey, encodeVersion(version));
-        if (wasDamaged) for (const segment of this.segments.all) putSegment(batch, segment);
+        const undated = this.segments.undated.splice(0);
+        for (const segment of wasDamaged ? this.segments.all : undated) putSegment(batch, segment);
         for (const loss of found) batch.put(lossKey(loss), jsonPayload(loss));
       });
       await this.upgrade.attempt();
@@ -315,7 +320,7 @@ export class Contents {
 
   /** What is known to be lost. */
   get losses(): readonly Loss[] {
-    return [...this.#losses, ...this.database.tableLosses.all];
+    return [...this.#losses.filter(({ isEnded }) => !isEnded), ...this.database.tableLosses.all];
   }
 
   /** Why the last flush failed; undefined if it succeeded. */
@@ -325,9 +330,20 @@ export class Contents {
     return `the journal cannot be flushed: ${failureOf(failure, this.database.directory).message}`;
   }
 
-  /** Keeps a message about unreadable data, unless there are many already. */
+  /** Durably removes one of {@link losses}. */
+  endLoss(loss: Loss): Promise<void> {
+    return this.#exclusively(async () => {
+      if (loss.of === "table") return await this.database.tableLosses.remove(loss);
+      const ended = { ...loss, isEnded: true };
+      await this.#batches.append((batch) => batch.put(lossKey(loss), jsonPayload(ended)));
+      this.#losses = this.#losses.map((other) => (other === loss ? ended : other));
+    });
+  }
+
+  /** Keeps a message about unreadable data, unless there are many already. A segment keeps its own. */
   noteUnreadable(reason: string): void {
-    if (this.unreadable.size < unreadableMax) this.unreadable.add(reason);
+    if (damagedSegmentName(reason) === undefined && this.unreadable.size < unreadableMax)
+      this.unreadable.add(reason);
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {

@@ -16,6 +16,7 @@ import {
   type HostUsage,
   type ImportReceipt,
   type LabelCounts,
+  type Loss,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -51,7 +52,7 @@ import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
 import type { BlockDecoder } from "./legacy/block-decoder.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
-import { damagedSegments, lostRanges } from "./partitions/damaged-parts.ts";
+import { damagedParts, listLosses, lostRanges, partWithLoss } from "./partitions/damaged-parts.ts";
 import {
   type ExportDeps,
   exportPartition,
@@ -229,9 +230,12 @@ export class LevelStore implements MetricStore {
     reserve?.checkIfDue();
     if (refusal !== undefined || contents === undefined)
       return fragments.map(() => this.#retry(refusal ?? "the directory is being opened"));
+    // A flush may take some of the fragments before the write has ended.
+    contents.writeTimes.note(fragments, this.#deps.now());
     try {
       return await contents.writer.write(fragments, isLimited, (reason) => this.#retry(reason));
     } finally {
+      contents.writeTimes.note(fragments, this.#deps.now());
       this.changes.note(fragments);
     }
   }
@@ -483,9 +487,24 @@ export class LevelStore implements MetricStore {
     return lostRanges(this.#readable());
   }
 
-  /** The segments that reads, merges or {@link verify} have found damaged. A broker with other copies can replace them. */
+  /** The parts that recovery, reads, merges or {@link verify} have found damaged. A broker with other copies can replace them. */
   damagedParts(): readonly DamagedPart[] {
-    return damagedSegments(this.#readable());
+    return damagedParts(this.#readable());
+  }
+
+  async lossRecords(): Promise<readonly Loss[]> {
+    return await listLosses(this.#readable(), this.#deps.now());
+  }
+
+  /** A damaged segment is replaced by one with its readable samples. */
+  async endLoss(id: string): Promise<void> {
+    const part = partWithLoss(this.#writable(), id);
+    try {
+      await part?.salvage();
+      await part?.discard();
+    } catch (error) {
+      throw this.#readFailure(error);
+    }
   }
 
   async importPartition(
@@ -591,12 +610,19 @@ export class LevelStore implements MetricStore {
     return running;
   }
 
-  async #verify({ bytesPerSecondMax = verifyBytesPerSecond, signal }: VerifyOptions): Promise<VerifyResult> {
+  async #verify({
+    bytesPerSecondMax = verifyBytesPerSecond,
+    onProgress,
+    signal,
+  }: VerifyOptions): Promise<VerifyResult> {
     const contents = this.#readable();
     const wait = this.#deps.wait ?? waitWithTimer;
     const ended = AbortSignal.any([this.#closed.signal, ...(signal === undefined ? [] : [signal])]);
+    let verifiedBytes = 0;
     const pace = async (bytes: number): Promise<void> => {
       ended.throwIfAborted();
+      verifiedBytes += bytes;
+      onProgress?.(verifiedBytes);
       const ms = Math.ceil((bytes * 1_000) / bytesPerSecondMax);
       await (ms < 1 ? nextTurn() : wait(ms, ended));
     };

@@ -39,6 +39,8 @@ export interface Recovered {
   readonly flushedSequence: number;
   /** The unflushed generations of the journal, in order of sequence. */
   readonly generations: readonly Generation[];
+  /** The wall-clock time of the last record in those generations; 0 if there is none. */
+  readonly lastWriteMs: number;
   readonly segments: SegmentList;
   readonly deletes: DeleteRecord;
   readonly hosts: HostRecords<WriterHost>;
@@ -113,7 +115,12 @@ class Recovery {
       highWater: highWater.journal,
       acknowledged,
     });
-    const segments = await SegmentList.load(this.#database, this.#deps.cacheBytes, this.#noteUnreadable);
+    const segments = await SegmentList.load(
+      this.#database,
+      this.#deps.cacheBytes,
+      nowMs,
+      this.#noteUnreadable,
+    );
     let deletes: DeleteRecord = {};
     for await (const [, payload] of this.#records(space.deletes, "deletes")) deletes = jsonOfPayload(payload);
     await this.#load();
@@ -122,7 +129,7 @@ class Recovery {
     if (!isWhole) {
       await this.#readBack(this.#catalogue.evicted.ids());
       await this.#completeFromChunks();
-      await segments.adoptUnlisted();
+      await segments.adoptUnlisted(nowMs);
       await this.#completeFromSegments(segments);
     }
     await this.#readBack([...new Set(journal.files.flatMap(hostIdsIn))]);
@@ -138,6 +145,7 @@ class Recovery {
       highWater,
       flushedSequence: position.settled,
       generations,
+      lastWriteMs: journal.lastWriteMs,
       segments,
       deletes,
       hosts: this.#hosts,

@@ -299,6 +299,6 @@ export class StoreDirectory {
 
 function damageOf(contents: Contents): readonly string[] {
   const { losses, unreadable, segments } = contents;
-  for (const reason of unreadable) if (segments.isObsolete(reason)) unreadable.delete(reason);
-  return [...losses.map(describeLoss), ...unreadable];
+  const ofSegments = segments.all.flatMap(({ damage, trailerDamage }) => damage ?? trailerDamage ?? []);
+  return [...losses.map(describeLoss), ...ofSegments, ...unreadable];
 }

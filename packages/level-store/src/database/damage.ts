@@ -19,6 +19,8 @@ export interface Loss {
   readonly endMs: number;
   /** What was lost, as text, when it is known in more detail. */
   readonly what?: string;
+  /** Whether the loss is no longer reported. The record stays, or the next open would find its gap again. */
+  readonly isEnded?: boolean;
 }
 
 /** The commit just before or after a gap. */

@@ -73,6 +73,14 @@ export class TableLosses {
     }
   }
 
+  /** Removes one of {@link all} from its note. */
+  async remove(loss: Loss): Promise<void> {
+    for (const [name, note] of this.#notes) {
+      if (note.losses.includes(loss))
+        await this.#write(name, { ...note, losses: note.losses.filter((other) => other !== loss) });
+    }
+  }
+
   async #write(name: string, note: Note): Promise<void> {
     const noteName = name + extension;
     await writeDurably(join(this.#directory, noteName), sealed(keyOf(noteName), jsonPayload(note)));

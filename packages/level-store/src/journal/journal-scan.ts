@@ -32,6 +32,8 @@ export interface JournalScan {
   /** Gaps that are not yet on record. */
   readonly found: readonly Loss[];
   readonly position: JournalPosition;
+  /** The wall-clock time of the last unflushed record that has samples; 0 if there is none. */
+  readonly lastWriteMs: number;
   /** The greatest ordinal of a file. */
   readonly lastOrdinal: number;
 }
@@ -92,6 +94,7 @@ export async function scanJournal(files: JournalFiles, known: JournalKnowledge):
     files: found,
     found: scan.gaps.flatMap((gap) => unrecordedLosses("journal", gap, known.onRecord)),
     position: { lastSequence: scan.lastSequence, recent: scan.recent },
+    lastWriteMs: scan.lastWriteMs,
     lastOrdinal: read.at(-1)?.head.ordinal ?? 0,
   };
 }
@@ -101,6 +104,7 @@ class Scan {
   readonly gaps: Gap[] = [];
   readonly recent = new RecentInstants();
   lastSequence: number;
+  lastWriteMs = 0;
   #last: Neighbour | undefined;
 
   constructor(flushed: number) {
@@ -113,6 +117,7 @@ class Scan {
     this.recent.add(head.own);
     this.lastSequence = head.sequence;
     this.#last = head;
+    if (head.own.minMs <= head.own.maxMs) this.lastWriteMs = Math.max(this.lastWriteMs, head.wallMs);
   }
 
   /** Records that a sequence number was written; records up to it that were not seen are a gap. */

@@ -9,7 +9,7 @@ import type { Database, Entry, KeyRange } from "../database/database.ts";
 import type { FormatUpgrade } from "../database/format-upgrade.ts";
 import { space } from "../database/key.ts";
 import type { Generation } from "../head/generation.ts";
-import { rangeOfWindow, type SegmentInfo } from "../segments/format.ts";
+import { rangeOfSegment, rangeOfWindow, type SegmentInfo, segmentDamage } from "../segments/format.ts";
 import type { SegmentOutput } from "../segments/segment-builder.ts";
 import {
   deleteSegment,
@@ -22,6 +22,7 @@ import {
 } from "../segments/segment-list.ts";
 import { visibleHours } from "../segments/visibility.ts";
 import type { ChunkMaker } from "../threads/chunk-maker.ts";
+import type { WriteTimes } from "../write/write-times.ts";
 import { backlogOf, nextMerge, type PlannedMerge } from "./merge-plan.ts";
 import type { MergeInput } from "./merge-segments.ts";
 
@@ -31,6 +32,7 @@ export interface MergerDeps {
   readonly segments: SegmentList;
   readonly upgrade: FormatUpgrade;
   readonly maker: ChunkMaker;
+  readonly writeTimes: WriteTimes;
   readonly now: () => number;
   readonly wait: (ms: number, signal: AbortSignal) => Promise<void>;
   readonly retentionMs: () => number;
@@ -121,9 +123,9 @@ export class Merger {
 
   /** Writes a generation to segments. Until the generation leaves the head, reads fold its samples with their copies. */
   async flush(generation: Generation): Promise<void> {
-    const { maker, now } = this.#deps;
+    const { maker, now, writeTimes } = this.#deps;
     const { segments } = await maker.flushToSegments(generation, now(), this.#output());
-    await this.#add(segments);
+    await this.#add(segments, (info) => writeTimes.lastIn(rangeOfSegment(info)));
     this.#count(resultOf(generation.bytes, segments));
     this.#wake();
   }
@@ -282,7 +284,7 @@ export class Merger {
       const { info } = segment;
       if (!(await this.#hasRoom(info.bytes, "repairing")))
         throw new StoreError("STORE_UNAVAILABLE", this.pause!);
-      segment.isDamaged = true;
+      segment.noteDamage(segmentDamage(info.name, "its repair has not finished").message);
       const { segments: salvaged } = await maker.rewrite({
         kind: "merge",
         output: this.#output(),
@@ -291,12 +293,12 @@ export class Merger {
         skipsDamage: true,
         cancelled: this.#cancelled,
       });
-      await this.#add(salvaged);
+      await this.#add(salvaged, () => info.lastWriteMs!);
       segment.isSalvaged = true;
     });
   }
 
-  /** Deletes a salvaged segment, after other copies have replaced what it lost. */
+  /** Deletes a salvaged segment, when its loss has ended. */
   discard(segment: Segment): Promise<void> {
     return this.#inTurn(async () => {
       const { batches, segments } = this.#deps;
@@ -358,7 +360,7 @@ export class Merger {
   }
 
   async #merge({ inputs, level }: PlannedMerge<Segment>): Promise<PackResult | undefined> {
-    const { maker, batches, segments, noteUnreadable } = this.#deps;
+    const { maker, batches, segments } = this.#deps;
     const bytesBefore = sumOf(inputs.map(({ info }) => info));
     // A single segment is rewritten to free space, so that must not wait for much of it.
     const leftBytes = inputs.length === 1 ? batchBytes : this.#deps.reserveBytes();
@@ -378,12 +380,10 @@ export class Merger {
       });
     if (result === undefined) return nothing;
     const { segments: merged, damaged } = result;
-    for (const { index, reason } of damaged) {
-      inputs[index]!.isDamaged = true;
-      noteUnreadable(reason);
-    }
+    for (const { index, reason } of damaged) inputs[index]!.noteDamage(reason);
     if (damaged.length > 0) return nothing;
-    const added = merged.map((info) => segments.create(info));
+    const lastWriteMs = Math.max(...inputs.map(({ info }) => info.lastWriteMs!));
+    const added = merged.map((info) => segments.create(info, lastWriteMs));
     await batches.append((batch) => {
       for (const segment of added) putSegment(batch, segment);
       for (const segment of inputs) deleteSegment(batch, segment);
@@ -419,6 +419,7 @@ export class Merger {
     const left = new Set(damaged.map(({ index }) => index));
     await this.#add(
       segments,
+      () => this.#deps.now(),
       keys.filter((_, index) => !left.has(index)),
     );
     const next = Uint8Array.of(...keys.at(-1)!, 0);
@@ -451,9 +452,13 @@ export class Merger {
   }
 
   /** Adds segments, and deletes the chunks that they replace. */
-  async #add(infos: readonly SegmentInfo[], chunkKeys: readonly Uint8Array[] = []): Promise<void> {
+  async #add(
+    infos: readonly SegmentInfo[],
+    lastWriteMsOf: (info: SegmentInfo) => number,
+    chunkKeys: readonly Uint8Array[] = [],
+  ): Promise<void> {
     const { segments, batches } = this.#deps;
-    const added = infos.map((info) => segments.create(info));
+    const added = infos.map((info) => segments.create(info, lastWriteMsOf(info)));
     // The segments must be visible before the chunks disappear. Batches are written in order, so later ones cannot overtake
     // this.
     segments.replace([], added);

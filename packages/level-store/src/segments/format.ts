@@ -30,6 +30,8 @@ export interface SegmentInfo extends Window {
   readonly trailerBytes: number;
   /** It lets queries and the merge plan pass over the segment without reading its directory. A record may lack it. */
   readonly summary?: SegmentSummary;
+  /** No sample of the segment was written to the store after this wall-clock time. The list of segments adds it. */
+  readonly lastWriteMs?: number;
 }
 
 export interface SegmentSummary {
@@ -84,6 +86,12 @@ export function windowOf(blockStartMs: number, hours: number): Window {
 /** The timestamps that a window can hold. Its last blocks end up to an hour after it. */
 export function rangeOfWindow({ startHour, hours }: Window): { startMs: number; endMs: number } {
   return { startMs: startHour * blockMs, endMs: (startHour + hours + 1) * blockMs - 1 };
+}
+
+/** The timestamps that a segment may have. */
+export function rangeOfSegment(info: SegmentInfo): { startMs: number; endMs: number } {
+  const { summary } = info;
+  return summary === undefined ? rangeOfWindow(info) : { startMs: summary.minMs, endMs: summary.maxMs };
 }
 
 export function summaryOf(targets: number, hosts: Iterable<Omit<SegmentSummary, "targets">>): SegmentSummary {

@@ -30,6 +30,6 @@ export async function scrub(
       return segment.noteDamagedBlock();
   }
   if (await areSound(file.trailers)) return undefined;
-  segment.hasDamagedTrailer = true;
-  return `segments/${segment.info.name}: one copy of the directory is damaged`;
+  segment.trailerDamage = `segments/${segment.info.name}: one copy of the directory is damaged`;
+  return segment.trailerDamage;
 }

@@ -1,13 +1,14 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, readdir, rm } from "node:fs/promises";
+import { mkdir, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { syncDirectory } from "@mon/base/node";
 import { blockMs, type Deletion, type Partition, StoreError, type TimeRange } from "@mon/store";
+import { describeRange } from "@mon/store/internal";
 import type { Batch } from "../database/batch.ts";
 import type { Database } from "../database/database.ts";
-import { endOfSpace, hostKey, maxInstantMs, singleKey, space } from "../database/key.ts";
+import { endOfSpace, hostKey, singleKey, space } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload, unseal } from "../database/record.ts";
-import { hourOf, rangeOfWindow, type SegmentInfo, segmentDamage } from "./format.ts";
+import { hourOf, rangeOfSegment, type SegmentInfo, segmentDamage } from "./format.ts";
 import { createCaches, type SegmentCaches, SegmentFile, unreadableFile } from "./segment-file.ts";
 import type { Directory } from "./segment-index.ts";
 import { Tombstone } from "./tombstone.ts";
@@ -22,10 +23,10 @@ export class Segment implements Hidden {
   removedPartitions = 0;
   /** The deletes that hide samples of the file, until it is rewritten. The list is replaced, never changed. */
   tombstones: readonly Tombstone[] = [];
-  /** A damaged segment is left out of merges, which would hide the loss. */
-  isDamaged = false;
-  /** Whether one copy of the directory is damaged, which loses nothing. */
-  hasDamagedTrailer = false;
+  /** Describes the first damage that was found. */
+  damage: string | undefined;
+  /** Describes damage to one copy of the directory, which loses nothing. */
+  trailerDamage: string | undefined;
   /**
    * Whether the readable data was copied to another segment. This one then stays only to report the loss until it is repaired.
    */
@@ -38,10 +39,13 @@ export class Segment implements Hidden {
     this.file = file;
   }
 
+  /** A damaged segment is left out of merges, which would hide the loss. */
+  get isDamaged(): boolean {
+    return this.damage !== undefined;
+  }
+
   overlaps({ startMs, endMs }: TimeRange): boolean {
-    const { summary } = this.info;
-    if (summary !== undefined) return summary.minMs <= endMs && summary.maxMs >= startMs;
-    const own = rangeOfWindow(this.info);
+    const own = rangeOfSegment(this.info);
     return own.startMs <= endMs && own.endMs >= startMs;
   }
 
@@ -52,25 +56,20 @@ export class Segment implements Hidden {
       return await this.file.directory();
     } catch (error) {
       if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
-      this.isDamaged = true;
-      onDamage?.(this.describeLoss(error.message));
+      const damage = this.noteDamage(error.message);
+      onDamage?.(damage);
       return undefined;
     }
   }
 
-  /** Adds the times that damage may have affected to its description. */
-  describeLoss(damage: string): string {
-    const { startMs, endMs } = rangeOfWindow(this.info);
-    const [from, to] = [startMs, endMs].map(
-      (ms) => new Date(Math.max(-maxInstantMs, Math.min(ms, maxInstantMs))),
-    );
-    return `${damage}; samples from ${from!.toISOString()} to ${to!.toISOString()} may be missing`;
+  /** Marks the segment as damaged. @returns a description of the loss, which is the same for all its damage */
+  noteDamage(cause: string): string {
+    this.damage ??= describeRange(cause, rangeOfSegment(this.info)).reason;
+    return this.damage;
   }
 
-  /** Marks the segment as damaged. @returns a description of the loss */
   noteDamagedBlock(): string {
-    this.isDamaged = true;
-    return this.describeLoss(segmentDamage(this.info.name, "a block does not pass its checksum").message);
+    return this.noteDamage(segmentDamage(this.info.name, "a block does not pass its checksum").message);
   }
 
   /** Hides hours of a host, given as one bit each. */
@@ -107,8 +106,8 @@ export class SegmentList {
   /** Files that were in the folder at opening, and not in the list. */
   #unlisted: string[] = [];
   #lastJob = 0;
-  /** Descriptions of the listed segments whose files were missing at opening. */
-  readonly missing: string[] = [];
+  /** The segments whose records had no `lastWriteMs`, because an earlier release wrote them. */
+  readonly undated: Segment[] = [];
 
   private constructor(directory: string, cacheBytes: number) {
     this.folder = join(directory, "segments");
@@ -119,13 +118,15 @@ export class SegmentList {
   static async load(
     database: Database,
     cacheBytes: number,
+    nowMs: number,
     onDamage: (reason: string) => void,
   ): Promise<SegmentList> {
     const list = new SegmentList(database.directory, cacheBytes);
     const byName = new Map<string, Segment>();
     for await (const record of records<SegmentRecord>(database, space.segment, onDamage)) {
       const { trimmedMs, deletions = [], ...info } = record;
-      const segment = list.create(info);
+      const segment = list.create(info, info.lastWriteMs ?? (await list.#modifiedMs(info.name)) ?? nowMs);
+      if (info.lastWriteMs === undefined) list.undated.push(segment);
       segment.trimmedMs = trimmedMs ?? segment.trimmedMs;
       segment.tombstones = deletions.map((deletion) => new Tombstone(deletion));
       byName.set(info.name, segment);
@@ -141,9 +142,7 @@ export class SegmentList {
     const present = new Set(files);
     for (const segment of byName.values()) {
       const { name } = segment.info;
-      if (present.has(name)) continue;
-      segment.isDamaged = true;
-      list.missing.push(segment.describeLoss(unreadableFile(name).message));
+      if (!present.has(name)) segment.noteDamage(unreadableFile(name).message);
     }
     for (const name of [...list.#unlisted, ...byName.keys()])
       list.#lastJob = Math.max(list.#lastJob, Number(fileName.exec(name)![1]));
@@ -154,10 +153,12 @@ export class SegmentList {
     return this.#segments;
   }
 
-  /** Whether a description of damage is about a segment that has left the list, by a repair or by retention. */
-  isObsolete(damage: string): boolean {
-    const name = damagedSegmentName(damage);
-    return name !== undefined && !this.#segments.some(({ info }) => info.name === name);
+  /** Returns when a file was last modified, or undefined if it is missing. */
+  #modifiedMs(name: string): Promise<number | undefined> {
+    return stat(join(this.folder, name)).then(
+      ({ mtimeMs }) => Math.ceil(mtimeMs),
+      () => undefined,
+    );
   }
 
   /** Returns a number for the names of new files. */
@@ -166,15 +167,15 @@ export class SegmentList {
   }
 
   /** Makes a segment that is not in the list yet. */
-  create(info: SegmentInfo): Segment {
-    return new Segment(new SegmentFile(this.folder, info, this.#caches));
+  create(info: SegmentInfo, lastWriteMs: number): Segment {
+    return new Segment(new SegmentFile(this.folder, { ...info, lastWriteMs }, this.#caches));
   }
 
   /** Adds the unlisted files to the list, after LevelDB may have lost records. Samples that are there twice are folded by reads. */
-  async adoptUnlisted(): Promise<void> {
+  async adoptUnlisted(nowMs: number): Promise<void> {
     for (const name of this.#unlisted.splice(0)) {
       try {
-        this.replace([], [this.create(await SegmentFile.describe(this.folder, name))]);
+        this.replace([], [this.create(await SegmentFile.describe(this.folder, name), nowMs)]);
       } catch (error) {
         // A crash has interrupted the writing of that file.
         if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;

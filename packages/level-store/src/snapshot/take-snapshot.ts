@@ -17,7 +17,7 @@ export interface SnapshotData {
 }
 
 export interface SegmentState
-  extends Pick<Segment, "info" | "trimmedMs" | "removed" | "isDamaged" | "isSalvaged"> {
+  extends Pick<Segment, "info" | "trimmedMs" | "removed" | "damage" | "isSalvaged"> {
   readonly deletions: readonly Deletion[];
 }
 
@@ -32,9 +32,8 @@ export async function takeSnapshot(
   const segments = pinned.segments.map(stateOf);
   const held = new HeldMemory(memory);
   const release = (damage: readonly string[]): void => {
-    for (const reason of damage) deps.noteUnreadable(reason);
-    const names = damage.map(damagedSegmentName);
-    for (const segment of pinned.segments) segment.isDamaged ||= names.includes(segment.info.name);
+    for (const segment of pinned.segments)
+      segment.damage ??= damage.find((reason) => damagedSegmentName(reason) === segment.info.name);
     held.release();
     pinned[Symbol.dispose]();
   };
@@ -60,7 +59,7 @@ export async function takeSnapshot(
   }
 }
 
-function stateOf({ info, trimmedMs, removed, isDamaged, isSalvaged, tombstones }: Segment): SegmentState {
+function stateOf({ info, trimmedMs, removed, damage, isSalvaged, tombstones }: Segment): SegmentState {
   const deletions = tombstones.map(({ deletion }) => deletion);
-  return { info, trimmedMs, removed: new Map(removed), isDamaged, isSalvaged, deletions };
+  return { info, trimmedMs, removed: new Map(removed), damage, isSalvaged, deletions };
 }
