@@ -13,6 +13,7 @@ import {
   type HostUsage,
   type ImportReceipt,
   type LabelCounts,
+  type Loss,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -431,6 +432,14 @@ export class RedisStore implements MetricStore {
       warnings: servers.facts().flatMap(warningsOf),
       ...ofServers,
     };
+  }
+
+  async lossRecords(): Promise<readonly Loss[]> {
+    return this.#usable().watch.losses;
+  }
+
+  async endLoss(id: string): Promise<void> {
+    await this.#usable().watch.endLoss(id);
   }
 
   /** Returns the health of each primary, on which {@link stats} is based. The list is empty while the store is not open. */

@@ -56,6 +56,12 @@ it("warns of snapshots alone, and names what is missing after a server fell back
   expect(await missingOf(store, lostMs - 3_600_000, lostMs - 1_800_000)).toEqual([]);
   // Others know it, too.
   expect(await missingOf(await open(deployment), lostMs, lostMs)).toHaveLength(1);
+  const [loss] = await store.lossRecords();
+  await store.endLoss(loss!.id);
+  expect([await store.lossRecords(), await missingOf(await open(deployment), lostMs, lostMs)]).toEqual([
+    [],
+    [],
+  ]);
 });
 
 it("names what was lost while no process was running", async () => {

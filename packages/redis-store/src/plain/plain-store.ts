@@ -11,6 +11,7 @@ import {
   type HostsRequest,
   type HostUsage,
   type ImportReceipt,
+  type Loss,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -315,6 +316,16 @@ export class PlainRedisStore implements MetricStore {
     const [ofServers] = await Promise.all([this.#watch.stats(), counted]);
     const warnings = this.servers.facts().flatMap(warningsOf);
     return { ...this.#counter.counts, ...ofServers, conflicts: this.#conflicts, warnings };
+  }
+
+  async lossRecords(): Promise<readonly Loss[]> {
+    this.#assertOpen();
+    return this.#watch.losses;
+  }
+
+  async endLoss(id: string): Promise<void> {
+    this.#assertOpen();
+    await this.#watch.endLoss(id);
   }
 
   /** Returns the health of each primary; empty while the store is not open. */

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
-import type { StoreStats, TimeRange } from "@mon/store";
+import { allTime, type Loss, type StoreStats, type TimeRange } from "@mon/store";
+import { lossId } from "@mon/store/internal";
 import type { KeySpace } from "../keys/key-space.ts";
 import { type ServerHealth, ServerHealthWatch } from "../upkeep/server-health.ts";
 import type { ServerCommands } from "./server-commands.ts";
@@ -60,7 +61,7 @@ export class ServerWatch {
   readonly #marks: StoreMarks;
   readonly #writeMarks: WriteMarks;
   readonly #health: ServerHealthWatch;
-  readonly #emptied: string[] = [];
+  #emptied: Loss[] = [];
 
   constructor({ servers, keys, layout, copies }: WatchedStore, deps: ServerWatchDeps) {
     this.#servers = servers;
@@ -72,7 +73,7 @@ export class ServerWatch {
       newStoreId: () => randomBytes(8).toString("hex"),
       cluster: deps.cluster ?? (() => ""),
       onEmptied: (report) => {
-        this.#noteEmptied(report.emptied);
+        this.#noteEmptied(report.emptied, report.store);
         deps.onEmptied?.(report);
       },
     });
@@ -94,7 +95,11 @@ export class ServerWatch {
   async start(): Promise<void> {
     const { store } = await this.#marks.start();
     const { lastStoreId = store } = this.#deps;
-    if (store !== lastStoreId) this.#noteEmptied(this.#servers.primaries().map(({ name }) => name));
+    if (store !== lastStoreId)
+      this.#noteEmptied(
+        this.#servers.primaries().map(({ name }) => name),
+        lastStoreId,
+      );
     await this.#writeMarks.start();
   }
 
@@ -149,6 +154,24 @@ export class ServerWatch {
       .map(describeGap);
   }
 
+  /** The servers that came back empty, and the writes that servers have lost. */
+  get losses(): Loss[] {
+    const gaps = this.#writeMarks.gaps.map((gap) => ({
+      id: lossId(gap),
+      reason: describeGap(gap),
+      range: { startMs: gap.startMs, endMs: gap.endMs },
+      copies: [{ storeId: this.storeId ?? "", brokerId: "", lastWriteMs: gap.endMs }],
+      copiesNeeded: 1,
+    }));
+    return [...this.#emptied, ...gaps];
+  }
+
+  /** Removes one of {@link losses}. @throws {StoreError} STORE_UNAVAILABLE */
+  async endLoss(id: string): Promise<void> {
+    this.#emptied = this.#emptied.filter((loss) => loss.id !== id);
+    await this.#writeMarks.removeGaps((gap) => lossId(gap) === id);
+  }
+
   health(): Promise<readonly ServerHealth[]> {
     return this.#health.look();
   }
@@ -158,7 +181,7 @@ export class ServerWatch {
     const primaries = await this.#health.look();
     const problems = primaries.flatMap(({ problem }) => problem ?? []);
     const isDown = primaries.length > 0 && problems.length === primaries.length;
-    const lost = [...this.#emptied, ...this.#writeMarks.gaps.map(describeGap)];
+    const lost = this.losses.map(({ reason }) => reason);
     return {
       bytes: primaries.reduce((sum, { usedBytes }) => sum + usedBytes, 0),
       damage: isDown ? lost : [...problems, ...lost],
@@ -166,10 +189,17 @@ export class ServerWatch {
     };
   }
 
-  #noteEmptied(names: readonly string[]): void {
+  #noteEmptied(names: readonly string[], storeId: string): void {
     for (const name of names) {
       const message = `redis at ${name} came back without the data it had`;
-      this.#emptied.push(message);
+      const nowMs = this.#deps.now();
+      this.#emptied.push({
+        id: lossId(name, nowMs),
+        reason: message,
+        range: { ...allTime, endMs: nowMs },
+        copies: [{ storeId, brokerId: "", lastWriteMs: this.#writeMarks.writtenAtMs || nowMs }],
+        copiesNeeded: 1,
+      });
       if (this.#emptied.length > emptiedMax) this.#emptied.shift();
       this.#deps.logger?.warn({ server: name }, message);
     }

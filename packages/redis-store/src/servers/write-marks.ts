@@ -88,6 +88,27 @@ export class WriteMarks {
     return [...this.#gaps.values()].flat();
   }
 
+  /** The time of this process's last acknowledged write, or of its predecessor's last mark; 0 if there was neither. */
+  get writtenAtMs(): number {
+    return this.#writtenAtMs;
+  }
+
+  /** Deletes gaps from their servers. @throws {ServerError} */
+  async removeGaps(matches: (gap: Gap) => boolean): Promise<void> {
+    const { servers, gapsKey } = this.#deps;
+    for (const [tag, gaps] of this.#gaps) {
+      const members = gaps.filter(matches).map((gap) => JSON.stringify(gap));
+      if (members.length === 0) continue;
+      await servers.send(tag, [["SREM", gapsKey(tag), ...members]]);
+      // A check that is under way may have read them before.
+      await this.#looking;
+      this.#gaps.set(
+        tag,
+        this.#gaps.get(tag)!.filter((gap) => !matches(gap)),
+      );
+    }
+  }
+
   /** Runs the first check, and starts the periodic ones. */
   async start(): Promise<void> {
     this.#deps.servers.on("changed", this.#onChanged);
