@@ -22,6 +22,8 @@ export interface MigrationDeps {
   readonly retentionMs: (hostId: string) => number;
   /** Called before the switch, to check that the source is no longer needed. For example, its queue may have to be drained. */
   readonly isReady?: () => Promise<boolean>;
+  /** Called with each partition that the source cannot read in full. The target will not know that it lacks samples. */
+  readonly onDamage?: (partition: Partition, reason: string) => Promise<void>;
 }
 
 /** Options of a {@link Migration}. */
@@ -134,7 +136,10 @@ export class Migration {
       }
       await this.#verifyAll();
       await this.#retried(() => copyMetadata(store, target, signal));
+      // A loss may have left no partition to copy.
+      for (const { reason } of await this.#retried(() => store.lossRecords())) this.#meter.damaged(reason);
       for (;;) {
+        await this.#repairTarget();
         await this.#copyNoted(mirror);
         const switchedAtMs = clock.now();
         const commit = (): Promise<void> => this.#commit(switchedAtMs);
@@ -187,6 +192,18 @@ export class Migration {
       await this.#each(partitions, (partition) => this.#verify(partition));
       await this.#save({});
     }
+  }
+
+  /** If the target has lost data during the migration, copies it again. Such a loss must not be reported after the switch. */
+  async #repairTarget(): Promise<void> {
+    const { store, target } = this.#deps;
+    const all = await this.#retried(async () => (await target.lossRecords?.()) ?? []);
+    const losses = all.filter(({ range }) => range.endMs >= this.#record.startedAtMs);
+    if (losses.length === 0) return;
+    // This comes first, because a damaged part may still answer reads from a cache.
+    for (const { id } of losses) await this.#retried(async () => target.endLoss?.(id));
+    await this.#verifyAll();
+    await this.#retried(() => copyMetadata(store, target, this.#end.signal));
   }
 
   /** Copies the partitions whose dual writes failed or were skipped, until none are left. */
@@ -263,6 +280,7 @@ export class Migration {
       // Corrupt data is reported and skipped, and the rest is moved.
       if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
       this.#meter.damaged(`${partition.hostId}, block ${partition.blockStartMs}: ${error.message}`);
+      await this.#deps.onDamage?.(partition, error.message);
     }
   }
 

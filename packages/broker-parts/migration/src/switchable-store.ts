@@ -14,6 +14,7 @@ import {
   type HostUsage,
   type ImportReceipt,
   type LabelCounts,
+  type Loss,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -235,6 +236,14 @@ export class SwitchableStore implements MetricStore {
 
   #stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
     return HeldStore.stream(() => this.#held, work);
+  }
+
+  async lossRecords(): Promise<readonly Loss[]> {
+    return (await this.#held.use(async (store) => store.lossRecords?.())) ?? [];
+  }
+
+  async endLoss(id: string): Promise<void> {
+    await this.#held.use(async (store) => store.endLoss?.(id));
   }
 
   stats(): Promise<StoreStats> {

@@ -6,6 +6,7 @@ import {
   Kind,
   MemoryStore,
   type MetricStore,
+  StoreError,
 } from "@mon/store";
 import { expect, it } from "vitest";
 import { type Clock, Migration, type MigrationRecord, SwitchableStore } from "../src/index.ts";
@@ -141,4 +142,41 @@ it("has not noted a switch that did not take place", async () => {
   await expect(new Migration(deps, record).run()).rejects.toThrow("EIO");
   expect(store.current).not.toBe(target);
   expect(noted?.phase).toBe("verifying");
+});
+
+it("copies again what the target loses after it was verified, and ends that loss", async () => {
+  await using store = new SwitchableStore(new MemoryStore(), clock);
+  const target: MetricStore = new MemoryStore();
+  await Promise.all([store.open(), target.open()]);
+  await store.write([fragmentOf("web-1", clock.now())]);
+  const ended: string[] = [];
+  target.endLoss = async (id) => void ended.push(id);
+  target.lossRecords = async () => {
+    await target.trim(clock.now() + 2 * blockMs);
+    return [
+      { id: "emptied", reason: "", range: { startMs: 0, endMs: clock.now() }, copies: [], copiesNeeded: 1 },
+    ];
+  };
+  await new Migration({ store, target, journal, clock, retentionMs: () => retentionMs }, record).run();
+  expect([ended, await target.latest(["web-1"])]).toMatchObject([["emptied"], [{ lastSeenMs: clock.now() }]]);
+});
+
+it("reports a partition that the source cannot read in full", async () => {
+  class DamagedStore extends MemoryStore {
+    override async *exportPartition(...args: Parameters<MetricStore["exportPartition"]>) {
+      yield* super.exportPartition(...args);
+      throw new StoreError("STORE_CORRUPT", "a bad chunk");
+    }
+  }
+  await using store = new SwitchableStore(new DamagedStore(), clock);
+  const target = new MemoryStore();
+  await Promise.all([store.open(), target.open()]);
+  await store.write([fragmentOf("web-1", clock.now())]);
+  const reported: unknown[] = [];
+  const onDamage = async (...args: unknown[]) => void reported.push(args);
+  await new Migration(
+    { store, target, journal, clock, retentionMs: () => retentionMs, onDamage },
+    record,
+  ).run();
+  expect(reported).toMatchObject([[{ hostId: "web-1" }, "a bad chunk"]]);
 });
