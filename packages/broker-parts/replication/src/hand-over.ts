@@ -5,6 +5,7 @@ import type { Partition } from "@mon/store";
 import { atOnce } from "./at-once.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
+import { isGone, oldHolders } from "./old-holders.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import { retentionOf } from "./retention.ts";
@@ -15,12 +16,22 @@ import { Placement } from "./topology.ts";
 /** Proposes a command to the cluster. Rejects if it was not committed, or if the outcome is unknown. */
 export type Propose = (command: ClusterCommand) => Promise<void>;
 
+/** Checks the old holders after their data has been copied, and before the new ring may take effect. */
+export interface HandOverAudit {
+  /** @returns the holders that could not be asked, and those that have lost samples */
+  checkChange(
+    rings: Rings,
+  ): Promise<{ readonly silent: readonly string[]; readonly damaged: readonly string[] }>;
+}
+
 export interface HandOverDeps {
   readonly nodeId: string;
   readonly book: RingView;
   readonly server: ReplicaServer;
   readonly copier: Copier;
   readonly propose: Propose;
+  /** Records what the ring change loses. Without it, damage in the old holders is not considered. */
+  readonly audit?: HandOverAudit | undefined;
   readonly clock: Clock;
   /** The cluster's time, in milliseconds since the Unix epoch. */
   readonly clusterTimeMs: () => number;
@@ -182,13 +193,16 @@ export class HandOver {
         }
       }
     });
+    // Copying may have made a holder find damage, so this comes last.
+    const { silent = [], damaged = [] } = (await this.#deps.audit?.checkChange(rings)) ?? {};
+    for (const holder of silent) absent.add(holder);
     const awaited = [...absent].filter((holder) => !isGone(rings, change, holder));
     if (awaited.length === 0) return note();
     // While fewer holders than a write quorum are missing, every acknowledged fragment is on a holder that responded (R23).
-    // Removed members count as missing too, because the only other copy of their data may be on a member that is absent now.
+    // Removed and damaged members count as missing too, because the only other copy of their data may be on an absent member.
     const gone = [...oldHolders(rings)].filter((holder) => isGone(rings, change, holder)).length;
     const quorum = Math.min(...[rings, ...rings.past].map(({ ring }) => new Placement(ring).quorumMin));
-    if (awaited.length + gone < quorum) return note();
+    if (new Set([...awaited, ...damaged]).size + gone < quorum) return note();
     throw new ReplicationError(
       "REPLICATION_PEER_SILENT",
       `too many of the members that hold the data do not answer: ${awaited.join(", ")}`,
@@ -258,20 +272,6 @@ export class HandOver {
 
 function nameOf(holder: string, { hostId, blockStartMs }: Partition): string {
   return `${holder}/${hostId}/${blockStartMs}`;
-}
-
-/** Returns the members that may hold older data: those of the current ring, and those of past rings until they are cleared. */
-function oldHolders({ ring, past }: Rings): Set<string> {
-  return new Set([...ring.members.map(({ id }) => id), ...past.flatMap(({ uncleared }) => uncleared)]);
-}
-
-/** Whether a member is dead and being removed. Copying does not wait for it, and data that only it held is lost. */
-function isGone({ members, wishes = [] }: Rings, { wish }: RingChange, nodeId: string): boolean {
-  const state = members.get(nodeId)?.state;
-  if (state === undefined) return true;
-  const isRemoved = [wish, ...wishes].some((each) => each.kind === "remove" && each.nodeId === nodeId);
-  // A dead member returns to `joining` when the change that added it is aborted.
-  return isRemoved && (state === "down" || state === "joining");
 }
 
 /** Whether an error ends this attempt (a new epoch, an abort or a local failure), rather than marking one source as absent. */

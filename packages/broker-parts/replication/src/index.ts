@@ -25,6 +25,7 @@ export { DeleteApplier, type DeleteApplierDeps, type MarkedStore } from "./delet
 export { ReplicationError, type ReplicationErrorCode } from "./errors.ts";
 export {
   HandOver,
+  type HandOverAudit,
   type HandOverDeps,
   type HandOverOptions,
   type HandOverProgress,
@@ -32,6 +33,7 @@ export {
   type Propose,
 } from "./hand-over.ts";
 export type { UnionReadRequest } from "./legacy/host-reader.ts";
+export type { LostData } from "./lost-data.ts";
 export { OwnPart } from "./own-part.ts";
 export {
   PartitionHandoff,
@@ -76,6 +78,7 @@ export { UnionReader, type UnionReaderOptions } from "./read/union-reader.ts";
 export type { UnionReaderDeps } from "./read/union-reader-deps.ts";
 export {
   Repair,
+  type RepairAudit,
   type RepairDeps,
   type RepairOptions,
   type RepairResult,

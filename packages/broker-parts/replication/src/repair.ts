@@ -2,16 +2,27 @@ import { blockMs, type Partition, type TimeRange } from "@mon/store";
 import { partitionChecksum } from "./checksum.ts";
 import type { Copier, CopyOptions } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
+import type { HandOverAudit } from "./hand-over.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
+
+/** What repair needs of the broker's loss records. */
+export interface RepairAudit extends HandOverAudit {
+  /** Returns why no member may have all samples of the partitions that start in a range. */
+  lossesIn(range: TimeRange): Promise<readonly string[]>;
+  /** Called with the `lossId` of a part that has been replaced. */
+  repaired(lossId: string): Promise<void>;
+}
 
 export interface RepairDeps {
   readonly nodeId: string;
   readonly store: ReplicaStore;
   readonly book: RingView;
   readonly copier: Copier;
+  /** Without it, the current members are assumed to have had every sample. */
+  readonly audit?: RepairAudit | undefined;
   /** The cluster's time, in milliseconds since the Unix epoch. */
   readonly clusterTimeMs: () => number;
   /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
@@ -87,17 +98,23 @@ export class Repair {
 
   /**
    * Replaces the damaged parts of the local store with the copies of other members. A part is discarded, and no longer reported
-   * as lost, only after its range has been compared with every member and none has a loss there. Does nothing while a ring change
-   * is pending, or when there is only one copy.
+   * as lost, only after its range has been compared with every member and none has a loss there. Nothing is replaced while a ring
+   * change is pending, when there is only one copy, or when the samples are recorded as lost.
    */
   async *replaceDamaged(signal?: AbortSignal): AsyncGenerator<Replacement> {
-    const { book, nodeId, store } = this.#deps;
+    const { book, nodeId, store, audit } = this.#deps;
     const { rings, epoch, topology } = book;
     const { placements } = topology;
+    const parts = store.damagedParts?.() ?? [];
+    if (rings.change !== undefined && audit !== undefined && parts.length > 0) {
+      // A damaged partition cannot be pulled, so the hand-over would wait forever for the readable rest.
+      await audit.checkChange(rings);
+      for (const part of parts) await part.salvage();
+    }
     if (rings.change !== undefined || placements.length === 0 || placements.some(({ copies }) => copies < 2))
       return;
     const others = topology.allHolders().nodeIds.filter((id) => id !== nodeId);
-    for (const part of store.damagedParts?.() ?? []) {
+    for (const part of parts) {
       const scope = { epoch, ...part.range, signal };
       let result = { ...emptyResult(), absent: await this.#unreliable(others, scope) };
       if (result.absent.length === 0) {
@@ -106,7 +123,10 @@ export class Repair {
         // The comparison may have made a member find damage of its own.
         result.absent.push(...(await this.#unreliable(others, scope)));
       }
-      if (result.absent.length === 0) await part.discard();
+      if (result.absent.length === 0) {
+        await part.discard();
+        if (part.lossId !== undefined) await audit?.repaired(part.lossId);
+      }
       yield { part: part.name, ...result };
     }
   }
@@ -119,7 +139,7 @@ export class Repair {
       reason: "cannot list its losses",
       retryDelayMs: 0,
     } as const;
-    const reasons: string[] = [];
+    const reasons = [...((await this.#deps.audit?.lossesIn({ startMs, endMs })) ?? [])];
     for (const id of members) {
       await noteFailure(id, reasons, async () => {
         const losses = await this.#deps.copier.ask(

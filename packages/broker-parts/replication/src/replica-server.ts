@@ -1,9 +1,11 @@
 import type { Clock } from "@mon/base";
 import { blockMs, type Partition, type TimeRange, type WriteFate } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
+import type { LossExtent } from "@mon/store/internal";
 import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
 import { readColumns, selectHosts } from "./legacy/peer-reads.ts";
+import { type LostData, reasonsIn } from "./lost-data.ts";
 import type {
   GiveRequest,
   HeldPartition,
@@ -32,6 +34,8 @@ export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
   readonly book: RingView;
   readonly clock: Clock;
+  /** These losses are reported like those of the store, for callers that have not received the records or run an earlier release. */
+  readonly lostData?: LostData | undefined;
   /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
   readonly breathe?: () => Promise<void>;
   /** Yields to the event loop before each batch of the scan with this signal. Default `breathe`. */
@@ -63,6 +67,7 @@ export class ReplicaServer implements Peer, ReadPeer {
   readonly #store: ReplicaStore;
   readonly #book: RingView;
   readonly #clock: Clock;
+  readonly #lostData: LostData | undefined;
   readonly #breathe: (() => Promise<void>) | undefined;
   readonly #nextQueryTurn: (signal?: AbortSignal) => Promise<void>;
   readonly #priority: QueryPriority;
@@ -75,6 +80,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     this.#store = deps.store;
     this.#book = deps.book;
     this.#clock = deps.clock;
+    this.#lostData = deps.lostData;
     this.#breathe = deps.breathe;
     this.#nextQueryTurn = deps.nextQueryTurn ?? (async () => deps.breathe?.());
     this.#priority = new QueryPriority(deps.clock);
@@ -119,7 +125,12 @@ export class ReplicaServer implements Peer, ReadPeer {
   }
 
   async read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>> {
-    return this.answer(request.epoch, () => readColumns(this.#store, request));
+    return this.answer(request.epoch, async () =>
+      this.#withLosses(await readColumns(this.#store, request), {
+        range: request,
+        hostIds: [request.hostId],
+      }),
+    );
   }
 
   async select(request: PeerSelectRequest): Promise<PeerReply<PeerRuns | undefined>> {
@@ -150,7 +161,7 @@ export class ReplicaServer implements Peer, ReadPeer {
         return;
       }
       this.#priority.noteRead();
-      yield this.#ok(batch);
+      yield this.#ok(this.#withLosses(batch, selector));
       await this.#nextQueryTurn(selector.signal);
     }
   }
@@ -174,7 +185,12 @@ export class ReplicaServer implements Peer, ReadPeer {
   }
 
   async losses({ epoch }: OfEpoch): Promise<PeerReply<readonly TimeRange[]>> {
-    return (await this.#refusal(epoch, false)) ?? this.#ok(this.#store.losses?.() ?? []);
+    const refusal = await this.#refusal(epoch, false);
+    const recorded = (this.#lostData?.() ?? []).map(({ range }) => ({
+      ...range,
+      startMs: range.startMs - blockMs + 1,
+    }));
+    return refusal ?? this.#ok([...(this.#store.losses?.() ?? []), ...recorded]);
   }
 
   async pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>> {
@@ -210,6 +226,11 @@ export class ReplicaServer implements Peer, ReadPeer {
   async answer<Value>(epoch: number, value: () => Promise<Value>): Promise<PeerReply<Value>> {
     this.#priority.noteRead();
     return (await this.#refusal(epoch, true)) ?? this.#ok(await value());
+  }
+
+  #withLosses<Reply extends Pick<PeerRuns, "missing">>(reply: Reply, extent: LossExtent): Reply {
+    const reasons = reasonsIn(this.#lostData, extent);
+    return reasons.length === 0 ? reply : { ...reply, missing: [...reply.missing, ...reasons] };
   }
 
   async #withChecksums(partitions: readonly Partition[]): Promise<HeldPartition[]> {

@@ -1,6 +1,7 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
 import { callWithin, valueIn } from "../call.ts";
 import { ReplicationError } from "../errors.ts";
+import { reasonsIn } from "../lost-data.ts";
 import type { DigestRequest, PeerRuns, PeerScanRequest } from "../peer.ts";
 import type { UnionReaderDeps } from "./union-reader-deps.ts";
 
@@ -18,6 +19,8 @@ export class ScanRound implements Disposable {
   readonly epoch: number;
   readonly #members: readonly MemberScan[];
   readonly #quorum: number;
+  /** The reasons of the recorded losses in the range. Members repeat them. */
+  readonly #recorded: readonly string[];
   readonly #failures: Map<string, string>;
   readonly #signal: AbortSignal | undefined;
   readonly #ended = new AbortController();
@@ -34,6 +37,7 @@ export class ScanRound implements Disposable {
     const { nodeIds, quorum } = topology.allHolders();
     this.epoch = epoch;
     this.#quorum = quorum;
+    this.#recorded = reasonsIn(deps.lostData, selector);
     this.#failures = failures;
     this.#signal = selector.signal;
     this.#signal?.throwIfAborted();
@@ -90,9 +94,14 @@ export class ScanRound implements Disposable {
   /** Returns why the result so far may be incomplete. A member that has lost data counts as absent, although its data was merged. */
   losses(): string[] {
     const losses = new Map(this.#failures);
-    for (const { nodeId, missing } of this.#members)
-      if (missing.size > 0 && !losses.has(nodeId)) losses.set(nodeId, [...missing].join("; "));
-    return losses.size < this.#quorum ? [] : Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`);
+    for (const { nodeId, missing } of this.#members) {
+      if (missing.size === 0 || losses.has(nodeId)) continue;
+      const own = [...missing].filter((reason) => !this.#recorded.some((known) => known.includes(reason)));
+      if (own.length > 0) losses.set(nodeId, own.join("; "));
+    }
+    const absent =
+      losses.size < this.#quorum ? [] : Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`);
+    return [...this.#recorded, ...absent];
   }
 
   [Symbol.dispose](): void {

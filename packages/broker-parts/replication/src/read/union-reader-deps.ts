@@ -1,4 +1,5 @@
 import type { Clock } from "@mon/base";
+import type { LostData } from "../lost-data.ts";
 import type { ReadPeer } from "../peer.ts";
 import type { RingView } from "../ring-view.ts";
 
@@ -7,4 +8,6 @@ export interface UnionReaderDeps {
   readonly book: RingView;
   readonly peers: (nodeId: string) => ReadPeer;
   readonly clock: Clock;
+  /** A scan names these losses, whichever members respond. */
+  readonly lostData?: LostData | undefined;
 }

@@ -1,6 +1,7 @@
 import type { ClusterCommand } from "@mon/cluster";
 import { type SeededRandom, SimProcess, type VirtualLoop } from "@mon/raft/testing";
-import type { Fragment, Partition } from "@mon/store";
+import { type Fragment, type Partition, StoreError } from "@mon/store";
+import { collect } from "../../../../../tools/harness/collect.ts";
 import {
   Coordinator,
   Copier,
@@ -15,6 +16,9 @@ import {
   UnderReplicated,
   UnionReader,
 } from "../../src/index.ts";
+import { LossAudit } from "../../src/internal.ts";
+import { FaultyStore } from "./faulty-store.ts";
+import { SimLosses } from "./sim-losses.ts";
 import type { SimNetwork } from "./sim-network.ts";
 import type { SimRaft } from "./sim-raft.ts";
 import type { SimStore } from "./sim-store.ts";
@@ -44,6 +48,9 @@ export class SimBroker {
   readonly repair: Repair;
   readonly underReplicated: UnderReplicated = new UnderReplicated();
   readonly deletes: DeleteApplier;
+  /** These two exist only on a store that can lose data. */
+  readonly losses: SimLosses | undefined;
+  readonly #audit: LossAudit | undefined;
   readonly #world: SimWorld;
 
   constructor(world: SimWorld, nodeId: string, run: number, store: SimStore, appliedIndex: number) {
@@ -58,22 +65,28 @@ export class SimBroker {
     this.deletes = new DeleteApplier({ nodeId, clusterId: () => "c", store, book });
     const propose = (command: ClusterCommand): Promise<void> => raft.propose(clock, command);
     const clusterTimeMs = (): number => world.clusterTimeMs();
-    const server = new ReplicaServer({ store, book, clock }, { catchUpMs: 300 });
+    const losses =
+      store instanceof FaultyStore ? new SimLosses(clock, network, store, clusterTimeMs) : undefined;
+    this.losses = losses;
+    const lostData = () => losses?.ledger.ofData ?? [];
+    const server = new ReplicaServer({ store, book, clock, lostData }, { catchUpMs: 300 });
     this.server = server;
     const isLive = (to: string): boolean => world.isLive(nodeId, to);
     const underReplicated = (fragment: Fragment): void => this.underReplicated.note(fragment);
     this.coordinator = new Coordinator({ book, peers, isLive, clock, underReplicated }, { timeoutMs: 500 });
     const equalCopies = { nodeId, beforeMs: clusterTimeMs };
-    this.reader = new UnionReader({ book, peers, clock }, { timeoutMs: 500, equalCopies });
+    this.reader = new UnionReader({ book, peers, clock, lostData }, { timeoutMs: 500, equalCopies });
     const throttle = new TokenBucket(100_000, clock.now());
     const copier = new Copier(
       { store, book, peers, clock, throttle },
       { timeoutMs: 500, batchBytesMax: 200 },
     );
     const shared = { nodeId, book, server, copier, propose, clock, clusterTimeMs, store };
-    this.handOver = new HandOver(shared, { pageSize: 7 });
     this.handoff = new PartitionHandoff(shared, { graceMs: world.graceMs, partitionsMax: 9 });
-    this.repair = new Repair(shared, { pageSize: 7 });
+    const audit = losses && new LossAudit({ ...shared, losses, handoff: this.handoff });
+    this.#audit = audit;
+    this.handOver = new HandOver({ ...shared, audit }, { pageSize: 7 });
+    this.repair = new Repair({ ...shared, audit }, { pageSize: 7 });
   }
 
   /** Hands off the data that this broker does not own, starts serving, and starts the periodic tasks. */
@@ -87,6 +100,10 @@ export class SimBroker {
     this.#every(400, () => this.handoff.sweep());
     this.#every(400, () => this.#share());
     if (this.#world.doesRepair) this.#every(1_500, () => this.repair.round());
+    if (this.losses === undefined) return;
+    this.#every(500, () => this.losses!.sync(this.book.rings.members.keys()));
+    this.#every(500, () => this.#audit!.returnCopies());
+    this.#every(500, () => collect(this.repair.replaceDamaged()));
   }
 
   async #applyDeletes(): Promise<void> {
@@ -121,12 +138,12 @@ export class SimBroker {
   }
 }
 
-/** Returns the result, or undefined after a failure that is expected between brokers. */
+/** Returns the result, or undefined after a failure that is expected between brokers, or from a faulty disk. */
 async function settled<Value>(promise: Promise<Value>): Promise<Value | undefined> {
   try {
     return await promise;
   } catch (error) {
-    if (error instanceof ReplicationError) return undefined;
+    if (error instanceof ReplicationError || error instanceof StoreError) return undefined;
     throw error;
   }
 }

@@ -6,6 +6,7 @@ import type { Peer, ReadPeer } from "../../src/index.ts";
 export interface Callee {
   readonly process: SimProcess;
   readonly server: Peer & ReadPeer;
+  readonly losses?: { receive(records: string): Promise<string> } | undefined;
 }
 
 /** The faults of the network. */
@@ -17,7 +18,8 @@ export interface NetworkWeather {
   readonly delayMsMax: number;
 }
 
-const calls = ["write", "read", "scan", "partitions", "pull", "receipts", "give"] as const;
+const calls = ["write", "read", "scan", "partitions", "pull", "receipts", "give", "losses"] as const;
+type CallName = (typeof calls)[number] | "exchangeLosses";
 
 /** Carries calls between processes, late, out of order, or not at all. */
 export class SimNetwork {
@@ -59,7 +61,11 @@ export class SimNetwork {
     };
   }
 
-  #travel(from: SimProcess, to: string, name: (typeof calls)[number], request: unknown): Promise<unknown> {
+  async exchangeLosses(from: SimProcess, to: string, records: string): Promise<string> {
+    return String(await this.#travel(from, to, "exchangeLosses", records));
+  }
+
+  #travel(from: SimProcess, to: string, name: CallName, request: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (this.#isLost(from.id, to)) return;
       this.#loop.schedule(
@@ -78,18 +84,14 @@ export class SimNetwork {
     });
   }
 
-  async #arrive(
-    from: SimProcess,
-    to: string,
-    name: (typeof calls)[number],
-    request: unknown,
-  ): Promise<unknown> {
+  async #arrive(from: SimProcess, to: string, name: CallName, request: unknown): Promise<unknown> {
     this.onCall(from.id, to, name);
     const callee = this.#find(to);
     if (callee === undefined || callee.process.state === "dead") throw new Error(`expected ${to} to listen`);
+    if (name === "exchangeLosses") return callee.losses!.receive(String(request));
     // The request is what the caller of this name gave.
     if (name === "scan") return collect(callee.server.scan!(request as never));
-    return callee.server[name](this.bend(name, to, request) as never);
+    return callee.server[name]!(this.bend(name, to, request) as never);
   }
 
   #isLost(from: string, to: string): boolean {

@@ -125,6 +125,20 @@ export class SimStore implements ReplicaStore, MarkedStore {
     this.#add(partition, piece, fragments);
   }
 
+  /** Returns the distinct fragments of a partition. */
+  fragmentsIn(partition: Partition): Fragment[] {
+    const all = [...this.#of(partition).values()].flatMap(({ fragments }) => fragments);
+    return [...new Map(all.map((fragment) => [contentKey(fragment), fragment])).values()];
+  }
+
+  /** Silently drops a partition. */
+  drop(partition: Partition): void {
+    const lost = this.fragmentsIn(partition);
+    this.#of(partition).clear();
+    for (const fragment of lost) this.names.delete(nameOf(partition.hostId, fragment));
+    void this.#memory.removePieces(partition, lost);
+  }
+
   /** Silently drops every second fragment. */
   async lose(): Promise<void> {
     for await (const partition of this.#memory.partitions()) {

@@ -5,6 +5,7 @@ import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
 import { blockMs, blockStart, fragmentFromSamples, Kind } from "@mon/store";
 import type { PieceName } from "@mon/store/driver";
 import { Placement } from "../../src/index.ts";
+import { FaultyStore } from "./faulty-store.ts";
 import { type Deleted, Ledger, type Sent } from "./ledger.ts";
 import { SimBroker, type SimWorld } from "./sim-broker.ts";
 import { SimNetwork } from "./sim-network.ts";
@@ -33,6 +34,10 @@ export interface SimulationOptions {
   readonly drawsDeletes?: boolean;
   /** Whether brokers read with scans, as they do once all are upgraded. By default they read host by host. */
   readonly scans?: boolean;
+  /** Whether stores can fill up and lose segments. Brokers then keep loss records. Default false. */
+  readonly hasFaultyStores?: boolean;
+  /** Whether the script may destroy every copy of a sample. Reads may then stay partial, but must still say so. Default false. */
+  readonly mayLoseData?: boolean;
   /** Called before anything happens. */
   readonly prepare?: (simulation: Simulation) => void;
 }
@@ -57,7 +62,7 @@ export interface SimulationResult {
   readonly calls: ReadonlyMap<string, number>;
 }
 
-const epochMs = 1_767_225_600_000;
+export const epochMs = 1_767_225_600_000;
 const hostIds = ["web-1", "web-2", "db-1", "db-2", "cache-1"];
 const hours = 4;
 const nodeIds = ["a", "b", "c", "d", "e"];
@@ -76,6 +81,9 @@ export class Simulation implements SimWorld {
   readonly violations: string[] = [];
   /** How long a member's state machine is behind, in milliseconds, beyond the usual. */
   readonly lagMs: Map<string, number> = new Map();
+  /** Whether clients write and read. */
+  readonly clients: { write: boolean; read: boolean } = { write: true, read: true };
+  readonly #options: SimulationOptions;
   readonly #applied = new Map<string, number>();
   readonly #runs = new Map<string, number>();
   readonly #faultsMs: number;
@@ -98,6 +106,7 @@ export class Simulation implements SimWorld {
   readonly #dead = new Set<string>();
 
   constructor(options: SimulationOptions) {
+    this.#options = options;
     this.random = new SeededRandom(options.seed);
     this.graceMs = options.graceMs ?? 1_500;
     this.doesRepair = options.doesRepair ?? true;
@@ -141,10 +150,13 @@ export class Simulation implements SimWorld {
   join(nodeId: string): void {
     if (this.stores.has(nodeId)) return;
     const random = this.random.stream(`disk ${nodeId}`);
-    const store = new SimStore(
+    const disk: ConstructorParameters<typeof SimStore> = [
       () => random.between(1, 12),
       (hostId, ids) => this.#onRemoved(nodeId, hostId, ids),
-    );
+    ];
+    const store = this.#options.hasFaultyStores
+      ? new FaultyStore(nodeId, () => this.clusterTimeMs(), ...disk)
+      : new SimStore(...disk);
     this.stores.set(nodeId, store);
     this.boot(nodeId);
     const member = facts(nodeId);
@@ -214,8 +226,13 @@ export class Simulation implements SimWorld {
     const member = this.raft.state.members.get(nodeId);
     if (member === undefined) return;
     if (member.state === "active") this.order({ kind: "markDown", nodeId });
-    const isWanted = this.raft.state.change?.wish.kind === "remove";
+    const wishes = [this.raft.state.change?.wish, ...this.raft.state.wishes];
+    const isWanted = wishes.some((wish) => wish?.kind === "remove" && wish.nodeId === nodeId);
     if (member.state === "left" || !isWanted) this.order({ kind: "remove", nodeId });
+    // The leader completes a change that waits only for dead members.
+    const { change } = this.raft.state;
+    if (change?.uncopied.includes(nodeId) && change.uncopied.every((id) => this.#dead.has(id)))
+      this.order({ kind: "copied", epoch: change.ring.epoch, nodeId, partitions: 0, bytes: 0 });
     this.loop.schedule(500, () => this.#bury(nodeId));
   }
 
@@ -316,6 +333,7 @@ export class Simulation implements SimWorld {
   #load(): void {
     if (!this.#isLoaded) return;
     this.loop.schedule(35, () => this.#load());
+    if (!this.clients.write) return;
     const random = this.random;
     const hostId = random.pick(hostIds);
     const value = this.#value++;
@@ -344,6 +362,7 @@ export class Simulation implements SimWorld {
   #read(): void {
     if (!this.#isLoaded) return;
     this.loop.schedule(120, () => this.#read());
+    if (!this.clients.read) return;
     const running = [...this.brokers].filter(([id, { server }]) => this.isUp(id) && server.isServing);
     if (running.length > 0) void this.check(this.random.pick(running)[1], this.random.pick(hostIds), false);
   }
@@ -457,7 +476,8 @@ export class Simulation implements SimWorld {
         .join();
       if (names !== "" && this.ledger.isGone(sent, this.loop.now))
         return `${nameOf(fragment.hostId, fragment)} was deleted, and is held by ${names}`;
-      const isRight = names === owners || (!this.ledger.isKept(sent) && names === "");
+      const isRight =
+        names === owners || ((this.#options.mayLoseData || !this.ledger.isKept(sent)) && names === "");
       if (!isRight) return `${nameOf(fragment.hostId, fragment)} is held by ${names}, owned by ${owners}`;
     }
     return undefined;
@@ -467,7 +487,8 @@ export class Simulation implements SimWorld {
   async #compareAll(goesOn: () => boolean): Promise<void> {
     const reads: Promise<void>[] = [];
     for (const { id } of this.raft.state.ring.members) {
-      for (const hostId of hostIds) reads.push(this.check(this.brokers.get(id)!, hostId, true));
+      for (const hostId of hostIds)
+        reads.push(this.check(this.brokers.get(id)!, hostId, !this.#options.mayLoseData));
     }
     await this.loop.run(this.loop.now + 2_000, goesOn);
     await Promise.all(goesOn() ? reads : []);
@@ -504,7 +525,8 @@ export class Simulation implements SimWorld {
     if (command.kind !== "copied" || before.change === undefined) return;
     if (after.ring.epoch !== before.change.ring.epoch) return;
     this.#changes++;
-    this.#checkCommit(before);
+    // A lost segment takes copies away that the hand-over has made.
+    if (!this.#options.hasFaultyStores) this.#checkCommit(before);
   }
 
   /** Checks that every acknowledged write has enough copies on its owners under the new ring (R24). */
@@ -530,6 +552,7 @@ export class Simulation implements SimWorld {
   /** Checks that removed pieces are on the disks of a majority of their owners, by the remover's ring. */
   #onRemoved(nodeId: string, hostId: string, ids: readonly PieceName[]): void {
     this.#removed += ids.length;
+    if (this.#options.hasFaultyStores) return;
     const { inForce } = this.brokers.get(nodeId)!.book.topology;
     for (const { timestampMs } of ids) {
       const sent = this.ledger.of(hostId).get(timestampMs);

@@ -1,0 +1,217 @@
+import type { Member } from "@mon/cluster";
+import { allTime, blockMs, type Loss, type LostCopy, type Partition, type TimeRange } from "@mon/store";
+import {
+  describeRange,
+  extentOf,
+  type LossLedger,
+  lossId,
+  overlaps,
+  remainingLoss,
+} from "@mon/store/internal";
+import type { Copier } from "./copier.ts";
+import { ReplicationError } from "./errors.ts";
+import type { HandOverAudit } from "./hand-over.ts";
+import { isGone, oldHolders } from "./old-holders.ts";
+import type { PartitionHandoff } from "./partition-handoff.ts";
+import type { RepairAudit } from "./repair.ts";
+import type { ReplicaStore } from "./replica-store.ts";
+import type { RingView } from "./ring-view.ts";
+import { epochOf, type Rings } from "./rings.ts";
+import { Placement } from "./topology.ts";
+
+/** This broker's loss records, and the way to those of other members. */
+export interface ClusterLosses {
+  readonly ledger: LossLedger;
+  /** Merges the ledgers of this broker and a member, which first records what its store has found. Never rejects. */
+  exchangeWith(nodeId: string): Promise<"exchanged" | "unsupported" | "failed">;
+}
+
+export interface LossAuditDeps {
+  readonly nodeId: string;
+  readonly losses: ClusterLosses;
+  readonly store: Pick<ReplicaStore, "partitions">;
+  readonly book: RingView;
+  readonly copier: Pick<Copier, "ask">;
+  readonly handoff: Pick<PartitionHandoff, "share">;
+  readonly clusterTimeMs: () => number;
+}
+
+/**
+ * Decides when lost copies amount to lost data (P5).
+ *
+ * Under one ring, readers notice that by themselves: they count the members that are absent or damaged, and warn at a write quorum. A
+ * ring change resets that count, because a dead member is no longer asked and the new owners look intact. So before the new ring takes
+ * effect, each of its members does the same count and records the result.
+ */
+export class LossAudit implements HandOverAudit, RepairAudit {
+  readonly #deps: LossAuditDeps;
+
+  constructor(deps: LossAuditDeps) {
+    this.#deps = deps;
+  }
+
+  /** @throws if the store cannot be read, or a record cannot be saved */
+  async checkChange(rings: Rings): ReturnType<HandOverAudit["checkChange"]> {
+    const { nodeId, losses } = this.#deps;
+    const { ledger } = losses;
+    const { change, members } = rings;
+    const holders = [...oldHolders(rings)];
+    const gone = holders.filter((id) => id !== nodeId && change !== undefined && isGone(rings, change, id));
+    const present = holders.filter((id) => !gone.includes(id));
+    const { silent, lostCopies } = await this.#survey(present, epochOf(rings));
+    const { quorum } = new Placement(rings.ring);
+    // A member that the cluster has forgotten was gone when the change began.
+    const goneMembers = gone
+      .sort()
+      .map((id) => members.get(id) ?? { nodeId: id, incarnation: "", sinceMs: change!.sinceMs });
+    const { revision } = ledger;
+    if (gone.length >= quorum) ledger.add(lossOfMembers(goneMembers, quorum));
+    for (const loss of lostCopies) {
+      const others = lostCopies.filter(
+        (other) => brokerOf(other) !== brokerOf(loss) && overlaps(other, loss),
+      );
+      const copies = [...newestCopies([loss, ...others]), ...goneMembers.map(copyOfMember)];
+      if (copies.length >= quorum) ledger.add(lossOfCopies(loss, copies, quorum));
+    }
+    ledger.save();
+    // This tells the others early. A member that is missed here gets the records by the regular exchange.
+    if (ledger.revision !== revision)
+      await Promise.all(
+        [...members.keys()]
+          .filter((id) => id !== nodeId && !gone.includes(id))
+          .map((id) => losses.exchangeWith(id)),
+      );
+    return { silent, damaged: lostCopies.map(brokerOf) };
+  }
+
+  async lossesIn({ startMs, endMs }: TimeRange): Promise<readonly string[]> {
+    const { ledger } = this.#deps.losses;
+    await ledger.refresh();
+    return ledger.reasonsIn({ range: { startMs, endMs: endMs + blockMs - 1 } });
+  }
+
+  repaired(id: string): Promise<void> {
+    return this.#deps.losses.ledger.confirmIntact(id);
+  }
+
+  /** If this broker was given up and has returned with its disk, gives the owners its copy of what is recorded as lost. */
+  async returnCopies(signal?: AbortSignal): Promise<void> {
+    const { nodeId, losses, book, store, handoff } = this.#deps;
+    const { ledger } = losses;
+    const self = book.rings.members.get(nodeId);
+    if (self?.state !== "active" || book.rings.change !== undefined) return;
+    const isDamagedIn = (loss: Loss): boolean =>
+      ledger.open.some((own) => own.scope === "copy" && brokerOf(own) === nodeId && overlaps(own, loss));
+    for (const record of ledger.ofData) {
+      const hasCopy = remainingLoss(record).copies.some(
+        ({ incarnation }) => incarnation === self.incarnation,
+      );
+      if (!hasCopy || isDamagedIn(record)) continue;
+      const partitions: Partition[] = [];
+      for await (const partition of store.partitions())
+        if (overlaps(record, extentOf(partition))) partitions.push(partition);
+      const unshared = await handoff.share(partitions, signal);
+      await ledger.refresh();
+      if (unshared.length === 0 && !isDamagedIn(record)) ledger.recover(record, nodeId);
+    }
+  }
+
+  /** Collects the losses of the stores of some members. */
+  async #survey(
+    nodeIds: readonly string[],
+    epoch: number,
+  ): Promise<{ silent: string[]; lostCopies: Loss[] }> {
+    const { nodeId, losses } = this.#deps;
+    const silent: string[] = [];
+    const unrecorded: Loss[] = [];
+    await losses.ledger.refresh();
+    const asking = nodeIds
+      .filter((id) => id !== nodeId)
+      .map(async (id) => {
+        const outcome = await losses.exchangeWith(id);
+        if (outcome === "failed") silent.push(id);
+        if (outcome === "unsupported") unrecorded.push(...(await this.#lossesWithoutLedger(id, epoch)));
+      });
+    await Promise.all(asking);
+    const recorded = losses.ledger.open.filter(
+      (one) => one.scope === "copy" && nodeIds.includes(brokerOf(one)),
+    );
+    return { silent, lostCopies: [...recorded, ...unrecorded] };
+  }
+
+  /** Asks a member of an earlier release. Those with segments list time ranges, and older ones cannot list anything. */
+  async #lossesWithoutLedger(brokerId: string, epoch: number): Promise<Loss[]> {
+    const { copier, clusterTimeMs } = this.#deps;
+    const ranges = await copier
+      .ask(brokerId, async (peer) => (await peer.losses?.({ epoch })) ?? { status: "ok", epoch, value: [] })
+      .catch((error: unknown) => {
+        if (!(error instanceof ReplicationError) || error.code === "REPLICATION_WRONG_EPOCH") throw error;
+        return [];
+      });
+    return ranges
+      .filter(({ startMs, endMs }) => startMs <= endMs)
+      .map(({ startMs, endMs }) => ({
+        id: lossId(brokerId, epoch, startMs, endMs),
+        ...describeRange("the store is damaged", { startMs, endMs: endMs + blockMs - 1 }),
+        copies: [{ brokerId, storeId: "", lastWriteMs: clusterTimeMs() }],
+        copiesNeeded: 1,
+      }));
+  }
+}
+
+/** A member that has not stored anything since `sinceMs`. */
+type GoneMember = Pick<Member, "nodeId" | "incarnation" | "sinceMs">;
+
+/** Returns the loss that results when at least a write quorum of members is given up. */
+export function lossOfMembers(members: readonly GoneMember[], quorum: number): Loss {
+  const copies = members.map(copyOfMember);
+  const cause = `the cluster went on without the data of ${members.map(({ nodeId }) => nodeId).join(" and ")}`;
+  const endMs = Math.max(...members.map(({ sinceMs }) => sinceMs));
+  return {
+    id: lossId(copies),
+    ...describeRange(cause, { ...allTime, endMs }),
+    copies,
+    copiesNeeded: copies.length - quorum + 1,
+  };
+}
+
+/** Returns the loss of data that results from a lost copy. @param copies - that copy, followed by the others that are lost */
+function lossOfCopies(loss: Loss, copies: readonly LostCopy[], quorum: number): Loss {
+  const { id, reason, range, hostIds } = loss;
+  const others = copies
+    .slice(1)
+    .map(({ brokerId }) => brokerId)
+    .sort();
+  const why =
+    others.length === 0 ? "there was no other copy" : `copies on ${others.join(" and ")} are lost too`;
+  return {
+    id: lossId(
+      id,
+      others,
+      copies.filter(({ incarnation }) => incarnation !== undefined),
+    ),
+    reason: `${brokerOf(loss)}: ${reason}, and ${why}`,
+    range,
+    hostIds,
+    copies,
+    copiesNeeded: copies.length - quorum + 1,
+  };
+}
+
+function copyOfMember({ nodeId, incarnation, sinceMs }: GoneMember): LostCopy {
+  return { brokerId: nodeId, storeId: "", lastWriteMs: sinceMs, incarnation };
+}
+
+/** Returns one copy for each broker, with its last write. */
+function newestCopies(losses: readonly Loss[]): LostCopy[] {
+  const byBroker = new Map<string, LostCopy>();
+  for (const copy of losses.flatMap(({ copies }) => copies))
+    if (copy.lastWriteMs >= (byBroker.get(copy.brokerId)?.lastWriteMs ?? 0))
+      byBroker.set(copy.brokerId, copy);
+  return [...byBroker.values()];
+}
+
+/** Returns the broker that has lost a copy. */
+function brokerOf({ copies }: Loss): string {
+  return copies[0]?.brokerId ?? "";
+}
