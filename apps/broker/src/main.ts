@@ -20,6 +20,7 @@ import { loadPromql, Page } from "@mon/server";
 import { OwnAgent } from "@mon/server/internal";
 import { newestChunkVersion, StoreError } from "@mon/store";
 import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
+import { recordLossOffline } from "@mon/store-node/internal";
 import { readAuthority } from "./authority-files.ts";
 import { Broker } from "./broker.ts";
 import { Certificates } from "./certificates.ts";
@@ -73,7 +74,16 @@ async function main(): Promise<void> {
   if (action === "recover") {
     const say = (text: string): void => void process.stdout.write(text);
     const { recoverCluster } = await import("@mon/cluster-node/member");
-    await recoverCluster({ config, tls: readPeerTls(config), version, say }, recovery);
+    await recoverCluster(
+      {
+        config,
+        tls: readPeerTls(config),
+        version,
+        say,
+        recordLoss: (loss) => recordLossOffline(config, loss),
+      },
+      recovery,
+    );
     if (!recovery.thenStart) return;
   }
   const logger = createLogger(config.nodeId, config.log.level);

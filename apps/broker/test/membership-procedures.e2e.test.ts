@@ -8,6 +8,7 @@ import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
+import { acceptLosses } from "./support/losses.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const startMs = Date.now() - 3 * 3_600_000;
@@ -140,6 +141,8 @@ describe.runIf(process.env.MON_TEST === "full")("the documented procedures", () 
     await mon.lead("e");
     await Promise.all(["d", "e"].map((nodeId) => mon.destroy(nodeId)));
     await Promise.all(["d", "e"].map((nodeId) => mon.monctl("a", "cluster", "remove", nodeId, "--yes")));
+    // Two of three copies acknowledge a write, so these two may have been the only ones.
+    expect(await acceptLosses(mon.cluster.broker("a"))).toContainEqual(expect.stringContaining("d and e"));
     await mon.expectHealthy(three, 3);
   });
 

@@ -10,6 +10,7 @@ import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
+import { acceptLosses } from "./support/losses.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
@@ -105,6 +106,9 @@ describe("a cluster that has lost the majority of its voters", { timeout }, () =
     expect(await recover("--yes")).toMatchObject({ code: 0, stdout: expect.stringContaining("Done.") });
     await cluster.restart("a");
     await cluster.settled(["a"]);
+    const lost = [expect.stringContaining("without the data of b and c")];
+    expect((await readBy("a")).missing).toEqual(lost);
+    expect(await acceptLosses(cluster.broker("a"))).toEqual(lost);
     const { values, missing } = await readBy("a");
     expect(missing).toEqual([]);
     expect(values).toEqual(expect.arrayContaining(owned));

@@ -9,6 +9,7 @@ import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { acceptLosses } from "./support/losses.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
 const timeout = 300_000;
@@ -205,10 +206,11 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     await using deployment = await startDeployment("standalone");
     await using directory = await TempDirectory.create();
     const args = redisSettings(deployment).flatMap((setting) => ["--set", setting]);
-    const damageAtStart = async (): Promise<readonly string[]> => {
+    const damageAtStart = async (accepts = false): Promise<readonly string[]> => {
       await using broker = await BrokerProcess.start({ args, dataDir: directory.path });
       await vi.waitFor(async () => expect((await readiness(broker))[0]).toBe(200), waiting);
       const { store } = await broker.admin.status({});
+      if (accepts) await acceptLosses(broker);
       return store!.damage;
     };
     expect(await damageAtStart()).toEqual([]);
@@ -217,6 +219,7 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     await server!.kill();
     await server!.start();
     expect(await damageAtStart()).toEqual([expect.stringMatching(/came back without the data it had$/)]);
+    expect(await damageAtStart(true)).toHaveLength(1);
     expect(await damageAtStart()).toEqual([]);
   });
 

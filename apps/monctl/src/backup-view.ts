@@ -1,6 +1,7 @@
 import { Durability, type RestoreResponse } from "@mon/proto";
 import type { BackupSummary } from "@mon/store/backup";
 import { enumWord, jsonInteger } from "./json.ts";
+import { lossDocument, lossLine, lossRemedy } from "./loss-view.ts";
 import { formatTable } from "./table.ts";
 import { printable } from "./text.ts";
 import { formatInstant } from "./time.ts";
@@ -29,6 +30,7 @@ export function backupView(file: string, summary: BackupSummary): View {
       endMs,
       sha256,
       damage,
+      ...(summary.losses && { losses: summary.losses }),
     },
     id: file,
     rows: [
@@ -57,7 +59,7 @@ export function backupView(file: string, summary: BackupSummary): View {
 
 /** Builds the view of the result of a restore, or of its dry run. */
 export function restoreView(file: string, dryRun: boolean, answer: RestoreResponse): View {
-  const { fragmentsPastRetention, hostsPastRetention, partitionsDamaged } = answer;
+  const { fragmentsPastRetention, hostsPastRetention, partitionsDamaged, lossesEnded, lossesOpen } = answer;
   const oldest = Number(answer.keepFromMs);
   const added = Object.entries(answer.added);
   return view({
@@ -74,6 +76,10 @@ export function restoreView(file: string, dryRun: boolean, answer: RestoreRespon
       durability: enumWord(Durability, answer.durability),
       keepFromMs: oldest,
       ...(added.length > 0 && { added: answer.added }),
+      ...(lossesEnded.length + lossesOpen.length > 0 && {
+        lossesEnded: lossesEnded.map(lossDocument),
+        lossesOpen: lossesOpen.map(lossDocument),
+      }),
     },
     id: file,
     rows: [
@@ -87,12 +93,15 @@ export function restoreView(file: string, dryRun: boolean, answer: RestoreRespon
       ...added.map(
         ([name, count]) => [printable(name), `${count} ${dryRun ? "would be added" : "added"}`] as const,
       ),
+      ...lossesEnded.map((loss) => [dryRun ? "would end loss" : "ended loss", lossLine(loss)] as const),
       ["durability", dryRun ? "none: nothing was written" : enumWord(Durability, answer.durability)],
     ],
-    notes:
-      partitionsDamaged > 0n
+    notes: [
+      ...(partitionsDamaged > 0n
         ? [`${partitionsDamaged} partitions could not be read in full when the backup was made`]
-        : [],
+        : []),
+      ...lossesOpen.map((loss) => `still lost: ${lossLine(loss)}; to end it, ${lossRemedy(loss)}`),
+    ],
   });
 }
 

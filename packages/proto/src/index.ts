@@ -25,6 +25,8 @@ export * from "./gen/mon/v1/flush_pb.ts";
 export * from "./gen/mon/v1/host_pb.ts";
 export * from "./gen/mon/v1/host_peer_pb.ts";
 export * from "./gen/mon/v1/import_pb.ts";
+export * from "./gen/mon/v1/loss_pb.ts";
+export * from "./gen/mon/v1/loss_peer_pb.ts";
 export * from "./gen/mon/v1/metadata_pb.ts";
 export * from "./gen/mon/v1/metadata_peer_pb.ts";
 export * from "./gen/mon/v1/monitor_pb.ts";

@@ -64,6 +64,7 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
         ...composeCapacity(context, deps.time),
         ...storeNode.migrationService,
         ...storeNode.retentionService,
+        ...storeNode.lossService,
         ...createClusterService(cluster),
         ...createTokenService({
           cluster,

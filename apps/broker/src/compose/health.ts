@@ -42,7 +42,7 @@ interface ObservedParts {
 }
 
 export function composeHealth(context: Context, time: Time, observed: () => ObservedParts): Health {
-  const { store, cluster, tls, peerTls, clock, logger, fileOf } = context;
+  const { cluster, tls, peerTls, clock, logger, fileOf } = context;
   const { clockCheck, clockProblem } = time;
   const { now, monotonicNow } = time.knownClock;
   const refusal = (): string | undefined => (cluster === undefined ? clockProblem() : cluster.refusal);
@@ -53,7 +53,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const connectionRefusals = new ConnectionRefusals(monotonicNow, logger);
   const collisions = new Collisions(monotonicNow);
   const lifecycle = new Lifecycle(
-    store,
+    { stats: () => observed().storeNode.stats() },
     () => {
       const { storeNode, replication, hosts, alerts, configuration } = observed();
       return {

@@ -25,6 +25,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
     intake,
     budget,
     store,
+    stats: () => storeNode.stats(),
     watchHub,
     telemetry,
     lifecycle,

@@ -3,8 +3,10 @@ import { ByteBudget, type Intake, storedOf } from "@mon/intake";
 import { type QuerySource, StoreSource } from "@mon/query";
 import { WatchHub } from "@mon/rpc";
 import { ReportAges } from "@mon/server";
+import { reportingLosses } from "@mon/server/internal";
 import type { Fragment } from "@mon/store";
 import { StoreNode } from "@mon/store-node";
+import { LossNode } from "@mon/store-node/internal";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
 import type { Backups } from "./backups.ts";
 import type { Context } from "./context.ts";
@@ -54,6 +56,7 @@ export function composeStorage(
   };
   const forgetRepeats = (): void => intake().forgetRepeats();
 
+  const losses = new LossNode({ config, created, migrations, cluster, clock: knownClock, logger });
   const replication =
     cluster &&
     member &&
@@ -61,6 +64,7 @@ export function composeStorage(
     new member.Replication({
       cluster,
       store: created.ownStore,
+      losses,
       watchHub,
       stored,
       budget: peerBudget,
@@ -92,6 +96,7 @@ export function composeStorage(
     identity,
     created,
     migrations,
+    losses,
     clock: knownClock,
     clockProblem,
     clockCheck,
@@ -113,6 +118,6 @@ export function composeStorage(
     retentionChanged: followRetention,
     cluster,
   });
-  const source = replication ?? new StoreSource(store);
+  const source = reportingLosses(replication ?? new StoreSource(store), losses.ledger);
   return { storeNode, replication, router, source, peerBudget, watchHub, ages, stored };
 }

@@ -10,22 +10,33 @@ import { printable } from "../text.ts";
 import { formatDuration } from "../time.ts";
 import { formatBytes } from "../units.ts";
 import type { View } from "../view.ts";
+import { addLosses } from "./store-losses.ts";
 import { addApplyRetention } from "./store-retention.ts";
+import { addVerify } from "./store-verify.ts";
 
 interface CleanFlags {
   readonly dryRun?: boolean;
   readonly purgeMemory?: boolean;
 }
 
-/** Adds `store clean` and `store apply-retention`. */
+/** Adds `store` and its subcommands. */
 export function addStore(program: Command, choose: Choose): void {
   const store = program
     .command("store")
-    .summary("clean a broker's store, apply a shorter retention")
+    .summary("verify or clean a store, handle losses, apply a retention")
     .description(
-      "Cleans a broker's store, or applies a shorter retention without waiting for its grace period.",
+      "Verifies or cleans a broker's store, lists or accepts its losses, or applies a shorter retention without waiting for its grace period.",
     )
-    .addHelpText("after", examples("monctl store clean --dry-run", "monctl store apply-retention --dry-run"));
+    .addHelpText(
+      "after",
+      examples(
+        "monctl store verify",
+        "monctl store clean --dry-run",
+        "monctl store apply-retention --dry-run",
+      ),
+    );
+  addVerify(store, choose);
+  addLosses(store, choose);
   addApplyRetention(store, choose);
   store
     .command("clean")

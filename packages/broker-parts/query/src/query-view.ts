@@ -6,6 +6,7 @@ import type {
   HostSeries,
   MetricEntry,
   MetricStore,
+  TimeRange,
 } from "@mon/store";
 
 /** A page of hosts. */
@@ -38,6 +39,8 @@ export interface QueryView
   hostsPage(request: Parameters<MetricStore["hosts"]>[0]): Promise<HostsPage>;
   /** Replaces `changes` in a cluster, where the other members must be asked for theirs. Returns undefined if one does not respond. */
   askChanges?(signal: AbortSignal): Promise<ChangeLog | undefined>;
+  /** Adds the recorded losses of a range to `missing`, for a reader that takes its samples from `latest`. */
+  noteLosses?(range: TimeRange): void;
   /** Human-readable reasons why the data read so far may be incomplete, in addition to those in the results themselves. */
   readonly missing: ReadonlySet<string>;
 }

@@ -6,6 +6,7 @@ export { Canary } from "./observe/canary.ts";
 export { addSampleMetric } from "./observe/protocol-metrics.ts";
 export { ConnectionRefusals } from "./ports/connection-refusals.ts";
 export { openHostSeries } from "./prometheus-api/stored-series.ts";
+export { reportingLosses } from "./queries/loss-reporting.ts";
 export { QueryRunner } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";
 export { QueryActivityNode } from "./query-activity/query-activity-node.ts";

@@ -11,7 +11,7 @@ import {
   SwitchableStore,
 } from "@mon/migration";
 import type { Logger } from "@mon/runtime";
-import { type MetricStore, StoreError } from "@mon/store";
+import { type MetricStore, type Partition, StoreError } from "@mon/store";
 import type { CreatedStore } from "./create-store.ts";
 import { MigrationFile, type NotedMigration } from "./migration-file.ts";
 import { configPhraseOf, configTextOf, configWithStore } from "./migration-target.ts";
@@ -37,6 +37,8 @@ export interface MigrationsUse {
   readonly moving: (isMoving: boolean) => void;
   /** Whether no data is still waiting to be written to the source, for example in its queue. */
   readonly isReady: () => Promise<boolean>;
+  /** Records a partition that the source cannot read in full. */
+  readonly onDamage?: ((partition: Partition, reason: string) => Promise<void>) | undefined;
   /** Redirects reports to another store. Resolves when no write to the previous one is in flight. */
   readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
   /** The time from which the age of data is measured, if it differs from the clock's. */
@@ -358,6 +360,7 @@ export class Migrations {
         journal: this.#file.journal({ spec, source }),
         clock,
         retentionMs: (hostId) => Math.min(retention.of(hostId), target.retention.of(hostId)) + lateMs(),
+        onDamage: async (partition, reason) => this.#use?.onDamage?.(partition, reason),
         isReady: async () => (await this.#use?.isReady()) ?? true,
       },
       record,

@@ -14,6 +14,7 @@ import {
   type HostUsage,
   type ImportReceipt,
   type LabelCounts,
+  type Loss,
   type MetricEntry,
   type MetricStore,
   type PackResult,
@@ -256,6 +257,14 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
 
   async importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {
     return this.#opened().importPartition(partition, fragments);
+  }
+
+  async lossRecords(): Promise<readonly Loss[]> {
+    return (await this.#store?.lossRecords?.()) ?? [];
+  }
+
+  async endLoss(id: string): Promise<void> {
+    await this.#opened().endLoss?.(id);
   }
 
   async stats(): Promise<StoreStats> {

@@ -2,8 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { BackupStorage } from "@mon/backup-storage";
 import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
-import type { MetricStore } from "@mon/store";
-import { createBackup } from "@mon/store/backup";
+import { type BackupSource, createBackup } from "@mon/store/backup";
 import { Counter, Gauge, type Registry } from "prom-client";
 import { type AddedBackup, BackupDirectory } from "./backup-directory.ts";
 import type { SavedState } from "./backup-documents.ts";
@@ -17,7 +16,7 @@ export interface BackupSchedule {
 
 /** What scheduled backups work with. */
 export interface ScheduledBackupsDeps {
-  readonly store: MetricStore;
+  readonly store: BackupSource;
   /** Returns what a backup includes in addition to the store. */
   readonly saveState: (signal: AbortSignal) => Promise<SavedState>;
   /** Opens the destination. The signal aborts when the schedule stops. */

@@ -6,13 +6,21 @@ import type { BrokerConfig } from "@mon/config";
 import type { AdminService } from "@mon/proto";
 import type { BrokerIdentity } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import type { Fragment, MetricStore, Partition, WriteFate } from "@mon/store";
+import {
+  blockMs,
+  type Fragment,
+  type MetricStore,
+  type Partition,
+  type StoreStats,
+  type WriteFate,
+} from "@mon/store";
 import type { RestoreTarget } from "@mon/store/backup";
 import type { Registry } from "prom-client";
 import { type BackupDocument, type BackupState, saveState } from "./backup-documents.ts";
 import type { CreatedStore } from "./create-store.ts";
 import { GraceNode, type PendingMessage } from "./grace/grace-node.ts";
 import type { GraceCluster, PeerGate } from "./grace/grace-peers.ts";
+import { LossNode } from "./losses/loss-node.ts";
 import type { Migrations } from "./migrations.ts";
 import { QueueDrain } from "./queue/queue-drain.ts";
 import { addQueueMetrics } from "./queue/queue-metrics.ts";
@@ -24,8 +32,10 @@ import { type BackupFailure, ScheduledBackups } from "./scheduled-backups.ts";
 import { limitsOf } from "./series-limits.ts";
 import { createBackupService } from "./services/backup-service.ts";
 import { createCleanService } from "./services/clean-service.ts";
+import { createLossService } from "./services/loss-service.ts";
 import { createMigrationService } from "./services/migration-service.ts";
 import { createStateService } from "./services/state-service.ts";
+import { createVerifyService } from "./services/verify-service.ts";
 import { StoreDeletes } from "./store-deletes.ts";
 import { Upkeep } from "./upkeep.ts";
 
@@ -36,6 +46,8 @@ export interface StoreNodeDeps {
   readonly created: CreatedStore;
   /** Undefined for a broker in a cluster, whose store cannot be moved. */
   readonly migrations: Migrations | undefined;
+  /** The loss records, which this node opens, starts and stops. By default they are not replicated. */
+  readonly losses?: LossNode | undefined;
   /** The target of restores, if it is not the store itself. */
   readonly restoreTarget: RestoreTarget | undefined;
   /** What backups include in addition to the store. */
@@ -96,7 +108,9 @@ export class StoreNode {
   /** The migration calls of `AdminService`. */
   readonly migrationService: Handlers<"startMigration" | "getMigration" | "cancelMigration">;
   /** The long-running streaming calls of `AdminService`. */
-  readonly streamingService: Handlers<"backup" | "restore" | "restoreState" | "cleanStore">;
+  readonly streamingService: Handlers<"backup" | "restore" | "restoreState" | "cleanStore" | "verifyStore">;
+  /** The calls of `AdminService` about lost samples. */
+  readonly lossService: Handlers<"getLosses" | "acceptLoss">;
   /** `ApplyRetention`. */
   readonly retentionService: Handlers<"applyRetention">;
   /** Reports that are acknowledged before they are stored. */
@@ -105,18 +119,21 @@ export class StoreNode {
   readonly #deps: StoreNodeDeps;
   readonly #grace: GraceNode;
   readonly #upkeep: Upkeep;
+  readonly #losses: LossNode;
   readonly #backups: ScheduledBackups;
   /** Callbacks that run as soon as the store is in Redis. */
   readonly #awaitingRedis: (() => void)[] = [];
 
   constructor(deps: StoreNodeDeps) {
     this.#deps = deps;
-    const { created, migrations, share, clock, clockProblem, clockCheck, draining, logger } = deps;
+    const { created, migrations, share, clock, clockCheck, draining, logger } = deps;
     const { contentChanged: changed } = deps;
     this.#grace = this.#graceNode();
     this.retentionService = this.#grace.service;
-    const mayDelete = (): boolean =>
-      clockProblem() === undefined && deps.isConfigSettled() && this.#grace.isKnown;
+    const losses = deps.losses ?? new LossNode({ ...deps, cluster: undefined });
+    this.#losses = losses;
+    this.lossService = createLossService(losses);
+    const mayDelete = (): boolean => this.#mayDelete;
     created.redis?.use({
       owns: (partition) => share?.owns(partition) ?? true,
       isCleaner: () => mayDelete() && !clockCheck.isAhead && (share?.isCaretaker ?? true),
@@ -139,7 +156,13 @@ export class StoreNode {
       changed,
       switched: () => this.#noteSwitch(),
       moving: (isMoving) => this.queue.setClosed(isMoving),
-      isReady: () => this.queue.isEmpty(),
+      isReady: async () => {
+        // The source cannot be asked for its losses after the switch.
+        await losses.ledger.refresh();
+        losses.ledger.save();
+        return await this.queue.isEmpty();
+      },
+      onDamage: (partition, reason) => losses.recordUnreadable(partition, reason),
       writeTo: deps.writeTo,
       knownNow: () => clock.now(),
     });
@@ -148,6 +171,7 @@ export class StoreNode {
       retentionMs: () => this.retentionMs,
       now: () => clock.now(),
       mayDelete,
+      onIntact: () => losses.ledger.confirmIntact(),
       logger,
     });
     this.#backups = this.#scheduledBackups();
@@ -155,7 +179,8 @@ export class StoreNode {
     this.streamingService = {
       ...createBackupService({
         identity: deps.identity,
-        store: this.store,
+        store: losses.backupSource,
+        losses,
         target: deps.restoreTarget ?? this.store,
         documents: deps.backupDocuments,
         state: deps.backupState,
@@ -169,6 +194,12 @@ export class StoreNode {
         () => [...(deps.backupState?.documents() ?? []), ...(deps.backupDocuments ?? [])],
         logger,
       ),
+      ...createVerifyService({
+        upkeep: this.#upkeep,
+        isEmbedded: () => this.#inUse.ownStore !== undefined,
+        stats: () => this.stats(),
+        draining,
+      }),
       ...createCleanService({
         redis: () => this.redis,
         clockProblem: () => (clockCheck.isAhead ? clockCheck.problem : undefined),
@@ -227,6 +258,11 @@ export class StoreNode {
     return this.#backups.failure;
   }
 
+  /** Returns the statistics of the store, with the recorded losses among its damage. */
+  stats(): Promise<StoreStats> {
+    return this.#losses.stats();
+  }
+
   /** Returns the status of the store's Redis servers, or none for a local store. */
   servers(): ReturnType<typeof redisServers> {
     return redisServers(this.redis?.store.current);
@@ -237,9 +273,10 @@ export class StoreNode {
     return this.#grace.preview(config);
   }
 
-  /** Registers `RetentionPeerService` on the peer port. */
+  /** Registers `RetentionPeerService` and `LossPeerService` on the peer port. */
   routes(router: ConnectRouter, gate: PeerGate): void {
     this.#grace.routes(router, gate);
+    this.#losses.routes(router, gate);
   }
 
   addMetrics(registry: Registry): void {
@@ -252,6 +289,7 @@ export class StoreNode {
   /** Opens the store. If it was last used with a longer retention, that retention stays in force for its grace period. */
   async open(): Promise<void> {
     await this.store.open();
+    await this.#losses.open();
     // If the read fails, nothing is deleted, and `GraceNode` retries and logs it. A Redis store reads its records when it opens.
     if (this.redis === undefined) await this.#inUse.grace?.read().catch(() => {});
     this.#deps.retentionChanged?.();
@@ -261,6 +299,10 @@ export class StoreNode {
   start(): void {
     this.#grace.start();
     this.#upkeep.start();
+    // Stores remove whole blocks, so samples outlast the retention by up to one block.
+    this.#losses.start(() =>
+      this.#mayDelete ? this.#deps.clock.now() - this.retention.longestMs - blockMs : undefined,
+    );
     this.#onceInRedis(() => this.queue.start());
     this.#backups.start();
     this.#deps.migrations?.resume();
@@ -294,6 +336,7 @@ export class StoreNode {
     await this.#backups.stop();
     await this.queue.stop();
     await this.#deps.migrations?.stop();
+    await this.#losses.stop();
   }
 
   /** Closes the store. */
@@ -305,6 +348,11 @@ export class StoreNode {
   /** The store in use: a migration may have put another one in its place. */
   get #inUse(): CreatedStore {
     return this.#deps.migrations?.created ?? this.#deps.created;
+  }
+
+  /** Whether the clock and the retention are certain enough to treat data as expired. */
+  get #mayDelete(): boolean {
+    return this.#deps.clockProblem() === undefined && this.#deps.isConfigSettled() && this.#grace.isKnown;
   }
 
   #graceNode(): GraceNode {
@@ -330,7 +378,7 @@ export class StoreNode {
     const { config, identity, clock, clockCheck, isConfigSettled, logger } = this.#deps;
     const { directory = join(config.dataDir, "backups"), s3, ...schedule } = config.store.backup;
     return new ScheduledBackups({
-      store: this.store,
+      store: this.#losses.backupSource,
       storeId: () => this.#inUse.storeId(),
       saveState: (signal) => saveState(this.#deps.backupDocuments ?? [], this.#deps.backupState, signal),
       retentionMs: () => this.retentionMs,

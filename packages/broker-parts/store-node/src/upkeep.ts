@@ -1,5 +1,5 @@
 import type { Logger } from "@mon/runtime";
-import type { MetricStore } from "@mon/store";
+import type { MetricStore, VerifyOptions, VerifyResult } from "@mon/store";
 
 /** How often closed blocks are packed, in milliseconds. */
 const packIntervalMs = 60_000;
@@ -29,6 +29,8 @@ export interface UpkeepDeps {
   readonly now: () => number;
   /** Whether data may be deleted now. It may not while the clock is in doubt, or the retention may be outdated. */
   readonly mayDelete: () => boolean;
+  /** Called after a verification that has found no damage. */
+  readonly onIntact?: () => Promise<void>;
   readonly logger: Logger;
 }
 
@@ -40,8 +42,9 @@ export class Upkeep {
   readonly #deps: UpkeepDeps;
   #timers: NodeJS.Timeout[] = [];
   #verifyTimer: NodeJS.Timeout | undefined;
-  #verifying: Promise<void> = Promise.resolve();
-  readonly #stopped = new AbortController();
+  #verifying: Promise<unknown> = Promise.resolve();
+  /** Aborts the current verification. */
+  #verification = new AbortController();
   #running: Promise<void> = Promise.resolve();
   #isPackDue = false;
   #isStopped = false;
@@ -64,7 +67,7 @@ export class Upkeep {
   /** Stops scheduling work. Running work ends by itself, or when the store is closed. */
   stop(): void {
     this.#isStopped = true;
-    this.#stopped.abort();
+    this.#verification.abort();
     for (const timer of this.#timers) clearInterval(timer);
     clearTimeout(this.#verifyTimer);
   }
@@ -80,24 +83,39 @@ export class Upkeep {
     await this.#verifying;
   }
 
-  #verifyAfter(delayMs: number): void {
-    this.#verifyTimer = setTimeout(() => {
-      this.#verifying = this.#verify();
-    }, delayMs).unref();
+  /** Verifies the whole store. A verification that is under way is abandoned, because it may have passed new damage. */
+  verifyNow(options: VerifyOptions = {}): Promise<VerifyResult> {
+    clearTimeout(this.#verifyTimer);
+    this.#verification.abort();
+    const verification = new AbortController();
+    this.#verification = verification;
+    const signal = AbortSignal.any([verification.signal, ...(options.signal ? [options.signal] : [])]);
+    const done = this.#verifying.then(() => this.#verify({ ...options, signal }));
+    this.#verifying = done
+      .catch((error: unknown) => {
+        // The next round tries again; until then damage is found where it is read.
+        if (!signal.aborted) this.#deps.logger.warn({ err: error }, "could not verify what is stored");
+      })
+      .then(() => {
+        if (!verification.signal.aborted)
+          this.#verifyAfter(signal.aborted ? verifyDelayMs : verifyIntervalMs);
+      });
+    return done;
   }
 
-  async #verify(): Promise<void> {
-    const { store, logger } = this.#deps;
-    try {
-      const { bytes = 0, damage = [] } = (await store.verify?.({ signal: this.#stopped.signal })) ?? {};
-      if (damage.length > 0) logger.error({ bytes, damage }, "stored data is damaged");
-      else if (bytes > 0) logger.info({ bytes }, "verified the stored data");
-    } catch (error) {
-      if (this.#isStopped) return;
-      // The next round tries again; until then damage is found where it is read.
-      logger.warn({ err: error }, "could not verify what is stored");
+  #verifyAfter(delayMs: number): void {
+    this.#verifyTimer = setTimeout(() => void this.verifyNow(), delayMs).unref();
+  }
+
+  async #verify(options: VerifyOptions): Promise<VerifyResult> {
+    const { store, onIntact, logger } = this.#deps;
+    const { bytes = 0, damage = [] } = (await store.verify?.(options)) ?? {};
+    if (damage.length > 0) logger.error({ bytes, damage }, "stored data is damaged");
+    else if (bytes > 0) {
+      await onIntact?.();
+      logger.info({ bytes }, "verified the stored data");
     }
-    if (!this.#isStopped) this.#verifyAfter(verifyIntervalMs);
+    return { bytes, damage };
   }
 
   #beginPack(): void {

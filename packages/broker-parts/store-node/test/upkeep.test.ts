@@ -103,6 +103,17 @@ test("a store is verified a minute after the start and then once a day, beside t
   await upkeep.idle();
 });
 
+test("a requested verification replaces the daily one that is under way", async () => {
+  const { store, upkeep, logged } = watched();
+  store.verify = ({ signal } = {}) => new Promise((_, reject) => signal!.addEventListener("abort", reject));
+  upkeep.start();
+  await vi.advanceTimersByTimeAsync(60_000);
+  store.verify = async () => ({ bytes: 1, damage: [] });
+  expect(await upkeep.verifyNow()).toEqual({ bytes: 1, damage: [] });
+  upkeep.stop();
+  expect(logged).toMatchObject([{ msg: "verified the stored data" }]);
+});
+
 test.each([
   [{ bytes: 4_096, damage: [] }, [{ msg: "verified the stored data", bytes: 4_096 }]],
   [{ bytes: 4_096, damage: ["a.seg"] }, [{ msg: "stored data is damaged", damage: ["a.seg"] }]],

@@ -12,6 +12,7 @@ import {
   TokenBucket,
   UnderReplicated,
 } from "@mon/replication";
+import { type ClusterLosses, LossAudit } from "@mon/replication/internal";
 import { type Logger, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type Partition } from "@mon/store";
 import type { ClusterRings } from "./cluster-rings.ts";
@@ -22,6 +23,7 @@ export interface CopyUpkeepDeps {
   readonly rings: ClusterRings;
   readonly peers: PeersById;
   readonly server: ReplicaServer;
+  readonly losses?: ClusterLosses | undefined;
   /** Whether a member is expected to store what it is sent. */
   readonly takesReports: (nodeId: string) => boolean;
   readonly retentionMs: () => number;
@@ -54,6 +56,7 @@ export class CopyUpkeep {
   readonly #handOver: HandOver;
   readonly #handoff: PartitionHandoff;
   readonly #repair: Repair;
+  readonly #audit: LossAudit | undefined;
   readonly #throttle: TokenBucket;
   readonly #underReplicated = new UnderReplicated();
   readonly #handingOver: Recurring = new Recurring((signal) => this.#step(signal), handOverPeriodMs);
@@ -80,10 +83,12 @@ export class CopyUpkeep {
       clusterTimeMs: knownNow,
       propose: rings.propose.bind(rings),
     };
-    this.#handOver = new HandOver(shared, { retentionMs });
     this.#handoff = new PartitionHandoff(shared, { retentionMs });
+    const audit = deps.losses && new LossAudit({ ...shared, losses: deps.losses, handoff: this.#handoff });
+    this.#audit = audit;
+    this.#handOver = new HandOver({ ...shared, audit }, { retentionMs });
     const repairOptions = { retentionMs, closedAfterMs: repairClosedAfterMs };
-    this.#repair = new Repair({ ...shared, breathe: breatheSlowly(server) }, repairOptions);
+    this.#repair = new Repair({ ...shared, audit, breathe: breatheSlowly(server) }, repairOptions);
   }
 
   /** The progress of the current or most recent hand-over. */
@@ -190,6 +195,7 @@ export class CopyUpkeep {
 
   async #replaceDamaged(signal: AbortSignal): Promise<void> {
     const { logger } = this.#deps;
+    await this.#attempt("return lost data", signal, async () => this.#audit?.returnCopies(signal));
     await this.#attempt("repair damaged data", signal, async () => {
       for await (const result of this.#repair.replaceDamaged(signal)) {
         if (result.absent.length === 0) logger.info(result, "repaired damaged data from other brokers");

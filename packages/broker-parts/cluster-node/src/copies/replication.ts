@@ -11,6 +11,7 @@ import {
   Coordinator,
   DeleteApplier,
   epochOf,
+  type LostData,
   type MarkedStore,
   ReplicaServer,
   type ReplicaStore,
@@ -18,6 +19,7 @@ import {
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
+import type { ClusterLosses } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
@@ -56,6 +58,8 @@ export type OwnStore = ReplicaStore & MarkedStore & MetricStore;
 export interface ReplicationDeps {
   readonly cluster: ReplicatedCluster;
   readonly store: OwnStore;
+  /** Optional, because the released interface lacks it. */
+  readonly losses?: ClusterLosses | undefined;
   readonly watchHub: WatchHub;
   /** Called with the reports whose write this broker has coordinated successfully. */
   readonly stored: (fragments: readonly Fragment[]) => void;
@@ -120,6 +124,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   /** Whether a delete was being applied at the last check of the store. */
   #wasDeleting = false;
   readonly #checkingStore: Recurring = new Recurring(() => this.#checkStore(), storePeriodMs);
+  readonly #lostData: LostData = () => this.#deps.losses?.ledger.ofData ?? [];
   #storeProblem: string | undefined;
   #starting: Promise<void> = Promise.resolve();
 
@@ -137,7 +142,14 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       store,
       book,
     });
-    const server = new ReplicaServer({ store, book, clock, breathe: nextTurn, nextQueryTurn });
+    const server = new ReplicaServer({
+      store,
+      book,
+      clock,
+      breathe: nextTurn,
+      nextQueryTurn,
+      lostData: this.#lostData,
+    });
     this.#server = server;
     this.receiver = { server, budget };
     const catalogueServer = new CatalogueServer({ store, server });
@@ -248,6 +260,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         {
           book: view,
           clock: steadyClock,
+          lostData: this.#lostData,
           peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
         },
         {

@@ -6,7 +6,10 @@ import type { BrokerConfig } from "@mon/config";
 import { newestOf } from "@mon/config/versions";
 import { emptyConfState, type LogPosition } from "@mon/raft";
 import { LevelStorage } from "@mon/raft-level";
+import { Placement } from "@mon/replication";
+import { lossOfMembers } from "@mon/replication/internal";
 import { makeDirectory } from "@mon/runtime";
+import type { Loss } from "@mon/store";
 import type { Agreement } from "../agreement/agreement.ts";
 import { replicatedParts } from "../agreement/replicated-parts.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
@@ -23,6 +26,8 @@ export interface RecoveryDeps {
   readonly version: string;
   /** Prints text for the operator. */
   readonly say: (text: string) => void;
+  /** Durably records that the survivor lacks samples which only the other brokers had. */
+  readonly recordLoss?: (loss: Loss) => void;
 }
 
 /** The options of a recovery. */
@@ -64,10 +69,29 @@ export async function recoverCluster(
   }
   // Holding the log open keeps the broker from starting during the recovery.
   await using storage = new LevelStorage({ directory: raftDirectory(dataDir, known.clusterId) });
-  await continueAlone(deps, await readRecoverableState(storage), isAgreed);
+  const lost = await readRecoverableState(storage);
+  await continueAlone(deps, lost, isAgreed, () => recordLostMembers(deps, lost));
 }
 
-async function continueAlone(deps: RecoveryDeps, lost: RecoverableState, isAgreed: boolean): Promise<void> {
+function recordLostMembers({ config, recordLoss }: RecoveryDeps, { agreement }: RecoverableState): void {
+  const { scope, ring, members } = agreement.cluster.state;
+  const { quorum } = new Placement(ring);
+  const gone = ring.members.flatMap(({ id }) => (id === config.nodeId ? [] : (members.get(id) ?? [])));
+  if (scope === "local" && gone.length >= quorum)
+    recordLoss?.(
+      lossOfMembers(
+        gone.map((member) => ({ ...member, sinceMs: Date.now() })),
+        quorum,
+      ),
+    );
+}
+
+async function continueAlone(
+  deps: RecoveryDeps,
+  lost: RecoverableState,
+  isAgreed: boolean,
+  beforeSwitch?: () => void,
+): Promise<void> {
   const { config, tls, say } = deps;
   const { nodeId } = config;
   await assertLost(lost, nodeId, tls);
@@ -76,6 +100,7 @@ async function continueAlone(deps: RecoveryDeps, lost: RecoverableState, isAgree
     say("\nNothing has changed. If the brokers that go will not return, run it with --yes.\n");
     return;
   }
+  beforeSwitch?.();
   await createCluster(deps, lost);
   say(`\nDone. From now on, start ${nodeId} without --recover-cluster; others join it.\n`);
 }

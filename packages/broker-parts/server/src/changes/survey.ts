@@ -105,7 +105,9 @@ export function sampledView(view: QueryView, { instances }: Survey, count: numbe
     metrics: (selector) => view.metrics(selector),
     hosts: (request) => view.hosts(request),
     hostsPage: (request) => view.hostsPage(request),
-    missing: view.missing,
+    get missing() {
+      return view.missing;
+    },
   };
 }
 

@@ -60,7 +60,12 @@ function storeFindings(
     ...(flushFailure === undefined || flushFailure === unavailable
       ? []
       : few("store_at_risk", "warning", [flushFailure], remedyFor(flushFailure))),
-    ...few("data_damaged", "warning", damage, "restore a backup if no other broker has the data"),
+    ...few(
+      "data_damaged",
+      "warning",
+      damage,
+      "run `monctl store losses`, then restore a backup or accept the loss",
+    ),
     ...few("store_at_risk", "notice", warnings, ""),
   ];
 }

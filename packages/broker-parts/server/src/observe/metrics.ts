@@ -19,6 +19,8 @@ export interface MetricSources {
   readonly intake: Intake;
   readonly budget: ByteBudget;
   readonly store: MetricStore;
+  /** Replaces the statistics of the store, to add the recorded losses. */
+  readonly stats?: MetricStore["stats"];
   readonly watchHub: WatchHub;
   readonly telemetry: Telemetry;
   readonly lifecycle: Pick<Lifecycle, "health">;
@@ -130,7 +132,7 @@ export function createMetrics(sources: MetricSources): Registry {
   // Computing a store's statistics takes O(hosts), so all gauges of a scrape share one call.
   let asked: Promise<StoreStats> | undefined;
   const stats = (): Promise<StoreStats> => {
-    asked ??= store.stats().finally(() => {
+    asked ??= (sources.stats?.() ?? store.stats()).finally(() => {
       asked = undefined;
     });
     return asked;

@@ -252,7 +252,8 @@ export class HostSeriesSource implements SeriesSource {
     shared: SharedInstances,
   ): AsyncGenerator<StoredBatch> {
     const control = { breathe: () => this.#breathe(signal), ...(signal && { signal }) };
-    const { startMs } = rangeOf(afterMs, untilMs);
+    const { startMs, endMs } = rangeOf(afterMs, untilMs);
+    if ("noteLosses" in this.#view) this.#view.noteLosses?.({ startMs, endMs });
     const newer = new Map<string, Set<string>>();
     const slabs = new Slabs();
     // The series of a report share one array for their timestamp.

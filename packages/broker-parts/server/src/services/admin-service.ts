@@ -17,6 +17,8 @@ import { ownIdsRequest } from "./own-ids.ts";
 /** The store as the status shows it. The store may be replaced while the broker runs. */
 export interface StoreStatus {
   readonly store: MetricStore;
+  /** Replaces the statistics of the store, to add the recorded losses. */
+  readonly stats?: MetricStore["stats"];
   /** The store's location. */
   readonly location: string;
   /** Lists the store's servers; empty for an embedded store. */
@@ -138,7 +140,7 @@ function intakeStatus({ intake, budget, telemetry }: AdminDeps) {
 
 async function storeStatus({ stored, collisions }: AdminDeps) {
   const { store, location, copies, retentionMs } = stored;
-  const stats = await store.stats();
+  const stats = await (stored.stats?.() ?? store.stats());
   // The status must be available even if the store is not.
   const own = stats.unavailable === undefined ? await store.hosts(ownIdsRequest).catch(() => []) : [];
   return {

@@ -4,10 +4,11 @@ import type { Clock } from "@mon/base";
 import type { AdminService, RestoreRequest } from "@mon/proto";
 import { type BrokerIdentity, ConcurrencyLimiter, durabilityMessage, stopping } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import { type MetricStore, StoreError } from "@mon/store";
+import { StoreError } from "@mon/store";
 import {
   type BackupCounts,
   BackupError,
+  type BackupSource,
   createBackup,
   type RestoreTarget,
   restoreBackup,
@@ -18,13 +19,16 @@ import {
   restoreDocuments,
   saveDocuments,
 } from "../backup-documents.ts";
+import type { LossNode } from "../losses/loss-node.ts";
 import type { Retention } from "../retention.ts";
+import { lossMessage } from "./loss-service.ts";
 
 /** What the calls work with. */
 export interface BackupDeps {
   readonly identity: BrokerIdentity;
   /** What is backed up. */
-  readonly store: MetricStore;
+  readonly store: BackupSource;
+  readonly losses: LossNode;
   /** What is restored into. */
   readonly target: RestoreTarget;
   /** What backups include in addition to the store. */
@@ -118,7 +122,7 @@ function progressOf(counts: BackupCounts | undefined) {
 }
 
 async function restored(
-  { target, documents = [], retention, clock, logger, draining }: BackupDeps,
+  { target, losses, documents = [], retention, clock, logger, draining }: BackupDeps,
   requests: AsyncIterable<RestoreRequest>,
   context: HandlerContext,
 ) {
@@ -134,7 +138,11 @@ async function restored(
     dryRun,
     signal: AbortSignal.any([context.signal, draining]),
   });
-  const { header, ...counts } = result;
+  const { header, losses: _lacking, ...counts } = result;
+  await losses.ledger.refresh();
+  const ended = losses.ledger.restored(result, dryRun);
+  await losses.sync();
+  const open = (await losses.list()).filter(({ id }) => !ended.some((record) => record.id === id));
   const added = await restoreDocuments(documents, header.documents ?? {}, { dryRun, withTokens });
   if (!dryRun) logger.info({ ...counts, added, createdAtMs: header.createdAtMs }, "restored a backup");
   return {
@@ -148,6 +156,8 @@ async function restored(
     durability: durabilityMessage(result.durability),
     keepFromMs: BigInt(keepFromMs),
     added,
+    lossesEnded: ended.map(lossMessage),
+    lossesOpen: open.map(lossMessage),
   };
 }
 

@@ -1,0 +1,47 @@
+import type { QuerySource, QueryView } from "@mon/query";
+import type { TimeRange } from "@mon/store";
+import type { LossLedger } from "@mon/store/internal";
+
+/** Makes every read of a source name the recorded losses in its hosts and time range (P5). */
+export function reportingLosses(
+  source: QuerySource,
+  ledger: Pick<LossLedger, "ofData" | "reasonsIn">,
+): QuerySource {
+  return { view: () => (ledger.ofData.length === 0 ? source.view() : reportingView(source.view(), ledger)) };
+}
+
+function reportingView(view: QueryView, ledger: Pick<LossLedger, "reasonsIn">): QueryView {
+  const lost = new Set<string>();
+  const noted = <Read extends { readonly range?: TimeRange; readonly hostIds?: readonly string[] }>(
+    read: Read,
+  ): Read => {
+    const { range, hostIds } = read;
+    if (range !== undefined) for (const reason of ledger.reasonsIn({ range, hostIds })) lost.add(reason);
+    return read;
+  };
+  return {
+    get missing() {
+      return new Set([...lost, ...view.missing]);
+    },
+    get changes() {
+      return view.changes;
+    },
+    isLatestCostly: view.isLatestCostly,
+    selectsFlags: view.selectsFlags,
+    noteLosses: (range) => void noted({ range }),
+    series: (selector) => view.series(noted(selector)),
+    metrics: (selector) => view.metrics(noted(selector)),
+    read(request) {
+      noted({ range: request, hostIds: [request.hostId] });
+      return view.read(request);
+    },
+    latest: view.latest.bind(view),
+    hosts: view.hosts.bind(view),
+    hostsPage: view.hostsPage.bind(view),
+    ...(view.select && { select: (selector) => view.select!(noted(selector)) }),
+    ...(view.targets && { targets: (selector) => view.targets!(noted(selector)) }),
+    ...(view.snapshot && { snapshot: (request) => view.snapshot!(noted(request)) }),
+    ...(view.labelCounts && { labelCounts: view.labelCounts.bind(view) }),
+    ...(view.askChanges && { askChanges: view.askChanges.bind(view) }),
+  };
+}

@@ -1,0 +1,164 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { ConnectRouter } from "@connectrpc/connect";
+import type { BrokerConfig } from "@mon/config";
+import { type Logger, Recurring } from "@mon/runtime";
+import type { MetricStore, Partition, StoreStats } from "@mon/store";
+import type { BackupSource } from "@mon/store/backup";
+import { extentOf, LossLedger, type LossRecord, lossWithoutCopies } from "@mon/store/internal";
+import type { CreatedStore } from "../create-store.ts";
+import type { PeerGate } from "../grace/grace-peers.ts";
+import type { Migrations } from "../migrations.ts";
+import { lossFile } from "./loss-file.ts";
+import { type ExchangeOutcome, type LossCluster, LossPeers } from "./loss-peers.ts";
+
+export interface LossNodeDeps {
+  readonly config: BrokerConfig;
+  readonly created: CreatedStore;
+  readonly migrations: Migrations | undefined;
+  /** Undefined for a standalone broker. */
+  readonly cluster: LossCluster | undefined;
+  readonly clock: { now(): number };
+  readonly logger: Logger;
+}
+
+/** How often the store is asked for its losses, and failed steps are repeated, in milliseconds. */
+const periodMs = 1_000;
+/** How long callers wait for the store to rewrite a damaged file, in milliseconds. The rewrite continues after that. */
+const clearMsMax = 3_000;
+
+/** Runs a broker's loss ledger: it keeps it in step with the store, the file and the other members. */
+export class LossNode {
+  readonly ledger: LossLedger;
+  /** The store as backups read it: it lacks what the ledger says. */
+  readonly backupSource: BackupSource;
+  readonly #deps: LossNodeDeps;
+  readonly #store: MetricStore;
+  readonly #peers: LossPeers | undefined;
+  readonly #syncing: Recurring = new Recurring(async () => void (await this.sync()), periodMs);
+  /** The steps that failed last time, so that a lasting failure is logged once. */
+  readonly #failing = new Set<string>();
+  #keptFromMs: () => number | undefined = () => undefined;
+
+  constructor(deps: LossNodeDeps) {
+    const { config, created, migrations, cluster, clock, logger } = deps;
+    const store = migrations?.store ?? created.store;
+    const ledger = new LossLedger({
+      ...lossFile(config),
+      brokerId: config.nodeId,
+      store,
+      storeId: () => (migrations?.created ?? created).storeId(),
+      isReplicated: cluster !== undefined && created.ownStore !== undefined,
+      now: () => clock.now(),
+      onChange({ id, reason, scope, isAccepted }, isOpen) {
+        if (isOpen) logger.warn({ id, reason, scope }, "recorded a loss");
+        else logger.info({ id, reason, isAccepted }, "a loss has ended");
+      },
+    });
+    this.#deps = deps;
+    this.#store = store;
+    this.ledger = ledger;
+    this.#peers = cluster && new LossPeers(config.nodeId, cluster, ledger);
+    this.backupSource = {
+      get kind() {
+        return store.kind;
+      },
+      partitions: () => store.partitions(),
+      exportPartition: (partition) => store.exportPartition(partition),
+      hosts: (request) => store.hosts(request),
+      async lossRecords(foundSinceMs) {
+        await ledger.refresh();
+        return ledger.ofStore(foundSinceMs);
+      },
+    };
+  }
+
+  /** Loads the ledger, and adds what the store has found while it was opened. */
+  async open(): Promise<void> {
+    this.ledger.load();
+    await this.#refresh();
+  }
+
+  /** @param keptFromMs - returns the time before which all samples have expired, or undefined while that is in doubt */
+  start(keptFromMs: () => number | undefined): void {
+    this.#keptFromMs = keptFromMs;
+    this.#syncing.wake();
+  }
+
+  async stop(): Promise<void> {
+    await this.#syncing.stop();
+    await this.#refresh();
+  }
+
+  /** Registers `LossPeerService` on the peer port. */
+  routes(router: ConnectRouter, gate: PeerGate): void {
+    this.#peers?.routes(router, gate, () => void this.#clearStore());
+  }
+
+  async exchangeWith(nodeId: string): Promise<ExchangeOutcome> {
+    return (await this.#peers?.exchangeWith(nodeId)) ?? "failed";
+  }
+
+  /** Lists the open records, except for the copies of brokers that have left: the ring change has replaced or recorded those. */
+  async list(): Promise<LossRecord[]> {
+    await this.#refresh();
+    const { open, ofData } = this.ledger;
+    const isMember = (id: string): boolean =>
+      (this.#deps.cluster?.state.members.get(id)?.state ?? "left") !== "left";
+    return open.filter(
+      (record) => ofData.includes(record) || record.copies.some(({ brokerId }) => isMember(brokerId)),
+    );
+  }
+
+  /** Returns the statistics of the store, with the recorded losses among its damage. */
+  async stats(): Promise<StoreStats> {
+    const stats = await this.#store.stats();
+    const all = [...new Set([...this.ledger.ofStore().map(({ reason }) => reason), ...stats.damage])];
+    // The reason of lost data quotes that of the lost copy.
+    const quoting = this.ledger.ofData.map(({ reason }) => reason);
+    return {
+      ...stats,
+      damage: all.filter((one) => !quoting.some((other) => other !== one && other.includes(one))),
+    };
+  }
+
+  /** Records a partition that a migration could not read in full, unless a record covers it. @throws if it cannot be saved */
+  async recordUnreadable(partition: Partition, reason: string): Promise<void> {
+    const extent = extentOf(partition);
+    await this.ledger.refresh();
+    if (this.ledger.reasonsIn(extent).length === 0)
+      this.ledger.add({
+        ...lossWithoutCopies(`${partition.hostId} was migrated in part: ${reason}`, extent.range),
+        ...extent,
+      });
+    this.ledger.save();
+  }
+
+  /** Brings the store, the file and the other members up to date. Never rejects. @returns the members that did not respond */
+  async sync(): Promise<string[]> {
+    const keptFromMs = this.#keptFromMs();
+    if (keptFromMs !== undefined) this.ledger.expire(keptFromMs);
+    await this.#refresh();
+    await this.#attempt("save the loss records", async () => this.ledger.save());
+    const cleared = Promise.race([this.#clearStore(), delay(clearMsMax, undefined, { ref: false })]);
+    const [absent = []] = await Promise.all([this.#peers?.spread(), cleared]);
+    return absent;
+  }
+
+  #refresh(): Promise<void> {
+    return this.#attempt("ask the store for its losses", () => this.ledger.refresh());
+  }
+
+  #clearStore(): Promise<void> {
+    return this.#attempt("remove an ended loss from the store", () => this.ledger.clearStore());
+  }
+
+  async #attempt(what: string, step: () => Promise<void>): Promise<void> {
+    try {
+      await step();
+      this.#failing.delete(what);
+    } catch (error) {
+      if (!this.#failing.has(what)) this.#deps.logger.warn({ err: error }, `could not ${what} yet`);
+      this.#failing.add(what);
+    }
+  }
+}
