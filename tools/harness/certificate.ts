@@ -6,19 +6,21 @@ export interface TestCertificate {
   readonly key: string;
 }
 
-/** The validity of a certificate: one day. */
-const validityMs = 86_400_000;
-
 /** A certificate authority for TLS tests. */
 export class TestAuthority {
   /** The authority's private key, in PEM. */
   readonly key: string;
   readonly #authority: Authority;
+  readonly #validityMs: number;
 
-  /** @param name - the authority's common name */
-  constructor(name: string = "mon test authority") {
+  /**
+   * @param name - the authority's common name
+   * @param validityMs - how long the authority and its certificates are valid; one day by default
+   */
+  constructor(name: string = "mon test authority", validityMs: number = 86_400_000) {
     const { authority, privateKey } = Authority.create({ name, validityMs, nowMs: Date.now() });
     this.#authority = authority;
+    this.#validityMs = validityMs;
     this.key = privateKey;
   }
 
@@ -39,7 +41,7 @@ export class TestAuthority {
       name: "localhost",
       uri,
       hosts,
-      validityMs,
+      validityMs: this.#validityMs,
       nowMs: Date.now(),
     });
     return { certificate, key: privateKey };

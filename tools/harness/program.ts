@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 
-/** A third-party program that talks to a broker. */
+/** A program that talks to a broker. */
 export class Program implements AsyncDisposable {
   readonly #child: ChildProcess;
 
@@ -19,9 +19,9 @@ export class Program implements AsyncDisposable {
   static async start(
     file: string,
     args: readonly string[],
-    { cwd, until }: { readonly cwd: string; readonly until: RegExp },
+    { cwd, env, until }: { readonly cwd: string; readonly env?: NodeJS.ProcessEnv; readonly until: RegExp },
   ): Promise<{ readonly program: Program; readonly found: string }> {
-    const child = spawn(file, args, { cwd, stdio: ["ignore", "ignore", "pipe"] });
+    const child = spawn(file, args, { cwd, env, stdio: ["ignore", "ignore", "pipe"] });
     const log: string[] = [];
     for await (const line of createInterface(child.stderr)) {
       log.push(line);

@@ -1,320 +1,378 @@
-import { spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { mkdir, rename, writeFile } from "node:fs/promises";
-import { get } from "node:https";
+import { mkdir, rename, rm, writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
 import { dirname, join } from "node:path";
-import { text } from "node:stream/consumers";
-import { fileURLToPath } from "node:url";
-import { createClient as connect } from "@connectrpc/connect";
+import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
 import { createClient } from "@mon/client";
-import { AlertService, HostService } from "@mon/proto";
+import { noInstance } from "@mon/store";
 import { Redis } from "ioredis";
-import { describe, expect, it, vi } from "vitest";
-import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { hasAlertmanager, startAlertmanager } from "../../../tools/harness/alertmanager.ts";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import {
+  BrokerProcess,
+  type BrokerProcessOptions,
+  certificateArgs,
+} from "../../../tools/harness/broker-process.ts";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
-import { type ExposedValue, metricValue, parseMetrics } from "../../../tools/harness/metrics-text.ts";
+import { freePort } from "../../../tools/harness/free-port.ts";
+import { Program } from "../../../tools/harness/program.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
+import { AlertInbox } from "./support/alert-inbox.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 import { reportOf } from "./support/reports.ts";
-import { RuleTimeline } from "./support/rule-timeline.ts";
 import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
 
 const isFull = process.env.MON_TEST === "full";
 
-const timeout = 300_000;
-const set = (...settings: string[]): string[] => settings.flatMap((setting) => ["--set", setting]);
-const metricsOf = async ({ httpUrl }: BrokerProcess): Promise<string> =>
-  await (await fetch(`${httpUrl}/metrics`)).text();
+// The scenarios spend nearly all their time waiting for rules.
+vi.setConfig({ maxConcurrency: 16 });
 
-/** Rules on a broker's own metrics. The disk of the machine that runs the tests may be full. */
-function timelineOf(broker: BrokerProcess): RuleTimeline {
-  return new RuleTimeline(async () =>
-    parseMetrics(await metricsOf(broker)).filter(({ name }) => !name.startsWith("mon_disk_")),
-  );
-}
-
-async function metricIs(broker: BrokerProcess, name: string, value: number, labels = {}): Promise<void> {
-  await vi.waitFor(
-    async () => expect(metricValue(await metricsOf(broker), name, labels)).toBe(value),
-    waiting,
-  );
-}
-
-describe("the starter rules on brokers fire", { timeout }, () => {
-  it.runIf(isFull)(
-    "when reports stop, are wrong or wait, and when Redis fills, dies and comes back empty",
-    async () => {
-      await using deployment = await startDeployment("standalone", { directives: { maxmemory: "64mb" } });
-      await using broker = await BrokerProcess.start({ args: set(...redisSettings(deployment)) });
-      const server = deployment.servers[0]!;
-      const samples = Array.from({ length: 500 }, (_, i) => ({ name: `v${i}`, value: i }));
-      const push = (atMs = Date.now()) =>
-        broker.monitor.push({ reports: [reportOf("web-1", atMs, samples)] });
-      const timeline = timelineOf(broker);
-      // The first write loads scripts, which a busy machine makes slow.
-      await push();
-      expect(await timeline.firedWithin(20, push)).toEqual(["MonWatchdog"]);
-      expect(await timeline.firedWithin(10)).toEqual(["MonThroughputFallen"]);
-      expect(await timeline.firedWithin(6, () => push(1))).toEqual(["MonSamplesRejected"]);
-
-      const redis = new Redis({ host: "127.0.0.1", port: server.port });
-      const pause = async (): Promise<unknown> => await redis.client("PAUSE", 1_500).then(() => push());
-      expect(await timeline.firedWithin(6, pause)).toEqual(["MonAcksSlow"]);
-      const fill = async (): Promise<void> => {
-        for (let key = 0; Number(/^used_memory:(\d+)/m.exec(await redis.info("memory"))![1]) < 62e6; key++)
-          await redis.set(`ballast-${key}`, Buffer.alloc(500_000));
-        redis.disconnect();
-        const used = async (): Promise<number> =>
-          metricValue(await metricsOf(broker), "mon_redis_memory_bytes");
-        await vi.waitFor(async () => expect(await used()).toBeGreaterThan(61e6), waiting);
-      };
-      expect(await timeline.firedWithin(6, fill)).toEqual(["MonRedisFull"]);
-
-      const kill = async (): Promise<void> => {
-        await server.kill();
-        await push();
-        await metricIs(broker, "mon_ready", 0);
-      };
-      expect(await timeline.firedWithin(2, kill)).toEqual([
-        "MonNotReady",
-        "MonReportsRefused",
-        "MonStoreUnavailable",
-      ]);
-      const restart = () => server.start().then(() => metricIs(broker, "mon_store_damages", 1));
-      expect(await timeline.firedWithin(1, restart)).toContain("MonStoreDamaged");
-    },
-  );
-
-  it("when a backup is overdue", async () => {
+describe.concurrent("the starter rules about a broker", () => {
+  it("MonBackupMissing, MonBackupLate and MonBackupFailed fire while backups cannot be written, and end with the next backup", async () => {
     await using temp = await TempDirectory.create();
-    const CLOCK_FILE = join(temp.path, "offset");
+    await using inbox = await AlertInbox.start();
+    const [volume, CLOCK_FILE] = [join(temp.path, "volume"), join(temp.path, "offset")];
     await replaceFile(CLOCK_FILE, "0");
-    await using broker = await BrokerProcess.start({
-      args: set("store.backup.everyMs=1h"),
+    // A file takes the place of the directory.
+    await writeFile(volume, "");
+    const settings = ["store.backup.everyMs=1h", `store.backup.directory=${volume}/backups`];
+    await using broker = await startBroker(inbox, settings, {
       preload: [import.meta.resolve("./support/clock-set.ts")],
       env: { CLOCK_FILE },
     });
-    await broker.logged("made a scheduled backup");
-    const timeline = timelineOf(broker);
-    expect(await timeline.firedWithin(1)).toEqual(["MonWatchdog"]);
-    const suspend = () => replaceFile(CLOCK_FILE, `${3 * 3_600_000}`);
-    expect(await timeline.firedWithin(1, suspend)).toEqual(["MonBackupLate"]);
+    let everyMinutes = 60;
+    /** A change of the schedule starts an overdue backup, so the test need not wait for the broker's timer. */
+    const retry = () => monctl(broker, "config", "set", `store.backup.everyMs=${++everyMinutes}m`);
+    await inbox.fires("MonBackupMissing");
+    await rm(volume);
+    await retry();
+    await inbox.ends("MonBackupMissing");
+
+    await rename(volume, `${volume}.unmounted`);
+    await writeFile(volume, "");
+    await replaceFile(CLOCK_FILE, `${3 * 3_600_000}`);
+    await retry();
+    await Promise.all([inbox.fires("MonBackupLate"), inbox.fires("MonBackupFailed")]);
+    await rm(volume);
+    await retry();
+    await Promise.all([inbox.ends("MonBackupLate"), inbox.ends("MonBackupFailed")]);
   });
 
-  it("when not even the first backup can be made, and a certificate ends tomorrow", async () => {
-    await using temp = await TempDirectory.create();
-    await writeFile(join(temp.path, "file"), "");
-    const authority = new TestAuthority();
-    const args = set("store.backup.everyMs=1h", `store.backup.directory=${temp.path}/file/backups`);
-    await using broker = await BrokerProcess.start({ args, authority });
-    await broker.logged("could not make a scheduled backup");
-    const timeline = new RuleTimeline(async () => {
-      const [response] = await once(
-        get(`${broker.httpUrl}/metrics`, { ca: authority.certificate }),
-        "response",
-      );
-      return parseMetrics(await text(response));
-    });
-    expect(await timeline.firedWithin(1)).toEqual([
-      "MonBackupMissing",
-      "MonCertificateExpires",
-      "MonWatchdog",
-    ]);
-  });
-
-  it.runIf(hasSmallDisks)("when the disk is full", async () => {
-    await using disk = await SmallDisk.mount(64);
-    await using broker = await BrokerProcess.start({ dataDir: join(disk.path, "data") });
-    const timeline = new RuleTimeline(async () => parseMetrics(await metricsOf(broker)));
-    expect(await timeline.firedWithin(6)).toEqual(["MonWatchdog"]);
-    const fill = () => disk.fill().then(() => metricIs(broker, "mon_disk_free_bytes", 0));
-    expect(await timeline.firedWithin(6, fill)).toContain("MonDiskFull");
-  });
-
-  it.runIf(isFull)("when members differ, elect again and again, stand still and die", async () => {
-    await using temp = await TempDirectory.create();
-    await using cluster = await BrokerCluster.start(["a", "b"]);
-    const [a, b] = [cluster.broker("a"), cluster.broker("b")];
-    await using c = await BrokerProcess.start({
-      dataDir: temp.path,
-      args: ["--node-id", "c", "--join", `127.0.0.1:${a.peerPort}`, "--peer-port", "0"],
-      preload: [import.meta.resolve("./support/forgetful-member.ts")],
-    });
-    await vi.waitFor(async () => {
-      const { ring, pending } = await a.admin.getRing({});
-      expect([ring?.members.length, pending]).toEqual([3, undefined]);
-      expect((await a.admin.getRaftStatus({})).voters).toEqual(["a", "b", "c"]);
-    }, waiting);
-    const lead = (nodeId: string): Promise<void> =>
-      vi.waitFor(async () => {
-        if ((await a.admin.getRaftStatus({})).leaderId !== nodeId)
-          await a.admin.transferLeadership({ nodeId });
-        expect((await a.admin.getRaftStatus({})).leaderId).toBe(nodeId);
-      }, waiting);
-    // The leader compares the members.
-    await lead("a");
-    const timeline = timelineOf(a);
-    expect(await timeline.firedWithin(1)).toEqual(["MonWatchdog"]);
-
-    // Members compare their states after every 64 entries of the log.
-    const addSilences = async (): Promise<void> => {
-      const matchers = [{ label: "job", type: "=", value: "backup" }];
-      const silence = {
-        matchers,
-        endsAtMs: BigInt(Date.now() + 3_600_000),
-        createdBy: "test",
-        comment: "test",
-      };
-      for (let count = 0; count < 64; count++)
-        await connect(AlertService, a.transport).createSilence({ silence });
-      await a.logged("members differ in the cluster's state");
-    };
-    expect(await timeline.firedWithin(1, addSilences)).toContain("MonMembersDiffer");
-
-    const fired: string[] = [];
-    for (const nodeId of ["b", "a", "b", "a"])
-      fired.push(...(await timeline.firedWithin(1, () => lead(nodeId))));
-    expect(fired).toContain("MonElections");
-
-    const standStill = async (): Promise<void> => {
-      const partitions = metricValue(await metricsOf(a), "mon_cluster_partitions_total");
-      b.signal("SIGSTOP");
-      await metricIs(a, "mon_copies_min", 1);
-      b.signal("SIGCONT");
-      await metricIs(a, "mon_cluster_partitions_total", partitions + 1);
-    };
-    await timeline.firedWithin(20);
-    expect(await timeline.firedWithin(1, standStill)).toContain("MonClusterSplit");
-
-    const die = () => c.kill().then(() => metricIs(a, "mon_copies_min", 1));
-    expect(await timeline.firedWithin(6, die)).toContain("MonCopiesMissing");
-    const stayAway = () => metricIs(a, "mon_cluster_members", 1, { state: "down" });
-    expect(await timeline.firedWithin(1, stayAway)).toContain("MonBrokerDown");
-    const loseMajority = () => b.kill().then(() => metricIs(a, "mon_raft_leader_known", 0));
-    expect(await timeline.firedWithin(1, loseMajority)).toContain("MonNoLeader");
-  });
-});
-
-describe("the starter rules on hosts fire", { timeout }, () => {
-  const args = set("alerts.everyMs=1s", "agents.heartbeatIntervalMs=1s");
-  const agent = { agentName: "test", agentVersion: "1.0.0" };
-
-  async function select({ httpUrl }: BrokerProcess, query: string): Promise<ExposedValue[]> {
-    const answer = await fetch(`${httpUrl}/api/v1/query?${new URLSearchParams({ query })}`);
-    const { data } = (await answer.json()) as {
-      data: { result: { metric: Record<string, string>; value: [number, string] }[] };
-    };
-    return data.result.map(({ metric, value }) => ({
-      name: metric.__name__!,
-      labels: metric,
-      value: +value[1],
-    }));
-  }
-
-  const storedTimelineOf = (broker: BrokerProcess): RuleTimeline =>
-    new RuleTimeline(async () => [
-      ...(await select(broker, '{__name__=~"mon_host_.+|system_.+"}')),
-      ...parseMetrics(await metricsOf(broker)).filter(({ name }) => name === "mon_hosts_alarm"),
-    ]);
-
-  const holds = (broker: BrokerProcess, query: string): Promise<void> =>
-    vi.waitFor(async () => expect(await select(broker, query), query).not.toEqual([]), waiting);
-
-  it("when many hosts fall silent, and an operator confirms that they are down", async () => {
-    await using broker = await BrokerProcess.start({ args });
-    const clients = Array.from({ length: 12 }, () => createClient({ brokers: [broker.grpcUrl] }));
-    await using _clients = { [Symbol.asyncDispose]: async () => void (await stop(clients)) };
-    const stop = (some: typeof clients) => Promise.all(some.map((client) => client.stop()));
-    for (const [i, client] of clients.entries()) {
-      client.start();
-      await client.register({ hostId: `db-${i}`, ...agent });
-    }
-    const timeline = storedTimelineOf(broker);
-    const leave = (up: number) => () =>
-      stop(clients.slice(up)).then(() => holds(broker, `sum(mon_host_up) == ${up}`));
-    expect(await timeline.firedWithin(1, leave(12))).toEqual(["MonWatchdog"]);
-    const leaveAtOnce = async (): Promise<void> => {
-      await stop(clients.slice(4));
-      await vi.waitFor(
-        async () => expect(await metricsOf(broker)).toMatch(/^mon_hosts_alarm [1-9]/m),
-        waiting,
-      );
-    };
-    expect(await timeline.firedWithin(1, leaveAtOnce)).toEqual(["ManyHostsSilent"]);
-    const confirm = () => connect(HostService, broker.transport).forceDown({}).then(leave(4));
-    expect(await timeline.firedWithin(1, confirm)).toEqual(["HostDown", "ManyHostsDown"]);
-  });
-
-  it.runIf(isFull)("when a host's clock is wrong, and its client drops reports", async () => {
-    await using broker = await BrokerProcess.start({ args });
-    let offsetMs = 0;
-    const clock = offsetClock(() => offsetMs);
-    await using client = createClient({ brokers: [broker.grpcUrl], bufferReportsMax: 1 }, { clock });
-    client.start();
-    await client.register({ hostId: "db-1", ...agent });
-    const timeline = storedTimelineOf(broker);
-    expect(await timeline.firedWithin(12, () => holds(broker, "mon_host_up == 1"))).toEqual(["MonWatchdog"]);
-    const setClock = async (): Promise<void> => {
-      offsetMs = 60_000;
-      await holds(broker, "mon_host_clock_offset_seconds > 30");
-    };
-    expect(await timeline.firedWithin(6, setClock)).toContain("HostClockOff");
-    const overflow = async (): Promise<void> => {
-      for (let i = 0; i < 4; i++)
-        client.report({ hostId: "db-1", timestampMs: Date.now(), samples: [{ name: "load", value: i }] });
-      await holds(broker, "mon_host_reports_dropped_total > 0");
-    };
-    expect(await timeline.firedWithin(1, overflow)).toContain("HostReportsLost");
+  it("MonCertificateExpires fires for a certificate that expires tomorrow, and ends when it is renewed", async () => {
+    await using inbox = await AlertInbox.start();
+    await using broker = await startBroker(inbox, [], { authority: new TestAuthority() });
+    await inbox.fires("MonCertificateExpires");
+    await certificateArgs(broker.directory, new TestAuthority("renewed", 30 * 86_400_000).issue());
+    await inbox.ends("MonCertificateExpires");
   });
 
   it.runIf(isFull && hasSmallDisks)(
-    "when an agent finds its disk, its memory and its processors full",
+    "MonDiskFull fires on a full disk, and ends when space is freed",
     async () => {
-      await using broker = await BrokerProcess.start({ args });
-      await using disk = await SmallDisk.mount(8);
-      await using root = await TempDirectory.create();
-      const write = (name: string, content: string) => replaceFile(join(root.path, "proc", name), content);
-      const writeMemory = (MemAvailable: number): Promise<void> => {
-        const unused = { MemFree: 0, Buffers: 0, Cached: 0, Shmem: 0, SReclaimable: 0, SUnreclaim: 0 };
-        const entries = Object.entries({ MemTotal: 1_000, MemAvailable, ...unused });
-        return write("meminfo", entries.map(([name, size]) => `${name}: ${size} kB\n`).join(""));
-      };
-      await write("self/mountinfo", `27 1 8:1 / ${disk.path} rw - ext4 /dev/sda1 rw\n`);
-      await write("stat", "cpu 0 0 0 0 0 0 0\n");
-      await writeMemory(500);
-      const child = spawn(
-        process.execPath,
-        [
-          ...["--conditions=@mon/source", "--import", import.meta.resolve("./support/other-proc.ts")],
-          fileURLToPath(import.meta.resolve("@mon/agent/src/main.ts")),
-          ...["--broker", broker.grpcUrl, "--interval", "500ms", "--include", "cpu,memory,filesystem"],
-        ],
-        { env: { PROC_ROOT: root.path }, stdio: "ignore" },
-      );
-      await using _child = {
-        [Symbol.asyncDispose]: async () => void (child.kill() && (await once(child, "close"))),
-      };
-      const timeline = storedTimelineOf(broker);
-      const report = () => holds(broker, "system_memory_limit_bytes");
-      expect(await timeline.firedWithin(16, report)).toEqual(["MonWatchdog"]);
-      const fillDisk = () =>
-        disk
-          .fill()
-          .then(() => holds(broker, 'system_filesystem_usage_bytes{system_filesystem_state="free"} == 0'));
-      expect(await timeline.firedWithin(6, fillDisk)).toContain("HostDiskFull");
-      const fillMemory = () =>
-        writeMemory(10).then(() => holds(broker, "system_memory_linux_available_bytes < 20000"));
-      expect(await timeline.firedWithin(6, fillMemory)).toContain("HostMemoryFull");
-      const compute = () =>
-        write("stat", "cpu 100 0 0 1 0 0 0\n").then(() => holds(broker, "system_cpu_utilization_ratio"));
-      expect(await timeline.firedWithin(16, compute)).toContain("HostCpuBusy");
+      await using disk = await SmallDisk.mount(64);
+      await using inbox = await AlertInbox.start();
+      await using _broker = await startBroker(inbox, [], { dataDir: join(disk.path, "data") });
+      await cycle(inbox, "MonDiskFull", { cause: () => disk.fill(), repair: () => disk.free() });
+    },
+  );
+
+  it.runIf(isFull)(
+    "MonRedisFull, MonAcksSlow and MonThroughputFallen fire when Redis fills or stalls or a sender stops, and end afterwards",
+    async () => {
+      await using deployment = await startDeployment("standalone", { directives: { maxmemory: "64mb" } });
+      await using inbox = await AlertInbox.start();
+      await using broker = await startBroker(inbox, redisSettings(deployment));
+      using redis = connectRedis(deployment.servers[0]!.port);
+      const samples = Array.from({ length: 50 }, (_, i) => ({ name: `v${i}`, value: i }));
+      const push = () => broker.monitor.push({ reports: [reportOf("web-1", Date.now(), samples)] });
+      await using sender = repeatedly(push);
+
+      await cycle(inbox, "MonRedisFull", {
+        async cause() {
+          while (Number(/^used_memory:(\d+)/m.exec(await redis.info("memory"))![1]) < 62e6)
+            await redis.rpush("ballast", Buffer.alloc(500_000));
+        },
+        repair: () => redis.del("ballast"),
+      });
+      await cycle(inbox, "MonThroughputFallen", {
+        cause: () => sender.set(() => {}),
+        repair: () => sender.set(push),
+      });
+      await cycle(inbox, "MonAcksSlow", {
+        cause: () => sender.set(() => redis.client("PAUSE", 1_500).then(push)),
+        repair: () => sender.set(push),
+      });
+    },
+  );
+
+  it.runIf(isFull)(
+    "MonNotReady, MonStoreUnavailable and MonStoreDamaged fire when Redis dies and loses its data, and end with a restore",
+    async () => {
+      await using deployment = await startDeployment("standalone");
+      await using inbox = await AlertInbox.start();
+      await using broker = await startBroker(inbox, redisSettings(deployment));
+      const server = deployment.servers[0]!;
+      const backup = join(broker.directory, "mon.backup");
+      await monctl(broker, "push", "--host", "web-1", "load=0.5");
+      await monctl(broker, "backup", "create", backup);
+
+      await server.kill();
+      await Promise.all([inbox.fires("MonNotReady"), inbox.fires("MonStoreUnavailable")]);
+      await cycle(inbox, "MonStoreDamaged", {
+        cause: () => server.start(),
+        async repair() {
+          await vi.waitUntil(() => broker.isReady(), waiting);
+          await monctl(broker, "backup", "restore", backup);
+          // The backup lacks what the broker wrote after it.
+          await monctl(broker, "store", "accept-loss", "--yes");
+        },
+      });
+      await Promise.all([inbox.ends("MonNotReady"), inbox.ends("MonStoreUnavailable")]);
     },
   );
 });
+
+describe.runIf(isFull).concurrent("the starter rules about a cluster", () => {
+  it.runIf(hasAlertmanager)(
+    "MonWatchdog fires at an Alertmanager while the rules are evaluated, and ends when they are not",
+    async () => {
+      await using alertmanager = await startAlertmanager();
+      await using broker = await BrokerProcess.start({
+        args: ["--set", "alerts.everyMs=1s", "--set", `alerts.alertmanagers=["${alertmanager.url}"]`],
+      });
+      const active = async (): Promise<string> =>
+        await (await fetch(`${alertmanager.url}/api/v2/alerts`)).text();
+      await vi.waitFor(async () => expect(await active()).toContain("MonWatchdog"), waiting);
+      await monctl(broker, "config", "set", "alerts.starterRules=false");
+      await vi.waitFor(async () => expect(await active()).not.toContain("MonWatchdog"), waiting);
+      await monctl(broker, "config", "set", "alerts.starterRules=true");
+      await vi.waitFor(async () => expect(await active()).toContain("MonWatchdog"), waiting);
+    },
+  );
+
+  it("MonMembersDiffer, MonCopiesMissing, MonElections and MonNoLeader fire when members fail, and end when they recover", async () => {
+    await using inbox = await AlertInbox.start();
+    const preload = [...inbox.preload];
+    await using cluster = await BrokerCluster.start(["a", "b"], inbox.args, { preload });
+    // Only the first process of c has the fault.
+    preload.push(import.meta.resolve("./support/forgetful-member.ts"));
+    await cluster.add("c");
+    preload.pop();
+    const { admin, alerts } = cluster.broker("a");
+    await cluster.settled(["a", "b", "c"]);
+    await vi.waitFor(async () => expect((await admin.getRaftStatus({})).voters).toHaveLength(3), waiting);
+    const leader = async (): Promise<string> => (await admin.getRaftStatus({})).leaderId;
+    const elect = (nodeId: string): Promise<void> =>
+      vi.waitFor(async () => {
+        if ((await leader()) !== nodeId) await admin.transferLeadership({ nodeId });
+        expect(await leader()).toBe(nodeId);
+      }, waiting);
+
+    // The leader compares the members' states after every 64 entries of the log.
+    await elect("a");
+    // `increase` needs a sample from before the failure.
+    await vi.waitFor(
+      async () =>
+        expect(await monctl(cluster.broker("a"), "query", 'mon_ready{instance="a"}')).toContain("mon_ready"),
+      waiting,
+    );
+    const matchers = [{ label: "job", type: "=", value: "backup" }];
+    const silence = {
+      matchers,
+      endsAtMs: BigInt(Date.now() + 3_600_000),
+      createdBy: "test",
+      comment: "test",
+    };
+    for (let count = 0; count < 64; count++) await alerts.createSilence({ silence });
+    await inbox.fires("MonMembersDiffer");
+
+    // The restart also repairs the state of c, which applies the log again.
+    await cycle(inbox, "MonCopiesMissing", {
+      cause: () => cluster.broker("c").kill(),
+      repair: () => cluster.restart("c"),
+    });
+
+    await using elections = repeatedly(() => {});
+    await cycle(inbox, "MonElections", {
+      cause: () => elections.set(async () => await elect((await leader()) === "a" ? "b" : "a")),
+      repair: () => elections.set(() => {}),
+    });
+    await cycle(inbox, "MonNoLeader", {
+      cause: () => Promise.all(["b", "c"].map((nodeId) => cluster.broker(nodeId).kill())),
+      repair: () => Promise.all(["b", "c"].map((nodeId) => cluster.restart(nodeId))),
+    });
+    await inbox.ends("MonMembersDiffer");
+  });
+});
+
+describe.runIf(isFull).concurrent("the starter rules about hosts", () => {
+  let inbox: AlertInbox;
+  let broker: BrokerProcess;
+
+  beforeAll(async () => {
+    inbox = await AlertInbox.start();
+    broker = await startBroker(inbox, ["agents.heartbeatIntervalMs=1s"]);
+  });
+  afterAll(async () => {
+    await broker[Symbol.asyncDispose]();
+    await inbox[Symbol.asyncDispose]();
+  });
+
+  /** Starts an agent that reads `/proc` from {@link writeProc}, because a test must not exhaust the machine that it runs on. */
+  async function startAgent(hostId: string, ...options: readonly string[]): Promise<Program> {
+    const { args, env } = appCommand("agent", { preload: [import.meta.resolve("./support/other-proc.ts")] });
+    const own = ["--broker", broker.grpcUrl, "--host-id", hostId, "--interval", "1s", ...options];
+    const settings = { cwd: broker.directory, env, until: /"msg":"started"/ };
+    return (await Program.start(process.execPath, [...args, ...own], settings)).program;
+  }
+
+  function writeProc(name: string, content: string): Promise<void> {
+    return replaceFile(join(broker.directory, "proc", name), content);
+  }
+
+  it.runIf(hasSmallDisks)(
+    "HostDiskFull fires for a full disk, also behind a read-only mount, and ends when space is freed",
+    async () => {
+      await using disk = await SmallDisk.mount(8);
+      await writeProc("self/mountinfo", `27 1 8:1 / ${disk.path} ro - ext4 /dev/sda1 rw\n`);
+      await using _agent = await startAgent("files-1", "--include", "filesystem");
+      const summary = await cycle(inbox, "HostDiskFull", {
+        cause: () => disk.fill(),
+        repair: () => disk.free(),
+      });
+      expect(summary).toBe(`${disk.path} of files-1 is 100% full`);
+    },
+  );
+
+  it("HostMemoryFull fires when an agent or Telegraf finds little memory, and ends when there is more", async () => {
+    const setAvailable = (MemAvailable: number): Promise<void> => {
+      const unused = { MemFree: 0, Buffers: 0, Cached: 0, Shmem: 0, SReclaimable: 0, SUnreclaim: 0 };
+      const entries = Object.entries({ MemTotal: 1_000, MemAvailable, ...unused });
+      return writeProc("meminfo", entries.map(([name, size]) => `${name}: ${size} kB\n`).join(""));
+    };
+    await setAvailable(500);
+    await using _agent = await startAgent("cache-1", "--include", "memory");
+    const ofAgent = { cause: () => setAvailable(10), repair: () => setAvailable(500) };
+    expect(await cycle(inbox, "HostMemoryFull", ofAgent)).toBe("cache-1 has 1% of its memory left");
+
+    const series = { name: "mem_available_percent", labels: { instance: noInstance, host: "cache-2" } };
+    const push = (value: number) =>
+      broker.monitor.push({ reports: [reportOf("cache-2", Date.now(), [{ ...series, value }])] });
+    const ofTelegraf = { cause: () => push(2), repair: () => push(50) };
+    expect(await cycle(inbox, "HostMemoryFull", ofTelegraf)).toBe("cache-2 has 2% of its memory left");
+  });
+
+  it("HostCpuBusy fires while the CPUs are never idle, and ends when they are", async () => {
+    const ticks = { user: 0, idle: 0 };
+    const spend = (mode: keyof typeof ticks) => (): Promise<void> => {
+      ticks[mode] += 25;
+      return writeProc("stat", `cpu ${ticks.user} 0 0 ${ticks.idle} 0 0 0\n`);
+    };
+    await using cpu = repeatedly(spend("idle"));
+    await using _agent = await startAgent("batch-1", "--include", "cpu");
+    const steps = { cause: () => cpu.set(spend("user")), repair: () => cpu.set(spend("idle")) };
+    expect(await cycle(inbox, "HostCpuBusy", steps)).toBe("the CPUs of batch-1 are 100% busy");
+  });
+
+  it("TargetDown fires when an exporter stops, and ends when it is started again", async () => {
+    await using exporter = createServer((_, response) =>
+      response.setHeader("content-type", "text/plain").end("jobs 1\n"),
+    );
+    const port = await freePort();
+    const listen = () => once(exporter.listen(port, "127.0.0.1"), "listening");
+    await listen();
+    await using _agent = await startAgent(
+      "web-1",
+      "--include",
+      "uptime",
+      "--scrape",
+      `http://127.0.0.1:${port}/metrics`,
+    );
+    await cycle(inbox, "TargetDown", { cause: () => exporter.close(), repair: listen });
+  });
+
+  it("HostClockOff and HostReportsLost fire for a wrong clock and a full buffer, and end when the sender recovers", async () => {
+    const host = { offsetMs: 0 };
+    const clock = offsetClock(() => host.offsetMs);
+    await using client = createClient({ brokers: [broker.grpcUrl], bufferReportsMax: 1 }, { clock });
+    client.start();
+    await client.register({ hostId: "db-1", agentName: "test", agentVersion: "1.0.0" });
+    const setClock = (offsetMs: number) => () => Object.assign(host, { offsetMs });
+    const summary = await cycle(inbox, "HostClockOff", { cause: setClock(60_000), repair: setClock(0) });
+    expect(summary).toMatch(/^the clock of db-1 is .* ahead of/);
+
+    const burst = (count: number) => (): void => {
+      for (let i = 0; i < count; i++)
+        client.report({ hostId: "db-1", timestampMs: Date.now() + i, samples: [{ name: "load", value: i }] });
+    };
+    await using sender = repeatedly(() => {});
+    await cycle(inbox, "HostReportsLost", {
+      cause: () => sender.set(burst(4)),
+      repair: () => sender.set(() => {}),
+    });
+  });
+});
+
+type Step = () => unknown;
+
+/** Checks that an alert is not firing, fires after the cause, and ends after the repair. @returns its summary */
+async function cycle(
+  inbox: AlertInbox,
+  name: string,
+  { cause, repair }: { cause: Step; repair: Step },
+): Promise<string> {
+  await vi.waitFor(() => expect(inbox.firing).not.toContain(name), waiting);
+  await cause();
+  const { annotations } = await inbox.fires(name);
+  await repair();
+  await inbox.ends(name);
+  return annotations.summary!;
+}
+
+/** Runs a replaceable step up to four times a second. Disposal stops it, and throws the error of a step that failed. */
+function repeatedly(first: Step): AsyncDisposable & { set(step: Step): void } {
+  let current: Step | undefined = first;
+  const running = (async () => {
+    for (; current !== undefined; await delay(250)) await current();
+  })();
+  running.catch(() => {});
+  return {
+    set(step) {
+      current = step;
+    },
+    async [Symbol.asyncDispose]() {
+      current = undefined;
+      await running;
+    },
+  };
+}
+
+function startBroker(
+  inbox: AlertInbox,
+  settings: readonly string[],
+  options: BrokerProcessOptions = {},
+): Promise<BrokerProcess> {
+  const args = [...inbox.args, ...settings.flatMap((setting) => ["--set", setting])];
+  return BrokerProcess.start({ ...options, args, preload: [...inbox.preload, ...(options.preload ?? [])] });
+}
+
+async function monctl({ address }: BrokerProcess, ...words: readonly string[]): Promise<string> {
+  const { args, env } = appCommand("monctl");
+  return (await promisify(execFile)(process.execPath, [...args, "--broker", address, ...words], { env }))
+    .stdout;
+}
+
+function connectRedis(port: number): Redis & Disposable {
+  const redis = new Redis({ host: "127.0.0.1", port });
+  return Object.assign(redis, { [Symbol.dispose]: () => redis.disconnect() });
+}
 
 /** A process that reads the file meanwhile never finds it empty. */
 async function replaceFile(file: string, content: string): Promise<void> {

@@ -13,5 +13,9 @@ const preloads = [
   "switched-fault",
 ].map((name) => new URL(`${name}.ts`, import.meta.url));
 
-const setUp: SetUp = bundled({ broker: preloads, agent: [], monctl: [] });
+const setUp: SetUp = bundled({
+  broker: preloads,
+  agent: [new URL("other-proc.ts", import.meta.url)],
+  monctl: [],
+});
 export default setUp;
