@@ -131,15 +131,18 @@ it.runIf(process.env.MON_TEST === "full")(
       await vi.waitFor(() => cluster.broker("a").admin.remove({ nodeId: "e" }), waiting);
       await vi.waitFor(async () => expect((await cluster.memberOf("e", "a"))?.state).toBe(state), waiting);
     }
-    // Queries list it as missing until the others have released the data that they held under the old ring.
+    // Queries list it as absent until the others have released the data that they held under the old ring.
     const sweeping = { ...waiting, timeout: 180_000 };
+    const lost = [expect.stringContaining("without the data of e")];
     for (const nodeId of left)
-      await vi.waitFor(async () => expect((await readBy(cluster, nodeId)).missing).toEqual([]), sweeping);
+      await vi.waitFor(async () => expect((await readBy(cluster, nodeId)).missing).toEqual(lost), sweeping);
     expect((await readBy(cluster, "b")).values.length).toBeLessThan(written.length);
     async function* messages() {
       for (const chunk of chunks) yield { chunk };
     }
-    await cluster.broker("a").admin.restore(messages());
+    // The broker may have stored more after its backup, so the restore does not end the loss.
+    const { lossesOpen } = await cluster.broker("a").admin.restore(messages());
+    await cluster.broker("a").admin.acceptLoss({ ids: lossesOpen.map(({ id }) => id) });
     for (const nodeId of left)
       expect(await readBy(cluster, nodeId)).toEqual({ values: written, missing: [] });
     // For one hour of data a reader asks three of the four brokers, which need not include the one that restored it.
