@@ -40,7 +40,7 @@ export interface HostWriterStats {
 
 /**
  * Replicates the records of the hosts that this broker watches, with a limited number of commands a minute. It writes only
- * records that differ. The record of a flapping host gets a worse state at once, and a better one when that has lasted three
+ * records that differ. The record of a flapping host gets a worse state at once, and may wait for a better one to last three
  * minutes, so damping never hides a failure.
  *
  * The queue holds only the keys of hosts whose records may be out of date, so several changes of a host result in one write of
@@ -210,8 +210,10 @@ export class HostWriter {
     return { ...recordOf(host, true), state, sinceMs, reason };
   }
 
-  /** Whether a flapping host has become worse, has settled in another state, or has resumed its reports (P10). */
+  /** Only `down` and `degraded` are damped, until the host becomes worse, settles in another state, or resumes its reports (P10). */
   #overridesDamping({ key, state, reporting }: Host, agreed: HostRecord): boolean {
+    // Stalls of the broker itself make hosts suspect, and other brokers must not go on showing that.
+    if (agreed.state === "suspect" || agreed.state === "healthy") return true;
     if (state === agreed.state) return false;
     const hasReturned =
       agreed.state === "down" && agreed.reason !== failedCheckReason && reporting?.is === "regular";
