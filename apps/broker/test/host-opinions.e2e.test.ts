@@ -19,9 +19,8 @@ it("hosts that only their owner cannot reach stay suspect until they are forced 
   const ruleOf = (hosts: string, { port }: LoopbackServer) => ({
     hosts,
     port,
-    checkId: "agent",
+    checkId: "address",
     kind: "tcp",
-    host: "127.0.0.1",
     intervalMs: 1_000,
     timeoutMs: 900,
   });
@@ -33,6 +32,9 @@ it("hosts that only their owner cannot reach stay suspect until they are forced 
   const { hosts, monitor } = cluster.broker("b");
   const report = { timestampMs: BigInt(Date.now()), samples: [{ name: "node_load1", value: 1 }] };
   await monitor.push({ reports: hostIds.map((hostId) => ({ hostId, ...report })) });
+  // Each host needs an address of its own. The rules replace its default check, so this port is never connected to.
+  for (const [i, hostId] of hostIds.entries())
+    await vi.waitFor(() => hosts.registerHost({ hostId, address: `127.0.0.1:${i + 1}` }), waiting);
   /** Resolves with the list when the hosts of "a" and the other dying hosts have these states, and the rest are healthy. */
   const statesAre = (ofA: HostState, ofDying: HostState) =>
     vi.waitFor(async () => {

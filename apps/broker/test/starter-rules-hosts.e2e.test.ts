@@ -74,11 +74,9 @@ it.runIf(isFull)(
   async () => {
     await using inbox = await AlertInbox.start();
     const ids = ["a", "b", "c"];
-    await using cluster = await BrokerCluster.start(ids, [
-      ...inbox.args,
-      "--set",
-      "hosts.doubtTimeoutMs=10s",
-    ]);
+    // An isolation is recognized after ten seconds, and other rules may fire sooner.
+    const args = inbox.args.map((arg) => arg.replace("groupWaitMs=0", "groupWaitMs=15s"));
+    await using cluster = await BrokerCluster.start(ids, [...args, "--set", "hosts.doubtTimeoutMs=10s"]);
     await cluster.settled(ids);
     const broker = cluster.broker("a");
     {
