@@ -116,10 +116,17 @@ describe("printing", () => {
   });
 });
 
-describe("printing with references to secrets", () => {
-  const secrets = describeSchema(brokerSchema).filter(({ secret }) => secret);
+// A receiver has either a password or a token.
+describe.each([
+  ["webhook", "alertmanagerAuth"],
+  ["alertmanagerAuth", "webhook"],
+])("printing with references to secrets, and a password for %s", (basic, bearer) => {
+  const unused = [`alerts.${basic}.bearerToken`, `alerts.${bearer}.password`];
+  const secrets = describeSchema(brokerSchema).filter(({ secret, path }) => secret && !unused.includes(path));
   const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
   const set = [
+    `alerts.${basic}.username=mon`,
+    "alerts.alertmanagerAuth.servers=http://127.0.0.1:9093",
     "alerts.email.username=mon",
     "alerts.email.server=smtp://127.0.0.1:25",
     "alerts.email.from=mon@example.org",
