@@ -24,6 +24,7 @@ const reports = Array.from({ length: 30 }, (_, i) =>
 const args = ["--set", "alerts.starterRules=false"];
 const complete = { series: reports.length, warnings: [] };
 const namesSegment = [expect.stringMatching(/segments\/.* may be missing/)];
+const namesStore = expect.stringContaining("the store directory was deleted");
 
 function monctl(broker: BrokerProcess, ...words: string[]): Promise<{ code: unknown; text: string }> {
   const command = [...appCommand("monctl").args, ...words, "--broker", broker.grpcUrl];
@@ -44,6 +45,23 @@ async function query(
     warnings?: string[];
   };
   return { series: data.result.length, warnings };
+}
+
+/** Returns the warnings of each kind of listing, without a time range. */
+function listingWarnings({ httpUrl }: BrokerProcess): Promise<string[]> {
+  const paths = ["labels", "label/instance/values", "series?match[]=load"];
+  return Promise.all(
+    paths.map(async (path) => {
+      const response = await fetch(`${httpUrl}/api/v1/${path}`);
+      const { warnings = [] } = (await response.json()) as { warnings?: string[] };
+      return warnings.join();
+    }),
+  );
+}
+
+async function killAndDeleteStore(broker: BrokerProcess): Promise<void> {
+  await broker.kill();
+  await rm(join(broker.dataDir, "store"), { recursive: true });
 }
 
 /** Kills a broker, and flushes its journal. @returns the segment file that has the reports */
@@ -134,6 +152,68 @@ describe("a standalone broker", { timeout: 180_000 }, () => {
     expect((await monctl(third, "store", "accept-loss", "--yes")).text).toMatch(/^accepted/);
     expect(await query(third)).toEqual({ series: 0, warnings: [] });
     expect((await third.admin.status({})).store!.damage).toEqual([]);
+  });
+});
+
+describe("a deleted store directory", { timeout: 180_000 }, () => {
+  it("is reported by a standalone broker until the loss is accepted", async () => {
+    await using temp = await TempDirectory.create();
+    const start = () => BrokerProcess.start({ args, dataDir: temp.path });
+    await using first = await start();
+    await first.monitor.push({ reports });
+    await killAndDeleteStore(first);
+    await using second = await start();
+    expect(await query(second)).toEqual({ series: 0, warnings: [namesStore] });
+    expect(await listingWarnings(second)).toEqual([namesStore, namesStore, namesStore]);
+    await monctl(second, "store", "accept-loss", "--yes");
+    await second.kill();
+    await using third = await start();
+    expect((await query(third)).warnings).toEqual([]);
+  });
+
+  it.runIf(isFull)("is no loss between a migration to Redis and one back", async () => {
+    await using temp = await TempDirectory.create();
+    await using redis = await startDeployment("standalone");
+    const start = () => BrokerProcess.start({ args, dataDir: temp.path });
+    await using first = await start();
+    await first.monitor.push({ reports });
+    await first.admin.startMigration({ to: `redis://127.0.0.1:${redis.servers[0]!.port}` });
+    await first.logged("moved the store");
+    await killAndDeleteStore(first);
+    await using second = await start();
+    await second.admin.startMigration({ to: "level" });
+    await second.logged("moved the store");
+    await second.kill();
+    await using third = await start();
+    expect(await query(third)).toEqual(complete);
+  });
+
+  it.runIf(isFull)("is reported in a cluster unless other copies can replace it", async () => {
+    await using cluster = await BrokerCluster.start([]);
+    for (const nodeId of ["a", "b", "c"]) await cluster.add(nodeId, args);
+    await cluster.settled(["a", "b", "c"]);
+    await cluster.cleared("a");
+    const a = cluster.broker("a");
+    const recent = reports.map((_, i) => reportOf(`db-${i}`, Date.now(), [{ name: "recent", value: i }]));
+    expect((await a.monitor.push({ reports: [...reports, ...recent] })).outcome!.refusals).toEqual([]);
+    await cluster.broker("c").kill();
+    await killAndDeleteStore(cluster.broker("b"));
+    await cluster.restart("b");
+    await vi.waitFor(async () => expect((await query(a)).warnings).toContainEqual(namesStore), waiting);
+    expect((await cluster.broker("b").admin.status({})).store!.damage).toEqual([namesStore]);
+
+    await cluster.restart("c");
+    await cluster.broker("b").logged("a loss has ended");
+    await killAndDeleteStore(cluster.broker("c"));
+    await vi.waitFor(async () => expect(await query(a)).toEqual(complete), waiting);
+    expect(await query(a, "recent[1h]")).toEqual(complete);
+
+    await killAndDeleteStore(cluster.broker("b"));
+    for (const nodeId of ["b", "c"]) await cluster.restart(nodeId);
+    await vi.waitFor(async () => {
+      expect((await query(a)).warnings).toEqual([namesStore, namesStore]);
+      expect(await listingWarnings(a)).toEqual([namesStore, namesStore, namesStore]);
+    }, waiting);
   });
 });
 

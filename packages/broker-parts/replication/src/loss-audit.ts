@@ -1,5 +1,6 @@
 import type { Member } from "@mon/cluster";
 import { allTime, blockMs, type Loss, type LostCopy, type Partition, type TimeRange } from "@mon/store";
+import type { DamagedPart } from "@mon/store/driver";
 import {
   describeRange,
   extentOf,
@@ -88,6 +89,16 @@ export class LossAudit implements HandOverAudit, RepairAudit {
     const { ledger } = this.#deps.losses;
     await ledger.refresh();
     return ledger.reasonsIn({ range: { startMs, endMs: endMs + blockMs - 1 } });
+  }
+
+  formerStores(): DamagedPart[] {
+    const { nodeId, losses } = this.#deps;
+    return losses.ledger.ofFormerStores.map((record) => ({
+      name: "store",
+      range: { startMs: Number.NEGATIVE_INFINITY, endMs: record.range.endMs },
+      salvage: async () => {},
+      discard: async () => losses.ledger.recover(record, nodeId),
+    }));
   }
 
   repaired(id: string): Promise<void> {

@@ -1,4 +1,5 @@
 import { blockMs, type Partition, type TimeRange } from "@mon/store";
+import type { DamagedPart } from "@mon/store/driver";
 import { partitionChecksum } from "./checksum.ts";
 import type { Copier, CopyOptions } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
@@ -12,6 +13,8 @@ import type { RingView } from "./ring-view.ts";
 export interface RepairAudit extends HandOverAudit {
   /** Returns why no member may have all samples of the partitions that start in a range. */
   lossesIn(range: TimeRange): Promise<readonly string[]>;
+  /** Lists the stores that this broker has lost as a whole, as parts that other copies can replace. */
+  formerStores?(): readonly DamagedPart[];
   /** Called with the `lossId` of a part that has been replaced. */
   repaired(lossId: string): Promise<void>;
 }
@@ -105,7 +108,7 @@ export class Repair {
     const { book, nodeId, store, audit } = this.#deps;
     const { rings, epoch, topology } = book;
     const { placements } = topology;
-    const parts = store.damagedParts?.() ?? [];
+    const parts = [...(store.damagedParts?.() ?? []), ...(audit?.formerStores?.() ?? [])];
     if (rings.change !== undefined && audit !== undefined && parts.length > 0) {
       // A damaged partition cannot be pulled, so the hand-over would wait forever for the readable rest.
       await audit.checkChange(rings);

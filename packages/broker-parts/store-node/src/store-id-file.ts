@@ -15,7 +15,7 @@ type Noted = z.infer<typeof noted>;
 const writesIntervalMs = 10_000;
 
 /**
- * Remembers the id and the last writes of a remote store across restarts, in order to detect data loss. A store that was emptied
+ * Remembers the id and the last writes of a store across restarts, in order to detect data loss. A store that was emptied
  * has a new id, and one that was restored from an older copy lacks the last writes.
  */
 export class StoreIdFile {
@@ -25,8 +25,8 @@ export class StoreIdFile {
   #writesNotedAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param location - where the store is */
-  constructor(dataDir: string, location: string, logger: Logger) {
-    this.#path = join(resolve(dataDir), "last-store.json");
+  constructor(dataDir: string, location: string, logger: Logger, name = "last-store.json") {
+    this.#path = join(resolve(dataDir), name);
     this.#location = location;
     this.#logger = logger;
   }

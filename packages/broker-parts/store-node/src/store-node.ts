@@ -399,6 +399,7 @@ export class StoreNode {
   }
 
   #noteSwitch(): void {
+    this.#losses.noteStore();
     this.#grace.start();
     this.#deps.switched();
     if (this.redis !== undefined) for (const begin of this.#awaitingRedis.splice(0)) begin();

@@ -33,6 +33,8 @@ const openMax = 500;
 /** Ended records are kept, so that a member that was away does not reopen them. Above this number the oldest are dropped. */
 const endedMax = 500;
 const overflowCause = `more than ${openMax} losses have been found`;
+/** Saved records are recognized by this text, so it must not change. */
+const replacedCause = "the store directory was deleted or replaced";
 const dayMs = 86_400_000;
 
 /**
@@ -90,6 +92,13 @@ export class LossLedger {
     return this.#open.filter((record) => this.#isOfData(record));
   }
 
+  /** The open records of the copies that this broker lost with a whole store. Its present store cannot report them. */
+  get ofFormerStores(): LossRecord[] {
+    return this.#open.filter(
+      ({ reason, copies }) => reason.startsWith(replacedCause) && copies[0]?.brokerId === this.#deps.brokerId,
+    );
+  }
+
   /** Returns why a read may be incomplete, even if every member responds. */
   reasonsIn(extent: LossExtent): string[] {
     return this.ofData.filter((record) => overlaps(record, extent)).map(({ reason }) => reason);
@@ -106,6 +115,18 @@ export class LossLedger {
   /** Records that samples may have no copy left. A loss whose id is known changes nothing, even if it has ended. */
   add(loss: Loss): void {
     this.#change(() => this.#add(loss, "data"));
+  }
+
+  /** Records the loss of the store that this broker had before. Its last write is unknown, so no backup ends the record. */
+  addFormerStore(formerStoreId: string): void {
+    const { brokerId, isReplicated, now } = this.#deps;
+    const storeId = this.#deps.storeId();
+    const loss = {
+      ...lossWithoutCopies(replacedCause, { ...allTime, endMs: now() }),
+      id: lossId(brokerId, formerStoreId, storeId),
+      ...(isReplicated && { copies: [{ brokerId, storeId, lastWriteMs: Math.ceil(now()) }] }),
+    };
+    this.#change(() => this.#add(loss, isReplicated ? "copy" : "data"));
   }
 
   /** Ends records although their samples stay lost. */

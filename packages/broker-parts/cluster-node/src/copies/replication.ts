@@ -19,7 +19,7 @@ import {
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
-import type { ClusterLosses } from "@mon/replication/internal";
+import { type ClusterLosses, lostCopiesIn } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
@@ -148,7 +148,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       clock,
       breathe: nextTurn,
       nextQueryTurn,
-      lostData: this.#lostData,
+      lostData: () => [...this.#lostData(), ...(deps.losses?.ledger.ofFormerStores ?? [])],
     });
     this.#server = server;
     this.receiver = { server, budget };
@@ -273,6 +273,8 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>
           this.#changesOf(id, mark, signal),
         ),
+      lostCopies: (extent) =>
+        lostCopiesIn(this.#deps.losses?.ledger.open ?? [], view.topology.allHolders(), extent),
       readAll: () => reads.end(),
       deleted: () => this.#awaitDelete(),
       doubt: () => {

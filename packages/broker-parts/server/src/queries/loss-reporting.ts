@@ -1,5 +1,5 @@
 import type { QuerySource, QueryView } from "@mon/query";
-import type { TimeRange } from "@mon/store";
+import { allTime, type TimeRange } from "@mon/store";
 import type { LossLedger } from "@mon/store/internal";
 
 /** Makes every read of a source name the recorded losses in its hosts and time range (P5). */
@@ -15,8 +15,8 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "reasonsIn">): 
   const noted = <Read extends { readonly range?: TimeRange; readonly hostIds?: readonly string[] }>(
     read: Read,
   ): Read => {
-    const { range, hostIds } = read;
-    if (range !== undefined) for (const reason of ledger.reasonsIn({ range, hostIds })) lost.add(reason);
+    const { range = allTime, hostIds } = read;
+    for (const reason of ledger.reasonsIn({ range, hostIds })) lost.add(reason);
     return read;
   };
   return {

@@ -8,6 +8,7 @@ import { extentOf, LossLedger, type LossRecord, lossWithoutCopies } from "@mon/s
 import type { CreatedStore } from "../create-store.ts";
 import type { PeerGate } from "../grace/grace-peers.ts";
 import type { Migrations } from "../migrations.ts";
+import { StoreIdFile } from "../store-id-file.ts";
 import { lossFile } from "./loss-file.ts";
 import { type ExchangeOutcome, type LossCluster, LossPeers } from "./loss-peers.ts";
 
@@ -33,6 +34,7 @@ export class LossNode {
   readonly backupSource: BackupSource;
   readonly #deps: LossNodeDeps;
   readonly #store: MetricStore;
+  readonly #lastStore: StoreIdFile;
   readonly #peers: LossPeers | undefined;
   readonly #syncing: Recurring = new Recurring(async () => void (await this.sync()), periodMs);
   /** The steps that failed last time, so that a lasting failure is logged once. */
@@ -56,6 +58,7 @@ export class LossNode {
     });
     this.#deps = deps;
     this.#store = store;
+    this.#lastStore = new StoreIdFile(config.dataDir, "store", logger, "last-embedded-store.json");
     this.ledger = ledger;
     this.#peers = cluster && new LossPeers(config.nodeId, cluster, ledger);
     this.backupSource = {
@@ -75,7 +78,21 @@ export class LossNode {
   /** Loads the ledger, and adds what the store has found while it was opened. */
   async open(): Promise<void> {
     this.ledger.load();
+    const formerId = this.#lastStore.storeId;
+    const storeId = this.#embeddedStoreId;
+    if (formerId && storeId && formerId !== storeId) this.ledger.addFormerStore(formerId);
+    // The former id stays until the record is durable, so that the next start finds the loss again.
+    await this.#attempt("save the loss records", async () => {
+      this.ledger.save();
+      this.noteStore();
+    });
     await this.#refresh();
+  }
+
+  /** Saves which embedded store is in use, if any. After a migration to Redis, the directory may be deleted without a loss. */
+  noteStore(): void {
+    const storeId = this.#embeddedStoreId;
+    if (storeId !== undefined || this.#lastStore.storeId) this.#lastStore.note(storeId ?? "");
   }
 
   /** @param keptFromMs - returns the time before which all samples have expired, or undefined while that is in doubt */
@@ -142,6 +159,10 @@ export class LossNode {
     const cleared = Promise.race([this.#clearStore(), delay(clearMsMax, undefined, { ref: false })]);
     const [absent = []] = await Promise.all([this.#peers?.spread(), cleared]);
     return absent;
+  }
+
+  get #embeddedStoreId(): string | undefined {
+    return (this.#deps.migrations?.created ?? this.#deps.created).ownStore?.storeId;
   }
 
   #refresh(): Promise<void> {
