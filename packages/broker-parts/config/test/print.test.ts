@@ -126,7 +126,7 @@ describe.each([
   const token = `mon_0123456789abcdef_${"x".repeat(43)}`;
   const set = [
     `alerts.${basic}.username=mon`,
-    "alerts.alertmanagerAuth.servers=http://127.0.0.1:9093",
+    "alerts.alertmanagerAuth.servers=[http://127.0.0.1:9093]",
     "alerts.email.username=mon",
     "alerts.email.server=smtp://127.0.0.1:25",
     "alerts.email.from=mon@example.org",
