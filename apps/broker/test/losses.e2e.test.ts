@@ -201,6 +201,10 @@ describe("a deleted store directory", { timeout: 180_000 }, () => {
     await cluster.restart("b");
     await vi.waitFor(async () => expect((await query(a)).warnings).toContainEqual(namesStore), waiting);
     expect((await cluster.broker("b").admin.status({})).store!.damage).toEqual([namesStore]);
+    await vi.waitFor(async () => {
+      expect(await listingWarnings(a)).toEqual([namesStore, namesStore, namesStore]);
+      expect((await query(a, "recent")).warnings).toContainEqual(namesStore);
+    }, waiting);
 
     await cluster.restart("c");
     await cluster.broker("b").logged("a loss has ended");

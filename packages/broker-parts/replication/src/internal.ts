@@ -1,3 +1,3 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 export { type ClusterLosses, LossAudit, lossOfMembers } from "./loss-audit.ts";
-export { lostCopiesIn } from "./lost-data.ts";
+export { lostCopyIn } from "./lost-data.ts";

@@ -9,16 +9,14 @@ export function reasonsIn(lostData: LostData | undefined, extent: LossExtent): s
   return (lostData?.() ?? []).filter((loss) => overlaps(loss, extent)).map(({ reason }) => reason);
 }
 
-/** Returns the reasons of the lost copies that affect a read, if they are on as many members as acknowledge a write. */
-export function lostCopiesIn(
+/** Returns why a member's copy may lack samples of a read, or undefined if no record says so. */
+export function lostCopyIn(
   records: readonly LossRecord[],
-  { nodeIds, quorum }: { readonly nodeIds: readonly string[]; readonly quorum: number },
+  nodeId: string,
   extent: LossExtent,
-): string[] {
-  const lost = records.filter((record) => record.scope === "copy" && overlaps(record, extent));
-  const reasons = nodeIds.flatMap((nodeId) => {
-    const own = lost.filter(({ copies }) => copies[0]?.brokerId === nodeId);
-    return own.length === 0 ? [] : `${nodeId}: ${own.map(({ reason }) => reason).join("; ")}`;
-  });
-  return reasons.length < quorum ? [] : reasons;
+): string | undefined {
+  const lost = records.filter(
+    (record) => record.scope === "copy" && record.copies[0]?.brokerId === nodeId && overlaps(record, extent),
+  );
+  return lost.length === 0 ? undefined : lost.map(({ reason }) => reason).join("; ");
 }

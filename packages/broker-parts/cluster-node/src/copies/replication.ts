@@ -19,7 +19,7 @@ import {
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
-import { type ClusterLosses, lostCopiesIn } from "@mon/replication/internal";
+import { type ClusterLosses, lostCopyIn } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
@@ -169,6 +169,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       { timeoutMs: writeTimeoutMs, retryDelayMs },
     );
     this.#catalogue = new UnionCatalogue({
+      lostCopyOf: (nodeId, extent) => lostCopyIn(this.#deps.losses?.ledger.open ?? [], nodeId, extent),
       nextQueryTurn,
       book,
       clock,
@@ -273,8 +274,6 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>
           this.#changesOf(id, mark, signal),
         ),
-      lostCopies: (extent) =>
-        lostCopiesIn(this.#deps.losses?.ledger.open ?? [], view.topology.allHolders(), extent),
       readAll: () => reads.end(),
       deleted: () => this.#awaitDelete(),
       doubt: () => {

@@ -1,24 +1,22 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import type { HostsPage, QueryView } from "@mon/query";
 import type { UnionCatalogue, UnionReader } from "@mon/replication";
-import {
-  allTime,
-  type ChangeLog,
-  type ColumnSlice,
-  type CompiledMatchers,
-  type HostEntry,
-  type HostLatest,
-  type HostRuns,
-  type HostSeries,
-  type HostsRequest,
-  type Matcher,
-  type MetricEntry,
-  type ReadRequest,
-  type SampleSelector,
-  type SeriesSelector,
-  type SeriesTarget,
+import type {
+  ChangeLog,
+  ColumnSlice,
+  CompiledMatchers,
+  HostEntry,
+  HostLatest,
+  HostRuns,
+  HostSeries,
+  HostsRequest,
+  Matcher,
+  MetricEntry,
+  ReadRequest,
+  SampleSelector,
+  SeriesSelector,
+  SeriesTarget,
 } from "@mon/store";
-import type { LossExtent } from "@mon/store/internal";
 
 /** What a view reads from. */
 export interface UnionViewDeps {
@@ -26,8 +24,6 @@ export interface UnionViewDeps {
   readonly catalogue: UnionCatalogue;
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
-  /** Returns why a listing may be incomplete. Members report their damage only in replies with samples. */
-  readonly lostCopies: (extent: LossExtent) => readonly string[];
   /** Called when the query has finished reading the series that it listed. */
   readonly readAll: () => void;
   /** Waits a limited time for a delete that this broker is applying. The other members apply it at the same time. */
@@ -55,7 +51,6 @@ export class UnionView implements QueryView {
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     await this.#begin();
-    this.#noteLostCopies(selector);
     this.#matchers = selector.matchers;
     try {
       yield* this.#deps.catalogue.series(selector, this.#complain);
@@ -66,7 +61,6 @@ export class UnionView implements QueryView {
 
   async targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
     await this.#begin();
-    this.#noteLostCopies(selector);
     return this.#deps.catalogue.targets(selector, this.#complain);
   }
 
@@ -126,10 +120,6 @@ export class UnionView implements QueryView {
   async #begin(): Promise<void> {
     await this.#deps.deleted();
     this.#noteDoubt();
-  }
-
-  #noteLostCopies({ range = allTime, hostIds }: SeriesSelector): void {
-    this.#complain(this.#deps.lostCopies({ range, hostIds }));
   }
 
   #noteDoubt(): void {

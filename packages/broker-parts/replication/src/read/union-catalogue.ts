@@ -1,5 +1,6 @@
 import type { Clock } from "@mon/base";
 import {
+  allTime,
   compareSamples,
   type HostEntry,
   type HostLatest,
@@ -12,6 +13,7 @@ import {
   seriesKey,
 } from "@mon/store";
 import { isSameSeries } from "@mon/store/driver";
+import type { LossExtent } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "../catalogue-peer.ts";
 import { ReplicationError } from "../errors.ts";
@@ -22,6 +24,8 @@ export interface UnionCatalogueDeps {
   readonly book: RingView;
   readonly peers: CataloguePeersById;
   readonly clock: Clock;
+  /** Returns why a member may lack samples, if it does. Members report their damage only in replies with samples. */
+  readonly lostCopyOf?: (nodeId: string, extent: LossExtent) => string | undefined;
   /** Yields to the event loop while the replies for the query with this signal are merged. */
   readonly nextQueryTurn?: (signal?: AbortSignal) => Promise<void>;
 }
@@ -46,7 +50,7 @@ interface Answers<Value> {
 
 /**
  * Merges the hosts, series and latest values of all members (R23). A result is complete while fewer members than a write quorum
- * are absent. Otherwise `complain` is called with the absent members.
+ * are absent or damaged. Otherwise `complain` is called with those members.
  */
 export class UnionCatalogue {
   readonly #deps: UnionCatalogueDeps;
@@ -78,7 +82,8 @@ export class UnionCatalogue {
 
   async *#list(request: Omit<PeerSeriesRequest, "epoch">, complain: Complain): AsyncGenerator<HostSeries> {
     const { values, absent, quorum } = await this.#ask((peer, epoch) => peer.series({ epoch, ...request }));
-    const lost = [...absent];
+    const { range = allTime, hostIds } = request.selector;
+    const lost = this.#damaged(values, { range, hostIds });
     const streams: Stream[] = [];
     try {
       for (const { nodeId, value } of values) {
@@ -98,7 +103,7 @@ export class UnionCatalogue {
     } finally {
       for (const stream of streams) stream.end();
     }
-    if (lost.length >= quorum) complain(lost);
+    this.#complain({ absent, quorum }, complain, lost);
   }
 
   /**
@@ -115,7 +120,8 @@ export class UnionCatalogue {
   ): Promise<readonly HostLatest[]> {
     if (hostIds.length === 0) return [];
     const answers = await this.#ask((peer, epoch) => peer.latest({ epoch, hostIds, matchers, sinceMs }));
-    this.#complain(answers, complain);
+    const range = { ...allTime, startMs: sinceMs ?? allTime.startMs };
+    this.#complain(answers, complain, this.#damaged(answers.values, { range, hostIds }));
     const byHost = new Map<string, HostLatest[]>();
     for (const { value } of answers.values) {
       for (const host of value) {
@@ -155,8 +161,23 @@ export class UnionCatalogue {
     return { hosts: hosts.slice(0, request.limit), total: Math.max(total, hosts.length) };
   }
 
-  #complain<Value>({ absent, quorum }: Answers<Value>, complain: Complain): void {
-    if (absent.length >= quorum) complain(absent);
+  /** Returns why the members that have replied may lack samples, by their ids. */
+  #damaged(values: Answers<unknown>["values"], extent: LossExtent): Map<string, string> {
+    const reasons = new Map<string, string>();
+    for (const { nodeId } of values) {
+      const reason = this.#deps.lostCopyOf?.(nodeId, extent);
+      if (reason !== undefined) reasons.set(nodeId, reason);
+    }
+    return reasons;
+  }
+
+  #complain(
+    { absent, quorum }: Omit<Answers<unknown>, "values">,
+    complain: Complain,
+    incomplete: Iterable<[nodeId: string, reason: string]> = [],
+  ): void {
+    const reasons = [...absent, ...Array.from(incomplete, ([nodeId, reason]) => `${nodeId}: ${reason}`)];
+    if (reasons.length >= quorum) complain(reasons);
   }
 
   /** Asks all members, and retries if one of them reveals a newer epoch. */
@@ -218,14 +239,14 @@ class Stream {
   }
 
   /** Waits for the next batch if the last one is used up. A failure ends the stream after the hosts so far, and is added to `lost`. */
-  async fill(lost: string[]): Promise<void> {
+  async fill(lost: Map<string, string>): Promise<void> {
     if (!this.needsBatch) return;
     this.#hosts = [];
     this.#next = 0;
     try {
       await callWithin(this.#clock, this.#timeoutMs, () => this.#readBatch());
     } catch (error) {
-      lost.push(`${this.#nodeId}: ${ReplicationError.from(error).message}`);
+      lost.set(this.#nodeId, ReplicationError.from(error).message);
       this.#isOpen = false;
     }
   }
