@@ -31,8 +31,9 @@ export class GroupOwners {
   isOwn(key: string): boolean {
     const { nodeId, state } = this.#deps;
     const { ring, members } = state();
+    // `#evaluates` comes first, because it must also record the outage of a member that the cluster has marked as down.
     const answering = ring.members.filter(
-      ({ id }) => members.get(id)?.state === "active" && (id === nodeId || this.#evaluates(id)),
+      ({ id }) => (id === nodeId || this.#evaluates(id)) && members.get(id)?.state === "active",
     );
     // A broker that is not on the ring evaluates nothing, unless no ring member is reachable.
     if (answering.length === 0) return true;

@@ -42,23 +42,28 @@ it("each group is one broker's, and another one's when it dies", () => {
   expect(new Set(keys.flatMap((key) => ownersOf(key, new Set()))).size).toBe(3);
 });
 
-it("a group stays where it is until its broker, which has returned, has loaded its rules", () => {
-  const [owner] = ownersOf("g", new Set());
-  const [nodeId] = ownersOf("g", new Set([owner!]));
-  let nowMs = 0;
-  const owners = new GroupOwners({
-    nodeId: nodeId!,
-    state: () => state,
-    startMs: () => 60_000,
-    now: () => nowMs,
-    isDown: (id) => id === owner && nowMs <= 10_000,
-  });
-  const isOwnAt = (atMs: number): boolean => {
-    nowMs = atMs;
-    return owners.isOwn("g");
-  };
-  expect([0, 10_000, 69_999, 70_000].map(isOwnAt)).toEqual([true, true, true, false]);
-});
+it.each(["active", "down"])(
+  "a group moves back after the startup delay of a dead broker that was marked %s",
+  (marked) => {
+    const [owner] = ownersOf("g", new Set());
+    const [nodeId] = ownersOf("g", new Set([owner!]));
+    const members = new Map(ids.map((id) => [id, { state: id === owner ? marked : "active" }]));
+    const duringOutage = { ...state, members } as unknown as ClusterState;
+    let nowMs = 0;
+    const owners = new GroupOwners({
+      nodeId: nodeId!,
+      state: () => (nowMs <= 10_000 ? duringOutage : state),
+      startMs: () => 60_000,
+      now: () => nowMs,
+      isDown: (id) => id === owner && nowMs <= 10_000,
+    });
+    const isOwnAt = (atMs: number): boolean => {
+      nowMs = atMs;
+      return owners.isOwn("g");
+    };
+    expect([0, 10_000, 69_999, 70_000].map(isOwnAt)).toEqual([true, true, true, false]);
+  },
+);
 
 it("a takeover does not begin `for` again", async () => {
   const { groups } = parseRuleFile("groups: [{name: g, rules: [{alert: A, expr: vector(1), for: 20s}]}]");
