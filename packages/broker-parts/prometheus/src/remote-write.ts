@@ -131,11 +131,16 @@ class Tally {
     const parts = [];
     if (this.#rejected > 0) {
       const more = this.#rejected > this.#reasons.length ? "; …" : "";
-      parts.push(`${this.#rejected} samples rejected: ${this.#reasons.join("; ")}${more}`);
+      parts.push(`${counted(this.#rejected, "sample")} rejected: ${this.#reasons.join("; ")}${more}`);
     }
-    if (histograms > 0) parts.push(`${histograms} native histograms rejected: mon stores classic ones`);
+    if (histograms > 0)
+      parts.push(`${counted(histograms, "native histogram")} rejected: mon stores classic ones`);
     return parts.join("\n");
   }
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** @throws {Refusal} 415 if the content type or encoding is not that of remote write */

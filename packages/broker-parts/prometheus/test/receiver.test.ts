@@ -103,7 +103,7 @@ describe.each([
     const others = ["a", "b", "c"].map((job) => up({ ...labels, job }));
     const response = await send([up({ instance: "localhost:9090", job: "test" }), ...others]);
     expect(response.status).toBe(400);
-    expect(await response.text()).toMatch(/^1 samples rejected: /);
+    expect(await response.text()).toMatch(/^1 sample rejected: /);
     expect(await storedSeries()).toHaveLength(3);
     const written = response.headers.get("x-prometheus-remote-write-samples-written");
     expect(written).toBe(version === "2.0" ? "3" : null);
@@ -128,7 +128,7 @@ describe.each([
     const response = await send([up(labels, 1, true)]);
     expect([response.status, await response.text()]).toEqual([
       400,
-      expect.stringContaining("native histograms"),
+      expect.stringContaining("1 native histogram rejected"),
     ]);
     expect(rejected).toEqual(new Map([["native_histogram", 1]]));
     expect(await storedSeries()).toHaveLength(1);
