@@ -122,15 +122,39 @@ describe.each(services)(
       expect(alerts.every((alert) => mock.test.receivers.haveTold(alert))).toBe(true);
     });
 
+    it("names every host of a mass failure with its state", async () => {
+      using mock = await start({ externalUrl: "http://127.0.0.1:7480" });
+      const alerts = manyHosts(100, "no reports ".repeat(15));
+      await mock.test.notify(alerts);
+      await mock.test.notify([...alerts.slice(0, 98), ...alerts.slice(98).map((alert) => resolved(alert))]);
+      const { body } = mock.requests[1]!;
+      expect(fits(body)).toBe(true);
+      expect(new Set(textOf(body).match(/host-\d+/g)).size).toBe(100);
+      expect(textOf(body).split("\n").slice(-3)).toEqual([
+        expect.stringMatching(/^firing: .*host-9, host-10, .*host-97$/),
+        "resolved: host-98, host-99",
+        "http://127.0.0.1:7480/#/alerts",
+      ]);
+    });
+
+    it("does not shorten alerts to their hosts if a host has several", async () => {
+      using mock = await start();
+      await mock.test.notify(
+        Array.from({ length: 500 }, (_, i) => firing({ instance: "db-7", disk: `${i}` })),
+      );
+      const text = textOf(mock.requests[0]!.body);
+      expect(text).toContain(`and ${500 - text.match(/disk=/g)!.length} more`);
+    });
+
     it.each(["磁盘已满😀", '"&<\\'])(
       "keeps to the size limit with summaries of %s, and counts the other alerts",
       async (text) => {
         using mock = await start({ externalUrl: "http://127.0.0.1:7480" });
-        await mock.test.notify(manyHosts(300, text.repeat(500)));
+        await mock.test.notify(manyHosts(3_000, text.repeat(500)));
         const { body } = mock.requests[0]!;
-        const shown = textOf(body).match(/^firing: /gm)!.length;
+        const shown = textOf(body).match(/host-\d+/g)!.length;
         expect([fits(body), textOf(body).isWellFormed()]).toEqual([true, true]);
-        expect(textOf(body)).toContain(`and ${300 - shown} more`);
+        expect(textOf(body)).toContain(`and ${3_000 - shown} more`);
         expect(textOf(body).split("\n").at(-1)).toBe("http://127.0.0.1:7480/#/alerts");
       },
     );

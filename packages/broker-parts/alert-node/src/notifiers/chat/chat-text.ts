@@ -22,8 +22,9 @@ export interface ChatTextOptions {
 }
 
 /**
- * Writes a message as plain text: a title, and a line for each alert with a link to its page. Alerts that exceed the service's size
- * limit are counted. If some alerts have no link, the last line links to the list of all.
+ * Writes a message as plain text: a title, and a line for each alert with a link to its page. If that exceeds the service's size
+ * limit and one rule fires once for each host, only the hosts are listed after the first alert. Alerts that still do not fit are
+ * counted. If some alerts have no link, the last line links to the list of all.
  *
  *     [FIRING] HostDown: 1 firing, 1 resolved
  *     firing: db-7: no reports for 2m (severity=critical; since 2026-11-23 17:26:00 UTC)
@@ -39,21 +40,66 @@ export function chatText(
   const { alerts } = notification;
   const names = new Set(alerts.map(({ labels }) => labels.get("alertname") || "alert"));
   const title = titleOf(notification, names.size === 1 ? [...names][0]! : "alerts");
-  const lines = [service.escape(keyword === undefined ? title : `${keyword} ${title}`)];
+  const heading = service.escape(keyword === undefined ? title : `${keyword} ${title}`);
   const linkTo = (url: string): string[] =>
     url === "" || bytesOf(url) > linkBytesMax ? [] : [service.escape(url)];
   const listLink = linkTo(alertListUrl(externalUrl));
-  let freeBytes = service.textBytesMax - omittedBytes - bytesOf([...lines, ...listLink].join("\n"));
-  for (const [i, alert] of alerts.entries()) {
+  const freeBytes = service.textBytesMax - omittedBytes - bytesOf([heading, ...listLink].join("\n"));
+  let details = fitting(alerts, freeBytes, (alert, i) => {
     const link = i < linkedAlertsMax ? linkTo(alertUrl(externalUrl, alert)) : [];
-    const line = [service.escape(lineOf(alert, names.size > 1)), ...link].join("\n");
-    freeBytes -= bytesOf(line);
-    if (freeBytes < 0) break;
-    lines.push(line);
+    return [service.escape(lineOf(alert, names.size > 1)), ...link].join("\n");
+  });
+  let hosts: string[] = [];
+  if (details.length < alerts.length && names.size === 1 && haveDistinctHosts(alerts)) {
+    details = details.slice(0, 1);
+    hosts = fitting(
+      hostList(alerts.slice(details.length)),
+      freeBytes - bytesOf(details.join("")),
+      service.escape,
+    );
   }
-  const omitted = alerts.length - (lines.length - 1);
+  const lines = [heading, details.join("\n") + hosts.join("")];
+  const omitted = alerts.length - details.length - hosts.length;
   if (omitted > 0) lines.push(`and ${omitted} more: monctl alert ls`);
-  return [...lines, ...(omitted > 0 || alerts.length > linkedAlertsMax ? listLink : [])].join("\n");
+  return [...lines, ...(alerts.length > Math.min(details.length, linkedAlertsMax) ? listLink : [])].join(
+    "\n",
+  );
+}
+
+/** Formats the leading items that fit into a number of bytes. */
+function fitting<Item>(
+  items: readonly Item[],
+  bytesMax: number,
+  format: (item: Item, index: number) => string,
+): string[] {
+  const texts: string[] = [];
+  let bytes = 0;
+  for (const [i, item] of items.entries()) {
+    const text = format(item, i);
+    bytes += bytesOf(text);
+    if (bytes > bytesMax) break;
+    texts.push(text);
+  }
+  return texts;
+}
+
+function hostOf({ labels }: Pick<Alert, "labels">): string {
+  return clipped(hostLabels.map((name) => labels.get(name)).find(Boolean) ?? "", nameBytesMax);
+}
+
+function haveDistinctHosts(alerts: readonly Alert[]): boolean {
+  return new Set(alerts.map(hostOf).filter(Boolean)).size === alerts.length;
+}
+
+/** Returns each alert's host with the separator before it. Together they form one sorted line for each state. */
+function hostList(alerts: readonly Alert[]): string[] {
+  const { compare } = new Intl.Collator("en", { numeric: true });
+  return [...Map.groupBy(alerts, ({ state }) => state)].flatMap(([state, group]) =>
+    group
+      .map(hostOf)
+      .sort(compare)
+      .map((host, i) => (i === 0 ? `\n${state}: ${host}` : `, ${host}`)),
+  );
 }
 
 function titleOf({ status, alerts }: Notification, name: string): string {
@@ -67,7 +113,7 @@ function lineOf({ labels, annotations, state, activeAtMs, resolvedAtMs }: Alert,
   const hostLabel = hostLabels.find((name) => labels.get(name));
   const parts = [
     state,
-    clipped((hostLabel && labels.get(hostLabel)) ?? "", nameBytesMax),
+    hostOf({ labels }),
     clipped(withName ? labels.get("alertname") : "", nameBytesMax),
     clipped(annotations.get("summary") || annotations.get("description") || "", summaryBytesMax),
   ];
