@@ -7,6 +7,8 @@ const ids = ["a", "b", "c"];
 it("acknowledged changes of hosts survive when all brokers are killed at once", async () => {
   await using cluster = await BrokerCluster.start(ids);
   await cluster.settled(ids);
+  // Brokers may enter the ring before they vote, and b and c must later form a majority.
+  await expect.poll(async () => (await cluster.broker("a").admin.getRaftStatus({})).voters).toEqual(ids);
   // The hosts have different owners, so this broker applies some changes itself and forwards the others.
   const { hosts } = cluster.broker("a");
   const keys = Array.from({ length: 9 }, (_, i) => `web-${i}`);
