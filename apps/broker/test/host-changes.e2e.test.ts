@@ -4,11 +4,15 @@ import { BrokerCluster } from "./support/broker-cluster.ts";
 
 const ids = ["a", "b", "c"];
 
+/** Brokers may enter the ring before they vote, and these tests depend on who forms a majority. */
+async function allVoting(cluster: BrokerCluster): Promise<void> {
+  await cluster.settled(ids);
+  await expect.poll(async () => (await cluster.broker("a").admin.getRaftStatus({})).voters).toEqual(ids);
+}
+
 it("acknowledged changes of hosts survive when all brokers are killed at once", async () => {
   await using cluster = await BrokerCluster.start(ids);
-  await cluster.settled(ids);
-  // Brokers may enter the ring before they vote, and b and c must later form a majority.
-  await expect.poll(async () => (await cluster.broker("a").admin.getRaftStatus({})).voters).toEqual(ids);
+  await allVoting(cluster);
   // The hosts have different owners, so this broker applies some changes itself and forwards the others.
   const { hosts } = cluster.broker("a");
   const keys = Array.from({ length: 9 }, (_, i) => `web-${i}`);
@@ -28,7 +32,7 @@ it("acknowledged changes of hosts survive when all brokers are killed at once", 
 
 it("a change of a host that cannot be replicated says so", async () => {
   await using cluster = await BrokerCluster.start(ids);
-  await cluster.settled(ids);
+  await allVoting(cluster);
   const { hosts } = cluster.broker("a");
   for (let i = 0; i < 9; i++) await vi.waitFor(() => hosts.registerHost({ hostId: `web-${i}` }), waiting);
   const { key } = (await hosts.findHosts({})).hosts.find(({ brokerId }) => brokerId === "a")!;
