@@ -92,6 +92,7 @@ export {
 export { type ClusterCommand, type CommandOf, encodeCommand, isCompatible } from "./state/command.ts";
 export {
   agreedCommandVersion,
+  alertRoutingSince,
   commandVersion,
   deletesSince,
   evictionsRecordedSince,

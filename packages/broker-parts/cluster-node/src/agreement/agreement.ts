@@ -1,9 +1,9 @@
 import {
   agreedCommandVersion,
+  alertRoutingSince,
   ClusterFsm,
   type ClusterState,
   encodeState,
-  longTermStorageSince,
 } from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
 import type { ChunkVersion } from "@mon/store";
@@ -116,7 +116,7 @@ export class Agreement implements FSM<PartOutcome> {
 function knownVersionOf(parts: readonly AnyPart[]): number {
   const lacking = everyPart[parts.length];
   if (lacking !== undefined) return lacking.since - 1;
-  return Math.max(longTermStorageSince, ...parts.map(({ since }) => since));
+  return Math.max(alertRoutingSince, ...parts.map(({ since }) => since));
 }
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void> {

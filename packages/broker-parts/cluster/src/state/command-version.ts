@@ -15,6 +15,9 @@ export const evictionsRecordedSince = 9;
 /** The version from which brokers support long-term storage, such as retention by selector. It has no commands of its own. */
 export const longTermStorageSince = 10;
 
+/** The version from which brokers exchange alerts for routing, and alerts can be acknowledged. */
+export const alertRoutingSince = 11;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,
