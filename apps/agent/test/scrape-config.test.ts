@@ -103,14 +103,11 @@ describe("relabel_configs", () => {
 it.each([
   ["a: [", /^invalid YAML on line 1: /],
   ["{}", /^the file has no target/],
-  [`globl: {}\n${fileWith("")}`, /^globl: mon-agent does not support/],
+  [`globl: {}\n${fileWith("")}`, /^globl: unknown field/],
   [`global: { scrape_intervall: 1s }\n${fileWith("")}`, /^global\.scrape_intervall: /],
   ["scrape_configs: [{ job_name: a }, { job_name: a }]", /\[1\]\.job_name: another job is already named a$/],
-  [
-    fileWith("kubernetes_sd_configs: []"),
-    /^scrape_configs\[0\]\.kubernetes_sd_configs: mon-agent does not support/,
-  ],
-  [fileWith("tls_config: { ca_fil: a }"), /tls_config\.ca_fil: mon-agent does not support/],
+  [fileWith("kubernetes_sd_configs: []"), /^scrape_configs\[0\]\.kubernetes_sd_configs: unknown field/],
+  [fileWith("tls_config: { ca_fil: a }"), /tls_config\.ca_fil: unknown field/],
   [fileWith("tls_config: { cert_file: a }"), /tls_config\.key_file: /],
   [fileWith("", "targets: ['a b']"), /targets\[0\]: expected host:port, got a b$/],
   [fileWith("", "targets: ['http://localhost:9100']"), /targets\[0\]: expected host:port, got http:/],

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import type { SecureVersion } from "node:tls";
-import type { ConfigSection } from "./config-section.ts";
+import type { ConfigSection } from "@mon/config-file/internal";
 import type { Authorization, HttpSettings, Secret, TlsSettings } from "./target.ts";
 
 const tlsVersions = { TLS10: "TLSv1", TLS11: "TLSv1.1", TLS12: "TLSv1.2", TLS13: "TLSv1.3" } as const;

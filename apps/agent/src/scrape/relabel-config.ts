@@ -1,5 +1,5 @@
+import type { ConfigSection } from "@mon/config-file/internal";
 import { RE2JS } from "re2js";
-import type { ConfigSection } from "./config-section.ts";
 import { type RelabelRule, relabelActions } from "./relabel.ts";
 
 /** Reads and validates one relabeling rule. @throws {RangeError} that names the field */

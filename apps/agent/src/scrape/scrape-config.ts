@@ -1,5 +1,5 @@
+import { ConfigSection } from "@mon/config-file/internal";
 import { formatDuration } from "../duration.ts";
-import { ConfigSection } from "./config-section.ts";
 import { readHttpSettings } from "./http-config.ts";
 import { acceptHeader, escapingSchemes, type ScrapeProtocol, scrapeProtocols } from "./protocols.ts";
 import { type LabelSet, setLabel } from "./relabel.ts";

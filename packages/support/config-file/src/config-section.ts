@@ -1,13 +1,21 @@
 import { parseDuration } from "@mon/base";
-import { oddityOf } from "@mon/config-file/text";
-import { parseYaml } from "@mon/config-file/yaml";
 import { LineCounter, visit } from "yaml";
+import type { FileReference, Finding, FindingKind } from "./findings.ts";
+import { oddityOf } from "./text.ts";
+import { parseYaml } from "./yaml.ts";
 
 /** Limits how far aliases can expand a file. Each job may refer to the same few anchors. */
 const aliasCountMax = 100_000;
 
+/** The state that all sections of one file share. */
+interface FileContext {
+  readonly directory: string;
+  readonly findings: Finding[];
+  readonly references: FileReference[];
+}
+
 /**
- * A mapping in a Prometheus configuration. Values are read as Go's YAML package reads them: the field decides the type, so a string
+ * A mapping in a Prometheus or Alertmanager file. Values are read as Go's YAML package reads them: the field decides the type, so a string
  * keeps its spelling (`1.10`, `007`), and a field without a value has the zero value of its type.
  *
  * All methods throw a RangeError that names the field. The section remembers which fields were read; see {@link refuseUnread}.
@@ -16,15 +24,20 @@ export class ConfigSection {
   readonly path: string;
   readonly #fields: ReadonlyMap<string, unknown>;
   readonly #read = new Set<string>();
+  readonly #context: FileContext;
 
-  private constructor(value: unknown, path: string) {
+  private constructor(value: unknown, path: string, context: FileContext) {
     if (value !== null && !(value instanceof Map)) throw mismatch(path || "the file", "a mapping", value);
     this.path = path;
+    this.#context = context;
     this.#fields = new Map([...(value ?? [])].map(([name, field]) => [String(name), field]));
   }
 
-  /** Parses a file and returns its top level. */
-  static parse(text: string): ConfigSection {
+  /** Parses a file and returns its top level. Relative file names in it start at `directory`. */
+  static parse(
+    text: string,
+    { directory = "." }: { readonly directory?: string | undefined } = {},
+  ): ConfigSection {
     const lineCounter = new LineCounter();
     const document = parseYaml(text, { lineCounter, merge: true });
     const [error] = document.errors;
@@ -47,7 +60,17 @@ export class ConfigSection {
     } catch (cause) {
       throw new RangeError(`invalid YAML: ${(cause as Error).message}`, { cause });
     }
-    return new ConfigSection(content, "");
+    return new ConfigSection(content, "", { directory, findings: [], references: [] });
+  }
+
+  /** The findings of all sections of the file, in the order in which they were recorded. */
+  get findings(): readonly Finding[] {
+    return this.#context.findings;
+  }
+
+  /** The names that {@link file} and {@link files} have returned in all sections of the file. */
+  get references(): readonly FileReference[] {
+    return this.#context.references;
   }
 
   /** The names of the fields that are present. */
@@ -66,6 +89,28 @@ export class ConfigSection {
 
   strings(name: string): string[] {
     return this.#list(name).map((item, i) => stringOf(item, `${this.#pathOf(name)}[${i}]`));
+  }
+
+  /** Reads a mapping of strings, such as labels or headers. */
+  stringMap(name: string): Map<string, string> {
+    const section = this.section(name);
+    return new Map(section.names.map((key) => [key, section.string(key)]));
+  }
+
+  /** Reads and resolves a file name; undefined if the field is missing or empty. */
+  file(name: string): string | undefined {
+    const written = this.string(name);
+    return written === "" ? undefined : this.#refer(name, written);
+  }
+
+  /** Reads and resolves a list of file names or glob patterns. */
+  files(name: string): string[] {
+    return this.strings(name).map((written, i) => this.#refer(`${name}[${i}]`, written));
+  }
+
+  /** Reads a field of any type. Mappings are `Map`s, and single values are strings or null. */
+  raw(name: string): unknown {
+    return this.#take(name);
   }
 
   /** Reads one of a list of strings; undefined if the field is missing or empty. */
@@ -112,11 +157,13 @@ export class ConfigSection {
 
   /** Reads a mapping; an empty one if the field is missing. */
   section(name: string): ConfigSection {
-    return new ConfigSection(this.#take(name), this.#pathOf(name));
+    return new ConfigSection(this.#take(name), this.#pathOf(name), this.#context);
   }
 
   sections(name: string): ConfigSection[] {
-    return this.#list(name).map((item, i) => new ConfigSection(item, `${this.#pathOf(name)}[${i}]`));
+    return this.#list(name).map(
+      (item, i) => new ConfigSection(item, `${this.#pathOf(name)}[${i}]`, this.#context),
+    );
   }
 
   /** Accepts fields without reading them. */
@@ -124,16 +171,35 @@ export class ConfigSection {
     for (const name of names) this.#read.add(name);
   }
 
+  /** Records a finding about a field, or about the section itself if `name` is empty. */
+  note(kind: FindingKind, name: string, message: string): void {
+    this.#context.findings.push({ kind, field: this.#pathOf(name), message });
+  }
+
+  /** Accepts a field without reading it, and records a finding unless the field is missing or empty. */
+  skip(kind: FindingKind, name: string, message: string): void {
+    const value = this.#take(name) ?? "";
+    const size =
+      value instanceof Map ? value.size : Array.isArray(value) ? value.length : String(value).length;
+    if (size > 0) this.note(kind, name, message);
+  }
+
   /** Refuses the first field that was not read, because ignoring it might select other data than the operator intends. */
   refuseUnread(): void {
     const name = this.names.find((each) => !this.#read.has(each));
-    if (name !== undefined)
-      throw this.error(name, "mon-agent does not support this field; check its spelling, or remove it");
+    if (name !== undefined) throw this.error(name, "unknown field; check its spelling, or remove it");
   }
 
   /** Creates the error for a field. */
   error(name: string, message: string): RangeError {
     return new RangeError(`${this.#pathOf(name)}: ${message}`);
+  }
+
+  #refer(name: string, written: string): string {
+    const isAbsolute = /^([a-z]:)?[\\/]/i.test(written);
+    const file = isAbsolute ? written : `${this.#context.directory}/${written.replace(/^\.\//, "")}`;
+    this.#context.references.push({ field: this.#pathOf(name), file });
+    return file;
   }
 
   #take(name: string): unknown {
@@ -148,7 +214,7 @@ export class ConfigSection {
   }
 
   #pathOf(name: string): string {
-    return this.path === "" ? name : `${this.path}.${name}`;
+    return [this.path, name].filter((part) => part !== "").join(".");
   }
 }
 

@@ -1,0 +1,7 @@
+/**
+ * Reads the configuration files of Prometheus and Alertmanager. This subpath is for mon's own packages, and is not part of the API.
+ *
+ * @packageDocumentation
+ */
+export { ConfigSection } from "./config-section.ts";
+export type { FileReference, Finding, FindingKind } from "./findings.ts";
