@@ -1,4 +1,5 @@
 import type { MemoryAccount, Reduction } from "@mon/store";
+import type { HistogramRun } from "./histogram/run.ts";
 import type { Labels } from "./labels.ts";
 import type { LabelMatcher } from "./syntax/expression.ts";
 
@@ -12,10 +13,15 @@ export interface SelectRequest {
   readonly untilMs: number;
   /** A hint that only the last sample of each series is needed. The source may return more. */
   readonly lastOnly: boolean;
-  /** Allows the source to omit samples that the query's windows do not need. The source may ignore it. */
+  /**
+   * Allows the source to omit samples that the query's windows do not need. The source may ignore it, and must do so for a series
+   * that has histograms.
+   */
   readonly reduction?: Reduction | undefined;
   /** The account for the memory that the source holds while it reads. */
   readonly memory?: MemoryAccount | undefined;
+  /** Adds a warning to the result of the query, for example about samples that the source had to omit. */
+  readonly warn?: ((message: string) => void) | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -28,6 +34,11 @@ export interface SeriesSamples {
   readonly values: Float64Array;
   /** Set after a reduction: for each entry, the number of samples omitted before it. */
   readonly skipped?: Float64Array | undefined;
+  /**
+   * The native histograms of the series, in order of time. Their timestamps differ from those in `timestampsMs`. A stale marker in
+   * `values` also ends a series of histograms.
+   */
+  readonly histograms?: readonly HistogramRun[] | undefined;
 }
 
 /** How much a selector reads. */

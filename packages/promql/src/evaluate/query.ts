@@ -1,5 +1,7 @@
 import { Budget, type BudgetOptions } from "../budget.ts";
 import { invalidAt } from "../errors.ts";
+import type { Histogram } from "../histogram/histogram.ts";
+import type { HistogramRun } from "../histogram/run.ts";
 import { Labels } from "../labels.ts";
 import type { SeriesSource } from "../source.ts";
 import { typeOf } from "../syntax/check-types.ts";
@@ -34,7 +36,9 @@ export interface QueryOptions extends BudgetOptions {
 /** A series and its value at the evaluation time. */
 export interface VectorSample {
   readonly labels: Labels;
+  /** NaN for a native histogram. */
   readonly value: number;
+  readonly histogram?: Histogram | undefined;
 }
 
 /** A series and its values. */
@@ -43,6 +47,8 @@ export interface SeriesValues {
   /** Milliseconds since the Unix epoch, ascending. Do not modify the array: several series may share it. */
   readonly timestampsMs: Float64Array;
   readonly values: Float64Array;
+  /** The native histograms of the series, in order of time. Their timestamps are not in `timestampsMs`. */
+  readonly histograms?: readonly HistogramRun[] | undefined;
 }
 
 /** The value of a query. Its type is that of the expression. */

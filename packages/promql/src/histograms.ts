@@ -1,0 +1,13 @@
+/**
+ * The values of native histograms, without the engine.
+ *
+ * @packageDocumentation
+ */
+export {
+  type BucketLayout,
+  customBucketsSchema,
+  type Histogram,
+  type HistogramSample,
+  ResetHint,
+} from "./histogram/histogram.ts";
+export { type HistogramRun, histogramAt, histogramRuns, histogramSamples } from "./histogram/run.ts";
