@@ -36,13 +36,14 @@ const timestampMsMin = 1e11;
 export class Scrape {
   /** The number of samples that were left out as duplicates, out of order, or out of bounds. */
   discarded = 0;
+  /** The number of samples in the response. */
+  scraped = 0;
   readonly #target: Target;
   readonly #cache: SeriesCache;
   readonly #number: number;
   readonly #timestampMs: number;
   readonly #samplesMax: number;
   readonly #timed: TimedSample[] = [];
-  #scraped = 0;
   #kept = 0;
   #seriesAdded = 0;
 
@@ -63,7 +64,7 @@ export class Scrape {
   add(sample: PrintedSample): void {
     const cached = this.#cache.get(sample.series, this.#number);
     const exposed = cached === undefined ? parseSeries(sample.series) : undefined;
-    this.#scraped++;
+    this.scraped++;
     const labels = exposed && seriesLabels(exposed, this.#target);
     const isDropped = (cached?.series ?? labels) === undefined;
     // Beyond the limit, samples are only counted, so that the operator sees how many there are.
@@ -113,7 +114,7 @@ export class Scrape {
       yield { key, kind, timestampMs, value };
     }
     for (const [key, value] of own) yield { key, kind: "gauge", timestampMs, value };
-    this.#cache.evict(this.#number, isUp && this.#scraped > 0);
+    this.#cache.evict(this.#number, isUp && this.scraped > 0);
   }
 
   *#timedSamples(): Generator<ScrapedSample, void, void> {
@@ -137,7 +138,7 @@ export class Scrape {
     const values = {
       up: isUp ? 1 : 0,
       scrape_duration_seconds: durationSeconds,
-      scrape_samples_scraped: this.#scraped,
+      scrape_samples_scraped: this.scraped,
       scrape_samples_post_metric_relabeling: this.#kept,
       scrape_series_added: this.#seriesAdded,
     };
@@ -149,7 +150,7 @@ export class Scrape {
 
   /** Resets the counts: Prometheus counts no samples of a response that it could not receive completely. */
   clearCounts(): void {
-    this.#scraped = 0;
+    this.scraped = 0;
     this.#kept = 0;
     this.#seriesAdded = 0;
   }
