@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { ConnectionOptions } from "node:tls";
 import { alertUrl, notificationText } from "@mon/alerts";
+import { RefusalError, type SendMessage } from "@mon/alerts/internal/receivers";
 import type { AlertsConfig } from "@mon/config";
 import { readPem } from "@mon/runtime";
 import { redact } from "./redaction.ts";
-import { RefusalError, type SendMessage } from "./send-message.ts";
 
 type EmailConfig = AlertsConfig["email"];
 

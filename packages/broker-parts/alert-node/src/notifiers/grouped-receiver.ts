@@ -5,11 +5,11 @@ import {
   NotificationGroups,
   notificationText,
 } from "@mon/alerts";
+import { type RateLimit, RefusalError, type SendMessage } from "@mon/alerts/internal/receivers";
 import { type Clock, monotonicNow } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
-import { type RateLimit, RateLimiter } from "./rate-limiter.ts";
+import { RateLimiter } from "./rate-limiter.ts";
 import { type AlertSnapshot, type Delivery, type Receiver, reasonOf } from "./receiver.ts";
-import { RefusalError, type SendMessage } from "./send-message.ts";
 
 /** A kind of receiver that gets grouped messages. */
 export interface GroupedKind {
@@ -140,7 +140,13 @@ export class GroupedReceiver implements Receiver {
   ): Promise<{ readonly delivery: Delivery; readonly retry: SendMessage | undefined }> {
     const failed = this.#deliveryOf(notification);
     try {
-      const { answer, partial = false, retry } = await this.#limiter.count(() => send(notification, signal));
+      const {
+        answer,
+        partial = false,
+        retry,
+      } = await this.#limiter.count(() =>
+        send({ ...notification, receiver: "mon", groupKey: `{}:${notification.groupLabels}` }, signal),
+      );
       return { delivery: { ...failed, delivered: true, partial, answer }, retry };
     } catch (error) {
       if (error instanceof RefusalError && error.pauseMs > 0) this.#limiter.pause(error.pauseMs);

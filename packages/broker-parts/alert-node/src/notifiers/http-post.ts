@@ -1,6 +1,6 @@
+import { RefusalError } from "@mon/alerts/internal/receivers";
 import { type HttpRequest, type HttpResponse, sendRequest } from "./http-client.ts";
 import { secretsOfUrl } from "./redaction.ts";
-import { RefusalError } from "./send-message.ts";
 
 const timeoutMs = 10_000;
 const responseBytesMax = 65_536;
@@ -28,7 +28,7 @@ export async function postJson(request: JsonRequest, signal: AbortSignal): Promi
     { ...request, method: "POST", secrets, timeoutMs, responseBytesMax },
     signal,
   );
-  if (response.status === 429) throw new RefusalError(response.answer, pauseMsOf(response));
+  if (response.status === 429) throw new RefusalError(response.answer, { pauseMs: pauseMsOf(response) });
   return { ...response, json: membersOf(response.text) };
 }
 

@@ -1,8 +1,4 @@
-/** A receiver accepts at most `count` messages within any `windowMs`. */
-export interface RateLimit {
-  readonly count: number;
-  readonly windowMs: number;
-}
+import type { RateLimit } from "@mon/alerts/internal/receivers";
 
 /** The dependencies of a {@link RateLimiter}. */
 export interface RateLimiterDeps {

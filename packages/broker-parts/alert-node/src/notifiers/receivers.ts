@@ -1,23 +1,18 @@
-import { type Alert, alertUrl, notificationText } from "@mon/alerts";
+import type { Alert } from "@mon/alerts";
 import type { AlertsConfig } from "@mon/config";
 import type { Logger } from "@mon/runtime";
 import { Alertmanager } from "./alertmanager.ts";
-import { chatServices, createChat } from "./chat/chat.ts";
 import { DeliveryLog, type DeliveryProblem, isComplete, type LabelFilter } from "./delivery-log.ts";
-import { createEmail } from "./email.ts";
 import { type GroupedKind, GroupedReceiver, type GroupedReceiverDeps } from "./grouped-receiver.ts";
+import { settingsIntegrations } from "./integrations.ts";
 import type { AlertSnapshot, Delivery, Receiver } from "./receiver.ts";
-import type { SendMessage } from "./send-message.ts";
 import { testAlert } from "./test-alert.ts";
-import { createWebhook } from "./webhook.ts";
 
 /** The dependencies of {@link Receivers}. */
 export interface ReceiversDeps extends GroupedReceiverDeps {
   readonly nodeId: string;
   readonly logger: Logger;
 }
-
-const loggedAlertsMax = 20;
 
 /** A receiver that is configured. */
 interface Active {
@@ -165,35 +160,11 @@ function receiversOf(config: AlertsConfig, deps: ReceiversDeps): Map<string, () 
   const addGrouped = (kind: GroupedKind): void =>
     void receivers.set(kind.name, () => new GroupedReceiver(kind, config, deps));
   for (const url of config.alertmanagers) receivers.set(url, () => new Alertmanager(url, config));
-  // The non-null assertions below are safe, because a receiver exists only while its address is set.
-  if (config.webhook.url !== undefined)
+  for (const { name, rateLimits } of settingsIntegrations(config, deps))
     addGrouped({
-      name: "webhook",
-      sendOf: ({ webhook, externalUrl = "" }) => createWebhook(webhook.url!, webhook, externalUrl),
+      name,
+      rateLimits,
+      sendOf: (next) => settingsIntegrations(next, deps).find((each) => each.name === name)!.send,
     });
-  for (const service of chatServices) {
-    const { name, rateLimits } = service;
-    const sendOf = ({ [name]: bot, externalUrl = "" }: AlertsConfig): SendMessage =>
-      createChat(service, { ...bot, url: bot!.url! }, externalUrl, () => deps.clock.now());
-    if (config[name]?.url !== undefined) addGrouped({ name, rateLimits, sendOf });
-  }
-  if (config.email.server !== undefined)
-    addGrouped({
-      name: "e-mail",
-      sendOf: ({ email, externalUrl = "" }) => createEmail(email, email.server!, externalUrl),
-    });
-  if (config.log)
-    addGrouped({ name: "log", sendOf: ({ externalUrl = "" }) => createLog(deps.logger, externalUrl) });
   return receivers;
-}
-
-function createLog(logger: Logger, externalUrl: string): SendMessage {
-  return async (notification) => {
-    const { title, lines } = notificationText(notification);
-    const links = notification.alerts.slice(0, loggedAlertsMax).map((alert) => alertUrl(externalUrl, alert));
-    const fields = { alerts: lines.slice(0, loggedAlertsMax), ...(externalUrl !== "" && { links }) };
-    if (notification.status === "firing") logger.warn(fields, title);
-    else logger.info(fields, title);
-    return { answer: "logged" };
-  };
 }

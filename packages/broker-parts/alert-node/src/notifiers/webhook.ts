@@ -1,10 +1,10 @@
 import { createHmac } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { WebhookTemplate, webhookMessage } from "@mon/alerts";
+import { RefusalError, type SendMessage } from "@mon/alerts/internal/receivers";
 import type { AlertsConfig } from "@mon/config";
 import { textOf } from "@mon/config-file/text";
 import { postJson, resultCodeOf } from "./http-post.ts";
-import { RefusalError, type SendMessage } from "./send-message.ts";
 
 /** Posts messages to a URL, with Alertmanager's body or that of a template. */
 export function createWebhook(

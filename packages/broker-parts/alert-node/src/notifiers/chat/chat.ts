@@ -1,5 +1,5 @@
+import { RefusalError, type SendMessage } from "@mon/alerts/internal/receivers";
 import { postJson } from "../http-post.ts";
-import { RefusalError, type SendMessage } from "../send-message.ts";
 import type { ChatBot, ChatService } from "./chat-service.ts";
 import { chatText } from "./chat-text.ts";
 import { dingtalk } from "./dingtalk.ts";
@@ -25,6 +25,8 @@ export function createChat(
     if (code === undefined)
       throw new RefusalError(`${answer}; the response has no result code: check alerts.${service.name}.url`);
     const error = service.errors.get(code);
-    throw new RefusalError(error === undefined ? answer : `${answer}; ${error.advice}`, error?.pauseMs);
+    throw new RefusalError(error === undefined ? answer : `${answer}; ${error.advice}`, {
+      pauseMs: error?.pauseMs,
+    });
   };
 }
