@@ -63,11 +63,14 @@ export class SummaryReader {
   read(extents: readonly FoundExtent[], stored: StoredSamples): RunSamples | undefined {
     const summarized: Summarized[] = [];
     const others: FoundExtent[] = [];
-    for (const extent of extents) {
-      if ((extent.hours & hoursToRead(extent.place, this.#range)) === 0) continue;
-      const opened = this.#open(extent, stored, summarized.length);
-      if (opened === undefined) others.push(extent);
-      else summarized.push(opened);
+    const wanted = extents.filter(({ hours, place }) => (hours & hoursToRead(place, this.#range)) !== 0);
+    const located = wanted.map(stored.bytesAt);
+    // The first byte of each extent misses the processor's cache. In a loop of their own, these misses overlap.
+    const withSummary = located.map((bytes) => bytes !== undefined && hasSummary(bytes));
+    for (let i = 0; i < wanted.length; i++) {
+      const opened = withSummary[i] && this.#open(wanted[i]!, located[i]!, stored, summarized.length);
+      if (opened) summarized.push(opened);
+      else others.push(wanted[i]!);
     }
     if (summarized.length === 0) return undefined;
     if (!areInOrder(summarized)) summarized.sort((a, b) => firstMsOf(a) - firstMsOf(b));
@@ -97,14 +100,13 @@ export class SummaryReader {
     this.#previous = undefined;
   }
 
-  #open(extent: FoundExtent, stored: StoredSamples, index: number): Summarized | undefined {
+  #open(extent: FoundExtent, bytes: Encoded, stored: StoredSamples, index: number): Summarized | undefined {
     const { place, hours, deleted } = extent;
     const unread = hours & place.host.hours & ~place.hours;
     const hasHiddenPages = unread !== 0 && (unread & hoursIn(place.host, place.range)) !== 0;
     if (deleted !== undefined || hasHiddenPages) return undefined;
-    const bytes = stored.bytesAt(extent);
     const hostTimes = stored.bytesAt(place);
-    if (bytes === undefined || hostTimes === undefined || !hasSummary(bytes)) return undefined;
+    if (hostTimes === undefined) return undefined;
     if (index === this.#timelines.length) this.#timelines.push(new Timeline(this.#timelineSlabs.allocate));
     const timeline = this.#timelines[index]!;
     const columns = openSummary(bytes, hostTimes, place.segment.info.startHour * blockMs, timeline);

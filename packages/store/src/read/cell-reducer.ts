@@ -72,8 +72,15 @@ export class CellReducer {
         // The first entry collects the rounding errors, which Knuth's TwoSum gives exactly.
         values[at - 1]! += first + (sum - (total - (total - sum)) + (last - (total - sum)));
         values[at] = total;
-      } else if (keep === "ends" || keep === "counter") values[at] = last;
-      else if (keep === "min" ? last < values[at]! : last > values[at]!) values[at - 1] = values[at] = last;
+      } else if (keep === "ends" || keep === "counter") {
+        // Up to the next edge or decrease, only the last period and the total count matter.
+        let count = 0;
+        const untilMs = this.#openUntilMs;
+        while (i + 1 < to && lastsMs[i + 1]! <= untilMs && added.firsts[i + 1]! >= added.lasts[i]!)
+          count += counts[i++]!;
+        this.#skipped[at]! += count;
+        values[at] = added.lasts[i]!;
+      } else if (keep === "min" ? last < values[at]! : last > values[at]!) values[at - 1] = values[at] = last;
       this.#timestampsMs[at] = lastsMs[i]!;
       this.#skipped[at]! += counts[i]!;
     }
