@@ -39,7 +39,7 @@ scrape_configs:
   expect(copy).toMatchObject({
     intervalMs: 5_000,
     limits: { sample_limit: 1_000, body_size_limit: 1_024 },
-    authorization: { password: { file: "/etc/mon/secret" } },
+    http: { authorization: { password: { file: "/etc/mon/secret" } } },
   });
   expect(ignored).toEqual(["global.external_labels"]);
 });
@@ -51,7 +51,7 @@ it("keeps the spelling of values that look like numbers or booleans", () => {
   );
   expect(target!.labels).toEqual({ job: "a", instance: "web-1:1", version: "1.10", rack: "007", on: "True" });
   expect(target!.url.search).toBe("?id=1e3&id=0x10");
-  expect(target!.authorization).toMatchObject({ password: { text: "0123" } });
+  expect(target!.http.authorization).toMatchObject({ password: { text: "0123" } });
 });
 
 it("lengthens the default interval to a job's timeout", () => {

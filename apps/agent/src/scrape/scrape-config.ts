@@ -1,6 +1,5 @@
-import { ConfigSection } from "@mon/config-file/internal";
+import { ConfigSection, readHttpClientConfig } from "@mon/config-file/internal";
 import { formatDuration } from "../duration.ts";
-import { readHttpSettings } from "./http-config.ts";
 import { acceptHeader, escapingSchemes, type ScrapeProtocol, scrapeProtocols } from "./protocols.ts";
 import { type LabelSet, setLabel } from "./relabel.ts";
 import { readRelabelRule } from "./relabel-config.ts";
@@ -64,7 +63,7 @@ const ignoredGlobals = [
  * @see https://prometheus.io/docs/prometheus/latest/configuration/configuration/#scrape_config
  */
 export function targetsOfConfig(text: string, defaults: ScrapeDefaults): Target[] {
-  const file = ConfigSection.parse(text);
+  const file = ConfigSection.parse(text, defaults);
   const global = file.section("global");
   const inherited = readInherited(global);
   global.ignore([...unrelatedGlobals, ...ignoredGlobals]);
@@ -150,7 +149,8 @@ function readJob(section: ConfigSection, global: Inherited, defaults: ScrapeDefa
     params,
     targetRules: section.sections("relabel_configs").map(readRelabelRule),
     settings: {
-      ...readHttpSettings(section, defaults.directory ?? "."),
+      http: readHttpClientConfig(section),
+      acceptsGzip: section.boolean("enable_compression", true),
       jobName,
       honorsLabels: section.boolean("honor_labels", false),
       honorsTimestamps: section.boolean("honor_timestamps", true),

@@ -30,7 +30,10 @@ export async function scraperOf(
   log: Logger,
 ): Promise<Scraper | undefined> {
   if (targets.length === 0) return undefined;
-  const [{ Scraper }, { redactedUrl }] = await Promise.all([import("./scraper.ts"), import("./target.ts")]);
+  const [{ Scraper }, { redactedUrl }] = await Promise.all([
+    import("./scraper.ts"),
+    import("@mon/http-client"),
+  ]);
   const limiter = new LogLimiter();
   const warn = ({ url, jobName: job }: Target, fields: object, message: string): void => {
     if (limiter.allows(`${message} ${job} ${url}`, performance.now()))

@@ -1,35 +1,8 @@
 import { unescape as decodePercent } from "node:querystring";
-import type { SecureVersion } from "node:tls";
+import { type HttpClientConfig, redactedUrl } from "@mon/http-client";
 import { hostIdFromName } from "../host-id.ts";
 import { acceptHeader, type ScrapeProtocol } from "./protocols.ts";
 import { type RelabelRule, sortedLabels } from "./relabel.ts";
-
-/** A value from the configuration, or the file that holds it. A file is read for each scrape, so that it can be rotated. */
-export type Secret = { readonly text: string } | { readonly file: string };
-
-/** The source of the `Authorization` header. */
-export type Authorization =
-  | { readonly username: Secret | undefined; readonly password: Secret | undefined }
-  | { readonly type: string; readonly credentials: Secret | undefined };
-
-/** A job's `tls_config`. */
-export interface TlsSettings {
-  readonly ca?: Secret | undefined;
-  readonly cert?: Secret | undefined;
-  readonly key?: Secret | undefined;
-  readonly serverName?: string | undefined;
-  readonly skipsVerification?: boolean;
-  readonly minVersion?: SecureVersion | undefined;
-  readonly maxVersion?: SecureVersion | undefined;
-}
-
-/** How requests are sent to a target. */
-export interface HttpSettings {
-  readonly followsRedirects: boolean;
-  readonly acceptsGzip: boolean;
-  readonly authorization: Authorization | undefined;
-  readonly tls: TlsSettings;
-}
 
 /** The limits beyond which a scrape fails, by their names in the configuration. 0 means that a limit is not set. */
 export type ScrapeLimits = Readonly<
@@ -44,8 +17,10 @@ export type ScrapeLimits = Readonly<
 >;
 
 /** The settings that all targets of a job share. */
-export interface JobSettings extends HttpSettings {
+export interface JobSettings {
   readonly jobName: string;
+  readonly http: HttpClientConfig;
+  readonly acceptsGzip: boolean;
   /** Whether an exporter's label wins over a target label of the same name. Otherwise it is renamed to `exported_…`. */
   readonly honorsLabels: boolean;
   /** Whether a sample keeps the timestamp that the exporter gives it. */
@@ -62,7 +37,7 @@ export interface JobSettings extends HttpSettings {
 
 /** An exporter to scrape. */
 export interface Target extends JobSettings {
-  /** Has no user name or password; those are in `authorization`. */
+  /** Has no user name or password; those are in `http`. */
   readonly url: URL;
   readonly hostId: string;
   /** The labels that all of its series get: `job`, `instance`, and more. */
@@ -97,10 +72,8 @@ const defaultJob: JobSettings = {
     label_value_length_limit: 0,
   },
   rules: [],
-  followsRedirects: true,
+  http: {},
   acceptsGzip: true,
-  authorization: undefined,
-  tls: {},
 };
 
 const loopback = /^(localhost|127\.[\d.]+|\[::1\])$/;
@@ -119,7 +92,7 @@ export function targetOf(
   const password = { text: decodePercent(url.password) };
   return {
     ...defaultJob,
-    ...((url.username !== "" || url.password !== "") && { authorization: { username, password } }),
+    ...((url.username !== "" || url.password !== "") && { http: { authorization: { username, password } } }),
     timeoutMs: Math.min(defaultTimeoutMs, settings.intervalMs),
     ...settings,
     url: new URL(`${url.origin}${url.pathname}${url.search}`),
@@ -151,12 +124,6 @@ export function distinctTargets(targets: readonly Target[]): Target[] {
     );
   }
   return labelled;
-}
-
-/** Returns a URL for logs and labels: without credentials, and without the values of parameters that are named like secrets. */
-export function redactedUrl({ protocol, host, pathname, search }: URL): string {
-  const query = search.replace(/([?&][^=&]*(?:token|key|secret|pass|auth|sig)[^=&]*=)[^&]*/gi, "$1xxxxx");
-  return `${protocol}//${host}${pathname}${query}`;
 }
 
 function labelsKey({ labels }: Target): string {

@@ -1,7 +1,7 @@
 import type { HttpCredentials } from "@mon/config";
+import { proxyFor } from "@mon/http-client";
 import type { Dispatcher, default as Undici } from "undici";
 import { authorizationOf } from "./authorization.ts";
-import { proxyFor } from "./proxy.ts";
 import { redact } from "./redaction.ts";
 
 const shownLengthMax = 300;

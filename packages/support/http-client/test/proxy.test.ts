@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { proxyFor } from "../src/notifiers/proxy.ts";
+import { proxyFor } from "../src/proxy.ts";
 
 const proxy = "http://127.0.0.1:3128/";
 

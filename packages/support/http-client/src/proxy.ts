@@ -1,33 +1,46 @@
 import { BlockList, isIP } from "node:net";
-import { parseHostAndPort } from "@mon/base/address";
+import { type HostAndPort, parseHostAndPort } from "@mon/base/address";
+import type { ProxyConfig } from "@mon/config-file/http";
 
 /** A proxy would connect to its own machine for these hosts. */
 const localHosts = ["localhost", "127.0.0.1", "::1"];
 
 /**
  * Returns the proxy for a URL from `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, or undefined for a direct connection.
- * undici's `EnvHttpProxyAgent` is not used, because it ignores address ranges in `NO_PROXY` and proxies `localhost`.
  *
  * @throws {RangeError} if the proxy's URL is invalid
  */
 export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | undefined {
   const variable = (name: string): string => (env[name] || env[name.toLowerCase()] || "").trim();
-  const [name, defaultPort] = url.protocol === "https:" ? ["HTTPS_PROXY", 443] : ["HTTP_PROXY", 80];
+  const name = url.protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
   const value = variable(name);
-  if (value === "") return undefined;
-  const exceptions = [
-    ...localHosts,
-    ...variable("NO_PROXY")
-      .toLowerCase()
-      .split(/[\s,]+/),
-  ];
-  const [host, port] = [withoutBrackets(url.hostname), Number(url.port || defaultPort)];
-  if (exceptions.some((entry) => entry !== "" && matches(entry, host, port))) return undefined;
+  if (value === "" || isExcepted(url, variable("NO_PROXY"))) return undefined;
   const proxy = URL.parse(value.includes("://") ? value : `http://${value}`);
   // The message omits the value, which may contain a password.
   if (proxy === null || !/^https?:$/.test(proxy.protocol))
-    throw new RangeError(`${name} is not an http or https URL: correct it, or add ${host} to NO_PROXY`);
+    throw new RangeError(
+      `${name} is not an http or https URL: correct it, or add ${endpointOf(url).host} to NO_PROXY`,
+    );
   return proxy;
+}
+
+/** Returns the proxy that a configuration selects for a URL. As in Prometheus, a proxy without `no_proxy` also serves `localhost`. */
+export function configuredProxy(url: URL, config: ProxyConfig | undefined): URL | undefined {
+  if (config?.fromEnvironment) return proxyFor(url, process.env);
+  if (!config?.url || (config.noProxy && isExcepted(url, config.noProxy))) return undefined;
+  return new URL(config.url);
+}
+
+/** Returns the host and port to connect to for an HTTP, HTTPS or SOCKS URL. */
+export function endpointOf({ protocol, hostname, port }: URL): HostAndPort {
+  const defaultPort = protocol === "http:" ? 80 : protocol === "https:" ? 443 : 1080;
+  return { host: withoutBrackets(hostname), port: Number(port || defaultPort) };
+}
+
+function isExcepted(url: URL, noProxy: string): boolean {
+  const { host, port } = endpointOf(url);
+  const entries = [...localHosts, ...noProxy.toLowerCase().split(/[\s,]+/)];
+  return entries.some((entry) => entry !== "" && matches(entry, host, port));
 }
 
 /** An entry of `NO_PROXY` is `*`, an address range, or an address or domain with an optional port. */
