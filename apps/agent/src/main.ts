@@ -100,9 +100,15 @@ async function run(
     ...credentials,
   });
   const identityServer = settings.listen && new IdentityServer(settings.listen, { version, hostId });
+  let connections = 0;
+  client.on("connected", () => connections++);
   const scraper = await scraperOf(
     targets,
-    { report: (report) => void client.report(report), describe: (metrics) => client.describe(metrics) },
+    {
+      report: ({ encoded }) => void client.reportEncoded(encoded),
+      describe: (metrics) => client.describe(metrics),
+      connections: () => connections,
+    },
     log,
   );
   const agent = new Agent({

@@ -15,7 +15,7 @@ import { Placement } from "./placement.ts";
 import { Presence, type PresenceCalls, type Registration } from "./presence.ts";
 import { RefusalPatience } from "./refusal-patience.ts";
 import { type AnySampleInput, type ReportInput, reportBytes } from "./report-bytes.ts";
-import { type DropReason, type Mark, type PushResult, ReportSession } from "./session.ts";
+import { type DropReason, type EncodedReport, type Mark, type PushResult, ReportSession } from "./session.ts";
 import type { Settlement } from "./settlement.ts";
 
 /** The state of a client. It advances in this order and never goes back. */
@@ -152,18 +152,36 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
    * @throws {TypeError | RangeError} naming the invalid field; the report is then not counted
    */
   report(report: ReportInput<AnySampleInput>): PushResult {
-    const encoded = reportBytes(report, this.#clock.now());
+    return this.reportEncoded(reportBytes(report, this.#clock.now()));
+  }
+
+  /**
+   * Like `report`, for a report that is already encoded.
+   *
+   * @param onDone - called when the report leaves the buffer, except by `stop`; it must not call the client
+   * @internal
+   */
+  reportEncoded(encoded: EncodedReport, onDone?: () => void): PushResult {
     if (this.#state === "stopping" || this.#state === "stopped") {
       this.#session.countDropped(encoded.samples);
       this.#noteDrop("stopped", { reports: 1, samples: encoded.samples });
       return "dropped";
     }
-    const { result, dropped } = this.#session.push(encoded, monotonicNow(this.#clock));
+    const { result, dropped } = this.#session.push(encoded, monotonicNow(this.#clock), onDone);
     if (dropped.reports > 0)
       this.#noteDrop(this.#session.fits(encoded) ? "buffer-full" : "too-large", dropped);
     if (result === "displaced") this.#resolveFlushes();
     this.#link?.wake();
     return result;
+  }
+
+  /**
+   * Counts reports that were lost before they reached the client, so that the ledger and the heartbeats include them.
+   *
+   * @internal
+   */
+  countDropped({ reports, samples }: Count): void {
+    this.#session.countDropped(samples, reports);
   }
 
   /**

@@ -46,10 +46,10 @@ export class Ledger {
     this.#samples.buffered += samples;
   }
 
-  /** A report was dropped on arrival. */
-  countDropped(samples: number): void {
-    this.#reports.sent += 1;
-    this.#reports.dropped += 1;
+  /** Reports were dropped without entering the buffer. */
+  countDropped(samples: number, reports = 1): void {
+    this.#reports.sent += reports;
+    this.#reports.dropped += reports;
     this.#samples.sent += samples;
     this.#samples.dropped += samples;
   }

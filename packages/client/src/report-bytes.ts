@@ -1,4 +1,6 @@
-import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { fromBinary } from "@bufbuild/protobuf";
+import { BinaryReader, BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { SampleSchema } from "@mon/proto";
 import type { EncodedReport } from "./session.ts";
 
 /** The kind of a series: a gauge goes up and down, a counter only up until a restart. */
@@ -49,7 +51,7 @@ const kinds: ReadonlyMap<AnySampleInput["kind"], number> = new Map<AnySampleInpu
 ]);
 
 /** Prometheus's stale marker is a NaN with these bits, which a JavaScript number does not preserve. */
-const staleMarkerBits = 0x7ff0000000000002n;
+export const staleMarkerBits = 0x7ff0000000000002n;
 
 type LabelEntry = readonly [name: string, value: string];
 
@@ -83,6 +85,31 @@ export function reportBytes(report: ReportInput<AnySampleInput>, nowMs: number):
     samples: samples.length,
     ...(report.scraped === true && { scraped: true }),
   };
+}
+
+/** Decodes the samples of a report. It is the inverse of {@link reportBytes}. */
+export function decodeSamples(report: Uint8Array): SampleInput[] {
+  return Array.from(fieldsOf(report, 3), (field) => {
+    const bytes = field.bytes();
+    const { name, labels, kind, value } = fromBinary(SampleSchema, bytes);
+    const [valueField] = fieldsOf(bytes, 2);
+    return {
+      name,
+      labels: Object.fromEntries(labels.map((label) => [label.name, label.value])),
+      kind: ([undefined, "gauge", "counter"] as const)[kind],
+      value,
+      ...(valueField?.fixed64() === staleMarkerBits && { stale: true }),
+    };
+  });
+}
+
+/** Yields a reader at each field with a number. The caller must read the field before it continues. */
+function* fieldsOf(message: Uint8Array, wanted: number): Generator<BinaryReader, void, void> {
+  for (const reader = new BinaryReader(message); reader.pos < reader.len; ) {
+    const [number, wireType] = reader.tag();
+    if (number === wanted) yield reader;
+    else reader.skip(wireType);
+  }
 }
 
 function timestampMsOf(timestamp: number | Date | undefined, nowMs: number): bigint {

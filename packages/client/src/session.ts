@@ -59,6 +59,7 @@ interface Held extends EncodedReport {
   /** The report's position in the order of pushes. */
   readonly order: number;
   readonly pushedAtMs: number;
+  onDone: (() => void) | undefined;
 }
 
 interface Refused {
@@ -154,9 +155,10 @@ export class ReportSession {
   /**
    * Adds a report.
    *
+   * @param onDone - called when the report leaves the buffer, except by `abandon`
    * @returns the result, and what was dropped: older reports, or itself
    */
-  push(report: EncodedReport, nowMs: number): { result: PushResult; dropped: Count } {
+  push(report: EncodedReport, nowMs: number, onDone?: () => void): { result: PushResult; dropped: Count } {
     if (!this.fits(report) || !this.#canMakeRoomFor(report)) {
       this.#ledger.countDropped(report.samples);
       return { result: "dropped", dropped: { reports: 1, samples: report.samples } };
@@ -176,6 +178,7 @@ export class ReportSession {
       scraped: report.scraped,
       order: this.#nextOrder,
       pushedAtMs: nowMs,
+      onDone,
     };
     this.#nextOrder += 1;
     this.#bufferedReports += 1;
@@ -185,9 +188,9 @@ export class ReportSession {
     return { result: reports > 0 ? "displaced" : "buffered", dropped: { reports, samples } };
   }
 
-  /** Counts a report that was dropped without entering the buffer. */
-  countDropped(samples: number): void {
-    this.#ledger.countDropped(samples);
+  /** Counts reports that were dropped without entering the buffer. */
+  countDropped(samples: number, reports = 1): void {
+    this.#ledger.countDropped(samples, reports);
   }
 
   /**
@@ -266,6 +269,7 @@ export class ReportSession {
     let reports = 0;
     let samples = 0;
     for (let held = this.#takeOldestWaiting(); held !== undefined; held = this.#takeOldestWaiting()) {
+      held.onDone = undefined;
       this.#drop(held);
       reports += 1;
       samples += held.samples;
@@ -385,6 +389,7 @@ export class ReportSession {
   #release(held: Held): void {
     this.#bufferedReports -= 1;
     this.#bufferedBytes -= held.bytes.length;
+    held.onDone?.();
     for (const mark of this.#marks) {
       if (held.order >= mark.order) continue;
       mark.remaining -= 1;

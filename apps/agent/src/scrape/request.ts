@@ -1,40 +1,83 @@
-import { decodedBody, HttpClient, redactedUrl } from "@mon/http-client";
+import type { OutgoingHttpHeaders } from "node:http";
+import { HttpClient, redactedUrl } from "@mon/http-client";
+import { formatDuration } from "../duration.ts";
+import { receiveBody } from "./body.ts";
 import type { Target } from "./target.ts";
 
 /** A target's response with status 200. */
 export interface ScrapeResponse {
   readonly contentType: string;
-  /** The decompressed body. The connection is closed when the iteration ends. */
-  readonly body: AsyncIterable<Buffer>;
+  /** The decompressed body. */
+  readonly body: Buffer;
 }
 
 /** The targets of a job share a client, and with it an OAuth 2.0 token. */
-const clients = new WeakMap<Target["http"], HttpClient>();
+interface SharedClient {
+  readonly client: HttpClient;
+  readonly users: Set<MetricsEndpoint>;
+}
 
-/**
- * Requests a target's metrics, and follows redirects on the same host.
- *
- * @param signal - also ends the reading of the body
- * @throws if the request fails or the final status is not 200
- */
-export async function requestMetrics(target: Target, signal: AbortSignal): Promise<ScrapeResponse> {
-  const headers = {
-    accept: target.accept,
-    "accept-encoding": target.acceptsGzip ? "gzip" : "identity",
-    "user-agent": "mon-agent",
-    "x-prometheus-scrape-timeout-seconds": String(target.timeoutMs / 1_000),
-  };
-  const client = clients.get(target.http) ?? createClient(target.http);
-  clients.set(target.http, client);
-  const response = await client.request(target.url, { headers, signal });
-  if (response.statusCode === 200)
-    return { contentType: response.headers["content-type"] ?? "", body: decodedBody(response) };
-  response.destroy();
-  throw new Error(`expected the status 200, got ${response.statusCode}`);
+const clients = new WeakMap<Target["http"], SharedClient>();
+
+/** Requests a target's metrics over a connection that stays open, and follows redirects on the same host. */
+export class MetricsEndpoint {
+  readonly #target: Target;
+  readonly #headers: OutgoingHttpHeaders;
+  readonly #shared: SharedClient;
+  /** A controller is slow to create, so it is replaced only after it has fired. */
+  #abort = new AbortController();
+
+  constructor(target: Target) {
+    this.#target = target;
+    this.#headers = {
+      accept: target.accept,
+      "accept-encoding": target.acceptsGzip ? "gzip" : "identity",
+      "user-agent": "mon-agent",
+      "x-prometheus-scrape-timeout-seconds": String(target.timeoutMs / 1_000),
+    };
+    this.#shared = clients.get(target.http) ?? { client: createClient(target.http), users: new Set() };
+    this.#shared.users.add(this);
+    clients.set(target.http, this.#shared);
+  }
+
+  /** Calls must not overlap. @throws if the request fails or times out, or the final status is not 200 */
+  async request(stopped: AbortSignal): Promise<ScrapeResponse> {
+    stopped.throwIfAborted();
+    const { url, timeoutMs, limits } = this.#target;
+    if (this.#abort.signal.aborted) this.#abort = new AbortController();
+    const { signal } = this.#abort;
+    const timer = setTimeout(this.#cancel, timeoutMs);
+    stopped.addEventListener("abort", this.#cancel);
+    try {
+      const response = await this.#shared.client.request(url, { headers: this.#headers, signal });
+      if (response.statusCode !== 200) {
+        response.destroy();
+        throw new Error(`expected the status 200, got ${response.statusCode}`);
+      }
+      const body = await receiveBody(response, limits.body_size_limit);
+      return { contentType: response.headers["content-type"] ?? "", body };
+    } catch (error) {
+      throw signal.aborted
+        ? new Error(`the target did not respond within ${formatDuration(timeoutMs)}`)
+        : error;
+    } finally {
+      clearTimeout(timer);
+      stopped.removeEventListener("abort", this.#cancel);
+    }
+  }
+
+  /** Closes the job's connections if this was its last target. Otherwise the idle connection times out. */
+  close(): void {
+    const { client, users } = this.#shared;
+    if (users.delete(this) && users.size === 0) client.close();
+  }
+
+  readonly #cancel = (): void => this.#abort.abort();
 }
 
 function createClient(config: Target["http"]): HttpClient {
   return new HttpClient(config, {
+    keepsAlive: true,
     redirectRefusal(next, previous) {
       const redirect = `the target redirects to ${redactedUrl(next)}`;
       if (config.followsRedirects === false) return `${redirect}, but follow_redirects is false`;

@@ -1,44 +1,124 @@
 import type { ReportInput, SampleInput } from "@mon/client";
-import type { ScrapedSample } from "./scrape.ts";
+import { decodeSamples, type EncodedReport, staleMarkerBits } from "@mon/client/internal";
+import type { Series } from "./series-cache.ts";
+import { fieldEnd } from "./series-key.ts";
 
-/** The size limits of one report. They keep it within a broker's limits, and bound the agent's memory while it is encoded. */
+/** The size limits of one report, which keep it within a broker's limits. */
 const reportSamplesMax = 500;
-const reportCharactersMax = 524_288;
+const reportBytesMax = 524_288;
 
-/** The `instance` with which a broker stores a series that has none. Without it, the series would get its host's id. */
-const noInstance = "(none)";
+/** The tags of the fields of `mon.v1.Report` and `mon.v1.Sample`. */
+const tags = { hostId: 0x0a, timestamp: 0x11, sample: 0x1a, value: 0x11, kind: 0x20 } as const;
+const fixed64FieldBytes = 9;
+/** An upper bound on the bytes of a report with one sample, apart from the key of its series. */
+const overheadBytesMax = 256;
+
+/** All writers share this buffer. It grows only for a single series that is larger. */
+let buffer = Buffer.allocUnsafeSlow(reportBytesMax);
+let view = new DataView(buffer.buffer);
+
+/** A report of scraped samples. It is sent as it is encoded, and decoded only to be shown. */
+export class ScrapeReport implements ReportInput {
+  readonly hostId: string;
+  readonly timestampMs: number;
+  readonly scraped = true;
+  readonly encoded: EncodedReport;
+
+  constructor(hostId: string, timestampMs: number, encoded: EncodedReport) {
+    this.hostId = hostId;
+    this.timestampMs = timestampMs;
+    this.encoded = encoded;
+  }
+
+  get samples(): SampleInput[] {
+    return decodeSamples(this.encoded.bytes);
+  }
+
+  toJSON(): ReportInput {
+    const { hostId, timestampMs, samples, scraped } = this;
+    return { hostId, timestampMs, samples, scraped };
+  }
+}
 
 /**
- * Groups the samples of a scrape into reports, each with one timestamp.
- *
- * @param keepsNonFinite - if false, a stale marker replaces each NaN and infinity, so that the previous value does not stay current
+ * Encodes samples as reports, with the same bytes as `@mon/client`. Add the samples of a timestamp in the order of their keys, and call
+ * {@link flush} before another writer is used.
  */
-export function* scrapeReports(
-  hostId: string,
-  samples: Iterable<ScrapedSample>,
-  keepsNonFinite: boolean,
-): Generator<ReportInput, void, void> {
-  const byTime = new Map<number, SampleInput[]>();
-  let count = 0;
-  let characters = 0;
-  function* flush(): Generator<ReportInput, void, void> {
-    for (const [timestampMs, group] of byTime) yield { hostId, timestampMs, samples: group, scraped: true };
-    byTime.clear();
-    count = 0;
-    characters = 0;
+export class ReportWriter {
+  readonly #hostId: string;
+  readonly #keepsNonFinite: boolean;
+  readonly #onReport: (report: ScrapeReport) => void;
+  #timestampMs = 0;
+  #samples = 0;
+  #length = 0;
+
+  /** @param keepsNonFinite - if false, a stale marker replaces each NaN and infinity, so that the previous value does not stay current */
+  constructor(hostId: string, keepsNonFinite: boolean, onReport: (report: ScrapeReport) => void) {
+    this.#hostId = hostId;
+    this.#keepsNonFinite = keepsNonFinite;
+    this.#onReport = onReport;
   }
-  for (const { key, kind, timestampMs, value } of samples) {
-    const { __name__, ...labels } = JSON.parse(key) as Record<string, string>;
-    const name = __name__!;
-    labels.instance ??= noInstance;
-    const isStale = value === undefined || !(keepsNonFinite || Number.isFinite(value));
-    const group = byTime.get(timestampMs) ?? [];
-    group.push(
-      isStale ? { name, labels, kind, value: Number.NaN, stale: true } : { name, labels, kind, value },
-    );
-    byTime.set(timestampMs, group);
-    characters += key.length;
-    if (++count === reportSamplesMax || characters >= reportCharactersMax) yield* flush();
+
+  /** Adds a sample, or a stale marker, whose `value` is ignored. */
+  add({ key, kind }: Series, timestampMs: number, value: number, isStale: boolean): void {
+    const neededBytes = key.length + overheadBytesMax;
+    const isFull = this.#samples === reportSamplesMax || this.#length + neededBytes > reportBytesMax;
+    if (isFull || timestampMs !== this.#timestampMs) this.flush();
+    if (this.#samples++ === 0) this.#begin(timestampMs, neededBytes);
+
+    const isMarker = isStale || !(this.#keepsNonFinite || Number.isFinite(value));
+    // Canonical Protobuf omits plus zero.
+    const valueBytes = isMarker || !Object.is(value, 0) ? fixed64FieldBytes : 0;
+    const length = key.length + valueBytes + (kind === undefined ? 0 : 2);
+    const start = writeHeader(this.#length, tags.sample, length);
+    buffer.write(key, start + valueBytes, key.length, "latin1");
+    if (valueBytes > 0) {
+      // The value belongs between the name and the labels.
+      const nameEnd = start + fieldEnd(key, 0);
+      buffer.copyWithin(start, start + valueBytes, nameEnd + valueBytes);
+      buffer[nameEnd] = tags.value;
+      if (isMarker) view.setBigUint64(nameEnd + 1, staleMarkerBits, true);
+      else view.setFloat64(nameEnd + 1, value, true);
+    }
+    this.#length = start + length;
+    if (kind === undefined) return;
+    buffer[this.#length - 2] = tags.kind;
+    buffer[this.#length - 1] = kind === "gauge" ? 1 : 2;
   }
-  yield* flush();
+
+  /** Ends the current report. */
+  flush(): void {
+    if (this.#samples === 0) return;
+    const encoded = {
+      bytes: Buffer.from(buffer.subarray(0, this.#length)),
+      samples: this.#samples,
+      scraped: true,
+    };
+    this.#samples = 0;
+    this.#onReport(new ScrapeReport(this.#hostId, this.#timestampMs, encoded));
+  }
+
+  #begin(timestampMs: number, neededBytes: number): void {
+    if (neededBytes > buffer.length) {
+      buffer = Buffer.allocUnsafeSlow(neededBytes);
+      view = new DataView(buffer.buffer);
+    }
+    // A host id has at most 128 ASCII characters.
+    const start = writeHeader(0, tags.hostId, this.#hostId.length);
+    const end = start + buffer.write(this.#hostId, start, "latin1");
+    buffer[end] = tags.timestamp;
+    view.setBigUint64(end + 1, BigInt(timestampMs), true);
+    this.#timestampMs = timestampMs;
+    this.#length = end + fixed64FieldBytes;
+  }
+}
+
+/** Writes the tag and the length of a field, and returns the position of its content. */
+function writeHeader(position: number, tag: number, length: number): number {
+  let i = position;
+  let rest = length;
+  buffer[i++] = tag;
+  for (; rest >= 0x80; rest >>>= 7) buffer[i++] = (rest & 0x7f) | 0x80;
+  buffer[i++] = rest;
+  return i;
 }

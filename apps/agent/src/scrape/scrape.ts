@@ -1,19 +1,9 @@
 import { type PrintedSample, parseSeries } from "@mon/base/exposition";
-import type { SampleKind } from "@mon/client";
-import type { LabelSet } from "./relabel.ts";
-import { type Series, type SeriesCache, seriesKey } from "./series-cache.ts";
+import type { ReportWriter } from "./scrape-reports.ts";
+import type { Line, Series, SeriesCache } from "./series-cache.ts";
+import { compareKeys, seriesKey } from "./series-key.ts";
 import { seriesLabels } from "./series-labels.ts";
 import type { Target } from "./target.ts";
-
-/** A sample to report. */
-export interface ScrapedSample {
-  /** See {@link Series.key}. */
-  readonly key: string;
-  readonly kind: SampleKind | undefined;
-  readonly timestampMs: number;
-  /** Undefined for a stale marker. */
-  readonly value: number | undefined;
-}
 
 /** A sample with its own timestamp. */
 interface TimedSample {
@@ -40,49 +30,52 @@ export class Scrape {
   scraped = 0;
   readonly #target: Target;
   readonly #cache: SeriesCache;
-  readonly #number: number;
   readonly #timestampMs: number;
   readonly #samplesMax: number;
   readonly #timed: TimedSample[] = [];
   #kept = 0;
   #seriesAdded = 0;
 
-  /** @param number - counts the target's scrapes from 1 */
-  constructor(
-    target: Target,
-    cache: SeriesCache,
-    { number, timestampMs }: { number: number; timestampMs: number },
-  ) {
+  constructor(target: Target, cache: SeriesCache, timestampMs: number) {
     this.#target = target;
     this.#cache = cache;
-    this.#number = number;
     this.#timestampMs = timestampMs;
     this.#samplesMax = target.limits.sample_limit || defaultSamplesMax;
+    cache.begin();
   }
 
-  /** Adds a sample of the response. @throws {RangeError} if its series is invalid */
-  add(sample: PrintedSample): void {
-    const cached = this.#cache.get(sample.series, this.#number);
-    const exposed = cached === undefined ? parseSeries(sample.series) : undefined;
+  /** Adds a sample of a cached line. @param series - undefined if relabeling drops it */
+  add(series: Series | undefined, value: number, timestampMs: number | undefined): void {
     this.scraped++;
-    const labels = exposed && seriesLabels(exposed, this.#target);
-    const isDropped = (cached?.series ?? labels) === undefined;
-    // Beyond the limit, samples are only counted, so that the operator sees how many there are.
-    if (!isDropped && ++this.#kept > this.#samplesMax) return;
-    const series =
-      cached === undefined ? this.#cache.add(sample.series, labels, this.#number) : cached.series;
     if (series === undefined) return;
-    if (cached === undefined) this.#seriesAdded++;
-    if (series.scrape !== this.#number) {
-      series.scrape = this.#number;
-      series.kind = sample.kind;
-      series.value = undefined;
+    if (series.scrape !== this.#cache.scrape) {
+      series.scrape = this.#cache.scrape;
+      series.hasValue = false;
     }
-    const { value, timestampMs } = sample;
+    if (++this.#kept > this.#samplesMax) return;
     if (timestampMs !== undefined && this.#target.honorsTimestamps)
       this.#timed.push({ series, timestampMs, value });
-    else if (series.value === undefined) series.value = value;
-    else this.discarded++;
+    else if (series.hasValue) this.discarded++;
+    else {
+      series.value = value;
+      series.hasValue = true;
+    }
+  }
+
+  /**
+   * Adds a sample whose line may not be cached yet.
+   *
+   * @param text - see {@link Line.text}
+   * @returns its line in the cache
+   * @throws {RangeError} if its series is invalid
+   */
+  addParsed(text: string, sample: PrintedSample): Line | undefined {
+    const line = this.#cache.find(text) ?? this.#addLine(text, sample.series);
+    if (line === undefined) return undefined;
+    const { series } = line;
+    if (series !== undefined && series.scrape !== this.#cache.scrape) series.kind = sample.kind;
+    this.add(series, sample.value, sample.timestampMs);
+    return line;
   }
 
   /** Call this after the last sample. @throws {RangeError} if there were too many */
@@ -94,64 +87,86 @@ export class Scrape {
   }
 
   /**
-   * Ends the scrape, and yields what is to be stored: its samples if it succeeded, a stale marker for each series that has
+   * Ends the scrape, and writes what is to be stored: its samples if it succeeded, a stale marker for each series that has
    * disappeared, and `up` with the other metrics about the scrape. Samples with the scrape's timestamp come last.
+   *
+   * @param own - the result of {@link ownSeries}
    */
-  *finish(isUp: boolean, durationSeconds: number): Generator<ScrapedSample, void, void> {
+  finish(writer: ReportWriter, own: readonly Series[], isUp: boolean, durationSeconds: number): void {
     const timestampMs = this.#timestampMs;
-    if (isUp) yield* this.#timedSamples();
-    const own = this.#ownSamples(isUp, durationSeconds);
-    for (const series of this.#cache.series) {
-      const { key, kind, isLive } = series;
-      const isPresent = isUp && series.scrape === this.#number;
-      const value = isPresent ? series.value : undefined;
-      series.isLive = value !== undefined || (isPresent && this.#target.tracksTimestampsStaleness);
+    const { scrape } = this.#cache;
+    if (isUp) this.#writeTimedSamples(writer);
+    else for (const series of this.#cache.series) series.hasValue = false;
+    const values = [isUp ? 1 : 0, durationSeconds, this.scraped, this.#kept, this.#seriesAdded];
+    for (const [index, series] of own.entries()) {
       // As in Prometheus, an exporter's own `up` wins over the scraper's.
-      if (value !== undefined) own.delete(key);
-      const isStale = isLive && !isPresent && !own.has(key);
-      if (value === undefined && !isStale) continue;
-      series.lastMs = timestampMs;
-      yield { key, kind, timestampMs, value };
+      if (series.scrape === scrape && series.hasValue) continue;
+      series.scrape = scrape;
+      series.kind = "gauge";
+      series.value = values[index]!;
+      series.hasValue = true;
     }
-    for (const [key, value] of own) yield { key, kind: "gauge", timestampMs, value };
-    this.#cache.evict(this.#number, isUp && this.scraped > 0);
+    for (const series of this.#cache.series) {
+      const isPresent = series.scrape === scrape && (isUp || series.hasValue);
+      if (isPresent ? series.hasValue : series.isLive) {
+        series.lastMs = timestampMs;
+        writer.add(series, timestampMs, series.value, !isPresent);
+      }
+      series.isLive = isPresent && (series.hasValue || this.#target.tracksTimestampsStaleness);
+    }
+    writer.flush();
+    this.#cache.end(isUp && this.scraped > 0);
   }
 
-  *#timedSamples(): Generator<ScrapedSample, void, void> {
-    for (const { series, timestampMs, value } of this.#timed) {
+  /** Caches a line. Beyond the sample limit it only counts the sample, so that the operator sees how many there are. */
+  #addLine(text: string, printed: string): Line | undefined {
+    const exposed = parseSeries(printed);
+    let labels: ReadonlyMap<string, string> | undefined;
+    try {
+      labels = seriesLabels(exposed, this.#target);
+    } catch (error) {
+      // Prometheus counts the sample whose labels fail the scrape.
+      this.scraped++;
+      throw error;
+    }
+    if (labels === undefined) return this.#cache.add(text, "sample", undefined);
+    if (this.#kept >= this.#samplesMax) {
+      this.scraped++;
+      this.#kept++;
+      return undefined;
+    }
+    this.#seriesAdded++;
+    return this.#cache.add(text, "sample", this.#cache.seriesOf(seriesKey(labels)));
+  }
+
+  #writeTimedSamples(writer: ReportWriter): void {
+    const accepted = this.#timed.filter(({ series, timestampMs }) => {
       // An exporter repeats a sample until it has a newer one.
-      if (timestampMs === series.lastMs) continue;
+      if (timestampMs === series.lastMs) return false;
       if (
         timestampMs < Math.max(series.lastMs, timestampMsMin) ||
         timestampMs > this.#timestampMs + aheadMsMax
       ) {
         this.discarded++;
-        continue;
+        return false;
       }
       series.lastMs = timestampMs;
-      yield { key: series.key, kind: series.kind, timestampMs, value };
-    }
+      return true;
+    });
+    accepted.sort((a, b) => a.timestampMs - b.timestampMs || compareKeys(a.series.key, b.series.key));
+    for (const { series, timestampMs, value } of accepted) writer.add(series, timestampMs, value, false);
+    writer.flush();
   }
+}
 
-  /** Returns the values of the metrics about the scrape, by {@link Series.key}. */
-  #ownSamples(isUp: boolean, durationSeconds: number): Map<string, number> {
-    const values = {
-      up: isUp ? 1 : 0,
-      scrape_duration_seconds: durationSeconds,
-      scrape_samples_scraped: this.scraped,
-      scrape_samples_post_metric_relabeling: this.#kept,
-      scrape_series_added: this.#seriesAdded,
-    };
-    const labels: LabelSet = new Map(Object.entries(this.#target.labels));
-    return new Map(
-      Object.entries(values).map(([name, value]) => [seriesKey(labels.set("__name__", name)), value]),
-    );
-  }
-
-  /** Resets the counts: Prometheus counts no samples of a response that it could not receive completely. */
-  clearCounts(): void {
-    this.scraped = 0;
-    this.#kept = 0;
-    this.#seriesAdded = 0;
-  }
+/** Adds the series about a target's scrapes to its cache, and returns them in the order that {@link Scrape.finish} expects. */
+export function ownSeries(target: Target, cache: SeriesCache): Series[] {
+  const labels = new Map(Object.entries(target.labels));
+  return [
+    "up",
+    "scrape_duration_seconds",
+    "scrape_samples_scraped",
+    "scrape_samples_post_metric_relabeling",
+    "scrape_series_added",
+  ].map((name) => cache.seriesOf(seriesKey(labels.set("__name__", name))));
 }

@@ -26,7 +26,7 @@ export async function targetsOf(settings: Settings, log: Logger): Promise<readon
 /** Creates a scraper that logs its problems; undefined if there are no targets. */
 export async function scraperOf(
   targets: readonly Target[],
-  output: Pick<ScraperDeps, "report" | "describe">,
+  output: Pick<ScraperDeps, "report" | "describe" | "connections">,
   log: Logger,
 ): Promise<Scraper | undefined> {
   if (targets.length === 0) return undefined;

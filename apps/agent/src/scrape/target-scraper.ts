@@ -1,19 +1,19 @@
-import { TextFormat } from "@mon/base/exposition";
-import type { MetricDescription, ReportInput } from "@mon/client";
-import { formatDuration } from "../duration.ts";
-import { readLines } from "./lines.ts";
+import type { MetricDescription } from "@mon/client";
+import { LineReader } from "./lines.ts";
 import { isOpenMetrics } from "./protocols.ts";
-import { requestMetrics } from "./request.ts";
-import { Scrape } from "./scrape.ts";
-import { scrapeReports } from "./scrape-reports.ts";
-import { SeriesCache } from "./series-cache.ts";
+import { MetricsEndpoint } from "./request.ts";
+import { ownSeries, Scrape } from "./scrape.ts";
+import { ReportWriter, type ScrapeReport } from "./scrape-reports.ts";
+import { type Series, SeriesCache } from "./series-cache.ts";
 import type { Target } from "./target.ts";
 
 /** Receives the samples and the metadata of scrapes. */
 export interface ScrapeOutput {
-  readonly report: (report: ReportInput) => void;
-  /** Called with the type, help and unit of the metrics of each scrape that succeeds. */
+  readonly report: (report: ScrapeReport) => void;
+  /** Called with the type, help and unit of a target's metrics when they change, and every ten minutes. */
   readonly describe?: ((metrics: Iterable<MetricDescription>) => void) | undefined;
+  /** Returns the number of connections to brokers so far. Metrics are described again when it changes. */
+  readonly connections?: (() => number) | undefined;
 }
 
 /** The outcome of one scrape. */
@@ -29,70 +29,84 @@ export interface ScrapeResult {
   readonly failure: string | undefined;
 }
 
-/** Scrapes one target, and remembers its series between scrapes. */
+const describeEveryMs = 600_000;
+
+/** Scrapes one target, and remembers its series between scrapes. Calls of its methods must not overlap. */
 export class TargetScraper {
   readonly target: Target;
   readonly #output: ScrapeOutput;
-  readonly #cache = new SeriesCache();
-  #scrapes = 0;
+  readonly #endpoint: MetricsEndpoint;
+  readonly #cache: SeriesCache;
+  readonly #own: readonly Series[];
+  /** When the metrics were last described; undefined if they have changed since. */
+  #described: { readonly atMs: number; readonly connections: number | undefined } | undefined;
 
-  constructor(target: Target, output: ScrapeOutput) {
+  /** @param previous - the scraper of the target before its settings changed. It is closed, and its series continue here. */
+  constructor(target: Target, output: ScrapeOutput, previous?: TargetScraper) {
     this.target = target;
     this.#output = output;
+    this.#endpoint = new MetricsEndpoint(target);
+    if (previous?.target.hostId === target.hostId) {
+      previous.close();
+      this.#cache = previous.#cache;
+      this.#cache.clearLines();
+    } else {
+      previous?.end();
+      this.#cache = new SeriesCache();
+    }
+    this.#own = ownSeries(target, this.#cache);
   }
 
   /**
-   * Scrapes the target and reports its samples. It never rejects. Calls must not overlap.
+   * Scrapes the target and reports its samples. It never rejects.
    *
-   * @returns undefined if the signal has fired; nothing is reported then
+   * @param keepsNonFinite - see {@link ReportWriter}
+   * @returns undefined if the signal has fired before the response arrived; nothing is reported then
    */
   async scrape(signal: AbortSignal, keepsNonFinite: boolean): Promise<ScrapeResult | undefined> {
     const { target } = this;
-    const [startedAtMs, startMs] = [Date.now(), performance.now()];
-    const scrape = new Scrape(target, this.#cache, { number: ++this.#scrapes, timestampMs: startedAtMs });
-    const { failure, families } = await readTarget(target, scrape, signal);
-    if (signal.aborted) return undefined;
-    if (families !== undefined) this.#output.describe?.(families);
+    const startedAtMs = Date.now();
+    const startMs = performance.now();
+    const scrape = new Scrape(target, this.#cache, startedAtMs);
+    let reader: LineReader | undefined;
+    let failure: string | undefined;
+    try {
+      const { contentType, body } = await this.#endpoint.request(signal);
+      reader = new LineReader(scrape, this.#cache, isOpenMetrics(contentType, target.fallbackProtocol));
+      await reader.read(body);
+      scrape.checkSampleLimit();
+    } catch (error) {
+      if (reader === undefined && signal.aborted) return undefined;
+      failure = reasonOf(error as Error);
+    }
     const durationSeconds = (performance.now() - startMs) / 1_000;
-    const samples = scrape.finish(failure === undefined, durationSeconds);
-    for (const report of scrapeReports(target.hostId, samples, keepsNonFinite)) this.#output.report(report);
+    const writer = new ReportWriter(target.hostId, keepsNonFinite, this.#output.report);
+    scrape.finish(writer, this.#own, failure === undefined, durationSeconds);
+    if (reader?.hasNewMetadata) this.#described = undefined;
+    if (reader !== undefined && failure === undefined) this.#describe(reader, startMs);
     return { startedAtMs, durationSeconds, samples: scrape.scraped, discarded: scrape.discarded, failure };
   }
-}
 
-/** The metadata of a scrape that succeeded, or the reason why it failed. */
-type ReadResult =
-  | { readonly families: Iterable<MetricDescription>; readonly failure?: undefined }
-  | { readonly failure: string; readonly families?: undefined };
+  /** Reports a stale marker for each series, including `up`, and closes the scraper. Call this when the target is removed. */
+  end(): void {
+    // A marker must not have the timestamp of the last scrape.
+    const timestampMs = Math.max(Date.now(), this.#own[0]!.lastMs + 1);
+    const writer = new ReportWriter(this.target.hostId, true, this.#output.report);
+    new Scrape(this.target, this.#cache, timestampMs).finish(writer, [], false, 0);
+    this.close();
+  }
 
-/** Adds a target's response to a scrape. */
-async function readTarget(target: Target, scrape: Scrape, signal: AbortSignal): Promise<ReadResult> {
-  const request = new AbortController();
-  const abort = (): void => request.abort();
-  const timer = setTimeout(abort, target.timeoutMs);
-  signal.addEventListener("abort", abort);
-  try {
-    const { contentType, body } = await requestMetrics(target, request.signal);
-    const format = new TextFormat(isOpenMetrics(contentType, target.fallbackProtocol));
-    await readLines(body, target.limits.body_size_limit, (line) => {
-      const sample = format.read(line);
-      if (sample !== undefined) scrape.add(sample);
-    });
-    // A body without a length ends without an error when its connection is closed.
-    request.signal.throwIfAborted();
-    format.end();
-    scrape.checkSampleLimit();
-    return { families: format.families.values() };
-  } catch (error) {
-    // A RangeError means that the response is invalid. After any other error it is incomplete.
-    if (!(error instanceof RangeError)) scrape.clearCounts();
-    if (request.signal.aborted)
-      return { failure: `the target did not respond within ${formatDuration(target.timeoutMs)}` };
-    return { failure: reasonOf(error as Error) };
-  } finally {
-    clearTimeout(timer);
-    signal.removeEventListener("abort", abort);
-    abort();
+  /** Releases the connection to the target. */
+  close(): void {
+    this.#endpoint.close();
+  }
+
+  #describe(reader: LineReader, nowMs: number): void {
+    const last = this.#described;
+    const connections = this.#output.connections?.();
+    if (last !== undefined && last.connections === connections && nowMs - last.atMs < describeEveryMs) return;
+    this.#described = { atMs: nowMs, connections };
+    this.#output.describe?.(reader.families());
   }
 }
 

@@ -1,0 +1,8 @@
+/**
+ * Exports for mon's agent. They are not part of the API, and may change in any minor release.
+ *
+ * @packageDocumentation
+ */
+
+export { decodeSamples, reportBytes, staleMarkerBits } from "./report-bytes.ts";
+export type { EncodedReport } from "./session.ts";
