@@ -1,7 +1,9 @@
 import { arch, cpus, release, type } from "node:os";
 import type { AckDurability, MonClient, ReportInput } from "@mon/client";
+import { reportBytes } from "@mon/client/internal";
 import { Reason, type Rejection } from "@mon/proto";
 import type { Logger } from "pino";
+import type { BufferedSender } from "./buffer/buffered-sender.ts";
 import type { Collection } from "./collection.ts";
 import { exitCodes } from "./exit-code.ts";
 import type { IdentityServer } from "./identity-server.ts";
@@ -20,6 +22,8 @@ const firstReadingMs = 500;
 
 export interface AgentDeps {
   readonly client: MonClient;
+  /** With a data directory, reports reach the client through this, and stopping it stops the client. */
+  readonly buffer?: BufferedSender | undefined;
   readonly collection: Collection;
   readonly log: Logger;
   readonly hostId: string;
@@ -67,7 +71,7 @@ export class Agent {
 
   /** Reports every `intervalMs` until the signal fires, then flushes the buffered reports and stops the client. */
   async run(intervalMs: number, signal: AbortSignal): Promise<void> {
-    const { client, collection, log, hostId, scraper } = this.#deps;
+    const { client, buffer, collection, log, hostId, scraper } = this.#deps;
     this.#logEvents();
     this.#adaptToOlderBrokers();
     client.start();
@@ -77,11 +81,13 @@ export class Agent {
     const scraping = scraper?.run(signal);
     await everyInterval(intervalMs, signal, async () => {
       const report = await readMachine(collection, hostId);
-      if (report.samples.length > 0) client.report(report);
+      if (buffer !== undefined)
+        buffer.send(reportBytes({ ...report, samples: [...buffer.samples, ...report.samples] }, Date.now()));
+      else if (report.samples.length > 0) client.report(report);
     });
     await scraping;
     clearInterval(summary);
-    await client.stop();
+    await (buffer ?? client).stop();
     log.info({ ledger: client.ledger }, "stopped");
   }
 
@@ -178,6 +184,8 @@ export class Agent {
       log.debug({ samples, reports }, "rejection totals");
     });
     client.on("dropped", (drop) => {
+      // The disk buffer has saved these reports, and logs those that it could not.
+      if (drop.reason === "stopped" && this.#deps.buffer !== undefined) return;
       if (this.#limiter.allows(`dropped ${drop.reason}`, performance.now())) log.warn(drop, "dropped");
       else log.debug(drop, "dropped");
     });

@@ -12,4 +12,14 @@ export const exitCodes: {
   readonly addressInUse: 69;
   /** An internal error occurred. */
   readonly broken: 70;
-} = Object.freeze({ ok: 0, incomplete: 1, usage: 2, unreachable: 5, addressInUse: 69, broken: 70 });
+  /** Another agent uses the directory of `--data-dir`. */
+  readonly dataDirInUse: 73;
+} = Object.freeze({
+  ok: 0,
+  incomplete: 1,
+  usage: 2,
+  unreachable: 5,
+  addressInUse: 69,
+  broken: 70,
+  dataDirInUse: 73,
+});

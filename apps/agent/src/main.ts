@@ -2,22 +2,26 @@
 import "./footprint.ts";
 import "./jitless.ts";
 import { constants } from "node:os";
+import { systemClock } from "@mon/base/node";
 import { createClient, type ReportInput } from "@mon/client";
 import { destination, type Logger, pino } from "pino";
 import manifest from "../package.json" with { type: "json" };
 import { Agent, readMachine, takeFirstReading } from "./agent.ts";
 import type { Beacon } from "./beacon.ts";
+import { BufferedSender } from "./buffer/buffered-sender.ts";
+import { DirectoryInUseError } from "./buffer/socket-lock.ts";
 import { Collection } from "./collection.ts";
 import { beaconSecretOf, type Credentials, credentialsOf } from "./credentials.ts";
 import { exitCodes } from "./exit-code.ts";
 import { expositionOf } from "./exposition.ts";
 import { IdentityServer } from "./identity-server.ts";
+import { isJitless } from "./jitless.ts";
 import { collectorsOf } from "./platform.ts";
 import { scraperOf, targetsOf } from "./scrape/setup.ts";
 import type { Target } from "./scrape/target.ts";
 import { type Settings, settingsFrom } from "./settings.ts";
 
-/** The number of reports to buffer while no broker is reachable: about 80 minutes at an interval of 1 s. */
+/** The number of reports to buffer in memory while no broker is reachable: about 80 minutes at an interval of 1 s. */
 const bufferReportsMax = 5_000;
 
 const { version } = manifest;
@@ -99,20 +103,38 @@ async function run(
     durability,
     ...credentials,
   });
+  const { dataDir: directory, bufferBytesMax: bytesMax } = settings;
+  const buffer =
+    directory === undefined
+      ? undefined
+      : new BufferedSender({ directory, bytesMax }, { client, clock: systemClock, log });
+  try {
+    await buffer?.start();
+  } catch (error) {
+    if (!(error instanceof DirectoryInUseError)) throw error;
+    process.stderr.write(`error: ${error.message}\n`);
+    return exitCodes.dataDirInUse;
+  }
   const identityServer = settings.listen && new IdentityServer(settings.listen, { version, hostId });
   let connections = 0;
   client.on("connected", () => connections++);
   const scraper = await scraperOf(
     targets,
     {
-      report: ({ encoded }) => void client.reportEncoded(encoded),
+      report: ({ encoded }) =>
+        buffer === undefined ? void client.reportEncoded(encoded) : buffer.send(encoded),
       describe: (metrics) => client.describe(metrics),
       connections: () => connections,
     },
     log,
   );
+  if (scraper !== undefined && isJitless)
+    log.warn(
+      "scraping is several times slower with Node's --jitless: remove it from NODE_OPTIONS, or install the systemd unit again",
+    );
   const agent = new Agent({
     client,
+    buffer,
     collection,
     log,
     hostId,

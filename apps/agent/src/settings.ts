@@ -28,6 +28,9 @@ export interface Settings {
   readonly intervalMs: number;
   /** The durability that the agent requires of an acknowledgement. */
   readonly durability: AckDurability;
+  /** The directory of the disk buffer. If undefined, reports are buffered only in memory. */
+  readonly dataDir: string | undefined;
+  readonly bufferBytesMax: number;
   /** The address of the identity server, which answers brokers' scans. If undefined, the server is off. */
   readonly listen: ListenAddress | undefined;
   /** File with the secret that agents and brokers share for beacons; undefined for no beacons. */
@@ -57,6 +60,8 @@ interface Flags {
   readonly hostId?: string;
   readonly interval: number;
   readonly durability: AckDurability;
+  readonly dataDir?: string;
+  readonly bufferSize?: number;
   readonly listen?: ListenAddress;
   readonly beaconSecretFile?: string;
   readonly beaconGroup: BeaconGroup;
@@ -76,6 +81,7 @@ export interface Console {
   readonly error: (text: string) => void;
 }
 
+const defaultBufferBytesMax = 2 ** 30;
 const intervalMsMin = 100;
 const intervalMsMax = 86_400_000;
 
@@ -85,6 +91,7 @@ Examples:
   mon-agent --broker http://10.0.0.5:7400 --interval 1s
   mon-agent --broker http://a:7400,http://b:7400   fail over between two
   mon-agent --broker https://a:7400 --ca ca.pem    use TLS with your own CA
+  mon-agent --data-dir /var/lib/mon-agent          buffer on disk while no broker responds
   mon-agent --token-file agent.token               authenticate with a token
   mon-agent --scrape http://127.0.0.1:9100/metrics  also scrape node_exporter
   mon-agent --listen 0.0.0.0:7410                  let brokers find this agent by a network scan
@@ -92,7 +99,8 @@ Examples:
   mon-agent --print                                show what would be sent
   mon-agent --once --json                          send one report and print its outcome
 
-Exit codes: 0 done, 1 not everything was stored (--once), 2 usage, 5 no broker answered (--once), 69 cannot listen on --listen, 70 internal error.`;
+Exit codes: 0 done, 1 not everything was stored (--once), 2 usage, 5 no broker answered (--once), 69 cannot listen on --listen, 70 internal error,
+73 another agent uses --data-dir.`;
 
 /**
  * Parses the command line and the environment. It prints help, the version and usage errors itself.
@@ -167,6 +175,20 @@ export function settingsFrom(
         .choices(["stored", "queued"])
         .default("stored"),
     )
+    .addOption(
+      new Option(
+        "--data-dir <folder>",
+        "buffer reports here until a broker has them (default: only in memory)",
+      ).env("MON_AGENT_DATA_DIR"),
+    )
+    .addOption(
+      new Option(
+        "--buffer-size <size>",
+        "with --data-dir: the disk space beyond which the oldest reports are dropped (default: 1GiB)",
+      )
+        .env("MON_AGENT_BUFFER_SIZE")
+        .argParser(parseSize),
+    )
     .option("--once", "send one report, wait for its outcome, and exit")
     .addOption(new Option("--print", "show the samples and exit; no broker is needed").conflicts("once"))
     .option("--json", "with --print or --once: print JSON")
@@ -206,6 +228,8 @@ function resolve(flags: Flags, token: string | undefined): Settings {
       "--beacon-secret-file requires --listen with an IPv4 address that brokers can reach",
     );
   if (flags.json && !flags.print && !flags.once) throw new RangeError("--json requires --print or --once");
+  if (flags.bufferSize !== undefined && !flags.dataDir)
+    throw new RangeError("--buffer-size requires --data-dir");
   const task = flags.print ? "print" : flags.once ? "once" : "report";
   const name = hostname();
   const hostId = flags.hostId ?? hostIdFromName(name);
@@ -220,6 +244,9 @@ function resolve(flags: Flags, token: string | undefined): Settings {
     changedHostName: flags.hostId === undefined && hostId !== name ? name : undefined,
     intervalMs: flags.interval,
     durability: flags.durability,
+    // `--once` and `--print` may run beside the agent that owns the directory.
+    dataDir: (task === "report" && flags.dataDir) || undefined,
+    bufferBytesMax: flags.bufferSize ?? defaultBufferBytesMax,
     // With `--once` or `--print`, the agent exits before a broker could scan it.
     listen: task === "report" ? flags.listen : undefined,
     beaconSecretFile: flags.beaconSecretFile,
@@ -283,6 +310,13 @@ function parseGroup(value: string): BeaconGroup {
   if (isIP(address) === 4 && Number(port) >= 1 && Number(port) <= 65_535)
     return { address, port: Number(port) };
   throw new InvalidArgumentError("Expected a multicast address and a port, such as 239.255.77.79:7446.");
+}
+
+function parseSize(value: string): number {
+  const [, number, prefix = " ", unit] = /^(\d+(?:\.\d+)?) ?(?:([KMGT])(B|iB?)|B)?$/.exec(value) ?? [];
+  const bytes = Math.floor(Number(number) * (unit === "B" ? 1_000 : 1_024) ** " KMGT".indexOf(prefix));
+  if (Number.isSafeInteger(bytes) && bytes >= 1e6) return bytes;
+  throw new InvalidArgumentError("Expected a size of at least 1MB, such as 500MB or 2GiB.");
 }
 
 function parseInterval(value: string): number {

@@ -5,4 +5,5 @@
  */
 
 export { connectHttp2, type Http2Connection } from "./node/connect-http2.ts";
+export { makeDirectory } from "./node/make-directory.ts";
 export { nextQueryTurn, registerQuery } from "./node/query-turns.ts";
