@@ -22,6 +22,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
     script: "./refresh/main.ts",
     about: "dashboards that refresh on a shared Redis, with and without the cache",
   },
+  scrape: { script: "./scrape/main.ts", about: "the same targets scraped by mon-agent and by vmagent" },
   soak: { script: "./soak/main.ts", about: "a broker's memory while hosts come and go" },
 };
 

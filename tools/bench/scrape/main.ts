@@ -1,0 +1,113 @@
+/** `npm run bench -- scrape`: the CPU time of mon-agent and of vmagent for the same targets. */
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import path from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { root } from "../../setup.mjs";
+import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
+import { UsageError } from "../options.ts";
+import { seriesPerHost } from "../queries/fleet/workload.ts";
+import { spread } from "../results.ts";
+import { describeVictoriaMetrics } from "../victoria-metrics.ts";
+import { type Cost, measure } from "./measure.ts";
+
+const ratioMax = 2.5;
+const warmUp = 4;
+
+const help = `Lets mon-agent and vmagent scrape the same simulated node_exporters, and checks that all samples are stored. It fails when
+mon-agent takes more than ${ratioMax} times the CPU time of vmagent. One run of a case takes about a minute.
+
+usage: npm run bench -- scrape [options]
+
+  --only <cases>      with commas: 100 and 1000 targets, and one large target (default 100,1000,large)
+  --interval <s>      the scrape interval in seconds (default 5)
+  --scrapes <n>       measured scrapes of each target, after ${warmUp} to warm up (default 6)
+  --runs <n>          runs of each case, of which the median counts (default 1)
+  --profile <folder>  writes CPU profiles of the agent there, which slows it down
+  --write             also writes docs/benchmarks/scrape.md
+  --help              shows this`;
+
+const options = {
+  only: { type: "string", default: "100,1000,large" },
+  interval: { type: "string", default: "5" },
+  scrapes: { type: "string", default: "6" },
+  runs: { type: "string", default: "1" },
+  profile: { type: "string" },
+  write: { type: "boolean", default: false },
+  help: { type: "boolean", default: false },
+} as const;
+
+const workloads = new Map([
+  ["100", { title: "100 node_exporters", targets: 100, series: seriesPerHost }],
+  ["1000", { title: "1,000 node_exporters", targets: 1_000, series: seriesPerHost }],
+  ["large", { title: "one with 100,000 series", targets: 1, series: 100_000 }],
+]);
+
+const { values } = parseArgs({ options });
+if (values.help) console.log(help);
+else await run();
+
+async function run(): Promise<void> {
+  const [intervalSeconds, scrapes, runs] = [countOf("interval"), countOf("scrapes"), countOf("runs")];
+  const chosen = values.only.split(",").map((name) => workloads.get(name));
+  if (!chosen.every((workload) => workload !== undefined))
+    throw new UsageError(`--only: expected 100, 1000 or large, got ${values.only}`);
+  const peer = `vmagent of ${describeVictoriaMetrics()}`;
+  const machine = describeMachine([peer]);
+  const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
+  execFileSync(process.execPath, ["--conditions=@mon/source", "apps/agent/build.ts"], { cwd: root });
+  const profiling = values.profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${values.profile}`];
+  const agent = [...profiling, path.join(root, "apps/agent/dist/bin/mon-agent.cjs")];
+
+  const rows: string[] = [];
+  for (const workload of chosen) {
+    const results: { mon: Cost; vmagent: Cost }[] = [];
+    for (let each = 1; each <= runs; each++) {
+      console.error(`bench: ${workload.title}, run ${each} of ${runs}`);
+      results.push(await measure(agent, workload, { intervalSeconds, warmUp, scrapes }));
+    }
+    const both = (read: (cost: Cost) => number, digits: number): string =>
+      (["mon", "vmagent"] as const)
+        .map((name) => spread(results.map((result) => read(result[name]))).median.toFixed(digits))
+        .join(" / ");
+    const ratio = spread(
+      results.map(({ mon, vmagent }) => mon.cpuSecondsPerSample / vmagent.cpuSecondsPerSample),
+    );
+    if (ratio.median > ratioMax) process.exitCode = 1;
+    const cells = [
+      workload.title,
+      ratio.median.toFixed(2) + (runs > 1 ? ` [${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)}]` : ""),
+      both((cost) => cost.cpuSecondsPerSample * 1e6, 2),
+      both((cost) => cost.warmUpCpuSeconds, 1),
+      both((cost) => cost.residentBytesMax / 2 ** 20, 0),
+    ];
+    rows.push(`| ${cells.join(" | ")} |`);
+  }
+
+  const page = `${machineLine(machine).slice(0, -1)}, ${peer}.${doubts.join("")}
+
+The packed \`mon-agent\` and vmagent run at the same time, each with a directory for its disk buffer. The agent reports to a broker, and
+vmagent to VictoriaMetrics. A simulated node_exporter has the ${seriesPerHost} series of the [fleet](fleet.md), with values that change, and responds
+with gzip. Each target is scraped every ${intervalSeconds} s: ${warmUp} times to warm up, and then ${scrapes} times for the measurement. Afterwards, the number and the sum
+of each metric's samples in both servers matched what the targets had served.
+
+The goal is at most ${ratioMax} times the CPU time of vmagent after the warm-up. Pairs of figures are \`mon-agent\` / vmagent.
+
+| targets | ratio of CPU time | CPU µs a sample | CPU seconds of start and warm-up | peak resident MiB |
+| --- | --: | --: | --: | --: |
+${rows.join("\n")}`;
+  console.log(page);
+  const command = `npm run bench -- scrape ${process.argv.slice(2).join(" ")}`;
+  if (values.write)
+    fs.writeFileSync(
+      path.join(root, "docs/benchmarks/scrape.md"),
+      `# Scraping\n\nWritten by \`${command}\`.\n\n${page}\n`,
+    );
+}
+
+function countOf(name: "interval" | "scrapes" | "runs"): number {
+  const count = Number(values[name]);
+  if (Number.isInteger(count) && count >= 1) return count;
+  throw new UsageError(`--${name}: expected a positive integer, got ${values[name]}`);
+}
