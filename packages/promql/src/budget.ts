@@ -10,7 +10,8 @@ export interface BudgetOptions {
   readonly breathe?: () => Promise<void>;
   /**
    * Limit on the samples read plus the values computed by a query. Default 50,000,000. Each takes up to 17 bytes while it
-   * is in use, so this also bounds the query's memory.
+   * is in use, so this also bounds the query's memory. A native histogram counts as one sample for every two of its
+   * numbers, much as in Prometheus.
    */
   readonly samplesMax?: number;
   /**

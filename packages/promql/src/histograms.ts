@@ -3,6 +3,9 @@
  *
  * @packageDocumentation
  */
+
+export { type HistogramBucket, populatedBuckets } from "./histogram/buckets.ts";
+export { histogramQuantile } from "./histogram/estimates.ts";
 export {
   type BucketLayout,
   customBucketsSchema,
@@ -10,4 +13,5 @@ export {
   type HistogramSample,
   ResetHint,
 } from "./histogram/histogram.ts";
+export { formatHistogram } from "./histogram/notation.ts";
 export { type HistogramRun, histogramAt, histogramRuns, histogramSamples } from "./histogram/run.ts";

@@ -1,4 +1,6 @@
 import { compareBits } from "@mon/store";
+import type { Histogram } from "./histogram/histogram.ts";
+import { type HistogramRun, histogramRuns, histogramSamples } from "./histogram/run.ts";
 import type { SeriesSamples } from "./source.ts";
 
 /**
@@ -9,12 +11,44 @@ import type { SeriesSamples } from "./source.ts";
  */
 export function mergeSeries(pieces: readonly SeriesSamples[]): SeriesSamples {
   if (pieces.length === 1) return pieces[0]!;
+  if (pieces.some(({ histograms }) => histograms !== undefined)) return mergeMixed(pieces);
   if (!overlap(pieces)) return concatenated(pieces);
   const half = pieces.length >> 1;
   return interleaved(mergeSeries(pieces.slice(0, half)), mergeSeries(pieces.slice(half)));
 }
 
-/** Returns whether the time ranges of any two pieces overlap. */
+/** At the same timestamp, a histogram wins over a float or a stale marker. */
+function mergeMixed(pieces: readonly SeriesSamples[]): SeriesSamples {
+  const histograms = mergeRuns(pieces.flatMap((piece) => piece.histograms ?? []));
+  const floats = mergeSeries(pieces.map((piece) => ({ ...piece, histograms: undefined })));
+  if (floats.values.length === 0) return { ...floats, histograms };
+  const taken = new Set(histograms.flatMap(({ timestampsMs }) => [...timestampsMs]));
+  const isFree = (_: number, index: number): boolean => !taken.has(floats.timestampsMs[index]!);
+  return {
+    labels: floats.labels,
+    timestampsMs: floats.timestampsMs.filter(isFree),
+    values: new Float64Array(wordsOf(floats.values).filter((word, i) => isFree(word, i >> 1)).buffer),
+    skipped: floats.skipped?.filter(isFree),
+    histograms,
+  };
+}
+
+/** At the same timestamp, the histogram with the higher count wins, and then that with the higher sum. */
+function mergeRuns(all: readonly HistogramRun[]): HistogramRun[] {
+  const runs = all.toSorted((a, b) => a.timestampsMs[0]! - b.timestampsMs[0]!);
+  if (runs.every((run, i) => i === 0 || run.timestampsMs[0]! > runs[i - 1]!.timestampsMs.at(-1)!))
+    return runs;
+  const winners = new Map<number, Histogram>();
+  for (const { timestampMs, histogram } of histogramSamples(runs)) {
+    const other = winners.get(timestampMs);
+    if (other === undefined || (histogram.count - other.count || histogram.sum - other.sum) > 0)
+      winners.set(timestampMs, histogram);
+  }
+  const samples = Array.from(winners, ([timestampMs, histogram]) => ({ timestampMs, histogram }));
+  return histogramRuns(samples.sort((a, b) => a.timestampMs - b.timestampMs));
+}
+
+/** Returns whether the time ranges of the floats of any two pieces overlap. */
 export function overlap(pieces: readonly SeriesSamples[]): boolean {
   return inOrder(pieces).some(
     (piece, i, all) => i > 0 && piece.timestampsMs[0]! <= all[i - 1]!.timestampsMs.at(-1)!,

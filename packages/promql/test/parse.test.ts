@@ -51,7 +51,7 @@ describe("an error names the place, and what to write", () => {
     ["x offset 1m offset 2m", "1:1", "offset may not be set multiple times"],
     ["{a=''}", "1:1", "at least one non-empty matcher"],
     ["1 > 2", "1:1", "write > bool"],
-    ["histogram_sum(x)", "1:1", "native histograms"],
+    ["1 </ 2", "1:1", "its left side must be native histograms"],
     ["x anchored", "1:3", "newer than Prometheus 2.42"],
     ["", "1:1", "no expression found"],
   ])("%s", (query, place, message) => {

@@ -2,7 +2,8 @@ import { readdirSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
-import { type Failure, runScript } from "./support/run-script.ts";
+import { type Failure, runScript, type ScriptSample } from "../../../tools/harness/promqltest/run-script.ts";
+import { MemorySource, stale } from "./support/memory-source.ts";
 
 const folder = process.env.PROMQLTEST_DIR;
 const listFile = path.join(import.meta.dirname, "not-supported.txt");
@@ -24,11 +25,18 @@ function entriesOf(script: string, failures: readonly Failure[]): string[] {
   return failures.map(({ line, needs }) => `${script}:${line} ${needs}`);
 }
 
+async function sourceOf(samples: readonly ScriptSample[]): Promise<MemorySource> {
+  const source = new MemorySource();
+  for (const { labels, timestampMs, value } of samples)
+    source.add(labels, timestampMs, value === "stale" ? stale : value);
+  return source;
+}
+
 describe.runIf(folder !== undefined)("Prometheus's scripts", () => {
   const scripts = folder === undefined ? [] : readdirSync(folder).filter((name) => name.endsWith(".test"));
 
   it.each(scripts)("%s passes, but for what is not supported", async (script) => {
-    const { count, failures } = await runScript(await readFile(path.join(folder!, script), "utf8"));
+    const { count, failures } = await runScript(await readFile(path.join(folder!, script), "utf8"), sourceOf);
     expect(count).toBeGreaterThan(0);
     expect(failures.filter(({ needs }) => needs === undefined)).toEqual([]);
     const entries = await listed();

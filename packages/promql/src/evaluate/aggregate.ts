@@ -1,12 +1,23 @@
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
+import { formatHistogram } from "../histogram/notation.ts";
 import { Labels } from "../labels.ts";
 import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expression.ts";
 import { formatDecimal } from "../syntax/literals.ts";
 import type { ArrayPool } from "../window/array-pool.ts";
 import { Means, Sums } from "../windows.ts";
+import { HistogramGroup } from "./histogram-group.ts";
+import type { HistogramNotes } from "./histogram-notes.ts";
 import { quantile } from "./quantile.ts";
-import { emptySeries, markPresent, put, recycle, type SteppedSeries } from "./series.ts";
+import {
+  dropHistograms,
+  emptySeries,
+  markPresent,
+  put,
+  recycle,
+  type SteppedSeries,
+  workOf,
+} from "./series.ts";
 import { sorted } from "./sort.ts";
 
 /** The inputs of an aggregation other than its series. */
@@ -17,6 +28,7 @@ export interface AggregationContext {
   readonly parameter: Float64Array;
   /** The parameter of `count_values`. */
   readonly label: string;
+  readonly notes: HistogramNotes;
 }
 
 /** Aggregates the series of one group incrementally, without retaining them. */
@@ -124,6 +136,8 @@ export async function aggregate(
       const groups = new Map<string, { labels: Labels; series: SteppedSeries[] }>();
       for await (const batch of batches) {
         for (const series of batch) {
+          if (operator !== "limitk" && dropHistograms(series, context.budget))
+            context.notes.ignoredInAggregation(operator);
           const labels = keyOf(series.labels);
           const group = groups.get(labels.key);
           if (group === undefined) groups.set(labels.key, { labels, series: [series] });
@@ -137,7 +151,7 @@ export async function aggregate(
       return results;
     }
     default:
-      return await foldAll(accumulators[operator], keyOf, batches, context);
+      return await foldAll(operator, keyOf, batches, context);
   }
 }
 
@@ -147,14 +161,16 @@ const accumulatorBytesPerStep = 25;
 interface FoldedGroup {
   readonly result: SteppedSeries;
   readonly accumulator: Accumulator;
+  histograms: HistogramGroup | undefined;
 }
 
 async function foldAll(
-  createAccumulator: (count: number, pool: ArrayPool) => Accumulator,
+  operator: StreamingOperator,
   keyOf: (labels: Labels) => Labels,
   batches: AsyncIterable<readonly SteppedSeries[]>,
-  { count, budget }: AggregationContext,
+  context: AggregationContext,
 ): Promise<SteppedSeries[]> {
+  const { count, budget } = context;
   const groups = new Map<string, FoldedGroup>();
   let group: FoldedGroup | undefined;
   for await (const batch of batches) {
@@ -165,22 +181,44 @@ async function foldAll(
         if (!groups.has(labels.key)) budget.hold(accumulatorBytesPerStep * count);
         group = groups.get(labels.key) ?? {
           result: emptySeries(labels, count, budget, count),
-          accumulator: createAccumulator(count, budget.arrays),
+          accumulator: accumulators[operator](count, budget.arrays),
+          histograms: undefined,
         };
         groups.set(labels.key, group);
       }
+      if (series.histograms !== undefined) foldHistograms(operator, group, series, context);
       group.accumulator.addRow(series.values, series.present, series.firstStep);
       group.result.firstStep = Math.min(group.result.firstStep, series.firstStep);
       markPresent(group.result.present, series);
-      if (budget.shouldYield(count)) await budget.yield();
+      if (budget.shouldYield(workOf(series))) await budget.yield();
     }
     recycle(batch, budget);
   }
-  return Array.from(groups.values(), ({ result, accumulator }) => {
+  const results = Array.from(groups.values(), ({ result, accumulator }) => {
     for (let i = result.firstStep; i < count; i++)
       if (result.present[i] === 1) result.values[i] = accumulator.at(i);
     return result;
   });
+  for (const { result, histograms } of groups.values()) {
+    if (histograms === undefined) continue;
+    histograms.finish(result);
+    if (budget.shouldYield(workOf(result))) await budget.yield();
+  }
+  return results;
+}
+
+/** Removes the histograms of a series, unless the operator only counts values. `sum` and `avg` add them to the group. */
+function foldHistograms(
+  operator: StreamingOperator,
+  group: FoldedGroup,
+  series: SteppedSeries,
+  { count, budget, notes }: AggregationContext,
+): void {
+  if (operator === "count" || operator === "group") return;
+  if (operator === "sum" || operator === "avg") {
+    group.histograms ??= new HistogramGroup(count, operator === "avg", budget, notes.of(series.labels));
+    group.histograms.take(series);
+  } else if (dropHistograms(series, budget)) notes.ignoredInAggregation(operator);
 }
 
 /**
@@ -194,18 +232,21 @@ async function countValues(
 ): Promise<SteppedSeries[]> {
   const results = new Map<string, SteppedSeries>();
   for await (const batch of batches) {
-    for (const { labels, values, present } of batch) {
+    for (const { labels, values, present, histograms } of batch) {
       const group = keyOf(labels);
       for (let i = 0; i < count; i++) {
         if (present[i] === 0) continue;
-        const ofValue = group.with(label, formatDecimal(values[i]!));
+        const histogram = histograms?.steps[i];
+        const text = histogram === undefined ? formatDecimal(values[i]!) : formatHistogram(histogram);
+        const ofValue = group.with(label, text);
         let result = results.get(ofValue.key);
         if (result === undefined) {
+          if (histogram !== undefined) budget.hold(2 * text.length);
           result = emptySeries(ofValue, count, budget);
           results.set(ofValue.key, result);
         }
         put(result, i, result.values[i]! + 1);
-        if (budget.shouldYield(16)) await budget.yield();
+        if (budget.shouldYield(histogram === undefined ? 16 : 4 * text.length)) await budget.yield();
       }
     }
     recycle(batch, budget);
@@ -268,11 +309,12 @@ async function choose(
       }
     }
   }
-  return Array.from(chosen, ([{ labels, values, firstStep }, present]) => ({
+  return Array.from(chosen, ([{ labels, values, firstStep, histograms }, present]) => ({
     labels,
     values,
     present,
     firstStep,
+    histograms,
   }));
 }
 

@@ -31,6 +31,12 @@ export class Annotations {
     this.#add(this.#infos, `PromQL info: ${message}`, about);
   }
 
+  /** Adds annotations that are already complete: those of a source, or of a part that was evaluated elsewhere. */
+  adopt(warnings: readonly string[] = [], infos: readonly string[] = []): void {
+    for (const warning of warnings) if (this.#warnings.size < notesMax) this.#warnings.add(warning);
+    for (const info of infos) if (this.#infos.size < notesMax) this.#infos.add(info);
+  }
+
   #add(notes: Set<string>, message: string, { start }: Span): void {
     if (notes.size >= notesMax) return;
     const { line, column } = positionAt(this.#text, start);

@@ -2,16 +2,16 @@ import type { Budget } from "../budget.ts";
 import type { Span } from "../syntax/expression.ts";
 import { parseNumber } from "../syntax/literals.ts";
 import type { Annotations } from "./annotations.ts";
-import { emptySeries, joinEqual, put, type SteppedSeries } from "./series.ts";
+import { emptySeries, put, type SteppedSeries } from "./series.ts";
 
 /** A cumulative bucket: `count` observations were at most `upperBound`. */
-interface Bucket {
+export interface Bucket {
   readonly upperBound: number;
   count: number;
 }
 
 /** The context in which histogram functions are evaluated. */
-interface HistogramContext {
+export interface HistogramContext {
   readonly count: number;
   readonly budget: Budget;
   readonly annotations: Annotations;
@@ -22,18 +22,11 @@ interface HistogramContext {
 const boundLabel: ReadonlySet<string> = new Set(["le"]);
 const boundPattern = /^[+-]?(?:inf|(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)$/i;
 
-/**
- * Computes a value for each classic histogram at each step. The series of one histogram differ only in `le`, the upper
- * bound of their bucket.
- *
- * @param measure - receives the buckets sorted by bound, without duplicates, with monotonic counts, and ending in +Inf
- */
-export async function ofHistograms(
+/** Groups series into classic histograms, by the key of their labels other than `le`, the upper bound of their bucket. */
+export function bucketSeries(
   series: readonly SteppedSeries[],
-  measure: (buckets: readonly Bucket[], index: number) => number,
-  { count, budget, annotations, about }: HistogramContext,
-): Promise<SteppedSeries[]> {
-  const results: SteppedSeries[] = [];
+  { annotations, about }: HistogramContext,
+): Map<string, SteppedSeries[]> {
   const bounded = series.filter(({ labels }) => {
     const bound = labels.get("le");
     if (boundPattern.test(bound)) return true;
@@ -43,7 +36,21 @@ export async function ofHistograms(
     );
     return false;
   });
-  for (const group of Map.groupBy(bounded, ({ labels }) => labels.without(boundLabel).key).values()) {
+  return Map.groupBy(bounded, ({ labels }) => labels.without(boundLabel).key);
+}
+
+/**
+ * Computes a value for each classic histogram at each step.
+ *
+ * @param measure - receives the buckets sorted by bound, without duplicates, with monotonic counts, and ending in +Inf
+ */
+export async function ofHistograms(
+  histograms: Iterable<readonly SteppedSeries[]>,
+  measure: (buckets: readonly Bucket[], index: number) => number,
+  { count, budget, annotations, about }: HistogramContext,
+): Promise<SteppedSeries[]> {
+  const results: SteppedSeries[] = [];
+  for (const group of histograms) {
     const { labels } = group[0]!;
     const result = emptySeries(labels.without(new Set(["le", "__name__"])), count, budget);
     const bounds = group.map((one) => ({ ...one, upperBound: parseNumber(one.labels.get("le")) }));
@@ -64,7 +71,7 @@ export async function ofHistograms(
     results.push(result);
     if (budget.shouldYield(count * group.length * 4)) await budget.yield();
   }
-  return joinEqual(results);
+  return results;
 }
 
 function bucketsAt(

@@ -1,4 +1,6 @@
 import type { Budget } from "../budget.ts";
+import { multiplied } from "../histogram/arithmetic.ts";
+import { histogramSamples, runBytes } from "../histogram/run.ts";
 import { Labels } from "../labels.ts";
 import type { SeriesSamples, SeriesSource } from "../source.ts";
 import { typeOf } from "../syntax/check-types.ts";
@@ -14,13 +16,24 @@ import type {
 import { isComparison, isSetOperator, unwrapped } from "../syntax/expression-kind.ts";
 import { aggregate, sizeOf } from "./aggregate.ts";
 import type { Annotations } from "./annotations.ts";
-import { fractionOf, ofHistograms, quantileOf } from "./classic-histogram.ts";
 import { endOf, type Grid, instantAt, shiftedGrid, subqueryGrid } from "./grid.ts";
+import {
+  estimateAll,
+  fractionEstimate,
+  nativeFunctions,
+  quantileEstimate,
+  selectorsOfTotals,
+} from "./histogram-functions.ts";
+import { HistogramNotes } from "./histogram-notes.ts";
+import { mixedOperator } from "./histogram-operators.ts";
+import { histogramWindowFunctions } from "./histogram-windows.ts";
 import { labelJoin, labelReplace } from "./label-functions.ts";
-import { combineSets, matchVectors, valueOperator } from "./match-vectors.ts";
+import { combineSets, matchVectors } from "./match-vectors.ts";
 import { functionsWithNames, staysApartWithoutName } from "./names.ts";
+import { valueOperator } from "./operators.ts";
 import {
   applyToWindows,
+  lastMixedValues,
   lastValues,
   lenderOf,
   readSeries,
@@ -31,13 +44,19 @@ import {
 } from "./read.ts";
 import {
   bytesOf,
+  dropHistograms,
   emptySeries,
   gather,
   hasValues,
   joinEqual,
   put,
+  putValue,
   recycle,
   type SteppedSeries,
+  takeRuns,
+  type Value,
+  valueAt,
+  workOf,
 } from "./series.ts";
 import { sortByLabels, sortByValue } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
@@ -60,9 +79,24 @@ export interface EvaluationContext {
 interface Delegated {
   readonly series: readonly SeriesSamples[];
   readonly samplesUsed: number;
+  readonly warnings?: readonly string[];
+  readonly infos?: readonly string[];
 }
 
 type Batches = AsyncGenerator<SteppedSeries[]>;
+
+/** Maps the values of a vector. A result of undefined removes the value. */
+interface Change {
+  /** Is used for series of floats. Default: `ofAny`. */
+  readonly ofFloat?: ((value: number, index: number) => number | undefined) | undefined;
+  /** Is used for series with histograms. Without it, histograms are removed. */
+  readonly ofAny?: (value: Value, index: number) => Value | undefined;
+}
+
+const negation: Change = {
+  ofFloat: (value) => -value,
+  ofAny: (value) => (typeof value === "number" ? -value : multiplied(value, -1)),
+};
 
 /**
  * Evaluates an expression at all steps of a grid at once, instead of step by step. Series stream in batches through
@@ -71,6 +105,9 @@ type Batches = AsyncGenerator<SteppedSeries[]>;
  */
 export class Evaluator {
   readonly #context: EvaluationContext;
+  /** The selectors of whose histograms the query needs only counts and sums. */
+  readonly #totalsOnly = new Set<VectorSelector>();
+  readonly #warn = (message: string): void => this.#context.annotations.adopt([message]);
 
   constructor(context: EvaluationContext) {
     this.#context = context;
@@ -87,7 +124,7 @@ export class Evaluator {
         return;
       case "unary":
         if (expression.operator === "+") yield* this.vector(expression.body, grid);
-        else yield* this.#changed(expression.body, grid, (value) => -value);
+        else yield* this.#changed(expression.body, grid, negation);
         return;
       case "binary":
         yield* this.#binary(expression, grid);
@@ -160,7 +197,7 @@ export class Evaluator {
     if (expression.kind === "matrixSelector") {
       const { selector, rangeMs } = expression;
       const reduction = consumer?.keep && reductionFor(consumer.keep, ends, rangeMs);
-      const request = { ...requestFor(selector.matchers, ends, rangeMs), reduction };
+      const request = { ...requestFor(selector.matchers, ends, rangeMs), reduction, warn: this.#warn };
       yield* readSeries(consumer === undefined ? source : lenderOf(source), request, budget);
       return;
     }
@@ -172,8 +209,9 @@ export class Evaluator {
     for await (const batch of this.vector(expression.body, grid)) {
       const copyBytes = 16 * batch.length * grid.count;
       budget.hold(copyBytes);
-      yield batch.filter(hasValues).map((series) => samplesOf(series, grid));
-      budget.release(copyBytes);
+      const copies = batch.filter(hasValues).map((series) => samplesOf(series, grid, budget));
+      yield copies;
+      budget.release(copies.reduce((bytes, { histograms }) => bytes + runBytes(histograms), copyBytes));
       recycle(batch, budget);
       if (budget.shouldYield(batch.length * grid.count)) await budget.yield();
     }
@@ -188,16 +226,28 @@ export class Evaluator {
   async *#select(selector: VectorSelector, grid: Grid, selectorOptions: SelectorOptions = {}): Batches {
     const { source, budget, query, lookBackMs: backMs } = this.#context;
     const instants = shiftedGrid(grid, selector, query);
-    const lastOnly = instants.startMs === endOf(instants);
+    const isInstant = instants.startMs === endOf(instants);
+    const isTotalsOnly = this.#totalsOnly.has(selector);
+    // Queries of totals warn about counter resets, which only the sample before the last can show.
+    const lastOnly = isInstant && !isTotalsOnly;
     // Only the last sample before each step is needed, so the windows are one step long. Its timestamp is checked against
     // the lookback later.
-    const ends = lastOnly ? undefined : reductionFor("ends", instants, instants.stepMs);
+    const ends = isInstant ? undefined : reductionFor("ends", instants, instants.stepMs);
     const reduction = ends && { ...ends, isLastOnly: true };
-    const request = { ...requestFor(selector.matchers, instants, backMs), lastOnly, reduction };
-    const options = { ...selectorOptions, backMs, budget };
+    const request = {
+      ...requestFor(selector.matchers, instants, backMs),
+      lastOnly,
+      reduction,
+      warn: this.#warn,
+    };
+    const options = { ...selectorOptions, backMs, budget, isTotalsOnly };
     for await (const batch of readSeries(lenderOf(source), request, budget)) {
       const results: SteppedSeries[] = [];
       for (const series of batch) {
+        if (series.histograms !== undefined) {
+          yield [await lastMixedValues(series, instants, options)];
+          continue;
+        }
         const result = lastValues(series, instants, options);
         if (result !== undefined) results.push(result);
         if (budget.shouldYield(series.values.length + instants.count)) await budget.yield();
@@ -217,64 +267,72 @@ export class Evaluator {
     }
     const all = await gather(batches, this.#context.budget);
     for (const series of all) series.labels = series.labels.nameless;
-    yield joinEqual(all);
+    yield joinEqual(all, this.#context.budget);
   }
 
-  /** Maps each value and drops the metric name. `change` returns undefined to remove a value. */
-  #changed(
-    expression: Expression,
-    grid: Grid,
-    change: (value: number, index: number) => number | undefined,
-  ): Batches {
+  /** Maps each value and drops the metric name. */
+  #changed(expression: Expression, grid: Grid, change: Change): Batches {
     return this.#nameless(expression, this.#mapped(expression, grid, change));
   }
 
-  async *#mapped(
-    expression: Expression,
-    grid: Grid,
-    change: (value: number, index: number) => number | undefined,
-  ): Batches {
+  async *#mapped(expression: Expression, grid: Grid, { ofFloat, ofAny }: Change): Batches {
     const { budget } = this.#context;
     for await (const batch of this.vector(expression, grid)) {
       for (const series of batch) {
-        for (let i = series.firstStep; i < grid.count; i++) {
-          if (series.present[i] === 0) continue;
-          const value = change(series.values[i]!, i);
-          if (value === undefined) series.present[i] = 0;
-          else series.values[i] = value;
-        }
-        if (budget.shouldYield(grid.count)) await budget.yield();
+        const work = workOf(series);
+        if (ofAny === undefined) dropHistograms(series, budget);
+        if (ofFloat !== undefined && series.histograms === undefined) mapFloats(series, ofFloat);
+        else mapValues(series, ofAny!, budget);
+        if (budget.shouldYield(work)) await budget.yield();
       }
       yield batch;
     }
   }
 
   async *#binary(binary: Binary, grid: Grid): Batches {
-    const { operator, left, right, returnsBool, matching } = binary;
+    const { operator, left, right, matching } = binary;
     const limits = { count: grid.count, budget: this.#context.budget };
     const scalarSide = [left, right].find((side) => typeOf(side) === "scalar");
     if (scalarSide !== undefined) {
-      const scalars = await this.scalar(scalarSide, grid);
-      const combine = valueOperator(binary);
-      const isFilter = isComparison(operator) && !returnsBool;
-      const isLeft = scalarSide === left;
-      const change = (value: number, i: number): number | undefined => {
-        const result = isLeft ? combine(scalars[i]!, value) : combine(value, scalars[i]!);
-        // A filtering comparison keeps the vector's value, whichever side the vector is on.
-        return isFilter && result !== undefined ? value : result;
-      };
-      const vector = isLeft ? right : left;
-      if (isFilter && vector.kind === "vectorSelector")
-        yield* this.#select(vector, grid, { passes: (value, i) => change(value, i) !== undefined });
-      else yield* isFilter ? this.#mapped(vector, grid, change) : this.#changed(vector, grid, change);
+      yield* this.#withScalar(binary, scalarSide === left, await this.scalar(scalarSide, grid), grid);
       return;
     }
     yield await this.#buffering(async () => {
       const sides = { left: await this.collect(left, grid), right: await this.collect(right, grid) };
       return isSetOperator(operator)
         ? await combineSets(operator, sides, matching, limits)
-        : await matchVectors(binary, sides, limits);
+        : await matchVectors(binary, sides, limits, this.#notes(binary));
     });
+  }
+
+  /** Applies an operator to a vector and a scalar. `isLeft` gives the side of the scalar. */
+  #withScalar(binary: Binary, isLeft: boolean, scalars: Float64Array, grid: Grid): Batches {
+    const { operator, returnsBool, trims } = binary;
+    const vector = isLeft ? binary.right : binary.left;
+    const isFilter = isComparison(operator) && !returnsBool && !trims;
+    const combineMixed = mixedOperator(binary, this.#notes(binary));
+    const ofAny = (value: Value, i: number): Value | undefined => {
+      const result = isLeft ? combineMixed(scalars[i]!, value) : combineMixed(value, scalars[i]!);
+      // A filtering comparison keeps the vector's value, whichever side the vector is on.
+      return isFilter && result !== undefined ? value : result;
+    };
+    if (trims) return this.#mapped(vector, grid, { ofAny });
+    const combine = valueOperator(binary);
+    // A separate function lets V8 compile this one for numbers alone.
+    const ofFloat = (value: number, i: number): number | undefined => {
+      const result = isLeft ? combine(scalars[i]!, value) : combine(value, scalars[i]!);
+      return isFilter && result !== undefined ? value : result;
+    };
+    if (!isFilter) return this.#changed(vector, grid, { ofFloat, ofAny });
+    if (vector.kind !== "vectorSelector") return this.#mapped(vector, grid, { ofFloat, ofAny });
+    return this.#select(vector, grid, {
+      passes: (value, i) => ofFloat(value, i) !== undefined,
+      passesMixed: (value, i) => ofAny(value, i) !== undefined,
+    });
+  }
+
+  #notes(about: Expression): HistogramNotes {
+    return new HistogramNotes(this.#context.annotations, about);
   }
 
   async #aggregation(aggregation: Aggregation, grid: Grid): Promise<SteppedSeries[]> {
@@ -288,7 +346,8 @@ export class Evaluator {
       if (operator === "quantile") this.#checkQuantiles(numbers, parameter);
       else numbers.forEach(sizeOf);
     }
-    const context = { count: grid.count, budget, parameter: numbers, label };
+    const notes = this.#notes(operator === "topk" || operator === "bottomk" ? aggregation : body);
+    const context = { count: grid.count, budget, parameter: numbers, label, notes };
     return await aggregate(aggregation, this.vector(body, grid), context);
   }
 
@@ -308,16 +367,25 @@ export class Evaluator {
     }
     const ofValue = valueFunctions.get(name) ?? calendarFunctions.get(name);
     if (ofValue !== undefined) {
-      if (first !== undefined) yield* this.#changed(first, grid, ofValue);
+      if (first !== undefined) yield* this.#changed(first, grid, { ofFloat: ofValue });
       else yield [this.#constant(grid, (i) => ofValue(instantAt(grid, i) / 1_000))];
       return;
     }
     const withScalars = scalarFunctions.get(name);
     if (withScalars !== undefined) {
       const scalars = await this.#scalars(others, grid);
-      yield* this.#changed(first!, grid, (value, i) =>
-        withScalars(value, ...scalars.map((numbers) => numbers[i]!)),
-      );
+      yield* this.#changed(first!, grid, {
+        ofFloat: (value, i) => withScalars(value, ...scalars.map((numbers) => numbers[i]!)),
+      });
+      return;
+    }
+    const ofNative = nativeFunctions.get(name);
+    if (ofNative !== undefined) {
+      if (!ofNative.needsBuckets)
+        for (const selector of selectorsOfTotals(first!)) this.#totalsOnly.add(selector);
+      yield* this.#changed(first!, grid, {
+        ofAny: (value) => (typeof value === "number" ? undefined : ofNative.apply(value)),
+      });
       return;
     }
     yield* this.#otherCall(call, grid);
@@ -332,6 +400,7 @@ export class Evaluator {
         yield await this.#absent(first, grid);
         return;
       case "histogram_quantile":
+      case "histogram_quantiles":
       case "histogram_fraction":
         yield await this.#buffering(() => this.#histogram(call, grid));
         return;
@@ -346,7 +415,7 @@ export class Evaluator {
           budget.hold(2 * length);
           if (budget.shouldYield(4 * length)) await budget.yield();
         }
-        yield joinEqual(series);
+        yield joinEqual(series, budget);
         return;
       }
       case "sort":
@@ -357,9 +426,10 @@ export class Evaluator {
         return;
       case "timestamp": {
         const argument = unwrapped(first);
+        const seconds = (_: Value, i: number): number => instantAt(grid, i) / 1_000;
         if (argument.kind === "vectorSelector")
           yield* this.#nameless(argument, this.#select(argument, grid, { isTimestamp: true }));
-        else yield* this.#changed(first, grid, (_, i) => instantAt(grid, i) / 1_000);
+        else yield* this.#changed(first, grid, { ofFloat: seconds, ofAny: seconds });
         return;
       }
       case "vector": {
@@ -372,10 +442,10 @@ export class Evaluator {
     }
   }
 
-  /** Returns a single series without labels, with the value `valueAt(i)` at step i. */
-  #constant(grid: Grid, valueAt: (index: number) => number): SteppedSeries {
+  /** Returns a single series without labels, with the value `valueOfStep(i)` at step i. */
+  #constant(grid: Grid, valueOfStep: (index: number) => number): SteppedSeries {
     const series = emptySeries(Labels.empty, grid.count, this.#context.budget);
-    for (let i = 0; i < grid.count; i++) put(series, i, valueAt(i));
+    for (let i = 0; i < grid.count; i++) put(series, i, valueOfStep(i));
     return series;
   }
 
@@ -386,14 +456,18 @@ export class Evaluator {
   }
 
   /** Puts the samples of a delegated call on the steps of the query. */
-  async *#stepped({ series, samplesUsed }: Delegated): Batches {
-    const { budget, query } = this.#context;
+  async *#stepped({ series, samplesUsed, warnings, infos }: Delegated): Batches {
+    const { budget, query, annotations } = this.#context;
+    const stepOf = (timestampMs: number): number =>
+      Math.round((timestampMs - query.startMs) / (query.stepMs || 1));
+    annotations.adopt(warnings, infos);
     // `emptySeries` counts the values of the result again.
     budget.takeSamples(samplesUsed - series.length * query.count);
-    for (const { labels, timestampsMs, values } of series) {
+    for (const { labels, timestampsMs, values, histograms } of series) {
       const result = emptySeries(labels, query.count, budget);
-      for (let i = 0; i < values.length; i++)
-        put(result, Math.round((timestampsMs[i]! - query.startMs) / (query.stepMs || 1)), values[i]!);
+      for (let i = 0; i < values.length; i++) put(result, stepOf(timestampsMs[i]!), values[i]!);
+      for (const { timestampMs, histogram } of histogramSamples(histograms))
+        putValue(result, stepOf(timestampMs), histogram, budget);
       yield [result];
       if (budget.shouldYield(workPerSeries)) await budget.yield();
     }
@@ -407,15 +481,24 @@ export class Evaluator {
     const parameters = await this.#scalars(others, grid);
     if (name === "quantile_over_time") this.#checkQuantiles(parameters[0]!, others[0]!);
     const ends = this.windowEnds(matrix, grid);
-    const windows = { grid, ends, rangeMs: matrix.rangeMs, parameters };
+    const windows = {
+      grid,
+      ends,
+      rangeMs: matrix.rangeMs,
+      parameters,
+      ofHistograms: histogramWindowFunctions.get(name),
+      isTotalsOnly: matrix.kind === "matrixSelector" && this.#totalsOnly.has(matrix.selector),
+      notes: this.#notes(all[0]!),
+    };
     const ofWindow = windowFunctions.get(name)!;
-    // The call that `absent_over_time` makes up has no position in the query.
+    // The call that `absent_over_time` makes up has no position in the query. Its labels are unused, so they may collide.
+    const isWritten = call.end > call.start;
     const delegated =
-      delegate !== undefined && grid === query && call.end > call.start ? await delegate(call) : undefined;
+      delegate !== undefined && grid === query && isWritten ? await delegate(call) : undefined;
     const results = delegated
       ? this.#stepped(delegated)
       : applyToWindows(ofWindow, this.samples(matrix, ends, ofWindow), windows, budget);
-    yield* functionsWithNames.has(name) ? results : this.#nameless(matrix, results);
+    yield* functionsWithNames.has(name) || !isWritten ? results : this.#nameless(matrix, results);
   }
 
   /**
@@ -445,33 +528,37 @@ export class Evaluator {
 
   async #histogram({ name, arguments: all }: Call, grid: Grid): Promise<SteppedSeries[]> {
     const { budget, annotations } = this.#context;
-    const about = all.at(-1)!;
-    const numbers = all.slice(0, -1);
-    const [first, second] = await this.#scalars(numbers, grid);
-    if (second === undefined) this.#checkQuantiles(first!, numbers[0]!);
-    const series = await this.collect(about, grid);
-    return await ofHistograms(
-      series,
-      (buckets, i) =>
-        name === "histogram_quantile"
-          ? quantileOf(first![i]!, buckets)
-          : fractionOf(first![i]!, second![i]!, buckets),
-      { count: grid.count, budget, annotations, about },
-    );
+    const about = all.find((argument) => typeOf(argument) === "vector")!;
+    const numbers = all.filter((argument) => typeOf(argument) === "scalar");
+    const scalars = await this.#scalars(numbers, grid);
+    const label = name === "histogram_quantiles" ? textOf(all[1]!) : undefined;
+    const isFraction = name === "histogram_fraction";
+    if (!isFraction) for (const [i, shares] of scalars.entries()) this.#checkQuantiles(shares, numbers[i]!);
+    const estimates = isFraction
+      ? [fractionEstimate(scalars[0]!, scalars[1]!)]
+      : scalars.map((shares) => quantileEstimate(shares, label));
+    return await estimateAll(this.vector(about, grid), estimates, {
+      count: grid.count,
+      budget,
+      annotations,
+      about,
+    });
   }
 
   async #sorted(call: Call, grid: Grid): Promise<SteppedSeries[]> {
     const { name } = call;
     const [first, ...others] = call.arguments as [Expression, ...Expression[]];
-    const series = await this.collect(first, grid);
+    const { budget } = this.#context;
+    const isByLabel = name.startsWith("sort_by_label");
+    const all = await this.collect(first, grid);
+    const series = isByLabel ? all : all.filter((one) => !dropHistograms(one, budget) || hasValues(one));
     if (this.#context.query.count > 1) {
       const reason = "sort is ineffective for range queries since results are always ordered by labels";
       this.#context.annotations.warn(reason, call);
       return series;
     }
     const isDescending = name.endsWith("_desc");
-    const { budget } = this.#context;
-    return name.startsWith("sort_by_label")
+    return isByLabel
       ? await sortByLabels(series, others.map(textOf), isDescending, budget)
       : await sortByValue(series, isDescending, budget);
   }
@@ -502,11 +589,13 @@ export class Evaluator {
     }
   }
 
-  /** Evaluates `scalar()`: the value of the vector's only series at each step, or NaN where it has none or several. */
+  /** Evaluates `scalar()`: the value of the vector's only float at each step, or NaN where it has none or several. */
   async #only(expression: Expression, grid: Grid, numbers: Float64Array): Promise<Float64Array> {
     const counts = new Float64Array(grid.count);
     for await (const batch of this.vector(expression, grid)) {
-      for (const { values, present } of batch) {
+      for (const series of batch) {
+        dropHistograms(series, this.#context.budget);
+        const { values, present } = series;
         for (let i = 0; i < grid.count; i++) {
           if (present[i] === 0) continue;
           counts[i]!++;
@@ -517,6 +606,23 @@ export class Evaluator {
     }
     return numbers.map((value, i) => (counts[i] === 1 ? value : Number.NaN));
   }
+}
+
+function mapFloats(
+  { values, present, firstStep }: SteppedSeries,
+  change: NonNullable<Change["ofFloat"]>,
+): void {
+  for (let i = firstStep; i < present.length; i++) {
+    if (present[i] === 0) continue;
+    const value = change(values[i]!, i);
+    if (value === undefined) present[i] = 0;
+    else values[i] = value;
+  }
+}
+
+function mapValues(series: SteppedSeries, change: NonNullable<Change["ofAny"]>, budget: Budget): void {
+  for (let i = series.firstStep; i < series.present.length; i++)
+    if (series.present[i] === 1) putValue(series, i, change(valueAt(series, i), i), budget);
 }
 
 function rangeVectorOf(expression: Expression): MatrixSelector | Subquery {
@@ -531,7 +637,9 @@ function textOf(expression: Expression): string {
   throw new Error(`${inner.kind} is not a string`);
 }
 
-function samplesOf({ labels, values, present }: SteppedSeries, grid: Grid): SeriesSamples {
+function samplesOf(series: SteppedSeries, grid: Grid, budget: Budget): SeriesSamples {
+  const histograms = takeRuns(series, grid, budget);
+  const { labels, values, present } = series;
   const kept = present.reduce((count, one) => count + one, 0);
   const samples = { labels, timestampsMs: new Float64Array(kept), values: new Float64Array(kept) };
   for (let i = 0, next = 0; i < grid.count; i++) {
@@ -539,7 +647,7 @@ function samplesOf({ labels, values, present }: SteppedSeries, grid: Grid): Seri
     samples.timestampsMs[next] = instantAt(grid, i);
     samples.values[next++] = values[i]!;
   }
-  return samples;
+  return histograms === undefined ? samples : { ...samples, histograms };
 }
 
 /** Returns the labels whose only matcher in the selector is an equality, except `__name__`. */

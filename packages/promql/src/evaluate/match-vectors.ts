@@ -3,8 +3,20 @@ import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
 import type { Binary, Matching, SetOperator } from "../syntax/expression.ts";
 import { isComparison } from "../syntax/expression-kind.ts";
-import { arithmetic, comparison } from "./operators.ts";
-import { emptySeries, joinEqual, markPresent, put, type SteppedSeries } from "./series.ts";
+import type { HistogramNotes } from "./histogram-notes.ts";
+import { mixedOperator } from "./histogram-operators.ts";
+import { valueOperator } from "./operators.ts";
+import {
+  emptySeries,
+  joinEqual,
+  markPresent,
+  put,
+  putValue,
+  type SteppedSeries,
+  type Value,
+  valueAt,
+  workOf,
+} from "./series.ts";
 
 /** The operands of a binary operation between two vectors. */
 export interface Sides {
@@ -61,7 +73,7 @@ export async function combineSets(
     } else for (let i = 0; i < count; i++) if (other[i] !== stays) present[i] = 0;
     if (budget.shouldYield(count)) await budget.yield();
   }
-  return operator === "or" ? joinEqual([...left, ...right]) : [...left];
+  return operator === "or" ? joinEqual([...left, ...right], budget) : [...left];
 }
 
 /**
@@ -73,8 +85,9 @@ export async function matchVectors(
   binary: Binary,
   sides: Sides,
   limits: { readonly count: number; readonly budget: Budget },
+  notes: HistogramNotes,
 ): Promise<SteppedSeries[]> {
-  return await new VectorMatch(binary, sides, limits).run();
+  return await new VectorMatch(binary, sides, limits, notes).run();
 }
 
 class VectorMatch {
@@ -87,11 +100,13 @@ class VectorMatch {
   readonly #budget: Budget;
   readonly #keyOf: (labels: Labels) => Labels;
   readonly #combine: (left: number, right: number) => number | undefined;
+  readonly #combineMixed: (left: Value, right: Value) => Value | undefined;
 
   constructor(
     binary: Binary,
     { left, right }: Sides,
     { count, budget }: { readonly count: number; readonly budget: Budget },
+    notes: HistogramNotes,
   ) {
     this.#binary = binary;
     this.#isLeftMany = binary.matching?.many !== "right";
@@ -100,6 +115,7 @@ class VectorMatch {
     this.#budget = budget;
     this.#keyOf = matchKey(binary.matching);
     this.#combine = valueOperator(binary);
+    this.#combineMixed = mixedOperator(binary, notes);
   }
 
   async run(): Promise<SteppedSeries[]> {
@@ -116,7 +132,7 @@ class VectorMatch {
       for (const many of group) {
         for (const one of matches) {
           this.#combinePair({ many, one, taken, results });
-          if (this.#budget.shouldYield(this.#count)) await this.#budget.yield();
+          if (this.#budget.shouldYield(workOf(many))) await this.#budget.yield();
         }
       }
     }
@@ -159,13 +175,17 @@ class VectorMatch {
     const takenAt = taken && (taken.get(takenKey) ?? new Uint8Array(this.#count));
     if (takenAt !== undefined) taken?.set(takenKey, takenAt);
     let result = results.get(labels.key);
-    const [left, right] = this.#isLeftMany ? [many.values, one.values] : [one.values, many.values];
+    const [leftSeries, rightSeries] = this.#isLeftMany ? [many, one] : [one, many];
+    const [left, right] = [leftSeries.values, rightSeries.values];
     const combine = this.#combine;
+    const isMixed = (many.histograms ?? one.histograms) !== undefined || this.#binary.trims;
     for (let i = Math.max(many.firstStep, one.firstStep); i < left.length; i++) {
       if (many.present[i] === 0 || one.present[i] === 0) continue;
       if (takenAt?.[i] === 1) throw severalMatches(isGrouped, labels);
       if (takenAt !== undefined) takenAt[i] = 1;
-      const value = combine(left[i]!, right[i]!);
+      const value = isMixed
+        ? this.#combineMixed(valueAt(leftSeries, i), valueAt(rightSeries, i))
+        : combine(left[i]!, right[i]!);
       if (value === undefined) continue;
       if (result === undefined) {
         result = emptySeries(labels, this.#count, this.#budget, i);
@@ -173,7 +193,8 @@ class VectorMatch {
       }
       if (result.present[i] === 1) throw severalMatches(isGrouped, labels);
       if (i < result.firstStep) result.firstStep = i;
-      put(result, i, value);
+      if (typeof value === "number") put(result, i, value);
+      else putValue(result, i, value, this.#budget);
     }
   }
 
@@ -198,16 +219,4 @@ function severalMatches(isGrouped: boolean, labels: Labels): PromqlError {
       ? `multiple matches for labels: grouping labels must ensure unique matches, and several series become ${labels}`
       : "multiple matches for labels: many-to-one matching must be explicit (group_left/group_right)",
   );
-}
-
-/** Returns the function that applies an operator to two values. It returns undefined when a comparison filters them out. */
-export function valueOperator({
-  operator,
-  returnsBool,
-}: Pick<Binary, "operator" | "returnsBool">): (left: number, right: number) => number | undefined {
-  if (!isComparison(operator)) return arithmetic[operator as keyof typeof arithmetic];
-  const holds = comparison[operator];
-  return returnsBool
-    ? (left, right) => (holds(left, right) ? 1 : 0)
-    : (left, right) => (holds(left, right) ? left : undefined);
 }

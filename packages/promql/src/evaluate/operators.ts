@@ -1,7 +1,8 @@
-import type { ArithmeticOperator, ComparisonOperator } from "../syntax/expression.ts";
+import type { ArithmeticOperator, Binary, ComparisonOperator } from "../syntax/expression.ts";
+import { isComparison } from "../syntax/expression-kind.ts";
 
 /** The implementation of each arithmetic operator. */
-export const arithmetic: Readonly<Record<ArithmeticOperator, (left: number, right: number) => number>> = {
+const arithmetic: Readonly<Record<ArithmeticOperator, (left: number, right: number) => number>> = {
   "+": (left, right) => left + right,
   "-": (left, right) => left - right,
   "*": (left, right) => left * right,
@@ -12,7 +13,7 @@ export const arithmetic: Readonly<Record<ArithmeticOperator, (left: number, righ
 };
 
 /** The implementation of each comparison operator. */
-export const comparison: Readonly<Record<ComparisonOperator, (left: number, right: number) => boolean>> = {
+const comparison: Readonly<Record<ComparisonOperator, (left: number, right: number) => boolean>> = {
   "==": (left, right) => left === right,
   "!=": (left, right) => left !== right,
   "<": (left, right) => left < right,
@@ -28,4 +29,16 @@ export const comparison: Readonly<Record<ComparisonOperator, (left: number, righ
 function power(base: number, exponent: number): number {
   if (base === 1 || (base === -1 && Math.abs(exponent) === Number.POSITIVE_INFINITY)) return 1;
   return base ** exponent;
+}
+
+/** Returns the function that applies an operator to two values. It returns undefined when a comparison filters them out. */
+export function valueOperator({
+  operator,
+  returnsBool,
+}: Pick<Binary, "operator" | "returnsBool">): (left: number, right: number) => number | undefined {
+  if (!isComparison(operator)) return arithmetic[operator as keyof typeof arithmetic];
+  const holds = comparison[operator];
+  return returnsBool
+    ? (left, right) => (holds(left, right) ? 1 : 0)
+    : (left, right) => (holds(left, right) ? left : undefined);
 }

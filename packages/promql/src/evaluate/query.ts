@@ -1,7 +1,7 @@
 import { Budget, type BudgetOptions } from "../budget.ts";
 import { invalidAt } from "../errors.ts";
 import type { Histogram } from "../histogram/histogram.ts";
-import type { HistogramRun } from "../histogram/run.ts";
+import { type HistogramRun, runBytes } from "../histogram/run.ts";
 import { Labels } from "../labels.ts";
 import type { SeriesSource } from "../source.ts";
 import { typeOf } from "../syntax/check-types.ts";
@@ -12,8 +12,9 @@ import { lookBackMs, withoutStaleMarkers } from "../windows.ts";
 import { Annotations } from "./annotations.ts";
 import { Evaluator } from "./evaluator.ts";
 import { type Grid, gridOf, instantsOf, type QueryRange, timesOf } from "./grid.ts";
-import { type SteppedSeries, seriesBytes } from "./series.ts";
+import { type SteppedSeries, seriesBytes, takeRuns, workOf } from "./series.ts";
 import { sorted } from "./sort.ts";
+import { withDerivedHints } from "./timeline.ts";
 
 /** The step of subqueries that do not specify one. It equals Prometheus's default. */
 export const defaultSubqueryStepMs = 60_000;
@@ -28,9 +29,15 @@ export interface QueryOptions extends BudgetOptions {
    * Is asked before a function of a range vector is evaluated outside a subquery. It may return the result of that call as a query of its
    * own, which it has computed elsewhere, such as on other threads. Default: none.
    */
-  readonly delegate?: (
-    call: Call,
-  ) => Promise<{ readonly series: readonly SeriesValues[]; readonly samplesUsed: number } | undefined>;
+  readonly delegate?: (call: Call) => Promise<
+    | {
+        readonly series: readonly SeriesValues[];
+        readonly samplesUsed: number;
+        readonly warnings?: readonly string[];
+        readonly infos?: readonly string[];
+      }
+    | undefined
+  >;
 }
 
 /** A series and its value at the evaluation time. */
@@ -93,8 +100,15 @@ export async function queryInstant(
       case "vector": {
         const samples: VectorSample[] = [];
         for await (const batch of evaluator.vector(inner, grid)) {
-          for (const { labels, values, present } of batch)
-            if (present[0] === 1) samples.push({ labels, value: values[0]! });
+          for (const { labels, values, present, histograms } of batch) {
+            if (present[0] === 0) continue;
+            const histogram = histograms?.steps[0];
+            samples.push(
+              histogram === undefined
+                ? { labels, value: values[0]! }
+                : { labels, value: Number.NaN, histogram },
+            );
+          }
         }
         return { type: "vector", samples: ordersSeries(inner) ? samples : await byLabels(samples, budget) };
       }
@@ -144,8 +158,10 @@ export async function queryRange(
     const withoutGaps = presentValues(instantsOf(grid), budget);
     const copies: SeriesValues[] = [];
     for (const one of series) {
-      copies.push(withoutGaps(one));
-      if (budget.shouldYield(2 * grid.count)) await budget.yield();
+      const work = 2 * workOf(one);
+      const histograms = takeRuns(one, grid, budget);
+      copies.push(histograms === undefined ? withoutGaps(one) : { ...withoutGaps(one), histograms });
+      if (budget.shouldYield(work)) await budget.yield();
     }
     return { type: "matrix", series: copies };
   });
@@ -240,10 +256,11 @@ async function rangeVector(
 ): Promise<SeriesValues[]> {
   const series: SeriesValues[] = [];
   for await (const batch of evaluator.samples(expression, evaluator.windowEnds(expression, grid))) {
-    for (const { labels, ...samples } of batch) {
-      budget.hold(seriesBytes + 16 * samples.values.length);
+    for (const { labels, histograms, ...samples } of batch) {
+      budget.hold(seriesBytes + 16 * samples.values.length + runBytes(histograms));
       const kept = withoutStaleMarkers(samples);
-      if (kept.values.length > 0) series.push({ labels, ...kept });
+      if (histograms?.length) series.push({ labels, ...kept, histograms: withDerivedHints(histograms) });
+      else if (kept.values.length > 0) series.push({ labels, ...kept });
     }
   }
   return series;

@@ -1,12 +1,16 @@
 import { type Reduction, samplesIn, usefulReduction } from "@mon/store";
 import type { Budget } from "../budget.ts";
+import { type HistogramRun, histogramsIn, numbersIn } from "../histogram/run.ts";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "../source.ts";
 import type { LabelMatcher } from "../syntax/expression.ts";
 import { firstAfter } from "../window/cursor.ts";
-import { isStaleMarker, Window, withoutStaleMarkers } from "../windows.ts";
+import { isStaleMarker, type SampleRun, Window, withoutStaleMarkers } from "../windows.ts";
 import { Extrapolator } from "./extrapolator.ts";
 import { endOf, type Grid, instantAt, stepsBefore } from "./grid.ts";
-import { emptySeries, put, type SteppedSeries } from "./series.ts";
+import type { HistogramNotes } from "./histogram-notes.ts";
+import type { HistogramWindowFunction } from "./histogram-windows.ts";
+import { emptySeries, put, putValue, type SteppedSeries, type Value } from "./series.ts";
+import { Timeline } from "./timeline.ts";
 import type { RangeFunction } from "./window-functions.ts";
 
 /** Returns the request for a selector that looks back `backMs` from each step. */
@@ -47,7 +51,10 @@ export async function* readSeries(
   })) {
     series += batch.length;
     budget.checkSeries(series);
-    for (const one of batch) budget.takeSamples(samplesIn(one));
+    for (const one of batch) {
+      budget.takeSamples(samplesIn(one));
+      if (one.histograms !== undefined) budget.takeSamples(Math.ceil(numbersIn(one.histograms) / 2));
+    }
     yield batch;
     if (budget.shouldYield(workPerSeries * batch.length)) await budget.yield();
   }
@@ -59,6 +66,8 @@ export interface SelectorOptions {
   readonly isTimestamp?: boolean;
   /** Keeps only values that pass this filter. A threshold drops nearly all series, which are then never allocated. */
   readonly passes?: (value: number, index: number) => boolean;
+  /** Replaces `passes` for a series with histograms. */
+  readonly passesMixed?: (value: Value, index: number) => boolean;
 }
 
 /**
@@ -91,6 +100,48 @@ export function lastValues(
   return result;
 }
 
+/** Like {@link lastValues}, for a series that has histograms. */
+export async function lastMixedValues(
+  samples: SeriesSamples,
+  instants: Grid,
+  options: SelectorOptions & {
+    readonly backMs: number;
+    readonly budget: Budget;
+    readonly isTotalsOnly: boolean;
+  },
+): Promise<SteppedSeries> {
+  const { backMs, budget, isTimestamp, passesMixed, isTotalsOnly } = options;
+  const timeline = heldTimeline(samples, samples.histograms!, isTotalsOnly, budget);
+  const window = new Window(timeline, backMs);
+  const result = emptySeries(
+    samples.labels,
+    instants.count,
+    budget,
+    stepsBefore(instants, timeline.timestampsMs[0]),
+  );
+  for (let i = result.firstStep; i < instants.count; i++) {
+    if (!window.moveTo(instantAt(instants, i)) || timeline.isStaleMarker(window.end - 1)) continue;
+    const value = isTimestamp ? timeline.timestampsMs[window.end - 1]! / 1_000 : timeline.at(window.end - 1);
+    if (passesMixed?.(value, i) !== false) putValue(result, i, value, budget);
+    if (budget.shouldYield(workPerHistogram)) await budget.yield();
+  }
+  budget.release(Timeline.bytesPerSample * timeline.values.length);
+  return result;
+}
+
+/** The typical cost of copying or adding one histogram, in sample visits. */
+const workPerHistogram = 32;
+
+function heldTimeline(
+  floats: SampleRun,
+  runs: readonly HistogramRun[],
+  isTotalsOnly: boolean,
+  budget: Budget,
+): Timeline {
+  budget.hold(Timeline.bytesPerSample * (floats.values.length + histogramsIn(runs)));
+  return new Timeline(floats, runs, isTotalsOnly);
+}
+
 /** The windows over which a range function is evaluated. */
 export interface Windows {
   /** The evaluation timestamps. */
@@ -100,20 +151,31 @@ export interface Windows {
   readonly rangeMs: number;
   /** The values of the function's scalar parameters at each step. */
   readonly parameters: readonly Float64Array[];
+  /** The function for windows with histograms, or undefined if it ignores them. */
+  readonly ofHistograms: HistogramWindowFunction | undefined;
+  /** Whether the query needs only the counts and sums of histograms. */
+  readonly isTotalsOnly: boolean;
+  readonly notes: HistogramNotes;
 }
 
 /** Applies a range function to each window of each series. */
 export async function* applyToWindows(
-  { apply, extrapolation, workPerSample = 1 }: RangeFunction,
+  rangeFunction: RangeFunction,
   batches: AsyncIterable<readonly SeriesSamples[]>,
   windows: Windows,
   budget: Budget,
 ): AsyncGenerator<SteppedSeries[]> {
+  const { apply, extrapolation, workPerSample = 1 } = rangeFunction;
   const { grid, ends, rangeMs } = windows;
   let extrapolator: Extrapolator | undefined;
   for await (const batch of batches) {
     const results: SteppedSeries[] = [];
     for (const samples of batch) {
+      if (samples.histograms !== undefined) {
+        // Such a result is large, so it is consumed before the next one is computed.
+        yield [await applyToMixed(rangeFunction, samples, windows, budget)];
+        continue;
+      }
       const result = emptySeries(
         samples.labels,
         grid.count,
@@ -136,6 +198,39 @@ export async function* applyToWindows(
     }
     yield results;
   }
+}
+
+/** Applies a range function to each window of a series that has histograms. */
+async function applyToMixed(
+  { apply, extrapolation }: RangeFunction,
+  samples: SeriesSamples,
+  windows: Windows,
+  budget: Budget,
+): Promise<SteppedSeries> {
+  const { grid, ends, rangeMs, parameters, ofHistograms, isTotalsOnly } = windows;
+  const live = withoutStaleMarkers(samples);
+  const timeline = heldTimeline(live, samples.histograms!, isTotalsOnly, budget);
+  const [window, floats] = [new Window(timeline, rangeMs), new Window(live, rangeMs)];
+  const notes = windows.notes.of(samples.labels);
+  const result = emptySeries(samples.labels, grid.count, budget, stepsBefore(ends, timeline.timestampsMs[0]));
+  const valueOfStep = (i: number): Value | undefined => {
+    if (!window.moveTo(instantAt(ends, i))) return undefined;
+    const hasHistograms = timeline.histogramsIn(window.start, window.end) > 0;
+    if (hasHistograms && ofHistograms !== undefined) return ofHistograms(window, timeline, notes);
+    if (!floats.moveTo(window.toMs)) return undefined;
+    if (hasHistograms) notes.ignoredInRange();
+    return apply(floats, {
+      instantMs: instantAt(grid, i),
+      parameters: parameters.map((values) => values[i]!),
+    });
+  };
+  const workPerSample = extrapolation === undefined ? workPerHistogram : 1;
+  for (let i = result.firstStep; i < grid.count; i++) {
+    putValue(result, i, valueOfStep(i), budget);
+    if (budget.shouldYield(workPerSample * (window.end - window.start))) await budget.yield();
+  }
+  budget.release(Timeline.bytesPerSample * timeline.values.length);
+  return result;
 }
 
 /** The state of a function that is being applied to one series. */

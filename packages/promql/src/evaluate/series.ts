@@ -1,6 +1,9 @@
 import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
+import type { Histogram, HistogramSample } from "../histogram/histogram.ts";
+import { type HistogramRun, histogramRuns, runBytes } from "../histogram/run.ts";
 import type { Labels } from "../labels.ts";
+import { type Grid, instantAt } from "./grid.ts";
 
 /** A series with an optional value at each step of a grid. The code that receives it owns it and may modify it. */
 export interface SteppedSeries {
@@ -10,7 +13,19 @@ export interface SteppedSeries {
   readonly present: Uint8Array;
   /** There is no value before this step, so loops can skip the time before the series began. */
   firstStep: number;
+  /** Undefined for a series of floats, so that operators choose their loop once for each series. */
+  histograms: SteppedHistograms | undefined;
 }
+
+interface SteppedHistograms {
+  /** The histogram at each step. It is valid only where `present` is 1, and `values` is NaN there. */
+  readonly steps: (Histogram | undefined)[];
+  /** The memory that the budget holds for them. */
+  bytes: number;
+}
+
+/** A float or a native histogram. */
+export type Value = number | Histogram;
 
 /** The most series that one query keeps for reuse. It is more than a batch of series that are long enough to be worth it. */
 const sparesMax = 512;
@@ -20,9 +35,11 @@ const spares = new WeakMap<Budget, SteppedSeries[]>();
 /** The approximate memory of a series without its values: its labels with their key, and the objects of its arrays. */
 export const seriesBytes = 640;
 
-/** Returns the memory that {@link emptySeries} has counted for some series of one grid. */
+/** Returns the memory that {@link emptySeries} and {@link putValue} have counted for some series of one grid. */
 export function bytesOf(series: readonly SteppedSeries[]): number {
-  return series.length === 0 ? 0 : series.length * steppedBytes(series[0]!.values.length);
+  let bytes = series.length === 0 ? 0 : series.length * steppedBytes(series[0]!.values.length);
+  for (const { histograms } of series) if (histograms !== undefined) bytes += histograms.bytes;
+  return bytes;
 }
 
 function steppedBytes(count: number): number {
@@ -40,8 +57,15 @@ export function emptySeries(labels: Labels, count: number, budget: Budget, first
       values: spare.values.fill(0, spare.firstStep),
       present: spare.present.fill(0, spare.firstStep),
       firstStep,
+      histograms: undefined,
     };
-  return { labels, values: budget.arrays.floats(count), present: budget.arrays.bytes(count), firstStep };
+  return {
+    labels,
+    values: budget.arrays.floats(count),
+    present: budget.arrays.bytes(count),
+    firstStep,
+    histograms: undefined,
+  };
 }
 
 /** Gives up the ownership of series, so that {@link emptySeries} can reuse their memory while it is in the processor's cache. */
@@ -54,6 +78,73 @@ export function recycle(series: readonly SteppedSeries[], budget: Budget): void 
 export function put({ values, present }: SteppedSeries, index: number, value: number): void {
   values[index] = value;
   present[index] = 1;
+}
+
+/** Like {@link put}, but for a series that may have histograms. Undefined removes the value. */
+export function putValue(
+  series: SteppedSeries,
+  index: number,
+  value: Value | undefined,
+  budget: Budget,
+): void {
+  if (value === undefined) series.present[index] = 0;
+  else put(series, index, typeof value === "number" ? value : Number.NaN);
+  const histogram = typeof value === "object" ? value : undefined;
+  if (series.histograms === undefined) {
+    if (histogram === undefined) return;
+    const { length } = series.present;
+    budget.hold(8 * length);
+    series.histograms = { steps: new Array(length), bytes: 8 * length };
+  }
+  const { histograms } = series;
+  if (histogram !== undefined) budget.takeSamples(1 + (histogram.buckets.length >> 1));
+  const addedBytes = histogramBytes(histogram) - histogramBytes(histograms.steps[index]);
+  if (addedBytes > 0) budget.hold(addedBytes);
+  else budget.release(-addedBytes);
+  histograms.bytes += addedBytes;
+  histograms.steps[index] = histogram;
+}
+
+function histogramBytes(histogram: Histogram | undefined): number {
+  return histogram === undefined ? 0 : 168 + 8 * histogram.buckets.length;
+}
+
+/** Returns the value at a step where the series has one. */
+export function valueAt({ values, histograms }: SteppedSeries, index: number): Value {
+  return histograms?.steps[index] ?? values[index]!;
+}
+
+/** Returns the cost of one pass over a series, in sample visits. */
+export function workOf({ values, histograms }: SteppedSeries): number {
+  return values.length + (histograms === undefined ? 0 : histograms.bytes / 8);
+}
+
+/** Leaves only the floats of a series. Returns whether it had a histogram. */
+export function dropHistograms(series: SteppedSeries, budget: Budget): boolean {
+  const { histograms, present } = series;
+  if (histograms === undefined) return false;
+  let hadAny = false;
+  for (let i = series.firstStep; i < present.length; i++) {
+    if (histograms.steps[i] === undefined || present[i] === 0) continue;
+    present[i] = 0;
+    hadAny = true;
+  }
+  budget.release(histograms.bytes);
+  series.histograms = undefined;
+  return hadAny;
+}
+
+/** Moves the histograms of a series, if it has any, into runs. The budget holds their `runBytes`. */
+export function takeRuns(series: SteppedSeries, grid: Grid, budget: Budget): HistogramRun[] | undefined {
+  if (series.histograms === undefined) return undefined;
+  const samples: HistogramSample[] = [];
+  for (const [i, histogram] of series.histograms.steps.entries())
+    if (histogram !== undefined && series.present[i] === 1)
+      samples.push({ timestampMs: instantAt(grid, i), histogram });
+  if (!dropHistograms(series, budget)) return undefined;
+  const runs = histogramRuns(samples);
+  budget.hold(runBytes(runs));
+  return runs;
 }
 
 /** Sets `present` to 1 at every step where the series has a value. */
@@ -87,17 +178,19 @@ export async function gather(
  *
  * @throws {PromqlError} PROMQL_FAILED when two of them have a value at the same step
  */
-export function joinEqual(series: readonly SteppedSeries[]): SteppedSeries[] {
+export function joinEqual(series: readonly SteppedSeries[], budget: Budget): SteppedSeries[] {
   const joined = new Map<string, SteppedSeries>();
   for (const one of series) {
     const other = joined.get(one.labels.key);
     if (other === undefined) joined.set(one.labels.key, one);
-    else addValues(other, one);
+    else addValues(other, one, budget);
   }
   return [...joined.values()];
 }
 
-function addValues(target: SteppedSeries, { labels, values, present, firstStep }: SteppedSeries): void {
+function addValues(target: SteppedSeries, added: SteppedSeries, budget: Budget): void {
+  const { labels, values, present, firstStep } = added;
+  const hasHistograms = (target.histograms ?? added.histograms) !== undefined;
   target.firstStep = Math.min(target.firstStep, firstStep);
   for (let i = firstStep; i < present.length; i++) {
     if (present[i] === 0) continue;
@@ -107,6 +200,7 @@ function addValues(target: SteppedSeries, { labels, values, present, firstStep }
         `vector cannot contain metrics with the same labelset: several series are ${labels} once their name or a label is dropped`,
       );
     }
-    put(target, i, values[i]!);
+    if (hasHistograms) putValue(target, i, valueAt(added, i), budget);
+    else put(target, i, values[i]!);
   }
 }

@@ -43,6 +43,10 @@ export interface HistogramSample {
   readonly histogram: Histogram;
 }
 
+export function hasCustomBuckets({ schema }: BucketLayout): boolean {
+  return schema === customBucketsSchema;
+}
+
 /** Returns whether two layouts define the same bucket bounds. They may list different buckets. */
 export function haveSameBounds(a: BucketLayout, b: BucketLayout): boolean {
   return (

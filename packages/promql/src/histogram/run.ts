@@ -1,3 +1,4 @@
+import { firstAfter } from "../window/cursor.ts";
 import {
   type BucketLayout,
   type Histogram,
@@ -11,7 +12,7 @@ export interface HistogramRun {
   readonly layout: BucketLayout;
   /** At least one. Integer milliseconds since the Unix epoch, strictly ascending. */
   readonly timestampsMs: Float64Array;
-  /** Values of {@link ResetHint}. A source must report `noReset` only if it knows that no sample before this one is missing. */
+  /** Values of {@link ResetHint}. The engine does not rely on `noReset`, because samples may be missing. */
   readonly resetHints: Uint8Array;
   readonly counts: Float64Array;
   readonly sums: Float64Array;
@@ -21,14 +22,20 @@ export interface HistogramRun {
 }
 
 /** Copies one histogram out of a run. */
-export function histogramAt(run: HistogramRun, index: number): Histogram {
+export function histogramAt(
+  run: HistogramRun,
+  index: number,
+  resetHint = run.resetHints[index] as ResetHint,
+): Histogram {
+  const buckets = new Array<number>(run.buckets.length);
+  for (let i = 0; i < buckets.length; i++) buckets[i] = run.buckets[i]![index]!;
   return {
     layout: run.layout,
-    resetHint: run.resetHints[index] as ResetHint,
+    resetHint,
     count: run.counts[index]!,
     sum: run.sums[index]!,
     zeroCount: run.zeroCounts[index]!,
-    buckets: run.buckets.map((column) => column[index]!),
+    buckets,
   };
 }
 
@@ -51,12 +58,12 @@ export function histogramRuns(samples: readonly HistogramSample[]): HistogramRun
   return runs;
 }
 
-function runOf(samples: readonly HistogramSample[]): HistogramRun {
-  const { length } = samples;
-  const { layout, buckets } = samples[0]!.histogram;
+/** Allocates a run whose columns share one buffer. */
+function emptyRun(layout: BucketLayout, length: number): HistogramRun {
+  const buckets = [...layout.positiveIndexes, ...layout.negativeIndexes];
   const numbers = new Float64Array((4 + buckets.length) * length);
   const column = (index: number) => numbers.subarray(index * length, (index + 1) * length);
-  const run = {
+  return {
     layout,
     timestampsMs: column(0),
     resetHints: new Uint8Array(length),
@@ -65,6 +72,11 @@ function runOf(samples: readonly HistogramSample[]): HistogramRun {
     zeroCounts: column(3),
     buckets: buckets.map((_, bucket) => column(4 + bucket)),
   };
+}
+
+function runOf(samples: readonly HistogramSample[]): HistogramRun {
+  const { layout, buckets } = samples[0]!.histogram;
+  const run = emptyRun(layout, samples.length);
   for (const [i, { timestampMs, histogram }] of samples.entries()) {
     run.timestampsMs[i] = timestampMs;
     run.resetHints[i] = histogram.resetHint;
@@ -75,4 +87,61 @@ function runOf(samples: readonly HistogramSample[]): HistogramRun {
       run.buckets[bucket]![i] = histogram.buckets[bucket]!;
   }
   return run;
+}
+
+/** Returns the number of histograms in some runs. */
+export function histogramsIn(runs: readonly HistogramRun[] | undefined): number {
+  return runs?.reduce((sum, { counts }) => sum + counts.length, 0) ?? 0;
+}
+
+/** Returns how many timestamps, counts and sums some runs hold. */
+export function numbersIn(runs: readonly HistogramRun[]): number {
+  return runs.reduce((sum, { counts, buckets }) => sum + (4 + buckets.length) * counts.length, 0);
+}
+
+/** The approximate memory of a typed array without its contents. */
+const columnBytes = 100;
+
+/** Returns the approximate memory of some runs. */
+export function runBytes(runs: readonly HistogramRun[] | undefined): number {
+  return (
+    runs?.reduce((sum, { buckets }) => sum + columnBytes * (5 + buckets.length), 8 * numbersIn(runs)) ?? 0
+  );
+}
+
+/** Copies the histograms in (afterMs, untilMs]. The columns of each copy share a buffer that holds nothing else. */
+export function copyRuns(
+  runs: readonly HistogramRun[],
+  afterMs: number = Number.NEGATIVE_INFINITY,
+  untilMs: number = Number.POSITIVE_INFINITY,
+): HistogramRun[] {
+  return runs.flatMap((run) => {
+    const start = firstAfter(run.timestampsMs, afterMs, 0, 0);
+    const end = firstAfter(run.timestampsMs, untilMs, start, run.counts.length);
+    if (start === end) return [];
+    const copy = emptyRun(run.layout, end - start);
+    const from = columnsOf(run);
+    for (const [i, column] of columnsOf(copy).entries()) column.set(from[i]!.subarray(start, end));
+    return [copy];
+  });
+}
+
+/** Concatenates the runs of two consecutive ranges. The runs at which they meet become one if their layouts are equal. */
+export function joinRuns(
+  first: readonly HistogramRun[] = [],
+  second: readonly HistogramRun[] = [],
+): HistogramRun[] {
+  const [a, b] = [first.at(-1), second[0]];
+  if (a === undefined || b === undefined || !isSameLayout(a.layout, b.layout)) return [...first, ...second];
+  const joined = emptyRun(a.layout, a.counts.length + b.counts.length);
+  const [ofA, ofB] = [columnsOf(a), columnsOf(b)];
+  for (const [i, column] of columnsOf(joined).entries()) {
+    column.set(ofA[i]!);
+    column.set(ofB[i]!, a.counts.length);
+  }
+  return [...first.slice(0, -1), joined, ...second.slice(1)];
+}
+
+function columnsOf(run: HistogramRun): (Float64Array | Uint8Array)[] {
+  return [run.timestampsMs, run.resetHints, run.counts, run.sums, run.zeroCounts, ...run.buckets];
 }

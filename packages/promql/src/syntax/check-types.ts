@@ -1,7 +1,7 @@
 import { compileMatchers, StoreError } from "@mon/store";
 import { invalidAt, type PromqlError } from "../errors.ts";
 import type { Aggregation, Binary, Call, Expression, Span, ValueType, VectorSelector } from "./expression.ts";
-import { isComparison, isSetOperator, unwrapped } from "./expression-kind.ts";
+import { isComparison, isSetOperator, operatorText, unwrapped } from "./expression-kind.ts";
 import { isUtf8Name } from "./literals.ts";
 import { type Signature, signatures } from "./signatures.ts";
 import { unknownFunction } from "./syntax-error.ts";
@@ -107,14 +107,20 @@ class TypeChecker {
   }
 
   #binary(binary: Binary): ValueType {
-    const { operator, returnsBool, matching } = binary;
+    const { operator, returnsBool, matching, trims } = binary;
     const [left, right] = [this.check(binary.left), this.check(binary.right)];
-    if (returnsBool && !isComparison(operator)) {
+    if (returnsBool && (trims || !isComparison(operator))) {
       throw this.#error(binary, "bool modifier can only be used on comparison operators");
     }
     for (const type of [left, right]) {
       if (type === "scalar" || type === "vector") continue;
       throw this.#error(binary, "binary expression must contain only scalar and instant vector types");
+    }
+    if (left === "scalar" && right === "scalar" && trims) {
+      throw this.#error(
+        binary,
+        `operator "${operatorText(binary)}" not allowed between scalars: its left side must be native histograms`,
+      );
     }
     if (left === "scalar" && right === "scalar" && isComparison(operator) && !returnsBool) {
       throw this.#error(binary, `comparisons between scalars must use BOOL modifier: write ${operator} bool`);
@@ -144,13 +150,17 @@ class TypeChecker {
     if (parameter !== undefined) {
       const wanted = operator === "count_values" ? "string" : "scalar";
       this.#expect(parameter, wanted, `parameter of ${operator}`);
-      const label = unwrapped(parameter);
-      if (label.kind === "string" && !isUtf8Name(label.value)) {
-        throw this.#error(label, `invalid label name ${this.#text.slice(label.start, label.end)}`);
-      }
+      this.#checkLabelName(parameter);
     }
     this.#expect(body, "vector", `aggregation expression of ${operator}`);
     return "vector";
+  }
+
+  #checkLabelName(expression: Expression): void {
+    const label = unwrapped(expression);
+    if (label.kind === "string" && !isUtf8Name(label.value)) {
+      throw this.#error(label, `invalid label name ${this.#text.slice(label.start, label.end)}`);
+    }
   }
 
   #call(call: Call): ValueType {
@@ -161,6 +171,7 @@ class TypeChecker {
     for (const [index, argument] of call.arguments.entries()) {
       this.#expect(argument, parameters[index] ?? parameters.at(-1)!, `call to function "${call.name}"`);
     }
+    if (call.name === "histogram_quantiles") this.#checkLabelName(call.arguments[1]!);
     return returns;
   }
 

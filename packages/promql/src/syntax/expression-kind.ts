@@ -1,4 +1,5 @@
 import type {
+  Binary,
   BinaryOperator,
   ComparisonOperator,
   Expression,
@@ -29,4 +30,9 @@ export function isComparison(operator: BinaryOperator): operator is ComparisonOp
 
 export function isSetOperator(operator: BinaryOperator): operator is SetOperator {
   return setOperators.has(operator);
+}
+
+/** Returns an operator as it is written in a query. */
+export function operatorText({ operator, trims }: Binary): string {
+  return trims ? `${operator}/` : operator;
 }

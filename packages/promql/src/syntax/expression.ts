@@ -97,6 +97,8 @@ export interface Matching {
 export interface Binary extends Span {
   readonly kind: "binary";
   readonly operator: BinaryOperator;
+  /** Makes `<` and `>` the operators `</` and `>/`, which filter the observations within each native histogram. */
+  readonly trims?: boolean;
   readonly left: Expression;
   readonly right: Expression;
   /** Whether a comparison has the `bool` modifier, and so returns 0 or 1 instead of filtering. */

@@ -1,4 +1,5 @@
-import type { Expression, Grouping, LabelMatcher, Matching, Subquery, TimeShift } from "./expression.ts";
+import type { Binary, Expression, Grouping, LabelMatcher, Subquery, TimeShift } from "./expression.ts";
+import { operatorText } from "./expression-kind.ts";
 import { formatDuration, formatLabelName, formatNumber } from "./literals.ts";
 
 /** Expressions longer than this are split over several lines. */
@@ -22,7 +23,7 @@ function formatted(expression: Expression, level: number): string {
       return `${indent}${expression.operator}${formatted(expression.body, level).trimStart()}`;
     case "binary": {
       const sides = [expression.left, expression.right].map((side) => formatted(side, level + 1));
-      return sides.join(`\n${indent}${operatorText(expression)}\n`);
+      return sides.join(`\n${indent}${withModifiers(expression)}\n`);
     }
     case "aggregation": {
       const { parameter, body } = expression;
@@ -59,7 +60,7 @@ function onOneLine(expression: Expression): string {
     case "unary":
       return expression.operator + onOneLine(expression.body);
     case "binary":
-      return `${onOneLine(expression.left)} ${operatorText(expression)} ${onOneLine(expression.right)}`;
+      return `${onOneLine(expression.left)} ${withModifiers(expression)} ${onOneLine(expression.right)}`;
     case "aggregation": {
       const parameter = expression.parameter === undefined ? "" : `${onOneLine(expression.parameter)}, `;
       return `${expression.operator}${groupingText(expression.grouping)}(${parameter}${onOneLine(expression.body)})`;
@@ -106,15 +107,9 @@ function namesText(labels: readonly string[]): string {
   return labels.map(formatLabelName).join(", ");
 }
 
-function operatorText({
-  operator,
-  returnsBool,
-  matching,
-}: {
-  readonly operator: string;
-  readonly returnsBool: boolean;
-  readonly matching: Matching | undefined;
-}): string {
+function withModifiers(binary: Binary): string {
+  const { returnsBool, matching } = binary;
+  const operator = operatorText(binary);
   const bool = returnsBool ? " bool" : "";
   if (matching === undefined) return operator + bool;
   const { on, labels, many, include } = matching;

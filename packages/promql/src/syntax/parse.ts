@@ -19,8 +19,7 @@ import type {
   VectorSelector,
 } from "./expression.ts";
 import { parseNumber, parseString } from "./literals.ts";
-import { nativeHistogramFunctions } from "./signatures.ts";
-import { levelsMax, newerSyntaxError, syntaxError, tooManyLevels, unknownFunction } from "./syntax-error.ts";
+import { levelsMax, newerSyntaxError, syntaxError, tooManyLevels } from "./syntax-error.ts";
 import { childrenOf, syntaxTree } from "./syntax-tree.ts";
 
 /** Maximum length of a query in characters. Parsing that many takes a few milliseconds. */
@@ -73,9 +72,10 @@ const noShift: TimeShift = { offsetMs: 0, at: undefined };
 /** Grammar nodes for newer PromQL syntax that is not supported, with the name to show in the error. */
 const newerSyntaxNodes: Readonly<Record<string, string>> = {
   FillModifier: "fill",
-  TrimUpper: "</",
-  TrimLower: ">/",
 };
+
+/** The grammar nodes of `</` and `>/`, with the comparison that each applies to observations. */
+const trimNodes: Readonly<Record<string, BinaryOperator>> = { TrimUpper: "<", TrimLower: ">" };
 
 /** An element of a flattened expression, in source order: `-`, `a`, `offset 5m`, `*`, `b`. */
 type Part =
@@ -183,6 +183,7 @@ class Reader {
       // Only `^` is right-associative.
       const right = this.#combined(parts, operator === "^" ? precedence : precedence + 1, depth);
       left = { ...this.#binary(operator, next.modifiers), start: left.start, end: right.end, left, right };
+      if (next.node.name in trimNodes) left = { ...left, trims: true };
     }
   }
 
@@ -202,9 +203,8 @@ class Reader {
   }
 
   #operatorOf(node: SyntaxNode): BinaryOperator {
-    if (node.name in newerSyntaxNodes) throw this.#unsupported(node);
     // The cast is safe: the grammar has only PromQL's operators. Keyword operators are case-insensitive.
-    return this.#textOf(node).toLowerCase() as BinaryOperator;
+    return trimNodes[node.name] ?? (this.#textOf(node).toLowerCase() as BinaryOperator);
   }
 
   #operand(node: SyntaxNode, depth: number): Expression {
@@ -455,9 +455,6 @@ class Reader {
 
   #call(span: Span, [identifier, body]: readonly SyntaxNode[], depth: number): Expression {
     const name = this.#textOf(identifier!);
-    if (nativeHistogramFunctions.has(name)) {
-      throw unknownFunction(this.#text, { text: name, offset: span.start });
-    }
     return {
       kind: "call",
       ...span,

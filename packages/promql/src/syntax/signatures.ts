@@ -26,7 +26,7 @@ function each(names: string, shared: Signature): [string, Signature][] {
 export const signatures: ReadonlyMap<string, Signature> = new Map([
   ...each(
     "abs absent acos acosh asin asinh atan atanh ceil cos cosh deg exp floor ln log10 log2 rad sgn sin sinh sort sort_desc sqrt " +
-      "tan tanh timestamp",
+      "tan tanh timestamp histogram_avg histogram_count histogram_stddev histogram_stdvar histogram_sum",
     signature("vector", ["vector"]),
   ),
   ...each(
@@ -50,6 +50,10 @@ export const signatures: ReadonlyMap<string, Signature> = new Map([
   ["histogram_fraction", signature("vector", ["scalar", "scalar", "vector"])],
   ["histogram_quantile", signature("vector", ["scalar", "vector"])],
   [
+    "histogram_quantiles",
+    signature("vector", ["vector", "string", ...new Array<ValueType>(10).fill("scalar")], { optional: 9 }),
+  ],
+  [
     "label_join",
     signature("vector", ["vector", "string", "string", "string"], { optional: 1, repeats: true }),
   ],
@@ -59,13 +63,4 @@ export const signatures: ReadonlyMap<string, Signature> = new Map([
   ["round", signature("vector", ["vector", "scalar"], { optional: 1 })],
   ["scalar", signature("scalar", ["vector"])],
   ["vector", signature("vector", ["scalar"])],
-]);
-
-/** The unsupported native histogram functions, each with the alternative for classic histograms that the error suggests. */
-export const nativeHistogramFunctions: ReadonlyMap<string, string> = new Map([
-  ["histogram_avg", "divide the rate of the series …_sum by that of …_count"],
-  ["histogram_count", "use the series …_count"],
-  ["histogram_stddev", "use histogram_quantile() on the series …_bucket"],
-  ["histogram_stdvar", "use histogram_quantile() on the series …_bucket"],
-  ["histogram_sum", "use the series …_sum"],
 ]);

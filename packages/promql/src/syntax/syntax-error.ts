@@ -1,6 +1,6 @@
 import { closestNames } from "@mon/base";
 import { invalidAt, type PromqlError } from "../errors.ts";
-import { nativeHistogramFunctions, signatures } from "./signatures.ts";
+import { signatures } from "./signatures.ts";
 
 /** Maximum nesting depth. Expressions are walked recursively, and the grammar's parser fails at about 300 operators. */
 export const levelsMax = 250;
@@ -88,13 +88,7 @@ function unexpectedToken(text: string, { token, offset, word, open }: Unexpected
 }
 
 /** Functions of newer Prometheus versions that are not supported. */
-const newerFunctions: ReadonlySet<string> = new Set([
-  "histogram_quantiles",
-  "info",
-  "max_of",
-  "min_of",
-  "start_timestamp",
-]);
+const newerFunctions: ReadonlySet<string> = new Set(["info", "max_of", "min_of", "start_timestamp"]);
 
 /** Creates the error for syntax of a newer Prometheus version that is not supported. */
 export function newerSyntaxError(
@@ -109,14 +103,6 @@ export function unknownFunction(
   text: string,
   name: { readonly text: string; readonly offset: number },
 ): PromqlError {
-  const instead = nativeHistogramFunctions.get(name.text);
-  if (instead !== undefined) {
-    return invalidAt(
-      text,
-      name.offset,
-      `${name.text}() reads native histograms, which are not supported: ${instead}`,
-    );
-  }
   if (newerFunctions.has(name.text)) return newerSyntaxError(text, { ...name, text: `${name.text}()` });
   const [similar] = closestNames(name.text, signatures.keys());
   return invalidAt(

@@ -1,9 +1,10 @@
 import { compileMatchers } from "@mon/store";
+import { type Histogram, histogramRuns } from "../../src/histograms.ts";
 import type { Labels, SelectRequest, SeriesSamples, SeriesSource } from "../../src/index.ts";
 
 /** A source of series that are held in memory. */
 export class MemorySource implements SeriesSource {
-  readonly #series = new Map<string, { labels: Labels; samples: Map<number, number> }>();
+  readonly #series = new Map<string, { labels: Labels; samples: Map<number, number | Histogram> }>();
 
   static of(series: readonly SeriesSamples[]): MemorySource {
     const source = new MemorySource();
@@ -14,7 +15,7 @@ export class MemorySource implements SeriesSource {
   }
 
   /** Adds a sample, or replaces the one with the same timestamp. */
-  add(labels: Labels, timestampMs: number, value: number): void {
+  add(labels: Labels, timestampMs: number, value: number | Histogram): void {
     let series = this.#series.get(labels.key);
     if (series === undefined) {
       series = { labels, samples: new Map() };
@@ -32,8 +33,21 @@ export class MemorySource implements SeriesSource {
         .filter(([timestampMs]) => timestampMs > afterMs && timestampMs <= untilMs)
         .sort(([a], [b]) => a - b);
       if (chosen.length === 0) continue;
-      const timestampsMs = Float64Array.from(chosen, ([timestampMs]) => timestampMs);
-      yield [{ labels, timestampsMs, values: valuesOf(chosen.map(([, value]) => value)) }];
+      const floats = chosen.filter((sample): sample is [number, number] => typeof sample[1] !== "object");
+      const histograms = histogramRuns(
+        chosen.flatMap(([timestampMs, histogram]) =>
+          typeof histogram === "object" ? [{ timestampMs, histogram }] : [],
+        ),
+      );
+      const timestampsMs = Float64Array.from(floats, ([timestampMs]) => timestampMs);
+      yield [
+        {
+          labels,
+          timestampsMs,
+          values: valuesOf(floats.map(([, value]) => value)),
+          ...(histograms.length > 0 && { histograms }),
+        },
+      ];
     }
   }
 
@@ -41,8 +55,9 @@ export class MemorySource implements SeriesSource {
   async *lend(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
     for await (const batch of this.select(request)) {
       yield batch;
-      for (const { timestampsMs, values } of batch)
-        for (const numbers of [timestampsMs, values]) numbers.fill(-7);
+      for (const { timestampsMs, values, histograms = [] } of batch)
+        for (const numbers of [timestampsMs, values, ...histograms.flatMap(({ buckets }) => buckets)])
+          numbers.fill(-7);
     }
   }
 }

@@ -1,12 +1,14 @@
-import { Labels, parse } from "../../src/index.ts";
-import { parseDuration, parseNumber, parseString } from "../../src/syntax/literals.ts";
-import { stale } from "./memory-source.ts";
+import { Labels, parse, parseDuration, parseNumber, parseString } from "@mon/promql";
+import type { Histogram } from "@mon/promql/histograms";
+import { parseHistogramSequence } from "@mon/promql/internal";
 
 /** The value of a series at one step, or undefined for a gap. */
-export type Value = number | OtherValue | undefined;
+export type Value = number | ScriptHistogram | "stale" | undefined;
 
-/** A non-float value: a native histogram, or a notation from the scripts of newer versions. */
-export class OtherValue {}
+export interface ScriptHistogram extends Histogram {
+  /** Whether the script gives the reset hint. Otherwise a result may have any. */
+  readonly hasHint?: boolean;
+}
 
 export interface SeriesLine {
   readonly labels: Labels;
@@ -153,15 +155,21 @@ const numbersPattern = new RegExp(
 
 /** `_`, `stale`, `1`, `1x3` (4 values), `1+2x3` (1 3 5 7), `{{…}}`. */
 function readValues(text: string): Value[] {
-  const repeated = /^(_|stale|\{\{.*\}\})(?:x(\d+))?$/.exec(text);
+  if (text.startsWith("{{"))
+    return Array.from(parseHistogramSequence(text), (one) => ({
+      ...one,
+      hasHint: text.includes("counter_reset_hint"),
+    }));
+  const repeated = /^(_|stale)(?:x(\d+))?$/.exec(text);
   if (repeated !== null) {
     const [, kind, times] = repeated;
-    const value = kind === "_" ? undefined : kind === "stale" ? stale : new OtherValue();
+    const value = kind === "_" ? undefined : "stale";
     const count = times === undefined ? 1 : Number(times) + (kind === "_" ? 0 : 1);
     return new Array<Value>(count).fill(value);
   }
   const match = numbersPattern.exec(text);
-  if (match === null) return [new OtherValue()];
+  // Newer scripts have notations for experimental features, such as start timestamps.
+  if (match === null) return [undefined];
   const [, first, sign, step = "0", times = "0"] = match;
   const difference = parseNumber(step) * (sign === "-" ? -1 : 1);
   return Array.from(

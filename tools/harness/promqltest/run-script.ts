@@ -4,13 +4,30 @@ import {
   type QueryResult,
   queryInstant,
   queryRange,
-  type SelectRequest,
-  type SeriesSamples,
   type SeriesSource,
   type SeriesValues,
-} from "../../src/index.ts";
-import { MemorySource } from "./memory-source.ts";
-import { type Evaluation, type Load, OtherValue, readScript, type SeriesLine } from "./script.ts";
+  type VectorSample,
+} from "@mon/promql";
+import { formatHistogram, histogramSamples } from "@mon/promql/histograms";
+import { areEqualHistograms } from "@mon/promql/internal";
+import { withCustomBuckets } from "./custom-buckets.ts";
+import {
+  type Evaluation,
+  type Expectation,
+  type Load,
+  readScript,
+  type SeriesLine,
+  type Value,
+} from "./script.ts";
+
+export interface ScriptSample {
+  readonly labels: Labels;
+  readonly timestampMs: number;
+  readonly value: NonNullable<Value>;
+}
+
+/** Returns a source of exactly these samples. The previous source is no longer used. */
+export type OpenSource = (samples: readonly ScriptSample[]) => Promise<SeriesSource>;
 
 /** A query that did not give what its script expects. */
 export interface Failure {
@@ -24,54 +41,36 @@ export interface Failure {
 /** Runs a script. @returns the number of its queries, and those that failed */
 export async function runScript(
   text: string,
+  open: OpenSource,
 ): Promise<{ readonly count: number; readonly failures: Failure[] }> {
-  let source = new ScriptSource();
+  const samples = new Map<string, ScriptSample>();
+  let source: SeriesSource | undefined;
   let count = 0;
   const failures: Failure[] = [];
   for (const command of readScript(text)) {
-    if (command.kind === "clear") source = new ScriptSource();
-    else if (command.kind === "load") source.load(command);
-    else {
+    if (command.kind !== "eval") source = undefined;
+    if (command.kind === "clear") samples.clear();
+    else if (command.kind === "load") {
+      for (const sample of samplesOf(command))
+        samples.set(`${sample.timestampMs} ${sample.labels.key}`, sample);
+    } else {
       count++;
-      source.readsOthers = false;
+      source ??= await open([...samples.values()]);
       const reason = await check(source, command);
       if (reason === undefined) continue;
-      failures.push({ line: command.line, query: command.query, reason, needs: needOf(source, reason) });
+      const needs = /(\S+) is not supported/.exec(reason)?.[1];
+      failures.push({ line: command.line, query: command.query, reason, needs });
     }
   }
   return { count, failures };
 }
 
-/** Returns the unsupported feature that explains a query's failure, if there is one. */
-function needOf({ readsOthers }: ScriptSource, reason: string): string | undefined {
-  if (readsOthers || reason.includes("native histograms")) return "native histograms";
-  const [, newer] = /(\S+) is not supported: it is newer/.exec(reason) ?? [];
-  return newer === undefined ? undefined : `${newer}, newer than Prometheus 2.42`;
-}
-
-/** The series of a script. Non-float values are not returned, but the source records when a query selects them. */
-class ScriptSource implements SeriesSource {
-  readonly #numbers = new MemorySource();
-  readonly #others = new MemorySource();
-  readsOthers = false;
-
-  load({ intervalMs, series, asNative }: Load): void {
-    for (const { labels, values } of series) {
-      const name = labels.get("__name__");
-      const native = labels.with("le", "").with("__name__", name.replace(/_bucket$/, ""));
-      for (const [index, value] of values.entries()) {
-        if (value === undefined) continue;
-        if (value instanceof OtherValue) this.#others.add(labels, index * intervalMs, 0);
-        else this.#numbers.add(labels, index * intervalMs, value);
-        if (asNative && name.endsWith("_bucket")) this.#others.add(native, index * intervalMs, 0);
-      }
-    }
-  }
-
-  async *select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
-    for await (const _ of this.#others.select(request)) this.readsOthers = true;
-    yield* this.#numbers.select(request);
-  }
+function samplesOf({ series, asNative, intervalMs }: Load): ScriptSample[] {
+  return [...series, ...(asNative ? withCustomBuckets(series) : [])].flatMap(({ labels, values }) =>
+    values.flatMap((value, i) =>
+      value === undefined ? [] : [{ labels, timestampMs: i * intervalMs, value }],
+    ),
+  );
 }
 
 /** @returns what is wrong; undefined when nothing is */
@@ -118,15 +117,15 @@ async function wrongInRange(
     if (error instanceof PromqlError && error.code === "PROMQL_FAILED") return undefined;
     throw error;
   }
-  const middle = series.flatMap(({ labels, timestampsMs, values }) => {
-    const index = timestampsMs.indexOf(startMs);
-    return index < 0 ? [] : [{ labels, points: [[startMs, values[index]!] as const] }];
-  });
-  const instant = result.samples.map(({ labels, value }) => ({
-    labels,
-    points: [[startMs, value] as const],
-  }));
-  const reason = difference(instant, middle, false);
+  const middle = series
+    .map(pointsOf)
+    .map(({ labels, points }) => ({ labels, points: points.filter(([timeMs]) => timeMs === startMs) }))
+    .filter(({ points }) => points.length > 0);
+  const reason = difference(
+    result.samples.map((sample) => pointOf(sample, startMs)),
+    middle,
+    false,
+  );
   return reason === undefined ? undefined : `as a range query: ${reason}`;
 }
 
@@ -134,13 +133,17 @@ function wrongNotes({ warnings, infos }: QueryResult, { expectations }: Evaluati
   for (const { type, match, text } of expectations) {
     const notes = type.endsWith("warn") ? warnings : type.endsWith("info") ? infos : undefined;
     if (notes === undefined) continue;
-    const isFound =
-      match === "any"
-        ? notes.length > 0
-        : notes.some((note) => (match === "msg" ? note === text : new RegExp(text).test(note)));
+    const isFound = notes.some((note) => matches(note, { match, text }));
+    const ofType = expectations.filter((other) => other.type === type);
+    const unexpected = notes.find((note) => !ofType.some((other) => matches(note, other)));
+    if (unexpected !== undefined) return `unexpected ${unexpected}`;
     if (isFound === type.startsWith("no_")) return `expected ${type} ${text}, got ${JSON.stringify(notes)}`;
   }
   return undefined;
+}
+
+function matches(note: string, { match, text }: Pick<Expectation, "match" | "text">): boolean {
+  return match === "any" || (match === "msg" ? note === text : new RegExp(text).test(note));
 }
 
 function wrongValues(result: QueryResult, command: Evaluation): string | undefined {
@@ -164,11 +167,8 @@ function wrongValues(result: QueryResult, command: Evaluation): string | undefin
   );
   const got =
     result.type === "vector"
-      ? result.samples.map(({ labels, value }) => ({ labels, points: [[startMs, value] as const] }))
-      : result.series.map(({ labels, timestampsMs, values }) => ({
-          labels,
-          points: [...timestampsMs].map((timestampMs, i) => [timestampMs, values[i]!] as const),
-        }));
+      ? result.samples.map((sample) => pointOf(sample, startMs))
+      : result.series.map(pointsOf);
   return difference(
     expected,
     got,
@@ -183,8 +183,23 @@ function ms(duration: string): number {
 
 type Points = {
   readonly labels: Labels;
-  readonly points: readonly (readonly [timeMs: number, value: number])[];
+  readonly points: readonly (readonly [timeMs: number, value: NonNullable<Value>])[];
 };
+
+function pointOf({ labels, value, histogram }: VectorSample, timeMs: number): Points {
+  return { labels, points: [[timeMs, histogram ?? value]] };
+}
+
+function pointsOf({ labels, timestampsMs, values, histograms }: SeriesValues): Points {
+  const points = [
+    ...Array.from(timestampsMs, (timeMs, i) => [timeMs, values[i]!] as const),
+    ...Array.from(
+      histogramSamples(histograms),
+      ({ timestampMs, histogram }) => [timestampMs, histogram] as const,
+    ),
+  ];
+  return { labels, points: points.sort(([a], [b]) => a - b) };
+}
 
 function valuesOf(
   series: readonly SeriesLine[],
@@ -194,11 +209,7 @@ function valuesOf(
   return series.flatMap(({ labels, values }) => {
     const points = values
       .slice(0, most)
-      .flatMap((value, i) =>
-        value === undefined
-          ? []
-          : [[startMs + i * stepMs, value instanceof OtherValue ? Number.MIN_VALUE : value] as const],
-      );
+      .flatMap((value, i) => (value === undefined ? [] : [[startMs + i * stepMs, value] as const]));
     return points.length === 0 ? [] : [{ labels, points }];
   });
 }
@@ -221,14 +232,30 @@ function difference(
         labels.key === other.labels.key &&
         points.length === other.points.length &&
         points.every(
-          ([timeMs, value], j) => timeMs === other.points[j]![0] && isClose(value, other.points[j]![1]),
+          ([timeMs, value], j) => timeMs === other.points[j]![0] && isExpected(value, other.points[j]![1]),
         )
       );
     });
   if (isEqual) return undefined;
   const shown = (all: readonly Points[]): string =>
-    all.map(({ labels, points }) => `${labels} ${points.map(([, value]) => value).join(" ")}`).join("; ");
+    all
+      .map(({ labels, points }) => `${labels} ${points.map(([, value]) => textOf(value)).join(" ")}`)
+      .join("; ");
   return `expected ${shown(expected)}, got ${shown(got)}`;
+}
+
+function textOf(value: Value): string {
+  return typeof value === "object"
+    ? `${formatHistogram(value)} (schema ${value.layout.schema}, hint ${value.resetHint})`
+    : String(value);
+}
+
+function isExpected(expected: Value, got: Value): boolean {
+  if (typeof expected === "number" && typeof got === "number") return isClose(expected, got);
+  if (typeof expected !== "object" || typeof got !== "object") return false;
+  return (
+    areEqualHistograms(expected, got, isClose) && (!expected.hasHint || expected.resetHint === got.resetHint)
+  );
 }
 
 /** Compares with the same tolerance as Prometheus's own runner. */
