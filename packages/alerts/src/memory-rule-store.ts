@@ -1,4 +1,11 @@
-import type { Labels, QueryOptions, SelectRequest, SeriesSamples } from "@mon/promql";
+import {
+  type Labels,
+  mergeSeries,
+  type QueryOptions,
+  type SelectRequest,
+  type SeriesSamples,
+} from "@mon/promql";
+import { type Histogram, histogramRuns } from "@mon/promql/histograms";
 import { compileMatchers } from "@mon/store";
 import { queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "./evaluate/rule-store.ts";
 
@@ -9,6 +16,8 @@ class Column {
   readonly labels: Labels;
   #timestampsMs = new Float64Array(16);
   #values = new Float64Array(16);
+  /** The samples that are native histograms, by timestamp. Their entries in `#values` are unused. */
+  #histograms: Map<number, Histogram> | undefined;
   #length = 0;
 
   constructor(labels: Labels) {
@@ -16,14 +25,16 @@ class Column {
   }
 
   /** Appends a sample, or replaces the last one if the timestamp is equal. @throws {RangeError} for an earlier timestamp */
-  add(timestampMs: number, value: number | undefined): void {
+  add(timestampMs: number, value: number | Histogram | undefined): void {
     const last = this.#length === 0 ? Number.NEGATIVE_INFINITY : this.#timestampsMs[this.#length - 1]!;
     if (timestampMs < last)
       throw new RangeError(`expected samples of ${this.labels} in order, got ${timestampMs} after ${last}`);
     if (timestampMs > last) this.#length++;
     if (this.#length > this.#values.length) this.#grow();
     this.#timestampsMs[this.#length - 1] = timestampMs;
-    if (value !== undefined) this.#values[this.#length - 1] = value;
+    this.#histograms?.delete(timestampMs);
+    if (typeof value === "object") this.#histograms = (this.#histograms ?? new Map()).set(timestampMs, value);
+    else if (value !== undefined) this.#values[this.#length - 1] = value;
     else new BigUint64Array(this.#values.buffer)[this.#length - 1] = staleMarkerBits;
   }
 
@@ -31,11 +42,12 @@ class Column {
   between(afterMs: number, untilMs: number): SeriesSamples | undefined {
     const [start, end] = [this.#countUntil(afterMs), this.#countUntil(untilMs)];
     if (start === end) return undefined;
-    return {
+    const samples = {
       labels: this.labels,
       timestampsMs: this.#timestampsMs.slice(start, end),
       values: this.#values.slice(start, end),
     };
+    return this.#histograms === undefined ? samples : withHistograms(samples, this.#histograms);
   }
 
   /** Drops older samples once they are the majority. Returns whether any samples remain. */
@@ -43,6 +55,7 @@ class Column {
     const start = this.#countUntil(timestampMs - 1);
     // Compacting is O(length), so it waits until half of the samples can be dropped. That makes it amortised O(1).
     if (start > this.#length / 2) {
+      for (const droppedMs of this.#timestampsMs.subarray(0, start)) this.#histograms?.delete(droppedMs);
       this.#timestampsMs.copyWithin(0, start, this.#length);
       this.#values.copyWithin(0, start, this.#length);
       this.#length -= start;
@@ -69,6 +82,19 @@ class Column {
   }
 }
 
+/** Replaces the floats at the timestamps of histograms. */
+function withHistograms(floats: SeriesSamples, all: ReadonlyMap<number, Histogram>): SeriesSamples {
+  const samples = [...floats.timestampsMs]
+    .filter((timestampMs) => all.has(timestampMs))
+    .map((timestampMs) => ({ timestampMs, histogram: all.get(timestampMs)! }));
+  if (samples.length === 0) return floats;
+  const none = new Float64Array(0);
+  return mergeSeries([
+    floats,
+    { labels: floats.labels, timestampsMs: none, values: none, histograms: histogramRuns(samples) },
+  ]);
+}
+
 /** An in-memory store, for rule unit tests and replays. */
 export class MemoryRuleStore implements RuleStore {
   /** The series by metric name, then by `labels.key`. */
@@ -86,11 +112,11 @@ export class MemoryRuleStore implements RuleStore {
 
   /** Resolves at once. @throws as {@link add} */
   async write(samples: readonly RuleSample[], timestampMs: number): Promise<void> {
-    for (const { labels, value } of samples) this.add(labels, timestampMs, value);
+    for (const { labels, value, histogram } of samples) this.add(labels, timestampMs, histogram ?? value);
   }
 
   /** Adds a sample, or a stale marker if `value` is undefined. @throws {RangeError} for an out-of-order timestamp */
-  add(labels: Labels, timestampMs: number, value: number | undefined): void {
+  add(labels: Labels, timestampMs: number, value: number | Histogram | undefined): void {
     const name = labels.get("__name__");
     let named = this.#columns.get(name);
     if (named === undefined) {

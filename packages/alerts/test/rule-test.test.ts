@@ -71,14 +71,49 @@ tests:
     const { problems } = parseRuleTestFile(`fuzzy_compare: maybe
 tests:
   - start_timestamp: 2023-02-30T00:00:00Z
-    input_series: [{ series: x, values: "{{schema:0 sum:1}}x3" }]
-    promql_expr_test: [{ expr: x, exp_samples: [{ labels: x, histogram: "{{sum:1}}" }] }]
+    input_series: [{ series: x, values: "{{schema:9 sum:1}}x3" }]
+    promql_expr_test: [{ expr: x, exp_samples: [{ labels: x, histogram: "{{total:1}}" }] }]
 `);
     expect(problems.map(({ line, message }) => `${line}: ${message}`)).toEqual([
       '1: expected true or false, got "maybe"',
       expect.stringContaining("3: expected a Unix timestamp"),
-      expect.stringContaining("4: native histograms are not supported"),
-      expect.stringContaining("5: native histograms are not supported"),
+      expect.stringContaining("4: expected schema to be an integer from -4 to 8"),
+      expect.stringContaining("5: a histogram has no field total"),
     ]);
+  });
+});
+
+describe("rules on native histograms", () => {
+  const rules = parseRuleFile(`
+groups:
+  - name: a
+    rules:
+      - { record: all, expr: sum(latency) }
+      - alert: Busy
+        expr: all and histogram_count(all) > 4
+        annotations: { text: '{{ $value }} {{ $value.Count }} {{ (query "all" | first | value).Sum }}' }
+`);
+
+  it.each([
+    ["[3 2]", []],
+    ["[2 3]", ['{__name__="all"} {count:5, sum:7, (0.5,1]:3, (1,2]:2} with schema:0 z_bucket_w:0']],
+  ])("record them, alert on them, and compare them with the buckets %s", async (buckets, got) => {
+    const file = parseRuleTestFile(`
+tests:
+  - input_series:
+      - { series: latency, values: "{{count:1 sum:1 buckets:[1]}}+{{count:2 sum:3 buckets:[1 1]}}x2 stale 8" }
+    alert_rule_test:
+      - { alertname: Busy, eval_time: 1m }
+      - alertname: Busy
+        eval_time: 2m
+        exp_alerts: [{ exp_annotations: { text: "{count:5, sum:7, (0.5,1]:3, (1,2]:2} 5 7" } }]
+    promql_expr_test:
+      - { expr: all, eval_time: 2m, exp_samples: [{ labels: all, histogram: "{{count:5 sum:7 buckets:${buckets}}}" }] }
+      - { expr: all, eval_time: 3m }
+      - { expr: all, eval_time: 4m, exp_samples: [{ labels: all, value: 8 }] }
+`);
+    expect([...rules.problems, ...file.problems]).toEqual([]);
+    const failures = await runRuleTest(file.tests[0]!, file, rules.groups);
+    expect(failures.map((failure) => failure.got.join())).toEqual(got);
   });
 });

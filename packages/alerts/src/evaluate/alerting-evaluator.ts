@@ -184,17 +184,18 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     return {
       labels: own.with("alertname", this.rule.name),
       annotations: new Map(await this.#expand(this.#annotations, sample, atMs)),
-      value: sample.value,
+      // As in Prometheus, only templates see a native histogram.
+      value: sample.histogram === undefined ? sample.value : 0,
     };
   }
 
   /** As in Prometheus, `now` and `query` in templates use the time of the evaluation, without the group's query offset. */
   async #expand(
     templates: readonly (readonly [string, AlertTemplate])[],
-    { labels, value }: Pick<VectorSample, "labels" | "value">,
+    { labels, value, histogram }: VectorSample,
     atMs: number,
   ): Promise<[string, string][]> {
-    const data = { ...this.deps.settings, labels, value, nowMs: atMs };
+    const data = { ...this.deps.settings, labels, value, histogram, nowMs: atMs };
     const query = async (text: string): Promise<readonly VectorSample[]> =>
       (await this.deps.store.query(text, atMs)).samples;
     const expanded: [string, string][] = [];

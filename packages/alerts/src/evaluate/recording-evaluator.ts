@@ -8,9 +8,9 @@ export class RecordingEvaluator extends RuleEvaluator<RecordingRule> {
     const { samples, missing } = await this.deps.store.query(query, readMs);
     // A partial result, such as a sum over only some hosts, is not recorded, because it would never be corrected.
     if (missing.length > 0) return missing;
-    const recorded = samples.map(({ labels, value }) => ({
+    const recorded = samples.map(({ labels, ...sample }) => ({
       labels: withLabels(labels.with("__name__", name), added),
-      value,
+      ...sample,
     }));
     assertDifferent(recorded, "rule labels");
     if (this.limit > 0 && recorded.length > this.limit) {

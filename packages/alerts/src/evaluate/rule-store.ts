@@ -1,10 +1,13 @@
 import { Labels, type QueryOptions, queryInstant, type SeriesSource, type VectorSample } from "@mon/promql";
+import type { Histogram } from "@mon/promql/histograms";
 
 /** A sample that a rule stores. */
 export interface RuleSample {
   readonly labels: Labels;
   /** Undefined means that the series ends, and the store must write Prometheus's stale marker. */
   readonly value: number | undefined;
+  /** Replaces `value`, which is NaN then. */
+  readonly histogram?: Histogram | undefined;
 }
 
 /** The result of a rule's query. */
@@ -35,7 +38,7 @@ export async function queryVector(
   const watched: SeriesSource = {
     async *select(request) {
       for await (const batch of source.select(request)) {
-        hasData ||= batch.some(({ values }) => values.length > 0);
+        hasData ||= batch.some(({ values, histograms }) => values.length > 0 || histograms !== undefined);
         yield batch;
       }
     },

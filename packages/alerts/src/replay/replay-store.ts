@@ -7,6 +7,7 @@ import {
   type SeriesValues,
   type VectorSample,
 } from "@mon/promql";
+import { type Histogram, histogramSamples } from "@mon/promql/histograms";
 import { alertSeriesNames } from "../evaluate/alert-series.ts";
 import type { RuleAnswer, RuleStore } from "../evaluate/rule-store.ts";
 import type { MemoryRuleStore } from "../memory-rule-store.ts";
@@ -50,7 +51,9 @@ export class ReplayStore implements RuleStore {
 }
 
 /** A series of the current slice, and the index of its next value. */
-interface Cursor extends SeriesValues {
+interface Cursor extends Omit<SeriesValues, "histograms"> {
+  /** The native histograms by timestamp. */
+  readonly histograms: ReadonlyMap<number, Histogram> | undefined;
   index: number;
 }
 
@@ -76,6 +79,8 @@ class SlicedQuery {
       const { labels, timestampsMs, values } = cursor;
       while (cursor.index < timestampsMs.length && timestampsMs[cursor.index]! < atMs) cursor.index++;
       if (timestampsMs[cursor.index] === atMs) samples.push({ labels, value: values[cursor.index]! });
+      const histogram = cursor.histograms?.get(atMs);
+      if (histogram !== undefined) samples.push({ labels, value: Number.NaN, histogram });
     }
     return samples;
   }
@@ -89,7 +94,18 @@ class SlicedQuery {
     try {
       const { series } = await queryRange(source, this.#query, { startMs, endMs, stepMs }, options);
       this.#sliceEndMs = endMs;
-      return series.map((one) => ({ ...one, index: 0 }));
+      return series.map((one) => ({
+        ...one,
+        index: 0,
+        histograms:
+          one.histograms &&
+          new Map(
+            Array.from(histogramSamples(one.histograms), ({ timestampMs, histogram }) => [
+              timestampMs,
+              histogram,
+            ]),
+          ),
+      }));
     } catch (error) {
       const isTooLarge = error instanceof PromqlError && error.code === "PROMQL_TOO_LARGE";
       if (!isTooLarge || this.#steps === 1) throw error;

@@ -1,13 +1,13 @@
 import { Labels } from "@mon/promql";
+import { parseHistogram } from "@mon/promql/internal";
 import type { Alert } from "../evaluate/alert.ts";
 import { type Field, type Problem, YamlFile } from "../rules/yaml-file.ts";
 import { Time } from "../template/time.ts";
-import { noHistograms, parseMetric, parseValues, type SeriesValue } from "./series-notation.ts";
+import { type InputValues, parseMetric, parseValues } from "./series-notation.ts";
 
 /** An input series of a test. Its values are one test interval apart, starting at time 0. */
-export interface InputSeries {
+export interface InputSeries extends InputValues {
   readonly labels: Labels;
-  readonly values: readonly SeriesValue[];
 }
 
 /** The alerts with a given name that are expected to be firing at a time. */
@@ -104,7 +104,7 @@ function testOf(file: YamlFile, item: Field, evaluationIntervalMs: number): Rule
       if (file.text(series) === "") file.report(one, "field 'series' must be set in input_series");
       return {
         labels: read(file, series, parseMetric) ?? Labels.empty,
-        values: read(file, values, parseValues) ?? [],
+        ...(read(file, values, parseValues) ?? { values: [] }),
       };
     }),
     alerts: file.list(fields.alert_rule_test).map((one) => alertExpectationOf(file, one)),
@@ -135,8 +135,10 @@ function queryExpectationOf(file: YamlFile, item: Field): QueryExpectation {
     query: file.text(fields.expr),
     samples: file.list(fields.exp_samples).map((one) => {
       const { labels, value, histogram } = file.fields(one, ["labels", "value", "histogram"], "a sample");
-      if (file.text(histogram) !== "") file.report(histogram, noHistograms);
-      return { labels: read(file, labels, parseMetric) ?? Labels.empty, value: file.number(value) };
+      const sample = { labels: read(file, labels, parseMetric) ?? Labels.empty, value: file.number(value) };
+      return file.text(histogram) === ""
+        ? sample
+        : { ...sample, value: Number.NaN, histogram: read(file, histogram, parseHistogram) };
     }),
   };
 }

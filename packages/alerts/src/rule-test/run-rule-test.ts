@@ -1,4 +1,6 @@
 import { formatNumber, Labels, type QueryOptions, type VectorSample } from "@mon/promql";
+import { formatHistogram } from "@mon/promql/histograms";
+import { areEqualHistograms } from "@mon/promql/internal";
 import { GroupEvaluator } from "../evaluate/group-evaluator.ts";
 import { MemoryRuleStore } from "../memory-rule-store.ts";
 import type { RuleGroup } from "../rules/rule.ts";
@@ -98,8 +100,8 @@ class Input {
   load(untilMs: number): void {
     const { intervalMs, startMs = 0 } = this.#test;
     for (; this.#next * intervalMs <= untilMs; this.#next++) {
-      for (const { labels, values } of this.#series) {
-        const value = values[this.#next];
+      for (const { labels, values, histograms } of this.#series) {
+        const value = histograms?.get(this.#next) ?? values[this.#next];
         if (value === undefined || value === "missing") continue;
         this.#store.add(labels, startMs + this.#next * intervalMs, value === "stale" ? undefined : value);
       }
@@ -126,18 +128,16 @@ async function compareQuery(
   store: MemoryRuleStore,
   { startMs, fuzzyCompare }: { readonly startMs: number; readonly fuzzyCompare: boolean },
 ): Promise<RuleTestFailure[]> {
-  const textOf = ({ labels, value }: VectorSample): string => `${labels} ${formatNumber(value)}`;
   const sorted = (list: readonly VectorSample[]): VectorSample[] =>
     list.toSorted((a, b) => Labels.compare(a.labels, b.labels));
   try {
     const [expected, got] = [sorted(samples), sorted((await store.query(query, startMs + atMs)).samples)];
     const isSame =
       expected.length === got.length &&
-      expected.every(
-        ({ labels, value }, i) =>
-          labels.key === got[i]!.labels.key && isEqual(value, got[i]!.value, fuzzyCompare),
-      );
-    return isSame ? [] : [{ subject: query, atMs, expected: expected.map(textOf), got: got.map(textOf) }];
+      expected.every((sample, i) => isSameSample(sample, got[i]!, fuzzyCompare));
+    return isSame
+      ? []
+      : [{ subject: query, atMs, expected: expected.map(sampleText), got: got.map(sampleText) }];
   } catch (error) {
     return [
       {
@@ -148,6 +148,21 @@ async function compareQuery(
       },
     ];
   }
+}
+
+function sampleText({ labels, value, histogram }: VectorSample): string {
+  if (histogram === undefined) return `${labels} ${formatNumber(value)}`;
+  const { schema, zeroThreshold, customBounds } = histogram.layout;
+  const bounds =
+    customBounds.length > 0 ? `custom_values:[${customBounds.join(" ")}]` : `z_bucket_w:${zeroThreshold}`;
+  return `${labels} ${formatHistogram(histogram)} with schema:${schema} ${bounds}`;
+}
+
+function isSameSample(a: VectorSample, b: VectorSample, isFuzzy: boolean): boolean {
+  if (a.labels.key !== b.labels.key) return false;
+  if (a.histogram === undefined || b.histogram === undefined)
+    return a.histogram === b.histogram && isEqual(a.value, b.value, isFuzzy);
+  return areEqualHistograms(a.histogram, b.histogram, (x, y) => isEqual(x, y, isFuzzy));
 }
 
 /** @param isFuzzy - whether adjacent floating-point numbers are equal */

@@ -1,4 +1,6 @@
 import { isUtf8Name, Labels, parseNumber, parseString } from "@mon/promql";
+import type { Histogram } from "@mon/promql/histograms";
+import { parseHistogramSequence } from "@mon/promql/internal";
 
 const string = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|${"`[^`]*`"}`;
 /** `name="value"`, `"quoted.name"="value"`, or a quoted metric name alone. */
@@ -24,13 +26,18 @@ export function parseMetric(text: string): Labels {
 }
 
 /** The value of an input series at one step. */
-export type SeriesValue = number | "missing" | "stale";
+type SeriesValue = number | "missing" | "stale";
 
-export const noHistograms =
-  "native histograms are not supported: use series with the suffixes _bucket, _sum and _count";
+/** The samples of an input series, one for each step. */
+export interface InputValues {
+  readonly values: readonly SeriesValue[];
+  /** The native histograms by step. Their entries in `values` are `missing`. */
+  readonly histograms?: ReadonlyMap<number, Histogram>;
+}
 
 /** Maximum number of values in one series. */
 const valuesMax = 10_000_000;
+const histogramsMax = 100_000;
 
 const digits = String.raw`\d+(?:_\d+)*`;
 /** Hexadecimal is not supported, because `0x10` means a zero repeated ten more times. */
@@ -38,15 +45,24 @@ const number = String.raw`(?:(?:${digits}(?:\.(?:${digits})?)?|\.${digits})(?:[e
 const itemPattern = new RegExp(`^(?:(_)|(stale)|([+-]?${number})([+-]${number})?)(?:x(\\d+))?$`);
 
 /**
- * Parses promtool's series notation: `1 2.5 _ stale`, `5x3` for 5 5 5 5, and `0+10x3` for 0 10 20 30.
+ * Parses promtool's series notation: `1 2.5 _ stale`, `5x3` for 5 5 5 5, `0+10x3` for 0 10 20 30, and the same
+ * with native histograms such as `{{count:1 sum:2 buckets:[1]}}`.
  *
  * @throws {SyntaxError}
  */
-export function parseValues(text: string): SeriesValue[] {
-  if (text.includes("{{")) throw new SyntaxError(noHistograms);
+export function parseValues(text: string): InputValues {
+  const histograms = new Map<number, Histogram>();
   const values: SeriesValue[] = [];
-  for (const item of text.split(/\s+/)) {
-    if (item === "") continue;
+  for (const item of text.match(/(?:\{\{[^{}]*\}\}|\S)+/g) ?? []) {
+    if (item.startsWith("{{")) {
+      for (const histogram of parseHistogramSequence(item)) {
+        if (histograms.size === histogramsMax)
+          throw new SyntaxError(`expected at most ${histogramsMax} histograms`);
+        histograms.set(values.length, histogram);
+        values.push("missing");
+      }
+      continue;
+    }
     const [whole, missing, stale, start, step, times] = itemPattern.exec(item) ?? [];
     if (whole === undefined || (step !== undefined && times === undefined)) {
       throw new SyntaxError(`expected values such as 1, _, stale, 5x3 or 0+10x3, got ${item}`);
@@ -61,5 +77,5 @@ export function parseValues(text: string): SeriesValue[] {
       value += added;
     }
   }
-  return values;
+  return histograms.size === 0 ? { values } : { values, histograms };
 }

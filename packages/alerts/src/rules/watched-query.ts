@@ -80,7 +80,7 @@ function split(expression: Expression): Split {
       ? { watched: { ...expression, left: a.watched, right: b.watched }, limits: a.limits }
       : whole;
   }
-  const swapped = mirrored[operator];
+  const swapped = expression.trims ? undefined : mirrored[operator];
   if (swapped === undefined) return whole;
   if (typeOf(left) === "scalar") return { watched: bare(right), limits: [[swapped, left]] };
   // A vector threshold is shown only if it is matched on `instance`. Otherwise the alert's labels cannot identify its

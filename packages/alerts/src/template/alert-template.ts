@@ -1,5 +1,7 @@
-import type { Labels } from "@mon/promql";
+import type { Labels, VectorSample } from "@mon/promql";
+import type { Histogram } from "@mon/promql/histograms";
 import { execute } from "./execute.ts";
+import { HistogramValue } from "./histogram-value.ts";
 import { parseTemplate } from "./parse.ts";
 import { prometheusFunctions } from "./prometheus-functions.ts";
 import type { ParsedTemplate } from "./syntax.ts";
@@ -18,12 +20,14 @@ export interface AlertData extends TemplateSettings {
   /** The labels of the series that the rule's query returned. */
   readonly labels: Labels;
   readonly value: number;
+  /** Replaces `value`. */
+  readonly histogram?: Histogram | undefined;
   /** The time of the evaluation, in milliseconds since the Unix epoch. */
   readonly nowMs: number;
 }
 
 /** Implements the template function `query`. */
-export type TemplateQuery = (query: string) => Promise<readonly { labels: Labels; value: number }[]>;
+export type TemplateQuery = (query: string) => Promise<readonly VectorSample[]>;
 
 const functionNames: ReadonlySet<string> = new Set(
   Object.keys(prometheusFunctions({ query: () => [], externalUrl: "", nowMs: 0 })),
@@ -66,7 +70,7 @@ export class AlertTemplate {
         const samples = await query(asked);
         answers.set(
           asked,
-          samples.map(({ labels, value }) => ({ Labels: new Map(labels), Value: value })),
+          samples.map((sample) => ({ Labels: new Map(sample.labels), Value: templateValue(sample) })),
         );
         return this.#execute(data, answers);
       } catch (error) {
@@ -77,7 +81,8 @@ export class AlertTemplate {
   }
 
   #execute(data: AlertData, answers: ReadonlyMap<string, readonly Struct[]>): string {
-    const { externalUrl, value, nowMs } = data;
+    const { externalUrl, nowMs } = data;
+    const value = templateValue(data);
     const [labels, externalLabels] = [new Map(data.labels), new Map(data.externalLabels)];
     const ask = (query: string): readonly Struct[] => {
       const answer = answers.get(query);
@@ -105,6 +110,10 @@ class UnansweredQuery extends Error {
     super("the query has no answer yet");
     this.query = query;
   }
+}
+
+function templateValue({ value, histogram }: VectorSample): HistogramValue | number {
+  return histogram === undefined ? value : new HistogramValue(histogram);
 }
 
 function textOfError(error: unknown): string {
