@@ -1,6 +1,7 @@
 import { getHeapStatistics } from "node:v8";
 import { registerQuery } from "@mon/base/internal";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
+import { runBytes } from "@mon/promql/internal";
 import type { StoreSnapshot } from "@mon/store";
 
 /** Estimated memory of a series with its labels, and of each sample. */
@@ -108,7 +109,11 @@ export class SharedReads {
     const batches: (readonly SeriesSamples[])[] = [];
     let ownBytes = 0;
     for await (const batch of source.select(request)) {
-      const bytes = batch.reduce((sum, { values }) => sum + seriesBytes + sampleBytes * values.length, 0);
+      const bytes = batch.reduce(
+        (sum, { values, histograms }) =>
+          sum + seriesBytes + sampleBytes * values.length + runBytes(histograms),
+        0,
+      );
       if (kept.bytes + bytes > this.#bytesMax) {
         kept.bytes -= ownBytes;
         return undefined;

@@ -273,6 +273,7 @@ describe("the catalogue", () => {
       [{ __name__: "sent_total", dev: "eth0", instance: "web-2" }],
     ],
     ["metadata", { metric: "sent_total" }, { sent_total: [{ type: "counter", help: "", unit: "" }] }],
+    ["query_exemplars", { query: "load" }, []],
     ["format_query", { query: "sum(load)by(instance)" }, "sum by (instance) (load)"],
   ])("answers %s %o", async (path, parameters, data) => {
     expect(await get(path, parameters as Record<string, string>)).toEqual({

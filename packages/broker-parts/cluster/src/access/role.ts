@@ -40,9 +40,19 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ["POST /api/v1/import/native", agents],
   ["POST /api/v1/import/prometheus", agents],
   ["POST /api/v1/read", readers],
-  ...["query", "query_range", "series", "labels", "format_query", "parse_query", "explain"].flatMap(
-    (path) => [[`GET /api/v1/${path}`, readers] as const, [`POST /api/v1/${path}`, readers] as const],
-  ),
+  ...[
+    "query",
+    "query_range",
+    "query_exemplars",
+    "series",
+    "labels",
+    "format_query",
+    "parse_query",
+    "explain",
+  ].flatMap((path) => [
+    [`GET /api/v1/${path}`, readers] as const,
+    [`POST /api/v1/${path}`, readers] as const,
+  ]),
   ...["/api/v1/export", "/api/v1/status/tsdb", "/federate"].flatMap((path) => [
     [`GET ${path}`, readers] as const,
     [`POST ${path}`, readers] as const,

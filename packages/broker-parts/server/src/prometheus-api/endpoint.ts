@@ -55,6 +55,7 @@ export type Endpoint =
   | "metadata"
   | "parseQuery"
   | "query"
+  | "queryExemplars"
   | "queryRange"
   | "series"
   | "tsdbStatus";

@@ -42,6 +42,12 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
 
   queryRange: (call) => answerQuery(call, rangeOf(call.parameters)),
 
+  /** mon stores no exemplars. Grafana asks for them with every panel that has them enabled. */
+  async queryExemplars({ parameters }) {
+    parse(parameters.text("query"));
+    return { data: "[]" };
+  },
+
   async series(call) {
     if (call.parameters.texts("match[]").length === 0)
       throw new ApiError("bad_data", "no match[] parameter provided");

@@ -5,6 +5,7 @@ export { deleteCall } from "../delete/delete-call.ts";
 export { answerExport } from "../export/export-answer.ts";
 export { exportCall } from "../export/export-call.ts";
 export { evaluateTask } from "../queries/evaluate-task.ts";
+export { instantSample } from "../queries/promql-tasks.ts";
 export { queryHostResources } from "../services/host-resources.ts";
 export { getUsage } from "../usage/usage-call.ts";
 export { answer } from "./answer.ts";

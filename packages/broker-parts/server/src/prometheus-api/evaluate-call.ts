@@ -12,6 +12,7 @@ import { ApiError } from "./api-error.ts";
 import { assertRange } from "./endpoints.ts";
 import { storedSeriesOf } from "./host-series-source.ts";
 import { callError, progressMs, settlesWithin } from "./long-call.ts";
+import { withPercentiles } from "./percentile-series.ts";
 
 type Response = MessageInitShape<typeof EvaluateResponseSchema>;
 
@@ -35,7 +36,8 @@ export async function* evaluate(
       evaluateTask(runner, attempt, task, storedSeriesOf(deps.source.view())),
     );
     while (!(await settlesWithin(running, progressMs))) yield {};
-    const { value, series = [], missing } = await running;
+    const { value, series: result = [], missing } = await running;
+    const series = await withPercentiles(result, query.signal);
     for (const message of messagesOf(series)) {
       query.noteSending();
       yield message;

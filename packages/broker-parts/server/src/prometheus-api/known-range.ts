@@ -8,6 +8,7 @@ import {
   reachOf,
   type SeriesValues,
 } from "@mon/promql";
+import { copyRuns, joinRuns } from "@mon/promql/internal";
 import type { ChangeLog } from "@mon/store";
 import type { KnownResult, ResultCache } from "./result-cache.ts";
 
@@ -104,15 +105,17 @@ function sliceOf(
   const endMs = startMs + (count - 1) * stepMs;
   let last: { readonly all: Float64Array; readonly part: Float64Array } | undefined;
   const found: SeriesValues[] = [];
-  for (const { labels, timestampsMs, values } of series) {
+  for (const { labels, timestampsMs, values, histograms: runs } of series) {
     let from = 0;
     while (from < timestampsMs.length && timestampsMs[from]! < startMs) from++;
     let to = timestampsMs.length;
     while (to > from && timestampsMs[to - 1]! > endMs) to--;
-    if (from === to) continue;
+    const histograms = runs && copyRuns(runs, startMs - 1, endMs);
+    if (from === to && !histograms?.length) continue;
     // Series that shared a timestamp array keep sharing it, so that it is formatted only once.
     if (last?.all !== timestampsMs) last = { all: timestampsMs, part: timestampsMs.slice(from, to) };
-    found.push({ labels, timestampsMs: last.part, values: values.slice(from, to) });
+    const floats = { labels, timestampsMs: last.part, values: values.slice(from, to) };
+    found.push(histograms?.length ? { ...floats, histograms } : floats);
   }
   return found;
 }
@@ -131,7 +134,9 @@ export function joinRanges(first: readonly SeriesValues[], second: readonly Seri
     const [a, b] = [before.timestampsMs, one.timestampsMs];
     if (last?.a !== a || last.b !== b) last = { a, b, both: concatenated(a, b) };
     const values = concatenated(before.values, one.values);
-    all.set(one.labels.key, { labels: one.labels, timestampsMs: last.both, values });
+    const floats = { labels: one.labels, timestampsMs: last.both, values };
+    const histograms = (before.histograms ?? one.histograms) && joinRuns(before.histograms, one.histograms);
+    all.set(one.labels.key, histograms === undefined ? floats : { ...floats, histograms });
   }
   return [...all.values()].sort((a, b) => Labels.compare(a.labels, b.labels));
 }

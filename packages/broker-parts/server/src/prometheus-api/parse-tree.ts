@@ -1,4 +1,5 @@
 import type { Expression, LabelMatcher, Matching, TimeShift } from "@mon/promql";
+import { operatorText } from "@mon/promql/internal";
 
 /** A syntax tree as Prometheus's `parse_query` answers it. */
 export type ParseTree = Readonly<Record<string, unknown>>;
@@ -31,7 +32,7 @@ export function parseTree(expression: Expression, isVector: (expression: Express
       const { operator, left, right, returnsBool, matching } = expression;
       return {
         type: "binaryExpr",
-        op: operator,
+        op: operatorText(expression),
         lhs: tree(left),
         rhs: tree(right),
         matching: isVector(left) && isVector(right) ? matchingFields(operator, matching) : null,

@@ -6,6 +6,7 @@ import { ResultCache } from "./result-cache.ts";
 const routes: readonly (readonly [path: string, Endpoint, methods: readonly ("GET" | "POST")[]])[] = [
   ["query", "query", ["GET", "POST"]],
   ["query_range", "queryRange", ["GET", "POST"]],
+  ["query_exemplars", "queryExemplars", ["GET", "POST"]],
   ["series", "series", ["GET", "POST"]],
   ["labels", "labels", ["GET", "POST"]],
   ["label/{key}/values", "labelValues", ["GET"]],

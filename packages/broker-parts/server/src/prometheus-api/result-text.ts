@@ -1,4 +1,10 @@
 import { formatNumber, type QueryResult, type SeriesValues, type VectorSample } from "@mon/promql";
+import {
+  type Histogram,
+  type HistogramRun,
+  histogramSamples,
+  populatedBuckets,
+} from "@mon/promql/histograms";
 import { JsonBuffer, viewOf } from "./json-buffer.ts";
 
 /** The bytes of a response that are written at once: about a millisecond of work. */
@@ -22,8 +28,12 @@ export function resultText(result: QueryResult, timeMs: number, limit: number): 
 function* vectorText(samples: readonly VectorSample[], seconds: number): Generator<Uint8Array> {
   const head = `,"value":[${seconds},"`;
   let text = `{"resultType":"vector","result":[`;
-  for (const [index, { labels, value }] of samples.entries()) {
-    text += `${index === 0 ? "" : ","}{"metric":${labels.toJsonText()}${head}${formatNumber(value)}"]}`;
+  for (const [index, { labels, value, histogram }] of samples.entries()) {
+    text += `${index === 0 ? "" : ","}{"metric":${labels.toJsonText()}`;
+    text +=
+      histogram === undefined
+        ? `${head}${formatNumber(value)}"]}`
+        : `,"histogram":[${seconds},${histogramText(histogram)}]}`;
     if (text.length < pieceBytes) continue;
     yield Buffer.from(text);
     text = "";
@@ -35,9 +45,15 @@ function* matrixText(series: readonly SeriesValues[]): Generator<Uint8Array> {
   const json = new JsonBuffer();
   json.ascii(`{"resultType":"matrix","result":[`);
   let prefixes: Prefixes | undefined;
-  for (const [index, { labels, timestampsMs, values }] of series.entries()) {
+  for (const [index, { labels, timestampsMs, values, histograms }] of series.entries()) {
     if (prefixes?.timestampsMs !== timestampsMs) prefixes = prefixesOf(timestampsMs);
-    json.text(`${index === 0 ? "" : ","}{"metric":${labels.toJsonText()},"values":[`);
+    json.text(`${index === 0 ? "" : ","}{"metric":${labels.toJsonText()}`);
+    if (histograms !== undefined) yield* writeHistograms(json, histograms);
+    if (histograms !== undefined && values.length === 0) {
+      json.ascii("}");
+      continue;
+    }
+    json.ascii(',"values":[');
     for (let next = 0; next < values.length; ) {
       next = writeValues(json, prefixes, values, next);
       if (json.length >= pieceBytes) yield json.take();
@@ -46,6 +62,27 @@ function* matrixText(series: readonly SeriesValues[]): Generator<Uint8Array> {
   }
   json.ascii("]}");
   yield json.take();
+}
+
+function* writeHistograms(json: JsonBuffer, runs: readonly HistogramRun[]): Generator<Uint8Array> {
+  let separator = "";
+  json.ascii(',"histograms":[');
+  for (const { timestampMs, histogram } of histogramSamples(runs)) {
+    json.text(`${separator}[${timestampMs / 1_000},${histogramText(histogram)}]`);
+    separator = ",";
+    if (json.length >= pieceBytes) yield json.take();
+  }
+  json.ascii("]");
+}
+
+/** A bucket starts with the bounds that it includes: 0 for the upper one, 1 for the lower one, and 3 for both. */
+function histogramText(histogram: Histogram): string {
+  const buckets = populatedBuckets(histogram).map(({ lower, upper, includesLower, includesUpper, count }) => {
+    const boundaries = includesLower && includesUpper ? 3 : Number(includesLower);
+    return `[${boundaries},"${formatNumber(lower)}","${formatNumber(upper)}","${formatNumber(count)}"]`;
+  });
+  const totals = `"count":"${formatNumber(histogram.count)}","sum":"${formatNumber(histogram.sum)}"`;
+  return buckets.length === 0 ? `{${totals}}` : `{${totals},"buckets":[${buckets.join(",")}]}`;
 }
 
 /** The JSON before each value of a series, such as `"],[1700000000,"`. Most series have the same timestamps and share it. */

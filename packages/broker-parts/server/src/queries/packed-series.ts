@@ -1,5 +1,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { Labels, type SeriesSamples } from "@mon/promql";
+import type { HistogramRun } from "@mon/promql/histograms";
+import { copyRuns, runBytes } from "@mon/promql/internal";
 import type { MemoryAccount } from "@mon/store";
 import { type PackedRuns, packRuns, unpackRuns } from "@mon/store/internal";
 
@@ -7,10 +9,13 @@ import { type PackedRuns, packRuns, unpackRuns } from "@mon/store/internal";
 export interface PackedSeries extends PackedRuns {
   /** The keys of the label sets. */
   readonly keys: readonly string[];
+  /** The native histograms, by the index of their series. */
+  readonly histograms: ReadonlyMap<number, readonly HistogramRun[]>;
 }
 
 /** The number of series that are unpacked in one turn. */
 const seriesPerTurn = 1_000;
+const transferredBytesMin = 65_536;
 
 /** @param transfer - receives the buffers of the result */
 export function packSeries(
@@ -20,12 +25,26 @@ export function packSeries(
 ): PackedSeries {
   const runs = packRuns(series, (bytes) => memory.hold(bytes));
   transfer.push(runs.numbers.buffer, runs.layout.buffer);
-  return { ...runs, keys: series.map(({ labels }) => labels.key) };
+  const histograms = new Map<number, HistogramRun[]>();
+  for (let i = 0; i < series.length; i++) {
+    const own = series[i]!.histograms;
+    if (own === undefined) continue;
+    memory.hold(runBytes(own));
+    const copies = copyRuns(own);
+    histograms.set(i, copies);
+    // Small buffers are cloned, because Node checks a transfer list in quadratic time. A copy is never in shared memory.
+    for (const { counts } of copies)
+      if (counts.buffer.byteLength >= transferredBytesMin) transfer.push(counts.buffer as ArrayBuffer);
+  }
+  return { ...runs, histograms, keys: series.map(({ labels }) => labels.key) };
 }
 
 /** Returns the memory that {@link packSeries} has counted. */
-export function packedBytes({ numbers, layout }: PackedSeries): number {
-  return numbers.byteLength + layout.byteLength;
+export function packedBytes({ numbers, layout, histograms }: PackedSeries): number {
+  return [...histograms.values()].reduce(
+    (bytes, runs) => bytes + runBytes(runs),
+    numbers.byteLength + layout.byteLength,
+  );
 }
 
 export async function unpackSeries(packed: PackedSeries, signal: AbortSignal): Promise<SeriesSamples[]> {
@@ -40,5 +59,6 @@ export async function unpackSeries(packed: PackedSeries, signal: AbortSignal): P
     ))
       series.push({ labels: Labels.fromKey(keys[series.length]!), timestampsMs, values, skipped });
   }
+  for (const [index, histograms] of packed.histograms) series[index] = { ...series[index]!, histograms };
   return series;
 }

@@ -1,4 +1,6 @@
-import { Labels, type QueryNotes, type QueryResult, type SeriesValues } from "@mon/promql";
+import { Labels, type QueryNotes, type QueryResult, type SeriesValues, type VectorSample } from "@mon/promql";
+import { histogramAt, histogramRuns } from "@mon/promql/histograms";
+import { runBytes } from "@mon/promql/internal";
 import { continueRange } from "../prometheus-api/known-range.ts";
 import { resultText } from "../prometheus-api/result-text.ts";
 import { splitInstantQuery, splitRangeQuery } from "./split-query.ts";
@@ -55,10 +57,26 @@ export async function evaluateToSeries(
 
 function instantSeries(result: QueryResult, atMs: number): SeriesValues[] {
   const timestampsMs = Float64Array.of(atMs);
-  const samples = result.type === "vector" ? result.samples : [];
-  return (result.type === "scalar" ? [{ labels: Labels.empty, value: result.value }] : samples).map(
-    ({ labels, value }) => ({ labels, timestampsMs, values: Float64Array.of(value) }),
+  const none = new Float64Array(0);
+  if (result.type === "scalar")
+    return [{ labels: Labels.empty, timestampsMs, values: Float64Array.of(result.value) }];
+  return (result.type === "vector" ? result.samples : []).map(({ labels, value, histogram }) =>
+    histogram === undefined
+      ? { labels, timestampsMs, values: Float64Array.of(value) }
+      : {
+          labels,
+          timestampsMs: none,
+          values: none,
+          histograms: histogramRuns([{ timestampMs: atMs, histogram }]),
+        },
   );
+}
+
+/** Returns the only sample of a series that {@link evaluateToSeries} has returned for an instant query. */
+export function instantSample({ labels, values, histograms }: SeriesValues): VectorSample {
+  return histograms === undefined
+    ? { labels, value: values[0]! }
+    : { labels, value: Number.NaN, histogram: histogramAt(histograms[0]!, 0) };
 }
 
 /** The approximate memory of the labels of a series. */
@@ -70,7 +88,14 @@ function heldSummaryOf(result: QueryResult, { options }: TaskContext): PromqlSum
   const series = result.type === "matrix" ? result.series : [];
   const seriesCount = result.type === "vector" ? result.samples.length : series.length;
   options.memory.hold(
-    series.reduce((bytes, { values }) => bytes + values.byteLength, labelsBytes * seriesCount),
+    series.reduce(
+      (bytes, { values, histograms }) => bytes + values.byteLength + runBytes(histograms),
+      labelsBytes * seriesCount,
+    ),
   );
+  if (result.type === "vector")
+    options.memory.hold(
+      result.samples.reduce((bytes, { histogram }) => bytes + 8 * (histogram?.buckets.length ?? 0), 0),
+    );
   return { type, warnings, infos, samplesUsed, seriesCount };
 }

@@ -16,7 +16,7 @@ export async function evaluateRule(
   text: string,
   atMs: number,
 ): Promise<RuleResult> {
-  const { evaluateTask } = await import("../prometheus-api/engine.ts");
+  const { evaluateTask, instantSample } = await import("../prometheus-api/engine.ts");
   using query = runner.begin({ api: "rule", text, isRule: true, timeoutMs });
   const task = { name: "series", input: { query: text, at: atMs } } as const;
   const {
@@ -26,6 +26,6 @@ export async function evaluateRule(
   } = await query.run((attempt) => evaluateTask(runner, attempt, task, stored));
   if (value.type !== "vector" && value.type !== "scalar")
     throw new Error("rule result is not a vector or scalar");
-  const samples = series.map(({ labels, values }) => ({ labels, value: values[0]! }));
+  const samples = series.map(instantSample);
   return { samples, missing, hasData: query.meter!.samplesRead > 0 };
 }

@@ -1,6 +1,7 @@
 /** Evaluates a query together with other workers. `split-plan.ts` decides on the parts. */
 import {
   Labels,
+  type QueryNotes,
   type QueryOptions,
   type QueryRange,
   type QueryResult,
@@ -40,9 +41,7 @@ export async function splitRangeQuery(
       [],
       parts.flatMap(({ series }) => series),
     ),
-    warnings: [...new Set(parts.flatMap(({ warnings }) => warnings))],
-    infos: [...new Set(parts.flatMap(({ infos }) => infos))],
-    samplesUsed: samplesUsedBy(parts),
+    ...notesOf(parts),
   };
 }
 
@@ -56,12 +55,16 @@ function optionsOf(input: Query, context: TaskContext, plan: SplitPlan | undefin
     ...options,
     async delegate({ start, end }) {
       if (!calls.some((call) => call.start === start && call.end === end)) return undefined;
-      const call = { ...input, query: query.slice(start, end) };
+      // The call keeps its line and column, which its annotations mention.
+      const call = {
+        ...input,
+        query: query.slice(0, start).replace(/[^\n]/g, " ") + query.slice(start, end),
+      };
       const shards = Array.from({ length: count }, (_, index) => ({ ...call, shard: { index, count } }));
       const parts = await evaluateParts(shards, context);
       // The order decides ties and the rounding of sums, so it must not depend on the number of workers.
       const series = parts.flatMap((part) => part.series).sort((a, b) => Labels.compare(a.labels, b.labels));
-      return { series, samplesUsed: samplesUsedBy(parts) };
+      return { series, ...notesOf(parts) };
     },
   };
 }
@@ -70,6 +73,10 @@ function evaluateParts(parts: readonly PartInput[], { workers }: TaskContext): P
   return Promise.all(parts.map((part, index) => workers[index]!(part)));
 }
 
-function samplesUsedBy(parts: readonly PartResult[]): number {
-  return parts.reduce((sum, { samplesUsed }) => sum + samplesUsed, 0);
+function notesOf(parts: readonly PartResult[]): QueryNotes {
+  return {
+    warnings: [...new Set(parts.flatMap(({ warnings }) => warnings))],
+    infos: [...new Set(parts.flatMap(({ infos }) => infos))],
+    samplesUsed: parts.reduce((sum, { samplesUsed }) => sum + samplesUsed, 0),
+  };
 }

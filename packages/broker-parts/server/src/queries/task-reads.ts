@@ -14,6 +14,7 @@ export class TaskReads {
   readonly #control: TaskControl;
   readonly #snapshots = new Map<number, StoreSnapshot>();
   readonly #streams = new Map<number, AsyncIterator<readonly SeriesSamples[]>>();
+  readonly #warnings = new Set<string>();
   #isClosed = false;
 
   constructor(stored: StoredSeries, control: TaskControl) {
@@ -26,7 +27,12 @@ export class TaskReads {
     transfer: ArrayBuffer[],
   ): Promise<ReturnType<MainCalls["openRead"]>> {
     const { signal, meter } = this.#control;
-    const wanted = { ...request, signal, memory: meter };
+    const wanted = {
+      ...request,
+      signal,
+      memory: meter,
+      warn: (message: string) => void this.#warnings.add(message),
+    };
     const snapshot = await this.#stored.snapshot?.(wanted).catch(this.#fail);
     if (this.#isClosed) {
       snapshot?.release([]);
@@ -49,7 +55,9 @@ export class TaskReads {
     // The worker counts the turn, when it evaluates the batch.
     await nextQueryTurn(signal, 0);
     const { done, value } = await stream.next().catch(this.#fail);
-    return { series: packSeries(done ? [] : value, transfer, meter), hasMore: !done };
+    const warnings = [...this.#warnings];
+    this.#warnings.clear();
+    return { warnings, series: packSeries(done ? [] : value, transfer, meter), hasMore: !done };
   }
 
   close(readId: number, damage: readonly string[]): void {

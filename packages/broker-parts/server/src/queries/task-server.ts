@@ -119,7 +119,7 @@ export class TaskServer {
     wanted: SelectRequest,
     method: "select" | "lend",
   ): AsyncGenerator<readonly SeriesSamples[]> {
-    const { signal: _signal, memory: _memory, ...request } = wanted;
+    const { signal: _signal, memory: _memory, warn, ...request } = wanted;
     const id = { taskId, readId: ++this.#lastReadId };
     const opened = await this.#calls.call("openRead", { ...id, request });
     let damage: readonly string[] = [];
@@ -131,7 +131,10 @@ export class TaskServer {
         return;
       }
       if (shard !== undefined) throw new Error("only a snapshot can be read in shards");
-      for await (const { series } of prefetched(opened, () => this.#calls.call("continueRead", id))) {
+      for await (const { series, warnings } of prefetched(opened, () =>
+        this.#calls.call("continueRead", id),
+      )) {
+        for (const warning of warnings) warn?.(warning);
         yield await unpackSeries(series, cancel.signal);
         meter.release(packedBytes(series));
       }

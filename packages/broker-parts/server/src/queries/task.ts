@@ -1,4 +1,5 @@
 import type { QueryNotes, QueryOptions, QueryRange, SeriesSource, SeriesValues } from "@mon/promql";
+import { runBytes } from "@mon/promql/internal";
 import type { SeriesSubset } from "@mon/store";
 
 export interface PromqlInput {
@@ -41,6 +42,7 @@ export interface TaskResult<Value> {
 export function resultBytes(series: readonly SeriesValues[]): number {
   const seriesBytes = 1_024;
   let bytes = seriesBytes;
-  for (const { timestampsMs } of series) bytes += seriesBytes + 16 * timestampsMs.length;
+  for (const { timestampsMs, histograms } of series)
+    bytes += seriesBytes + 16 * timestampsMs.length + runBytes(histograms);
   return bytes;
 }

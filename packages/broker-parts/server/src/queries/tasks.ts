@@ -1,6 +1,8 @@
 /** The work that runs in a worker or on the main thread alike. A task reads only from its source, so it can be repeated. */
+
 import { nextQueryTurn } from "@mon/base/internal";
 import type { SeriesSamples, SeriesSource, SeriesValues } from "@mon/promql";
+import { histogramsIn } from "@mon/promql/internal";
 import { samplesIn } from "@mon/store";
 import { compareSeries } from "../changes/compare-task.ts";
 import { evaluateToJson, evaluateToSeries } from "./promql-tasks.ts";
@@ -71,7 +73,9 @@ export async function runTask<Name extends TaskName>(
     batches: AsyncIterable<readonly SeriesSamples[]>,
   ): AsyncGenerator<readonly SeriesSamples[]> {
     for await (const batch of batches) {
-      meter.countSamples(batch.reduce((sum, series) => sum + samplesIn(series), 0));
+      meter.countSamples(
+        batch.reduce((sum, series) => sum + samplesIn(series) + histogramsIn(series.histograms), 0),
+      );
       yield batch;
     }
   }

@@ -46,10 +46,12 @@ export interface ReadId {
 }
 
 export interface OpenRead extends ReadId {
-  readonly request: Omit<SelectRequest, "signal" | "memory">;
+  readonly request: Omit<SelectRequest, "signal" | "memory" | "warn">;
 }
 
 export interface Batch {
+  /** The warnings of the source since the previous batch. */
+  readonly warnings: readonly string[];
   readonly series: PackedSeries;
   readonly hasMore: boolean;
 }
