@@ -1,9 +1,9 @@
 import { hash } from "node:crypto";
-import { type FSWatcher, watch } from "node:fs";
-import { open, stat } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import path from "node:path";
 import type { AddressRefusal, ListedHost } from "@mon/hostmgr/hosts";
 import { HostIoError } from "./errors.ts";
+import { FolderWatch, fileVersionOf } from "./folder-watch.ts";
 import { type HostFileReading, hostFileProblemText, readHostFile } from "./host-file-text.ts";
 
 /** The file, and the callbacks. */
@@ -38,11 +38,7 @@ const quietMs = 50;
  */
 export class HostFile {
   readonly #options: HostFileOptions;
-  readonly #folder: string;
-  readonly #name: string;
-  #watcher: FSWatcher | undefined;
-  /** Device and inode of the watched folder, which may be replaced by another one. */
-  #watched = "";
+  readonly #watch: FolderWatch;
   #poll: NodeJS.Timeout | undefined;
   #soon: NodeJS.Timeout | undefined;
   #mark = "";
@@ -57,8 +53,7 @@ export class HostFile {
 
   constructor(options: HostFileOptions) {
     this.#options = options;
-    this.#folder = path.dirname(path.resolve(options.file));
-    this.#name = path.basename(options.file);
+    this.#watch = new FolderWatch(path.dirname(path.resolve(options.file)), (name) => this.#onEvent(name));
   }
 
   /** Why the last valid list is still in use; empty when the file is valid. */
@@ -83,8 +78,7 @@ export class HostFile {
     this.#state = "stopped";
     clearInterval(this.#poll);
     clearTimeout(this.#soon);
-    this.#watcher?.close();
-    this.#watcher = undefined;
+    this.#watch.close();
     await this.#reading;
   }
 
@@ -108,7 +102,7 @@ export class HostFile {
   }
 
   async #read(): Promise<void> {
-    await this.#rewatch();
+    await this.#watch.renew();
     let content: Buffer | undefined;
     try {
       content = await this.#changed();
@@ -135,11 +129,11 @@ export class HostFile {
     const handle = await open(this.#options.file, "r");
     try {
       // Read the metadata first, so that the next check notices a write during the read.
-      const { dev, ino, size, mtimeNs, ctimeNs } = await handle.stat({ bigint: true });
-      const mark = [dev, ino, size, mtimeNs, ctimeNs].join(" ");
+      const stats = await handle.stat({ bigint: true });
+      const mark = fileVersionOf(stats);
       if (mark === this.#mark && !isChanged) return undefined;
-      if (size > fileBytesMax)
-        throw new RangeError(`the file has ${size} bytes, and at most ${fileBytesMax} are read`);
+      if (stats.size > fileBytesMax)
+        throw new RangeError(`the file has ${stats.size} bytes, and at most ${fileBytesMax} are read`);
       const bytes = await handle.readFile();
       this.#mark = mark;
       const content = hash("sha256", bytes);
@@ -161,33 +155,12 @@ export class HostFile {
     this.#options.onFault(fault);
   }
 
-  /** Watches the folder, or the one that has replaced it. */
-  async #rewatch(): Promise<void> {
-    const folder = await stat(this.#folder, { bigint: true }).then(
-      ({ dev, ino }) => `${dev} ${ino}`,
-      () => "",
-    );
-    if (this.#state !== "watching" || (folder === this.#watched && this.#watcher !== undefined)) return;
-    this.#watcher?.close();
-    this.#watcher = undefined;
-    this.#watched = folder;
-    if (folder === "") return;
-    try {
-      const watcher = watch(this.#folder, { persistent: false }, (_, name) => {
-        // An event for another file also triggers a check, since it may have changed a symlink's target. Only an event for the
-        // file itself forces a read.
-        if (name === this.#name) this.#isChanged = true;
-        clearTimeout(this.#soon);
-        this.#soon = setTimeout(() => void this.#check(), quietMs);
-        this.#soon.unref();
-      });
-      this.#watcher = watcher;
-      watcher.on("error", () => {
-        watcher.close();
-        if (this.#watcher === watcher) this.#watcher = undefined;
-      });
-    } catch {
-      // The system's limit on watches is reached. Polling still detects changes.
-    }
+  #onEvent(name: string | null): void {
+    // An event for another file also triggers a check, since it may have changed a symlink's target. Only an event for the
+    // file itself forces a read.
+    if (name === path.basename(this.#options.file)) this.#isChanged = true;
+    clearTimeout(this.#soon);
+    this.#soon = setTimeout(() => void this.#check(), quietMs);
+    this.#soon.unref();
   }
 }

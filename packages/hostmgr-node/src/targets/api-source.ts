@@ -1,0 +1,20 @@
+import type { Clock } from "@mon/base";
+import { pollingSource, type TargetSink, type TargetSource } from "@mon/hostmgr/targets";
+import { type ApiEndpoint, JsonApi } from "./json-api.ts";
+
+/** Creates a source that polls an HTTP API, and keeps its connections while it runs. */
+export function apiSource(
+  options: ApiEndpoint & { readonly clock: Clock; readonly intervalMs: number },
+  refresh: (api: JsonApi, sink: TargetSink, signal: AbortSignal) => Promise<void>,
+): TargetSource {
+  return {
+    async run(sink, signal) {
+      const api = new JsonApi(options, options.clock);
+      try {
+        await pollingSource(options, () => refresh(api, sink, signal)).run(sink, signal);
+      } finally {
+        api.close();
+      }
+    },
+  };
+}
