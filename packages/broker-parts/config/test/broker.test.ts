@@ -142,6 +142,8 @@ describe("the broker's configuration", () => {
         alertmanagerAuth: { servers: [], username: undefined, password: undefined, bearerToken: undefined },
         groupBy: ["alertname"],
         groupWaitMs: 30_000,
+        externalLabels: [],
+        alertmanagerConfig: undefined,
         groupIntervalMs: 300_000,
         repeatIntervalMs: 14_400_000,
         webhook: {

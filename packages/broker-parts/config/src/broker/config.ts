@@ -256,6 +256,10 @@ export interface AlertsConfig extends ReceiversConfig {
   readonly everyMs: number;
   /** The base URL of links in messages. Defaults to the broker's own address. */
   readonly externalUrl: string | undefined;
+  /** Labels for outgoing alerts, each as `name=value`. */
+  readonly externalLabels?: readonly string[];
+  /** The path of an Alertmanager's configuration file. */
+  readonly alertmanagerConfig?: string | undefined;
   readonly log: boolean;
   readonly alertmanagers: readonly string[];
   readonly alertmanagerAuth?: AlertmanagerAuthConfig;

@@ -4,7 +4,7 @@ import type { Keys } from "../../schema.ts";
 import { day, minute, second } from "../../units.ts";
 import { boolean, duration, list, text } from "../../value-type.ts";
 import type { AlertsConfig } from "../config.ts";
-import { folder, httpUrl, isPlainUrl } from "../values.ts";
+import { folder, httpUrl, isPlainUrl, path } from "../values.ts";
 import { httpCredentialsKeys } from "./http-credentials.ts";
 import { receiversKeys } from "./receivers.ts";
 
@@ -21,6 +21,7 @@ const alertmanagerUrls = list(
     .overwrite((url) => url.replace(/[?#].*/s, "")),
   { of: "URLs", itemsMax: 16 },
 );
+const labelPair = "a label such as region=eu";
 const labelName = "the name of a label";
 
 export const alertsKeys: Keys<AlertsConfig> = {
@@ -44,6 +45,25 @@ export const alertsKeys: Keys<AlertsConfig> = {
     optional: "the broker's own address",
     restart: false,
     description: "URL at which users reach the console, for links in messages and `{{ externalURL }}`.",
+  }),
+  externalLabels: key(
+    list(z.string({ error: labelPair }).regex(/^[^=]{1,128}=.{0,1024}$/s, { error: labelPair }), {
+      of: "labels",
+      itemsMax: 64,
+    }),
+    {
+      default: [],
+      restart: false,
+      description:
+        "Labels such as `region=eu`, which outgoing alerts get unless they have their own. Stored series do not get them.",
+    },
+  ),
+  alertmanagerConfig: key(path, {
+    optional: "only the receivers below",
+    flag: "--alertmanager-config <file>",
+    restart: false,
+    description:
+      "An `alertmanager.yml` with routes and receivers, which is reloaded when it changes. Give all brokers the same file.",
   }),
   log: key(boolean(), {
     default: true,
