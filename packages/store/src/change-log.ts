@@ -4,6 +4,8 @@ import type { Fragment } from "./fragment/fragment.ts";
 export const stretchMs = 300_000;
 /** The maximum number of buckets, which cover 57 days. Above it, everything counts as changed. */
 export const stretchesMax = 16_384;
+/** The precision and the number of the lower bounds. With samples that arrive on time, they cover the last hour. */
+const bounds = { ms: 10_000, countMax: 360 } as const;
 
 /**
  * Tracks which time ranges of a store have changed, so that cached query results can be invalidated. Each change has a sequence
@@ -15,12 +17,19 @@ export class ChangeLog {
   /** The number of the last change that may have affected all samples. */
   #lastOfAll = 0;
   readonly #lastOfStretch = new Map<number, number>();
+  /**
+   * Ascending in both fields. No change after that of the previous entry has touched a sample before `startMs`. This keeps the steps at
+   * the start of the current bucket valid while new samples arrive.
+   */
+  readonly #lowerBounds: { change: number; readonly startMs: number }[] = [];
 
   /** Records that samples were added or removed. Call it after reads can see the change, and before it is acknowledged. */
   note(samples: Iterable<Pick<Fragment, "timestampMs" | "columns">>): void {
     const change = ++this.last;
     let noted = Number.NaN;
+    let firstMs = Number.POSITIVE_INFINITY;
     const noteAt = (timestampMs: number): void => {
+      if (timestampMs < firstMs) firstMs = timestampMs;
       const stretch = Math.floor(timestampMs / stretchMs);
       if (stretch !== noted) this.#lastOfStretch.set(stretch, change);
       noted = stretch;
@@ -30,6 +39,15 @@ export class ChangeLog {
       else columns.timestampsMs.forEach(noteAt);
     }
     if (this.#lastOfStretch.size > stretchesMax) this.noteAll();
+    else this.#addBound(change, Math.floor(firstMs / bounds.ms) * bounds.ms);
+  }
+
+  #addBound(change: number, startMs: number): void {
+    const all = this.#lowerBounds;
+    while (all.length > 0 && all.at(-1)!.startMs >= startMs) all.pop();
+    all.push({ change, startMs });
+    // The oldest bound also holds for the changes of the next one.
+    if (all.length > bounds.countMax) all[0]!.change = all.splice(1, 1)[0]!.change;
   }
 
   /** Notes that anything may have changed. */
@@ -59,6 +77,7 @@ export class ChangeLog {
       const begin = stretch * stretchMs;
       if (last > change && begin <= endMs && begin + stretchMs > startMs) first = Math.min(first, begin);
     }
-    return Math.max(first, startMs);
+    const boundMs = this.#lowerBounds.find((bound) => bound.change > change)?.startMs ?? startMs;
+    return boundMs > endMs ? Number.POSITIVE_INFINITY : Math.max(first, boundMs, startMs);
   }
 }
