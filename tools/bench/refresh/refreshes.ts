@@ -24,8 +24,6 @@ interface Total {
 
 const hourMs = 3_600_000;
 const pauseMs = 5_000;
-/** A query that names its look-back bypasses the cache, even if it names the default. */
-const uncached = "&lookback_delta=5m";
 
 /** Times the questions that cover the whole history, and returns the results as Markdown. @throws if a cached value is wrong */
 export async function measureRefreshes(run: RefreshRun): Promise<string> {
@@ -48,7 +46,7 @@ export async function measureRefreshes(run: RefreshRun): Promise<string> {
     scrapeLive(writerUrl, live, ended.signal),
   ]);
   for (const url of questions.flatMap((question) => urlsOf(readerUrl, question))) {
-    const [cached, computed] = [await get(url), await get(url + uncached)].map(valuesOfResponse);
+    const [cached, computed] = [await get(url), await get(uncached(url))].map(valuesOfResponse);
     const { values, different } = differenceOf(computed!, cached!, 1e-9);
     if (values === 0 || different > 0)
       throw new Error(`${different} of ${values} cached values are wrong: ${url}`);
@@ -68,8 +66,7 @@ async function timeRounds(
     await delay(pauseMs);
     const urls = questions.map((question) => urlsOf(readerUrl, question));
     for (const [i, total] of totals.entries()) total.cachedMs += await timeOf(urls[i]!);
-    for (const [i, total] of totals.entries())
-      total.uncachedMs += await timeOf(urls[i]!.map((url) => url + uncached));
+    for (const [i, total] of totals.entries()) total.uncachedMs += await timeOf(urls[i]!.map(uncached));
   }
   return totals;
 }
@@ -83,6 +80,14 @@ function urlsOf(baseUrl: string, { requests }: Question): string[] {
     const endMs = Math.ceil(Date.now() / stepMs) * stepMs;
     return baseUrl + pathOf({ ...request, range: { startMs: endMs - steps * stepMs, endMs, stepMs } });
   });
+}
+
+/**
+ * A query that names its look-back bypasses the cache, even if it names the default. The space gives it another text, because a broker
+ * chooses the thread of a query by how long the same text took before.
+ */
+function uncached(url: string): string {
+  return `${url.replace("?query=", "?query=+")}&lookback_delta=5m`;
 }
 
 async function timeOf(urls: readonly string[]): Promise<number> {
