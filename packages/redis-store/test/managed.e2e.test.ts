@@ -68,16 +68,21 @@ describe.each(["rename-command", "an ACL"])("commands that are blocked by %s", (
   });
 });
 
-it.each(layouts)("an open store of the %s layout is unavailable while EVAL is blocked", async (layout) => {
-  await using deployment = await startDeployment("standalone");
-  const store = storeOf(deployment, layout);
-  await store.open();
-  const unavailable = async () => (await store.stats()).unavailable;
-  await admin(deployment.servers[0]!, "ACL", "SETUSER", "default", "-eval");
-  await expect.poll(unavailable, waiting).toContain("refuses EVAL");
-  await admin(deployment.servers[0]!, "ACL", "SETUSER", "default", "+eval");
-  await expect.poll(unavailable, waiting).toBeUndefined();
-});
+it.each(layouts)(
+  "an open store of the %s layout is unavailable while EVAL or HSET is blocked",
+  async (layout) => {
+    await using deployment = await startDeployment("standalone");
+    const store = storeOf(deployment, layout);
+    await store.open();
+    const unavailable = async () => (await store.stats()).unavailable;
+    await admin(deployment.servers[0]!, "ACL", "SETUSER", "default", "-eval");
+    await expect.poll(unavailable, waiting).toContain("refuses EVAL");
+    await admin(deployment.servers[0]!, "ACL", "SETUSER", "default", "+eval", "-hset");
+    await expect.poll(unavailable, waiting).toMatch(/refuses writes .* to run HSET/);
+    await admin(deployment.servers[0]!, "ACL", "SETUSER", "default", "+hset");
+    await expect.poll(unavailable, waiting).toBeUndefined();
+  },
+);
 
 it("both layouts work on a cluster whose nodes announce no endpoints", async () => {
   const directives = { "cluster-preferred-endpoint-type": "unknown-endpoint" };
