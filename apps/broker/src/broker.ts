@@ -169,6 +169,7 @@ export class Broker {
           ingestion.descriptions.routes(router, gate);
           queries.usage.routes(router, gate);
           queries.activity.routes(router, gate);
+          this.#parts.hosts.targets.peerRoutes(router, gate);
         },
       },
       certificates: {

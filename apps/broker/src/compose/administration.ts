@@ -132,6 +132,7 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
     alerts: () => deps.alerts.firing(),
     limitedHosts: () => deps.queries.usage.limitedHosts(),
     rejections: () => deps.hosts.node.watch.rejections.summary(),
+    scrapeProblems: () => deps.hosts.targets.problems(),
     clusterId: () => cluster?.state.clusterId ?? "",
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
   });

@@ -1,5 +1,6 @@
 import { HostNode } from "@mon/host-watch";
 import { Liveness } from "@mon/server";
+import { TargetNode } from "@mon/server/internal";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Ingestion } from "./ingestion.ts";
@@ -11,6 +12,8 @@ export interface Hosts {
   readonly node: HostNode;
   /** Receives the heartbeats of agents. */
   readonly liveness: Liveness;
+  /** The scrape targets of agents. */
+  readonly targets: TargetNode;
 }
 
 interface HostsDeps {
@@ -37,5 +40,6 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     file: fileOf("hosts.jsonl"),
     intake: () => ingestion.intake,
   });
-  return { node, liveness };
+  const targets = new TargetNode({ cluster, monotonicNow: time.knownClock.monotonicNow });
+  return { node, liveness, targets };
 }

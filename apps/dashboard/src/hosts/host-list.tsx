@@ -52,7 +52,12 @@ export function HostList(): VNode {
           </span>
         }
         description={usage.data?.isMean && t.means(format.interval(time.interval()))}
-        actions={addHost}
+        actions={
+          <>
+            <ButtonLink to="/targets">{t.targets}</ButtonLink>
+            {addHost}
+          </>
+        }
       />
       <Loaded query={status}>
         {({ fleet }) => (

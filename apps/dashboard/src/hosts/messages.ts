@@ -4,6 +4,7 @@ const n = (count: number): string => count.toLocaleString("en");
 
 const en = {
   hosts: "Hosts",
+  targets: "Scrape targets",
   count: (count: number): string => `${n(count)} ${count === 1 ? "host" : "hosts"}`,
   countOf: (count: number, all: number): string => `${n(count)} of ${n(all)} hosts`,
   cut: (count: number, all: number): string =>
@@ -135,6 +136,7 @@ export const messages: Catalogue<HostMessages> = {
   en,
   zh: {
     hosts: "主机",
+    targets: "抓取目标",
     count: (count) => `${n(count)} 台主机`,
     countOf: (count, all) => `${n(count)} / ${n(all)} 台主机`,
     cut: (count, all) => `共 ${n(all)} 台主机，仅列出 ${n(count)} 台，异常主机优先。`,

@@ -147,6 +147,7 @@ export const messages: Catalogue<OverviewMessages> = {
       broker_isolated: "此 Broker 与其他 Broker 和主机均已失联",
       hosts_unheard: "收不到任何上报",
       hosts_mixed: "多台机器使用同一主机名",
+      hosts_scraping: "Agent 的抓取配置或服务发现出现问题",
       hosts_series_limit: "主机的序列数已达上限",
       rule_file: "规则文件有误",
       alert_delivery: "告警通知发送失败",

@@ -64,6 +64,7 @@ const LISTED_ELSEWHERE = [
 /** Where each kind of finding is explained. All other kinds concern the cluster. */
 const PLACES: readonly (readonly [kinds: RegExp, area: Problem["area"], to: string])[] = [
   [/^(hosts_unheard|hosts_mixed|host_list)$/, "hosts", "/hosts"],
+  [/^hosts_scraping$/, "hosts", "/targets"],
   [/^rule_file$/, "alerts", "/alerts/rules"],
   [/^alert_delivery$/, "alerts", "/alerts/deliveries"],
   [/^hosts_series_limit$/, "data", "/settings/storage"],

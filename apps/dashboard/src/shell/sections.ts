@@ -9,5 +9,6 @@ export function pathOfSection(section: Section): string {
 
 /** Returns the entry of the navigation to which a path belongs. */
 export function sectionOf([first = "overview"]: readonly string[]): Section | undefined {
+  if (first === "targets") return "hosts";
   return first === "changes" ? "explore" : SECTIONS.find((section) => section === first);
 }

@@ -8,6 +8,7 @@ import { HostsView } from "../hosts/hosts-view.tsx";
 import { useMessages } from "../i18n/language.ts";
 import { OverviewView } from "../overview/overview-view.tsx";
 import { SettingsView } from "../settings/settings-view.tsx";
+import { TargetsView } from "../targets/targets-view.tsx";
 import { Button } from "../ui/button.tsx";
 import { EmptyState } from "../ui/states.tsx";
 import { messages } from "./messages.ts";
@@ -18,6 +19,7 @@ import { useRoute } from "./router.ts";
 const VIEWS = new Map<string, FunctionComponent>([
   ["", OverviewView],
   ["hosts", HostsView],
+  ["targets", TargetsView],
   ["explore", ExploreView],
   ["changes", ChangesView],
   ["alerts", AlertsView],

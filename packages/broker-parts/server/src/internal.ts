@@ -15,3 +15,4 @@ export { FailedWrites } from "./rejections/failed-writes.ts";
 export { RejectionFile } from "./rejections/rejection-file.ts";
 export { addRejectionMetrics } from "./rejections/rejection-metrics.ts";
 export { callOf, runQuery } from "./services/guarded-query.ts";
+export { TargetNode } from "./targets/target-node.ts";

@@ -68,17 +68,18 @@ export class Lifecycle {
     this.#draining.abort();
   }
 
-  /** Computes the broker's health. Firing alerts, hosts at a series limit and rejections become findings, but do not change its state. */
+  /** Computes the broker's health. The arguments become findings, but do not change its state. */
   async health(
     alerts: readonly AlertFacts[] = [],
     limitedHosts: HealthFacts["limitedHosts"] = [],
     rejections: HealthFacts["rejections"] = [],
+    scrapeProblems: readonly string[] = [],
   ): Promise<Health> {
     if (this.#phase === "starting")
       return transientHealth("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
     if (this.#phase === "draining") return transientHealth("draining", "stopping");
     const store = await this.#store.stats();
-    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections };
+    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections, scrapeProblems };
     const findings = findingsFrom(facts);
     const problems = findings
       .filter(

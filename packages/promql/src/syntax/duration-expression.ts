@@ -1,8 +1,9 @@
 /// <reference path="./grammar.d.ts" />
+import { formatDuration } from "@mon/base";
 import type { SyntaxNode } from "@prometheus-io/lezer-promql";
 import { invalidAt } from "../errors.ts";
 import type { DurationExpression } from "./expression.ts";
-import { formatDuration, formatNumber, parseDuration, parseNumber } from "./literals.ts";
+import { formatNumber, parseDuration, parseNumber } from "./literals.ts";
 import { levelsMax, tooManyLevels } from "./syntax-error.ts";
 import { childrenOf } from "./syntax-tree.ts";
 

@@ -1,6 +1,7 @@
+import { formatDuration } from "@mon/base";
 import type { Binary, Expression, Grouping, LabelMatcher, Subquery, TimeShift } from "./expression.ts";
 import { operatorText } from "./expression-kind.ts";
-import { formatDuration, formatLabelName, formatNumber } from "./literals.ts";
+import { formatLabelName, formatNumber } from "./literals.ts";
 
 /** Expressions longer than this are split over several lines. */
 const lineLengthMax = 100;

@@ -20,22 +20,6 @@ export function parseDuration(text: string): number | undefined {
   return durationMs;
 }
 
-/** Writes a duration as Prometheus does: `1h30m`, with the largest units first. */
-export function formatDuration(durationMs: number): string {
-  if (durationMs === 0) return "0s";
-  // Weeks and years are used only if they divide the duration evenly, because `90d` is easier to read than `12w6d`.
-  let rest = Math.abs(durationMs);
-  let text = durationMs < 0 ? "-" : "";
-  for (const unit of ["y", "w", "d", "h", "m", "s", "ms"]) {
-    const unitMs = unitsMs[unit]!;
-    if ((unit === "y" || unit === "w") && rest % unitMs !== 0) continue;
-    const count = Math.floor(rest / unitMs);
-    if (count > 0) text += `${count}${unit}`;
-    rest -= count * unitMs;
-  }
-  return text;
-}
-
 /** Parses a number literal: decimal, octal, hexadecimal, `Inf`, `NaN`, or a duration, which is converted to seconds. */
 export function parseNumber(text: string): number {
   const unsigned = text

@@ -43,3 +43,18 @@ export function parseDuration(text: string, { isStrict = false }: DurationOption
   const ms = Number(wholeMs) + Math.round(fractionMs);
   return Number.isSafeInteger(ms) ? ms : undefined;
 }
+
+/** Writes a duration as Prometheus does: `1h30m`, with the largest units first. */
+export function formatDuration(durationMs: number): string {
+  if (durationMs === 0) return "0s";
+  // Weeks and years are used only if they divide the duration evenly, because `90d` is easier to read than `12w6d`.
+  let rest = Math.abs(durationMs);
+  let text = durationMs < 0 ? "-" : "";
+  for (const [unit, unitMs] of durationUnits) {
+    if ((unit === "y" || unit === "w") && rest % unitMs !== 0) continue;
+    const count = Math.floor(rest / unitMs);
+    if (count > 0) text += `${count}${unit}`;
+    rest -= count * unitMs;
+  }
+  return text;
+}

@@ -9,6 +9,6 @@ export { BufferPool, type BufferPoolOptions } from "./buffer-pool.ts";
 export { type Clock, monotonicNow, type Timer } from "./clock.ts";
 export { closestNames } from "./closest-names.ts";
 export { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
-export { type DurationOptions, durationUnits, parseDuration } from "./duration.ts";
+export { type DurationOptions, durationUnits, formatDuration, parseDuration } from "./duration.ts";
 export { freeBuffer, freeIfWhole } from "./free-buffer.ts";
 export { sleep } from "./sleep.ts";

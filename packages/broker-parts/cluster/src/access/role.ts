@@ -65,6 +65,8 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ),
   ["GET /api/v1/rules", readers],
   ["GET /api/v1/alerts", readers],
+  ["GET /api/v1/targets", readers],
+  ["GET /api/v1/scrape_pools", readers],
 ];
 
 /** The roles that may call each operation (`package.Service/Method` or `GET /path`). Unlisted operations are refused. */
@@ -91,6 +93,8 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.ChangeService/FindChanges", readers],
   ["mon.v1.QueryActivityService/ListQueries", readers],
   ["mon.v1.QueryActivityService/CancelQuery", admins],
+  ["mon.v1.TargetService/ReportTargets", agents],
+  ["mon.v1.TargetService/ListTargets", readers],
   ["mon.v1.AccessService/GetCaller", "anyone"],
   ["mon.v1.AccessService/GetEndpoints", readers],
   ["mon.v1.AdminService/Status", readers],
@@ -198,6 +202,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.UsagePeerService/ListLimitedHosts", peers],
   ["mon.v1.QueryActivityPeerService/ListOwnQueries", peers],
   ["mon.v1.QueryActivityPeerService/CancelOwnQuery", peers],
+  ["mon.v1.TargetPeerService/ListOwnTargets", peers],
   ["mon.v1.ConfigPeerService/ValidateConfig", peers],
   ["mon.v1.ConfigPeerService/GetOwnConfig", peers],
   ["mon.v1.HostPeerService/TellOfHosts", peers],

@@ -25,6 +25,8 @@ export interface HealthFacts {
   readonly limitedHosts?: readonly LimitedHostFacts[] | undefined;
   /** The summaries of the rejection logs of all brokers. */
   readonly rejections?: readonly RejectionEntry[] | undefined;
+  /** The problems of agents with their scrape configuration and its discovery. */
+  readonly scrapeProblems?: readonly string[] | undefined;
   readonly config?: ConfigFacts | undefined;
   readonly backupFailure?: BackupFailureFacts | undefined;
   /** Retention reductions that are in their grace period, each with what is reduced, and how much will be deleted and when. */

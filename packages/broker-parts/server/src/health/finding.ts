@@ -33,6 +33,7 @@ export const findingKinds = [
   "hosts_alert",
   "hosts_mixed",
   "hosts_series_limit",
+  "hosts_scraping",
   "broker_alert",
   "rule_file",
   "alert_delivery",

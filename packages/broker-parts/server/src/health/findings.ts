@@ -27,6 +27,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...certificates.flatMap((certificate) => certificateFinding(certificate, nowMs) ?? []),
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
+    ...few("hosts_scraping", "warning", facts.scrapeProblems ?? [], "see the agent's log"),
     ...backupFindings(facts),
     ...deliveryFindings(facts),
     ...retentionFindings(facts),

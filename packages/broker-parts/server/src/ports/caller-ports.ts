@@ -18,6 +18,7 @@ import {
   QueryActivityService,
   QueryService,
   ScalingService,
+  TargetService,
   UsageService,
 } from "@mon/proto";
 import { Health, ServerReflection, ServerReflectionAlpha } from "@mon/proto/grpc";
@@ -50,6 +51,7 @@ export interface CallerServices {
   readonly export?: Handlers<typeof ExportService>;
   readonly usage?: Handlers<typeof UsageService>;
   readonly queryActivity?: Handlers<typeof QueryActivityService>;
+  readonly targets?: Handlers<typeof TargetService>;
   readonly access?: Handlers<typeof AccessService>;
   readonly changes?: Handlers<typeof ChangeService>;
   readonly hosts: Handlers<typeof HostService>;
@@ -141,6 +143,7 @@ const services = [
   UsageService,
   ChangeService,
   QueryActivityService,
+  TargetService,
 ];
 /** Services with small messages. On the HTTP port they are limited by `httpBodyBytesMax`. */
 const smallServices = [
@@ -323,6 +326,7 @@ function addServices(
     metadata,
     usage,
     queryActivity,
+    targets,
     changes,
     hosts,
     access,
@@ -338,6 +342,7 @@ function addServices(
   if (metadata !== undefined) router.service(MetadataService, metadata);
   if (usage !== undefined) router.service(UsageService, usage);
   if (queryActivity !== undefined) router.service(QueryActivityService, queryActivity);
+  if (targets !== undefined) router.service(TargetService, targets);
   if (changes !== undefined) router.service(ChangeService, changes);
   router.service(HostService, hosts);
   if (fleet !== undefined) router.service(FleetService, fleet);

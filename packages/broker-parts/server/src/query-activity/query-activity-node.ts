@@ -1,26 +1,18 @@
-import { type Client, Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
+import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
 import { type QueryActivity, QueryActivityPeerService, type QueryActivityService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
 import { addGauges } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
+import { callPeers, type PeerCluster } from "../peer-calls.ts";
 import type { QueryRunner } from "../queries/query-runner.ts";
 import type { QueryList, QueryLog } from "./query-log.ts";
-
-type Peer = Client<typeof QueryActivityPeerService>;
-
-interface Cluster {
-  readonly nodeId: string;
-  readonly state: { readonly members: ReadonlyMap<string, { readonly state: string }> };
-  /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
-  peer(nodeId: string): { client(service: typeof QueryActivityPeerService): Peer };
-}
 
 export interface QueryActivityDeps {
   readonly runner: QueryRunner;
   readonly log: QueryLog;
   /** Undefined for a standalone broker. */
-  readonly cluster: Cluster | undefined;
+  readonly cluster: PeerCluster<typeof QueryActivityPeerService> | undefined;
 }
 
 const peerCall = { timeoutMs: 3_000 } as const;
@@ -59,8 +51,10 @@ export class QueryActivityNode {
   }
 
   async list(): Promise<QueryList> {
-    const { responses, failures } = await this.#callPeers((peer, nodeId) =>
-      peer.listOwnQueries({ nodeId }, peerCall),
+    const { responses, failures } = await callPeers(
+      this.#deps.cluster,
+      QueryActivityPeerService,
+      (peer, nodeId) => peer.listOwnQueries({ nodeId }, peerCall),
     );
     const lists = [this.#listOwn(), ...responses];
     return {
@@ -74,8 +68,10 @@ export class QueryActivityNode {
   async cancel(id: string): Promise<QueryActivity> {
     const own = this.#cancelOwn(id);
     if (own !== undefined) return own;
-    const { responses, failures } = await this.#callPeers((peer, nodeId) =>
-      peer.cancelOwnQuery({ nodeId, id }, peerCall),
+    const { responses, failures } = await callPeers(
+      this.#deps.cluster,
+      QueryActivityPeerService,
+      (peer, nodeId) => peer.cancelOwnQuery({ nodeId, id }, peerCall),
     );
     const [cancelled] = responses.flatMap(({ query }) => query ?? []);
     if (cancelled !== undefined) return cancelled;
@@ -127,31 +123,6 @@ export class QueryActivityNode {
     const query = [...this.#deps.runner.running].find((running) => running.id === id);
     query?.cancel("the query was cancelled by an admin");
     return query && this.#deps.log.describe(query);
-  }
-
-  async #callPeers<T>(
-    call: (peer: Peer, ownId: string) => Promise<T>,
-  ): Promise<{ responses: T[]; failures: string[] }> {
-    const { cluster } = this.#deps;
-    const responses: T[] = [];
-    const failures: string[] = [];
-    if (cluster === undefined) return { responses, failures };
-    await Promise.all(
-      Array.from(cluster.state.members, async ([id, { state }]) => {
-        if (id === cluster.nodeId || state === "left") return;
-        try {
-          responses.push(await call(cluster.peer(id).client(QueryActivityPeerService), cluster.nodeId));
-        } catch (error) {
-          const { code, rawMessage } = ConnectError.from(error);
-          failures.push(
-            code === Code.Unimplemented
-              ? `${id} runs an older release: finish the upgrade`
-              : `${id} did not respond: ${rawMessage}`,
-          );
-        }
-      }),
-    );
-    return { responses, failures: failures.sort() };
   }
 }
 

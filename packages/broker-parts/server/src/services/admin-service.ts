@@ -43,6 +43,8 @@ export interface AdminDeps {
   readonly limitedHosts?: () => Promise<readonly LimitedHostFacts[]>;
   /** The summaries of the rejection logs of all brokers. */
   readonly rejections?: () => Promise<readonly RejectionEntry[]>;
+  /** The problems of all agents that scrape. */
+  readonly scrapeProblems?: () => Promise<readonly string[]>;
   readonly stored: StoreStatus;
   readonly intake: Intake;
   /** The collisions that were noticed when samples arrived. */
@@ -76,12 +78,13 @@ export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof Adm
   return {
     async status() {
       const { identity, lifecycle, clock, availability } = deps;
-      const [alerts, limitedHosts, rejections] = await Promise.all([
+      const facts = await Promise.all([
         deps.alerts?.(),
         deps.limitedHosts?.(),
         deps.rejections?.(),
+        deps.scrapeProblems?.(),
       ]);
-      const { state, problems, findings, isReady } = await lifecycle.health(alerts, limitedHosts, rejections);
+      const { state, problems, findings, isReady } = await lifecycle.health(...facts);
       return {
         brokerId: identity.brokerId,
         version: identity.version,

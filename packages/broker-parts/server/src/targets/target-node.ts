@@ -1,0 +1,96 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
+import { type ScrapeAgent, TargetPeerService, type TargetService, TargetState } from "@mon/proto";
+import { connectionKey, type Routes } from "@mon/rpc";
+import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
+import { callPeers, type PeerCluster } from "../peer-calls.ts";
+import { type TargetList, targetRoutes } from "./target-routes.ts";
+import { agentKey, type TargetFilter, TargetTable } from "./target-table.ts";
+
+/** The dependencies of a {@link TargetNode}. */
+export interface TargetNodeDeps {
+  /** Undefined for a standalone broker. */
+  readonly cluster: PeerCluster<typeof TargetPeerService> | undefined;
+  readonly monotonicNow: () => number;
+}
+
+const noTargets: TargetFilter = { job: "", omitActive: true, omitDropped: true };
+/** How long to wait for other brokers. The status must stay quick while one of them hangs. */
+const timeoutsMs = { list: 5_000, status: 500 } as const;
+
+/** Receives the scrape targets of this broker's agents, and lists those of the whole cluster. */
+export class TargetNode {
+  readonly #cluster: TargetNodeDeps["cluster"];
+  readonly #table: TargetTable;
+
+  constructor({ cluster, monotonicNow }: TargetNodeDeps) {
+    this.#cluster = cluster;
+    this.#table = new TargetTable({ monotonicNow, nextTurn });
+  }
+
+  /** `mon.v1.TargetService`. */
+  get service(): ServiceImpl<typeof TargetService> {
+    return {
+      reportTargets: ({ agent, part, hasMore }, { values }) => {
+        if (!agent?.hostId) throw new ConnectError("missing agent.host_id", Code.InvalidArgument);
+        values.get(connectionKey).caller?.assertHost(agent.hostId);
+        this.#table.add(agent, { part, hasMore });
+        return {};
+      },
+      listTargets: (filter) => this.#list(filter, timeoutsMs.list),
+    };
+  }
+
+  /** Prometheus's `/api/v1/targets` and `/api/v1/scrape_pools`. */
+  get routes(): Routes {
+    return targetRoutes((filter) => this.#list(filter, timeoutsMs.list));
+  }
+
+  /** Returns the problems of all agents, for the status. */
+  async problems(): Promise<string[]> {
+    const { agents } = await this.#list(noTargets, timeoutsMs.status);
+    // An agent chose these strings, and they are printed on terminals.
+    return agents.flatMap(({ hostId, problems }) =>
+      problems.map((problem) => `agent ${hostId}: ${problem}`.slice(0, 1_000).replace(/\p{C}/gu, "?")),
+    );
+  }
+
+  /** Adds the service for other members to the peer port. */
+  peerRoutes(router: ConnectRouter, gate: MemberGate): void {
+    router.service(TargetPeerService, {
+      listOwnTargets: async ({ nodeId, filter }, context) => {
+        gate.assertMember(context, nodeId);
+        return { agents: await this.#table.list(filter ?? noTargets) };
+      },
+    });
+  }
+
+  async #list(filter: TargetFilter, timeoutMs: number): Promise<TargetList> {
+    const [own, { responses, failures }] = await Promise.all([
+      this.#table.list(filter),
+      callPeers(this.#cluster, TargetPeerService, (peer, nodeId) =>
+        peer.listOwnTargets({ nodeId, filter }, { timeoutMs }),
+      ),
+    ]);
+    // An agent that has moved is known to two brokers, and its newer report wins.
+    const all = [...own, ...responses.flatMap(({ agents }) => agents)].sort((a, b) =>
+      Number(a.reportedAtMs - b.reportedAtMs),
+    );
+    const agents = [...new Map(all.map((agent) => [agentKey(agent), agent])).values()]
+      .filter(({ jobs, problems }) => jobs.length + problems.length > 0)
+      .sort((a, b) => (agentKey(a) < agentKey(b) ? -1 : 1));
+    const omitted = filter.omitActive
+      ? 0
+      : agents.reduce((sum, agent) => sum + omittedCount(agent, filter.job), 0);
+    const cut = omitted > 0 ? [`the list is too long, and lacks ${omitted} of the targets`] : [];
+    return { agents, missing: [...failures, ...cut] };
+  }
+}
+
+function omittedCount({ jobs, targets }: ScrapeAgent, job: string): number {
+  const active = jobs.reduce(
+    (sum, { name, activeTargets }) => sum + (job === "" || name === job ? activeTargets : 0),
+    0,
+  );
+  return Math.max(0, active - targets.filter(({ state }) => state !== TargetState.DROPPED).length);
+}
