@@ -78,7 +78,7 @@ export class Agent {
     this.#register(signal);
     const summary = setInterval(() => log.info({ ledger: client.ledger }, "ledger"), summaryMs);
     await takeFirstReading(collection, intervalMs, signal);
-    const scraping = scraper?.run(signal);
+    const scraping = scraper?.run(client, signal);
     await everyInterval(intervalMs, signal, async () => {
       const report = await readMachine(collection, hostId);
       if (buffer !== undefined)

@@ -17,8 +17,7 @@ import { expositionOf } from "./exposition.ts";
 import { IdentityServer } from "./identity-server.ts";
 import { isJitless } from "./jitless.ts";
 import { collectorsOf } from "./platform.ts";
-import { scraperOf, targetsOf } from "./scrape/setup.ts";
-import type { Target } from "./scrape/target.ts";
+import type { ScraperFactory } from "./scrape/scraper.ts";
 import { type Settings, settingsFrom } from "./settings.ts";
 
 /** The number of reports to buffer in memory while no broker is reachable: about 80 minutes at an interval of 1 s. */
@@ -45,11 +44,11 @@ async function main(): Promise<number> {
   );
   let credentials: Credentials;
   let beaconSecret: string | undefined;
-  let targets: readonly Target[];
+  let createScraper: ScraperFactory | undefined;
   try {
     credentials = credentialsOf(settings);
     beaconSecret = beaconSecretOf(settings);
-    targets = await targetsOf(settings, log);
+    createScraper = await loadScraping(settings, log);
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     process.stderr.write(`error: ${error.message}\n`);
@@ -65,7 +64,7 @@ async function main(): Promise<number> {
       "the host name is not a valid host id; characters were replaced",
     );
   }
-  return run(settings, { ...credentials, beaconSecret }, targets, log);
+  return run(settings, { ...credentials, beaconSecret }, createScraper, log);
 }
 
 interface Secrets extends Credentials {
@@ -75,7 +74,7 @@ interface Secrets extends Credentials {
 async function run(
   settings: Settings,
   { beaconSecret, ...credentials }: Secrets,
-  targets: readonly Target[],
+  createScraper: ScraperFactory | undefined,
   log: Logger,
 ): Promise<number> {
   const { hostId, brokers, intervalMs, durability, task, json } = settings;
@@ -91,7 +90,7 @@ async function run(
       process.stdout.write(json ? `${JSON.stringify(report, null, 2)}\n` : expositionOf(report.samples));
     };
     print(await readMachine(collection, hostId));
-    await (await scraperOf(targets, { report: print }, log))?.once(signal);
+    await createScraper?.({ report: print }).once(signal);
     return exitCodes.ok;
   }
   // With `--once`, the agent has already waited for its report when it stops, so a longer timeout would not help.
@@ -118,16 +117,12 @@ async function run(
   const identityServer = settings.listen && new IdentityServer(settings.listen, { version, hostId });
   let connections = 0;
   client.on("connected", () => connections++);
-  const scraper = await scraperOf(
-    targets,
-    {
-      report: ({ encoded }) =>
-        buffer === undefined ? void client.reportEncoded(encoded) : buffer.send(encoded),
-      describe: (metrics) => client.describe(metrics),
-      connections: () => connections,
-    },
-    log,
-  );
+  const scraper = createScraper?.({
+    report: ({ encoded }) =>
+      buffer === undefined ? void client.reportEncoded(encoded) : buffer.send(encoded),
+    describe: (metrics) => client.describe(metrics),
+    connections: () => connections,
+  });
   if (scraper !== undefined && isJitless)
     log.warn(
       "scraping is several times slower with Node's --jitless: remove it from NODE_OPTIONS, or install the systemd unit again",
@@ -145,6 +140,7 @@ async function run(
     scraper,
   });
   if (task === "report") {
+    if (scraper !== undefined) reloadOnSignal(settings, () => scraper.reload());
     let port: number | undefined;
     try {
       port = await identityServer?.open();
@@ -171,6 +167,21 @@ async function run(
   const text = json ? JSON.stringify({ exitCode, summary, ledger: client.ledger }) : summary;
   (exitCode === exitCodes.ok || json ? process.stdout : process.stderr).write(`${text}\n`);
   return exitCode;
+}
+
+/** Most agents scrape nothing, so the code that does is imported only when it is needed. */
+async function loadScraping(settings: Settings, log: Logger): Promise<ScraperFactory | undefined> {
+  if ((settings.scrape[0] ?? settings.scrapeConfigFile ?? settings.prometheusConfigFile) === undefined)
+    return undefined;
+  const { prepareScraper } = await import("./scrape/scraper.ts");
+  return prepareScraper(settings, log);
+}
+
+/** Without a file, SIGHUP keeps its default action and ends the process when its terminal closes. */
+function reloadOnSignal({ prometheusConfigFile, scrapeConfigFile }: Settings, reload: () => void): void {
+  if ((prometheusConfigFile ?? scrapeConfigFile) !== undefined) process.on("SIGHUP", reload);
+  // `mon start` passes reloads on only after this message.
+  if (prometheusConfigFile !== undefined && process.connected) process.send?.("reloadable");
 }
 
 /** Starts sending beacons. A failure is only logged, because the agent can report without them. */

@@ -40,6 +40,8 @@ export interface Settings {
   readonly scrape: readonly URL[];
   /** A Prometheus configuration file with further targets. */
   readonly scrapeConfigFile: string | undefined;
+  /** The same, but the targets get exactly Prometheus's labels and defaults. */
+  readonly prometheusConfigFile: string | undefined;
   readonly task: "report" | "once" | "print";
   readonly json: boolean;
   readonly collectors: ReadonlySet<CollectorName>;
@@ -67,6 +69,7 @@ interface Flags {
   readonly beaconGroup: BeaconGroup;
   readonly scrape?: URL[];
   readonly scrapeConfig?: string;
+  readonly prometheusConfig?: string;
   readonly once?: boolean;
   readonly print?: boolean;
   readonly json?: boolean;
@@ -94,6 +97,7 @@ Examples:
   mon-agent --data-dir /var/lib/mon-agent          buffer on disk while no broker responds
   mon-agent --token-file agent.token               authenticate with a token
   mon-agent --scrape http://127.0.0.1:9100/metrics  also scrape node_exporter
+  mon-agent --prometheus-config prometheus.yml     scrape the targets of a Prometheus
   mon-agent --listen 0.0.0.0:7410                  let brokers find this agent by a network scan
   mon-agent --listen 0.0.0.0:7410 --beacon-secret-file beacon.secret
   mon-agent --print                                show what would be sent
@@ -145,9 +149,15 @@ export function settingsFrom(
         .argParser(collectUrls),
     )
     .addOption(
-      new Option("--scrape-config <file>", "scrape the static targets of this Prometheus configuration").env(
-        "MON_AGENT_SCRAPE_CONFIG",
-      ),
+      new Option("--prometheus-config <file>", "scrape the targets of this prometheus.yml; SIGHUP reloads it")
+        .env("MON_AGENT_PROMETHEUS_CONFIG")
+        .conflicts("scrapeConfig"),
+    )
+    .addOption(
+      new Option(
+        "--scrape-config <file>",
+        "the same, but the label instance names this host instead of localhost",
+      ).env("MON_AGENT_SCRAPE_CONFIG"),
     )
     .addOption(
       new Option("--listen <host:port>", "answer scans, so that brokers find this agent (default: off)")
@@ -253,6 +263,7 @@ function resolve(flags: Flags, token: string | undefined): Settings {
     beaconGroup: flags.beaconGroup,
     scrape: flags.scrape ?? [],
     scrapeConfigFile: flags.scrapeConfig,
+    prometheusConfigFile: flags.prometheusConfig,
     task,
     json: flags.json ?? false,
     collectors: chosenCollectors(flags.include, flags.exclude),

@@ -9,29 +9,32 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { gzipSync } from "node:zlib";
 import type { MetricDescription, ReportInput, SampleInput } from "@mon/client";
+import { ConfigSection } from "@mon/config-file/internal";
+import { readPrometheusConfig, staticTargets } from "@mon/prometheus-config";
 import { describe, expect, it, onTestFinished, test } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { targetsOfConfig } from "../src/scrape/scrape-config.ts";
-import { Scraper } from "../src/scrape/scraper.ts";
+import { TargetScraper } from "../src/scrape/target-scraper.ts";
 
 const exporter = resolve(import.meta.dirname, "../../../.mon/node-exporter/bin/prometheus-node-exporter");
 
 /** A scraper of one job. */
 class TestScraper {
-  readonly scraper: Scraper;
+  readonly scraper: TargetScraper;
+  keepsNonFinite = true;
   reports: ReportInput[] = [];
   described: MetricDescription[] = [];
   failure: string | undefined;
 
   constructor(address: string, fields = "", directory = ".") {
     const text = `scrape_configs: [{ job_name: j, static_configs: [{ targets: ['${address}'] }], ${fields} }]`;
-    this.scraper = new Scraper(targetsOfConfig(text, { ownHostId: "web-1", intervalMs: 15_000, directory }), {
+    const { jobs } = readPrometheusConfig(ConfigSection.parse(text, { directory }), {
+      ownHostId: "web-1",
+      scrapeOnly: { intervalMs: 15_000 },
+    });
+    this.scraper = new TargetScraper(jobs.flatMap(staticTargets)[0]!, {
       report: (report) => void this.reports.push(report),
       describe: (metrics) => void this.described.push(...metrics),
-      onFailed: (_, reason) => {
-        this.failure = reason;
-      },
     });
   }
 
@@ -42,8 +45,7 @@ class TestScraper {
   /** Scrapes once. Returns `up` and the exporter's samples as short lines, without the target's labels. */
   async scrape(): Promise<string[]> {
     this.reports = [];
-    this.failure = undefined;
-    await this.scraper.once(new AbortController().signal);
+    this.failure = (await this.scraper.scrape(new AbortController().signal, this.keepsNonFinite))?.failure;
     return this.samples
       .filter(({ name }) => !name.startsWith("scrape_"))
       .map(({ name, labels: { job: _, instance: __, ...labels } = {}, value, stale }) =>
@@ -119,7 +121,7 @@ describe("a stale marker", () => {
   it("replaces NaN and infinities only for a broker that rejects them", async () => {
     const target = await scraperFor(["a NaN\nb -Inf", "a NaN\nb -Inf"]);
     expect(await target.scrape()).toEqual(["a NaN", "b -Infinity", "up 1"]);
-    target.scraper.keepsNonFinite = false;
+    target.keepsNonFinite = false;
     expect(await target.scrape()).toEqual(["a stale", "b stale", "up 1"]);
   });
 });

@@ -1,7 +1,15 @@
 import { EventEmitter } from "node:events";
-import { createClient as createCalls } from "@connectrpc/connect";
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type Client, createClient as createCalls } from "@connectrpc/connect";
 import { monotonicNow, type Random } from "@mon/base";
-import { MetadataService, MonitorService, type RegisterResponse, type Rejection } from "@mon/proto";
+import {
+  MetadataService,
+  MonitorService,
+  type RegisterResponse,
+  type Rejection,
+  type ScrapeAgentSchema,
+  TargetService,
+} from "@mon/proto";
 import { BrokerRotation } from "./backoff.ts";
 import { type Clock, systemClock, systemRandom, type Timer } from "./clock.ts";
 import { BrokerConnection } from "./connection.ts";
@@ -17,6 +25,9 @@ import { RefusalPatience } from "./refusal-patience.ts";
 import { type AnySampleInput, type ReportInput, reportBytes } from "./report-bytes.ts";
 import { type DropReason, type EncodedReport, type Mark, type PushResult, ReportSession } from "./session.ts";
 import type { Settlement } from "./settlement.ts";
+
+/** A part of the list of an agent's scrape targets. */
+export type TargetReport = MessageInitShape<typeof ScrapeAgentSchema>;
 
 /** The state of a client. It advances in this order and never goes back. */
 export type ClientState = "idle" | "running" | "stopping" | "stopped";
@@ -88,6 +99,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   #state: ClientState = "idle";
   #broker: string | undefined;
   #link: Link | undefined;
+  #targetCalls: Client<typeof TargetService> | undefined;
   #followTimer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
   #stopping: Promise<void> | undefined;
@@ -255,6 +267,25 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   }
 
   /**
+   * Sends the list of a scraper's targets, which brokers serve at `/api/v1/targets`. The list is neither buffered nor retried, and nothing is
+   * sent while no broker is connected. Repeat the call at least once a minute, and after the event `connected`.
+   *
+   * @throws {ConnectError} if the broker refuses a part; UNIMPLEMENTED before version 0.3.0
+   */
+  async reportTargets(
+    parts: readonly TargetReport[],
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<void> {
+    const calls = this.#targetCalls;
+    const { headers, ackTimeoutMs: timeoutMs } = this.#options;
+    for (const [part, agent] of parts.entries())
+      await calls?.reportTargets(
+        { agent, part, hasMore: part < parts.length - 1 },
+        { ...options, headers, timeoutMs },
+      );
+  }
+
+  /**
    * Accepts no more reports, waits up to `stopTimeoutMs` for the outcomes of those in the buffer, drops the rest and closes the
    * connection. Never rejects; safe in every state, and a second call waits for the first.
    */
@@ -308,6 +339,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       this.#broker = undefined;
       this.#presence.disconnect();
       this.#descriptions.disconnect();
+      this.#targetCalls = undefined;
       this.#followTimer?.clear();
       if (end.why === "failed") this.#placement.shun(broker, monotonicNow(this.#clock));
       const isLast = signal.aborted || (this.#state === "stopping" && this.#session.bufferedReports === 0);
@@ -358,6 +390,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     const calls = createCalls(MetadataService, connection.transport);
     const options = { headers: this.#options.headers, timeoutMs: this.#options.ackTimeoutMs };
     this.#descriptions.connect((metrics) => calls.describeMetrics({ metrics }, options));
+    this.#targetCalls = createCalls(TargetService, connection.transport);
   }
 
   #callsOf(connection: BrokerConnection): PresenceCalls {

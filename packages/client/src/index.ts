@@ -15,6 +15,7 @@ export {
   createClient,
   MonClient,
   type MonClientEvents,
+  type TargetReport,
 } from "./client.ts";
 export type { Clock, Timer } from "./clock.ts";
 export type { MetricDescription } from "./descriptions.ts";

@@ -1,8 +1,8 @@
 import type { OutgoingHttpHeaders } from "node:http";
+import { formatDuration } from "@mon/base";
 import { HttpClient, redactedUrl } from "@mon/http-client";
-import { formatDuration } from "../duration.ts";
+import type { Target } from "@mon/prometheus-config";
 import { receiveBody } from "./body.ts";
-import type { Target } from "./target.ts";
 
 /** A target's response with status 200. */
 export interface ScrapeResponse {
@@ -43,6 +43,7 @@ export class MetricsEndpoint {
   /** Calls must not overlap. @throws if the request fails or times out, or the final status is not 200 */
   async request(stopped: AbortSignal): Promise<ScrapeResponse> {
     stopped.throwIfAborted();
+    if (this.#target.refusal !== undefined) throw new Error(this.#target.refusal);
     const { url, timeoutMs, limits } = this.#target;
     if (this.#abort.signal.aborted) this.#abort = new AbortController();
     const { signal } = this.#abort;

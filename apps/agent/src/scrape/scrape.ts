@@ -1,9 +1,9 @@
 import { type PrintedSample, parseSeries } from "@mon/base/exposition";
+import type { Target } from "@mon/prometheus-config";
 import type { ReportWriter } from "./scrape-reports.ts";
 import type { Line, Series, SeriesCache } from "./series-cache.ts";
 import { compareKeys, seriesKey } from "./series-key.ts";
 import { seriesLabels } from "./series-labels.ts";
-import type { Target } from "./target.ts";
 
 /** A sample with its own timestamp. */
 interface TimedSample {

@@ -1,48 +1,177 @@
-import { everyInterval } from "../rounds.ts";
-import type { Target } from "./target.ts";
-import { type ScrapeOutput, TargetScraper } from "./target-scraper.ts";
+import { hash } from "node:crypto";
+import { join, resolve } from "node:path";
+import { systemClock } from "@mon/base/node";
+import type { MonClient } from "@mon/client";
+import { createTargetSource } from "@mon/hostmgr-node/targets";
+import { redactedUrl } from "@mon/http-client";
+import type { Target } from "@mon/prometheus-config";
+import type { Logger } from "pino";
+import { LogLimiter } from "../log-limiter.ts";
+import { wait } from "../rounds.ts";
+import type { Settings } from "../settings.ts";
+import { KnownHosts } from "./known-hosts.ts";
+import { type LoadedPlan, loadPlan } from "./plan.ts";
+import { TargetManager, type TargetSnapshot } from "./target-manager.ts";
+import { TargetReporter } from "./target-reporter.ts";
+import type { ScrapeOutput, ScrapeResult } from "./target-scraper.ts";
 
-/** The callbacks through which a scraper delivers its results. */
-export interface ScraperDeps extends ScrapeOutput {
-  /** Called for each scrape that fails. */
-  readonly onFailed: (target: Target, reason: string) => void;
-  /** Called for each scrape with samples that were duplicates, out of order, or out of bounds. */
-  readonly onDiscarded?: (target: Target, samples: number) => void;
+/** Creates the scraper once its output exists. */
+export type ScraperFactory = (output: ScrapeOutput) => Scraper;
+
+/** The dependencies of a {@link Scraper}. */
+interface ScraperDeps {
+  readonly settings: Settings;
+  readonly output: ScrapeOutput;
+  readonly log: Logger;
 }
 
-/** Scrapes exporters as Prometheus does, and reports their samples. */
+/** The state of {@link Scraper.run}. */
+interface Running {
+  readonly client: MonClient;
+  readonly signal: AbortSignal;
+  /** Undefined without a data directory. */
+  readonly knownHosts: KnownHosts | undefined;
+}
+
+/** How long `--once` and `--print` wait for the first results of discovery. */
+const discoveryTimeoutMs = 10_000;
+
+/** Reads the configuration, so that an invalid one stops the agent before it starts. @throws {RangeError} that names the field */
+export function prepareScraper(settings: Settings, log: Logger): ScraperFactory {
+  const plan = loadPlan(settings, log);
+  return (output) => new Scraper(plan, { settings, output, log });
+}
+
+/** The scraping part of an agent: it runs the targets, reloads their configuration, and logs and reports their state. */
 export class Scraper {
   /** Whether NaN and infinities are reported as they are. Set it to false for a broker that rejects them: they then end their series. */
   keepsNonFinite = true;
-  readonly #states: readonly TargetScraper[];
   readonly #deps: ScraperDeps;
+  readonly #manager: TargetManager;
+  readonly #reporter: TargetReporter;
+  readonly #limiter = new LogLimiter();
+  #plan: LoadedPlan;
+  #reloadProblems: readonly string[] = [];
+  #running: Running | undefined;
 
-  constructor(targets: readonly Target[], deps: ScraperDeps) {
-    this.#states = targets.map((target) => new TargetScraper(target, deps));
+  constructor(plan: LoadedPlan, deps: ScraperDeps) {
+    const { settings, output, log } = deps;
+    this.#plan = plan;
     this.#deps = deps;
+    this.#manager = new TargetManager({
+      output,
+      clock: systemClock,
+      createSource: createTargetSource,
+      keepsNonFinite: () => this.keepsNonFinite,
+      onResult: (target, result, previous) => this.#noteResult(target, result, previous),
+      onSync: () => this.#noteSync(),
+    });
+    this.#reporter = new TargetReporter({
+      hostId: settings.hostId,
+      agentId: agentIdOf(settings),
+      snapshot: () => this.#snapshot(),
+      log,
+    });
   }
 
   /** Scrapes each target at its interval until the signal fires. */
-  async run(signal: AbortSignal): Promise<void> {
-    await Promise.all(
-      this.#states.map((state) => {
-        // Each target gets its own signal, because Node warns about more than ten listeners on one.
-        const stopped = AbortSignal.any([signal]);
-        return everyInterval(state.target.intervalMs, stopped, () => this.#scrape(state, stopped));
-      }),
-    );
+  async run(client: MonClient, signal: AbortSignal): Promise<void> {
+    const { settings, log } = this.#deps;
+    const onError = (err: unknown): void => log.warn({ err }, "cannot use the file of scraped hosts");
+    const knownHosts =
+      settings.dataDir === undefined
+        ? undefined
+        : new KnownHosts(join(settings.dataDir, "scraped-hosts.json"), onError);
+    await knownHosts?.load();
+    this.#running = { client, signal, knownHosts };
+    this.#manager.configure(this.#plan);
+    this.#manager.start();
+    await this.#reporter.run(client, signal);
+    await this.#manager.stop();
+    await knownHosts?.flushed();
   }
 
-  /** Scrapes each target once. */
+  /** Discovers the targets, and scrapes each once. */
   async once(signal: AbortSignal): Promise<void> {
-    await Promise.all(this.#states.map((state) => this.#scrape(state, AbortSignal.any([signal]))));
+    const manager = this.#manager;
+    manager.configure(this.#plan);
+    const deadlineMs = performance.now() + discoveryTimeoutMs;
+    while (manager.isPending && performance.now() < deadlineMs && !signal.aborted) await wait(20, signal);
+    if (manager.isPending)
+      this.#deps.log.warn("service discovery has not finished, so targets may be missing");
+    signal.addEventListener("abort", () => void manager.stop(), { once: true });
+    if (!signal.aborted) await manager.scrapeOnce();
+    await manager.stop();
   }
 
-  /** Never rejects: `up` says whether the scrape succeeded. */
-  async #scrape(state: TargetScraper, signal: AbortSignal): Promise<void> {
-    const result = await state.scrape(signal, this.keepsNonFinite);
-    if (result === undefined) return;
-    if (result.failure !== undefined) this.#deps.onFailed(state.target, result.failure);
-    if (result.discarded > 0) this.#deps.onDiscarded?.(state.target, result.discarded);
+  /** Reads the configuration again. If it is invalid, the previous one stays, and the brokers' status says so. */
+  reload(): void {
+    const { settings, log } = this.#deps;
+    this.#reporter.noteChange();
+    try {
+      this.#plan = loadPlan(settings, log);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      const message = "cannot reload the configuration; the previous one stays in force";
+      this.#reloadProblems = [`${message}: ${error.message}`];
+      log.error({ reason: error.message }, message);
+      return;
+    }
+    this.#reloadProblems = [];
+    if (this.#running?.signal.aborted === false) this.#manager.configure(this.#plan);
+    log.info({ jobs: this.#plan.jobs.length }, "configuration reloaded");
   }
+
+  #snapshot(): TargetSnapshot {
+    const { snapshot } = this.#manager;
+    return {
+      ...snapshot,
+      problems: [...this.#reloadProblems, ...snapshot.problems, ...this.#plan.unsupported],
+    };
+  }
+
+  #noteSync(): void {
+    this.#reporter.noteChange();
+    for (const problem of this.#manager.snapshot.problems)
+      if (this.#limiter.allows(problem, performance.now())) this.#deps.log.warn(problem);
+    if (this.#running !== undefined) this.#endFormerHosts(this.#running);
+  }
+
+  /** Brokers learn from a stale `up` that a host is no longer a target. */
+  #endFormerHosts({ client, knownHosts }: Running): void {
+    const targets = this.#manager.snapshot.active.map(({ target }) => target);
+    for (const { hostId, labels } of knownHosts?.update(targets, (job) => this.#manager.isComplete(job)) ??
+      [])
+      client.report({
+        hostId,
+        scraped: true,
+        samples: [{ name: "up", kind: "gauge", labels, value: Number.NaN, stale: true }],
+      });
+  }
+
+  #noteResult(
+    target: Target,
+    { failure, discarded }: ScrapeResult,
+    previous: ScrapeResult | undefined,
+  ): void {
+    if (previous === undefined || previous.failure !== failure) this.#reporter.noteChange();
+    if (failure !== undefined) this.#warn(target, { reason: failure }, "cannot scrape");
+    if (discarded > 0)
+      this.#warn(
+        target,
+        { samples: discarded },
+        "discarded samples that are duplicates, out of order, or have an implausible timestamp",
+      );
+  }
+
+  #warn({ url, jobName: job }: Target, fields: object, message: string): void {
+    if (this.#limiter.allows(`${message} ${job} ${url}`, performance.now()))
+      this.#deps.log.warn({ job, url: redactedUrl(url), ...fields }, message);
+  }
+}
+
+/** Derives an id from the flags, so that a restarted agent replaces its earlier report, and two agents of one host do not. */
+function agentIdOf({ prometheusConfigFile, scrapeConfigFile, scrape }: Settings): string {
+  const file = prometheusConfigFile ?? scrapeConfigFile;
+  return hash("sha256", JSON.stringify([file && resolve(file), scrape.map(redactedUrl)])).slice(0, 12);
 }

@@ -1,5 +1,5 @@
-import { type LabelSet, relabel, setLabel } from "./relabel.ts";
-import type { ScrapeLimits, Target } from "./target.ts";
+import type { ScrapeLimits, Target } from "@mon/prometheus-config";
+import { type LabelSet, relabel, setLabel } from "@mon/prometheus-config";
 
 /**
  * Returns the labels under which a scraped series is stored: the exporter's and the target's, after `metric_relabel_configs`.

@@ -1,11 +1,11 @@
 import type { MetricDescription } from "@mon/client";
+import type { Target } from "@mon/prometheus-config";
+import { isOpenMetrics } from "@mon/prometheus-config";
 import { LineReader } from "./lines.ts";
-import { isOpenMetrics } from "./protocols.ts";
 import { MetricsEndpoint } from "./request.ts";
 import { ownSeries, Scrape } from "./scrape.ts";
 import { ReportWriter, type ScrapeReport } from "./scrape-reports.ts";
 import { type Series, SeriesCache } from "./series-cache.ts";
-import type { Target } from "./target.ts";
 
 /** Receives the samples and the metadata of scrapes. */
 export interface ScrapeOutput {

@@ -1,5 +1,5 @@
-/** One less than the maximum length of a host id, so that the length fits into a one-byte varint. */
-const idLengthMax = 127;
+import { hostIdFromAddress } from "@mon/base/address";
+
 /** Maximum number of label values whose host id is cached. */
 const knownMax = 65_536;
 
@@ -19,21 +19,10 @@ export class HostNames {
   idOf(value: string): string {
     let id = this.#known.get(value);
     if (id === undefined) {
-      id = hostIdOf(value);
+      id = hostIdFromAddress(value);
       if (this.#known.size === knownMax) this.#known.clear();
       this.#known.set(value, id);
     }
     return id;
   }
-}
-
-function hostIdOf(value: string): string {
-  const [, host = value] = /^[a-z][a-z0-9+.-]*:\/\/(?:[^/@]*@)?([^/?#]+)/i.exec(value) ?? [];
-  // Strips the port. A bare IPv6 address does not match, so its last group is not mistaken for a port.
-  const [, name = host] = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/.exec(host) ?? [];
-  return name
-    .replace(/^[^A-Za-z0-9]+/, "")
-    .replace(/\]$/, "")
-    .replace(/[^A-Za-z0-9._-]/g, "-")
-    .slice(0, idLengthMax);
 }

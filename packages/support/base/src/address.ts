@@ -38,3 +38,18 @@ export function parseHostAndPort(text: string): HostAndPort | undefined {
 export function formatHostAndPort({ host, port }: HostAndPort): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
+
+/** One less than the maximum length of a host id, so that the length fits into a one-byte varint. */
+const idLengthMax = 127;
+
+/** Derives a host id from a name, an address with or without a port, or a URL. It is empty if the value has no letter or digit. */
+export function hostIdFromAddress(value: string): string {
+  const [, host = value] = /^[a-z][a-z0-9+.-]*:\/\/(?:[^/@]*@)?([^/?#]+)/i.exec(value) ?? [];
+  // Strips the port. A bare IPv6 address does not match, so its last group is not mistaken for a port.
+  const [, name = host] = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/.exec(host) ?? [];
+  return name
+    .replace(/^[^A-Za-z0-9]+/, "")
+    .replace(/\]$/, "")
+    .replace(/[^A-Za-z0-9._-]/g, "-")
+    .slice(0, idLengthMax);
+}

@@ -1,6 +1,6 @@
 import { unescape as decodePercent } from "node:querystring";
+import { hostIdFromAddress } from "@mon/base/address";
 import { type HttpClientConfig, redactedUrl } from "@mon/http-client";
-import { hostIdFromName } from "../host-id.ts";
 import { acceptHeader, type ScrapeProtocol } from "./protocols.ts";
 import { type RelabelRule, sortedLabels } from "./relabel.ts";
 
@@ -44,6 +44,8 @@ export interface Target extends JobSettings {
   readonly labels: Readonly<Record<string, string>>;
   readonly intervalMs: number;
   readonly timeoutMs: number;
+  /** If set, each scrape fails with this message, and no request is sent. */
+  readonly refusal?: string;
 }
 
 /** The options of {@link targetOf}. Omitted settings get the defaults of a `--scrape` target. */
@@ -96,7 +98,7 @@ export function targetOf(
     timeoutMs: Math.min(defaultTimeoutMs, settings.intervalMs),
     ...settings,
     url: new URL(`${url.origin}${url.pathname}${url.search}`),
-    hostId: isLocal ? ownHostId : hostIdFromName(url.hostname.replace(/^\[|\]$/g, "")),
+    hostId: isLocal ? ownHostId : hostIdFromAddress(url.hostname) || "host",
     labels: { instance: `${isLocal ? ownHostId : hostName}:${port}`, ...labels },
   };
 }
@@ -104,28 +106,30 @@ export function targetOf(
 /**
  * Makes sure that each target has its own series. A target that a job lists twice is scraped once. Targets that would have the same
  * labels, such as two paths on one port, get the label `scrape_url`.
- *
- * @throws {RangeError} if that label does not tell them apart
  */
 export function distinctTargets(targets: readonly Target[]): Target[] {
   const unique = new Map(
     targets.map((target) => [`${target.jobName} ${target.url} ${labelsKey(target)}`, target]),
   );
   const groups = Map.groupBy(unique.values(), labelsKey);
-  const labelled = [...unique.values()].map((target) =>
+  return [...unique.values()].map((target) =>
     groups.get(labelsKey(target))!.length === 1
       ? target
       : { ...target, labels: { ...target.labels, scrape_url: redactedUrl(target.url) } },
   );
-  for (const [first, second] of Map.groupBy(labelled, labelsKey).values()) {
+}
+
+/** @throws {RangeError} if {@link distinctTargets} cannot tell two targets apart */
+export function assertDistinct(targets: readonly Target[]): void {
+  for (const [first, second] of Map.groupBy(distinctTargets(targets), labelsKey).values()) {
     if (second === undefined) continue;
     throw new RangeError(
       `two targets at ${redactedUrl(first!.url)} have the same labels and would write the same series: give each its own job or labels in --scrape-config`,
     );
   }
-  return labelled;
 }
 
-function labelsKey({ labels }: Target): string {
+/** Returns a string that is equal for targets that write the same series. */
+export function labelsKey({ labels }: Pick<Target, "labels">): string {
   return JSON.stringify(sortedLabels(Object.entries(labels)));
 }

@@ -1,16 +1,22 @@
 import { parseDuration } from "@mon/base";
-import { type LabelSet, type RelabelRule, relabel } from "./relabel.ts";
+import { hostIdFromAddress } from "@mon/base/address";
+import { type LabelSet, relabel } from "./relabel.ts";
 import { type JobSettings, type Target, targetOf } from "./target.ts";
+import { baseUrlOf, discoveredLabels, type TargetOrigins } from "./target-origins.ts";
 
 /** What a job contributes to each of its targets. */
-export interface Job {
+export interface Job extends TargetOrigins {
+  /** The host of the agent. Targets on its machine belong to it. */
   readonly ownHostId: string;
+  /** Whether `instance` and the host are chosen as for `--scrape`, and not as Prometheus and remote write choose them. */
+  readonly usesAgentNames: boolean;
+  /** The values of `target_limit` and `keep_dropped_targets`; 0 means no limit. */
+  readonly targetsMax: number;
+  readonly droppedMax: number;
   readonly settings: JobSettings;
   /** The labels that a target has before relabeling, unless its group sets them: `job`, `__scheme__`, `__metrics_path__` and so on. */
   readonly defaultLabels: LabelSet;
   readonly params: ReadonlyMap<string, readonly string[]>;
-  /** The job's `relabel_configs`. */
-  readonly targetRules: readonly RelabelRule[];
 }
 
 /** The range of `scrape_interval`. The maximum is just below that of Node's timers. */
@@ -18,13 +24,12 @@ const intervalMsMin = 100;
 const intervalMsMax = 24 * 86_400_000;
 
 /**
- * Builds a target from an address of `static_configs` and the labels of its group, as Prometheus's `PopulateLabels` does.
+ * Builds a target from its discovered labels, as Prometheus's `PopulateLabels` does. It changes `labels` in place.
  *
  * @returns undefined if relabeling drops the target
  * @throws {RangeError} if the labels after relabeling do not describe a valid target
  */
-export function staticTarget(address: string, groupLabels: LabelSet, job: Job): Target | undefined {
-  const labels: LabelSet = new Map([...job.defaultLabels, ...groupLabels, ["__address__", address]]);
+export function jobTarget(labels: LabelSet, job: Job): Target | undefined {
   if (!relabel(labels, job.targetRules)) return undefined;
   const intervalMs = durationOf(labels, "__scrape_interval__");
   const timeoutMs = durationOf(labels, "__scrape_timeout__");
@@ -33,7 +38,9 @@ export function staticTarget(address: string, groupLabels: LabelSet, job: Job): 
       `expected a scrape_interval from 100ms to 24d, got ${labels.get("__scrape_interval__")}`,
     );
   if (timeoutMs > intervalMs) throw new RangeError("its scrape_timeout is greater than its scrape_interval");
-  return targetOf(urlOf(labels, job.params), {
+  const url = urlOf(labels, job.params);
+  if (!job.usesAgentNames && !labels.has("instance")) labels.set("instance", labels.get("__address__")!);
+  const target = targetOf(url, {
     ...job.settings,
     ownHostId: job.ownHostId,
     hostName: labels.get("__address__")!.replace(/:\d*$/, ""),
@@ -41,6 +48,23 @@ export function staticTarget(address: string, groupLabels: LabelSet, job: Job): 
     intervalMs,
     timeoutMs,
   });
+  return job.usesAgentNames ? target : { ...target, hostId: hostIdOf(labels, job.ownHostId) };
+}
+
+/** Returns the targets of a job's `static_configs`. @throws {RangeError} if one is invalid */
+export function staticTargets(job: Job): Target[] {
+  return job.staticGroups.flatMap((group) =>
+    group.targets.flatMap(
+      (target) => jobTarget(discoveredLabels(target, group, job.defaultLabels), job) ?? [],
+    ),
+  );
+}
+
+/** As in remote write and imports, the labels name the host. The address may be that of a proxy, such as Kubernetes's API server. */
+function hostIdOf(labels: LabelSet, ownHostId: string): string {
+  const name = labels.get("host_name") ?? labels.get("host_id") ?? labels.get("instance")!;
+  const isLocal = /^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i.test(name);
+  return isLocal ? ownHostId : hostIdFromAddress(name) || ownHostId;
 }
 
 function durationOf(labels: LabelSet, name: string): number {
@@ -50,17 +74,7 @@ function durationOf(labels: LabelSet, name: string): number {
 }
 
 function urlOf(labels: LabelSet, params: Job["params"]): URL {
-  const scheme = labels.get("__scheme__") ?? "nothing";
-  if (!/^https?$/i.test(scheme)) throw new RangeError(`expected the scheme http or https, got ${scheme}`);
-  const address = labels.get("__address__") ?? "";
-  if (address.includes("@"))
-    throw new RangeError("expected host:port without credentials; put those in basic_auth");
-  if (address.includes("/"))
-    throw new RangeError(
-      `expected host:port, got ${address}; put the other parts of a URL in scheme and metrics_path`,
-    );
-  const url = /[\s?#\\]/.test(address) ? null : URL.parse(`${scheme}://${address}`);
-  if (url === null) throw new RangeError(`expected host:port, got ${address || "nothing"}`);
+  const url = baseUrlOf(labels);
   const [path = "", ...query] = (labels.get("__metrics_path__") ?? "").split("?");
   url.pathname = path;
   url.search = query.join("?");

@@ -1,8 +1,24 @@
+import { ConfigSection } from "@mon/config-file/internal";
 import { describe, expect, it } from "vitest";
-import { targetsOfConfig } from "../src/scrape/scrape-config.ts";
-import { distinctTargets, type Target, targetOf } from "../src/scrape/target.ts";
+import {
+  assertDistinct,
+  distinctTargets,
+  type PrometheusConfig,
+  readPrometheusConfig,
+  staticTargets,
+  type Target,
+  targetOf,
+} from "../src/index.ts";
 
-const defaults = { ownHostId: "web-1", intervalMs: 15_000, directory: "/etc/mon" };
+const defaults = { ownHostId: "web-1", intervalMs: 15_000 };
+
+/** Reads a file as `--scrape-config` does. */
+function configOf(text: string): PrometheusConfig {
+  return readPrometheusConfig(ConfigSection.parse(text, { directory: "/etc/mon" }), {
+    ...defaults,
+    scrapeOnly: defaults,
+  });
+}
 
 /** A file with one job that has the given fields. */
 function fileWith(fields: string, group = "targets: ['localhost:9100']"): string {
@@ -10,11 +26,10 @@ function fileWith(fields: string, group = "targets: ['localhost:9100']"): string
 }
 
 function read(text: string): Target[] {
-  return targetsOfConfig(text, defaults);
+  return configOf(text).jobs.flatMap(staticTargets);
 }
 
 it("reads targets with their host, labels and the settings that they inherit", () => {
-  const ignored: string[] = [];
   const text = `
 global: { scrape_interval: 1m30s, scrape_timeout: 20s, sample_limit: 1_000, external_labels: { a: b } }
 rule_files: [rules.yml]
@@ -27,10 +42,7 @@ scrape_configs:
   - { <<: *node, job_name: copy, body_size_limit: 1KB, basic_auth: { password_file: secret } }
   - job_name: empty
 `;
-  const [local, remote, copy] = targetsOfConfig(text, {
-    ...defaults,
-    onIgnored: (field) => ignored.push(field),
-  });
+  const [local, remote, copy] = read(text);
   expect(local).toMatchObject({ hostId: "web-1", intervalMs: 5_000, timeoutMs: 5_000, honorsLabels: false });
   expect(local!.labels).toEqual({ job: "node", instance: "web-1:9100", env: "prod" });
   expect(remote).toMatchObject({ hostId: "db-1", intervalMs: 90_000, timeoutMs: 20_000, honorsLabels: true });
@@ -41,7 +53,9 @@ scrape_configs:
     limits: { sample_limit: 1_000, body_size_limit: 1_024 },
     http: { authorization: { password: { file: "/etc/mon/secret" } } },
   });
-  expect(ignored).toEqual(["global.external_labels"]);
+  const { unsupported, differs } = Object.groupBy(configOf(text).findings, ({ kind }) => kind);
+  expect(unsupported).toMatchObject([{ field: "rule_files" }, { field: "global.external_labels" }]);
+  expect(differs![0]!.message).toContain("instance is web-1:9100, but localhost:9100 in Prometheus");
 });
 
 it("keeps the spelling of values that look like numbers or booleans", () => {
@@ -102,11 +116,9 @@ describe("relabel_configs", () => {
 
 it.each([
   ["a: [", /^invalid YAML on line 1: /],
-  ["{}", /^the file has no target/],
   [`globl: {}\n${fileWith("")}`, /^globl: unknown field/],
   [`global: { scrape_intervall: 1s }\n${fileWith("")}`, /^global\.scrape_intervall: /],
   ["scrape_configs: [{ job_name: a }, { job_name: a }]", /\[1\]\.job_name: another job is already named a$/],
-  [fileWith("kubernetes_sd_configs: []"), /^scrape_configs\[0\]\.kubernetes_sd_configs: unknown field/],
   [fileWith("tls_config: { ca_fil: a }"), /tls_config\.ca_fil: unknown field/],
   [fileWith("tls_config: { cert_file: a }"), /tls_config\.key_file: /],
   [fileWith("", "targets: ['a b']"), /targets\[0\]: expected host:port, got a b$/],
@@ -147,8 +159,7 @@ describe("targets with the same labels", () => {
   });
 
   it("are refused if they differ only in a secret", () => {
-    expect(() => urlLabels("http://localhost:1/?key=a", "http://localhost:1/?key=b")).toThrow(
-      "the same labels",
-    );
+    const targets = ["a", "b"].map((key) => targetOf(new URL(`http://localhost:1/?key=${key}`), defaults));
+    expect(() => assertDistinct(targets)).toThrow("the same labels");
   });
 });

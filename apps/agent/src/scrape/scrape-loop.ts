@@ -1,0 +1,83 @@
+import { type Clock, monotonicNow, type Timer } from "@mon/base";
+import type { Target } from "@mon/prometheus-config";
+import { type ScrapeOutput, type ScrapeResult, TargetScraper } from "./target-scraper.ts";
+
+/** The dependencies of a {@link ScrapeLoop}. */
+export interface ScrapeLoopDeps {
+  readonly output: ScrapeOutput;
+  readonly clock: Clock;
+  readonly keepsNonFinite: () => boolean;
+  readonly onResult: (target: Target, result: ScrapeResult, previous: ScrapeResult | undefined) => void;
+}
+
+/** Scrapes one target at its interval. The schedule does not drift. If a scrape overruns the interval, the missed ones are skipped. */
+export class ScrapeLoop {
+  /** The result of the last scrape. */
+  last: ScrapeResult | undefined;
+  readonly #deps: ScrapeLoopDeps;
+  readonly #stopped = new AbortController();
+  #target: Target;
+  #scraper: TargetScraper | undefined;
+  /** Set between two scrapes. */
+  #timer: Timer | undefined;
+  #dueMs = 0;
+  #scraping: Promise<void> | undefined;
+
+  constructor(target: Target, deps: ScrapeLoopDeps) {
+    this.#target = target;
+    this.#deps = deps;
+  }
+
+  get target(): Target {
+    return this.#target;
+  }
+
+  /** Changes the URL or the settings from the next scrape on. The series continue without a gap. */
+  update(target: Target): void {
+    this.#target = target;
+    const latestMs = monotonicNow(this.#deps.clock) + target.intervalMs;
+    if (this.#timer !== undefined && this.#dueMs > latestMs) this.schedule(latestMs);
+  }
+
+  /** Sets the time of the next scrape, on the monotonic clock. Further scrapes follow at the target's interval. */
+  schedule(dueMs: number): void {
+    const { clock } = this.#deps;
+    this.#timer?.cancel();
+    this.#dueMs = dueMs;
+    this.#timer = clock.setTimeout(
+      () => {
+        this.#timer = undefined;
+        this.#scraping = this.#scrapeAndReschedule();
+      },
+      Math.max(0, dueMs - monotonicNow(clock)),
+    );
+  }
+
+  /** Scrapes the target now. Calls must not overlap. */
+  async scrape(): Promise<void> {
+    const { output, keepsNonFinite, onResult } = this.#deps;
+    const target = this.#target;
+    if (this.#scraper?.target !== target) this.#scraper = new TargetScraper(target, output, this.#scraper);
+    const result = await this.#scraper.scrape(this.#stopped.signal, keepsNonFinite());
+    if (result === undefined) return;
+    onResult(target, result, this.last);
+    this.last = result;
+  }
+
+  /** Stops scraping. The series of a removed target get stale markers, from which brokers learn that its host is not down. */
+  async stop(cause: "removed" | "shutdown"): Promise<void> {
+    this.#stopped.abort();
+    this.#timer?.cancel();
+    await this.#scraping;
+    if (cause === "removed") this.#scraper?.end();
+    else this.#scraper?.close();
+  }
+
+  async #scrapeAndReschedule(): Promise<void> {
+    await this.scrape();
+    if (this.#stopped.signal.aborted) return;
+    const { intervalMs } = this.#target;
+    const elapsedMs = Math.max(0, monotonicNow(this.#deps.clock) - this.#dueMs);
+    this.schedule(this.#dueMs + (Math.floor(elapsedMs / intervalMs) + 1) * intervalMs);
+  }
+}

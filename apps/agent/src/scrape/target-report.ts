@@ -1,0 +1,98 @@
+import type { TargetReport } from "@mon/client";
+import { redactedUrl } from "@mon/http-client";
+import { sortedLabels } from "@mon/prometheus-config";
+import { type ScrapeTarget, TargetState } from "@mon/proto";
+import type { Discovered } from "./job-targets.ts";
+import type { TargetSnapshot } from "./target-manager.ts";
+
+type TargetMessage = Partial<Omit<ScrapeTarget, "$typeName" | "$unknown">>;
+
+/** Identifies a report. */
+export interface ReportHeader {
+  readonly hostId: string;
+  readonly agentId: string;
+  readonly reportedAtMs: bigint;
+}
+
+/** The size of all targets, and the part of it in which they also have their discovered labels. A broker accepts 8 MiB. */
+const bytesMax = { all: 6 * 1_048_576, detailed: 2 * 1_048_576 } as const;
+/** With at least `labelBytes` for each label, a part also stays below a broker's limit on the elements of a message. */
+const partBytesMax = 96 * 1_024;
+const labelBytes = 12;
+const targetBytes = 48;
+const droppedPerJobMax = 100;
+const problemsMax = 20;
+const textLengthMax = 1_000;
+
+/** Converts a snapshot to the parts of a report. If it is too large, the targets that are down have priority. */
+export function targetReport(snapshot: TargetSnapshot, header: ReportHeader): TargetReport[] {
+  const activeByJob = Map.groupBy(snapshot.active, ({ target }) => target.jobName);
+  const droppedByJob = new Map(
+    snapshot.jobs.map(({ job, dropped }) => [job.settings.jobName, dropped.length]),
+  );
+  const jobs = Array.from(new Set([...droppedByJob.keys(), ...activeByJob.keys()]), (name) => ({
+    name,
+    activeTargets: activeByJob.get(name)?.length ?? 0,
+    droppedTargets: droppedByJob.get(name) ?? 0,
+  }));
+  const problems = snapshot.problems.slice(0, problemsMax).map(shortened);
+  const parts: TargetMessage[][] = [[]];
+  let bytes = 0;
+  for (const [target, discovered] of targetsOf(snapshot)) {
+    if (bytes < bytesMax.detailed) target.discoveredLabels = shownLabels(discovered?.() ?? []);
+    else if (target.state === TargetState.DROPPED) break;
+    bytes += sizeOf(target);
+    if (bytes > bytesMax.all) break;
+    if (bytes > parts.length * partBytesMax) parts.push([]);
+    parts.at(-1)!.push(target);
+  }
+  return parts.map((targets, i) => ({ ...header, ...(i === 0 && { jobs, problems }), targets }));
+}
+
+function* targetsOf({ active, jobs }: TargetSnapshot): Generator<[TargetMessage, Discovered | undefined]> {
+  const downFirst = active.toSorted(
+    (a, b) => Number(a.last?.failure === undefined) - Number(b.last?.failure === undefined),
+  );
+  for (const { target, last } of downFirst) {
+    const { jobName, url, labels, intervalMs, timeoutMs } = target;
+    const outcome = last && {
+      state: last.failure === undefined ? TargetState.UP : TargetState.DOWN,
+      lastError: shortened(last.failure ?? ""),
+      scrapedAtMs: BigInt(last.startedAtMs),
+      durationMs: last.durationSeconds * 1_000,
+    };
+    yield [
+      {
+        job: jobName,
+        url: redactedUrl(url),
+        labels: shownLabels(Object.entries(labels)),
+        intervalMs,
+        timeoutMs,
+        ...outcome,
+      },
+      target.discovered,
+    ];
+  }
+  for (const { job, dropped } of jobs)
+    for (const discovered of dropped.slice(0, job.droppedMax || droppedPerJobMax))
+      yield [{ job: job.settings.jobName, state: TargetState.DROPPED }, discovered];
+}
+
+/** Sorts and shortens labels, and hides the same parameters as {@link redactedUrl}. */
+function shownLabels(labels: Iterable<[string, string]>): Record<string, string> {
+  const isSecret = (name: string): boolean => /^__param_.*(token|key|secret|pass|auth|sig)/i.test(name);
+  return Object.fromEntries(
+    sortedLabels(labels).map(([name, value]) => [name, isSecret(name) ? "xxxxx" : shortened(value)]),
+  );
+}
+
+function shortened(text: string): string {
+  return text.slice(0, textLengthMax).toWellFormed();
+}
+
+function sizeOf({ job, url, lastError, labels = {}, discoveredLabels = {} }: TargetMessage): number {
+  const pairs = [...Object.entries(labels), ...Object.entries(discoveredLabels)];
+  return (
+    targetBytes + pairs.length * labelBytes + Buffer.byteLength([job, url, lastError, ...pairs].join(""))
+  );
+}

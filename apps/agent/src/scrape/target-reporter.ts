@@ -1,0 +1,64 @@
+import type { MonClient } from "@mon/client";
+import type { Logger } from "pino";
+import { everyInterval } from "../rounds.ts";
+import type { TargetSnapshot } from "./target-manager.ts";
+import { type ReportHeader, targetReport } from "./target-report.ts";
+
+/** The dependencies of a {@link TargetReporter}. */
+export interface TargetReporterDeps extends Omit<ReportHeader, "reportedAtMs"> {
+  readonly snapshot: () => TargetSnapshot;
+  readonly log: Logger;
+}
+
+type Client = Pick<MonClient, "on" | "reportTargets">;
+
+/** The time between two reports grows with the number of targets, which keeps their cost small beside that of the scrapes. */
+const period = { msMin: 5_000, msMax: 60_000, msPerTarget: 500 } as const;
+/** The same for a report after a change. */
+const changeMsPerTarget = 10;
+const checkMs = 1_000;
+const farewellTimeoutMs = 500;
+
+/** Sends the state of the targets to the connected broker, periodically and soon after a change. */
+export class TargetReporter {
+  readonly #deps: TargetReporterDeps;
+  #hasChanged = true;
+  #sent = { atMs: 0, targets: 0 };
+
+  constructor(deps: TargetReporterDeps) {
+    this.#deps = deps;
+  }
+
+  noteChange(): void {
+    this.#hasChanged = true;
+  }
+
+  /** Reports until the signal fires, and then withdraws the targets. */
+  async run(client: Client, signal: AbortSignal): Promise<void> {
+    client.on("connected", () => this.noteChange());
+    await everyInterval(checkMs, signal, async () => {
+      const { atMs, targets } = this.#sent;
+      const waitMs = this.#hasChanged
+        ? targets * changeMsPerTarget
+        : Math.max(period.msMin, targets * period.msPerTarget);
+      if (performance.now() - atMs >= Math.min(waitMs, period.msMax))
+        await this.#send(client, this.#deps.snapshot(), signal);
+    });
+    await this.#send(client, { active: [], jobs: [], problems: [] }, AbortSignal.timeout(farewellTimeoutMs));
+  }
+
+  async #send(client: Client, snapshot: TargetSnapshot, signal: AbortSignal): Promise<void> {
+    const { hostId, agentId, log } = this.#deps;
+    this.#hasChanged = false;
+    this.#sent = { atMs: performance.now(), targets: snapshot.active.length };
+    try {
+      await client.reportTargets(
+        targetReport(snapshot, { hostId, agentId, reportedAtMs: BigInt(Date.now()) }),
+        { signal },
+      );
+    } catch (error) {
+      // Older brokers do not have the call. After any other failure, the next report replaces this one.
+      log.debug({ reason: (error as Error).message }, "cannot report the scrape targets");
+    }
+  }
+}

@@ -1,0 +1,28 @@
+import { existsSync, globSync, readFileSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { ConfigSection, type FileReference, type Finding } from "@mon/config-file/internal";
+import { textOf } from "@mon/config-file/text";
+
+/** Reads and parses a YAML file. @throws {RangeError} if it is unreadable or malformed */
+export function parseConfigFile(file: string): ConfigSection {
+  let text: string;
+  try {
+    text = textOf(readFileSync(file));
+  } catch (cause) {
+    throw new RangeError((cause as Error).message, { cause });
+  }
+  return ConfigSection.parse(text, { directory: dirname(resolve(file)) });
+}
+
+/** Returns the existing files that match a name or a glob pattern, sorted. */
+export function matchingFiles(pattern: string): string[] {
+  if (existsSync(pattern)) return [pattern];
+  return /[*?[]/.test(pattern) ? globSync(pattern).sort() : [];
+}
+
+/** Returns a warning for the first reference to each file that does not exist. */
+export function missingFileWarnings(references: readonly FileReference[]): Finding[] {
+  return [...Map.groupBy(references, ({ file }) => file)]
+    .filter(([file]) => matchingFiles(file).length === 0)
+    .map(([file, [first]]) => ({ kind: "warning", field: first!.field, message: `no file matches ${file}` }));
+}
