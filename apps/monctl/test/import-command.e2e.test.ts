@@ -71,6 +71,17 @@ describe("files", () => {
     expect(await countOf('file{job="x"}')).toBe(4);
   });
 
+  it("lose their external labels, but not other values of the same name", async () => {
+    const config = await fileOf("prometheus.yml", "global: { external_labels: { region: eu } }");
+    const lines = ["eu", "us"].map((region) => lineOf({ __name__: "moved", region, replica: "a" }, [nowMs]));
+    const file = await fileOf("moved", lines.join(""));
+    expect(
+      (await run("import", file, "--drop-external-labels", config, "--drop-label", "replica")).code,
+    ).toBe(0);
+    expect(await countOf('moved{region="",replica=""}')).toBe(1);
+    expect(await countOf('moved{region="us",replica=""}')).toBe(1);
+  });
+
   it("are sent again when the broker refuses a call because it has just closed the idle connection", () => {
     const refused = new ConnectError("Stream closed with error code NGHTTP2_REFUSED_STREAM", Code.Internal);
     expect([refused, new ConnectError("internal error", Code.Internal)].map(isBrokerUnavailable)).toEqual([

@@ -1,4 +1,5 @@
 import type { LabelPair } from "@mon/prometheus/formats";
+import { loadPrometheusConfig } from "@mon/prometheus-config";
 import { type Command, Option } from "commander";
 import { type Choose, type Context, commonFormats } from "../context.ts";
 import { MonctlError } from "../errors.ts";
@@ -7,7 +8,7 @@ import { dateOrders } from "../import/csv/timestamps.ts";
 import { type FileOptions, FileSource, fileFormats } from "../import/file-source.ts";
 import { type InputFile, openInput } from "../import/input-file.ts";
 import { type ImportJob, runImport } from "../import/run-import.ts";
-import type { TimeRange } from "../import/series-filters.ts";
+import type { LabelChanges, TimeRange } from "../import/series-filters.ts";
 import { findStartMs, ServerSource } from "../import/server-source.ts";
 import { type AccessOptions, sourceAccess } from "../import/source-access.ts";
 import { shownUrl } from "../import/source-client.ts";
@@ -20,6 +21,8 @@ interface ImportOptions extends FileOptions, Partial<AccessOptions> {
   start?: string;
   end?: string;
   label?: string[];
+  dropLabel?: string[];
+  dropExternalLabels?: string;
   dryRun?: boolean;
   restart?: boolean;
 }
@@ -45,6 +48,12 @@ export function addImport(program: Command, choose: Choose): void {
     .option("--start <when>", `the first time to import: ${instantHelp} (default: the oldest sample)`)
     .option("--end <when>", "the last time to import (default: now for a server)")
     .option("--label <name=value>", "a label that every series gets; may be repeated", gather)
+    .option(
+      "--drop-label <name[=value]>",
+      "a label to remove, or only this value of it; may be repeated",
+      gather,
+    )
+    .option("--drop-external-labels <file>", "remove the external_labels of this prometheus.yml")
     .option("--dry-run", "validate and count the samples, but store nothing")
     .option("--restart", "begin again instead of resuming")
     .optionsGroup("Options for a server:")
@@ -103,7 +112,7 @@ export function addImport(program: Command, choose: Choose): void {
       "after",
       examples(
         "monctl import --from http://prometheus:9090 --dry-run",
-        "monctl import --from http://prometheus:9090",
+        "monctl import --from http://prometheus:9090 --drop-external-labels prometheus.yml",
         `monctl import --from http://victoria:8428 --match '{job="node"}' --start 30d`,
         "monctl import history.jsonl.gz",
         "monctl import meter.csv --label instance=basement --timezone Europe/Berlin",
@@ -115,7 +124,10 @@ export function addImport(program: Command, choose: Choose): void {
         await using cleanUp = new AsyncDisposableStack();
         const { from, dryRun = false, restart = false } = options;
         assertOneSource(names, options);
-        const labels = (options.label ?? []).map(parseLabel);
+        const labels = {
+          added: (options.label ?? []).map(parseLabel),
+          dropped: droppedLabels(context, options),
+        };
         const job = await (from === undefined
           ? fileJob(context, names, options, cleanUp)
           : serverJob(context, { ...options, from }));
@@ -192,6 +204,29 @@ function parseLabel(text: string): LabelPair {
     "MONCTL_USAGE",
     `expected --label name=value with another name than __name__, got "${text}"`,
   );
+}
+
+function droppedLabels({ env, output }: Context, options: ImportOptions): LabelChanges["dropped"] {
+  const named = (options.dropLabel ?? []).map((text) => {
+    const [name = "", ...value] = text.split("=");
+    if (name !== "" && name !== "__name__")
+      return value.length === 0 ? ([name] as const) : ([name, value.join("=")] as const);
+    throw new MonctlError(
+      "MONCTL_USAGE",
+      `expected --drop-label with another name than __name__, got "${text}"`,
+    );
+  });
+  if (options.dropExternalLabels === undefined) return named;
+  try {
+    const { externalLabels, findings } = loadPrometheusConfig(options.dropExternalLabels, { env });
+    for (const { field, message } of findings)
+      if (field.startsWith("global.external_labels."))
+        output.note(`${field}: ${message}; set it, or use --drop-label`);
+    return [...named, ...externalLabels];
+  } catch (cause) {
+    if (!(cause instanceof RangeError)) throw cause;
+    throw new MonctlError("MONCTL_USAGE", `--drop-external-labels: ${cause.message}`, { cause });
+  }
 }
 
 function assertEncoding(encoding: string | undefined): void {

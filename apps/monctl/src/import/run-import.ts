@@ -1,4 +1,3 @@
-import type { LabelPair } from "@mon/prometheus/formats";
 import { confirmed } from "../confirm.ts";
 import { type Context, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
@@ -15,7 +14,7 @@ import {
   surveyWarnings,
 } from "./import-view.ts";
 import { Progress } from "./progress.ts";
-import { outside, type TimeRange, withLabels } from "./series-filters.ts";
+import { type LabelChanges, outside, type TimeRange, withLabels } from "./series-filters.ts";
 import type { ImportSource, TakeStep } from "./source.ts";
 import { addTotals, counting, emptyTotals, type Totals } from "./totals.ts";
 import { upload } from "./upload.ts";
@@ -26,8 +25,7 @@ export interface ImportJob {
   readonly identity: unknown;
   /** Opens the source. @param resumed - the range of the run that is resumed */
   open(resumed: TimeRange | undefined): Promise<{ readonly source: ImportSource; readonly range: TimeRange }>;
-  /** Labels that every series gets. */
-  readonly labels: readonly LabelPair[];
+  readonly labels: LabelChanges;
   readonly dryRun: boolean;
   readonly restart: boolean;
 }
@@ -39,7 +37,7 @@ export async function runImport(context: Context, job: ImportJob): Promise<numbe
   const accepted = await acceptedRange(context);
   const file = new CheckpointFile(
     context,
-    job.identity && [context.settings.brokerUrl, job.labels, job.identity],
+    job.identity && [context.settings.brokerUrl, job.labels.added, job.identity, ...job.labels.dropped],
   );
   const resumed = job.restart || job.dryRun ? undefined : await file.load();
   const { source, range } = await job.open(resumed?.range);
@@ -92,7 +90,7 @@ async function acceptedRange(context: Context): Promise<AcceptedRange> {
 async function copy(
   context: Context,
   source: ImportSource,
-  labels: readonly LabelPair[],
+  labels: LabelChanges,
   start: Checkpoint,
   file: CheckpointFile,
 ): Promise<Totals> {
@@ -116,12 +114,12 @@ async function copy(
   return totals;
 }
 
-/** Returns the selector that matches the series after `--label` has been applied to them. */
-function storedSelector({ name, matchers }: Selector, labels: readonly LabelPair[]): Selector {
-  const kept = matchers.filter(({ label }) => labels.every(([added]) => added !== label));
+/** Returns the selector that matches the series after their labels have been changed. */
+function storedSelector({ name, matchers }: Selector, { added, dropped }: LabelChanges): Selector {
+  const kept = matchers.filter(({ label }) => [...added, ...dropped].every(([changed]) => changed !== label));
   return {
     name,
-    matchers: [...kept, ...labels.map(([label, value]) => ({ label, operator: "=" as const, value }))],
+    matchers: [...kept, ...added.map(([label, value]) => ({ label, operator: "=" as const, value }))],
   };
 }
 

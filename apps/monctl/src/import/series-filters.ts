@@ -21,13 +21,21 @@ export function outside(source: Source, { startMs, endMs }: TimeRange): Source {
   return keeping(source, (timestampMs) => timestampMs < startMs || timestampMs > endMs);
 }
 
-/** Adds labels to each series. They replace existing labels with the same names. */
-export async function* withLabels(source: Source, extra: readonly LabelPair[]): Source {
-  const names = new Set(extra.map(([name]) => name));
+/** How an import changes the labels of each series. */
+export interface LabelChanges {
+  /** Labels to add. They replace existing labels with the same names. */
+  readonly added: readonly LabelPair[];
+  /** Labels to remove. One with a value is removed only where it has that value. */
+  readonly dropped: readonly (readonly [name: string, value?: string])[];
+}
+
+/** Changes the labels of each series. */
+export async function* withLabels(source: Source, { added, dropped }: LabelChanges): Source {
+  const removed: LabelChanges["dropped"] = [...dropped, ...added.map(([name]) => [name] as const)];
+  const isKept = ([name, value]: LabelPair): boolean =>
+    !removed.some(([other, only = value]) => other === name && only === value);
   for await (const series of source)
-    yield extra.length === 0
-      ? series
-      : { ...series, labels: [...series.labels.filter(([name]) => !names.has(name)), ...extra] };
+    yield removed.length === 0 ? series : { ...series, labels: [...series.labels.filter(isKept), ...added] };
 }
 
 /** Keeps the samples whose timestamps pass a test, and drops series that become empty. */
