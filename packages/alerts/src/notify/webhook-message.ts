@@ -1,5 +1,7 @@
 import type { Labels } from "@mon/promql";
 import { type Alert, fingerprintOf } from "../evaluate/alert.ts";
+import type { GroupNotification } from "../receivers/integration.ts";
+import { Time } from "../template/time.ts";
 import { alertUrl } from "./alert-url.ts";
 import { commonLabels, type Notification } from "./notification-groups.ts";
 
@@ -36,18 +38,38 @@ const alertsMax = 500;
 
 /** Builds the webhook body of a notification. `externalUrl` is the URL at which users reach the server. */
 export function webhookMessage(notification: Notification, externalUrl: string): WebhookMessage {
+  return messageOf(notification, externalUrl, alertsMax);
+}
+
+/** Builds the body that Alertmanager would send if it got the alerts from Prometheus. It holds all alerts. */
+export function alertmanagerMessage(notification: GroupNotification, externalUrl: string): WebhookMessage {
+  const message = messageOf(notification, externalUrl, Number.POSITIVE_INFINITY);
+  return {
+    ...message,
+    groupKey: notification.groupKey,
+    // Alertmanager quotes the name for use in a regular expression.
+    receiver: notification.receiver.replaceAll(/[\\.+*?()|[\]{}^$]/g, "\\$&"),
+    alerts: notification.alerts.map(({ activeAtMs, firedAtMs = activeAtMs, resolvedAtMs }, i) => ({
+      ...message.alerts[i]!,
+      startsAt: Time.fromMs(firedAtMs).json,
+      ...(resolvedAtMs !== undefined && { endsAt: Time.fromMs(resolvedAtMs).json }),
+    })),
+  };
+}
+
+function messageOf(notification: Notification, externalUrl: string, countMax: number): WebhookMessage {
   const { groupLabels, status, alerts } = notification;
   return {
     version: "4",
     groupKey: `{}:${groupLabels}`,
-    truncatedAlerts: Math.max(0, alerts.length - alertsMax),
+    truncatedAlerts: Math.max(0, alerts.length - countMax),
     status,
     receiver: "mon",
     groupLabels: Object.fromEntries(groupLabels),
     commonLabels: Object.fromEntries(commonLabels(alerts.map(({ labels }) => labels))),
     commonAnnotations: commonAnnotations(alerts),
     externalURL: externalUrl,
-    alerts: alerts.slice(0, alertsMax).map((alert) => webhookAlert(alert, externalUrl)),
+    alerts: alerts.slice(0, countMax).map((alert) => webhookAlert(alert, externalUrl)),
   };
 }
 

@@ -1,14 +1,10 @@
-import { alertmanagerFunctions } from "../template/alertmanager-functions.ts";
-import { alertList, KeyValues, TaggedStruct, withStatus } from "../template/alertmanager-types.ts";
+import { alertmanagerFunctions, parseNotificationTemplate } from "../template/alertmanager-functions.ts";
 import { execute } from "../template/execute.ts";
-import { parseTemplate } from "../template/parse.ts";
 import type { ParsedTemplate } from "../template/syntax.ts";
 import { fail } from "../template/template-error.ts";
-import { Time } from "../template/time.ts";
+import { templateDataOf } from "./template-data.ts";
 import { sampleMessages } from "./sample-messages.ts";
-import type { WebhookAlert, WebhookMessage } from "./webhook-message.ts";
-
-const functionNames: ReadonlySet<string> = new Set(Object.keys(alertmanagerFunctions("", 0)));
+import type { WebhookMessage } from "./webhook-message.ts";
 
 /** A template for the body of a notification, with the fields, methods and functions of Alertmanager's templates. */
 export class WebhookTemplate {
@@ -18,7 +14,7 @@ export class WebhookTemplate {
   /** @throws {TemplateError} for invalid syntax or an unknown function */
   constructor(text: string) {
     this.#text = text;
-    this.#parsed = parseTemplate(text, functionNames, []);
+    this.#parsed = parseNotificationTemplate(text);
   }
 
   /**
@@ -27,7 +23,7 @@ export class WebhookTemplate {
    */
   render(message: WebhookMessage, nowMs: number = latestTimeMs(message)): string {
     const functions = alertmanagerFunctions(message.externalURL, nowMs);
-    return execute(this.#parsed, { functions, data: dataOf(message), variables: [] });
+    return execute(this.#parsed, { functions, data: templateDataOf(message), variables: [] });
   }
 
   /** Renders sample notifications, firing and resolved, to find errors before a real alert does. @throws {TemplateError} */
@@ -48,34 +44,3 @@ function latestTimeMs({ alerts }: WebhookMessage): number {
   return Math.max(0, ...alerts.flatMap(({ startsAt, endsAt }) => [startsAt, endsAt].map(Date.parse)));
 }
 
-function dataOf(message: WebhookMessage): TaggedStruct {
-  const alerts = message.alerts.map(alertOf);
-  const fields = {
-    Receiver: message.receiver,
-    Status: message.status,
-    Alerts: alertList(alerts),
-    NotificationReason: message.status === "resolved" ? "all alerts resolved" : "unknown",
-    GroupLabels: new KeyValues(Object.entries(message.groupLabels)),
-    CommonLabels: new KeyValues(Object.entries(message.commonLabels)),
-    CommonAnnotations: new KeyValues(Object.entries(message.commonAnnotations)),
-    RouteLabels: new KeyValues([]),
-    ExternalURL: message.externalURL,
-    // These two are mon's shorthands for `.Alerts.Firing` and `.Alerts.Resolved`.
-    Firing: withStatus(alerts, "firing"),
-    Resolved: withStatus(alerts, "resolved"),
-  };
-  return new TaggedStruct("template.Data", fields, message);
-}
-
-function alertOf(alert: WebhookAlert): TaggedStruct {
-  const fields = {
-    Status: alert.status,
-    Labels: new KeyValues(Object.entries(alert.labels)),
-    Annotations: new KeyValues(Object.entries(alert.annotations)),
-    StartsAt: Time.parse(alert.startsAt) ?? Time.zero,
-    EndsAt: Time.parse(alert.endsAt) ?? Time.zero,
-    GeneratorURL: alert.generatorURL,
-    Fingerprint: alert.fingerprint,
-  };
-  return new TaggedStruct("template.Alert", fields, alert);
-}

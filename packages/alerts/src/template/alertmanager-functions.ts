@@ -1,4 +1,6 @@
 import { Duration } from "./duration.ts";
+import { parseTemplate } from "./parse.ts";
+import type { ParsedTemplate } from "./syntax.ts";
 import { prometheusFunctions } from "./prometheus-functions.ts";
 import { asAny, asList, asString, asStrings, getter, typed } from "./signature.ts";
 import { title } from "./string-functions.ts";
@@ -21,6 +23,14 @@ export function alertmanagerFunctions(externalUrl: string, nowMs: number): Funct
   };
 }
 
+let functionNames: ReadonlySet<string> | undefined;
+
+/** Parses a template that may call {@link alertmanagerFunctions}. @throws {TemplateError} */
+export function parseNotificationTemplate(text: string): ParsedTemplate {
+  functionNames ??= new Set(Object.keys(alertmanagerFunctions("", 0)));
+  return parseTemplate(text, functionNames, []);
+}
+
 const pureFunctions: Functions = {
   title: typed([asString], (text) => title(text, (rest) => rest.toLowerCase())),
   trimSpace: typed([asString], (text) => text.trim()),
@@ -28,7 +38,7 @@ const pureFunctions: Functions = {
   safeUrl: typed([asString], (text) => text),
   urlUnescape: typed([asString], queryUnescape),
   stringSlice: (...values) => asStrings(values),
-  // mon has no routing tree, so no route label is set.
+  // Routes have no labels in mon.
   routeLabels: typed([asString], (_name) => ""),
   date: typed([asString, asTime], (layout, time) => time.format(layout)),
   tz: typed([asString, asTime], (name, time) => time.in(TimeZone.load(name))),

@@ -1,6 +1,7 @@
 import { textOfValue } from "./format-value.ts";
 import type { Branch, Command, Node, Operand, ParsedTemplate, Pipeline } from "./syntax.ts";
 import { TemplateError } from "./template-error.ts";
+import { TrackedString, tracking } from "./tracked-string.ts";
 import {
   type Functions,
   isStruct,
@@ -19,18 +20,38 @@ export interface Scope {
   readonly data: Value;
   /** Predefined variables. Their names include the `$`. */
   readonly variables: readonly (readonly [name: string, value: Value])[];
+  /** Escapes the output. Without it, text and values are written as they are. */
+  readonly escaper?: Escaper | undefined;
+  /** Whether output beyond the limit is cut off. By default it is an error. */
+  readonly truncates?: boolean;
+}
+
+/** Converts the output of one execution, piece by piece and in order. */
+export interface Escaper {
+  /** Converts the text between actions. */
+  text(text: string): string;
+  /** Converts the result of an action. The template's string literals arrive as {@link TrackedString}s. */
+  value(value: Value): string;
 }
 
 /** Limits on output size, executed actions and call depth, so that nested loops and recursion terminate. */
 const charactersMax = 1_048_576;
 const stepsMax = 1_000_000;
 const callsMax = 100;
+/** A function call counts as one further action for this many characters or items in its arguments and its result. */
+const sizePerStep = 64;
 
 /** Executes a template and returns its output. @throws {TemplateError} */
-export function execute(template: ParsedTemplate, { functions, data, variables }: Scope): string {
-  const execution = new Execution(template, functions);
-  execution.run(template.body, data, [["$", data], ...variables]);
-  return execution.text;
+export function execute(template: ParsedTemplate, scope: Scope): string {
+  const { data, variables, truncates = false } = scope;
+  const execution = new Execution(template, scope);
+  try {
+    execution.run(template.body, data, [["$", data], ...variables]);
+    return execution.text;
+  } catch (error) {
+    if (!truncates || execution.text.length <= charactersMax) throw error;
+    return `${execution.text.slice(0, charactersMax - 1).toWellFormed()}…`;
+  }
 }
 
 type Variables = (readonly [name: string, value: Value])[];
@@ -42,10 +63,12 @@ class Execution {
   text = "";
   readonly #template: ParsedTemplate;
   readonly #functions: Functions;
+  readonly #escaper: Escaper | undefined;
   #steps = 0;
   #calls = 0;
 
-  constructor(template: ParsedTemplate, functions: Functions) {
+  constructor(template: ParsedTemplate, { functions, escaper }: Scope) {
+this.#escaper = escaper;
     this.#template = template;
     this.#functions = functions;
   }
@@ -63,11 +86,11 @@ class Execution {
   #runNode(node: Node, dot: Value, variables: Variables): Jump {
     switch (node.kind) {
       case "text":
-        this.#write(node.text);
+        this.#write(this.#escaper?.text(node.text) ?? node.text);
         return undefined;
       case "action": {
         const value = this.#evaluate(node.pipeline, dot, variables);
-        if (node.pipeline.variables.length === 0) this.#write(textOfValue(value));
+        if (node.pipeline.variables.length === 0) this.#write(this.#escaper?.value(value) ?? textOfValue(value));
         return undefined;
       }
       case "break":
@@ -133,9 +156,10 @@ class Execution {
       // These two evaluate only the operands that they need.
       if (first.name === "and" || first.name === "or")
         return this.#choose(first.name, rest, dot, variables, piped);
-      return call(first.name, this.#functions[first.name]!, values());
+      const callee = this.#functions[first.name]!;
+return this.#invoke(first.name, this.#escaper ? tracking(first.name, callee) : callee, values());
     }
-    if (first.kind === "field") return select(this.#operand(first.of, dot, variables), first.name, values());
+    if (first.kind === "field") return this.#select(this.#operand(first.of, dot, variables), first.name, values());
     if (first.kind === "nil") throw new TemplateError("nil is not a command");
     if (rest.length + piped.length > 0)
       throw new TemplateError(`can't give argument to non-function ${first.kind}`);
@@ -162,7 +186,7 @@ class Execution {
   #operand(operand: Operand, dot: Value, variables: Variables): Value {
     switch (operand.kind) {
       case "literal":
-        return operand.value;
+        return this.#escaper && typeof operand.value === "string" ? TrackedString.literal(operand.value) : operand.value;
       case "nil":
         return undefined;
       case "dot":
@@ -177,8 +201,38 @@ class Execution {
     }
   }
 
-  #step(): void {
-    if (++this.#steps > stepsMax) throw new TemplateError(`more than ${stepsMax} actions`);
+/** Calls a function or a method, and adds its name to its errors. */
+#invoke(name: string, callee: TemplateFunction, values: readonly Value[]): Value {
+  let result: Value;
+  try {
+    result = callee(...values);
+  } catch (cause) {
+    // A RangeError means that a string or the call stack has outgrown the limits of the runtime.
+if (!(cause instanceof TemplateError || cause instanceof RangeError)) throw cause;
+    throw new TemplateError(`error calling ${name}: ${cause.message}`, { cause });
+  }
+  // Results are limited too, because a loop can double a variable in each iteration without writing any output.
+  if (sizeOf(result) > charactersMax)
+    throw new TemplateError(`the result of ${name} is longer than ${charactersMax}`);
+this.#step(values.reduce<number>((sum, value) => sum + sizeOf(value), sizeOf(result)) / sizePerStep);
+  return result;
+}
+
+/** Evaluates `.name`: a method if the value has one of that name, otherwise a field or the key of a map. */
+#select(named: Value, name: string, values: readonly Value[]): Value {
+  const method = named instanceof NamedValue ? named.method(name) : undefined;
+  if (method !== undefined) return this.#invoke(name, method, values);
+  const value = underlyingOf(named);
+  if (value === undefined) throw new TemplateError(`nil data; no entry for key ${JSON.stringify(name)}`);
+  const hasField = value instanceof Map || (isStruct(value) && Object.hasOwn(value, name));
+  if (!hasField) throw new TemplateError(`can't evaluate field ${name} in type ${typeName(named)}`);
+  if (values.length > 0) throw new TemplateError(`${name} is not a method but has arguments`);
+  return isStruct(value) ? value[name] : (value.get(name) ?? "");
+}
+
+  #step(count = 1): void {
+this.#steps += count;
+    if (this.#steps > stepsMax) throw new TemplateError(`more than ${stepsMax} actions`);
   }
 
   #write(text: string): void {
@@ -197,31 +251,16 @@ function set(variables: Variables, name: string, value: Value, assigns: boolean)
   variables[at] = [name, value];
 }
 
-/** Calls a function or a method, and adds its name to its errors. */
-function call(name: string, callee: TemplateFunction, values: readonly Value[]): Value {
-  let result: Value;
-  try {
-    result = callee(...values);
-  } catch (cause) {
-    if (!(cause instanceof TemplateError)) throw cause;
-    throw new TemplateError(`error calling ${name}: ${cause.message}`, { cause });
-  }
-  // Results are limited too, because a loop can double a variable in each iteration without writing any output.
-  if ((typeof result === "string" || Array.isArray(result)) && result.length > charactersMax)
-    throw new TemplateError(`the result of ${name} is longer than ${charactersMax}`);
-  return result;
-}
+const sizes = new WeakMap<object, number>();
 
-/** Evaluates `.name`: a method if the value has one of that name, otherwise a field or the key of a map. */
-function select(named: Value, name: string, values: readonly Value[]): Value {
-  const method = named instanceof NamedValue ? named.method(name) : undefined;
-  if (method !== undefined) return call(name, method, values);
+/** Returns the number of characters and items in a value. A list that is nested twice counts twice, as it does when it is printed. */
+function sizeOf(named: Value): number {
   const value = underlyingOf(named);
-  if (value === undefined) throw new TemplateError(`nil data; no entry for key ${JSON.stringify(name)}`);
-  const hasField = value instanceof Map || (isStruct(value) && Object.hasOwn(value, name));
-  if (!hasField) throw new TemplateError(`can't evaluate field ${name} in type ${typeName(named)}`);
-  if (values.length > 0) throw new TemplateError(`${name} is not a method but has arguments`);
-  return isStruct(value) ? value[name] : (value.get(name) ?? "");
+  if (typeof value === "string") return value.length;
+  if (!Array.isArray(value) && !(value instanceof Map)) return 0;
+  const size = sizes.get(value) ?? [...value.values()].reduce<number>((sum, item) => sum + 1 + sizeOf(item), 0);
+  sizes.set(value, size);
+  return size;
 }
 
 function* entriesOf(named: Value): Generator<readonly [Value, Value]> {
