@@ -50,7 +50,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/redis-store": ["ioredis"],
   "@mon/otlp": ["@connectrpc/connect"],
   "@mon/prometheus": ["@connectrpc/connect", "snappyjs"],
-  "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client", "undici"],
+  "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client"],
   "@mon/config-node": ["@connectrpc/connect"],
   "@mon/rpc": ["@connectrpc/connect", "@connectrpc/connect-node"],
   "@mon/runtime": ["pino", "prom-client"],

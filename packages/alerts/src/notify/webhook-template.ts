@@ -2,8 +2,8 @@ import { alertmanagerFunctions, parseNotificationTemplate } from "../template/al
 import { execute } from "../template/execute.ts";
 import type { ParsedTemplate } from "../template/syntax.ts";
 import { fail } from "../template/template-error.ts";
-import { templateDataOf } from "./template-data.ts";
 import { sampleMessages } from "./sample-messages.ts";
+import { templateDataOf } from "./template-data.ts";
 import type { WebhookMessage } from "./webhook-message.ts";
 
 /** A template for the body of a notification, with the fields, methods and functions of Alertmanager's templates. */
@@ -43,4 +43,3 @@ export class WebhookTemplate {
 function latestTimeMs({ alerts }: WebhookMessage): number {
   return Math.max(0, ...alerts.flatMap(({ startsAt, endsAt }) => [startsAt, endsAt].map(Date.parse)));
 }
-

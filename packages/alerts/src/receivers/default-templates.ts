@@ -1,5 +1,10 @@
 const call = (name: string): string => `{{ template "${name}" . }}`;
-const [product, link, subject, body] = [call("__alertmanager"), call("__alertmanagerURL"), call("__subject"), call("mon.body")];
+const [product, link, subject, body] = [
+  call("__alertmanager"),
+  call("__alertmanagerURL"),
+  call("__subject"),
+  call("mon.body"),
+];
 
 /** Repeats `item` for the first 100 alerts, and counts the rest. */
 const eachAlert = (item: string): string =>
@@ -7,7 +12,9 @@ const eachAlert = (item: string): string =>
 
 /** Lists the firing alerts and then the resolved ones, each under a heading. */
 const sections = (heading: (title: string) => string, list: string): string =>
-  ["Firing", "Resolved"].map((title) => `{{ with .Alerts.${title} }}${heading(title)}${call(list)}{{ end }}`).join("");
+  ["Firing", "Resolved"]
+    .map((title) => `{{ with .Alerts.${title} }}${heading(title)}${call(list)}{{ end }}`)
+    .join("");
 
 const headline = "{{ or .Annotations.summary .Labels.alertname }}";
 const otherAnnotations = '(.Annotations.Remove (stringSlice "summary")).SortedPairs';

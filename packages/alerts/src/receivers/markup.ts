@@ -41,7 +41,9 @@ export const slackMarkup: Markup = chatMarkup(/`+/g, (text, place) => {
 });
 
 /** The Markdown of WeCom and Teams, where a backslash is not an escape in every client. */
-export const basicMarkdown: Markup = chatMarkup(/`+/g, (text, place) => withoutTags(withLookAlikes(text, place)));
+export const basicMarkdown: Markup = chatMarkup(/`+/g, (text, place) =>
+  withoutTags(withLookAlikes(text, place)),
+);
 
 /** WeCom's text messages, which may contain `<a>` and `<@name>`. */
 export const taggedText: Markup = chatMarkup(undefined, (text, { before }) =>
@@ -77,7 +79,10 @@ export const telegramMarkups: Readonly<Record<"" | "HTML" | "Markdown" | "Markdo
 };
 
 /** @param delimiters - matches what opens and closes a span in the template's text, and escape sequences, which are skipped */
-function chatMarkup(delimiters: RegExp | undefined, escapeData: (text: string, place: Place) => string): Markup {
+function chatMarkup(
+  delimiters: RegExp | undefined,
+  escapeData: (text: string, place: Place) => string,
+): Markup {
   return () => {
     let [before, span] = ["", ""];
     const write = (text: string): string => {
@@ -95,7 +100,8 @@ function chatMarkup(delimiters: RegExp | undefined, escapeData: (text: string, p
     const data = (text: string): string => write(escapeData(text, { before, span }));
     return {
       text: own,
-      value: (value) => (value instanceof TrackedString ? value.convert(own, data) : data(textOfValue(value))),
+      value: (value) =>
+        value instanceof TrackedString ? value.convert(own, data) : data(textOfValue(value)),
     };
   };
 }
@@ -108,7 +114,10 @@ function withLookAlikes(text: string, { before, span }: Place): string {
   if (span !== "" && (span.length >= 3 || !text.includes("\n"))) return inert.replaceAll(/`+/g, replaced);
   if (isInUrl(before)) return asUrl(inert);
   const openers = /`+|\*+(?!\s)|(?<![a-z\d])[_~]+(?!\s)/gi;
-  return withoutBlocks(outsideUrls(inert, (part) => part.replaceAll(openers, replaced)), before);
+  return withoutBlocks(
+    outsideUrls(inert, (part) => part.replaceAll(openers, replaced)),
+    before,
+  );
 }
 
 function withoutTags(text: string): string {
@@ -118,7 +127,9 @@ function withoutTags(text: string): string {
 /** Keeps a line from becoming a heading or a quotation. */
 function withoutBlocks(text: string, before: string): string {
   const isLineStart = /(?:^|\n) *$/.test(before);
-  return text.replaceAll(/^ *(?=-?#|>)/gm, (indent, at) => (at > 0 || isLineStart ? indent + separator : indent));
+  return text.replaceAll(/^ *(?=-?#|>)/gm, (indent, at) =>
+    at > 0 || isLineStart ? indent + separator : indent,
+  );
 }
 
 /** Chats turn a URL into a link that shows its address. Escapes in it would change that address. */

@@ -13,6 +13,8 @@ import type { Markup } from "./markup.ts";
 export interface FieldTemplate extends ParsedTemplate {
   /** The path of the field, for errors. */
   readonly field: string;
+  /** Set if the text of the field could not be parsed. */
+  readonly error?: TemplateError;
 }
 
 /** Renders a field for one notification. Without `markup`, nothing is escaped. @throws {RefusalError} */
@@ -52,6 +54,7 @@ export class NotificationTemplates {
     return (template, markup) => {
       data ??= templateDataOf(message);
       try {
+        if (template.error !== undefined) throw template.error;
         // A message about a very large group is shortened rather than lost.
         const scope = { functions, data, variables: [], escaper: markup?.(), truncates: true };
         return execute({ body: template.body, defined: this.#definedFor(template) }, scope);

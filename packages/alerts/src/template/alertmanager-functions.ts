@@ -1,9 +1,9 @@
 import { Duration } from "./duration.ts";
 import { parseTemplate } from "./parse.ts";
-import type { ParsedTemplate } from "./syntax.ts";
 import { prometheusFunctions } from "./prometheus-functions.ts";
 import { asAny, asList, asString, asStrings, getter, typed } from "./signature.ts";
 import { title } from "./string-functions.ts";
+import type { ParsedTemplate } from "./syntax.ts";
 import { fail } from "./template-error.ts";
 import { asTime, Time } from "./time.ts";
 import { TimeZone } from "./time-zone.ts";

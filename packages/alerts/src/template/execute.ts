@@ -68,7 +68,7 @@ class Execution {
   #calls = 0;
 
   constructor(template: ParsedTemplate, { functions, escaper }: Scope) {
-this.#escaper = escaper;
+    this.#escaper = escaper;
     this.#template = template;
     this.#functions = functions;
   }
@@ -90,7 +90,8 @@ this.#escaper = escaper;
         return undefined;
       case "action": {
         const value = this.#evaluate(node.pipeline, dot, variables);
-        if (node.pipeline.variables.length === 0) this.#write(this.#escaper?.value(value) ?? textOfValue(value));
+        if (node.pipeline.variables.length === 0)
+          this.#write(this.#escaper?.value(value) ?? textOfValue(value));
         return undefined;
       }
       case "break":
@@ -157,9 +158,10 @@ this.#escaper = escaper;
       if (first.name === "and" || first.name === "or")
         return this.#choose(first.name, rest, dot, variables, piped);
       const callee = this.#functions[first.name]!;
-return this.#invoke(first.name, this.#escaper ? tracking(first.name, callee) : callee, values());
+      return this.#invoke(first.name, this.#escaper ? tracking(first.name, callee) : callee, values());
     }
-    if (first.kind === "field") return this.#select(this.#operand(first.of, dot, variables), first.name, values());
+    if (first.kind === "field")
+      return this.#select(this.#operand(first.of, dot, variables), first.name, values());
     if (first.kind === "nil") throw new TemplateError("nil is not a command");
     if (rest.length + piped.length > 0)
       throw new TemplateError(`can't give argument to non-function ${first.kind}`);
@@ -186,7 +188,9 @@ return this.#invoke(first.name, this.#escaper ? tracking(first.name, callee) : c
   #operand(operand: Operand, dot: Value, variables: Variables): Value {
     switch (operand.kind) {
       case "literal":
-        return this.#escaper && typeof operand.value === "string" ? TrackedString.literal(operand.value) : operand.value;
+        return this.#escaper && typeof operand.value === "string"
+          ? TrackedString.literal(operand.value)
+          : operand.value;
       case "nil":
         return undefined;
       case "dot":
@@ -201,37 +205,37 @@ return this.#invoke(first.name, this.#escaper ? tracking(first.name, callee) : c
     }
   }
 
-/** Calls a function or a method, and adds its name to its errors. */
-#invoke(name: string, callee: TemplateFunction, values: readonly Value[]): Value {
-  let result: Value;
-  try {
-    result = callee(...values);
-  } catch (cause) {
-    // A RangeError means that a string or the call stack has outgrown the limits of the runtime.
-if (!(cause instanceof TemplateError || cause instanceof RangeError)) throw cause;
-    throw new TemplateError(`error calling ${name}: ${cause.message}`, { cause });
+  /** Calls a function or a method, and adds its name to its errors. */
+  #invoke(name: string, callee: TemplateFunction, values: readonly Value[]): Value {
+    let result: Value;
+    try {
+      result = callee(...values);
+    } catch (cause) {
+      // A RangeError means that a string or the call stack has outgrown the limits of the runtime.
+      if (!(cause instanceof TemplateError || cause instanceof RangeError)) throw cause;
+      throw new TemplateError(`error calling ${name}: ${cause.message}`, { cause });
+    }
+    // Results are limited too, because a loop can double a variable in each iteration without writing any output.
+    if (sizeOf(result) > charactersMax)
+      throw new TemplateError(`the result of ${name} is longer than ${charactersMax}`);
+    this.#step(values.reduce<number>((sum, value) => sum + sizeOf(value), sizeOf(result)) / sizePerStep);
+    return result;
   }
-  // Results are limited too, because a loop can double a variable in each iteration without writing any output.
-  if (sizeOf(result) > charactersMax)
-    throw new TemplateError(`the result of ${name} is longer than ${charactersMax}`);
-this.#step(values.reduce<number>((sum, value) => sum + sizeOf(value), sizeOf(result)) / sizePerStep);
-  return result;
-}
 
-/** Evaluates `.name`: a method if the value has one of that name, otherwise a field or the key of a map. */
-#select(named: Value, name: string, values: readonly Value[]): Value {
-  const method = named instanceof NamedValue ? named.method(name) : undefined;
-  if (method !== undefined) return this.#invoke(name, method, values);
-  const value = underlyingOf(named);
-  if (value === undefined) throw new TemplateError(`nil data; no entry for key ${JSON.stringify(name)}`);
-  const hasField = value instanceof Map || (isStruct(value) && Object.hasOwn(value, name));
-  if (!hasField) throw new TemplateError(`can't evaluate field ${name} in type ${typeName(named)}`);
-  if (values.length > 0) throw new TemplateError(`${name} is not a method but has arguments`);
-  return isStruct(value) ? value[name] : (value.get(name) ?? "");
-}
+  /** Evaluates `.name`: a method if the value has one of that name, otherwise a field or the key of a map. */
+  #select(named: Value, name: string, values: readonly Value[]): Value {
+    const method = named instanceof NamedValue ? named.method(name) : undefined;
+    if (method !== undefined) return this.#invoke(name, method, values);
+    const value = underlyingOf(named);
+    if (value === undefined) throw new TemplateError(`nil data; no entry for key ${JSON.stringify(name)}`);
+    const hasField = value instanceof Map || (isStruct(value) && Object.hasOwn(value, name));
+    if (!hasField) throw new TemplateError(`can't evaluate field ${name} in type ${typeName(named)}`);
+    if (values.length > 0) throw new TemplateError(`${name} is not a method but has arguments`);
+    return isStruct(value) ? value[name] : (value.get(name) ?? "");
+  }
 
   #step(count = 1): void {
-this.#steps += count;
+    this.#steps += count;
     if (this.#steps > stepsMax) throw new TemplateError(`more than ${stepsMax} actions`);
   }
 
@@ -258,7 +262,8 @@ function sizeOf(named: Value): number {
   const value = underlyingOf(named);
   if (typeof value === "string") return value.length;
   if (!Array.isArray(value) && !(value instanceof Map)) return 0;
-  const size = sizes.get(value) ?? [...value.values()].reduce<number>((sum, item) => sum + 1 + sizeOf(item), 0);
+  const size =
+    sizes.get(value) ?? [...value.values()].reduce<number>((sum, item) => sum + 1 + sizeOf(item), 0);
   sizes.set(value, size);
   return size;
 }

@@ -45,9 +45,15 @@ export class HtmlEscaper implements Escaper {
 
   value(value: Value): string {
     const data = (text: string): string => this.#scan(this.#escape(text));
-    if (value instanceof TrackedString && value.encoding === "html") return value.convert((own) => this.#scan(own), data);
+    if (value instanceof TrackedString && value.encoding === "html")
+      return value.convert((own) => this.#scan(own), data);
     // The result of `urlquery` is not encoded a second time.
-    if (value instanceof TrackedString && value.encoding === "url" && this.#state === "value" && urlAttribute.test(this.#attribute)) {
+    if (
+      value instanceof TrackedString &&
+      value.encoding === "url" &&
+      this.#state === "value" &&
+      urlAttribute.test(this.#attribute)
+    ) {
       this.#scan(value.underlying);
       return withEntities(value.underlying);
     }
@@ -116,7 +122,8 @@ export class HtmlEscaper implements Escaper {
     const name = this.#isInAttributeName ? this.#attribute : "";
     this.#isInAttributeName = !isSpace && character !== ">" && character !== "=";
     if (this.#isInAttributeName) this.#attribute = name + character;
-    if (character === ">") return this.#element === "script" || this.#element === "style" ? "rawText" : "text";
+    if (character === ">")
+      return this.#element === "script" || this.#element === "style" ? "rawText" : "text";
     if (character !== "=") return "tag";
     this.#quote = "";
     this.#urlPart = "start";
@@ -137,7 +144,10 @@ export function textOfHtml(html: string): string {
   const named: Readonly<Record<string, string>> = { amp: "&", gt: ">", lt: "<", quot: '"' };
   return html
     .replaceAll(/<[^<>]*>/g, "")
-    .replaceAll(/&(?:#(\d{1,6})|(amp|gt|lt|quot));/g, (_, code, name) => named[name] ?? String.fromCodePoint(Number(code)));
+    .replaceAll(
+      /&(?:#(\d{1,6})|(amp|gt|lt|quot));/g,
+      (_, code, name) => named[name] ?? String.fromCodePoint(Number(code)),
+    );
 }
 
 function withEntities(text: string): string {

@@ -11,7 +11,9 @@ const punctuation = "!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~";
 const firstMarker = 0xfdd0;
 
 function marked(text: string): string {
-  return text.replaceAll(/[!-/:-@[-`{-~]/g, (one) => String.fromCharCode(firstMarker + punctuation.indexOf(one)));
+  return text.replaceAll(/[!-/:-@[-`{-~]/g, (one) =>
+    String.fromCharCode(firstMarker + punctuation.indexOf(one)),
+  );
 }
 
 function unmarked(shadow: string): string {
@@ -53,13 +55,27 @@ export class TrackedString extends NamedValue {
 /** These functions store their arguments unchanged. */
 const containers: ReadonlySet<string> = new Set(["append", "args", "dict", "list"]);
 /** These functions copy the punctuation of their arguments into their result. */
-const builders: ReadonlySet<string> = new Set(["join", "print", "printf", "println", "reReplaceAll", "safeHtml", "safeUrl", "title", "toLower", "toUpper", "trimSpace"]);
+const builders: ReadonlySet<string> = new Set([
+  "join",
+  "print",
+  "printf",
+  "println",
+  "reReplaceAll",
+  "safeHtml",
+  "safeUrl",
+  "title",
+  "toLower",
+  "toUpper",
+  "trimSpace",
+]);
 
 /** Adapts a template function to arguments that may be {@link TrackedString}s. */
 export function tracking(name: string, callee: TemplateFunction): TemplateFunction {
   if (containers.has(name)) return callee;
   return (...values) => {
-    const result = callee(...values.map((value) => (value instanceof TrackedString ? value.underlying : value)));
+    const result = callee(
+      ...values.map((value) => (value instanceof TrackedString ? value.underlying : value)),
+    );
     if (name === "stringSlice") return values;
     if (name === "urlquery") return new TrackedString(String(result), String(result), "url");
     if (typeof result !== "string" || (name !== "html" && !builders.has(name))) return result;
@@ -75,7 +91,8 @@ export function tracking(name: string, callee: TemplateFunction): TemplateFuncti
 
 /** Returns the argument for a function's second run. Syntax that the function interprets stays unmarked. */
 function shadowOf(value: Value, name: string, index: number): Value {
-  if (Array.isArray(value)) return value.map((item: Value) => (item instanceof TrackedString ? item.shadow : item));
+  if (Array.isArray(value))
+    return value.map((item: Value) => (item instanceof TrackedString ? item.shadow : item));
   if (!(value instanceof TrackedString)) return value;
   const { underlying, shadow } = value;
   const keeping = (syntax: RegExp): string => {

@@ -1,8 +1,9 @@
 import { once } from "node:events";
 import net, { type AddressInfo, type Socket } from "node:net";
+import type { HttpResponse } from "@mon/alerts/internal/receivers";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { openBlackHole } from "../../../../tools/harness/black-hole.ts";
-import { type HttpResponse, sendRequest } from "../src/notifiers/http-client.ts";
+import { sendRequest } from "../src/notifiers/http-client.ts";
 import { reasonOf } from "../src/notifiers/receiver.ts";
 import { firing, type MockService, startMockService, TestReceivers } from "./support/test-receivers.ts";
 
@@ -65,7 +66,7 @@ it("sends plain HTTP to a proxy without a tunnel, with the proxy's credentials",
 
 it.each([
   ["refuses the tunnel", "HTTP/1.1 403 Forbidden\r\n\r\n", "403"],
-  ["closes the connection", "", "closed"],
+  ["closes the connection", "", "socket hang up"],
 ])("names a proxy that %s, and connects to it only once", async (_, response, reason) => {
   const accept = vi.fn((socket: Socket) => socket.once("data", () => socket.end(response)));
   const port = await listen(accept);
@@ -89,10 +90,10 @@ describe.each([
     await using hole = await openBlackHole();
     vi.stubEnv("HTTPS_PROXY", `127.0.0.1:${hole.port}`);
     const created = Promise.withResolvers<Socket>();
-    vi.spyOn(net, "connect").mockImplementation((...args) => {
-      const socket = net.createConnection(...args);
-      created.resolve(socket);
-      return socket;
+    const { connect } = net.Socket.prototype;
+    vi.spyOn(net.Socket.prototype, "connect").mockImplementation(function (this: Socket, ...args) {
+      created.resolve(this);
+      return connect.apply(this, args);
     });
     const abort = new AbortController();
     const result = post(`${server}:${hole.port}`, abort.signal).catch(reasonOf);

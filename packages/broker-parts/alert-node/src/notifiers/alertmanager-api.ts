@@ -1,5 +1,6 @@
+import type { HttpRequest, HttpResponse } from "@mon/alerts/internal/receivers";
 import type { AlertmanagerAuthConfig } from "@mon/config";
-import { type HttpRequest, type HttpResponse, sendRequest } from "./http-client.ts";
+import { sendRequest } from "./http-client.ts";
 
 /** This is enough for a list of about 50,000 silences. */
 const responseBytesMax = 32 * 1024 * 1024;

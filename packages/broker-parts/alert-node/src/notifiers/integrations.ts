@@ -1,11 +1,27 @@
+import { readFile } from "node:fs/promises";
+import { basename } from "node:path";
 import { alertUrl, notificationText } from "@mon/alerts";
-import type { Integration, RateLimit, SendMessage } from "@mon/alerts/internal/receivers";
+import {
+  chatServices,
+  createChat,
+  createWebhook,
+  type Integration,
+  NotificationTemplates,
+  type RateLimit,
+  type ReceiversConfig,
+  type SendMessage,
+  type Transport,
+  undefinedTemplates,
+} from "@mon/alerts/internal/receivers";
 import type { Clock } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
+import { textOf } from "@mon/config-file/text";
+import { secretText } from "@mon/http-client";
 import type { Logger } from "@mon/runtime";
-import { chatServices, createChat } from "./chat/chat.ts";
+import { filesOfPattern } from "../rule-files.ts";
 import { createEmail } from "./email.ts";
-import { createWebhook } from "./webhook.ts";
+import { sendRequest } from "./http-client.ts";
+import { sendMail } from "./smtp-client.ts";
 
 const loggedAlertsMax = 20;
 
@@ -15,22 +31,61 @@ export function settingsIntegrations(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Integration[] {
   const { webhook, email, externalUrl = "" } = config;
+  const deps = { transport: transportOf(clock), externalUrl };
   const integrations: Integration[] = [];
   const add = (name: string, send: SendMessage, rateLimits: readonly RateLimit[] = []): void =>
     void integrations.push({ name, sendResolved: true, rateLimits, send });
-  if (webhook.url !== undefined) add("webhook", createWebhook(webhook.url, webhook, externalUrl));
+  if (webhook.url !== undefined) add("webhook", createWebhook({ ...webhook, url: webhook.url }, deps));
   for (const service of chatServices) {
     const bot = config[service.name];
     if (bot?.url !== undefined)
-      add(
-        service.name,
-        createChat(service, { ...bot, url: bot.url }, externalUrl, () => clock.now()),
-        service.rateLimits,
-      );
+      add(service.name, createChat(service, { ...bot, url: bot.url }, deps), service.rateLimits);
   }
-  if (email.server !== undefined) add("e-mail", createEmail(email, email.server, externalUrl));
+  if (email.server !== undefined) add("e-mail", createEmail(email, email.server, deps));
   if (config.log) add("log", createLog(logger, externalUrl));
   return integrations;
+}
+
+/**
+ * Reads the template files of an alertmanager.yml, and creates the integrations of its receivers.
+ *
+ * @returns the integrations by receiver, and a warning for each template that a field calls and no file defines
+ * @throws {RangeError} if a template file is invalid or unreadable
+ */
+export async function loadReceivers(
+  config: ReceiversConfig,
+  { clock, externalUrl }: { readonly clock: Clock; readonly externalUrl: string },
+): Promise<{ receivers: Map<string, Integration[]>; warnings: string[] }> {
+  const deps = { transport: transportOf(clock), externalUrl };
+  const templates = new NotificationTemplates();
+  for (const file of (await Promise.all(config.templateFiles.map(filesOfPattern))).flat()) {
+    try {
+      templates.add(basename(file), await deps.transport.readText(file));
+    } catch (cause) {
+      const { code, message } = cause as NodeJS.ErrnoException;
+      if (code !== "ENOENT" && code !== "EISDIR") throw new RangeError(`templates: ${file}: ${message}`);
+    }
+  }
+  const receivers = new Map(
+    config.receivers.map(({ name, integrations }) => [
+      name,
+      integrations.map((each) => each.create(templates, deps)),
+    ]),
+  );
+  return {
+    receivers,
+    warnings: undefinedTemplates(config, templates).map(({ field, message }) => `${field}: ${message}`),
+  };
+}
+
+function transportOf(clock: Clock): Transport {
+  return {
+    request: sendRequest,
+    sendMail,
+    readSecret: secretText,
+    readText: async (file) => textOf(await readFile(file)),
+    now: () => clock.now(),
+  };
 }
 
 function createLog(logger: Logger, externalUrl: string): SendMessage {

@@ -1,3 +1,4 @@
+import { slackEntities } from "../markup.ts";
 import type { ChatError, ChatService } from "./chat-service.ts";
 
 const invalidUrl: ChatError = {
@@ -29,8 +30,8 @@ export const slack: ChatService = {
     ["action_prohibited", restricted],
     ["posting_to_general_channel_denied", restricted],
   ]),
-  escape: (text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;"),
+  escape: slackEntities,
   request: ({ url }, text) => ({ url: new URL(url), body: JSON.stringify({ text, mrkdwn: false }) }),
-  // The body of an error is its code.
-  codeOf: ({ ok, text }) => (ok ? 0 : text.trim()),
+  // The body of an error is its code. The Web API responds with HTTP 200 and JSON instead.
+  codeOf: ({ ok, text, json }) => (json.ok === false ? String(json.error) : ok ? 0 : text.trim()),
 };

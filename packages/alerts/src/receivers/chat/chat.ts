@@ -1,5 +1,6 @@
-import { RefusalError, type SendMessage } from "@mon/alerts/internal/receivers";
 import { postJson } from "../http-post.ts";
+import { RefusalError, type SendMessage } from "../integration.ts";
+import type { IntegrationDeps } from "../transport.ts";
 import type { ChatBot, ChatService } from "./chat-service.ts";
 import { chatText } from "./chat-text.ts";
 import { dingtalk } from "./dingtalk.ts";
@@ -13,12 +14,11 @@ export const chatServices: readonly ChatService[] = [dingtalk, wecom, feishu, sl
 export function createChat(
   service: ChatService,
   bot: ChatBot,
-  externalUrl: string,
-  now: () => number,
+  { transport, externalUrl }: IntegrationDeps,
 ): SendMessage {
   return async (notification, signal) => {
     const text = chatText(notification, service, { keyword: bot.keyword, externalUrl });
-    const response = await postJson(service.request(bot, text, now()), signal);
+    const response = await postJson(transport, service.request(bot, text, transport.now()), signal);
     const { ok, answer } = response;
     const code = service.codeOf(response);
     if (ok && code === 0) return { answer };

@@ -1,5 +1,5 @@
-import type { RateLimit } from "@mon/alerts/internal/receivers";
 import type { JsonRequest, JsonResponse } from "../http-post.ts";
+import type { RateLimit } from "../integration.ts";
 
 /** The settings of a configured chat receiver. */
 export interface ChatBot {

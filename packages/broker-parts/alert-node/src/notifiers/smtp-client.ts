@@ -1,0 +1,41 @@
+import { once } from "node:events";
+import type { Mail, MailResult, SmtpServer } from "@mon/alerts/internal/receivers";
+import { tlsOptionsOf } from "@mon/http-client";
+
+const timeoutMs = 15_000;
+
+/** Sends an e-mail on a connection of its own. @throws when no recipient was accepted */
+export async function sendMail(server: SmtpServer, mail: Mail, signal: AbortSignal): Promise<MailResult> {
+  // A broker that sends no e-mail never loads the library.
+  const { createTransport } = await import("nodemailer");
+  const { host, port, encryption, hello, login } = server;
+  // nodemailer would use a default port instead.
+  if (!(port > 0)) throw new RangeError(`the port of the mail server ${host} is invalid`);
+  const transport = createTransport({
+    host,
+    port,
+    secure: encryption === "implicit",
+    requireTLS: encryption === "required",
+    ignoreTLS: encryption === "off",
+    tls: { rejectUnauthorized: true, ...(await tlsOptionsOf(server.tls)) },
+    ...(hello !== undefined && { name: hello }),
+    ...(login && { auth: { user: login.username, pass: login.password } }),
+    ...(login?.method && { authMethod: login.method }),
+    connectionTimeout: timeoutMs,
+    greetingTimeout: timeoutMs,
+    socketTimeout: timeoutMs,
+  });
+  const sent = new AbortController();
+  try {
+    signal.throwIfAborted();
+    const { response, rejectedErrors = [] } = await Promise.race([
+      transport.sendMail({ ...mail }),
+      // A broker that stops does not wait for a mail server.
+      once(signal, "abort", { signal: sent.signal }).then(() => Promise.reject(signal.reason)),
+    ]);
+    return { response, rejected: rejectedErrors };
+  } finally {
+    sent.abort();
+    transport.close();
+  }
+}
