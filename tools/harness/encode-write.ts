@@ -1,9 +1,11 @@
+import type { Histogram, HistogramSample } from "@mon/promql/histograms";
+
 /** A series that a test sends. Its labels are encoded in the given order. */
 export interface SentSeries {
   readonly labels: Readonly<Record<string, string>>;
   readonly samples: readonly (readonly [timestampMs: number, value: number])[];
-  /** Whether it has a native histogram as well. */
-  readonly histogram?: boolean;
+  /** Native histograms. One whose counts are all whole numbers is sent as an integer histogram. */
+  readonly histograms?: readonly HistogramSample[];
   /** Sent by version 2 only. */
   readonly metadata?: Description;
 }
@@ -22,11 +24,11 @@ export function encodeFamily(name: string, { type, help, unit }: Description): B
 /** A `prometheus.WriteRequest`. */
 export function encodeWrite(series: readonly SentSeries[]): Buffer {
   return Buffer.concat(
-    series.map(({ labels, samples, histogram = false }) =>
+    series.map(({ labels, samples, histograms = [] }) =>
       block(1, [
         ...Object.entries(labels).map(([name, value]) => block(1, [text(1, name), text(2, value)])),
         ...samples.map(encodeSample),
-        ...(histogram ? [block(4, [])] : []),
+        ...histograms.map((sample) => block(4, histogramFields(sample))),
       ]),
     ),
   );
@@ -43,7 +45,7 @@ export function encodeWrite2(series: readonly SentSeries[]): Buffer {
     block(5, [0x08, type, 0x18, symbols.indexOf(help), 0x20, symbols.indexOf(unit)].map(varint));
   return Buffer.concat([
     ...symbols.map((symbol) => text(4, symbol)),
-    ...series.map(({ labels, samples, histogram = false, metadata }) =>
+    ...series.map(({ labels, samples, histograms = [], metadata }) =>
       block(5, [
         block(
           1,
@@ -52,7 +54,7 @@ export function encodeWrite2(series: readonly SentSeries[]): Buffer {
             .map((part) => varint(symbols.indexOf(part))),
         ),
         ...samples.map(encodeSample),
-        ...(histogram ? [block(3, [])] : []),
+        ...histograms.map((sample) => block(3, histogramFields(sample))),
         ...(metadata === undefined ? [] : [encodeMetadata(metadata)]),
       ]),
     ),
@@ -73,6 +75,85 @@ function encodeSample([timestampMs, value]: readonly [number, number]): Buffer {
   return block(2, [double, Buffer.of(0x10), varint(timestampMs)]);
 }
 
+function histogramFields({ timestampMs, histogram }: HistogramSample): Buffer[] {
+  const { layout, count, zeroCount, buckets } = histogram;
+  const { length } = layout.positiveIndexes;
+  const isInteger = [count, zeroCount, ...buckets].every(Number.isSafeInteger);
+  const countField = (field: number, value: number): Buffer =>
+    isInteger ? integer(field, value) : double(field + 1, value);
+  const side = (field: number, indexes: readonly number[], counts: readonly number[]): Buffer[] => [
+    ...spanFields(field, indexes),
+    isInteger ? deltasField(field + 1, counts) : block(field + 2, [doubles(counts)]),
+  ];
+  return [
+    countField(1, count),
+    double(3, histogram.sum),
+    integer(4, zigzag(layout.schema)),
+    double(5, layout.zeroThreshold),
+    countField(6, zeroCount),
+    ...side(8, layout.negativeIndexes, buckets.slice(length)),
+    ...side(11, layout.positiveIndexes, buckets.slice(0, length)),
+    integer(14, histogram.resetHint),
+    integer(15, timestampMs),
+    block(16, [doubles(layout.customBounds)]),
+  ];
+}
+
+/** An integer histogram without labels, as a target exposes it: a delimited `io.prometheus.client.MetricFamily`. */
+export function encodeScrapedHistogram(
+  name: string,
+  { layout, count, sum, zeroCount, buckets }: Histogram,
+): Buffer {
+  const { length } = layout.positiveIndexes;
+  const histogram = block(7, [
+    integer(1, count),
+    double(2, sum),
+    integer(5, zigzag(layout.schema)),
+    double(6, layout.zeroThreshold),
+    integer(7, zeroCount),
+    ...spanFields(9, layout.negativeIndexes),
+    deltasField(10, buckets.slice(length)),
+    ...spanFields(12, layout.positiveIndexes),
+    deltasField(13, buckets.slice(0, length)),
+  ]);
+  const family = Buffer.concat([text(1, name), integer(3, 4), block(4, [histogram])]);
+  return Buffer.concat([varint(family.length), family]);
+}
+
+function spanFields(field: number, indexes: readonly number[]): Buffer[] {
+  const starts = [...indexes.keys()].filter((i) => indexes[i - 1] !== indexes[i]! - 1);
+  return starts.map((start, span) => {
+    const offset = indexes[start]! - (indexes[start - 1] ?? -1) - 1;
+    return block(field, [
+      integer(1, zigzag(offset)),
+      integer(2, (starts[span + 1] ?? indexes.length) - start),
+    ]);
+  });
+}
+
+function deltasField(field: number, counts: readonly number[]): Buffer {
+  return block(
+    field,
+    counts.map((count, i) => varint(zigzag(count - (counts[i - 1] ?? 0)))),
+  );
+}
+
+function zigzag(value: number): number {
+  return value < 0 ? -2 * value - 1 : 2 * value;
+}
+
+function integer(field: number, value: number): Buffer {
+  return Buffer.concat([Buffer.of(field << 3), varint(value)]);
+}
+
+function double(field: number, value: number): Buffer {
+  return Buffer.concat([Buffer.of((field << 3) | 1), doubles([value])]);
+}
+
+function doubles(values: readonly number[]): Buffer {
+  return Buffer.from(Float64Array.from(values).buffer);
+}
+
 function varint(value: number): Buffer {
   const bytes: number[] = [];
   let rest = BigInt.asUintN(64, BigInt(value));
@@ -86,5 +167,9 @@ function text(field: number, value: string): Buffer {
 
 function block(field: number, parts: readonly Buffer[]): Buffer {
   const content = Buffer.concat(parts);
-  return Buffer.concat([Buffer.of((field << 3) | 2), varint(content.length), content]);
+  return Buffer.concat([
+    field < 16 ? Buffer.of((field << 3) | 2) : varint((field << 3) | 2),
+    varint(content.length),
+    content,
+  ]);
 }

@@ -43,6 +43,7 @@ export function intakeRules({ intake, limits }: BrokerConfig, retention: Retenti
     aheadMs: intake.aheadMs,
     samplesMax: limits.samplesPerMessageMax,
     labelsMax: limits.labelsMax,
+    histogramBucketsMax: limits.histogramBucketsMax,
     nameBytesMax: limits.nameBytesMax,
     labelValueBytesMax: limits.labelValueBytesMax,
     names: intake.keepNames ? "keep" : intake.names,

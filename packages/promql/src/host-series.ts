@@ -1,4 +1,5 @@
 import { compileMatchers, type Matcher, noInstance, type Series } from "@mon/store";
+import { partLabel } from "@mon/store/internal";
 import { Labels } from "./labels.ts";
 import type { LabelMatcher } from "./syntax/expression.ts";
 
@@ -16,7 +17,8 @@ export function hostLabels(hostId: string, { name, labels }: Pick<Series, "name"
  * Translates PromQL matchers into alternative sets of store matchers. A series is selected if it satisfies any one set. A
  * matcher on `instance` applies to that label or, for series without it, to the host id.
  */
-export function hostMatchers(matchers: readonly LabelMatcher[]): readonly (readonly Matcher[])[] {
+export function hostMatchers(given: readonly LabelMatcher[]): readonly (readonly Matcher[])[] {
+  const matchers = given.map(withoutPartLabel);
   const onInstance = matchers.filter(({ label }) => label === "instance");
   if (onInstance.length === 0) return [matchers];
   const others = matchers.filter(({ label }) => label !== "instance");
@@ -27,4 +29,11 @@ export function hostMatchers(matchers: readonly LabelMatcher[]): readonly (reado
     [...others, ...onInstance.map((matcher) => ({ ...matcher, label: "__host__" })), instanceIs("=", "")],
     ...(isWithoutMeant ? [[...others, instanceIs("=", noInstance)]] : []),
   ];
+}
+
+/** No series has the reserved label in PromQL. A matcher on it selects all series or none, and never single parts of a histogram. */
+function withoutPartLabel(matcher: LabelMatcher): LabelMatcher {
+  if (matcher.label !== partLabel) return matcher;
+  const selectsAll = compileMatchers([matcher]).matchesSeries({ name: "", labels: [] });
+  return { label: "__name__", type: selectsAll ? "!=" : "=", value: "" };
 }

@@ -13,6 +13,8 @@ export interface SelectRequest {
   readonly untilMs: number;
   /** A hint that only the last sample of each series is needed. The source may return more. */
   readonly lastOnly: boolean;
+  /** A hint that native histograms are not needed. The source may return them. */
+  readonly floatsOnly?: boolean | undefined;
   /**
    * Allows the source to omit samples that the query's windows do not need. The source may ignore it, and must do so for a series
    * that has histograms.

@@ -8,6 +8,7 @@ import { afterEach, beforeEach, describe } from "vitest";
 import { catalogueClaims } from "./conformance/catalogue-claims.ts";
 import { columnClaims } from "./conformance/column-claims.ts";
 import { deleteClaims } from "./conformance/delete-claims.ts";
+import { histogramClaims } from "./conformance/histogram-claims.ts";
 import { modelClaims } from "./conformance/model-claims.ts";
 import { readClaims } from "./conformance/read-claims.ts";
 import { reductionClaims } from "./conformance/reduction-claims.ts";
@@ -33,6 +34,7 @@ export function storeConformance(name: string, fixture: StoreFixture): void {
     readClaims(subject);
     selectClaims(subject);
     reductionClaims(subject);
+    histogramClaims(subject);
     catalogueClaims(subject);
     usageClaims(subject);
     upkeepClaims(subject);

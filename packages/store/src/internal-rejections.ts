@@ -72,9 +72,14 @@ export const rejectionCauses: ReadonlyMap<string, RejectionAdvice> = new Map(
     message_too_large: rejected("request too large", "send smaller batches"),
     malformed: rejected("malformed message", "check the sender's encoding and version"),
     delta_temporality: rejected("delta temporality", "set the exporter's temporality to cumulative"),
-    native_histogram: rejected(
-      "native histogram",
-      "have Prometheus scrape classic histograms, and turn off send_native_histograms",
+    native_histogram: rejected("native histogram", "upgrade all brokers of the cluster"),
+    histogram_invalid: rejected(
+      "native histogram invalid",
+      "check the sender's instrumentation library and its version",
+    ),
+    too_many_buckets: rejected(
+      "too many buckets",
+      "lower the histogram's resolution at the sender, or raise limits.histogramBucketsMax",
     ),
     no_data: rejected("metric without data", "send a gauge, sum, histogram or summary in each metric"),
     no_value: rejected(

@@ -4,6 +4,7 @@
  * @packageDocumentation
  */
 
+export { refusedSamplesOf } from "./catalogue/series-limits.ts";
 export { stretchesMax, stretchMs } from "./change-log.ts";
 export { Decimals, powerOfTen } from "./chunk/decimals.ts";
 export { summarize } from "./chunk/summary.ts";
@@ -35,8 +36,19 @@ export {
 export { LossLedger } from "./loss/loss-ledger.ts";
 export { type LossRecord, remainingLoss } from "./loss/loss-record.ts";
 export { CellReducer, isReducible, type Periods, type PeriodValues } from "./read/cell-reducer.ts";
+export { HeldMemory } from "./read/held-memory.ts";
 export { type PackedRuns, packRuns, type RunSamples, unpackRuns } from "./read/packed-runs.ts";
 export { selectByTime } from "./read/select-by-host.ts";
 export { instanceOf, listSubset } from "./read/series-subset.ts";
 export { addPacked, addStored } from "./read/usage.ts";
+export {
+  checksumPart,
+  isHistogramPart,
+  isListed,
+  partLabel,
+  partNameOf,
+  wholeSeriesKey,
+  wholeSeriesOf,
+  withoutPartLabel,
+} from "./sample/histogram-part.ts";
 export { writeAfterFirstRows, writeFragments, writeLaterRows } from "./write-columns.ts";

@@ -25,7 +25,8 @@ export type Durability = "queued" | "memory" | "process" | "fsync";
  *
  * Above the limit, samples of known series are still stored, and samples of new series are refused. `refusedSamples` has their
  * ascending indexes in the fragment, and is absent, never empty, if none was refused. The rest is stored as a new fragment with
- * a different id. Writing the original again stores nothing more, unless the host has room by then.
+ * a different id. Writing the original again stores nothing more, unless the host has room by then. The parts of a native histogram
+ * each count as a series, and are refused together.
  */
 export type WriteFate =
   /** The fragment, except for refused samples, is stored in `copies` copies with at least this durability, now or earlier. */
@@ -110,13 +111,16 @@ export interface SampleSelector extends SeriesSelector {
   readonly range: TimeRange;
   /** The account for the memory that the store holds while it reads. A store whose reads are bounded may ignore it. */
   readonly memory?: MemoryAccount | undefined;
-  /** Allows the store to pre-aggregate samples. A store may ignore it. */
+  /** Allows the store to pre-aggregate samples, except for the parts of native histograms. A store may ignore it. */
   readonly reduction?: Reduction | undefined;
   /** Asks for the flags of the samples, and for {@link HostRuns.conflicts}. It cannot be combined with a reduction. */
   readonly withFlags?: boolean | undefined;
   /** The acceptable staleness in milliseconds, which allows the store to read from a lagging replica. Default 0. */
   readonly ageMsMax?: number | undefined;
-  /** Allows the store to bound its memory by yielding a large host as consecutive results, each with different, whole series. */
+  /**
+   * Allows the store to bound its memory by yielding a large host as consecutive results, each with different, whole series. The
+   * parts of a native histogram, and the float series with the same labels, must be in one result.
+   */
   readonly splitsHosts?: boolean | undefined;
   /**
    * Allows the store to split series by time, in results that are marked with {@link HostRuns.continues}. At most this many series

@@ -51,6 +51,7 @@ export function composeIngestion(
       store: created.store,
       // Brokers of earlier releases would store only the first row.
       allowsColumns: () => store.writesColumns === true && (cluster?.allowsColumns ?? true),
+      allowsHistograms: () => cluster?.allowsHistograms ?? true,
       queue: storeNode.queue,
       routes: replication ?? router,
       refusal,

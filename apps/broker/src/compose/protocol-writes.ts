@@ -12,6 +12,7 @@ export interface ProtocolWrites {
   readonly counters: IntakeCounters;
   readonly submit: ProtocolIntake["submit"];
   readonly submitTables: ProtocolIntake["submitTables"];
+  readonly submitHistograms: ProtocolIntake["submitHistograms"];
   /** Records what the protocol rejects before it reaches the intake. */
   readonly rejected: (cause: string, count: number, detail?: RejectionDetail) => void;
 }
@@ -22,7 +23,7 @@ export function createProtocolWrites(
   log: RejectionLog,
 ): ProtocolWrites {
   const counters = createCounters();
-  const { submitTables } = intake;
+  const { submitTables, submitHistograms } = intake;
   return {
     counters,
     submit: (reports, mayReportFor, _counters, sender) =>
@@ -30,6 +31,9 @@ export function createProtocolWrites(
     submitTables:
       submitTables &&
       ((tables, mayReportFor, _counters, sender) => submitTables(tables, mayReportFor, counters, sender)),
+    submitHistograms:
+      submitHistograms &&
+      ((series, mayReportFor, _counters, sender) => submitHistograms(series, mayReportFor, counters, sender)),
     rejected: (cause, count, detail = { message: "" }) => log.record(cause, count, { ...detail, protocol }),
   };
 }

@@ -28,7 +28,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     remote_write: createProtocolWrites("remote_write", foreign, intake.rejected),
     otlp: createProtocolWrites("otlp", foreign, intake.rejected),
   };
-  const writesBy = ({ submit, submitTables, rejected }: ProtocolWrites) => ({
+  const writesBy = ({ submit, submitTables, submitHistograms, rejected }: ProtocolWrites) => ({
     rejected,
     draining: health.lifecycle.draining,
     budget,
@@ -38,6 +38,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     keepsNames,
     submit,
     submitTables,
+    submitHistograms,
   });
   const otlpWrites = { ...writesBy(activity.otlp), elementsMax: writeElementsMax };
   const otlp = new MetricsExport({

@@ -91,9 +91,11 @@ const zh: Readonly<Record<string, Advice>> = {
   content_type: { title: "不支持的内容类型或压缩方式", remedy: "请检查发送端的 URL、编码和压缩方式。" },
   message_too_large: { title: "请求过大", remedy: "请减小批次。" },
   delta_temporality: { title: "Delta 时间性", remedy: "请将导出器的 temporality 设为 cumulative。" },
-  native_histogram: {
-    title: "原生直方图",
-    remedy: "请让 Prometheus 抓取经典直方图，并关闭 send_native_histograms。",
+  native_histogram: { title: "原生直方图", remedy: "请升级集群中的所有 Broker。" },
+  histogram_invalid: { title: "原生直方图无效", remedy: "请检查发送端的埋点库及其版本。" },
+  too_many_buckets: {
+    title: "桶过多",
+    remedy: "请在发送端降低直方图的分辨率，或提高 limits.histogramBucketsMax。",
   },
   no_data: { title: "指标没有数据", remedy: "每个指标须包含 gauge、sum、histogram 或 summary。" },
   no_value: {

@@ -11,6 +11,7 @@ import {
   idleSettings,
   longTermStorageSince,
   type MemberState,
+  nativeHistogramsSince,
   type PeerHealth,
   type StoreScope,
 } from "@mon/cluster";
@@ -238,6 +239,11 @@ export class ClusterNode {
   /** Whether all members accept fragments with columns, and open journals that have them. */
   get allowsColumns(): boolean {
     return agreedCommandVersion(this.state) >= longTermStorageSince;
+  }
+
+  /** Whether all members keep the parts of native histograms together, and hide them. */
+  get allowsHistograms(): boolean {
+    return agreedCommandVersion(this.state) >= nativeHistogramsSince;
   }
 
   /** Reads the cluster's state linearizably. @throws {RaftError} while there is no majority */

@@ -97,6 +97,7 @@ export {
   deletesSince,
   evictionsRecordedSince,
   longTermStorageSince,
+  nativeHistogramsSince,
 } from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
 export { recoveredState, type Survivor } from "./state/recovery.ts";

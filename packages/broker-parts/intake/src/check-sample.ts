@@ -1,8 +1,9 @@
 import { Kind } from "@mon/store";
+import { partLabel } from "@mon/store/internal";
 import { isSameText, isUtf8, utf8Text } from "./characters.ts";
 import { doubleAt, isFiniteAt, isStaleMarkerAt, isZeroAt } from "./double.ts";
 import type { SampleFault } from "./fault.ts";
-import { acceptsUtf8, labelNameAction, metricNameAction } from "./name-rules.ts";
+import { acceptsUtf8, isPartLabel, labelNameAction, metricNameAction } from "./name-rules.ts";
 import { type IntakeRules, isInRange, type RangeRule } from "./rules.ts";
 import type { SentLabel, SentSample } from "./sent-sample.ts";
 
@@ -45,8 +46,9 @@ function checkLabels(
   { labels, labelCount }: SentSample,
   rules: IntakeRules,
 ): SampleFault | undefined {
-  if (labelCount > rules.labelsMax) {
-    const message = `expected at most ${rules.labelsMax} labels, got ${labelCount}`;
+  const sentCount = rules.histogramParts === true ? labelCount - 1 : labelCount;
+  if (sentCount > rules.labelsMax) {
+    const message = `expected at most ${rules.labelsMax} labels, got ${sentCount}`;
     return { reason: "too_many_labels", field: ".labels", message };
   }
   for (let i = 0; i < labelCount; i++) {
@@ -63,6 +65,10 @@ function checkLabel(
   rules: IntakeRules,
 ): SampleFault | undefined {
   const { nameStart, nameEnd, valueStart, valueEnd } = labels[index]!;
+  if (isPartLabel(bytes, nameStart, nameEnd) && rules.histogramParts !== true) {
+    const message = `the label ${partLabel} is reserved: rename it`;
+    return { reason: "label_name_invalid", field: `.labels[${index}].name`, message };
+  }
   if (
     nameEnd - nameStart > rules.nameBytesMax ||
     labelNameAction(bytes, nameStart, nameEnd, rules) === "reject"

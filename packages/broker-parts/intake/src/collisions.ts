@@ -1,5 +1,6 @@
 import { decodeSamples, type Fragment, ruleHostPrefix, seriesKey } from "@mon/store";
 import { fieldEnd, hostHash, instanceValueField, tag, varintEnd } from "@mon/store/driver";
+import { isHistogramPart, isListed, withoutPartLabel } from "@mon/store/internal";
 import type { Rejection } from "./reason.ts";
 
 /** Samples that had the same series and timestamp, and different values. Only one of them is kept. */
@@ -7,8 +8,9 @@ export interface Collision {
   readonly hostId: string;
   /** The series as a selector, or only its name, truncated to 200 characters. */
   readonly series: string;
-  /** The two values; absent when both samples were in one request. */
+  /** The two values; absent when both samples were in one request, or are histograms. */
   readonly values?: readonly [number, number];
+  readonly isHistogram?: boolean;
 }
 
 /** Number of remembered samples, which covers about 13 seconds at the maximum rate of comparison. */
@@ -116,8 +118,14 @@ export class Collisions {
       this.#hash(view, labels, labelsEnd);
       const other = this.#remember(value);
       if (other === undefined) continue;
-      const series = seriesKey(decodeSamples(bytes.subarray(start, end))[0]!).slice(0, seriesLengthMax);
-      this.add({ hostId, series, values: [other, value] });
+      const sample = decodeSamples(bytes.subarray(start, end))[0]!;
+      if (!isListed(sample)) continue;
+      const series = seriesKey(withoutPartLabel(sample)).slice(0, seriesLengthMax);
+      this.add({
+        hostId,
+        series,
+        ...(isHistogramPart(sample) ? { isHistogram: true } : { values: [other, value] }),
+      });
     }
   }
 

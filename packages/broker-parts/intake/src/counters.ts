@@ -1,6 +1,7 @@
 import type { ReadBatch } from "./batch.ts";
+import type { HistogramOutcome } from "./histograms/histogram-series.ts";
 import type { Outcome } from "./outcome.ts";
-import type { Reason } from "./reason.ts";
+import { isReason, type Reason } from "./reason.ts";
 
 /** Monotonic counters of what an intake has processed since it was created. */
 export interface IntakeCounters {
@@ -46,4 +47,16 @@ export function countOutcome(
   counters.timestampsConverted += timestampsConverted;
   for (const { reason } of rejections)
     counters.rejections.set(reason, (counters.rejections.get(reason) ?? 0) + 1);
+}
+
+/** Adds the outcome of native histograms to the counters. Each counts as one sample. */
+export function countHistograms(
+  counters: IntakeCounters,
+  { stored, rejections, refusal }: HistogramOutcome,
+): void {
+  counters.batches++;
+  counters.samples += stored;
+  if (refusal !== undefined) counters.reportsRefused++;
+  for (const { reason } of rejections)
+    if (isReason(reason)) counters.rejections.set(reason, (counters.rejections.get(reason) ?? 0) + 1);
 }

@@ -18,6 +18,13 @@ export { type Collision, Collisions } from "./collisions.ts";
 export type { SampleTable } from "./columns/sample-table.ts";
 export { createCounters, type IntakeCounters } from "./counters.ts";
 export type { Fault, FoundFaults } from "./fault.ts";
+export type {
+  HistogramFault,
+  HistogramOutcome,
+  HistogramRejection,
+  HistogramSeries,
+  SentHistogram,
+} from "./histograms/histogram-series.ts";
 export { HostNames, hostLabelNames } from "./host-names.ts";
 export type { HostLookup } from "./instance-guard.ts";
 export {

@@ -7,11 +7,13 @@ import { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.t
 import type { Collisions } from "./collisions.ts";
 import { attachColumns } from "./columns/attach-columns.ts";
 import type { SampleTable } from "./columns/sample-table.ts";
-import { submitTables } from "./columns/submit-tables.ts";
-import { countOutcome, createCounters, type IntakeCounters } from "./counters.ts";
+import { submitAsReports, submitTables } from "./columns/submit-tables.ts";
+import { countHistograms, countOutcome, createCounters, type IntakeCounters } from "./counters.ts";
 import { Deduplicator, hashOf } from "./deduplicator.ts";
 import { FragmentWrite } from "./fragment-write.ts";
 import { guardedWrite } from "./guarded-write.ts";
+import type { HistogramOutcome, HistogramSeries } from "./histograms/histogram-series.ts";
+import { submitHistograms } from "./histograms/submit-histograms.ts";
 import { type HostLookup, InstanceGuard } from "./instance-guard.ts";
 import { assertIntegers } from "./integer-bounds.ts";
 import type { Digest } from "./known-scrapes.ts";
@@ -62,6 +64,8 @@ export interface IntakeDeps {
   readonly store: Pick<MetricStore, "write" | "writesColumns">;
   /** Whether fragments may have columns now. If so, the routes and the callbacks must handle them. Default false. */
   readonly allowsColumns?: (() => boolean) | undefined;
+  /** Whether native histograms may be stored now. Default true. */
+  readonly allowsHistograms?: (() => boolean) | undefined;
   readonly clock: Clock;
   /** Identifies the series of a scrape, so that they are validated only once. Default SHA-256. */
   readonly digest?: Digest;
@@ -111,6 +115,13 @@ export interface ProtocolIntake {
     counters?: IntakeCounters | undefined,
     sender?: Sender | undefined,
   ) => Promise<Outcome>;
+  /** Like `submit`, for native histograms. Each is stored or rejected as a whole. The rules for values do not apply to them. */
+  readonly submitHistograms?: (
+    series: readonly HistogramSeries[],
+    mayReportFor?: ((hostId: string) => boolean) | undefined,
+    counters?: IntakeCounters | undefined,
+    sender?: Sender | undefined,
+  ) => Promise<HistogramOutcome>;
 }
 
 /** A view of an {@link Intake} for imported samples. */
@@ -120,6 +131,8 @@ export interface HistoryIntake extends ProtocolIntake {
     reports: readonly (Uint8Array | PlainReport)[],
     mayReportFor?: ((hostId: string) => boolean) | undefined,
   ): Promise<Outcome>;
+  /** Like `check`, for native histograms. */
+  readonly checkHistograms?: ProtocolIntake["submitHistograms"];
 }
 
 /** Options for one batch; see {@link Intake.submit}. */
@@ -135,6 +148,16 @@ interface SubmitOptions {
 
 /** Newer rows are always reports, because they are deduplicated and are signs of life of their host. */
 const columnAgeMsMin = 600_000;
+
+const histogramBucketsMax = 1_024;
+/** No rule may reject only some parts of a histogram. The size of their batches is limited in bytes. */
+const partRules: Partial<IntakeRules> = {
+  histogramParts: true,
+  ranges: [],
+  nan: "keep",
+  infinite: "keep",
+  samplesMax: 1_000_000,
+};
 
 /**
  * Validates and cleans reports, drops duplicates, and writes the rest to a store in flushes. A batch gets its outcome when the
@@ -152,6 +175,7 @@ export class Intake {
   readonly #refusal: () => string | undefined;
   readonly #stored: IntakeDeps["stored"];
   readonly #allowsColumns: IntakeDeps["allowsColumns"];
+  readonly #allowsHistograms: IntakeDeps["allowsHistograms"];
   readonly #lanes = new Map<string, Batcher>();
   readonly #deduplicator: Deduplicator;
   /**
@@ -179,6 +203,8 @@ export class Intake {
   #reader: BatchReader;
   /** Readers of protocols that have rules of their own. */
   readonly #protocols = new Map<ProtocolIntake, BatchReader>();
+  /** For the reader of a protocol, the one that reads the parts of its histograms. It is created on first use. */
+  readonly #partReaders = new WeakMap<BatchReader, BatchReader>();
 
   /** @throws {RangeError} if an option or rule is out of range */
   constructor(deps: IntakeDeps, options: IntakeOptions = {}) {
@@ -212,6 +238,7 @@ export class Intake {
     this.#refusal = refusal;
     this.#stored = stored;
     this.#allowsColumns = deps.allowsColumns;
+    this.#allowsHistograms = deps.allowsHistograms;
     this.#batcherOptions = { ...defaultBatcherOptions, ...batcherOptions };
     this.#layoutBytesMax = layoutBytesMax;
     this.#rules = rules;
@@ -278,13 +305,22 @@ export class Intake {
     };
     const options = { isCounted: false, isHistory: true, judge };
     const protocol = this.#addProtocol(rules, options);
-    const check: HistoryIntake["check"] = async (reports, mayReportFor) => {
-      const reader = this.#protocols.get(protocol)!;
+    const checkWith = async (
+      reader: BatchReader,
+      ...[reports, mayReportFor]: Parameters<HistoryIntake["check"]>
+    ) => {
       const batch = await this.#validate(reader, reports, { ...options, mayReportFor });
       reader.release(batch);
       return predictedOutcome(batch);
     };
-    return Object.assign(protocol, { check });
+    const checks: Omit<HistoryIntake, keyof ProtocolIntake> = {
+      check: (reports, mayReportFor) => checkWith(this.#protocols.get(protocol)!, reports, mayReportFor),
+      checkHistograms: (series, mayReportFor) =>
+        this.#splitHistograms(protocol, series, (reader, tables) =>
+          submitAsReports(tables, (reports) => checkWith(reader, reports, mayReportFor)),
+        ),
+    };
+    return Object.assign(protocol, checks);
   }
 
   #addProtocol(rules: Partial<IntakeRules>, options: SubmitOptions): ProtocolIntake {
@@ -299,6 +335,8 @@ export class Intake {
           counters,
           sender,
         }),
+      submitHistograms: (series, mayReportFor, counters, sender) =>
+        this.#submitHistograms(protocol, series, { ...options, mayReportFor, counters, sender }),
     };
     this.#protocols.set(protocol, this.#readerOf(rules));
     return protocol;
@@ -435,6 +473,39 @@ export class Intake {
         if (!options.isHistory) this.#received?.(batch.fragments.filter(hasColumns).map(lastRowOf));
         return await outcome;
       },
+    });
+  }
+
+  async #submitHistograms(
+    protocol: ProtocolIntake,
+    series: readonly HistogramSeries[],
+    { counters, sender, isCounted = true, ...options }: SubmitOptions,
+  ): Promise<HistogramOutcome> {
+    // Histograms are counted and logged here, instead of each of their parts.
+    const outcome = await this.#splitHistograms(protocol, series, (reader, tables) =>
+      this.#submitTables(reader, tables, { ...options, isCounted: false }),
+    );
+    if (isCounted) countHistograms(this.counters, outcome);
+    if (counters !== undefined) countHistograms(counters, outcome);
+    if (isCounted || sender !== undefined) this.rejected.add(outcome.rejections, sender);
+    if (sender !== undefined && outcome.refusal !== undefined)
+      this.rejected.record("unavailable", 1, { ...sender, message: outcome.refusal });
+    return outcome;
+  }
+
+  /** Validates histograms by the rules of a protocol, and passes their parts to `submit`. */
+  #splitHistograms(
+    protocol: ProtocolIntake,
+    series: readonly HistogramSeries[],
+    submit: (reader: BatchReader, tables: readonly SampleTable[]) => Promise<Outcome>,
+  ): Promise<HistogramOutcome> {
+    const ofFloats = this.#protocols.get(protocol)!;
+    const reader = this.#partReaders.get(ofFloats) ?? this.#readerOf({ ...protocol.rules, ...partRules });
+    this.#partReaders.set(ofFloats, reader);
+    return submitHistograms(series, {
+      isAllowed: this.#allowsHistograms?.() ?? true,
+      bucketsMax: reader.rules.histogramBucketsMax ?? histogramBucketsMax,
+      submit: (tables) => submit(reader, tables),
     });
   }
 

@@ -2,3 +2,10 @@
 
 export { columnRowsMin, rowBytesMaxOf } from "./columns/row-range.ts";
 export { submitAsReports } from "./columns/submit-tables.ts";
+export {
+  areSameTimestamps,
+  partsOf,
+  type TablePart,
+  tableSeriesBytesMax,
+  timestampsKey,
+} from "./columns/table-parts.ts";

@@ -1,5 +1,5 @@
 import { decodeSamples, type Fragment, type Series, seriesKey, type WriteFate } from "@mon/store";
-import { rowCountOf } from "@mon/store/internal";
+import { isListed, rowCountOf, withoutPartLabel } from "@mon/store/internal";
 
 /** A host whose new series were rejected because it reached its series limit. */
 export interface LimitedSeries {
@@ -42,10 +42,12 @@ export class LimitedSeriesLog {
     const samples = decodeSamples(fragment.bytes);
     const rows = rowCountOf(fragment);
     const host = this.#touch(fragment.hostId);
-    host.samples += rows * refused.length;
     for (const place of refused) {
-      const { name, labels, kind } = samples[place]!;
+      const { name, labels, kind } = withoutPartLabel(samples[place]!);
       const metric = host.metrics.get(name) ?? this.#addMetric(host, name);
+      // A histogram counts once.
+      if (!isListed(samples[place]!)) continue;
+      host.samples += rows;
       metric.samples += rows;
       if (metric.examples.size === limits.examples || host.length > limits.length) continue;
       const key = seriesKey({ name, labels });

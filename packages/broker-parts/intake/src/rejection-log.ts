@@ -1,3 +1,4 @@
+import type { HistogramRejection } from "./histograms/histogram-series.ts";
 import { isReason, type Reason, type Rejection } from "./reason.ts";
 import {
   addAt,
@@ -47,7 +48,10 @@ export class RejectionLog {
   }
 
   /** Records the rejections of an outcome. */
-  add(rejections: readonly Rejection[], { protocol, address = "" }: Sender = unknownSender): void {
+  add(
+    rejections: readonly (Rejection | HistogramRejection)[],
+    { protocol, address = "" }: Sender = unknownSender,
+  ): void {
     let count = 0;
     for (let i = 0; i < rejections.length; i++) {
       const { reason, hostId, name, message } = rejections[i]!;

@@ -51,6 +51,10 @@ export interface IntakeRules {
   readonly samplesMax: number;
   /** Maximum number of labels of a series. Default 32. */
   readonly labelsMax: number;
+  /** Maximum number of buckets of a native histogram. Default 1,024. */
+  readonly histogramBucketsMax?: number | undefined;
+  /** Whether the samples are parts of native histograms, which have a reserved label. Only the intake itself sets this. */
+  readonly histogramParts?: boolean;
   /** Maximum length of a metric or label name, in bytes. Default 1,024; at most 65,536. */
   readonly nameBytesMax: number;
   /** Default "translate"; see {@link prometheusName}. */

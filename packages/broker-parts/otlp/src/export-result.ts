@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import type { MetricMetadata, Rejection } from "@mon/intake";
+import type { HistogramRejection, MetricMetadata, Rejection } from "@mon/intake";
 import { type ExportMetricsServiceResponse, ExportMetricsServiceResponseSchema } from "@mon/proto/otlp";
 import type { HostReport } from "./parts.ts";
 import type { TranslatedPoint } from "./translate.ts";
@@ -39,8 +39,20 @@ export class ExportResult {
       }
       this.reject(count, `${name || "report"}: ${message}`);
     }
-    for (const { points } of reports)
-      for (const point of points) if (!this.#rejected.has(point)) this.storedMetrics.add(point.metadata);
+    for (const { points } of reports) this.#addStored(points);
+  }
+
+  /** Records the outcome of points that were submitted as native histograms. */
+  addNative(points: readonly TranslatedPoint[], rejections: readonly HistogramRejection[]): void {
+    for (const { seriesIndex, name, message } of rejections) {
+      this.#rejected.add(points[seriesIndex]!);
+      this.reject(1, `${name}: ${message}`);
+    }
+    this.#addStored(points);
+  }
+
+  #addStored(points: readonly TranslatedPoint[]): void {
+    for (const point of points) if (!this.#rejected.has(point)) this.storedMetrics.add(point.metadata);
   }
 
   /** The response to the sender. A message with no rejected points is a warning in OTLP. */

@@ -8,8 +8,8 @@ import type {
 } from "@mon/proto/otlp";
 import { type Caller, connectionKey, stopping } from "@mon/rpc";
 import { ExportResult } from "./export-result.ts";
-import { partsOf } from "./parts.ts";
-import { type HistogramRange, translate } from "./translate.ts";
+import { type HostReport, type NativePart, partsOf } from "./parts.ts";
+import { type HistogramRange, type TranslatedPoint, translate } from "./translate.ts";
 
 /** The settings of the translation. */
 export interface OtlpSettings {
@@ -17,12 +17,16 @@ export interface OtlpSettings {
   readonly promoteResourceAttributes?: readonly string[];
   /** Ranges of exponential histograms; the first that matches a metric applies. By default the range follows from the unit. */
   readonly histogramRanges?: readonly HistogramRange[];
+  /** Whether exponential histograms are stored as native histograms. By default they are converted to classic ones. */
+  readonly nativeHistograms?: boolean;
 }
 
 /** Dependencies of {@link MetricsExport}. */
 export interface OtlpDeps {
   /** Submits reports to the intake. Its rules must accept NaN and infinite values. */
   readonly submit: ProtocolIntake["submit"];
+  /** Without it, the setting `nativeHistograms` has no effect. */
+  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
   /** Counts data points or requests that are rejected before they reach the intake. */
   readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** The most samples that may be submitted at a time; by default 5,000. */
@@ -68,15 +72,19 @@ export class MetricsExport {
   ): Promise<ExportMetricsServiceResponse> {
     const deps = this.#deps;
     if (deps.draining.aborted) throw stopping();
-    const { promoteResourceAttributes = [], histogramRanges = [] } = deps.settings?.() ?? {};
+    const {
+      promoteResourceAttributes = [],
+      histogramRanges = [],
+      nativeHistograms = false,
+    } = deps.settings?.() ?? {};
     const address = caller?.address ?? "";
-    const sender = { protocol: "otlp", address };
     const result = new ExportResult();
     const points = translate(request, {
       hosts: this.#hosts,
       fallbackHost: this.#hosts.idOf(caller?.name ?? ""),
       promoteResourceAttributes,
       histogramRanges,
+      nativeHistograms: nativeHistograms && deps.submitHistograms !== undefined,
       keepsNames: deps.keepsNames?.() ?? false,
       reject: (reason, count, message, subject) => {
         // A metric without data has no points, but still counts as one rejection.
@@ -90,21 +98,42 @@ export class MetricsExport {
       },
     });
     let isFirst = true;
-    for (const reports of partsOf(points, Math.min(partSamplesMax, deps.samplesMax?.() ?? partSamplesMax))) {
+    for (const part of partsOf(points, Math.min(partSamplesMax, deps.samplesMax?.() ?? partSamplesMax))) {
       // A submission may resolve without any I/O, and other requests must not wait for all of a large export.
       if (!isFirst) await setImmediate();
       isFirst = false;
-      for (const { hostId, points } of reports)
-        if (points.some(({ resource }) => resource.isInstance) && caller?.mayReportFor?.(hostId) !== false)
-          deps.sawInstance?.(hostId);
-      const { refusals, rejections } = await deps.submit(reports, caller?.mayReportFor, undefined, sender);
-      const [refusal] = refusals;
-      if (refusal !== undefined)
-        throw new ConnectError(refusal.message, Code.Unavailable, { "retry-after": "1" });
-      result.add(reports, rejections);
+      const refusal = await this.#submit(part, caller, result);
+      if (refusal !== undefined) throw new ConnectError(refusal, Code.Unavailable, { "retry-after": "1" });
     }
     deps.describe?.([...result.storedMetrics]);
     return result.response();
+  }
+
+  /** @returns why the part could not be stored now, if so */
+  async #submit(
+    part: HostReport[] | NativePart,
+    caller: Caller | undefined,
+    result: ExportResult,
+  ): Promise<string | undefined> {
+    const deps = this.#deps;
+    const mayReportFor = caller?.mayReportFor;
+    const sender = { protocol: "otlp", address: caller?.address ?? "" };
+    const noteInstance = (hostId: string, points: readonly TranslatedPoint[]): void => {
+      if (points.some(({ resource }) => resource.isInstance) && mayReportFor?.(hostId) !== false)
+        deps.sawInstance?.(hostId);
+    };
+    if (Array.isArray(part)) {
+      for (const { hostId, points } of part) noteInstance(hostId, points);
+      const { refusals, rejections } = await deps.submit(part, mayReportFor, undefined, sender);
+      result.add(part, rejections);
+      return refusals[0]?.message;
+    }
+    for (const [hostId, points] of Map.groupBy(part.points, ({ resource }) => resource.hostId))
+      noteInstance(hostId, points);
+    const series = part.points.map(({ native }) => native!);
+    const { refusal, rejections } = await deps.submitHistograms!(series, mayReportFor, undefined, sender);
+    result.addNative(part.points, rejections);
+    return refusal;
   }
 }
 

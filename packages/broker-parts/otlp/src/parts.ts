@@ -10,14 +10,27 @@ export interface HostReport {
   readonly points: TranslatedPoint[];
 }
 
-/** Groups points into reports, and yields them in parts of at most `samplesMax` samples. A point may span several parts. */
+/** Points that are stored as native histograms. */
+export interface NativePart {
+  readonly points: readonly TranslatedPoint[];
+}
+
+const nativePointsMax = 256;
+
+/**
+ * Groups points into reports, and yields them in parts of at most `samplesMax` samples. A point may span several parts. Native
+ * histograms come in parts of their own.
+ */
 export function* partsOf(
   points: Iterable<TranslatedPoint>,
   samplesMax: number,
-): Generator<HostReport[], void, void> {
+): Generator<HostReport[] | NativePart, void, void> {
   const reports = new Map<string, HostReport>();
   let size = 0;
+  const native: TranslatedPoint[] = [];
   for (const point of points) {
+    if (point.native !== undefined && native.push(point) === nativePointsMax)
+      yield { points: native.splice(0) };
     const { timestampMs } = point;
     const { hostId } = point.resource;
     const key = `${timestampMs} ${hostId}`;
@@ -36,4 +49,5 @@ export function* partsOf(
     }
   }
   if (size > 0) yield [...reports.values()];
+  if (native.length > 0) yield { points: native };
 }

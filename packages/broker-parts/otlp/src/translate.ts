@@ -1,4 +1,10 @@
-import { type MetricMetadata, type MetricType, matchesGlob, prometheusName } from "@mon/intake";
+import {
+  type HistogramSeries,
+  type MetricMetadata,
+  type MetricType,
+  matchesGlob,
+  prometheusName,
+} from "@mon/intake";
 import {
   AggregationTemporality,
   type ExponentialHistogramDataPoint,
@@ -12,6 +18,7 @@ import { Kind, type Label, type Sample, type ValueBits } from "@mon/store";
 import { type Bucket, explicitBuckets } from "./buckets.ts";
 import { defaultRange, ExponentialLayout, type ValueRange } from "./exponential-buckets.ts";
 import { setOwnLabel, sortedLabels } from "./labels.ts";
+import { nativeHistogramOf } from "./native-histogram.ts";
 import { Resource, type ResourceOptions } from "./resource.ts";
 import { type NamedMetric, type SharedSeries, sharedSeriesOf } from "./shared-series.ts";
 
@@ -20,6 +27,8 @@ export interface TranslatedPoint {
   readonly resource: Resource;
   readonly timestampMs: number;
   readonly samples: readonly Sample[];
+  /** Set instead of samples if the point is stored as a native histogram. */
+  readonly native?: HistogramSeries;
   /** The same object for all points of a metric. */
   readonly metadata: MetricMetadata;
   /** False for `target_info`, which the sender did not send as a data point. */
@@ -38,6 +47,8 @@ type TranslationFailure = "name_invalid" | "no_data" | "no_value" | "delta_tempo
 export interface TranslateOptions extends ResourceOptions {
   /** The first entry that matches a metric replaces that metric's default range. */
   readonly histogramRanges: readonly HistogramRange[];
+  /** Whether exponential histograms become native histograms. By default they become classic ones. */
+  readonly nativeHistograms?: boolean;
   /** Called for data points that cannot be translated. For a metric without data, `points` is 0. */
   readonly reject: (
     reason: TranslationFailure,
@@ -167,7 +178,9 @@ class MetricTranslator implements NamedMetric {
         }
         break;
       case "exponentialHistogram":
-        yield* this.#exponentialHistograms(data.value.dataPoints);
+        if (this.#options.nativeHistograms)
+          for (const point of data.value.dataPoints) yield this.#nativeHistogram(point);
+        else yield* this.#exponentialHistograms(data.value.dataPoints);
         break;
       default:
         data satisfies never;
@@ -195,6 +208,15 @@ class MetricTranslator implements NamedMetric {
       counter(`${name}_sum`, labels, point.sum),
       counter(`${name}_count`, labels, Number(point.count)),
     ]);
+  }
+
+  #nativeHistogram(point: ExponentialHistogramDataPoint): TranslatedPoint {
+    const series = { name: this.name, labels: sortedLabels(this.resource.labelsOf(point.attributes)) };
+    if (hasEnded(point))
+      return this.#translated(point, [{ ...series, kind: Kind.unspecified, value: 0, flags: 0 }]);
+    const translated = this.#translated(point, []);
+    const samples = [{ timestampMs: translated.timestampMs, histogram: nativeHistogramOf(point) }];
+    return { ...translated, native: { hostId: this.resource.hostId, series, samples } };
   }
 
   *#exponentialHistograms(

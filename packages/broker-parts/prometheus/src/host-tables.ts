@@ -1,11 +1,10 @@
 import { Memory } from "@mon/base";
 import type { SampleTable } from "@mon/intake";
-import { columnRowsMin } from "@mon/intake/internal";
+import { areSameTimestamps, columnRowsMin, tableSeriesBytesMax, timestampsKey } from "@mon/intake/internal";
 import { buffers } from "./buffers.ts";
 import type { ProtoReader } from "./proto-reader.ts";
 import { SentSample } from "./sent-sample.ts";
 import type { SentSeries } from "./sent-series.ts";
-import { areSameTimestamps, tableSeriesBytesMax, timestampsKey } from "./table-parts.ts";
 
 /** A table that series are added to. */
 interface OpenTable extends Pick<SampleTable, "hostId" | "timestampsMs"> {
@@ -61,10 +60,10 @@ export class HostTables implements Disposable {
       fields.position = position;
       return false;
     }
-    const encoded = new Memory(Buffer.allocUnsafe(series.sampleBytesMax));
-    const length = series.writeSample(encoded, 0, -1);
+    const encoded = series.encode();
+    const { length } = encoded;
     const table = this.#tableFor(hostId, scratch.subarray(0, rows), seriesMax);
-    table.series.push(encoded.bytes.subarray(0, length));
+    table.series.push(encoded);
     table.columns.push(new Float64Array(this.#words.buffer, 8 * this.#valueCount, rows));
     table.seriesBytes += length;
     this.#seriesBytes += length;

@@ -18,9 +18,8 @@ export function varintSize(value: number): number {
 /** Encodes a length-delimited field: the tag, the length, and the parts. */
 export function block(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
-  const head = Buffer.allocUnsafe(1 + varintSize(length));
-  head[0] = tag;
-  putVarint(head, 1, length);
+  const head = Buffer.allocUnsafe(varintSize(tag) + varintSize(length));
+  putVarint(head, putVarint(head, 0, tag), length);
   return Buffer.concat([head, ...parts]);
 }
 

@@ -3,21 +3,20 @@ import {
   type ByteBudget,
   type DescribeMetrics,
   HostNames,
-  type Outcome,
   type ProtocolIntake,
+  type Rejection,
   type RejectionDetail,
 } from "@mon/intake";
-import { type Route, stopping } from "@mon/rpc";
+import { type Caller, type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
 import { buffers } from "./buffers.ts";
-import type { WritePart } from "./host-reports.ts";
+import { SentHistograms } from "./histograms/sent-histograms.ts";
 import { HostTables } from "./host-tables.ts";
 import { PartScheduler } from "./part-scheduler.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { Refusal, reasonsByStatus } from "./refusal.ts";
 import { RecentMetadata } from "./sent-metadata.ts";
-import type { TablePart } from "./table-parts.ts";
-import { WriteRequest, type WriteVersion } from "./write-request.ts";
+import { type RequestPart, WriteRequest, type WriteVersion } from "./write-request.ts";
 
 /** Dependencies of {@link createRemoteWrite}. */
 export interface RemoteWriteDeps {
@@ -25,6 +24,8 @@ export interface RemoteWriteDeps {
   readonly submit: ProtocolIntake["submit"];
   /** If it is given, series with many samples stay columns. */
   readonly submitTables?: ProtocolIntake["submitTables"];
+  /** Without it, native histograms are rejected. */
+  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
   /** Counts samples or requests that are rejected before they reach the intake. */
   readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** Receives the type, help text and unit of metrics. */
@@ -57,8 +58,8 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   const scheduler = new PartScheduler();
   return async (request, response, { caller }) => {
     const { address } = caller;
-    const sender = { protocol: "remote_write", address };
-    const tally = new Tally();
+    const samples = new Tally("sample");
+    const histograms = new Tally("native histogram");
     let version: WriteVersion = 1;
     let status = 204;
     let problem = "";
@@ -70,21 +71,15 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       recent.advance(performance.now());
       write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name), recent);
       using tables = deps.submitTables && new HostTables(body.bytes);
-      const submit = (part: WritePart | TablePart): Promise<Outcome> =>
-        "tables" in part
-          ? deps.submitTables!(part.tables, caller.mayReportFor, undefined, sender)
-          : deps.submit(part.reports, caller.mayReportFor, undefined, sender);
-      for await (const [part, outcome] of scheduler.run(write.parts(deps.samplesMax?.(), tables), submit)) {
-        tally.add(part, outcome);
+      const submit = (part: RequestPart): Promise<PartOutcome> => submitPart(deps, part, caller);
+      const parts = write.parts(deps.samplesMax?.(), tables, new SentHistograms());
+      for await (const [part, outcome] of scheduler.run(parts, submit)) {
+        if (outcome.refusal !== undefined) throw new Refusal(503, outcome.refusal);
+        ("histograms" in part ? histograms : samples).add(outcome);
         // A refusal throws above, so its buffer is not reused: the store may still be reading it for a write that timed out.
         if ("reports" in part) buffers.give(part.reports[0]!);
       }
-      if (write.histograms > 0)
-        deps.rejected("native_histogram", write.histograms, {
-          address,
-          message: "mon stores only classic histograms",
-        });
-      problem = tally.problemWith(write.histograms);
+      problem = [...samples.problems(), ...histograms.problems()].join("\n");
       if (problem !== "") status = 400;
     } catch (error) {
       if (error instanceof MalformedRequest) status = 400;
@@ -101,8 +96,9 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
     if (status === 415) response.setHeader("accept", accepted).setHeader("accept-encoding", "snappy");
     // Senders of version 2 compare these with what they sent.
     if (version === 2) {
-      response.setHeader("x-prometheus-remote-write-samples-written", tally.written);
-      response.setHeader("x-prometheus-remote-write-histograms-written", 0);
+      const stale = Math.min(write?.staleHistograms ?? 0, samples.written);
+      response.setHeader("x-prometheus-remote-write-samples-written", samples.written - stale);
+      response.setHeader("x-prometheus-remote-write-histograms-written", histograms.written + stale);
       response.setHeader("x-prometheus-remote-write-exemplars-written", 0);
     }
     if (status === 204) response.writeHead(204).end();
@@ -110,44 +106,64 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   };
 }
 
-/** Counts the written and rejected samples of a request. */
+/** What became of the floats or the histograms of a part. */
+interface PartOutcome {
+  readonly stored: number;
+  readonly rejected: number;
+  readonly rejections: readonly Pick<Rejection, "hostId" | "name" | "message">[];
+  /** Why some could not be stored now, although a retry may store them. */
+  readonly refusal?: string | undefined;
+}
+
+async function submitPart(
+  deps: RemoteWriteDeps,
+  part: RequestPart,
+  { address, mayReportFor }: Caller,
+): Promise<PartOutcome> {
+  const sender = { protocol: "remote_write", address };
+  if ("histograms" in part) {
+    const outcome = await deps.submitHistograms?.(part.histograms, mayReportFor, undefined, sender);
+    if (outcome !== undefined) return { ...outcome, rejected: outcome.rejections.length };
+    const rejected = part.histograms.reduce((sum, { samples }) => sum + samples.length, 0);
+    const message = "this receiver stores only classic histograms";
+    deps.rejected("native_histogram", rejected, { address, message });
+    return { stored: 0, rejected, rejections: [{ hostId: part.histograms[0]!.hostId, name: "", message }] };
+  }
+  const { refusals, rejections } = await ("tables" in part
+    ? deps.submitTables!(part.tables, mayReportFor, undefined, sender)
+    : deps.submit(part.reports, mayReportFor, undefined, sender));
+  let rejected = 0;
+  for (const { reportIndex, sampleIndex } of rejections)
+    rejected += sampleIndex === undefined ? part.sampleCounts[reportIndex]! : 1;
+  rejected = Math.min(part.samples, rejected);
+  return { stored: part.samples - rejected, rejected, rejections, refusal: refusals[0]?.message };
+}
+
+/** Counts the written and the rejected floats or histograms of a request. */
 class Tally {
   written = 0;
   #rejected = 0;
   readonly #reasons: string[] = [];
+  readonly #noun: string;
 
-  /** @throws {Refusal} 503 if the intake refused reports that a retry may store */
-  add({ samples, sampleCounts }: WritePart | TablePart, { refusals, rejections }: Outcome): void {
-    const [refusal] = refusals;
-    if (refusal !== undefined) throw new Refusal(503, refusal.message);
-    let rejected = 0;
-    for (const { reportIndex, sampleIndex } of rejections)
-      rejected += sampleIndex === undefined ? sampleCounts[reportIndex]! : 1;
-    this.#rejected += Math.min(samples, rejected);
-    this.written += Math.max(0, samples - rejected);
+  constructor(noun: string) {
+    this.#noun = noun;
+  }
+
+  add({ stored, rejected, rejections }: PartOutcome): void {
+    this.written += stored;
+    this.#rejected += rejected;
     for (const { hostId, name, message } of rejections.slice(0, namedMax - this.#reasons.length))
       this.#reasons.push(`${name || "all"} of ${hostId}: ${message}`);
   }
 
-  /**
-   * Describes what was not stored and why, or returns "" if everything was.
-   *
-   * @param histograms - the number of native histograms in the request
-   */
-  problemWith(histograms: number): string {
-    const parts = [];
-    if (this.#rejected > 0) {
-      const more = this.#rejected > this.#reasons.length ? "; …" : "";
-      parts.push(`${counted(this.#rejected, "sample")} rejected: ${this.#reasons.join("; ")}${more}`);
-    }
-    if (histograms > 0)
-      parts.push(`${counted(histograms, "native histogram")} rejected: mon stores classic ones`);
-    return parts.join("\n");
+  /** Returns a line that describes what was not stored and why, or none if everything was. */
+  problems(): string[] {
+    const count = this.#rejected;
+    if (count === 0) return [];
+    const more = count > this.#reasons.length ? "; …" : "";
+    return [`${count} ${this.#noun}${count === 1 ? "" : "s"} rejected: ${this.#reasons.join("; ")}${more}`];
   }
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 /** @throws {Refusal} 415 if the content type or encoding is not that of remote write */

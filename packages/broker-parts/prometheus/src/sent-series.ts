@@ -159,6 +159,12 @@ export class SentSeries {
     return at + noInstanceField.length;
   }
 
+  /** Encodes the series as a sample without a value. */
+  encode(): Uint8Array {
+    const encoded = new Memory(Buffer.allocUnsafe(this.sampleBytesMax));
+    return encoded.bytes.subarray(0, this.writeSample(encoded, 0, -1));
+  }
+
   #writeText(target: Memory, at: number, fieldTag: number, start: number, end: number): number {
     const to = writeHead(target.bytes, at, fieldTag, end - start);
     copyBytes(this.#source, start, target, to, end - start);

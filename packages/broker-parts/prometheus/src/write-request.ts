@@ -1,15 +1,20 @@
 import { Memory } from "@mon/base";
 import type { HostNames, MetricMetadata } from "@mon/intake";
+import { partsOf, type TablePart } from "@mon/intake/internal";
+import { readHistogram } from "./histograms/message.ts";
+import type { HistogramPart, SentHistograms } from "./histograms/sent-histograms.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";
 import type { HostTables } from "./host-tables.ts";
 import { MalformedRequest, ProtoReader } from "./proto-reader.ts";
 import { RecentMetadata, SentMetadata, type Span } from "./sent-metadata.ts";
 import { SentSample } from "./sent-sample.ts";
 import { SentSeries } from "./sent-series.ts";
-import { partsOf, type TablePart } from "./table-parts.ts";
 
 /** The messages of remote write: 1 is `prometheus.WriteRequest`, 2 is `io.prometheus.write.v2.Request`. */
 export type WriteVersion = 1 | 2;
+
+/** What is submitted to the intake in one call. */
+export type RequestPart = WritePart | TablePart | HistogramPart;
 
 /**
  * The samples and bytes at which a part is submitted, which is a few milliseconds of work. Once a part is half full, it ends
@@ -28,8 +33,9 @@ const labelsTag = 0x0a;
 
 /** Converts a remote write request to reports and tables in one pass over its bytes, without allocating an object per sample. */
 export class WriteRequest {
-  /** The number of native histograms found so far. They are left out of the reports. */
-  histograms = 0;
+  /** The number of native histograms so far that were stale markers. They are in the reports, as float samples. */
+  staleHistograms = 0;
+  #histograms: SentHistograms | undefined;
   readonly #version: WriteVersion;
   readonly #request: ProtoReader;
   readonly #sample: SentSample;
@@ -72,7 +78,7 @@ export class WriteRequest {
   }
 
   /**
-   * Yields the request's samples in parts of at most `samplesMax`.
+   * Yields the request's float samples in parts of at most `samplesMax`.
    *
    * @throws {MalformedRequest}
    */
@@ -82,14 +88,23 @@ export class WriteRequest {
     samplesMax: number | undefined,
     tables: HostTables | undefined,
   ): Generator<WritePart | TablePart, void, void>;
+  /** @param histograms - gathers the native histograms, which are otherwise skipped */
+  parts(
+    samplesMax: number | undefined,
+    tables: HostTables | undefined,
+    histograms: SentHistograms,
+  ): Generator<RequestPart, void, void>;
   *parts(
     samplesMax: number = partSamplesMax,
     tables?: HostTables,
-  ): Generator<WritePart | TablePart, void, void> {
+    histograms?: SentHistograms,
+  ): Generator<RequestPart, void, void> {
+    this.#histograms = histograms;
     while (this.#request.hasMore || this.#seriesFields.hasMore) {
       this.#readPart(Math.min(samplesMax, partSamplesMax), tables);
       if (this.#reports.samples > 0) yield this.#reports.take();
       if (tables !== undefined) yield* partsOf(tables.take());
+      if (histograms !== undefined) yield* histograms.take();
     }
   }
 
@@ -108,6 +123,7 @@ export class WriteRequest {
       if (this.#seriesSamples === 0 && tables?.add(this.#hostId, this.#series, fields, samplesMax)) {
         if (tables.isFull) return;
       } else if (this.#sample.read(fields)) this.#addSample(samplesMax);
+      else if (this.#histograms?.isFull) return;
       else this.#readOtherField(fields);
     }
   }
@@ -115,9 +131,18 @@ export class WriteRequest {
   #readOtherField(fields: ProtoReader): void {
     const { histogram, metadata } = tags[this.#version];
     const field = fields.varint();
-    if (field === histogram) this.histograms++;
-    if (field === metadata) this.#readMetadata(fields.enter(this.#innerFields));
+    if (field === histogram) this.#readHistogram(fields.enter(this.#innerFields));
+    else if (field === metadata) this.#readMetadata(fields.enter(this.#innerFields));
     else fields.skipField(field);
+  }
+
+  #readHistogram(fields: ProtoReader): void {
+    const bytes = fields.end - fields.position;
+    const sample = readHistogram(fields);
+    if ("markerAt" in sample) {
+      this.#reports.add(this.#hostId, sample.timestampMs, this.#series, sample.markerAt);
+      this.staleHistograms++;
+    } else this.#histograms?.add(this.#hostId, this.#series, sample, bytes);
   }
 
   /** Reads the labels of the next series. @returns whether there is one */
@@ -141,6 +166,7 @@ export class WriteRequest {
   #readLabels(fields: ProtoReader): void {
     this.#series.clear();
     this.#reports.beginSeries();
+    this.#histograms?.beginSeries();
     this.#seriesSamples = 0;
     while (fields.hasMore && fields.bytes[fields.position] === labelsTag) {
       fields.position++;

@@ -6,6 +6,7 @@ import {
   type IntakeRules,
   type Outcome,
 } from "@mon/intake";
+import { partsOf } from "@mon/intake/internal";
 import { blockMs, blockStart, type Fragment, MemoryStore, seriesKey } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -13,7 +14,6 @@ import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/ha
 import { HostTables } from "../src/host-tables.ts";
 import { ImportTally } from "../src/import/import-tally.ts";
 import { Importer } from "../src/import/importer.ts";
-import { partsOf } from "../src/table-parts.ts";
 import { WriteRequest } from "../src/write-request.ts";
 
 const nowMs = 1_800_000_000_000;

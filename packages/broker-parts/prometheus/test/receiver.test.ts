@@ -6,6 +6,7 @@ import { MemoryStore } from "@mon/store";
 import snappy from "snappyjs";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/harness/encode-write.ts";
+import { histogramOf } from "../../../../tools/harness/histograms.ts";
 import { createRemoteWrite } from "../src/remote-write.ts";
 
 /**
@@ -62,10 +63,9 @@ async function storedSeries(): Promise<unknown[]> {
   );
 }
 
-const up = (labels: Readonly<Record<string, string>>, value = 1, histogram = false): SentSeries => ({
+const up = (labels: Readonly<Record<string, string>>, value = 1): SentSeries => ({
   labels,
   samples: [[nowMs, value]],
-  histogram,
 });
 const labels = { __name__: "up", instance: "localhost:9090", job: "test" };
 
@@ -124,8 +124,10 @@ describe.each([
       expect((await send([{ labels, samples: [[timestampMs, 1]] }])).status).toBe(204);
   });
 
-  it("counts native histograms, which it does not store, beside samples, which it does", async () => {
-    const response = await send([up(labels, 1, true)]);
+  it("rejects native histograms if it cannot submit them, and stores the samples beside them", async () => {
+    const response = await send([
+      { ...up(labels), histograms: [{ timestampMs: 1, histogram: histogramOf({}) }] },
+    ]);
     expect([response.status, await response.text()]).toEqual([
       400,
       expect.stringContaining("1 native histogram rejected"),

@@ -83,13 +83,9 @@ describe.each([
     expect(report!.samples).toMatchObject([{ name: "up", nan: { high: 0x7ff0_0000, low: 2 } }]);
   });
 
-  it("counts native histograms, and comes in parts when it is large", () => {
-    const request = read([
-      { ...up, histogram: true },
-      { ...up, samples: Array.from({ length: 12_000 }, (_, i) => [atMs + i, i]) },
-    ]);
+  it("comes in parts when it is large", () => {
+    const request = read([up, { ...up, samples: Array.from({ length: 12_000 }, (_, i) => [atMs + i, i]) }]);
     expect([...request.parts()].map(({ samples }) => samples)).toEqual([5_000, 5_000, 2_001]);
-    expect(request.histograms).toBe(1);
   });
 
   it("keeps the series of a host in one part, and a part within the limit of samples", () => {

@@ -1,4 +1,5 @@
-import type { MetricEntry, MetricStore } from "@mon/store";
+import type { MetricEntry, MetricStore, SeriesSelector } from "@mon/store";
+import { checksumPart, partLabel } from "@mon/store/internal";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
@@ -41,7 +42,7 @@ export async function listMetrics(
   const { signal } = budget;
   budget.assertNotCancelled();
   try {
-    const metrics = await store.metrics({
+    const metrics = await wholeMetricsOf(store, {
       matchers,
       ...(hostIds !== undefined && { hostIds }),
       ...(signal !== undefined && { signal }),
@@ -50,4 +51,21 @@ export async function listMetrics(
   } catch (error) {
     throw budget.errorFrom(error);
   }
+}
+
+/** Lists metrics with one series for each native histogram. The store is asked twice only if it has some. */
+async function wholeMetricsOf(
+  store: MetricSource,
+  selector: SeriesSelector,
+): Promise<readonly MetricEntry[]> {
+  const stored = await store.metrics(selector);
+  if (!stored.some(({ labelNames }) => labelNames.includes(partLabel))) return stored;
+  const matchers = [
+    ...(selector.matchers ?? []),
+    { label: partLabel, type: "=~", value: `|${checksumPart}` } as const,
+  ];
+  return (await store.metrics({ ...selector, matchers })).map((metric) => ({
+    ...metric,
+    labelNames: metric.labelNames.filter((name) => name !== partLabel),
+  }));
 }

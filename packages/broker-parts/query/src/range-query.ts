@@ -7,6 +7,7 @@ import {
   selectSamples,
   usefulReduction,
 } from "@mon/store";
+import { isHistogramPart } from "@mon/store/internal";
 import { QueryError } from "./errors.ts";
 import { type QueryLimits, resolveQueryLimits } from "./limits.ts";
 import { planRange, type RangePlan, type RangeRequest } from "./range-plan.ts";
@@ -58,7 +59,7 @@ const missingMax = 100;
 
 /**
  * Evaluates series over a range of time (R34), as the store yields them. Memory does not grow with the range: see
- * {@link QueryLimits}.
+ * {@link QueryLimits}. Native histograms are left out.
  *
  * Values are yielded in batches, host by host in order of id. Slices of a host's series may interleave, but those of one series
  * are in time order. A large host is evaluated in consecutive passes, each with different series. The generator returns the
@@ -134,6 +135,7 @@ class RangeQuery {
     this.#note(result);
     for (const run of result.runs) {
       this.#count(run);
+      if (isHistogramPart(run.series)) continue;
       for (const part of splitRun(run)) {
         pass.add(part);
         if (pass.buffered >= this.#limits.bufferedValuesMax) yield* this.#yieldBatches(pass);

@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { type Report, ReportSchema } from "@mon/proto";
 import { type CompiledMatchers, decodeSamples, type Fragment, type Sample } from "@mon/store";
+import { isHistogramPart } from "@mon/store/internal";
 import { sampleMessage } from "./sample-message.ts";
 
 /** Maximum reports in each of a watcher's two queues, before and after matching. Further reports are dropped. */
@@ -36,9 +37,9 @@ export class ShownReport {
     this.bytes = new Uint8Array(bytes);
   }
 
-  /** Decoded when they are first asked for. */
+  /** The float samples, which are decoded when they are first asked for. */
   get samples(): readonly Sample[] {
-    this.#samples ??= decodeSamples(this.bytes);
+    this.#samples ??= decodeSamples(this.bytes).filter((sample) => !isHistogramPart(sample));
     return this.#samples;
   }
 }

@@ -3,6 +3,7 @@ import type { Span } from "../segments/format.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { hoursIn } from "../segments/visibility.ts";
 import type { FoundExtent, HostInSegment } from "./found-extents.ts";
+import { mayEndAfter } from "./histogram-order.ts";
 import type { FoundHost, FoundSeries } from "./search.ts";
 
 /** Some series of a host that are to be read. */
@@ -83,10 +84,12 @@ export function* batchesOf(hosts: Iterable<WantedHost>, range: TimeRange): Gener
       continue;
     }
     let listed: FoundSeries[] = [];
-    for (const one of series()) {
+    const all = series();
+    for (let i = 0; i < all.length; i++) {
+      const one = all[i]!;
       listed.push(one);
       batch.addExtents(one.extents, range);
-      if (!batch.isFull) continue;
+      if (!batch.isFull || !mayEndAfter(all, i)) continue;
       batch.parts.push(partOf(host, listed, false));
       yield batch;
       batch = new ReadBatch();

@@ -4,6 +4,7 @@ import { isInSubset } from "@mon/store/driver";
 import { selectByTime } from "@mon/store/internal";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
+import { byHistogram } from "./histogram-order.ts";
 import type { WantedHost } from "./read-batches.ts";
 import type { FoundHost, FoundSeries, Search } from "./search.ts";
 import { SeriesReader } from "./series-reader.ts";
@@ -100,7 +101,11 @@ function* wantedHosts(search: Search, { subset }: SampleSelector): Generator<Wan
     );
   };
   for (const host of search.hosts())
-    yield { host, extents: search.extentsOf(host), series: () => byCoverage(wantedOf(host)) };
+    yield { host, extents: search.extentsOf(host), series: () => inReadOrder(wantedOf(host)) };
+}
+
+function inReadOrder(series: readonly FoundSeries[]): readonly FoundSeries[] {
+  return byHistogram(series) ?? byCoverage(series);
 }
 
 /**

@@ -9,11 +9,11 @@ import {
   seriesKey,
   type TimeRange,
 } from "@mon/store";
+import { HeldMemory } from "@mon/store/internal";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { HeadPart, PinnedParts } from "../head/head-index.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
-import { HeldMemory } from "./held-memory.ts";
 import { readFound } from "./read-found.ts";
 import { type FoundHost, type FoundSeries, Search, type SearchOptions } from "./search.ts";
 import { SeriesReader } from "./series-reader.ts";

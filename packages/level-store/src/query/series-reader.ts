@@ -1,6 +1,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import type { SampleSelector, Series, TimeRange } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
+import { HeldMemory, isHistogramPart } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { free } from "../memory.ts";
 import type { JoinedSamples } from "../segments/overlap.ts";
@@ -17,7 +18,7 @@ import { PageJoiner } from "../segments/page-joiner.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import { bytesAt, type FoundExtent, type HostInSegment } from "./found-extents.ts";
-import { HeldMemory } from "./held-memory.ts";
+import { mayEndAfter } from "./histogram-order.ts";
 import { batchesOf, hoursToRead, type ReadBatch, type WantedHost } from "./read-batches.ts";
 import type { FoundHost, FoundSeries } from "./search.ts";
 import { gainsFromSummaries, SummaryReader } from "./summary-reader.ts";
@@ -89,13 +90,21 @@ export class SeriesReader {
       for (const { host, series, isLast } of batch.parts) {
         if (open?.host !== host) open = this.#open(host);
         let read: ReadSeries[] = [];
-        for (const one of series()) {
+        let isDue = false;
+        const all = series();
+        for (let i = 0; i < all.length; i++) {
+          const one = all[i]!;
           const decoded = this.#decode(one, open, blocks);
           if (decoded !== undefined) read.push(decoded);
-          if (this.#work < (this.#isLoading ? samplesPerLoadingTurn : samplesPerTurn)) continue;
-          yield { hostId: host.hostId, series: read, isLast: false };
-          this.#held.release();
-          read = [];
+          const isTurnOver = this.#work >= (this.#isLoading ? samplesPerLoadingTurn : samplesPerTurn);
+          isDue ||= isTurnOver;
+          if (isDue && mayEndAfter(all, i)) {
+            yield { hostId: host.hostId, series: read, isLast: false };
+            this.#held.release();
+            read = [];
+            isDue = false;
+          }
+          if (!isTurnOver) continue;
           await nextQueryTurn(this.#signal, this.#work / samplesPerTurn);
           this.#work = 0;
           this.#signal?.throwIfAborted();
@@ -218,7 +227,8 @@ export class SeriesReader {
     const tails = new Array<Samples>(found.heads.length / 2);
     for (let i = 0; i < tails.length; i++)
       tails[i] = open.heads[found.heads[2 * i]!]![found.heads[2 * i + 1]!]!;
-    const reduced = this.#summaries && this.#reduce(this.#summaries, found, tails, open, blocks);
+    const summaries = this.#summaries && !isHistogramPart(found.shape) ? this.#summaries : undefined;
+    const reduced = summaries && this.#reduce(summaries, found, tails, open, blocks);
     if (reduced !== undefined) return reduced.values.length === 0 ? undefined : reduced;
     const pages = this.#pagesOf(found.extents, open.times, blocks);
     const joined = this.#join(pages, tails);

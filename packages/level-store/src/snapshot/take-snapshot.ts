@@ -1,7 +1,7 @@
 import type { Deletion, ExpiryData, SnapshotRequest, StoreSnapshot } from "@mon/store";
+import { HeldMemory } from "@mon/store/internal";
 import type { Loss } from "../database/damage.ts";
 import type { Head } from "../head/head.ts";
-import { HeldMemory } from "../query/held-memory.ts";
 import { Search } from "../query/search.ts";
 import type { SelectDeps } from "../query/select.ts";
 import { damagedSegmentName, type Segment, type SegmentList } from "../segments/segment-list.ts";

@@ -1,6 +1,6 @@
-import { type Durability, type Fragment, StoreError, type WriteFate } from "@mon/store";
+import { type Durability, decodeSamples, type Fragment, StoreError, type WriteFate } from "@mon/store";
 import { limitReason, type SeriesLimits, SeriesRoom } from "@mon/store/driver";
-import { withoutSamples } from "@mon/store/internal";
+import { refusedSamplesOf, withoutSamples } from "@mon/store/internal";
 import { isHostId } from "../keys/key-space.ts";
 import type { SeriesEntry } from "../keys/series-entry.ts";
 import type { StoredHosts } from "../read/stored-hosts.ts";
@@ -234,12 +234,8 @@ export class Writer {
   /** Returns the indexes of the samples whose series would exceed the host's limit. */
   #refused(writerHost: WriterHost, seriesList: KnownSeriesList): number[] {
     const room = new SeriesRoom(writerHost.series, this.limits, writerHost.ended);
-    const refused: number[] = [];
-    for (const [place, entry] of seriesList.entries.entries()) {
-      if (writerHost.series.has(entry.id)) continue;
-      if (!room.take(entry.hasInstance)) refused.push(place);
-    }
-    return refused;
+    const newPlaces = seriesList.entries.flatMap(({ id }, place) => (writerHost.series.has(id) ? [] : place));
+    return refusedSamplesOf(room, decodeSamples(seriesList.frame.bytes), newPlaces);
   }
 
   /** Sends groups, and returns the places of the fragments that must be written again because their host has changed. */

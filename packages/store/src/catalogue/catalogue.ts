@@ -13,8 +13,8 @@ import { type Postings, withPosting } from "./postings.ts";
 import { type SampleSlots, SeriesDictionary } from "./series-dictionary.ts";
 import {
   defaultSeriesLimits,
-  hasInstance,
   limitReason,
+  refusedSamplesOf,
   type SeriesLimits,
   SeriesRoom,
 } from "./series-limits.ts";
@@ -326,8 +326,7 @@ export class Catalogue {
     if (samples.length <= new SeriesRoom(counts, this.#limits).least) return noSamples;
     const numbers = samples.map((sample) => this.table.find(sample));
     const newPlaces = [...numbers.keys()].filter((place) => host?.series.hasNumber(numbers[place]!) !== true);
-    const refusedBy = (room: SeriesRoom): number[] =>
-      newPlaces.filter((place) => !room.take(hasInstance(samples[place]!)));
+    const refusedBy = (room: SeriesRoom): number[] => refusedSamplesOf(room, samples, newPlaces);
     const refused = refusedBy(new SeriesRoom(counts, this.#limits));
     if (refused.length === 0 || host === undefined) return refused;
     const ended = host.endedSeries(timestampMs);

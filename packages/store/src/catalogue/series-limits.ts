@@ -1,3 +1,4 @@
+import { isHistogramPart, wholeSeriesKey } from "../sample/histogram-part.ts";
 import type { Series } from "../sample/sample.ts";
 import { tag } from "../sample/tag.ts";
 import { fieldEnd, varintEnd } from "../sample/wire-walk.ts";
@@ -80,13 +81,33 @@ export class SeriesRoom {
     return this.#excess;
   }
 
-  /** Reserves room for one new series. @returns whether there was room */
-  take(hasInstance: boolean): boolean {
-    if ((hasInstance ? this.#withInstance : this.#own) <= 0) return false;
-    if (hasInstance) this.#withInstance--;
-    else this.#own--;
+  /** Reserves room for all of some new series, or for none. @returns whether there was room */
+  take(hasInstance: boolean, count = 1): boolean {
+    if ((hasInstance ? this.#withInstance : this.#own) < count) return false;
+    if (hasInstance) this.#withInstance -= count;
+    else this.#own -= count;
     return true;
   }
+}
+
+/**
+ * Reserves room for the new series of a fragment. If the new parts of a histogram do not all fit, its known parts are refused too.
+ *
+ * @param newPlaces - the ascending indexes of the samples whose series are new
+ * @returns the ascending indexes of the samples that are refused
+ */
+export function refusedSamplesOf(
+  room: SeriesRoom,
+  samples: readonly Series[],
+  newPlaces: readonly number[],
+): number[] {
+  if (!newPlaces.some((place) => isHistogramPart(samples[place]!)))
+    return newPlaces.filter((place) => !room.take(hasInstance(samples[place]!)));
+  const keys = samples.map((sample, place) => (isHistogramPart(sample) ? wholeSeriesKey(sample) : place));
+  const refused = new Set<string | number>();
+  for (const [key, places] of Map.groupBy(newPlaces, (place) => keys[place]!))
+    if (!room.take(hasInstance(samples[places[0]!]!), places.length)) refused.add(key);
+  return [...keys.keys()].filter((place) => refused.has(keys[place]!));
 }
 
 /** Why samples are refused, as text. */

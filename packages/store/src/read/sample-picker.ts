@@ -4,6 +4,7 @@
  * scrape.
  */
 import { blockMs } from "../fragment/block.ts";
+import { isHistogramPart } from "../sample/histogram-part.ts";
 import { CellReducer } from "./cell-reducer.ts";
 import type { SeriesRun } from "./columns.ts";
 import type { RunSamples } from "./packed-runs.ts";
@@ -52,14 +53,16 @@ export class SamplePicker {
 
   /**
    * Returns a run in new memory. Consecutive runs that share their timestamps and `spans` also share the arrays of the result.
-   * A counter with a reset and a series with a NaN, which may be a stale marker, may keep all their samples.
+   * A counter with a reset and a series with a NaN, which may be a stale marker, may keep all their samples. The parts of
+   * a histogram always do.
    *
    * @param run - must not be reduced already
    * @param spans - the parts to copy, in ascending order
    */
   pick({ series, timestampsMs, values }: SeriesRun, spans: readonly SampleSpan[]): SeriesRun {
     const aggregator = this.#aggregator;
-    if (aggregator !== undefined) {
+    const isPart = isHistogramPart(series);
+    if (aggregator !== undefined && !isPart) {
       for (const { from, to, isReduced } of spans) {
         if (isReduced) aggregator.addSamples(timestampsMs, values, from, to);
         else aggregator.addUnreduced(timestampsMs, values, from, to);
@@ -72,7 +75,7 @@ export class SamplePicker {
       this.#plan = this.#planFor(timestampsMs, spans);
     const plan = this.#plan;
     const { picked } = plan;
-    if (picked !== undefined && this.#isReducible(values, plan.spans)) {
+    if (picked !== undefined && !isPart && this.#isReducible(values, plan.spans)) {
       const kept = this.#slabs.allocate(picked.timestampsMs.length);
       if (gather(values, this.#indexes, kept))
         return { series, timestampsMs: picked.timestampsMs, values: kept, skipped: picked.skipped };

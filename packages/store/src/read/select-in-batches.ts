@@ -1,3 +1,4 @@
+import { isHistogramPart, wholeSeriesKey } from "../sample/histogram-part.ts";
 import type { TimeRange } from "../sample/time-range.ts";
 import type { HostRuns, HostSeries } from "../store.ts";
 import { samplesIn } from "./reduction.ts";
@@ -97,11 +98,16 @@ class Batches {
     else yield await this.#readBatch(hosts, series);
   }
 
-  async *#readBySeries({ hostId, series }: HostSeries): AsyncGenerator<readonly HostRuns[], void> {
+  async *#readBySeries({ hostId, series: listed }: HostSeries): AsyncGenerator<readonly HostRuns[], void> {
+    const series = listed.some(isHistogramPart)
+      ? [...Map.groupBy(listed, wholeSeriesKey).values()].flat()
+      : listed;
     const samplesMax = splitSize.reads * this.#reader.samplesPerRead;
     let count = samplesMax / (this.#density * (this.#endMs - this.#startMs + 1));
     for (let start = 0; start < series.length; ) {
-      const some = series.slice(start, start + Math.max(splitSize.seriesMin, Math.floor(count)));
+      let end = start + Math.max(splitSize.seriesMin, Math.floor(count));
+      while (end < series.length && wholeSeriesKey(series[end]!) === wholeSeriesKey(series[end - 1]!)) end++;
+      const some = series.slice(start, end);
       const found = await this.#readBatch([{ hostId, series: some }], some.length);
       count = some.length * Math.min(densityFallMax, samplesMax / samplesOf(found));
       start += some.length;

@@ -1,3 +1,4 @@
+import { partLabel } from "../sample/histogram-part.ts";
 import { noInstance, type Series } from "../sample/sample.ts";
 import type { HostSeries, SeriesSubset } from "../store.ts";
 
@@ -44,7 +45,8 @@ export function instanceOf(hostId: string, { labels }: Series): string {
 function hashOf(instance: string, { name, labels }: Series): number {
   let hash = addText(addText(0x811c9dc5, instance), name);
   for (const label of labels)
-    if (label.name !== "instance") hash = addText(addText(hash, label.name), label.value);
+    if (label.name !== "instance" && label.name !== partLabel)
+      hash = addText(addText(hash, label.name), label.value);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   return (hash ^ (hash >>> 13)) >>> 0;
 }

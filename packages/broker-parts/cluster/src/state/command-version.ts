@@ -18,6 +18,9 @@ export const longTermStorageSince = 10;
 /** The version from which brokers exchange alerts for routing, and alerts can be acknowledged. */
 export const alertRoutingSince = 11;
 
+/** The version from which brokers store native histograms. It has no commands of its own. */
+export const nativeHistogramsSince = 11;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

@@ -185,6 +185,7 @@ export interface BrokerConfig {
   readonly otlp?: {
     readonly promoteResourceAttributes: readonly string[];
     readonly histogramRanges: readonly HistogramRangeRule[];
+    readonly nativeHistograms?: boolean;
   };
   readonly limits: {
     readonly messageBytesMax: number;
@@ -194,6 +195,7 @@ export interface BrokerConfig {
     readonly labelsMax: number;
     readonly nameBytesMax: number;
     readonly labelValueBytesMax: number;
+    readonly histogramBucketsMax?: number;
     readonly streamsPerConnectionMax: number;
     readonly connectionsPerAddressMax: number;
     readonly connectionsMax: number;

@@ -1,16 +1,16 @@
 import { freeBuffer, Memory } from "@mon/base";
 import type { SampleTable } from "@mon/intake";
-import { compareSeries, tag } from "@mon/store/driver";
-import { wordsOf } from "@mon/store/internal";
-import type { SeriesSamples } from "../formats/series-samples.ts";
-import { putVarint } from "../proto-writer.ts";
 import {
   areSameTimestamps,
   partsOf,
   type TablePart,
   tableSeriesBytesMax,
   timestampsKey,
-} from "../table-parts.ts";
+} from "@mon/intake/internal";
+import { compareSeries, tag } from "@mon/store/driver";
+import { wordsOf } from "@mon/store/internal";
+import type { SeriesSamples } from "../formats/series-samples.ts";
+import { putVarint } from "../proto-writer.ts";
 import { fieldsOf } from "./sample-fields.ts";
 import { SeriesTimestamps, type TimestampColumn, timestampColumnOf } from "./series-timestamps.ts";
 

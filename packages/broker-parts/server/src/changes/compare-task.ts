@@ -35,6 +35,7 @@ export async function compareSeries(
     afterMs: periods.baselineStartMs - 1,
     untilMs: periods.endMs,
     lastOnly: false,
+    floatsOnly: true,
     signal,
     memory,
   };

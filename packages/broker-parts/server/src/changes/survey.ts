@@ -2,7 +2,7 @@ import { nextQueryTurn } from "@mon/base/internal";
 import type { QueryView } from "@mon/query";
 import { type Kind, type Matcher, type Series, samplesIn, selectSamples, type TimeRange } from "@mon/store";
 import { isInSubset } from "@mon/store/driver";
-import { instanceOf, listSubset } from "@mon/store/internal";
+import { instanceOf, isHistogramPart, listSubset } from "@mon/store/internal";
 import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
 import { SharedInstances } from "../prometheus-api/shared-instances.ts";
 
@@ -37,7 +37,7 @@ const plannedShare = 0.8;
 /** The maximum number of series to examine. A PromQL selector has the same limit. */
 const seriesMax = 1_000_000;
 
-/** Lists the selected series from the index. O(series). */
+/** Lists the selected float series from the index. O(series). */
 export async function surveyOf(view: QueryView, selection: SeriesSelection, scope: Scope): Promise<Survey> {
   const instances = new Map<string, number>();
   const shared = new SharedInstances();
@@ -47,6 +47,7 @@ export async function surveyOf(view: QueryView, selection: SeriesSelection, scop
   let stride = 1;
   for await (const { hostId, series: all } of selection.list(view, scope)) {
     for (const series of all) {
+      if (isHistogramPart(series)) continue;
       const instance = instanceOf(hostId, series);
       instances.set(instance, (instances.get(instance) ?? 0) + 1);
       shared.add(hostId, series);

@@ -120,8 +120,8 @@ function refusedNameFindings({ refusedNames = [] }: HealthFacts): Finding[] {
 function collisionFindings({ collisions }: HealthFacts): Finding[] {
   if (collisions === undefined) return [];
   const { count, last } = collisions;
-  const how =
-    last.values === undefined ? "twice in one request" : `with the values ${last.values.join(" and ")}`;
+  const withoutValues = last.isHistogram ? "with different histograms" : "twice in one request";
+  const how = last.values === undefined ? withoutValues : `with the values ${last.values.join(" and ")}`;
   // The sender chose the series, and the summary is printed on terminals.
   const series = last.series.replace(/\p{C}/gu, "?");
   return [

@@ -17,6 +17,7 @@ import {
   noInstance,
   type TimeRange,
 } from "@mon/store";
+import { partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { ApiError } from "./api-error.ts";
 import { type Answer, type Call, type Endpoint, truncated } from "./endpoint.ts";
@@ -72,6 +73,7 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
     for await (const { labelNames } of eachMetric(call)) {
       for (const name of ["__name__", "instance", ...labelNames]) names.add(name);
     }
+    names.delete(partLabel);
     return listAnswer(names, call);
   },
 
@@ -276,7 +278,7 @@ async function visitHosts(call: Call, visit: (host: HostSeries) => boolean, labe
   let seriesInTurn = 0;
   for (const selector of selectorsOf(call)) {
     for await (const host of view.series({ ...selector, matchers: [...selector.matchers, ...having] })) {
-      if (!visit(host)) return;
+      if (!visit({ ...host, series: wholeSeriesOf(host.series) })) return;
       seriesInTurn += host.series.length;
       if (seriesInTurn < seriesPerTurn) continue;
       seriesInTurn = 0;

@@ -70,7 +70,7 @@ export async function answerFederation(
   }
 }
 
-/** Returns the last values by metric name. Series that a stale marker has ended are left out. */
+/** Returns the last values by metric name. Series that a stale marker has ended are left out, and so are native histograms. */
 async function lastValues(
   deps: PrometheusRoutesDeps,
   parameters: Parameters,
@@ -83,7 +83,14 @@ async function lastValues(
   const source = new HostSeriesSource(view, () => nextQueryTurn(signal), missing);
   const found = new Map<string, LastValue>();
   for (const matchers of parseSelectors(parameters.texts("match[]"))) {
-    for await (const batch of source.select({ matchers, afterMs, untilMs, lastOnly: true, signal })) {
+    for await (const batch of source.select({
+      matchers,
+      afterMs,
+      untilMs,
+      lastOnly: true,
+      floatsOnly: true,
+      signal,
+    })) {
       for (const { labels, timestampsMs, values } of batch) {
         const value = values.at(-1);
         if (value === undefined || (Number.isNaN(value) && bitsAt(values, values.length - 1) === staleBits))

@@ -8,6 +8,7 @@ import {
   type SeriesSamples,
   type SeriesSource,
 } from "@mon/promql";
+import { type JoinedRun, joinParts, mixedWarning } from "@mon/promql/internal-parts";
 import { type LatestSource, type QueryView, queryLatest } from "@mon/query";
 import {
   compileMatchers,
@@ -15,6 +16,7 @@ import {
   type LatestSample,
   type Matcher,
   type SampleSelector,
+  type SeriesRun,
   type StoreSnapshot,
   samplesIn,
   selectSamples,
@@ -23,11 +25,20 @@ import {
 } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
 import {
+  HeldMemory,
+  isHistogramPart,
+  isListed,
+  partLabel,
+  wholeSeriesKey,
+  wholeSeriesOf,
+} from "@mon/store/internal";
+import {
   type Position,
   SeriesMerger,
   type SplitSeries,
   type StoredBatch,
   type UnmergedSeries,
+  valueCountOf,
 } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
 import { findSharedInstances, findSplitSeries, hasInstanceLabels } from "./split-series.ts";
@@ -46,6 +57,10 @@ const gatheredMin = { series: 250, samples: 20_000 } as const;
 const readAheadMax = { series: 20_000, samples: 1_000_000 } as const;
 /** The number of samples read ahead before yielding to the event loop. */
 const samplesPerTurn = 200_000;
+/** The number of values of histograms that are reassembled before yielding to the event loop. */
+const joinedPerTurn = 500_000;
+
+const onlyFloats: Matcher = { label: partLabel, type: "=", value: "" };
 
 /** The samples that a consumer has borrowed. */
 interface Loan {
@@ -127,10 +142,11 @@ export class HostSeriesSource implements SeriesSource {
     const probes: SampleSelector[] = [];
     for (const matchers of alternativesOf(request)) {
       const selector = this.#selectorOf(matchers, request);
-      for await (const { hostId, series: own } of this.#view.series(selector)) {
+      for await (const { hostId, series: stored } of this.#view.series(selector)) {
+        const own = wholeSeriesOf(stored);
         series += own.length;
         for (const one of own.slice(0, examplesMax - examples.length)) examples.push(hostLabels(hostId, one));
-        if (probes.length === probesMax) continue;
+        if (probes.length === probesMax || own.length === 0) continue;
         const named = [...matchers, { label: "__name__", type: "=", value: own[0]!.name } as const];
         const reduction = {
           keep: "ends",
@@ -143,7 +159,8 @@ export class HostSeriesSource implements SeriesSource {
     }
     const counts: number[] = [];
     for (const probe of probes)
-      for await (const { runs } of this.#samples(probe)) for (const run of runs) counts.push(samplesIn(run));
+      for await (const { runs } of this.#samples(probe))
+        for (const run of runs) if (isListed(run.series)) counts.push(samplesIn(run));
     const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1);
     return { series, samples: Math.round(series * mean), examples };
   }
@@ -170,7 +187,7 @@ export class HostSeriesSource implements SeriesSource {
       }
       ahead.push(batch);
       size.series += batch.series.length;
-      for (const { values } of batch.series) size.samples += values.length;
+      for (const series of batch.series) size.samples += valueCountOf(series);
       if (size.samples - samplesAtTurn > samplesPerTurn) {
         samplesAtTurn = size.samples;
         await this.#breathe(request.signal);
@@ -235,26 +252,29 @@ export class HostSeriesSource implements SeriesSource {
       };
       for await (const host of this.#samples(selector)) {
         if (host.targets !== undefined && alternatives.length === 1) shared.addAll(host.targets);
-        for (const batch of this.#samplesOf(host, shared, { selector: index, hostId: host.hostId }))
-          yield batch;
+        const position = { selector: index, hostId: host.hostId };
+        if (host.runs.some(isPartRun)) yield* this.#joined(host, selector, request, { shared, position });
+        else for (const batch of this.#samplesOf(host, shared, position)) yield batch;
       }
     }
   }
 
   /**
    * Selects the last sample of each series from the store's latest values. Samples are read only for series whose latest value
-   * is newer than `untilMs`.
+   * is newer than `untilMs`, and for hosts with histograms, whose parts may have latest values of different times.
    */
   async *#selectLast(
     view: LatestSource,
     matchers: readonly Matcher[],
-    { afterMs, untilMs, signal }: SelectRequest,
+    request: SelectRequest,
     shared: SharedInstances,
   ): AsyncGenerator<StoredBatch> {
+    const { afterMs, untilMs, memory, signal } = request;
     const control = { breathe: () => this.#breathe(signal), ...(signal && { signal }) };
     const { startMs, endMs } = rangeOf(afterMs, untilMs);
     if ("noteLosses" in this.#view) this.#view.noteLosses?.({ startMs, endMs });
-    const newer = new Map<string, Set<string>>();
+    /** The keys of the series to read, by host; undefined for all series. */
+    const unread = new Map<string, Set<string> | undefined>();
     const slabs = new Slabs();
     // The series of a report share one array for their timestamp.
     let timestampsMs = slabs.allocate(1);
@@ -272,10 +292,14 @@ export class HostSeriesSource implements SeriesSource {
       );
       let found: SeriesSamples[] = [];
       for (const { hostId, samples } of hosts) {
+        if (samples.some((sample) => isHistogramPart(sample) && sample.timestampMs > afterMs)) {
+          unread.set(hostId, undefined);
+          continue;
+        }
         for (const sample of samples) {
           if (sample.timestampMs > untilMs) {
-            const keys = newer.get(hostId) ?? new Set();
-            newer.set(hostId, keys.add(seriesKey(sample)));
+            const keys = unread.get(hostId) ?? new Set();
+            unread.set(hostId, keys.add(seriesKey(sample)));
           } else if (sample.timestampMs > afterMs) {
             if (timestampsMs[0] !== sample.timestampMs) timestampsMs = arrayOf(sample.timestampMs, slabs);
             shared.add(hostId, sample);
@@ -294,14 +318,72 @@ export class HostSeriesSource implements SeriesSource {
       if (next === undefined) break;
       after = next;
     }
-    if (newer.size > 0) {
-      const selector = this.#selectorOf(matchers, { afterMs, untilMs, ...(signal && { signal }) });
-      for await (const host of this.#samples({ ...selector, hostIds: [...newer.keys()] })) {
-        const keys = newer.get(host.hostId);
-        const runs = host.runs.filter(({ series }) => keys?.has(seriesKey(series)));
+    if (unread.size > 0) {
+      const selector = this.#selectorOf(matchers, { afterMs, untilMs, memory, ...(signal && { signal }) });
+      for await (const host of this.#samples({ ...selector, hostIds: [...unread.keys()] })) {
+        const keys = unread.get(host.hostId);
+        if (keys === undefined) {
+          yield* this.#joined(host, selector, request, { shared, position: undefined });
+          continue;
+        }
+        const runs = host.runs.filter(({ series }) => keys.has(seriesKey(series)));
         yield* this.#samplesOf({ ...host, runs }, shared, undefined);
       }
     }
+  }
+
+  /** Yields a result that has parts of histograms, with these reassembled. */
+  async *#joined(
+    host: HostRuns,
+    selector: SampleSelector,
+    { memory, warn, signal }: SelectRequest,
+    { shared, position }: Pick<StoredBatch, "position"> & { readonly shared: SharedInstances },
+  ): AsyncGenerator<StoredBatch> {
+    using held = new HeldMemory(memory);
+    const runs: JoinedRun[] = [];
+    let work = 0;
+    for (const run of joinParts(await this.#withUnreducedFloats(host, selector), held)) {
+      if (run.mixed) warn?.(mixedWarning(run));
+      const values = valueCountOf(run);
+      if (values > 0) runs.push(run);
+      work += values;
+      if (work < joinedPerTurn) continue;
+      work = 0;
+      await this.#breathe(signal);
+    }
+    yield* this.#samplesOf({ ...host, runs }, shared, position);
+  }
+
+  /** Reads the floats of series that also have histograms again, if the store has reduced them. */
+  async #withUnreducedFloats(
+    { hostId, runs }: HostRuns,
+    selector: SampleSelector,
+  ): Promise<readonly SeriesRun[]> {
+    if (runs.every(({ skipped }) => skipped === undefined)) return runs;
+    const keyOf = ({ series }: SeriesRun): string => wholeSeriesKey(series);
+    const ofHistograms = new Set(runs.filter((run) => isPartRun(run) && isListed(run.series)).map(keyOf));
+    const whole: SeriesRun[] = [];
+    const reduced = new Set<string>();
+    for (const run of runs) {
+      const { series, timestampsMs, values, skipped } = run;
+      if (skipped === undefined || !ofHistograms.has(keyOf(run))) whole.push(run);
+      // Usually the floats are only stale markers, which a reduction leaves unchanged.
+      else if (values.every(Number.isNaN) && samplesIn(run) === values.length)
+        whole.push({ series, timestampsMs, values });
+      else reduced.add(keyOf(run));
+    }
+    if (reduced.size === 0) return whole;
+    const matchers = [...(selector.matchers ?? []), onlyFloats];
+    for await (const again of this.#samples({
+      ...selector,
+      matchers,
+      hostIds: [hostId],
+      reduction: undefined,
+    })) {
+      for (const reason of again.missing) this.#missing.add(reason);
+      for (const run of again.runs) if (reduced.has(keyOf(run))) whole.push(run);
+    }
+    return whole;
   }
 
   #samples(selector: SampleSelector): AsyncIterable<HostRuns> {
@@ -324,7 +406,7 @@ export class HostSeriesSource implements SeriesSource {
   }
 
   *#samplesOf(
-    { hostId, runs, missing, release }: HostRuns,
+    { hostId, runs, missing, release }: Omit<HostRuns, "runs"> & { readonly runs: readonly JoinedRun[] },
     shared: SharedInstances,
     position: Position | undefined,
   ): Generator<StoredBatch> {
@@ -332,9 +414,9 @@ export class HostSeriesSource implements SeriesSource {
     for (let begin = 0; begin < runs.length; begin += seriesAtOnce) {
       const batch = runs
         .slice(begin, begin + seriesAtOnce)
-        .map(({ series, timestampsMs, values, skipped }) => {
+        .map(({ series, timestampsMs, values, skipped, histograms }) => {
           shared.add(hostId, series);
-          return { labels: hostLabels(hostId, series), timestampsMs, values, skipped };
+          return { labels: hostLabels(hostId, series), timestampsMs, values, skipped, histograms };
         });
       yield { position, series: batch, release: begin + seriesAtOnce < runs.length ? undefined : release };
     }
@@ -345,13 +427,18 @@ export class HostSeriesSource implements SeriesSource {
  * Returns the sets of store matchers that can select something. No host id has a colon, so an `instance` with a port needs no search by
  * host id, which in a cluster would be another call to each member.
  */
-function alternativesOf({ matchers }: SelectRequest): (readonly Matcher[])[] {
-  return hostMatchers(matchers).filter((alternative) =>
+function alternativesOf({ matchers, floatsOnly }: SelectRequest): (readonly Matcher[])[] {
+  const alternatives = hostMatchers(matchers).map((some) => (floatsOnly ? [...some, onlyFloats] : some));
+  return alternatives.filter((alternative) =>
     compileMatchers(alternative.filter(({ label }) => label === "__host__")).onHost.every(
       ({ literals, isNegated }) =>
         isNegated || literals === undefined || [...literals].some((id) => !id.includes(":")),
     ),
   );
+}
+
+function isPartRun({ series }: SeriesRun): boolean {
+  return isHistogramPart(series);
 }
 
 /** Passes batches that are in memory through a merger, and joins the small ones: each step of an asynchronous generator has a cost. */
@@ -379,7 +466,7 @@ async function* gathered(
   for await (const batch of batches) {
     for (const series of batch) {
       all.push(series);
-      samples += series.values.length;
+      samples += valueCountOf(series);
     }
     if (all.length < gatheredMin.series && samples < gatheredMin.samples) continue;
     yield all;

@@ -86,5 +86,7 @@ function* inReads(hosts: readonly HostEntry[]): Generator<readonly HostEntry[]> 
 }
 
 function lastMsOf(series: SeriesSamples | undefined): number {
-  return series?.timestampsMs.at(-1) ?? Number.NEGATIVE_INFINITY;
+  const lastOf = (run?: Pick<SeriesSamples, "timestampsMs">): number =>
+    run?.timestampsMs.at(-1) ?? Number.NEGATIVE_INFINITY;
+  return Math.max(lastOf(series), lastOf(series?.histograms?.at(-1)));
 }

@@ -26,7 +26,7 @@ export interface SplitSeries {
   readonly ends?: ReadonlyMap<string, Position>;
 }
 
-/** Series whose pieces overlap and were reduced. They have to be read again with all their samples. */
+/** Series whose pieces were reduced, and overlap or have histograms. They have to be read again with all their samples. */
 export interface UnmergedSeries extends Required<SplitSeries> {
   /** The hosts that have the pieces. */
   readonly hostIds: ReadonlySet<string>;
@@ -92,8 +92,8 @@ export class SeriesMerger {
   }
 
   #hold(piece: SeriesSamples, position: Position | undefined): void {
-    const { labels, values } = piece;
-    this.#heldSamples += values.length;
+    const { labels } = piece;
+    this.#heldSamples += valueCountOf(piece);
     if (this.#heldSamples > heldSamplesMax) {
       throw new PromqlError(
         "PROMQL_TOO_LARGE",
@@ -111,8 +111,9 @@ export class SeriesMerger {
     if (held === undefined) return [];
     const { pieces, positions } = held;
     this.#held.delete(key);
-    for (const { values } of pieces) this.#heldSamples -= values.length;
-    if (pieces.every(({ skipped }) => skipped === undefined) || !overlap(pieces))
+    for (const piece of pieces) this.#heldSamples -= valueCountOf(piece);
+    const isReduced = pieces.some(({ skipped }) => skipped !== undefined);
+    if (!isReduced || (pieces.every(({ histograms }) => histograms === undefined) && !overlap(pieces)))
       return [mergeSeries(pieces)];
     this.#unmerged.instances.add(pieces[0]!.labels.get("instance"));
     // Only reads of a range are reduced, and they have positions.
@@ -124,4 +125,12 @@ export class SeriesMerger {
 
 function comparePositions(a: Position, b: Position): number {
   return a.selector - b.selector || (a.hostId < b.hostId ? -1 : a.hostId > b.hostId ? 1 : 0);
+}
+
+/** Counts the numbers that the samples of a series hold. A histogram has its buckets, a count, a sum and a zero count. */
+export function valueCountOf({ values, histograms }: Pick<SeriesSamples, "values" | "histograms">): number {
+  let count = values.length;
+  if (histograms !== undefined)
+    for (const run of histograms) count += (3 + run.buckets.length) * run.counts.length;
+  return count;
 }

@@ -1,6 +1,7 @@
 import { hostLabels } from "@mon/promql";
 import type { QueryView } from "@mon/query";
 import type { HostSeries, SeriesSelector } from "@mon/store";
+import { wholeSeriesOf } from "@mon/store/internal";
 import type { Position, SplitSeries } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
 
@@ -65,7 +66,7 @@ async function* listed(
   let count = 0;
   for (const [index, selector] of selectors.entries()) {
     for await (const { hostId, series } of view.series(selector)) {
-      yield { hostId, series, position: { selector: index, hostId } };
+      yield { hostId, series: wholeSeriesOf(series), position: { selector: index, hostId } };
       count += series.length;
       if (count < seriesPerTurn) continue;
       count = 0;

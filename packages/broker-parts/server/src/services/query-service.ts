@@ -11,7 +11,8 @@ import {
 } from "@mon/proto";
 import { type Aggregation, listMetrics, queryLatest, queryRange, type SeriesSlice } from "@mon/query";
 import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
-import { hostsWithoutRuleIds, type Matcher } from "@mon/store";
+import { type HostLatest, hostsWithoutRuleIds, type Matcher } from "@mon/store";
+import { isHistogramPart } from "@mon/store/internal";
 import { runnerOf } from "../queries/query-runner.ts";
 import type { RunningQuery } from "../queries/running-query.ts";
 import { completeness } from "./completeness.ts";
@@ -69,7 +70,10 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
           },
           { signal, breathe: () => nextQueryTurn(signal) },
         );
-        return latestAnswer(hosts, { nextPageToken: next ?? "", ...completeness(deps, view.missing) });
+        return latestAnswer(hosts.flatMap(withoutHistograms), {
+          nextPageToken: next ?? "",
+          ...completeness(deps, view.missing),
+        });
       });
     },
 
@@ -198,6 +202,12 @@ async function* answerRange(deps: QueryDeps, request: QueryRangeRequest, query: 
     // Encoding as JSON takes five times as long as Protobuf, so this yields to the event loop after each slice.
     await nextQueryTurn(signal);
   }
+}
+
+function withoutHistograms(host: HostLatest): HostLatest | [] {
+  if (!host.samples.some(isHistogramPart)) return host;
+  const samples = host.samples.filter((sample) => !isHistogramPart(sample));
+  return samples.length === 0 ? [] : { ...host, samples };
 }
 
 interface SelectionMessage {

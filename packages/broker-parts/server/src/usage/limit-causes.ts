@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { LimitedSeries, LimitedSeriesLog } from "@mon/intake";
 import type { QuerySource } from "@mon/query";
 import type { Series } from "@mon/store";
+import { withoutPartLabel } from "@mon/store/internal";
 import type { LimitedHostFacts } from "../health/facts.ts";
 
 type Cause = Pick<LimitedHostFacts, "metric" | "label" | "values" | "largestMetric">;
@@ -76,7 +77,7 @@ function causeOf({ metric, examples }: LimitedSeries, stored: readonly Series[])
   };
   for (const one of stored) {
     seriesOfMetric.set(one.name, (seriesOfMetric.get(one.name) ?? 0) + 1);
-    if (one.name === metric) add(one);
+    if (one.name === metric) add(withoutPartLabel(one));
   }
   const before = new Map(Array.from(values, ([name, { size }]) => [name, size]));
   for (const one of examples) add(one);

@@ -1,5 +1,6 @@
 import type { RetentionRule } from "@mon/config";
 import type { Series, SeriesRetention } from "@mon/store";
+import { isListed } from "@mon/store/internal";
 
 /** The configured retention. */
 export interface ForecastRules {
@@ -58,7 +59,7 @@ export class RetentionForecast {
     isActive: boolean,
   ): void {
     const row = this.rows.at(this.#bySeries.ruleIndexOf(hostId, series))!;
-    row.series++;
+    if (isListed(series)) row.series++;
     row.bytes += bytes;
     if (!isActive) return;
     const bytesPerMs =

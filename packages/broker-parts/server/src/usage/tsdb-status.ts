@@ -8,6 +8,7 @@ import {
   type Series,
   type TimeRange,
 } from "@mon/store";
+import { partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { InstancePlaces } from "../prometheus-api/instance-places.ts";
 import { matchersForValues } from "../prometheus-api/label-partition.ts";
 import { SeriesSelection } from "../prometheus-api/series-selection.ts";
@@ -35,7 +36,10 @@ export async function countSeries(
 ): Promise<LabelTally> {
   const selection = new SeriesSelection(selectors);
   const scope = { signal, ...(range && { range }) };
-  const counts = selectors.length === 0 && range === undefined ? await view.labelCounts?.(signal) : undefined;
+  const indexed =
+    selectors.length === 0 && range === undefined ? await view.labelCounts?.(signal) : undefined;
+  // The index counts each part of a native histogram.
+  const counts = indexed?.tally.byLabel.has(partLabel) ? undefined : indexed;
   const tally = counts?.tally ?? new LabelTally();
   const otherHostIds = new Set(counts?.otherHostIds);
   const places = new InstancePlaces();
@@ -46,7 +50,7 @@ export async function countSeries(
   const doubtful = new Map<string, { hostId: string; series: Series; labels: Labels }>();
   const listed = { ...scope, ...(counts && { hostIds: counts.otherHostIds.filter(isWanted) }) };
   for await (const { hostId, series } of selection.list(view, listed)) {
-    for (const one of isWanted(hostId) ? series : []) {
+    for (const one of isWanted(hostId) ? wholeSeriesOf(series) : []) {
       if (isCounted(hostId, one)) tally.addSeries(hostId, one);
       else {
         const labels = hostLabels(hostId, one);
@@ -62,7 +66,8 @@ export async function countSeries(
   }
   for (const matcher of matchersForValues("__name__", names)) {
     for await (const { hostId, series } of selection.and([matcher]).list(view, scope))
-      for (const one of series) if (isCounted(hostId, one)) doubtful.delete(hostLabels(hostId, one).key);
+      for (const one of wholeSeriesOf(series))
+        if (isCounted(hostId, one)) doubtful.delete(hostLabels(hostId, one).key);
   }
   for (const { hostId, series } of doubtful.values()) tally.addSeries(hostId, series);
   return tally;

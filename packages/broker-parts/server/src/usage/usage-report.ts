@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type GetUsageResponseSchema, UsageOrder } from "@mon/proto";
 import { type HostUsage, noInstance, ruleHostPrefix, seriesKey } from "@mon/store";
+import { isListed, withoutPartLabel } from "@mon/store/internal";
 import { largestOf } from "./largest.ts";
 import type { RetentionForecast, SeriesGrowth } from "./retention-forecast.ts";
 
@@ -81,7 +82,7 @@ export class UsageReport {
   }
 
   #add(hostId: string, figures: Figures): void {
-    const { name, labels } = figures.series;
+    const { name, labels } = withoutPartLabel(figures.series);
     // A recording rule may run less often than rates are measured.
     this.#forecast?.add(
       hostId,
@@ -168,12 +169,14 @@ function rowIn(rows: Map<string, Row>, name: string): Row {
   return rows.get(name)!;
 }
 
-function addTo(row: Row, { bytes, samplesPerSecond, hasToday, hasYesterday }: Figures): void {
+/** A native histogram counts as one series, which has the bytes of all its parts. */
+function addTo(row: Row, { series, bytes, samplesPerSecond, hasToday, hasYesterday }: Figures): void {
+  row.bytes += bytes;
+  if (!isListed(series)) return;
   row.series.stored++;
   if (hasToday) row.series.today++;
   if (hasYesterday) row.series.yesterday++;
   row.samplesPerSecond += samplesPerSecond;
-  row.bytes += bytes;
 }
 
 function growthOf({ series, values = series }: Row): number {

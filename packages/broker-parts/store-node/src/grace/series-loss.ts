@@ -7,6 +7,7 @@ import {
   selectUsage,
   seriesKey,
 } from "@mon/store";
+import { withoutPartLabel } from "@mon/store/internal";
 import { type RetentionPolicy, seriesRetentionOf } from "./policy.ts";
 import { oldestBlocksOf, type Survey, type SurveyedStore } from "./survey.ts";
 
@@ -77,7 +78,7 @@ export async function seriesLossOf(
 
 /** Rules store the same series under a new host id every hour. */
 function identityOf(hostId: string, series: Series): string {
-  return `${baseRuleHostId(hostId) ?? hostId}/${seriesKey(series)}`;
+  return `${baseRuleHostId(hostId) ?? hostId}/${seriesKey(withoutPartLabel(series))}`;
 }
 
 /** Counts all series and the affected ones, and picks evenly spaced hosts among those that have affected series. */

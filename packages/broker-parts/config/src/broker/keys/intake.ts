@@ -101,4 +101,10 @@ export const otlpKeys: Keys<NonNullable<BrokerConfig["otlp"]>> = {
     description:
       "Ranges in which exponential histograms get buckets: `{ metric, min, max }`, where `metric` is the name as sent and may contain `*` and `?`. The default range depends on the unit.",
   }),
+  nativeHistograms: key(boolean(), {
+    default: false,
+    restart: false,
+    description:
+      "Stores exponential histograms as native histograms, instead of converting them to classic buckets.",
+  }),
 };

@@ -43,6 +43,12 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
     restart: false,
     description: "Maximum length of a label value.",
   }),
+  histogramBucketsMax: key(integer({ min: 1, max: 8_192 }), {
+    default: 1_024,
+    restart: false,
+    description:
+      "Maximum number of buckets of a native histogram. Each populated bucket also counts as a series.",
+  }),
   streamsPerConnectionMax: key(integer({ min: 1, max: 10_000 }), {
     default: 64,
     restart: false,

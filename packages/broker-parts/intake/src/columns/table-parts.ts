@@ -1,10 +1,10 @@
-import type { SampleTable } from "@mon/intake";
-import { rowBytesMaxOf } from "@mon/intake/internal";
 import { blockStart } from "@mon/store";
+import { rowBytesMaxOf } from "./row-range.ts";
+import type { SampleTable } from "./sample-table.ts";
 
 /** Tables that are submitted together. Their rows are numbered as one list of reports. */
-export interface TablePart {
-  readonly tables: SampleTable[];
+export interface TablePart<Table extends SampleTable = SampleTable> {
+  readonly tables: Table[];
   /** The number of samples in each report. */
   readonly sampleCounts: number[];
   samples: number;
@@ -16,8 +16,10 @@ export const tableSeriesBytesMax = 131_072;
 const partMax = { rows: 8_192, samples: 65_536, bytes: 8 * 1_048_576 } as const;
 
 /** Cuts tables into parts, without changing the order of their rows. It cuts between blocks where it can. */
-export function* partsOf(tables: Iterable<SampleTable>): Generator<TablePart, void, void> {
-  let part: TablePart = { tables: [], sampleCounts: [], samples: 0 };
+export function* partsOf<Table extends SampleTable>(
+  tables: Iterable<Table>,
+): Generator<TablePart<Table>, void, void> {
+  let part: TablePart<Table> = { tables: [], sampleCounts: [], samples: 0 };
   /** The share of the part that is still free. */
   let room = 1;
   for (const table of tables) {

@@ -1,4 +1,4 @@
-import type { MemoryAccount } from "@mon/store";
+import type { MemoryAccount } from "./memory-account.ts";
 
 /** Memory that is counted bit by bit, and released all at once. */
 export class HeldMemory implements Disposable {

@@ -1,0 +1,45 @@
+/** The names and the checksum of the parts of a native histogram, as `docs/formats/histograms.md` defines them. */
+import { wordsOf } from "@mon/store/internal";
+
+/** The columns of some histograms by the name of their part. They have the same length, and an absent one is all zeros. */
+export type Parts = Map<string, Float64Array>;
+
+export const partNames = {
+  count: "count",
+  sum: "sum",
+  zeroCount: "zero",
+  schema: "schema",
+  zeroThreshold: "threshold",
+  resetHint: "hint",
+  boundCount: "length",
+} as const;
+
+/** The first characters of the parts whose names end in an index. No other name begins with one of them. */
+export const partPrefixes = { positive: "p", negative: "n", bound: "b" } as const;
+
+/** Returns the 24-bit checksum of each row. It does not depend on the order of the parts, and a value of 0 does not change it. */
+export function checksumsOf(parts: Parts, rows: number): Int32Array {
+  const sums = new Int32Array(rows);
+  for (const [name, column] of parts) addColumn(sums, wordsOf(column), factorOf(name));
+  for (let row = 0; row < rows; row++) sums[row]! >>>= 8;
+  return sums;
+}
+
+function addColumn(sums: Int32Array, words: Int32Array, factor: number): void {
+  for (let row = 0, { length } = sums; row < length; row++) {
+    const word = words[2 * row + 1]! ^ Math.imul(words[2 * row]!, 0x9e37_79b1);
+    // The low bits of a small integer's word are zero, and a product would keep them so.
+    sums[row] = (sums[row]! + Math.imul(word ^ (word >>> 19), factor)) | 0;
+  }
+}
+
+function factorOf(name: string): number {
+  let hash = 1;
+  for (let i = 0; i < name.length; i++) {
+    hash = Math.imul(hash ^ name.charCodeAt(i), 0x85eb_ca6b);
+    hash ^= hash >>> 15;
+  }
+  // Without another round, the factors of neighbouring buckets would differ by nearly the same amount.
+  hash = Math.imul(hash, 0xc2b2_ae35);
+  return (hash ^ (hash >>> 16)) | 1;
+}
