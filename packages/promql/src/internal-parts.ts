@@ -1,3 +1,5 @@
-/** How mon's other packages store native histograms as float series. It is not part of the API. */
-export { type JoinedRun, joinParts, mixedWarning } from "./parts/join.ts";
+/** How mon's other packages store and export native histograms. It is not part of the API. */
+
+export { histogramFromJson, histogramToJson } from "./histogram/json.ts";
+export { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "./parts/join.ts";
 export { splitIntoParts } from "./parts/split.ts";

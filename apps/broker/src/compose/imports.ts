@@ -26,12 +26,13 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
   const { knownClock } = time;
   const { draining } = health.lifecycle;
   const activity = createProtocolWrites("import", ingestion.history, ingestion.intake.rejected);
-  const { submit, submitTables, rejected } = activity;
+  const { submit, submitTables, submitHistograms, rejected } = activity;
   const bufferBytesMax = Math.min(33_554_432, getHeapStatistics().heap_size_limit / 32);
   const shared = { bufferBytesMax, clock: knownClock, draining };
   const importer = new Importer({
     submit,
     submitTables,
+    submitHistograms,
     describe: ingestion.descriptions.describe,
     ...shared,
   });
@@ -45,7 +46,12 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
     }),
     service: createImportService({
       importer,
-      dryRunImporter: new Importer({ submit: ingestion.history.check, describe: () => {}, ...shared }),
+      dryRunImporter: new Importer({
+        submit: ingestion.history.check,
+        submitHistograms: ingestion.history.checkHistograms,
+        describe: () => {},
+        ...shared,
+      }),
       retention: storage.storeNode.retention,
       aheadMs: () => inForce.config.intake.aheadMs,
       storedName: (name) => ingestion.intake.storedName(name, Kind.unspecified),

@@ -1,5 +1,5 @@
 import { MalformedInput, readJsonLines, type SeriesSamples } from "@mon/prometheus/formats";
-import { isSampleLine, readExposition } from "@mon/prometheus/internal";
+import { isSampleLine, readExposition, sampleCountOf } from "@mon/prometheus/internal";
 import type { Context } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { formatNumber } from "../units.ts";
@@ -80,7 +80,7 @@ export class FileSource implements ImportSource {
         const next = await all.next();
         isDone = next.done === true;
         if (next.done) return;
-        read += next.value.values.length;
+        read += sampleCountOf(next.value);
         if (read > position) yield next.value;
       }
     };
@@ -108,7 +108,7 @@ export class FileSource implements ImportSource {
     let samples = 0;
     let shown = 0;
     for await (const series of this.#series()) {
-      samples += series.values.length;
+      samples += sampleCountOf(series);
       if (samples - shown >= 10_000) {
         output.progress(`checking the input: ${formatNumber(samples)} samples`, now());
         shown = samples;

@@ -1,4 +1,5 @@
 import { bitsOf, type LabelPair, type SeriesSamples } from "@mon/prometheus/formats";
+import { sampleCountOf } from "@mon/prometheus/internal";
 
 /** A range of timestamps that includes both ends. */
 export interface TimeRange {
@@ -44,12 +45,14 @@ async function* keeping(
   isKept: (timestampMs: number) => boolean,
   filtered?: CountFiltered,
 ): Source {
-  for await (const series of source) {
-    const { timestampsMs, values } = series;
+  for await (const whole of source) {
+    const { timestampsMs, values } = whole;
+    const histograms = whole.histograms?.filter(({ timestampMs }) => isKept(timestampMs)) ?? [];
+    const series = whole.histograms === undefined ? whole : { ...whole, histograms };
     let count = 0;
     for (let i = 0; i < timestampsMs.length; i++) if (isKept(timestampsMs[i]!)) count++;
-    filtered?.(values.length - count);
-    if (count === 0) continue;
+    filtered?.(sampleCountOf(whole) - count - histograms.length);
+    if (count + histograms.length === 0) continue;
     if (count === values.length) {
       yield series;
       continue;

@@ -1,4 +1,3 @@
-import { metricNameOf } from "@mon/prometheus/formats";
 import type { Context } from "../context.ts";
 import type { Selector } from "../selector.ts";
 import { withRetries } from "./retries.ts";
@@ -6,7 +5,7 @@ import type { TimeRange } from "./series-filters.ts";
 import type { ImportSource, Step, Survey, TakeStep } from "./source.ts";
 import { SourceError } from "./source-client.ts";
 import type { ReadRange } from "./source-protocols.ts";
-import { addRejected, addTotals, emptyTotals, type Totals } from "./totals.ts";
+import { addTotals, emptyTotals, type Totals } from "./totals.ts";
 
 /** The dependencies of a {@link ServerSource}. */
 export interface ServerSourceDeps extends Pick<ImportSource, "name"> {
@@ -116,14 +115,7 @@ export class ServerSource implements ImportSource {
     const { context, read } = this.#deps;
     const attempt = async (): Promise<Totals> => {
       const totals = emptyTotals();
-      const series = read(range, {
-        skipHistograms: (labels, samples) => {
-          const example = `${metricNameOf(labels)}: mon stores classic histograms only`;
-          totals.read += samples;
-          addRejected(totals, { reason: "native_histogram", samples, oldestMs: range.startMs, example });
-        },
-      });
-      await take(series, totals);
+      await take(read(range), totals);
       return totals;
     };
     return withRetries(context, attempt, isTemporary);
@@ -142,7 +134,8 @@ export async function findStartMs(
 ): Promise<number> {
   const someTimestampIn = async (range: TimeRange): Promise<number | undefined> => {
     try {
-      for await (const { timestampsMs } of read(range, { isProbe: true })) return timestampsMs[0];
+      for await (const { timestampsMs, histograms } of read(range, { isProbe: true }))
+        return timestampsMs[0] ?? histograms?.[0]?.timestampMs;
       return undefined;
     } catch (error) {
       if (error instanceof SourceError && error.mayBeTooLarge) return range.endMs;

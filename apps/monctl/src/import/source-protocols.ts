@@ -1,5 +1,4 @@
 import {
-  type LabelPair,
   MalformedInput,
   readChunkedResponse,
   readJsonLines,
@@ -16,8 +15,6 @@ import { requestSource, type SourceAccess, SourceError, shownUrl } from "./sourc
 export interface ReadOptions {
   /** Whether the reader stops at the first sample. */
   readonly isProbe?: boolean;
-  /** Called with native histograms, which are not read. */
-  readonly skipHistograms?: (labels: readonly LabelPair[], samples: number) => void;
 }
 
 /** Reads the selected samples in a range from a server. Throws {@link SourceError}. */
@@ -117,7 +114,6 @@ async function* readRemotely(
   { access, selector, signal }: SourceQuery,
   url: URL,
   range: TimeRange,
-  { skipHistograms = () => {} }: ReadOptions,
 ): AsyncGenerator<SeriesSamples, void, void> {
   const matchers = selector.matchers.map(({ label, operator, value }) => ({ label, type: operator, value }));
   if (selector.name !== "") matchers.push({ label: "__name__", type: "=", value: selector.name });
@@ -133,7 +129,7 @@ async function* readRemotely(
     signal,
   });
   if (contentType.startsWith("application/x-streamed-protobuf")) {
-    yield* readChunkedResponse(body, skipHistograms);
+    yield* readChunkedResponse(body);
     return;
   }
   const chunks: Buffer[] = [];
@@ -144,5 +140,5 @@ async function* readRemotely(
     chunks.push(chunk);
   }
   // Prometheus sends no content type with a stream that has no frames.
-  if (bytes > 0) yield* readSampledResponse(Buffer.concat(chunks), bytesMax, skipHistograms);
+  if (bytes > 0) yield* readSampledResponse(Buffer.concat(chunks), bytesMax);
 }

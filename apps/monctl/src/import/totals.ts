@@ -1,4 +1,5 @@
 import { bitsOf, metricNameOf, type SeriesSamples, staleMarkerBits } from "@mon/prometheus/formats";
+import { sampleCountOf } from "@mon/prometheus/internal";
 
 /** The samples that were rejected for one reason. */
 export interface Rejected {
@@ -64,9 +65,9 @@ export async function* counting(
   source: AsyncIterable<SeriesSamples>,
   totals: Totals,
 ): AsyncGenerator<SeriesSamples, void, void> {
-  let previous = { key: "", lastMs: 0 };
+  let previous = { key: "", lastMs: 0, lastHistogramMs: 0 };
   for await (const series of source) {
-    const { labels, timestampsMs, values } = series;
+    const { labels, timestampsMs, values, histograms = [] } = series;
     // A server sends the pieces of a long series one after another. They overlap if it has several copies of the series.
     const key = JSON.stringify(labels);
     let lastMs = key === previous.key ? previous.lastMs : Number.NEGATIVE_INFINITY;
@@ -80,9 +81,16 @@ export async function* counting(
       lastMs = timestampMs;
       if (!Number.isNaN(values[i]) || bits[i] !== staleMarkerBits) count.samples++;
     }
-    previous = { key, lastMs };
-    totals.read += values.length;
-    if (values.length > 0) addCount(totals, metricNameOf(labels), count);
+    let lastHistogramMs = key === previous.key ? previous.lastHistogramMs : Number.NEGATIVE_INFINITY;
+    for (const { timestampMs } of histograms) {
+      count.firstMs = Math.min(count.firstMs, timestampMs);
+      count.lastMs = Math.max(count.lastMs, timestampMs);
+      if (timestampMs > lastHistogramMs) count.samples++;
+      lastHistogramMs = Math.max(lastHistogramMs, timestampMs);
+    }
+    previous = { key, lastMs, lastHistogramMs };
+    totals.read += sampleCountOf(series);
+    if (sampleCountOf(series) > 0) addCount(totals, metricNameOf(labels), count);
     yield series;
   }
 }

@@ -1,5 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { SeriesSamples } from "@mon/prometheus/formats";
+import { encodeHistogram } from "@mon/prometheus/internal";
 import { type ImportedSeriesSchema, type ImportSeriesResponse, Kind } from "@mon/proto";
 import type { Context } from "../context.ts";
 import { isBrokerUnavailable, withRetries } from "./retries.ts";
@@ -8,7 +9,14 @@ import { addRejected, type Totals } from "./totals.ts";
 type SeriesMessage = MessageInitShape<typeof ImportedSeriesSchema>;
 
 /** Large batches cost the broker less per sample. These limits are half of what the broker accepts. */
-const batch = { bytesMax: 16 * 1_048_576, labelsMax: 200_000, seriesSamplesMax: 500_000 } as const;
+const batch = {
+  bytesMax: 16 * 1_048_576,
+  labelsMax: 200_000,
+  seriesSamplesMax: 500_000,
+  histogramBytesMax: 1_048_576,
+} as const;
+/** What a histogram costs the broker in addition to its encoded size. It limits their number in a batch. */
+const histogramBytes = 300;
 /** The timeout is long because a request may wait for other imports, or for a busy store. */
 const timeoutMsMin = 600_000;
 
@@ -48,10 +56,13 @@ async function* batchesOf(source: AsyncIterable<SeriesSamples>): AsyncGenerator<
       (sum, text) => sum + Buffer.byteLength(text ?? "") + 4,
       0,
     );
-    for (let start = 0; start < one.values.length; start += batch.seriesSamplesMax) {
-      const end = Math.min(one.values.length, start + batch.seriesSamplesMax);
-      open.series.push(messageOf(one, start, end));
-      open.bytes += textBytes + 16 * (end - start);
+    for (const message of messagesOf(one)) {
+      const { values, histograms = [] } = message;
+      open.series.push(message);
+      open.bytes += histograms.reduce(
+        (sum, { length }) => sum + length + histogramBytes,
+        textBytes + 2 * values!.length,
+      );
       open.labels += one.labels.length;
       if (open.bytes < batch.bytesMax && open.labels < batch.labelsMax) continue;
       yield open.series;
@@ -59,6 +70,23 @@ async function* batchesOf(source: AsyncIterable<SeriesSamples>): AsyncGenerator<
     }
   }
   if (open.series.length > 0) yield open.series;
+}
+
+/** Cuts a series into messages of a bounded size, which have either floats or histograms. */
+function* messagesOf(series: SeriesSamples): Generator<SeriesMessage, void, void> {
+  const { values, histograms = [] } = series;
+  for (let start = 0; start < values.length; start += batch.seriesSamplesMax)
+    yield messageOf(series, start, Math.min(values.length, start + batch.seriesSamplesMax));
+  for (let next = 0; next < histograms.length; ) {
+    const encoded: Buffer[] = [];
+    for (
+      let bytes = 0;
+      next < histograms.length && bytes < batch.histogramBytesMax;
+      bytes += encoded.at(-1)!.length
+    )
+      encoded.push(encodeHistogram(histograms[next++]!));
+    yield { ...messageOf(series, 0, 0), histograms: encoded };
+  }
 }
 
 /** Builds the message for a slice of a series. It copies the samples, because readers reuse their buffers. */
@@ -94,6 +122,13 @@ async function send(
   if (!dryRun) totals.stored += Number(response.samplesStored) - duplicate;
   for (const { reason, samples, oldestMs, example } of response.rejected)
     addRejected(totals, { reason, samples: Number(samples), oldestMs: Number(oldestMs), example });
+  const ignored = response.readsHistograms
+    ? 0
+    : series.reduce((sum, { histograms = [] }) => sum + histograms.length, 0);
+  if (ignored > 0) {
+    const example = "this broker does not store native histograms: upgrade it";
+    addRejected(totals, { reason: "native_histogram", samples: ignored, oldestMs: context.now(), example });
+  }
   for (const [name, storedName] of Object.entries(response.renamed)) totals.renamed.set(name, storedName);
   answered?.();
 }

@@ -1,11 +1,14 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { crc32c } from "@mon/leveldb-check";
 import type { Labels, SeriesSamples, SeriesSource } from "@mon/promql";
+import { histogramSamples } from "@mon/promql/histograms";
+import { valueCountOf } from "@mon/promql/internal-parts";
 import snappy from "snappyjs";
+import { encodeHistogram } from "./histograms/message.ts";
 import { block, number, putVarint, varintSize } from "./proto-writer.ts";
 import type { ReadForm, ReadQuery, ReadRequest } from "./read-request.ts";
 import { Refusal } from "./refusal.ts";
-import { chunkSamplesMax, encodeXorChunk } from "./xor-chunk.ts";
+import { chunksOf } from "./series-chunks.ts";
 
 /** Limits on a remote read response. */
 export interface ReadBounds {
@@ -17,8 +20,8 @@ export interface ReadBounds {
 
 /** The number of samples encoded per turn of the event loop, which is one or two milliseconds of work. */
 const turnSamples = 5_000;
-/** Maximum number of chunks per frame. This keeps a frame within the mebibyte that every client accepts. */
-const frameChunksMax = 400;
+/** A frame ends when its chunks have this size. This keeps it within the mebibyte that every client accepts. */
+const frameBytes = 524_288;
 
 const headers = {
   samples: {
@@ -88,11 +91,11 @@ async function readQuery(
     for (const series of batch) {
       const encoded = encode(series);
       found.push(encoded);
-      left.samples -= series.values.length;
+      left.samples -= valueCountOf(series);
       left.bytes -= encoded.bytes.length;
       if (left.samples < 0 || left.bytes < 0)
         throw new Refusal(422, "the answer is too large: ask for a shorter range or fewer series");
-      turnLeft -= series.values.length + 10;
+      turnLeft -= valueCountOf(series) + 10;
       if (turnLeft > 0) continue;
       turnLeft = turnSamples;
       await nextQueryTurn(signal);
@@ -136,7 +139,7 @@ function compressed(piece: Buffer): Buffer {
 }
 
 /** A series as a `prometheus.TimeSeries` of a `QueryResult`. */
-function encodeSamples({ labels, timestampsMs, values }: SeriesSamples): EncodedSeries {
+function encodeSamples({ labels, timestampsMs, values, histograms }: SeriesSamples): EncodedSeries {
   const samples = Buffer.allocUnsafe(values.length * 22);
   const bits = Buffer.from(values.buffer, values.byteOffset, values.byteLength);
   let length = 0;
@@ -153,7 +156,15 @@ function encodeSamples({ labels, timestampsMs, values }: SeriesSamples): Encoded
     samples[length++] = 0x10;
     length = putVarint(samples, length, timestampMs);
   }
-  const series = block(0x0a, ...encodeLabels(labels), samples.subarray(0, length));
+  const histogramFields = Array.from(histogramSamples(histograms), (sample) =>
+    block(0x22, encodeHistogram(sample)),
+  );
+  const series = block(
+    0x0a,
+    ...encodeLabels(labels),
+    samples.subarray(0, length),
+    Buffer.concat(histogramFields),
+  );
   return { labels, bytes: compressed(series), size: series.length };
 }
 
@@ -162,26 +173,26 @@ function encodeSamples({ labels, timestampsMs, values }: SeriesSamples): Encoded
  *
  * @param index - the index of its query in the request
  */
-function encodeChunks({ labels, timestampsMs, values }: SeriesSamples, index: number): EncodedSeries {
+function encodeChunks(series: SeriesSamples, index: number): EncodedSeries {
+  const { labels } = series;
   const own = encodeLabels(labels);
   const queryIndex = index === 0 ? [] : [number(0x10, index)];
   const frames: Buffer[] = [];
-  let chunks: Buffer[] = [];
-  for (let start = 0; start < values.length; start += chunkSamplesMax) {
-    const end = Math.min(start + chunkSamplesMax, values.length);
-    const chunk = encodeXorChunk(timestampsMs, values, start, end);
-    const times = [number(0x08, timestampsMs[start]!), number(0x10, timestampsMs[end - 1]!)];
-    chunks.push(block(0x12, ...times, number(0x18, xorEncoding), block(0x22, chunk)));
-    if (chunks.length < frameChunksMax && end < values.length) continue;
-    frames.push(frame(Buffer.concat([block(0x0a, ...own, ...chunks), ...queryIndex])));
-    chunks = [];
+  const chunks: Buffer[] = [];
+  let chunkBytes = 0;
+  const endFrame = (): void => {
+    frames.push(frame(Buffer.concat([block(0x0a, ...own, Buffer.concat(chunks.splice(0))), ...queryIndex])));
+    chunkBytes = 0;
+  };
+  for (const chunk of chunksOf(series)) {
+    chunks.push(chunk);
+    chunkBytes += chunk.length;
+    if (chunkBytes >= frameBytes) endFrame();
   }
+  if (chunks.length > 0) endFrame();
   const bytes = Buffer.concat(frames);
   return { labels, bytes, size: bytes.length };
 }
-
-/** `prometheus.Chunk.Encoding.XOR` */
-const xorEncoding = 1;
 
 /** Frames a message for the stream, by prefixing its length and its checksum. */
 function frame(message: Buffer): Buffer {

@@ -1,3 +1,6 @@
+import { wordsOf } from "@mon/store/internal";
+import { BitWriter, XorWriter } from "./bit-writer.ts";
+
 /** The number of samples per chunk, as in Prometheus. */
 export const chunkSamplesMax = 120;
 
@@ -27,49 +30,18 @@ export function encodeXorChunk(
 ): Buffer {
   const out = new BitWriter(2 + (end - start) * sampleBytesMax);
   out.put(end - start, 16);
-  const words = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
-  let low = words[2 * start]!;
-  let high = words[2 * start + 1]!;
+  const words = wordsOf(values);
   const first = timestampsMs[start]!;
   out.varint(first < 0 ? -2 * first - 1 : 2 * first);
-  out.put(high, 32);
-  out.put(low, 32);
+  const column = new XorWriter(out);
+  column.put(words, start);
   let deltaMs = 0;
-  // The current XOR window: the numbers of zeros before and after the significant bits.
-  let leading = 64;
-  let trailing = 64;
   for (let i = start + 1; i < end; i++) {
     const nextDeltaMs = timestampsMs[i]! - timestampsMs[i - 1]!;
     if (i === start + 1) out.varint(nextDeltaMs);
     else putDifference(out, nextDeltaMs - deltaMs);
     deltaMs = nextDeltaMs;
-
-    const lowXor = words[2 * i]! ^ low;
-    const highXor = words[2 * i + 1]! ^ high;
-    low = words[2 * i]!;
-    high = words[2 * i + 1]!;
-    if ((lowXor | highXor) === 0) {
-      out.put(0, 1);
-      continue;
-    }
-    const ownLeading = Math.min(31, highXor === 0 ? 32 + Math.clz32(lowXor) : Math.clz32(highXor));
-    const ownTrailing = lowXor === 0 ? 32 + trailingZeros(highXor) : trailingZeros(lowXor);
-    if (ownLeading >= leading && ownTrailing >= trailing) out.put(0b10, 2);
-    else {
-      leading = ownLeading;
-      trailing = ownTrailing;
-      out.put(0b11, 2);
-      out.put(leading, 5);
-      // A width of 64 does not fit in six bits, and is written as 0.
-      out.put((64 - leading - trailing) & 63, 6);
-    }
-    const width = 64 - leading - trailing;
-    if (trailing >= 32) out.put(highXor >>> (trailing - 32), width);
-    else {
-      const inLow = 32 - trailing;
-      if (width > inLow) out.put(highXor, width - inLow);
-      out.put(lowXor >>> trailing, Math.min(width, inLow));
-    }
+    column.put(words, i);
   }
   return out.end();
 }
@@ -89,44 +61,4 @@ function putDifference(out: BitWriter, difference: number): void {
   out.put(0b1111, 4);
   out.put(Math.floor(difference / 2 ** 32), 32);
   out.put(difference, 32);
-}
-
-function trailingZeros(value: number): number {
-  return 31 - Math.clz32(value & -value);
-}
-
-/** Writes bits one after another, the highest first. */
-class BitWriter {
-  readonly #bytes: Buffer;
-  #position = 0;
-  /** The number of bits already written in the current byte. */
-  #used = 0;
-
-  constructor(bytesMax: number) {
-    this.#bytes = Buffer.alloc(bytesMax);
-  }
-
-  /** Writes the lowest `width` bits of a value, at most 32. */
-  put(value: number, width: number): void {
-    for (let left = width; left > 0; ) {
-      const count = Math.min(left, 8 - this.#used);
-      left -= count;
-      const bits = (value >>> left) & (2 ** count - 1);
-      this.#used += count;
-      this.#bytes[this.#position]! |= bits << (8 - this.#used);
-      if (this.#used < 8) continue;
-      this.#position++;
-      this.#used = 0;
-    }
-  }
-
-  varint(value: number): void {
-    let rest = value;
-    for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) this.put((rest % 0x80) | 0x80, 8);
-    this.put(rest, 8);
-  }
-
-  end(): Buffer {
-    return this.#bytes.subarray(0, this.#position + (this.#used > 0 ? 1 : 0));
-  }
 }

@@ -164,3 +164,11 @@ function runOf(parts: Parts, timestampsMs: Float64Array, from: number, to: numbe
     buckets: [...positive, ...negative].map(({ counts }) => counts),
   };
 }
+
+/** Counts the numbers that the samples of a series hold. A histogram has its buckets, a count, a sum and a zero count. */
+export function valueCountOf({ values, histograms }: Pick<JoinedRun, "values" | "histograms">): number {
+  let count = values.length;
+  if (histograms !== undefined)
+    for (const run of histograms) count += (3 + run.buckets.length) * run.counts.length;
+  return count;
+}

@@ -1,4 +1,5 @@
 import { MalformedInput } from "@mon/prometheus/formats";
+import { isExportedHistogram } from "@mon/prometheus/internal";
 import { DateOrderEvidence } from "./date-order.ts";
 import type { CsvHeader } from "./header.ts";
 import { DecimalEvidence, type DecimalMark, hasUnit, isMissing, notANumber } from "./numbers.ts";
@@ -87,6 +88,7 @@ export class CsvSurvey {
         throw new MalformedInput(`column ${column + 1} has "${cell.slice(0, 100)}", but no title`);
       if (evidence.decimals.add(cell, line)) hasValue = evidence.hasNumber = true;
       else if (this.#roles[column] !== "value") evidence.text ??= { line, cell };
+      else if (isExportedHistogram(cell)) hasValue = true;
       else if (knownExport?.words === undefined) throw notANumber(cell, titles[column]!);
       else if (knownExport.words.has(cell.toLowerCase())) hasValue = true;
       else this.filteredText ??= { line, cell };

@@ -1,5 +1,10 @@
 import { MalformedInput, parseNanBits } from "@mon/prometheus/formats";
-import type { SampleGatherer } from "@mon/prometheus/internal";
+import {
+  isExportedHistogram,
+  parseExportedHistogram,
+  type SampleGatherer,
+  type SampleValue,
+} from "@mon/prometheus/internal";
 import type { CountFiltered } from "../series-filters.ts";
 import { SeriesNamer } from "./columns.ts";
 import type { CsvHeader } from "./header.ts";
@@ -116,13 +121,14 @@ export class TableReader {
     );
   }
 
-  /** Returns a number or the bits of a NaN, or undefined if the cell is filtered. */
-  #valueOf(cells: readonly string[], column: number): number | bigint | undefined {
+  /** Returns the value of a cell, or undefined if it is filtered. */
+  #valueOf(cells: readonly string[], column: number): SampleValue | undefined {
     const { header, decimal } = this.#dialect;
     const text = cells[column]!;
     const number = parseNumber(text, decimal);
     if (Number.isNaN(number) && cells[this.#columns.nan]) return parseNanBits(cells[this.#columns.nan]!);
     if (number !== undefined || isMissing(text)) return number;
+    if (isExportedHistogram(text)) return parseExportedHistogram(text);
     const words = header.knownExport?.words;
     if (words === undefined || isNumber(text)) throw notANumber(text, header.titles[column]!);
     return words.get(text.toLowerCase());

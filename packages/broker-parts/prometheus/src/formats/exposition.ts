@@ -1,4 +1,5 @@
 import { parseSeries, splitSample, TextFormat } from "@mon/base/exposition";
+import { parseExportedHistogram } from "./exported-histogram.ts";
 import { SampleGatherer, type SampleValue, type SeriesIdentity } from "./sample-gatherer.ts";
 import {
   epochMilliseconds,
@@ -12,10 +13,10 @@ import {
 import { atLine, textLines } from "./text-lines.ts";
 
 /**
- * Matches the comments in which `monctl export` writes what OpenMetrics cannot express: a stale marker with its series and
- * timestamp, or the bits of the NaNs that follow.
+ * Matches the comments in which `monctl export` writes what OpenMetrics cannot express: a stale marker or a native histogram
+ * with its series and timestamp, or the bits of the NaNs that follow.
  */
-const exportNote = /^# HELP mon_(stale|nan)_\d+ (.*)$/s;
+const exportNote = /^# HELP mon_(stale|histogram|nan)_\d+ (.*)$/s;
 
 /** Options of {@link readExposition}. */
 export interface ExpositionOptions {
@@ -103,8 +104,10 @@ class ExpositionParser {
     } else if (kind === "nan") this.#nan = parseNanBits(note);
     else {
       const sample = note.replace(/\\([\\n"])/g, (_, character) => (character === "n" ? "\n" : character));
-      const split = sample.lastIndexOf(" ");
-      this.#add(line, sample.slice(0, split), sample.slice(split + 1), staleMarkerBits);
+      const end = kind === "stale" ? sample.length : sample.lastIndexOf(" ");
+      const split = sample.lastIndexOf(" ", end - 1);
+      const value = kind === "stale" ? staleMarkerBits : parseExportedHistogram(sample.slice(end + 1));
+      this.#add(line, sample.slice(0, split), sample.slice(split + 1, end), value);
     }
   }
 

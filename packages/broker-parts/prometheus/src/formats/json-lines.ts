@@ -1,3 +1,5 @@
+import type { HistogramSample } from "@mon/promql/histograms";
+import { parseExportedHistogram } from "./exported-histogram.ts";
 import { JsonCursor } from "./json-cursor.ts";
 import { LineSplitter } from "./line-splitter.ts";
 import { applyMonField } from "./mon-field.ts";
@@ -15,6 +17,7 @@ import { TimestampCache } from "./timestamp-cache.ts";
 /** Minimum bytes of a line per sample: a 13-digit timestamp, a value, and two commas. */
 const sampleBytesMin = 16;
 const labelsMax = 1_024;
+const histogramsMax = 10_000;
 const example = '{"metric":{"__name__":"up"},"values":[1],"timestamps":[1767225600000]}';
 
 /**
@@ -70,6 +73,7 @@ class LineParser {
     let labels: LabelPair[] | undefined;
     let values: Float64Array | undefined;
     let timestampsMs: Float64Array | undefined;
+    let histograms: HistogramSample[] | undefined;
     let monField: Buffer | undefined;
     cursor.expect("{", `an object such as ${example}`);
     do {
@@ -78,6 +82,7 @@ class LineParser {
       if (key === "metric") labels = readLabels(cursor);
       else if (key === "values") values = this.#readValues(cursor);
       else if (key === "timestamps") timestampsMs = this.#readTimestamps(cursor);
+      else if (key === "histograms") histograms = readHistograms(cursor);
       else if (key === "mon") monField = cursor.skipValue();
       else cursor.skipValue();
     } while (cursor.hasNext("}"));
@@ -91,7 +96,7 @@ class LineParser {
       throw new MalformedInput(
         `expected as many values as timestamps, got ${values.length} and ${timestampsMs.length}`,
       );
-    const series = { labels, timestampsMs, values };
+    const series = { labels, timestampsMs, values, ...(histograms && { histograms }) };
     return monField === undefined ? series : applyMonField(series, monField);
   }
 
@@ -113,9 +118,7 @@ class LineParser {
     cursor.expect("[", "an array of timestamps");
     if (cursor.accept("]")) return column.numbers;
     do {
-      const timestampMs = epochMilliseconds(cursor.number());
-      if (!Number.isSafeInteger(timestampMs)) throw cursor.unexpected("milliseconds since the Unix epoch");
-      column.push(timestampMs);
+      column.push(readTimestamp(cursor));
     } while (cursor.hasNext("]"));
     return column.numbers;
   }
@@ -143,6 +146,29 @@ class LineParser {
     } while (cursor.hasNext("]"));
     return column.numbers;
   }
+}
+
+function readTimestamp(cursor: JsonCursor): number {
+  const timestampMs = epochMilliseconds(cursor.number());
+  if (!Number.isSafeInteger(timestampMs)) throw cursor.unexpected("milliseconds since the Unix epoch");
+  return timestampMs;
+}
+
+/** Reads the native histograms of mon's export. */
+function readHistograms(cursor: JsonCursor): HistogramSample[] {
+  const samples: HistogramSample[] = [];
+  cursor.expect("[", "an array of histograms");
+  if (cursor.accept("]")) return samples;
+  do {
+    if (samples.length === histogramsMax)
+      throw cursor.unexpected(`at most ${histogramsMax} histograms in a line`);
+    cursor.expect("[", "a timestamp and a histogram in brackets");
+    const timestampMs = readTimestamp(cursor);
+    cursor.expect(",");
+    samples.push({ timestampMs, histogram: parseExportedHistogram(cursor.skipValue().toString()) });
+    cursor.expect("]");
+  } while (cursor.hasNext("]"));
+  return samples;
 }
 
 function readLabels(cursor: JsonCursor): LabelPair[] {

@@ -1,22 +1,30 @@
 import { decompress, decompressedSize } from "@mon/base/snappy";
 import { crc32c } from "@mon/leveldb-check";
+import type { HistogramSample } from "@mon/promql/histograms";
+import { chunkEncodings } from "../histograms/chunk-format.ts";
+import { decodeHistogramChunk } from "../histograms/decode-chunk.ts";
+import { readHistogram } from "../histograms/message.ts";
 import { MalformedRequest, ProtoReader } from "../proto-reader.ts";
 import { block, number, putVarint, varintSize } from "../proto-writer.ts";
 import { matcherTypes, type ReadQuery } from "../read-request.ts";
 import { ChunkReader } from "./chunk-reader.ts";
 import { decodeXorChunk } from "./decode-xor-chunk.ts";
-import { type LabelPair, MalformedInput, type SeriesSamples } from "./series-samples.ts";
+import {
+  type LabelPair,
+  MalformedInput,
+  metricNameOf,
+  type SeriesSamples,
+  staleMarkerBits,
+} from "./series-samples.ts";
 
 /** The series and the time range to read. Timestamps are not negative. */
 export type RemoteReadQuery = ReadQuery;
 
-/** Called with the number of native histograms of a series, which are not read. */
+/** If it is given, native histograms are not read, and it is called with their number in a series. */
 type SkipHistograms = (labels: readonly LabelPair[], samples: number) => void;
 
 /** Prometheus's own limit for a frame. */
 const frameBytesMax = 50_000_000;
-const xorEncoding = 1;
-const histogramEncodings: readonly number[] = [2, 3];
 
 /**
  * Encodes a remote read request. It asks for streamed chunks, with samples as the fallback.
@@ -47,7 +55,7 @@ export function remoteReadBody({ startMs, endMs, matchers }: RemoteReadQuery): B
  */
 export async function* readChunkedResponse(
   chunks: AsyncIterable<Buffer>,
-  skipHistograms: SkipHistograms,
+  skipHistograms?: SkipHistograms,
 ): AsyncGenerator<SeriesSamples, void, void> {
   await using stream = new ChunkReader(chunks);
   for (let frame = await readFrame(stream); frame !== undefined; frame = await readFrame(stream))
@@ -65,7 +73,7 @@ export async function* readChunkedResponse(
 export function readSampledResponse(
   body: Buffer,
   bytesMax: number,
-  skipHistograms: SkipHistograms,
+  skipHistograms?: SkipHistograms,
 ): Iterable<SeriesSamples> {
   const size = snappy(() => decompressedSize(body));
   if (size > bytesMax) throw new RangeError(`expected a response of at most ${bytesMax} bytes, got ${size}`);
@@ -127,19 +135,31 @@ function* messagesOf(message: ProtoReader): Generator<ProtoReader, void, void> {
   }
 }
 
-function chunkedSeriesOf(series: ProtoReader, skipHistograms: SkipHistograms): SeriesSamples {
+function chunkedSeriesOf(series: ProtoReader, skipHistograms?: SkipHistograms): SeriesSamples {
   const labels: LabelPair[] = [];
   const decoded: ReturnType<typeof decodeXorChunk>[] = [];
+  const histograms: HistogramSample[] = [];
   while (series.hasMore) {
     const tag = series.varint();
     if (tag === 0x0a) labels.push(labelOf(inner(series)));
     else if (tag !== 0x12) series.skipField(tag);
     else {
       const { encoding, data } = chunkOf(inner(series));
-      if (encoding === xorEncoding) decoded.push(decodeXorChunk(data));
-      else if (histogramEncodings.includes(encoding))
-        skipHistograms(labels, 256 * (data[0] ?? 0) + (data[1] ?? 0));
-      else throw new MalformedInput(`expected a chunk of encoding 1 (XOR), got ${encoding}`);
+      if (encoding === chunkEncodings.xor) decoded.push(decodeXorChunk(data));
+      else if (encoding !== chunkEncodings.histogram && encoding !== chunkEncodings.floatHistogram)
+        throw new MalformedInput(
+          `expected a chunk of encoding 1 (XOR), or 2 or 3 (histograms), got ${encoding}`,
+        );
+      else if (skipHistograms !== undefined) skipHistograms(labels, 256 * (data[0] ?? 0) + (data[1] ?? 0));
+      else {
+        const chunk = decodeHistogramChunk(data, encoding === chunkEncodings.floatHistogram);
+        for (const sample of chunk.histograms) histograms.push(sample);
+        const markers = new BigUint64Array(chunk.staleMs.length).fill(staleMarkerBits);
+        decoded.push({
+          timestampsMs: Float64Array.from(chunk.staleMs),
+          values: new Float64Array(markers.buffer),
+        });
+      }
     }
   }
   const count = decoded.reduce((sum, { values }) => sum + values.length, 0);
@@ -150,7 +170,7 @@ function chunkedSeriesOf(series: ProtoReader, skipHistograms: SkipHistograms): S
     values.set(chunk.values, at);
     at += chunk.values.length;
   }
-  return { labels, timestampsMs, values };
+  return { labels, timestampsMs, values, ...(histograms.length > 0 && { histograms }) };
 }
 
 function chunkOf(chunk: ProtoReader): { readonly encoding: number; readonly data: Uint8Array } {
@@ -165,18 +185,27 @@ function chunkOf(chunk: ProtoReader): { readonly encoding: number; readonly data
   return { encoding, data };
 }
 
-function sampledSeriesOf(series: ProtoReader, skipHistograms: SkipHistograms): SeriesSamples {
+function sampledSeriesOf(series: ProtoReader, skipHistograms?: SkipHistograms): SeriesSamples {
   const labels: LabelPair[] = [];
   const timestampsMs: number[] = [];
   /** The bits of the values, as two 32-bit words each. */
   const words: number[] = [];
+  const histograms: HistogramSample[] = [];
   const sample = new ProtoReader(series.bytes);
   while (series.hasMore) {
     const tag = series.varint();
     if (tag === 0x0a) labels.push(labelOf(inner(series)));
     else if (tag === 0x12) readSample(series.enter(sample), timestampsMs, words);
-    else {
-      if (tag === 0x22) skipHistograms(labels, 1);
+    else if (tag === 0x22 && skipHistograms === undefined) {
+      const read = readHistogram(series.enter(sample));
+      if ("fault" in read) throw new MalformedInput(`${metricNameOf(labels)}: ${read.fault.message}`);
+      if ("histogram" in read) histograms.push(read);
+      else {
+        timestampsMs.push(read.timestampMs);
+        words.push(series.bytes.readInt32LE(read.markerAt), series.bytes.readInt32LE(read.markerAt + 4));
+      }
+    } else {
+      if (tag === 0x22) skipHistograms?.(labels, 1);
       series.skipField(tag);
     }
   }
@@ -184,6 +213,7 @@ function sampledSeriesOf(series: ProtoReader, skipHistograms: SkipHistograms): S
     labels,
     timestampsMs: Float64Array.from(timestampsMs),
     values: new Float64Array(Int32Array.from(words).buffer),
+    ...(histograms.length > 0 && { histograms }),
   };
 }
 

@@ -1,3 +1,5 @@
+import type { HistogramSample } from "@mon/promql/histograms";
+
 /** A label's name and value. */
 export type LabelPair = readonly [name: string, value: string];
 
@@ -29,6 +31,13 @@ export interface SeriesSamples extends SeriesOrigin {
   /** Milliseconds since the Unix epoch. */
   readonly timestampsMs: Float64Array;
   readonly values: Float64Array;
+  /** Native histograms, in addition to the floats. */
+  readonly histograms?: readonly HistogramSample[] | undefined;
+}
+
+/** Counts the floats and the histograms of a series. */
+export function sampleCountOf({ values, histograms }: SeriesSamples): number {
+  return values.length + (histograms?.length ?? 0);
 }
 
 /** The input of an import is malformed. The message says where, and what was expected. */

@@ -63,12 +63,13 @@ async function countByMetric(
 ): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   for await (const batch of batches) {
-    for (const { labels, values } of batch) {
+    for (const { labels, values, histograms = [] } of batch) {
       const staleMarkers = values.includes(Number.NaN)
         ? bitsOf(values).filter((bits) => bits === staleMarkerBits).length
         : 0;
       const name = labels.get("__name__");
-      counts.set(name, (counts.get(name) ?? 0) + values.length - staleMarkers);
+      const samples = histograms.reduce((sum, run) => sum + run.counts.length, values.length);
+      counts.set(name, (counts.get(name) ?? 0) + samples - staleMarkers);
     }
     await nextTurn();
     signal.throwIfAborted();

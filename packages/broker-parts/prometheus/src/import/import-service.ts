@@ -1,7 +1,10 @@
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
+import type { HistogramSample } from "@mon/promql/histograms";
 import { type ImportedSeries, type ImportService, Kind } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
 import { isHostId, metricNameOf, type SeriesSamples } from "../formats/series-samples.ts";
+import { readHistogram } from "../histograms/message.ts";
+import { MalformedRequest, ProtoReader } from "../proto-reader.ts";
 import { ImportTally } from "./import-tally.ts";
 import type { ImportCaller, Importer } from "./importer.ts";
 
@@ -49,6 +52,7 @@ export function createImportService(
       return {
         samplesStored: BigInt(request.dryRun ? 0 : tally.stored + tally.duplicate),
         samplesDuplicate: BigInt(tally.duplicate),
+        readsHistograms: true,
         rejected: tally.rejected.map(({ reason, samples, oldestMs, example }) => ({
           reason,
           samples: BigInt(samples),
@@ -83,10 +87,24 @@ function samplesOf(message: ImportedSeries, index: number): SeriesSamples {
     instanceIsHost,
     kind: kind === Kind.GAUGE ? "gauge" : kind === Kind.COUNTER ? "counter" : undefined,
     metadata,
+    histograms: message.histograms.map((bytes) => histogramOf(bytes, invalid)),
   };
   const odd = series.timestampsMs.find((timestampMs) => !Number.isSafeInteger(timestampMs));
   if (odd !== undefined) throw invalid(`expected timestamps in whole milliseconds, got ${odd}`);
   return series;
+}
+
+function histogramOf(
+  { buffer, byteOffset, length }: Uint8Array,
+  invalid: (problem: string) => ConnectError,
+): HistogramSample {
+  try {
+    const read = readHistogram(new ProtoReader(Buffer.from(buffer, byteOffset, length)));
+    if ("histogram" in read) return read;
+    throw new MalformedRequest("fault" in read ? read.fault.message : "send a stale marker in values");
+  } catch (error) {
+    throw error instanceof MalformedRequest ? invalid(`histograms: ${error.message}`) : error;
+  }
 }
 
 /** Counts the samples that would be rejected for their timestamps. */

@@ -1,6 +1,8 @@
-import type { Outcome, Reason } from "@mon/intake";
+import type { HistogramFault, HistogramOutcome, Outcome } from "@mon/intake";
 import { retentionAdvice } from "../formats/retention-advice.ts";
 import type { ImportPart } from "./series-buffer.ts";
+
+type Reason = HistogramFault["reason"];
 
 /** The samples of an import that were rejected for one reason. */
 export interface RejectedSamples {
@@ -50,6 +52,12 @@ export class ImportTally {
     }
     this.stored += stored;
     this.duplicate += valid - stored;
+  }
+
+  addHistograms({ stored, rejections }: HistogramOutcome): void {
+    this.stored += stored;
+    for (const { reason, timestampMs, name, hostId, message } of rejections)
+      this.reject(reason, 1, timestampMs, `${name} of ${hostId}: ${message}`);
   }
 
   reject(reason: Reason, samples: number, oldestMs: number, example: string): void {

@@ -1,11 +1,19 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { Backoff, type Clock, sleep } from "@mon/base";
-import { type DescribeMetrics, HostNames, metricTypes, type Outcome, type ProtocolIntake } from "@mon/intake";
+import {
+  type DescribeMetrics,
+  type HistogramSeries,
+  HostNames,
+  metricTypes,
+  type Outcome,
+  type ProtocolIntake,
+} from "@mon/intake";
 import { submitAsReports } from "@mon/intake/internal";
 import { type Caller, ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { type FamilyMetadata, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
 import { hostLabelValueOf } from "../host-labels.ts";
+import { HistogramBuffer } from "./histogram-buffer.ts";
 import type { ImportTally } from "./import-tally.ts";
 import { type ImportPart, SeriesBuffer } from "./series-buffer.ts";
 
@@ -15,6 +23,8 @@ export interface ImporterDeps {
   readonly submit: ProtocolIntake["submit"];
   /** If it is given, it is used instead of `submit`, so that samples stay columns. */
   readonly submitTables?: ProtocolIntake["submitTables"];
+  /** Without it, an import fails at its first native histograms. */
+  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
   readonly describe: DescribeMetrics;
   /** Maximum bytes of series that one import buffers before it stores them. */
   readonly bufferBytesMax: number;
@@ -67,11 +77,17 @@ export class Importer {
   ): Promise<void> {
     const leave = await this.#limiter.wait(signal);
     using buffer = new SeriesBuffer();
-    const flush = (): Promise<void> => this.#flush(buffer, caller, tally, signal);
+    const histograms = new HistogramBuffer();
+    const flushHistograms = (): Promise<void> =>
+      this.#flushHistograms(histograms.drain(), caller, tally, signal);
+    const flush = (): Promise<void> => this.#flush(buffer, caller, tally, signal).then(flushHistograms);
     try {
       let turnSamples = 0;
       for await (const series of source) {
-        buffer.add(this.hostOf(series, caller), series);
+        const hostId = this.hostOf(series, caller);
+        buffer.add(hostId, series);
+        histograms.add(hostId, series);
+        if (histograms.isFull) await flushHistograms();
         if (series.metadata !== undefined) this.#describe(series.metadata);
         if (buffer.bytes >= this.#deps.bufferBytesMax) await flush();
         // A series costs about as much as a hundred samples.
@@ -105,12 +121,9 @@ export class Importer {
     const settleOldest = async (): Promise<void> => {
       const { part, submitted } = pending.shift()!;
       const outcome = await submitted;
-      const [refusal] = outcome.refusals;
-      if (this.#deps.draining.aborted) throw stopping();
-      if (refusal !== undefined) throw new ConnectError(refusal.message, Code.Unavailable);
+      this.#assertStored(outcome.refusals[0]?.message);
       tally.add(part, outcome);
-      if (signal.aborted) throw new ConnectError("the import was cancelled", Code.Canceled);
-      caller.assertAllowed();
+      assertWanted(caller, signal);
     };
     const failed = new AbortController();
     const ended = AbortSignal.any([signal, this.#deps.draining, failed.signal]);
@@ -131,21 +144,63 @@ export class Importer {
 
   /** Submits a part until nothing of it is refused, or the attempts are used up. Never rejects. */
   async #submit({ tables }: ImportPart, caller: ImportCaller, ended: AbortSignal): Promise<Outcome> {
-    const { clock } = this.#deps;
-    const sender = { protocol: "import", address: caller.address ?? "" };
+    const sender = senderOf(caller);
     const { mayReportFor } = caller;
     const submit = (): Promise<Outcome> =>
       this.#deps.submitTables?.(tables, mayReportFor, undefined, sender) ??
       submitAsReports(tables, (reports) => this.#deps.submit(reports, mayReportFor, undefined, sender));
-    let outcome = await submit();
-    if (outcome.refusals.length === 0) return outcome;
-    const backoff = new Backoff(retry);
-    for (let attempt = 1; attempt < retry.attemptsMax && outcome.refusals.length > 0; attempt++) {
-      // The sleep rejects only when the signal aborts.
-      await sleep(clock, backoff.next(), ended).catch(() => {});
-      if (ended.aborted) break;
-      outcome = await submit();
-    }
-    return outcome;
+    return await this.#retrying(submit, ({ refusals }) => refusals.length > 0, ended);
   }
+
+  async #flushHistograms(
+    series: readonly HistogramSeries[],
+    caller: ImportCaller,
+    tally: ImportTally,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (series.length === 0) return;
+    const { submitHistograms, draining } = this.#deps;
+    if (submitHistograms === undefined)
+      throw new ConnectError("this importer cannot store native histograms", Code.Unimplemented);
+    const outcome = await this.#retrying(
+      () => submitHistograms(series, caller.mayReportFor, undefined, senderOf(caller)),
+      ({ refusal }) => refusal !== undefined,
+      AbortSignal.any([signal, draining]),
+    );
+    this.#assertStored(outcome.refusal);
+    tally.addHistograms(outcome);
+    assertWanted(caller, signal);
+    await nextTurn();
+  }
+
+  #assertStored(refusal: string | undefined): void {
+    if (this.#deps.draining.aborted) throw stopping();
+    if (refusal !== undefined) throw new ConnectError(refusal, Code.Unavailable);
+  }
+
+  async #retrying<Result>(
+    submit: () => Promise<Result>,
+    isRefused: (result: Result) => boolean,
+    ended: AbortSignal,
+  ): Promise<Result> {
+    let result = await submit();
+    const backoff = new Backoff(retry);
+    for (let attempt = 1; attempt < retry.attemptsMax && isRefused(result); attempt++) {
+      // The sleep rejects only when the signal aborts.
+      await sleep(this.#deps.clock, backoff.next(), ended).catch(() => {});
+      if (ended.aborted) break;
+      result = await submit();
+    }
+    return result;
+  }
+}
+
+function senderOf({ address = "" }: ImportCaller) {
+  return { protocol: "import", address };
+}
+
+/** @throws {ConnectError} if the import was cancelled, or the caller has lost access */
+function assertWanted(caller: ImportCaller, signal: AbortSignal): void {
+  if (signal.aborted) throw new ConnectError("the import was cancelled", Code.Canceled);
+  caller.assertAllowed();
 }

@@ -1,5 +1,6 @@
 import type { Labels } from "@mon/promql";
 import { seriesKey } from "@mon/store";
+import { wholeSeriesOf } from "@mon/store/internal";
 import { ExportReader } from "../export/export-reader.ts";
 import type { DeleteDeps } from "./delete-deps.ts";
 import type { DeleteOrder } from "./delete-order.ts";
@@ -16,7 +17,7 @@ export interface DeletePreview {
 interface Example {
   readonly labels: Labels;
   samples: number;
-  readonly firstMs: number;
+  firstMs: number;
   lastMs: number;
 }
 
@@ -51,20 +52,25 @@ export async function previewOf(
     const keys = new Set<string>();
     const examples = new Map<string, Example>();
     for await (const section of reader.sections()) {
-      for (const { hostId, series, labels, timestampsMs } of section) {
+      for (const one of section) {
+        const { hostId, series, labels, histograms = [] } = one;
         const key = `${hostId} ${seriesKey(series)}`;
         if (keys.size < keysMax) keys.add(key);
         if (examples.size < examplesMax && !examples.has(key))
-          examples.set(key, { labels, samples: 0, firstMs: timestampsMs[0]!, lastMs: 0 });
+          examples.set(key, { labels, samples: 0, firstMs: Number.POSITIVE_INFINITY, lastMs: 0 });
         const example = examples.get(key);
         if (example === undefined) continue;
-        example.samples += timestampsMs.length;
-        example.lastMs = timestampsMs.at(-1)!;
+        for (const { timestampsMs } of [one, ...histograms]) {
+          example.samples += timestampsMs.length;
+          example.firstMs = Math.min(example.firstMs, timestampsMs[0] ?? example.firstMs);
+          example.lastMs = Math.max(example.lastMs, timestampsMs.at(-1) ?? example.lastMs);
+        }
       }
     }
     let listed = 0;
     if (keys.size === keysMax)
-      for await (const { series } of selection.list(view, { range, signal })) listed += series.length;
+      for await (const { series } of selection.list(view, { range, signal }))
+        listed += wholeSeriesOf(series).length;
     return {
       series: Math.max(keys.size, listed),
       samples: reader.samples,

@@ -6,6 +6,7 @@ import {
   bitsAt,
   defaultNanBits,
   type Format,
+  histogramTextsOf,
   kindNames,
   numberText,
   piecesOf,
@@ -18,7 +19,7 @@ export class CsvFormat implements Format {
   readonly mergesHosts = false;
   readonly head = "host,series,time,time_ms,value,kind,nan\r\n";
   readonly tail = "";
-  readonly #timestampTexts = timestampFormatter((ms) => `${new Date(ms).toISOString()},${ms}`);
+  readonly #timestampTexts = timestampFormatter(timeCells);
 
   *write(section: readonly ExportedSeries[]): Generator<string> {
     for (const one of section) {
@@ -33,8 +34,14 @@ export class CsvFormat implements Format {
         }
         yield text;
       }
+      for (const [timestampMs, json] of histogramTextsOf(one))
+        yield `${identity},${timeCells(timestampMs)},${cell(json)},${kind},\r\n`;
     }
   }
+}
+
+function timeCells(timestampMs: number): string {
+  return `${new Date(timestampMs).toISOString()},${timestampMs}`;
 }
 
 function selectorOf({ name, labels }: Series): string {

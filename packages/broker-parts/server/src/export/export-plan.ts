@@ -1,6 +1,7 @@
 import { hostLabels, type Labels } from "@mon/promql";
 import type { QueryView } from "@mon/query";
 import type { SeriesSelector } from "@mon/store";
+import { isHistogramPart, withoutPartLabel } from "@mon/store/internal";
 import { InstancePlaces } from "../prometheus-api/instance-places.ts";
 import { partitionByLabels } from "../prometheus-api/label-partition.ts";
 import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
@@ -109,7 +110,8 @@ async function* divided(
   for await (const { hostId, series } of whole.selection.list(view, scope)) {
     for (const one of series) {
       const labels = hostLabels(hostId, one);
-      labelSets.set(labels.key, labels);
+      // A histogram is listed once for each of its parts, which must be read together.
+      labelSets.set(labels.key, isHistogramPart(one) ? hostLabels(hostId, withoutPartLabel(one)) : labels);
     }
   }
   for (const { matchers, series } of partitionByLabels([...labelSets.values()], seriesHeldMax)) {

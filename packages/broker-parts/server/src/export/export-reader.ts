@@ -1,6 +1,9 @@
 import { hostLabels, type Labels, mergeSeries } from "@mon/promql";
+import type { HistogramRun } from "@mon/promql/histograms";
+import { type JoinedRun, joinParts, valueCountOf } from "@mon/promql/internal-parts";
 import type { QueryView } from "@mon/query";
 import { type Series, selectSamples, seriesKey, type TimeRange } from "@mon/store";
+import { isHistogramPart } from "@mon/store/internal";
 import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
 import { type ExportPart, planExport } from "./export-plan.ts";
 
@@ -13,6 +16,7 @@ export interface ExportedSeries {
   readonly labels: Labels;
   readonly timestampsMs: Float64Array;
   readonly values: Float64Array;
+  readonly histograms?: readonly HistogramRun[] | undefined;
 }
 
 /** What an {@link ExportReader} reads. */
@@ -136,10 +140,15 @@ export class ExportReader {
       for await (const { hostId, runs, missing } of selectSamples(this.#view, selector)) {
         this.#report(missing);
         let samples = 0;
-        for (const { series, timestampsMs, values } of runs) {
-          samples += values.length;
-          if (values.length === 0 || skippedNames.has(series.name) || isRepeat?.(hostId, series)) continue;
-          this.#add({ hostId, series, labels: hostLabels(hostId, series), timestampsMs, values });
+        const whole: Iterable<JoinedRun> = runs.some(({ series }) => isHistogramPart(series))
+          ? joinParts(runs)
+          : runs;
+        for (const run of whole) {
+          const { series, timestampsMs, values, histograms } = run;
+          const count = valueCountOf(run);
+          samples += count;
+          if (count === 0 || skippedNames.has(series.name) || isRepeat?.(hostId, series)) continue;
+          this.#add({ hostId, series, labels: hostLabels(hostId, series), timestampsMs, values, histograms });
         }
         held = isMerged ? held + samples : Math.max(held, samples);
         if (!isMerged && this.#size >= this.#sectionSamples) yield this.#takeSection();
@@ -156,14 +165,15 @@ export class ExportReader {
     const pieces = this.#pieces.get(key);
     if (pieces === undefined) this.#pieces.set(key, [piece]);
     else pieces.push(piece);
-    this.#size += samplesPerSeries + piece.values.length;
+    this.#size += samplesPerSeries + valueCountOf(piece);
   }
 
   #takeSection(): ExportedSeries[] {
     const section = Array.from(this.#pieces.values(), (pieces) => {
-      const { timestampsMs, values } = mergeSeries(pieces);
+      const { timestampsMs, values, histograms } = mergeSeries(pieces);
       this.samples += values.length;
-      return { ...pieces[0]!, timestampsMs, values };
+      for (const run of histograms ?? []) this.samples += run.counts.length;
+      return { ...pieces[0]!, timestampsMs, values, histograms };
     });
     this.#pieces = new Map();
     this.#size = 0;

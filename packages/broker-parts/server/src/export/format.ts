@@ -1,4 +1,6 @@
 import { familyName, type MetricMetadata } from "@mon/intake";
+import { histogramSamples } from "@mon/promql/histograms";
+import { histogramToJson } from "@mon/promql/internal-parts";
 import { Kind } from "@mon/store";
 import type { ExportedSeries } from "./export-reader.ts";
 
@@ -84,4 +86,12 @@ export function* piecesOf(
     const end = start + samplesMax;
     yield { timestampsMs: timestampsMs.subarray(start, end), values: values.subarray(start, end) };
   }
+}
+
+/** Yields the timestamp and the JSON of each native histogram of a series. */
+export function* histogramTextsOf({
+  histograms,
+}: ExportedSeries): Generator<readonly [timestampMs: number, json: string]> {
+  for (const { timestampMs, histogram } of histogramSamples(histograms))
+    yield [timestampMs, histogramToJson(histogram)];
 }

@@ -6,6 +6,7 @@ import {
   defaultNanBits,
   descriptionOf,
   type Format,
+  histogramTextsOf,
   kindNames,
   numberText,
   piecesOf,
@@ -13,6 +14,9 @@ import {
   staleBits,
   timestampFormatter,
 } from "./format.ts";
+
+/** A line of native histograms ends when they have this many characters. */
+const histogramsLength = 262_144;
 
 /**
  * VictoriaMetrics's JSON lines. The field `mon`, which other readers ignore, has what labels and values cannot express.
@@ -40,6 +44,10 @@ export class JsonLinesFormat implements Format {
     for (const one of section) {
       const metric = one.labels.toJsonText();
       const identity = this.#identityOf(one);
+      const lineOf = (samples: string, nan?: string): string => {
+        const mon = JSON.stringify({ ...identity, nan, metadata: this.#newDescription(one.series.name) });
+        return `{"metric":${metric},${samples}${mon === "{}" ? "" : `,"mon":${mon}`}}\n`;
+      };
       for (const { timestampsMs, values } of piecesOf(one, this.#samplesPerLine)) {
         const times = this.#timestampTexts(timestampsMs);
         for (let start = 0, end = 0; start < values.length; start = end) {
@@ -47,13 +55,27 @@ export class JsonLinesFormat implements Format {
           do end++;
           while (end < values.length && specialBitsAt(values, end) === bits);
           const isOddNan = Number.isNaN(values[start]) && bits !== staleBits && bits !== defaultNanBits;
-          const metadata = this.#newDescription(one.series.name);
-          const mon = JSON.stringify({ ...identity, nan: isOddNan ? bits : undefined, metadata });
           const samples = `"values":[${valuesText(values.subarray(start, end), bits)}],"timestamps":[${times.slice(start, end).join()}]`;
-          yield `{"metric":${metric},${samples}${mon === "{}" ? "" : `,"mon":${mon}`}}\n`;
+          yield lineOf(samples, isOddNan ? bits : undefined);
         }
       }
+      for (const pairs of this.#histogramLists(one))
+        yield lineOf(`"values":[],"timestamps":[],"histograms":[${pairs}]`);
     }
+  }
+
+  /** Yields the native histograms of each line, as pairs of a timestamp and an object. */
+  *#histogramLists(one: ExportedSeries): Generator<string[]> {
+    const pairs: string[] = [];
+    let length = 0;
+    for (const [timestampMs, json] of histogramTextsOf(one)) {
+      pairs.push(`[${timestampMs},${json}]`);
+      length += json.length;
+      if (pairs.length < this.#samplesPerLine && length < histogramsLength) continue;
+      yield pairs.splice(0);
+      length = 0;
+    }
+    if (pairs.length > 0) yield pairs;
   }
 
   /** Returns the properties of a series that an import could not derive from its labels. */

@@ -9,6 +9,7 @@ import {
   defaultNanBits,
   descriptionOf,
   type Format,
+  histogramTextsOf,
   kindNames,
   piecesOf,
   samplesPerPieceWith,
@@ -22,9 +23,9 @@ const suffixes: Readonly<Record<string, string>> = { counter: "_total", info: "_
 /**
  * Writes OpenMetrics text with timestamps. Each section is sorted by family.
  *
- * The format has no stale markers, only one NaN, and no comments. These are therefore written as notes: `HELP` lines of
- * families without samples, which other readers ignore. `mon_stale_N` gives the series and timestamp of a stale marker, and
- * `mon_nan_N` gives the bits of the NaNs that follow.
+ * The format has no stale markers or native histograms, only one NaN, and no comments. These are therefore written as notes: `HELP`
+ * lines of families without samples, which other readers ignore. `mon_stale_N` gives the series and timestamp of a stale marker,
+ * `mon_histogram_N` gives those of a histogram and its JSON, and `mon_nan_N` gives the bits of the NaNs that follow.
  */
 export class OpenMetricsFormat implements Format {
   readonly mergesHosts = true;
@@ -60,6 +61,9 @@ export class OpenMetricsFormat implements Format {
       for (const { one, index, bits } of nansOf(members))
         if (bits === staleBits)
           yield this.#note("stale", `${textOf(one)} ${secondsText(one.timestampsMs[index]!)}`);
+      for (const one of members)
+        for (const [timestampMs, json] of histogramTextsOf(one))
+          yield this.#note("histogram", `${textOf(one)} ${secondsText(timestampMs)} ${json}`);
     }
   }
 
@@ -98,7 +102,7 @@ export class OpenMetricsFormat implements Format {
     return this.#note("nan", bits);
   }
 
-  #note(kind: "nan" | "stale", text: string): string {
+  #note(kind: "nan" | "stale" | "histogram", text: string): string {
     return `# HELP mon_${kind}_${++this.#notes} ${escapedText(text)}\n`;
   }
 }

@@ -8,7 +8,7 @@ import {
   type SeriesSamples,
   type SeriesSource,
 } from "@mon/promql";
-import { type JoinedRun, joinParts, mixedWarning } from "@mon/promql/internal-parts";
+import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
 import { type LatestSource, type QueryView, queryLatest } from "@mon/query";
 import {
   compileMatchers,
@@ -38,7 +38,6 @@ import {
   type SplitSeries,
   type StoredBatch,
   type UnmergedSeries,
-  valueCountOf,
 } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
 import { findSharedInstances, findSplitSeries, hasInstanceLabels } from "./split-series.ts";

@@ -14,10 +14,10 @@ const alternativesLengthMax = 2_000;
 /**
  * Divides series into parts that matchers select: first by metric name, then by the label with the most values.
  *
- * @param all - distinct label sets
+ * @param all - label sets; one that is repeated counts several times, and may then exceed `seriesMax` by itself
  */
 export function* partitionByLabels(all: readonly Labels[], seriesMax: number): Generator<LabelPart> {
-  if (all.length <= seriesMax) {
+  if (all.length <= seriesMax || all.every(({ key }) => key === all[0]!.key)) {
     yield { matchers: [], series: all.length };
     return;
   }

@@ -1,4 +1,5 @@
 import { mergeSeries, overlap, PromqlError, type SeriesSamples } from "@mon/promql";
+import { valueCountOf } from "@mon/promql/internal-parts";
 
 /** The position of a read. Selectors are read in turn and stores return hosts in order, so positions only increase. */
 export interface Position {
@@ -125,12 +126,4 @@ export class SeriesMerger {
 
 function comparePositions(a: Position, b: Position): number {
   return a.selector - b.selector || (a.hostId < b.hostId ? -1 : a.hostId > b.hostId ? 1 : 0);
-}
-
-/** Counts the numbers that the samples of a series hold. A histogram has its buckets, a count, a sum and a zero count. */
-export function valueCountOf({ values, histograms }: Pick<SeriesSamples, "values" | "histograms">): number {
-  let count = values.length;
-  if (histograms !== undefined)
-    for (const run of histograms) count += (3 + run.buckets.length) * run.counts.length;
-  return count;
 }
