@@ -19,6 +19,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const { config, cluster, clock, logger, fileOf } = context;
   const { time, health, storage, hosts, queries, metrics, portNames } = deps;
   const { intake, foreign, keepsNames } = deps.ingestion;
+  const { submit, submitHistograms } = intake.forProtocol(foreign.rules, false);
   return new AlertNode({
     config,
     cluster,
@@ -42,7 +43,8 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
       for (const [hostId, clockOffsetMs] of hosts.node.watch.takeClockOffsets())
         yield [hostId, { clockOffsetMs, reportsDropped: 0 }];
     },
-    submit: intake.forProtocol(foreign.rules, false).submit,
+    submit,
+    submitHistograms,
   });
 }
 

@@ -34,7 +34,10 @@ import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
 /** The dependencies that the broker provides to an {@link AlertNode}. */
 export interface AlertNodeDeps
-  extends Pick<StoredRuleStoreDeps, "series" | "ruleSeries" | "evaluate" | "submit" | "keepsNames"> {
+  extends Pick<
+    StoredRuleStoreDeps,
+    "series" | "ruleSeries" | "evaluate" | "submit" | "submitHistograms" | "keepsNames"
+  > {
   readonly config: Pick<BrokerConfig, "alerts" | "nodeId" | "query">;
   /** Undefined for a standalone broker. */
   readonly cluster: AlertCluster | undefined;
@@ -265,6 +268,7 @@ export class AlertNode {
     const { keepsNames, ruleSeries, evaluate } = this.#deps;
     const stored = {
       submit,
+      submitHistograms: this.#deps.submitHistograms,
       keepsNames,
       ruleSeries,
       evaluate,

@@ -1,6 +1,6 @@
 import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "@mon/alerts";
 import { nextQueryTurn } from "@mon/base/internal";
-import type { Outcome, PlainReport, PlainSample } from "@mon/intake";
+import type { Outcome, PlainReport, PlainSample, ProtocolIntake } from "@mon/intake";
 import type { SelectRequest, SeriesSamples } from "@mon/promql";
 import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
 import { murmur3 } from "@mon/store/driver";
@@ -19,6 +19,8 @@ export interface StoredRuleStoreDeps {
     | undefined;
   /** Stores reports without filtering out NaN or infinite values. */
   readonly submit: (reports: readonly PlainReport[]) => Promise<Outcome>;
+  /** Without it, a rule fails if its result has native histograms. */
+  readonly submitHistograms?: ProtocolIntake["submitHistograms"];
   /** Whether names are stored as the rules give them. By default they are translated. */
   readonly keepsNames?: (() => boolean) | undefined;
   /** Which component is writing. Each has its own host ids, so that recorded host series cannot use up the quota for alerts. */
@@ -80,29 +82,63 @@ export class StoredRuleStore implements RuleStore {
 
   async write(results: readonly RuleSample[], timestampMs: number): Promise<void> {
     const keepsNames = this.#deps.keepsNames?.() ?? false;
-    const samples = results.map(({ labels, value }) => ({
+    const samples = results.map(({ labels, value, histogram }) => ({
       labels: keepsNames ? labels : storedLabels(labels, alertSeriesNames.has(labels.get("__name__"))),
       value,
+      histogram,
     }));
-    const { submit, writer } = this.#deps;
     if (this.#ids.endedSeries >= endedSeriesMax) this.#ids = { begunMs: timestampMs, endedSeries: 0 };
     const { begunMs } = this.#ids;
     for (const { value } of samples) if (value === undefined) this.#ids.endedSeries++;
-    const problems: { readonly message: string }[] = [];
+    let problem: string | undefined;
     // Samples are submitted in batches, because the intake limits the batch size and other work can run in between.
     for (let start = 0; start < samples.length; start += samplesPerBatch) {
-      const byHost = Map.groupBy(samples.slice(start, start + samplesPerBatch), (one) =>
-        hostIdOf(writer, one, timestampMs, begunMs),
+      const { refusal, rejection } = await this.#submit(
+        samples.slice(start, start + samplesPerBatch),
+        timestampMs,
+        begunMs,
       );
-      const { refusals, rejections } = await submit(
-        Array.from(byHost, ([hostId, ofHost]) => ({ hostId, timestampMs, samples: ofHost.map(plainSample) })),
-      );
-      problems.push(...[...refusals, ...rejections].slice(0, 1));
-      if (refusals.length > 0) break;
+      problem ??= refusal ?? rejection;
+      if (refusal !== undefined) break;
     }
     this.#reads.stored(new Set(samples.map(({ labels }) => labels.get("__name__"))));
-    const [problem] = problems;
-    if (problem !== undefined) throw new Error(`could not store the result: ${problem.message}`);
+    if (problem !== undefined) throw new Error(`could not store the result: ${problem}`);
+  }
+
+  /** @returns the messages of the first refusal and the first rejection */
+  async #submit(
+    samples: readonly RuleSample[],
+    timestampMs: number,
+    begunMs: number,
+  ): Promise<Record<"refusal" | "rejection", string | undefined>> {
+    const { submit, submitHistograms, writer } = this.#deps;
+    const hostOf = (one: RuleSample): string => hostIdOf(writer, one, timestampMs, begunMs);
+    const byHost = Map.groupBy(
+      samples.filter(({ histogram }) => histogram === undefined),
+      hostOf,
+    );
+    const reports = Array.from(byHost, ([hostId, ofHost]) => ({
+      hostId,
+      timestampMs,
+      samples: ofHost.map(plainSample),
+    }));
+    const series = samples
+      .filter(({ histogram }) => histogram !== undefined)
+      .map((one) => ({
+        hostId: hostOf(one),
+        series: plainSample(one),
+        samples: [{ timestampMs, histogram: one.histogram! }],
+      }));
+    if (series.length > 0 && submitHistograms === undefined)
+      throw new Error("could not store the result: it has native histograms");
+    const [floats, histograms] = await Promise.all([
+      submit(reports),
+      series.length > 0 ? submitHistograms?.(series) : undefined,
+    ]);
+    return {
+      refusal: floats.refusals[0]?.message ?? histograms?.refusal,
+      rejection: (floats.rejections[0] ?? histograms?.rejections[0])?.message,
+    };
   }
 }
 
