@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Kind } from "@mon/proto";
 import { beforeAll, describe, expect, it, vi } from "vitest";
-import { appCommand } from "../../../tools/harness/app-command.ts";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import {
   encodeFamily,
@@ -20,6 +19,7 @@ import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
+import { monctl } from "./support/monctl.ts";
 import { samplesOf } from "./support/prometheus.ts";
 import { extractRelease, hasCommit } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
@@ -98,13 +98,6 @@ async function fill(broker: BrokerProcess): Promise<void> {
     reportOf("node-a", nowMs, [{ ...pod, value: 2 }]),
   ];
   expect((await broker.monitor.push({ reports })).outcome).toMatchObject({ reportsStored: reports.length });
-}
-
-async function monctl(broker: BrokerProcess, ...args: string[]): Promise<string> {
-  const { args: start, env } = appCommand("monctl");
-  return (
-    await promisify(execFile)(process.execPath, [...start, ...args, "--broker", broker.address], { env })
-  ).stdout;
 }
 
 interface Line {

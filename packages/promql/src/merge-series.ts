@@ -1,5 +1,6 @@
 import { compareBits } from "@mon/store";
 import type { Histogram } from "./histogram/histogram.ts";
+import { withoutTimestamps } from "./histogram/mixed-series.ts";
 import { type HistogramRun, histogramRuns, histogramSamples } from "./histogram/run.ts";
 import type { SeriesSamples } from "./source.ts";
 
@@ -22,15 +23,7 @@ function mergeMixed(pieces: readonly SeriesSamples[]): SeriesSamples {
   const histograms = mergeRuns(pieces.flatMap((piece) => piece.histograms ?? []));
   const floats = mergeSeries(pieces.map((piece) => ({ ...piece, histograms: undefined })));
   if (floats.values.length === 0) return { ...floats, histograms };
-  const taken = new Set(histograms.flatMap(({ timestampsMs }) => [...timestampsMs]));
-  const isFree = (_: number, index: number): boolean => !taken.has(floats.timestampsMs[index]!);
-  return {
-    labels: floats.labels,
-    timestampsMs: floats.timestampsMs.filter(isFree),
-    values: new Float64Array(wordsOf(floats.values).filter((word, i) => isFree(word, i >> 1)).buffer),
-    skipped: floats.skipped?.filter(isFree),
-    histograms,
-  };
+  return { labels: floats.labels, ...withoutTimestamps(floats, histograms), histograms };
 }
 
 /** At the same timestamp, the histogram with the higher count wins, and then that with the higher sum. */

@@ -7,6 +7,7 @@ import {
   withoutPartLabel,
   wordsOf,
 } from "@mon/store/internal";
+import { withoutTimestamps } from "../histogram/mixed-series.ts";
 import type { HistogramRun } from "../histogram/run.ts";
 import { checksumsOf, type Parts, partNames, partPrefixes } from "./format.ts";
 
@@ -46,7 +47,7 @@ export function* joinParts(
       if (run !== floats && run !== checksums)
         parts.set(partNameOf(run.series)!, alignedTo(checksums.timestampsMs, run, memory));
     const rest = floats
-      ? withoutTimestamps(floats, checksums.timestampsMs)
+      ? { series: floats.series, ...withoutTimestamps(floats, [checksums]) }
       : { series: withoutPartLabel(checksums.series), timestampsMs: noSamples, values: noSamples };
     yield { ...rest, ...histogramsOf(parts, checksums) };
   }
@@ -79,21 +80,6 @@ function areEqual(a: Float64Array, b: Float64Array): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
-}
-
-function withoutTimestamps(floats: SeriesRun, takenMs: Float64Array): SeriesRun {
-  const { timestampsMs, values, skipped } = floats;
-  let row = 0;
-  const areKept = Array.from(timestampsMs, (timestampMs) => {
-    while (row < takenMs.length && takenMs[row]! < timestampMs) row++;
-    return takenMs[row] !== timestampMs;
-  });
-  return {
-    series: floats.series,
-    timestampsMs: timestampsMs.filter((_, i) => areKept[i]),
-    values: new Float64Array(wordsOf(values).filter((_, i) => areKept[i >> 1]).buffer),
-    ...(skipped && { skipped: skipped.filter((_, i) => areKept[i]) }),
-  };
 }
 
 /** Cuts the rows into runs where the bounds of the buckets change, and around the rows that fail their checksum. */

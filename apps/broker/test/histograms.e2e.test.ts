@@ -1,0 +1,350 @@
+import { once } from "node:events";
+import { writeFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { beforeAll, describe, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { collect } from "../../../tools/harness/collect.ts";
+import {
+  encodeScrapedHistogram,
+  encodeWrite2,
+  type SentSeries,
+  snappyLiteral,
+} from "../../../tools/harness/encode-write.ts";
+import { histogramOf } from "../../../tools/harness/histograms.ts";
+import { Program } from "../../../tools/harness/program.ts";
+import { programFolder } from "../../../tools/harness/programs.ts";
+import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
+import { monctl } from "./support/monctl.ts";
+import { extractRelease, hasCommit } from "./support/release-sources.ts";
+
+const timeout = 300_000;
+const minuteMs = 60_000;
+const nowMs = Date.now() - 1_000;
+const target = { instance: "web-1:80", job: "test" };
+/** A number cannot carry the bits of a stale marker, so this value is replaced in the encoded request. */
+const stale = 1e101;
+const flagsOf = (...settings: string[]): string[] =>
+  ["alerts.starterRules=false", ...settings].flatMap((setting) => ["--set", setting]);
+
+/** One histogram a minute, until `agoMs` before now. */
+function seriesOf(name: string, all: readonly ReturnType<typeof histogramOf>[], agoMs = 0): SentSeries {
+  const histograms = all.map((histogram, i) => ({
+    timestampMs: nowMs - agoMs - (all.length - 1 - i) * minuteMs,
+    histogram,
+  }));
+  return { labels: { __name__: name, ...target }, samples: [], histograms };
+}
+
+/** Six hours of a counter that gains a bucket. */
+const latency = seriesOf(
+  "latency",
+  Array.from({ length: 360 }, (_, i) => histogramOf({ 1: i, 2: 2 * i, ...(i > 200 && { 4: 1 }) })),
+);
+/** Floats, then histograms with odd values, then a stale marker. */
+const changing: SentSeries = {
+  ...seriesOf("changing", [
+    histogramOf({ 0: 0.5, 2: 1 }, { customBounds: [0, 2.5], sum: Number.NaN }),
+    histogramOf(
+      {},
+      { schema: 3, negative: { 0: 1 }, zeroThreshold: 0.001, zeroCount: 2, sum: -0, resetHint: 3 },
+    ),
+    histogramOf({}, { sum: stale }),
+  ]),
+  samples: Array.from({ length: 300 }, (_, i) => [nowMs - (310 - i) * minuteMs, i]),
+};
+
+/** @returns the status, the counts of written floats and histograms, and the body */
+async function write({ httpUrl }: BrokerProcess, ...series: SentSeries[]): Promise<string> {
+  const request = encodeWrite2(series);
+  const at = request.indexOf(Buffer.from(Float64Array.of(stale).buffer));
+  if (at >= 0) request.writeBigUInt64LE(0x7ff0_0000_0000_0002n, at);
+  const response = await fetch(`${httpUrl}/api/v1/write`, {
+    method: "POST",
+    headers: {
+      "content-type": "application/x-protobuf;proto=io.prometheus.write.v2.Request",
+      "content-encoding": "snappy",
+    },
+    body: new Uint8Array(snappyLiteral(request)),
+  });
+  const written = ["samples", "histograms"].map((kind) =>
+    response.headers.get(`x-prometheus-remote-write-${kind}-written`),
+  );
+  return [response.status, ...written, await response.text()].join(" ").trim();
+}
+
+async function get(url: string, path: string, parameters: Record<string, string> = {}) {
+  return JSON.parse(await (await fetch(`${url}/api/v1/${path}?${new URLSearchParams(parameters)}`)).text());
+}
+
+/** Returns the result of an instant query, which must have no warnings. */
+async function ask(url: string, query: string, atMs = nowMs) {
+  const { data, warnings, error } = await get(url, "query", { query, time: String(atMs / 1_000) });
+  expect([error, warnings]).toEqual([undefined, undefined]);
+  return data.result;
+}
+
+describe.each(["embedded", "packed", "plain", "cluster"])(
+  "native histograms in the store: %s",
+  { timeout },
+  (store) => {
+    let writer: BrokerProcess;
+    let reader: BrokerProcess;
+    const valueOfQuery = async (query: string): Promise<number> =>
+      Number((await ask(reader.httpUrl, query))[0].value[1]);
+
+    beforeAll(async () => {
+      await using stack = new AsyncDisposableStack();
+      const redis =
+        store === "packed" || store === "plain" ? stack.use(await startDeployment("standalone")) : undefined;
+      const args = flagsOf(
+        "limits.seriesPerSourceMax=50",
+        "limits.histogramBucketsMax=60",
+        ...(redis ? [...redisSettings(redis), `store.redis.layout=${store}`] : []),
+      );
+      if (store === "cluster") {
+        const cluster = stack.use(await BrokerCluster.start(["a", "b", "c"], args));
+        await cluster.settled(["a", "b", "c"]);
+        await cluster.cleared("c");
+        [writer, reader] = [cluster.broker("a"), cluster.broker("c")];
+      } else writer = reader = stack.use(await BrokerProcess.start({ args }));
+      expect(await write(writer, latency, changing)).toBe("204 300 363");
+      if (store !== "cluster") {
+        await writer.stop();
+        writer = reader = stack.use(await writer.restart());
+      }
+      const started = stack.move();
+      return () => started.disposeAsync();
+    }, timeout);
+
+    it("are returned whole, also over ranges for which floats are reduced (R37)", async () => {
+      const buckets = [
+        [0, "1", "2", "359"],
+        [0, "2", "4", "718"],
+        [0, "8", "16", "1"],
+      ];
+      expect(await ask(reader.httpUrl, "latency")).toEqual([
+        { metric: latency.labels, histogram: [nowMs / 1_000, { count: "1078", sum: "2156", buckets }] },
+      ]);
+      expect(await valueOfQuery("histogram_count(latency offset 5h)")).toBe(3 * 59);
+      expect(await valueOfQuery("histogram_count(sum_over_time(latency[2d]))")).toBe(3 * 359 * 180 + 159);
+      expect(await valueOfQuery("histogram_count(increase(latency[2h]))")).toBeCloseTo(360);
+      expect(await valueOfQuery("count_over_time(changing[2d])")).toBe(302);
+      expect(await ask(reader.httpUrl, "changing")).toEqual([]);
+    });
+
+    it("are listed once each, and left out where only floats fit (R37)", async () => {
+      const { httpUrl, query } = reader;
+      const match = { "match[]": '{job="test"}' };
+      expect(new Set((await get(httpUrl, "series", match)).data)).toEqual(
+        new Set([latency.labels, changing.labels]),
+      );
+      expect((await get(httpUrl, "labels", match)).data).toEqual(["__name__", "instance", "job"]);
+      expect((await get(httpUrl, "label/__mon_part__/values")).data).toEqual([]);
+      expect(
+        (await get(httpUrl, "status/tsdb", { limit: "1000" })).data.seriesCountByMetricName,
+      ).toContainEqual({ name: "latency", value: 1 });
+      expect((await query.listMetrics({ hosts: ["web-1"] })).metrics[1]).toMatchObject({
+        series: 1,
+        labelNames: ["instance", "job"],
+      });
+      expect((await query.queryLatest({ name: "latency" })).hosts).toEqual([]);
+      expect(
+        (await collect(query.queryRange({ name: "latency", startMs: BigInt(nowMs - minuteMs) }))).flatMap(
+          ({ series }) => series,
+        ),
+      ).toEqual([]);
+      expect(await (await fetch(`${httpUrl}/federate?match[]=latency`)).text()).toBe("");
+      const usage = await monctl(reader, "usage", "latency", "--json");
+      expect([usage.includes("latency"), usage.includes("__mon_part__")]).toEqual([true, false]);
+    });
+
+    it("are rejected whole at the limits (P13)", async () => {
+      const withBuckets = (count: number) => seriesOf("latency", [histogramOf(new Array(count).fill(1))], 1);
+      expect(await write(writer, withBuckets(61))).toMatch(
+        /^400 0 0 1 native histogram rejected: latency of web-1: expected at most 60 buckets/,
+      );
+      expect(await write(writer, withBuckets(60))).toMatch(
+        /^400 0 0 1 native histogram rejected: .* limit of series/,
+      );
+      expect(await valueOfQuery("count_over_time(latency[2d])")).toBe(360);
+    });
+
+    it("are omitted with a warning where two have mixed (P13)", async () => {
+      await write(writer, seriesOf("mixed", [histogramOf({ 1: 1 }), histogramOf({ 1: 2 })]));
+      await write(writer, seriesOf("mixed", [histogramOf({ 2: 2 })]));
+      for (const query of ["histogram_count(mixed)", "count_over_time(mixed[2d])"])
+        expect(await get(reader.httpUrl, "query", { query, time: String(nowMs / 1_000) })).toMatchObject({
+          data: { result: [{ value: [nowMs / 1_000, "1"] }] },
+          warnings: [expect.stringContaining("some histograms of mixed were omitted")],
+        });
+    });
+
+    it("are deleted whole, and come back from an export (P13)", async () => {
+      await using temp = await TempDirectory.create();
+      const selector = '{__name__=~"latency|changing"}';
+      const read = () =>
+        Promise.all(["latency[2d]", "changing[2d]", "changing"].map((query) => ask(reader.httpUrl, query)));
+      const before = await read();
+      for (const extension of store === "embedded" ? ["jsonl", "csv", "om"] : ["jsonl"]) {
+        const file = join(temp.path, `export.${extension}`);
+        await monctl(reader, "export", selector, "--file", file);
+        await monctl(writer, "delete", selector.replace("}", ',__mon_part__!="checksum"}'), "--yes");
+        expect(await read()).toEqual([[], [], []]);
+        expect(JSON.parse(await monctl(writer, "import", file, "--json"))).toMatchObject({
+          samplesRead: 663,
+          samplesStored: 663,
+        });
+        expect(await read()).toEqual(before);
+      }
+    });
+  },
+);
+
+it("stores OTLP's exponential histograms as native ones by a setting, and records them with a rule", {
+  timeout,
+}, async () => {
+  await using temp = await TempDirectory.create();
+  const rules = join(temp.path, "rules.yml");
+  await writeFile(
+    rules,
+    "groups: [{ name: a, interval: 1s, rules: [{ record: 'all:wait', expr: 'sum(wait_seconds)' }] }]",
+  );
+  await using broker = await BrokerProcess.start({
+    args: flagsOf("otlp.nativeHistograms=true", `alerts.ruleFiles=[${rules}]`),
+  });
+  const send = async (point: object): Promise<unknown> => {
+    const dataPoints = [{ timeUnixNano: `${Date.now()}000000`, ...point }];
+    const metrics = [
+      { name: "wait", unit: "s", exponentialHistogram: { aggregationTemporality: 2, dataPoints } },
+    ];
+    const body = JSON.stringify({ resourceMetrics: [{ scopeMetrics: [{ metrics }] }] });
+    return (
+      await fetch(`${broker.httpUrl}/v1/metrics`, {
+        method: "POST",
+        headers: { "content-type": "application/json" },
+        body,
+      })
+    ).json();
+  };
+  const recorded = () => ask(broker.httpUrl, "all:wait", Date.now());
+  expect(await send({ scale: -5 })).toMatchObject({ partialSuccess: { rejectedDataPoints: "1" } });
+  expect(
+    await send({
+      count: 6,
+      sum: 9,
+      positive: { offset: -1, bucketCounts: [2, 0, 3] },
+      negative: { bucketCounts: [1] },
+    }),
+  ).toEqual({});
+  const buckets = [
+    [1, "-2", "-1", "1"],
+    [0, "0.5", "1", "2"],
+    [0, "2", "4", "3"],
+  ];
+  await expect.poll(recorded, waiting).toEqual([
+    {
+      metric: { __name__: "all:wait" },
+      histogram: [expect.any(Number), { count: "6", sum: "9", buckets }],
+    },
+  ]);
+  await send({ flags: 1 });
+  await expect.poll(recorded, waiting).toEqual([]);
+});
+
+it("returns the same buckets as the Prometheus that has sent them, or from which they were imported", {
+  timeout,
+}, async () => {
+  await using temp = await TempDirectory.create();
+  await using broker = await BrokerProcess.start({ args: flagsOf() });
+  let scrapes = 0;
+  // The histogram grows, is reset with a lower resolution, and disappears.
+  await using exporter = createServer((_request, response) => {
+    const n = (scrapes % 8) + 1;
+    const options = {
+      schema: scrapes < 8 ? 3 : 1,
+      negative: { 2: n },
+      zeroThreshold: 2 ** -128,
+      zeroCount: n,
+      sum: n / 7,
+    };
+    const histogram = histogramOf(
+      { [-9]: n ** 3, [-8]: 1, 3: 2 ** 33 * n * n, ...(n > 4 && { 40: n }) },
+      options,
+    );
+    response.setHeader(
+      "content-type",
+      "application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited",
+    );
+    response.end(++scrapes > 16 ? "" : encodeScrapedHistogram("latency", histogram));
+  });
+  await once(exporter.listen(0, "127.0.0.1"), "listening");
+  await writeFile(
+    join(temp.path, "rules.yml"),
+    "groups: [{ name: a, rules: [{ record: 'latency:sum', expr: 'sum(latency)' }] }]",
+  );
+  await writeFile(
+    join(temp.path, "prometheus.yml"),
+    `global: { scrape_interval: 300ms, evaluation_interval: 300ms }
+rule_files: [rules.yml]
+scrape_configs: [{ job_name: app, static_configs: [{ targets: ['127.0.0.1:${(exporter.address() as AddressInfo).port}'] }] }]
+remote_write: [{ url: '${broker.httpUrl}/api/v1/write', send_native_histograms: true, queue_config: { batch_send_deadline: 200ms } }]`,
+  );
+  const { program, found } = await Program.start(
+    join(programFolder("promtool"), "bin/prometheus"),
+    [
+      "--config.file=prometheus.yml",
+      "--storage.tsdb.path=data",
+      "--web.listen-address=127.0.0.1:0",
+      "--enable-feature=native-histograms",
+    ],
+    { cwd: temp.path, until: /msg="Listening on" address=(\S+)/ },
+  );
+  await using _prometheus = program;
+  await expect.poll(() => scrapes, waiting).toBeGreaterThan(19);
+  const atMs = Date.now();
+  const read = (url: string) =>
+    Promise.all(["latency[5m]", "latency:sum[5m]", "latency"].map((query) => ask(url, query, atMs)));
+  const expected = await read(`http://${found}`);
+  expect(expected.map((result) => result[0]?.histograms.length > 4)).toEqual([true, true, false]);
+  await vi.waitFor(async () => expect(await read(broker.httpUrl)).toEqual(expected), waiting);
+
+  await using other = await BrokerProcess.start({ args: flagsOf() });
+  await monctl(
+    other,
+    "import",
+    "--from",
+    `http://${found}`,
+    "--match",
+    '{__name__=~"latency.*"}',
+    "--start",
+    "10m",
+  );
+  expect(await read(other.httpUrl)).toEqual(expected);
+});
+
+it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
+  "a cluster accepts native histograms once all brokers are upgraded",
+  { timeout },
+  async () => {
+    await using old = await TempDirectory.create();
+    await extractRelease("d5b237d", old.path);
+    await using cluster = await BrokerCluster.start([], flagsOf());
+    cluster.sources.set("a", old.path);
+    for (const nodeId of ["a", "b"]) await cluster.add(nodeId);
+    await cluster.settled(["a", "b"]);
+    const send = () => write(cluster.broker("b"), latency);
+    expect(await send()).toMatch(
+      /^400 0 0 360 native histograms rejected: .* once all of its brokers are upgraded/,
+    );
+    await cluster.broker("a").stop();
+    cluster.sources.delete("a");
+    await cluster.restart("a");
+    await expect.poll(send, waiting).toBe("204 0 360");
+  },
+);
