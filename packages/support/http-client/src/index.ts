@@ -7,5 +7,4 @@ export type { HttpClientConfig } from "@mon/config-file/http";
 export { decodedBody, readBody } from "./body.ts";
 export { HttpClient, type HttpClientOptions, type HttpRequest } from "./client.ts";
 export { failureText, redactedUrl } from "./messages.ts";
-export { proxyFor } from "./proxy.ts";
 export { secretText, tlsOptionsOf } from "./secrets.ts";

@@ -1,3 +1,4 @@
+import { addAbortListener } from "node:events";
 import type { Clock } from "@mon/base";
 import type { OAuth2Config } from "@mon/config-file/http";
 import { readBody } from "./body.ts";
@@ -20,13 +21,27 @@ export class TokenSource {
   readonly #config: OAuth2Config;
   readonly #clock: Pick<Clock, "now">;
   #token: Token | undefined;
+  #pending: Promise<string> | undefined;
 
   constructor(config: OAuth2Config, clock: Pick<Clock, "now">) {
     this.#config = config;
     this.#clock = clock;
   }
 
+  /** Concurrent calls share one request. If it fails, or its caller aborts it, the next caller tries again. */
   async token(signal: AbortSignal): Promise<string> {
+    while (this.#pending !== undefined) {
+      const token = await resultOf(this.#pending, signal);
+      signal.throwIfAborted();
+      if (token !== undefined) return token;
+    }
+    this.#pending = this.#current(signal).finally(() => {
+      this.#pending = undefined;
+    });
+    return this.#pending;
+  }
+
+  async #current(signal: AbortSignal): Promise<string> {
     const clientSecret = await secretText(this.#config.clientSecret);
     if (this.#token?.clientSecret === clientSecret && this.#clock.now() < this.#token.expiresAtMs)
       return this.#token.value;
@@ -71,6 +86,15 @@ export class TokenSource {
     const lifetimeMs = Number(seconds) * 1_000 || Number.POSITIVE_INFINITY;
     return { value, clientSecret, expiresAtMs: this.#clock.now() + lifetimeMs - expiryMarginMs };
   }
+}
+
+/** Resolves with undefined if the request fails, or the signal is aborted first. */
+function resultOf(request: Promise<string>, signal: AbortSignal): Promise<string | undefined> {
+  return new Promise((resolve) => {
+    const giveUp = (): void => resolve(undefined);
+    const listener = addAbortListener(signal, giveUp);
+    void request.then(resolve, giveUp).then(() => listener[Symbol.dispose]());
+  });
 }
 
 function fieldsOf(text: string): Record<string, unknown> {
