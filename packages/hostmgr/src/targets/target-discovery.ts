@@ -16,7 +16,7 @@ export interface TargetDiscoveryOptions {
 export interface DiscoveryStatus {
   /** A source is `pending` until its first result. */
   readonly state: "pending" | "up" | "failing";
-  /** Why the source is failing; empty in the other states. */
+  /** Why the source is failing, on one line; empty in the other states. */
   readonly error: string;
   readonly targetCount: number;
   /** The time of the last update without an error, or 0 before the first. */
@@ -89,7 +89,7 @@ export class TargetDiscovery {
 
   #set(groups: readonly TargetGroup[], fullError: string): void {
     if (this.#stopped.signal.aborted) return;
-    const error = fullError.slice(0, errorLengthMax);
+    const error = fullError.slice(0, errorLengthMax).replace(/[\s\p{Cc}]+/gu, " ");
     const state = error === "" ? "up" : "failing";
     if (state === "up") this.#backoff.reset();
     const isChanged = groups !== this.#groups || state !== this.#status.state || error !== this.#status.error;
