@@ -95,6 +95,13 @@ const unpackedPrograms = {
     conda: [],
     shared: "share/prometheus/alertmanager",
   },
+  /** Debian's Prometheus has no Consul or Kubernetes discovery. The second file prevents that one from being linked instead. */
+  "prometheus-discovery": {
+    files: ["bin/prometheus", "conda-meta/history"],
+    apt: [],
+    conda: ["prometheus=2.34"],
+  },
+  consul: { files: ["bin/consul"], apt: [], conda: ["consul"] },
   /** An S3-compatible server for the tests of backups. */
   seaweedfs: { files: ["bin/weed"], apt: [], conda: ["seaweedfs"] },
   /** Postfix's mail server for tests. */
