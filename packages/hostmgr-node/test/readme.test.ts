@@ -6,7 +6,7 @@ const root = path.join(import.meta.dirname, "..");
 const snippets = await readmeSnippets(root);
 
 it("the README's snippets type-check", async () => {
-  expect(snippets).toHaveLength(2);
+  expect(snippets).toHaveLength(3);
   expect(await snippetTypeErrors(root, snippets)).toBe("");
 });
 
