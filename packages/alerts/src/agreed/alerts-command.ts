@@ -1,3 +1,4 @@
+import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
 
 /** A change to the replicated silences or rule files. */
@@ -9,10 +10,24 @@ export type AlertsChange =
   | { readonly type: "putRules"; readonly name: string; readonly text: string }
   | { readonly type: "removeRules"; readonly name: string };
 
-export interface AlertsCommand {
+/** One occurrence of an alert. */
+type Occurrence = Pick<Acknowledgement, "activeAtMs" | "fingerprint">;
+
+/** A change to the acknowledgements. Version 0.2 rejects it, so propose it only when all members are newer. */
+export type AcknowledgementChange =
+  | {
+      readonly type: "acknowledge";
+      readonly alerts: readonly Occurrence[];
+      readonly createdBy: string;
+      readonly comment: string;
+    }
+  /** Acknowledgements of later occurrences stay. */
+  | { readonly type: "unacknowledge"; readonly alerts: readonly Occurrence[] };
+
+export interface AlertsCommand<Change = AlertsChange> {
   /** The proposer's clock when it proposed the command. */
   readonly atMs: number;
-  readonly change: AlertsChange;
+  readonly change: Change;
 }
 
 /** The version of commands that this code writes and reads. */
@@ -21,6 +36,7 @@ const alertsCommandVersion = 1;
 /** Limits on the replicated state. They are not configurable, because members with different limits would diverge. */
 export const agreedLimits = {
   silences: 10_000,
+  acknowledgements: 10_000,
   matchers: 20,
   textCharacters: 1_000,
   ruleFiles: 100,
@@ -28,7 +44,10 @@ export const agreedLimits = {
 } as const;
 
 /** Encodes a command for the Raft log. @throws {RangeError} for an invalid change, which every member would reject */
-export function encodeAlertsCommand({ atMs, change }: AlertsCommand): Uint8Array {
+export function encodeAlertsCommand({
+  atMs,
+  change,
+}: AlertsCommand<AlertsChange | AcknowledgementChange>): Uint8Array {
   const problem = problemOf(change);
   if (problem !== undefined) throw new RangeError(problem);
   return Buffer.from(JSON.stringify({ version: alertsCommandVersion, atMs, change }));
@@ -39,7 +58,9 @@ export function encodeAlertsCommand({ atMs, change }: AlertsCommand): Uint8Array
  *
  * @throws {Error} for a command of a newer version, which requires upgrading this member
  */
-export function decodeAlertsCommand(bytes: Uint8Array): AlertsCommand | string {
+export function decodeAlertsCommand(
+  bytes: Uint8Array,
+): AlertsCommand<AlertsChange | AcknowledgementChange> | string {
   let json: { version?: unknown; atMs?: unknown; change?: unknown };
   try {
     json = Object(JSON.parse(Buffer.from(bytes).toString()));
@@ -55,11 +76,13 @@ export function decodeAlertsCommand(bytes: Uint8Array): AlertsCommand | string {
   if (!Number.isSafeInteger(atMs)) return "expected a time";
   const problem = problemOf(change);
   // The casts are safe, because every field has been validated.
-  return problem ?? { atMs: atMs as number, change: change as AlertsChange };
+  return problem ?? { atMs: atMs as number, change: change as AlertsChange | AcknowledgementChange };
 }
 
 function problemOf(change: unknown): string | undefined {
-  const { type, silence, id, name, text } = Object(change) as Readonly<Record<string, unknown>>;
+  const { type, silence, id, name, text, alerts, createdBy, comment } = Object(change) as Readonly<
+    Record<string, unknown>
+  >;
   switch (type) {
     case "putSilence":
       return silenceProblem(silence);
@@ -71,6 +94,12 @@ function problemOf(change: unknown): string | undefined {
       return isText(name, 1) ? undefined : "expected a name for the rules";
     case "removeRules":
       return isText(name, 1) ? undefined : "expected the name of rules";
+    case "acknowledge":
+      return isText(createdBy) && isText(comment)
+        ? occurrencesProblem(alerts)
+        : `expected author and comment of at most ${agreedLimits.textCharacters} characters`;
+    case "unacknowledge":
+      return occurrencesProblem(alerts);
     default:
       return "expected a known change";
   }
@@ -92,6 +121,18 @@ function silenceProblem(silence: unknown): string | undefined {
   }
   const isList = Array.isArray(matchers) && matchers.length > 0 && matchers.length <= agreedLimits.matchers;
   return isList && matchers.every(isMatcher) ? undefined : `expected 1 to ${agreedLimits.matchers} matchers`;
+}
+
+function occurrencesProblem(alerts: unknown): string | undefined {
+  const isValid =
+    Array.isArray(alerts) &&
+    alerts.length <= agreedLimits.acknowledgements &&
+    alerts
+      .map(Object)
+      .every(({ fingerprint, activeAtMs }) => isText(fingerprint, 1) && Number.isSafeInteger(activeAtMs));
+  return isValid
+    ? undefined
+    : `expected at most ${agreedLimits.acknowledgements} alerts, each with a fingerprint and a time`;
 }
 
 function isMatcher(matcher: unknown): boolean {

@@ -1,7 +1,13 @@
 import { hash } from "node:crypto";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
+import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
-import { type AlertsChange, agreedLimits, decodeAlertsCommand } from "./alerts-command.ts";
+import {
+  type AcknowledgementChange,
+  type AlertsChange,
+  agreedLimits,
+  decodeAlertsCommand,
+} from "./alerts-command.ts";
 
 /** The outcome of a command. A rejected command has no effect. */
 export type AlertsOutcome = { readonly ok: true } | { readonly ok: false; readonly reason: string };
@@ -14,13 +20,16 @@ interface Snapshot {
   readonly version: number;
   readonly silences: readonly Silence[];
   readonly rules: readonly (readonly [name: string, text: string])[];
+  /** The oldest first. It is omitted if empty, so that the hash equals that of members that do not know the field. */
+  readonly acknowledgements?: readonly Acknowledgement[];
 }
 
-/** The silences and the rules that the members of a cluster agree on, as a state machine for `@mon/raft`. */
+/** The silences, acknowledgements and rules that the members of a cluster agree on, as a state machine for `@mon/raft`. */
 export class AlertsFsm implements FSM<AlertsOutcome> {
   readonly #changed: () => void;
   #silences = new Map<string, Silence>();
   #rules = new Map<string, string>();
+  #acknowledgements = new Map<string, Acknowledgement>();
 
   /** @param changed - called after each change; must not throw */
   constructor(changed: () => void = () => {}) {
@@ -30,6 +39,11 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   /** All silences, including those that ended within the last day. */
   get silences(): readonly Silence[] {
     return [...this.#silences.values()];
+  }
+
+  /** The acknowledgements, by the fingerprints of their alerts. */
+  get acknowledgements(): ReadonlyMap<string, Acknowledgement> {
+    return this.#acknowledgements;
   }
 
   /** The contents of the rule files, by name. */
@@ -52,7 +66,13 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   get text(): string {
     const silences = this.silences.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     const rules = [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1));
-    return JSON.stringify({ version: snapshotVersion, silences, rules } satisfies Snapshot);
+    const acknowledgements = [...this.#acknowledgements.values()];
+    return JSON.stringify({
+      version: snapshotVersion,
+      silences,
+      rules,
+      ...(acknowledgements.length > 0 && { acknowledgements }),
+    } satisfies Snapshot);
   }
 
   /** Returns an independent copy without a listener, on which a command can be tried. */
@@ -60,6 +80,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     const copy = new AlertsFsm();
     copy.#silences = new Map(this.#silences);
     copy.#rules = new Map(this.#rules);
+    copy.#acknowledgements = new Map(this.#acknowledgements);
     return copy;
   }
 
@@ -81,8 +102,12 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     const parts: Uint8Array[] = [];
     for await (const chunk of chunks) parts.push(chunk);
     const text = Buffer.concat(parts).toString();
-    const { version, silences, rules }: Snapshot =
-      text === "" ? { version: snapshotVersion, silences: [], rules: [] } : JSON.parse(text);
+    const {
+      version,
+      silences,
+      rules,
+      acknowledgements = [],
+    }: Snapshot = text === "" ? { version: snapshotVersion, silences: [], rules: [] } : JSON.parse(text);
     if (!(version <= snapshotVersion)) {
       throw new RangeError(
         `a newer version wrote this snapshot of alerts (${version}, and this one reads ${snapshotVersion}): upgrade this broker`,
@@ -90,6 +115,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     }
     this.#silences = new Map(silences.map((silence) => [silence.id, silence]));
     this.#rules = new Map(rules);
+    this.#acknowledgements = new Map(acknowledgements.map((each) => [each.fingerprint, each]));
     this.#changed();
   }
 
@@ -99,7 +125,7 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   }
 
   /** Applies a change. Returns the reason if it is rejected. */
-  #apply(change: AlertsChange, atMs: number): string | undefined {
+  #apply(change: AlertsChange | AcknowledgementChange, atMs: number): string | undefined {
     switch (change.type) {
       case "putSilence": {
         for (const { id, endsAtMs } of this.silences)
@@ -124,8 +150,24 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
         return undefined;
       case "removeRules":
         return this.#rules.delete(change.name) ? undefined : `there are no rules ${change.name}`;
+      case "acknowledge":
+      case "unacknowledge":
+        this.#applyAcknowledgement(change, atMs);
+        return undefined;
       default:
         return change satisfies never;
+    }
+  }
+
+  #applyAcknowledgement(change: AcknowledgementChange, createdAtMs: number): void {
+    const all = this.#acknowledgements;
+    for (const { fingerprint, activeAtMs } of change.alerts) {
+      if ((all.get(fingerprint)?.activeAtMs ?? activeAtMs) > activeAtMs) continue;
+      all.delete(fingerprint);
+      if (change.type === "unacknowledge") continue;
+      const { createdBy, comment } = change;
+      all.set(fingerprint, { fingerprint, activeAtMs, createdAtMs, createdBy, comment });
+      if (all.size > agreedLimits.acknowledgements) all.delete(all.keys().next().value!);
     }
   }
 }

@@ -1,6 +1,7 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
+import type { AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
 import type { BoardsCommand, BoardsState } from "@mon/boards";
+import { alertRoutingSince, assertAgreedVersion } from "@mon/cluster";
 import type { VersionsCommand, VersionsState } from "@mon/config/versions";
 import type { AgreedLog } from "./agreed-log.ts";
 import { answered } from "./answered.ts";
@@ -11,6 +12,8 @@ export interface AgreedAlerts {
   readonly machine: AlertsFsm;
   /** @throws as `AgreedPart.propose` */
   propose(change: AlertsChange): Promise<void>;
+  /** @throws as `AgreedPart.propose`, also while a member is too old to know acknowledgements */
+  proposeAcknowledgement?(change: AcknowledgementChange): Promise<void>;
   subscribe(listener: () => void): void;
 }
 
@@ -33,13 +36,18 @@ const proposeTimeoutMs = 10_000;
 
 export function agreedAlerts(log: AgreedLog): AgreedAlerts {
   const part = log.part(replicatedParts.alerts);
+  const propose = (change: AlertsChange | AcknowledgementChange): Promise<void> =>
+    part.propose({ atMs: Date.now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) });
   return {
     // The log creates a new state machine each time it is opened.
     get machine() {
       return part.machine;
     },
-    propose: (change) =>
-      part.propose({ atMs: Date.now(), change }, { signal: AbortSignal.timeout(proposeTimeoutMs) }),
+    propose,
+    async proposeAcknowledgement(change) {
+      assertAgreedVersion(log.known.cluster.state, alertRoutingSince);
+      await propose(change);
+    },
     subscribe: (listener) => part.subscribe(listener),
   };
 }

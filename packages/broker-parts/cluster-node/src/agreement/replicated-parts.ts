@@ -1,4 +1,10 @@
-import { type AlertsCommand, AlertsFsm, encodeAlertsCommand } from "@mon/alerts/agreed";
+import {
+  type AcknowledgementChange,
+  type AlertsChange,
+  type AlertsCommand,
+  AlertsFsm,
+  encodeAlertsCommand,
+} from "@mon/alerts/agreed";
 import { type BoardsCommand, BoardsFsm, encodeBoardsCommand } from "@mon/boards";
 import { encodeVersionsCommand, type VersionsCommand, VersionsFsm } from "@mon/config/versions";
 import { encodeHostsCommand, type HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
@@ -38,7 +44,7 @@ export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Chang
 export const replicatedParts: {
   readonly hosts: ReplicatedPart<HostsFsm, HostsCommand, readonly string[]>;
   readonly scaling: ReplicatedPart<ScalingFsm, ScalingCommand>;
-  readonly alerts: ReplicatedPart<AlertsFsm, AlertsCommand, undefined>;
+  readonly alerts: ReplicatedPart<AlertsFsm, AlertsCommand<AlertsChange | AcknowledgementChange>, undefined>;
   readonly config: ReplicatedPart<VersionsFsm, VersionsCommand, undefined>;
   readonly boards: ReplicatedPart<BoardsFsm, BoardsCommand>;
 } = {
