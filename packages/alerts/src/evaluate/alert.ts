@@ -4,6 +4,8 @@ import type { Labels } from "@mon/promql";
 export interface Alert {
   /** The alert's labels, including `alertname`. They are unique within the rule. */
   readonly labels: Labels;
+  /** If external labels were added to `labels`, these are the labels without them, which identify the alert in mon. */
+  readonly ruleLabels?: Labels;
   /** The expanded annotations by name. Values may be empty. */
   readonly annotations: ReadonlyMap<string, string>;
   /** An alert is `pending` until its rule's `for` duration has passed. */

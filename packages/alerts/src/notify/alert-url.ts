@@ -7,8 +7,14 @@ import { type Alert, fingerprintOf } from "../evaluate/alert.ts";
  * @param externalUrl - the URL at which users reach the console, with or without a path
  * @returns an empty string if there is no external URL
  */
-export function alertUrl(externalUrl: string, alert: Pick<Alert, "activeAtMs" | "labels">): string {
-  return routeUrl(externalUrl, `/alerts/${fingerprintOf(alert.labels)}?at=${alert.activeAtMs}`);
+export function alertUrl(
+  externalUrl: string,
+  alert: Pick<Alert, "activeAtMs" | "labels" | "ruleLabels">,
+): string {
+  return routeUrl(
+    externalUrl,
+    `/alerts/${fingerprintOf(alert.ruleLabels ?? alert.labels)}?at=${alert.activeAtMs}`,
+  );
 }
 
 /** Returns the URL of the alert list, or an empty string if there is no external URL. */

@@ -3,7 +3,7 @@ import { type Alert, fingerprintOf } from "../evaluate/alert.ts";
 import type { GroupNotification } from "../receivers/integration.ts";
 import { Time } from "../template/time.ts";
 import { alertUrl } from "./alert-url.ts";
-import { commonLabels, type Notification } from "./notification-groups.ts";
+import { commonLabels, type Notification } from "./grouping.ts";
 
 /** An alert in Alertmanager's webhook format. */
 export interface WebhookAlert {

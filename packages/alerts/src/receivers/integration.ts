@@ -1,4 +1,4 @@
-import type { Notification } from "../notify/notification-groups.ts";
+import type { Notification } from "../notify/grouping.ts";
 
 /** The notification of one group of alerts, as a route hands it to its receiver. */
 export interface GroupNotification extends Notification {

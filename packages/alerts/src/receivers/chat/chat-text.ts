@@ -1,6 +1,6 @@
 import type { Alert } from "../../evaluate/alert.ts";
 import { alertListUrl, alertUrl } from "../../notify/alert-url.ts";
-import type { Notification } from "../../notify/notification-groups.ts";
+import type { Notification } from "../../notify/grouping.ts";
 import type { ChatService } from "./chat-service.ts";
 
 /** Limits of the parts of a message. With them the title and one alert always fit into the smallest message. */

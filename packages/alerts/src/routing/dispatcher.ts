@@ -1,0 +1,208 @@
+import { hash } from "node:crypto";
+import type { Labels } from "@mon/promql";
+import type { Alert } from "../evaluate/alert.ts";
+import { Channel, keyOf, type OutgoingAlert } from "../notify/channel.ts";
+import type { NotificationLog } from "../notify/notification-log.ts";
+import type { GroupNotification } from "../receivers/integration.ts";
+import { Inhibitor, type InhibitRole, inhibitRolesOf } from "./inhibition.ts";
+import { muteReason, type Route } from "./route.ts";
+import type { Routing } from "./routing.ts";
+
+/** A notification that is due at one integration. The caller sends it, and reports the result. */
+export interface Dispatch {
+  /** Identifies the route, the integration and the group, at all brokers. */
+  readonly id: string;
+  readonly notification: GroupNotification;
+  delivered(): void;
+  failed(isRetryable: boolean): void;
+}
+
+/** The alerts of all brokers, as one of them sees them. */
+export interface ClusterAlerts {
+  /** Each alert once, including recently resolved ones. */
+  readonly alerts: readonly OutgoingAlert[];
+  /** How long a new alert that could be inhibited waits for a source that has fired at another broker. Default: 0. */
+  readonly sourceDelayMs?: number;
+  /** Whether some broker does not respond. Default: false. */
+  readonly isPartial?: boolean;
+}
+
+/** What holds notifications back, apart from the configuration. */
+export interface DispatchConditions {
+  readonly nowMs: number;
+  /** It gets the labels that include the external ones. */
+  readonly isSilenced: (labels: Labels) => boolean;
+  readonly isAcknowledged?: (alert: Alert) => boolean;
+  /** Returns how long a due notification is left to other brokers. Default: 0. */
+  readonly standbyMs?: (message: DueMessage) => number;
+}
+
+/** What the choice of a message's sender depends on. */
+export interface DueMessage {
+  /** As {@link Dispatch.id}. */
+  readonly id: string;
+  readonly groupKey: string;
+  readonly integration: string;
+}
+
+interface RouteChannel {
+  readonly id: string;
+  readonly route: Route;
+  readonly integration: string;
+  readonly channel: Channel;
+}
+
+/** How a configuration applies to an alert. It is cached, because matching regular expressions is slow. */
+interface Placement {
+  readonly routing: Routing;
+  readonly labels: Labels;
+  readonly routes: readonly Route[];
+  readonly roles: readonly InhibitRole[];
+}
+
+/** Routes, inhibits and groups alerts, and decides which notifications are due. It has no clock and does no I/O. */
+export class Dispatcher {
+  readonly #log: NotificationLog;
+  #routing: Routing;
+  #byRoute = new Map<Route, RouteChannel[]>();
+  #byIntegration = new Map<string, RouteChannel[]>();
+  #placements = new Map<string, Placement>();
+  #inhibitor = new Inhibitor();
+
+  constructor(routing: Routing, log: NotificationLog) {
+    this.#log = log;
+    this.#routing = routing;
+    this.configure(routing);
+  }
+
+  /** Applies a configuration. A route with the same matchers and integration repeats nothing, and a new one gets all firing alerts. */
+  configure(routing: Routing): void {
+    const before = new Map([...this.#byRoute.values()].flat().map(({ id, channel }) => [id, channel]));
+    const channels = new Map<string, RouteChannel>();
+    for (const [route, integrations] of routing.routes) {
+      for (const { name, sendResolved } of integrations) {
+        let id = shortHash(`${route.key} ${name}`);
+        // Siblings may have the same matchers and the same receiver.
+        while (channels.has(id)) id = shortHash(id);
+        const options = { ...route, sendResolved };
+        before.get(id)?.configure(options);
+        channels.set(id, {
+          id,
+          route,
+          integration: name,
+          channel: before.get(id) ?? new Channel(id, options, this.#log),
+        });
+      }
+    }
+    this.#routing = routing;
+    this.#byRoute = Map.groupBy(channels.values(), ({ route }) => route);
+    this.#byIntegration = Map.groupBy(channels.values(), ({ integration }) => integration);
+  }
+
+  /** Replaces the alerts. Call it before {@link due}, and after {@link configure}. */
+  update({ alerts, sourceDelayMs = 0, isPartial = false }: ClusterAlerts, nowMs: number): void {
+    const before = this.#placements;
+    this.#placements = new Map();
+    this.#inhibitor = new Inhibitor();
+    const routed = new Map<Route, OutgoingAlert[]>([...this.#byRoute.keys()].map((route) => [route, []]));
+    for (const alert of alerts) {
+      if (alert.state === "pending") continue;
+      const known = before.get(alert.labels.key);
+      const placement = known?.routing === this.#routing ? known : this.#place(alert);
+      const { labels, roles, routes } = placement;
+      this.#placements.set(alert.labels.key, placement);
+      if (alert.state === "firing") this.#inhibitor.add(labels, roles);
+      const awaitsSource =
+        Math.abs(nowMs - (alert.firedAtMs ?? 0)) < sourceDelayMs && roles.some(({ isTarget }) => isTarget);
+      const outgoing = {
+        ...(known === undefined && !this.#isLogged(alert) ? alert : withoutNotificationState(alert)),
+        labels,
+        ruleLabels: alert.labels,
+        isUnready: alert.isUnready || awaitsSource,
+      };
+      for (const route of routes) routed.get(route)?.push(outgoing);
+    }
+    for (const [route, channels] of this.#byRoute)
+      for (const { channel } of channels) channel.update(routed.get(route)!, nowMs, isPartial);
+    this.#log.prune((key) => this.#placements.has(key), nowMs);
+  }
+
+  /** Returns the notifications that are due at an integration. Call it only while none of its earlier ones is in flight. */
+  due(integration: string, conditions: DispatchConditions): Dispatch[] {
+    const { nowMs, isSilenced, isAcknowledged = () => false, standbyMs = () => 0 } = conditions;
+    return (this.#byIntegration.get(integration) ?? []).flatMap(({ id: channelId, route, channel }) => {
+      const isRouteMuted = muteReason(route, nowMs) !== undefined;
+      const messageOf = (groupLabels: Labels): DueMessage => ({
+        id: shortHash(channelId + groupLabels.key),
+        groupKey: `${route.key}:${groupLabels}`,
+        integration,
+      });
+      const isMuted = (alert: Alert): boolean =>
+        isRouteMuted || this.isInhibited(alert) || isSilenced(alert.labels);
+      const due = channel.due(
+        { isMuted, isAcknowledged, standbyMs: (labels) => standbyMs(messageOf(labels)) },
+        nowMs,
+      );
+      return due.map((notification): Dispatch => {
+        const { id, groupKey } = messageOf(notification.groupLabels);
+        return {
+          id,
+          notification: { ...notification, groupKey, receiver: route.receiver },
+          delivered: () => channel.delivered(notification, nowMs),
+          failed: (isRetryable) => channel.failed(notification, nowMs, isRetryable),
+        };
+      });
+    });
+  }
+
+  /** Returns whether an alert that was firing at the last {@link update} inhibits this one. */
+  isInhibited(alert: Alert): boolean {
+    const roles =
+      this.#placements.get(keyOf(alert))?.roles ?? inhibitRolesOf(this.#routing.inhibitRules, alert.labels);
+    return roles.some((role) => this.#inhibitor.sourceOf(role) !== undefined);
+  }
+
+  /** Returns, for each integration that an alert is routed to, whether it knows the alert's state. Undefined for an unknown alert. */
+  notifiedOf(alert: Alert): boolean[] | undefined {
+    const placement = this.#placements.get(keyOf(alert));
+    if (placement?.routing !== this.#routing) return undefined;
+    return placement.routes
+      .flatMap((route) => this.#byRoute.get(route) ?? [])
+      .map(({ channel }) => channel.hasNotified(alert));
+  }
+
+  /** Returns whether any broker has delivered a message with an alert to an integration after a time. */
+  hasDeliveredSince(integration: string, ruleLabels: Labels, sinceMs: number): boolean {
+    return (this.#byIntegration.get(integration) ?? []).some(({ channel }) =>
+      channel.hasDeliveredSince(ruleLabels.key, sinceMs),
+    );
+  }
+
+  #place({ labels: own, annotations }: Alert): Placement {
+    const routing = this.#routing;
+    const labels = routing.relabel(own);
+    if (labels === undefined) return { routing, labels: own, routes: [], roles: [] };
+    return {
+      routing,
+      labels,
+      routes: routing.match({ labels, annotations }),
+      roles: inhibitRolesOf(routing.inhibitRules, labels),
+    };
+  }
+
+  #isLogged({ labels, activeAtMs }: Alert): boolean {
+    return this.#log.entriesOf(labels.key).some(({ writtenAtMs }) => writtenAtMs >= activeAtMs);
+  }
+}
+
+/**
+ * An alert's own state says only that all receivers of that time were notified. It replaces a missing log, such as after an upgrade,
+ * and must not apply to receivers that are added later.
+ */
+function withoutNotificationState(alert: Alert): Alert {
+  return { ...alert, notifiedAtMs: undefined, ...(alert.state === "resolved" && { firedAtMs: undefined }) };
+}
+
+function shortHash(text: string): string {
+  return hash("sha256", text).slice(0, 16);
+}

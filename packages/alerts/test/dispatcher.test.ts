@@ -1,0 +1,90 @@
+import { expect, it } from "vitest";
+import { receiversOf, TestRouter } from "./support/test-router.ts";
+
+const timers = { group_wait: "10s", group_interval: "1m", repeat_interval: "150s" };
+const configOf = (routes: object[] = [], rest: object = {}): object => ({
+  route: { receiver: "a", ...timers, routes },
+  receivers: receiversOf("a", "b"),
+  ...rest,
+});
+
+it("flushes a group at multiples of its interval", () => {
+  const router = new TestRouter(configOf());
+  router.change("+A");
+  expect(router.runUntil(80)).toEqual(["10 a: +A"]);
+  router.change("+B");
+  expect(router.runUntil(320)).toEqual(["130 a: +A +B", "310 a: +A +B"]);
+  router.change("-A");
+  router.change("-B");
+  expect(router.runUntil(900)).toEqual(["370 a: -A -B"]);
+});
+
+it("hands an alert from one route to another when a time interval ends", () => {
+  const routes = [
+    { active_time_intervals: ["t"], continue: true },
+    { receiver: "b", mute_time_intervals: ["t"] },
+  ];
+  const times = [{ start_time: "00:00", end_time: "00:02" }];
+  const router = new TestRouter(
+    configOf(routes, { time_intervals: [{ name: "t", time_intervals: [{ times }] }] }),
+  );
+  router.change("+A");
+  expect(router.runUntil(300)).toEqual(["10 a: +A", "130 b: +A"]);
+});
+
+it("an alert that is being stored does not miss the first flush", () => {
+  const router = new TestRouter(configOf([{ group_wait: "0s" }]));
+  router.change("+A", { isUnready: true });
+  expect(router.runUntil(3)).toEqual([]);
+  router.change("+A", { activeAtMs: 0, firedAtMs: 0 });
+  expect(router.runUntil(5)).toEqual(["3 a: +A"]);
+});
+
+it("an acknowledged alert causes no repeats, but its group still reports changes (P15)", () => {
+  const router = new TestRouter(configOf());
+  router.conditions = { isAcknowledged: ({ labels }) => labels.get("alertname") === "A" };
+  router.change("+A");
+  expect(router.runUntil(600)).toEqual(["10 a: +A"]);
+  router.change("+B");
+  expect(router.runUntil(800)).toEqual(["610 a: +A +B", "790 a: +A +B"]);
+});
+
+it("after a restart, only a new receiver and a new occurrence are notified (P14)", () => {
+  const before = new TestRouter(configOf([{ group_by: ["..."] }]));
+  before.change("+A");
+  before.change("+B");
+  before.runUntil(20);
+  const after = new TestRouter(
+    configOf([{ group_by: ["..."], continue: true }, { receiver: "b" }]),
+    before.log,
+  );
+  after.nowMs = 30_000;
+  after.change("+A", { activeAtMs: 0, firedAtMs: 0, notifiedAtMs: 10_000 });
+  after.change("+B");
+  expect(after.runUntil(150)).toEqual(["30 b: +A +B", "40 a: +B"]);
+});
+
+it("without a log, the stored state of an alert prevents a repeat and lets its end be sent", () => {
+  const router = new TestRouter(configOf());
+  router.change("+A", { notifiedAtMs: 0 });
+  expect(router.runUntil(100)).toEqual([]);
+  router.change("-A");
+  expect(router.runUntil(300)).toEqual(["130 a: -A"]);
+});
+
+it.each([
+  [false, []],
+  [true, ["70 a: +A"]],
+])(
+  "if a broker is unreachable (%s), an alert that flaps between two flushes gives %j (P14)",
+  (isPartial, expected) => {
+    const router = new TestRouter(configOf());
+    router.change("+A");
+    router.runUntil(20);
+    for (const event of ["-A", "+A"]) {
+      router.change(event);
+      router.step({ alerts: [...router.alerts.values()], isPartial });
+    }
+    expect(router.runUntil(100)).toEqual(expected);
+  },
+);
