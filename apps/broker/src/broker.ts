@@ -133,6 +133,7 @@ export class Broker {
   /** Reads the configuration file again. */
   reload(): void {
     this.#parts.configuration.reload();
+    void this.#parts.alerts.reload();
   }
 
   /** Opens the client ports, then opens the peer port and joins the cluster. */

@@ -1,6 +1,7 @@
 #!/usr/bin/env node
 import { hostname } from "node:os";
 import { resolve } from "node:path";
+import { checkAlertRouting } from "@mon/alert-node";
 import { formatHostAndPort } from "@mon/base/address";
 import { originOf } from "@mon/cluster";
 import { ClusterStartError, configuredRing, IdentityFile, readPeerTls } from "@mon/cluster-node";
@@ -75,6 +76,7 @@ async function main(): Promise<void> {
     checkFiles: (loaded): void => checkFiles(loaded, cluster?.state),
   });
   checkRetentionRules(local.started);
+  await checkAlertRouting(local.started.config);
   const config = fitToMemory(local.started, memoryLimitBytes());
   if (action === "recover") {
     const say = (text: string): void => void process.stdout.write(text);
@@ -155,7 +157,8 @@ async function main(): Promise<void> {
   certificates.watch(() => broker.renewTls());
   stopOnSignal(broker, local, logger);
   // Without a file there is nothing to reload, so SIGHUP keeps its default action and ends the process when its terminal closes.
-  if (local.configFile !== undefined) process.on("SIGHUP", () => broker.reload());
+  if ((local.configFile ?? config.alerts.alertmanagerConfig) !== undefined)
+    process.on("SIGHUP", () => broker.reload());
   const scheme = config.tls.certFile === undefined ? "http" : "https";
   const urlOf = (port: number): string =>
     `${scheme}://${formatHostAndPort({ host: config.listen.address, port })}`;

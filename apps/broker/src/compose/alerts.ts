@@ -28,6 +28,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     draining: health.lifecycle.draining,
     logger,
     file: fileOf("alerts.json"),
+    notificationsFile: fileOf("notifications.json"),
     // Every start writes `clock.json`, but only after this point, so the file exists only if the broker has run before.
     isRestart: existsSync(fileOf("clock.json") ?? ""),
     keepsNames,

@@ -62,6 +62,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         hostListProblems: hosts.watch.listProblems,
         silence: hosts.watch.silence,
         ruleProblems: alerts.problems,
+        routingProblems: alerts.routingProblems,
         deliveryProblems: alerts.deliveryProblems,
         refusedNames: refusedNames.facts,
         connectionLimits: connectionRefusals.facts,

@@ -13,15 +13,18 @@ export interface ReceivedAlert {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** A webhook receiver for tests of the starter rules. It keeps the latest notified state of each alert. */
+/** A webhook receiver. It keeps the latest notified state of each alert. */
 export class AlertInbox implements AsyncDisposable {
   /** The modules to preload into a broker, so that its starter rules take seconds instead of minutes. */
   readonly preload: readonly string[] = [import.meta.resolve("./fast-rules.ts")];
+  /** The alerts of each message, the oldest message first. */
+  readonly messages: ReceivedAlert[][] = [];
   readonly #alerts = new Map<string, ReceivedAlert>();
   readonly #server = createServer(async (request, response) => {
     // A broker may be killed in the middle of a request.
     const body = (await json(request).catch(() => ({ alerts: [] }))) as { alerts: ReceivedAlert[] };
     for (const alert of body.alerts) this.#alerts.set(alert.fingerprint, alert);
+    if (body.alerts.length > 0) this.messages.push(body.alerts);
     response.end();
   });
 
@@ -31,15 +34,13 @@ export class AlertInbox implements AsyncDisposable {
     return inbox;
   }
 
+  get url(): string {
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`;
+  }
+
   /** The arguments with which a broker evaluates its rules every second, and notifies this inbox without delay. */
   get args(): string[] {
-    const { port } = this.#server.address() as AddressInfo;
-    const settings = [
-      "everyMs=1s",
-      "groupWaitMs=0",
-      "groupIntervalMs=0",
-      `webhook.url=http://127.0.0.1:${port}/`,
-    ];
+    const settings = ["everyMs=1s", "groupWaitMs=0", "groupIntervalMs=0", `webhook.url=${this.url}`];
     return settings.flatMap((setting) => ["--set", `alerts.${setting}`]);
   }
 

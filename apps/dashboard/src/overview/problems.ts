@@ -66,7 +66,7 @@ const PLACES: readonly (readonly [kinds: RegExp, area: Problem["area"], to: stri
   [/^(hosts_unheard|hosts_mixed|host_list)$/, "hosts", "/hosts"],
   [/^hosts_scraping$/, "hosts", "/targets"],
   [/^rule_file$/, "alerts", "/alerts/rules"],
-  [/^alert_delivery$/, "alerts", "/alerts/deliveries"],
+  [/^alert_(delivery|routing)$/, "alerts", "/alerts/deliveries"],
   [/^hosts_series_limit$/, "data", "/settings/storage"],
   [
     /^(reports_refused|writes_refused|samples_rejected|samples_collide|outliers_marked)$/,

@@ -1,13 +1,20 @@
 import { readFile } from "node:fs/promises";
-import { type AlertsChange, AlertsFsm, encodeAlertsCommand } from "@mon/alerts/agreed";
+import {
+  type AcknowledgementChange,
+  type AlertsChange,
+  AlertsFsm,
+  encodeAlertsCommand,
+} from "@mon/alerts/agreed";
 import { type Logger, writeDurably } from "@mon/runtime";
 
-/** The silences and rule files that are replicated to all brokers. */
+/** The silences, acknowledgements and rule files that are replicated to all brokers. */
 export interface AlertAgreement {
   /** This broker's copy of the state, which may lag behind the leader's. */
-  readonly machine: Pick<AlertsFsm, "rules" | "silences">;
+  readonly machine: Pick<AlertsFsm, "rules" | "silences"> & Partial<Pick<AlertsFsm, "acknowledgements">>;
   /** Commits a change. @throws {RangeError} with the reason if it is rejected; other errors if it could not be committed */
   propose(change: AlertsChange): Promise<void>;
+  /** Like {@link propose}. Without it, alerts cannot be acknowledged. */
+  proposeAcknowledgement?(change: AcknowledgementChange): Promise<void>;
   /** Registers a listener that is called once the state is known, and after each change. */
   subscribe(listener: () => void): void;
 }
@@ -45,7 +52,11 @@ export class OwnAgreement implements AlertAgreement {
     }
   }
 
-  async propose(change: AlertsChange): Promise<void> {
+  proposeAcknowledgement(change: AcknowledgementChange): Promise<void> {
+    return this.propose(change);
+  }
+
+  async propose(change: AlertsChange | AcknowledgementChange): Promise<void> {
     const data = encodeAlertsCommand({ atMs: this.#now(), change });
     // The change takes effect only once it is on disk.
     const next = this.machine.clone();

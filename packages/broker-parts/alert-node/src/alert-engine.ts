@@ -1,16 +1,18 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Alert, createSilencer, parseRuleFile, type RuleStatus, starterRules } from "@mon/alerts";
+import type { OutgoingAlert } from "@mon/alerts/internal/routing";
 import type { AlertsConfig } from "@mon/config";
 import type { Labels } from "@mon/promql";
 import type { RuleGroupSchema } from "@mon/proto";
 import { Recurring } from "@mon/runtime";
+import { acknowledgementOf, removeEndedAcknowledgements } from "./acknowledgements.ts";
 import type { AlertAgreement } from "./agreement.ts";
 import type { HostStates } from "./host-states.ts";
-import type { Receivers } from "./notifiers/receivers.ts";
 import { postponedAlerts } from "./outage-notifications.ts";
+import type { Notifier } from "./routing/notifier.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
-import { ruleMessage, withLateness } from "./rule-group-message.ts";
+import { type AlertMarks, ruleMessage, withLateness } from "./rule-group-message.ts";
 import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.ts";
 
 /** The dependencies of an {@link AlertEngine}. */
@@ -18,11 +20,12 @@ export interface AlertEngineDeps extends Omit<RuleGroupsDeps, "changed" | "confi
   readonly config: AlertsConfig;
   readonly agreement: AlertAgreement;
   readonly hostStates: HostStates;
-  /** The engine takes ownership: it notifies, reconfigures and stops the receivers. */
-  readonly receivers: Receivers;
+  /** The engine takes ownership: it starts, reconfigures and stops the notifier. */
+  readonly notifier: Notifier;
 }
 
 const notifyEveryMs = 1_000;
+const cleanEveryMs = 60_000;
 /** How long the first notification of an alert waits for the alert's state to be stored. */
 const storedMsMax = 5_000;
 
@@ -31,7 +34,8 @@ export class AlertEngine {
   readonly #deps: AlertEngineDeps;
   readonly #groups: RuleGroups;
   readonly #files: RuleFiles;
-  readonly #receivers: Receivers;
+  readonly #notifier: Notifier;
+  readonly #cleaning: Recurring;
   readonly #notifying: Recurring;
   #config: AlertsConfig;
   #state: "listing" | "evaluating" | "stopped" = "listing";
@@ -57,8 +61,13 @@ export class AlertEngine {
       this.#follow();
     };
     this.#files = new RuleFiles(deps.config.ruleFiles, loaded, deps.logger);
-    this.#receivers = deps.receivers;
-    this.#receivers.onAnswered(() => this.#groups.noteNotified((alert) => this.#receivers.haveTold(alert)));
+    this.#notifier = deps.notifier;
+    this.#notifier.receivers.onAnswered(() => this.#noteNotified());
+    this.#notifier.onChanged(() => this.#notifySoon());
+    this.#cleaning = new Recurring(
+      () => removeEndedAcknowledgements(deps.agreement, this.#groups.alerts),
+      cleanEveryMs,
+    );
     this.#notifying = new Recurring(async () => this.#notify(), notifyEveryMs);
   }
 
@@ -78,10 +87,15 @@ export class AlertEngine {
   /** The groups that this broker currently evaluates. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
     const isSilenced = this.#silencer();
+    const marksOf = (alert: Alert): AlertMarks => ({
+      silenced: isSilenced(alert.labels),
+      inhibited: this.#notifier.receivers.isInhibited(alert),
+      acknowledgement: acknowledgementOf(this.#deps.agreement, alert),
+    });
     const nowMs = this.#deps.clock.now();
     return this.#groups.own.map(({ file, evaluator, intervalMs }) => {
       const rules = evaluator.rules.map((rule) =>
-        ruleMessage(withLateness(rule, intervalMs, nowMs), isSilenced),
+        ruleMessage(withLateness(rule, intervalMs, nowMs), marksOf),
       );
       const { name, limit } = evaluator.group;
       return { name, file, limit, rules, intervalMs: BigInt(intervalMs), brokerId: this.#deps.nodeId };
@@ -105,6 +119,8 @@ export class AlertEngine {
     if (!this.#hasAgreedRules) this.#follow();
     this.#files.start();
     await this.#groups.idle();
+    // The restored alerts inhibit those of other brokers until they are evaluated here.
+    this.#notifier.exchange.publish(this.#outgoingAlerts(this.#deps.clock.now()));
   }
 
   /** Begins to evaluate rules and to notify receivers. Call it after {@link start}. */
@@ -113,13 +129,15 @@ export class AlertEngine {
     this.#state = "evaluating";
     this.#follow();
     this.#groups.startEvaluating();
+    this.#notifier.start();
+    this.#cleaning.wake();
   }
 
   /** Applies a new configuration. Existing groups keep their alerts, and existing receivers are not notified of them again. */
   configure(config: AlertsConfig): void {
     if (this.#state === "stopped") return;
     this.#config = config;
-    this.#receivers.configure(config);
+    this.#notifier.configure(config);
     this.#files.setPatterns(config.ruleFiles);
     this.#follow();
     this.#notifySoon();
@@ -129,7 +147,9 @@ export class AlertEngine {
   async stop(): Promise<void> {
     this.#state = "stopped";
     await this.#notifying.stop();
-    await this.#receivers.stop();
+    // A proposal without a majority would delay the shutdown until it times out.
+    void this.#cleaning.stop();
+    await this.#notifier.stop();
     await this.#files.stop();
     await this.#groups.stop();
   }
@@ -166,8 +186,15 @@ export class AlertEngine {
     return [...this.#starterNames().map((name) => this.#starterFile(name)), ...files, ...agreed];
   }
 
+  /** Returns a test for an alert's own labels. Silences match the labels with which it is sent. */
   #silencer(): (labels: Labels) => boolean {
-    return createSilencer(this.#deps.agreement.machine.silences, this.#deps.clock.now());
+    const isSilenced = createSilencer(this.#deps.agreement.machine.silences, this.#deps.clock.now());
+    const { relabel } = this.#notifier.receivers.routing;
+    return (labels) => isSilenced(relabel(labels) ?? labels);
+  }
+
+  #noteNotified(): void {
+    this.#groups.noteNotified((alert) => this.#notifier.receivers.haveTold(alert));
   }
 
   #notifySoon(): void {
@@ -175,7 +202,19 @@ export class AlertEngine {
   }
 
   #notify(): void {
-    const nowMs = this.#deps.clock.now();
+    const { agreement, clock } = this.#deps;
+    const nowMs = clock.now();
+    this.#notifier.notify({
+      alerts: this.#outgoingAlerts(nowMs),
+      isSilenced: createSilencer(agreement.machine.silences, nowMs),
+      isAcknowledged: (alert) => acknowledgementOf(agreement, alert) !== undefined,
+      nowMs,
+    });
+    // Other brokers may have sent this one's alerts.
+    this.#noteNotified();
+  }
+
+  #outgoingAlerts(nowMs: number): OutgoingAlert[] {
     const rules = this.#groups.own.flatMap(({ evaluator }) => evaluator.rules);
     const unready = new Set(
       rules.flatMap((rule) => unreadyAlertsOf(rule, nowMs)).map(({ labels }) => labels.key),
@@ -186,7 +225,9 @@ export class AlertEngine {
     );
     for (const { labels } of postponedAlerts({ ...facts, alerts, hostStates: this.#deps.hostStates }))
       unready.add(labels.key);
-    this.#receivers.notify({ ...facts, alerts: this.#groups.alerts });
+    return this.#groups.alerts.map((alert) =>
+      unready.has(alert.labels.key) ? { ...alert, isUnready: true } : alert,
+    );
   }
 }
 

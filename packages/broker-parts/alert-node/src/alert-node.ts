@@ -4,7 +4,7 @@ import type { ConnectRouter, HandlerContext, ServiceImpl } from "@connectrpc/con
 import type { Clock, Timer } from "@mon/base";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { AlertsConfig, BrokerConfig } from "@mon/config";
-import { AlertPeerService, type AlertService } from "@mon/proto";
+import { type AlertCursor, AlertPeerService, type AlertService, type SyncAlertsResponse } from "@mon/proto";
 import type { Route, Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
@@ -27,8 +27,8 @@ import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
 import type { QueryLimits } from "./inspect/limited-read.ts";
 import { hasLabels } from "./notifiers/delivery-log.ts";
-import type { Receivers } from "./notifiers/receivers.ts";
 import type { Recorder } from "./recorder.ts";
+import type { Notifier } from "./routing/notifier.ts";
 import type { Senders } from "./sender-series.ts";
 import type { StoredRuleStoreDeps } from "./stored-rule-store.ts";
 
@@ -43,6 +43,8 @@ export interface AlertNodeDeps
   readonly cluster: AlertCluster | undefined;
   /** Where a standalone broker keeps silences and rules; undefined to keep them in memory. */
   readonly file: string | undefined;
+  /** Where the broker keeps the log of what receivers were told. Default: only in memory. */
+  readonly notificationsFile?: string | undefined;
   /** Whether the broker has run on its data directory before, so that alerts may be firing when it starts. Default: false. */
   readonly isRestart?: boolean;
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
@@ -100,7 +102,7 @@ export class AlertNode {
   #resuming: Timer | undefined;
   #loading: Promise<void> | undefined;
   #engine: AlertEngine | undefined;
-  #receivers: Receivers | undefined;
+  #notifier: Notifier | undefined;
   #recorder: Recorder | undefined;
   #isStopped = false;
 
@@ -116,7 +118,8 @@ export class AlertNode {
       agreement,
       now,
       nodeId: deps.config.nodeId,
-      receivers: () => this.#loadReceivers(),
+      receivers: async () => (await this.#loadNotifier()).receivers,
+      routingProblems: () => this.routingProblems,
       problems: () => this.problems,
       config: () => this.#config,
       reads: { series: deps.series, limits: deps.queryLimits ?? deps.config.query, draining: deps.draining },
@@ -135,6 +138,11 @@ export class AlertNode {
   /** Human-readable problems with the rule files. Empty if there are none. */
   get problems(): readonly string[] {
     return this.#engine?.problems ?? [];
+  }
+
+  /** Human-readable problems with `alertmanager.yml`, including brokers that have another one. */
+  get routingProblems(): readonly string[] {
+    return this.#notifier?.problems ?? [];
   }
 
   /** The delivery problems of all brokers, as of the last call of {@link firing}. */
@@ -159,6 +167,8 @@ export class AlertNode {
   async start(): Promise<void> {
     const { clock, logger, cluster } = this.#deps;
     if (cluster === undefined) await this.#own.open(logger);
+    // The file is loaded at once, so that there is a valid version to keep if it is edited during the startup delay.
+    if (this.#config.alertmanagerConfig !== undefined) await this.#loadNotifier();
     this.#evaluateLater(clock.now());
     // In a cluster, another broker has taken over the alerts meanwhile.
     if (cluster === undefined && this.#deps.isRestart)
@@ -175,9 +185,14 @@ export class AlertNode {
     if (isDeepStrictEqual(config.alerts, this.#config)) return;
     checkAlertsConfig(config);
     this.#config = config.alerts;
-    (this.#engine ?? this.#receivers)?.configure(this.#effectiveConfig());
+    (this.#engine ?? this.#notifier)?.configure(this.#effectiveConfig());
     this.#recorder?.setInterval(config.alerts.everyMs);
     if (this.#waiting !== undefined) this.#evaluateLater(this.#waiting.startedAtMs);
+  }
+
+  /** Reads `alertmanager.yml` and its templates now. Returns why they were rejected, or nothing if they are in force. */
+  async reload(): Promise<string[]> {
+    return this.#config.alertmanagerConfig === undefined ? [] : await (await this.#loadNotifier()).reload();
   }
 
   async stop(): Promise<void> {
@@ -185,7 +200,7 @@ export class AlertNode {
     this.#resuming?.cancel();
     this.#waiting?.timer.cancel();
     this.#waiting = undefined;
-    await Promise.all([(this.#engine ?? this.#receivers)?.stop(), this.#recorder?.stop()]);
+    await Promise.all([(this.#engine ?? this.#notifier)?.stop(), this.#recorder?.stop()]);
   }
 
   /** Registers `AlertPeerService`, which other brokers call on the peer port. */
@@ -195,6 +210,10 @@ export class AlertNode {
         gate.assertMember(context, nodeId);
         const { groups, deliveries, deliveryProblems } = await this.#ownAlerts(request);
         return { groups: [...groups], deliveries: [...deliveries], deliveryProblems: [...deliveryProblems] };
+      },
+      syncAlerts: ({ nodeId, cursor }, context) => {
+        gate.assertMember(context, nodeId);
+        return this.#changesSince(cursor);
       },
     });
   }
@@ -249,7 +268,7 @@ export class AlertNode {
     const { AlertEngine, Recorder, StoredRuleStore, withHostStates, withMutedTargets } = await import(
       "./loaded-later.ts"
     );
-    const receivers = await this.#loadReceivers();
+    const notifier = await this.#loadNotifier();
     if (this.#isStopped) return;
     const owners =
       cluster &&
@@ -303,24 +322,31 @@ export class AlertNode {
       }),
       agreement: cluster?.alerts ?? this.#own,
       hostStates,
-      receivers,
+      notifier,
     });
     await this.#engine.start();
   }
 
   /** Loads the receivers separately from the rules, so that a test notification can be sent before the rules are loaded. */
-  async #loadReceivers(): Promise<Receivers> {
-    const { config, cluster, clock, logger } = this.#deps;
-    const { Receivers } = await import("./loaded-later.ts");
-    const senders = (): number =>
-      [...(cluster?.state.members.values() ?? [])].filter(({ state }) => state === "active").length;
-    this.#receivers ??= new Receivers(this.#effectiveConfig(), {
-      nodeId: config.nodeId,
-      senders,
-      clock,
-      logger,
-    });
-    return this.#receivers;
+  async #loadNotifier(): Promise<Notifier> {
+    const { config, cluster, notificationsFile, clock, logger } = this.#deps;
+    const { Notifier } = await import("./loaded-later.ts");
+    const deps = { nodeId: config.nodeId, cluster, notificationsFile, clock, logger };
+    this.#notifier ??= new Notifier(this.#effectiveConfig(), deps);
+    if (!this.#isStopped) await this.#notifier.open();
+    return this.#notifier;
+  }
+
+  /** Loads the rules during the startup delay if the caller needs them, or if alerts may be firing from before a restart. */
+  async #loadForCaller(needsRules = false): Promise<void> {
+    const hasStarted = this.#waiting !== undefined || this.#loading !== undefined;
+    if (hasStarted && (needsRules || this.#deps.isRestart))
+      await Promise.race([this.#loaded(), delay(loadMsMax, undefined, { ref: false })]);
+  }
+
+  async *#changesSince(cursor: AlertCursor | undefined): AsyncGenerator<SyncAlertsResponse> {
+    await this.#loadForCaller();
+    yield* this.#notifier?.exchange.changesSince(cursor) ?? [];
   }
 
   async #all(request: AlertsRequest): Promise<AllAlerts> {
@@ -329,16 +355,17 @@ export class AlertNode {
   }
 
   async #ownAlerts({ deliveryLabels = {}, exactLabels, loadRules }: AlertsRequest): Promise<OwnAlerts> {
-    const hasStarted = this.#waiting !== undefined || this.#loading !== undefined;
-    if (hasStarted && (loadRules || this.#deps.isRestart))
-      await Promise.race([this.#loaded(), delay(loadMsMax, undefined, { ref: false })]);
+    await this.#loadForCaller(loadRules);
     const brokerId = this.#deps.config.nodeId;
-    const deliveries = this.#receivers?.deliveries(deliveryLabels) ?? [];
+    const deliveries = this.#notifier?.receivers.deliveries(deliveryLabels) ?? [];
     const isWanted = hasLabels(deliveryLabels, exactLabels);
     return {
       groups: this.#engine?.groups ?? [],
       deliveries: deliveries.map((delivery) => deliveryMessage(delivery, brokerId, isWanted)),
-      deliveryProblems: (this.#receivers?.problems ?? []).map((problem) => ({ ...problem, brokerId })),
+      deliveryProblems: (this.#notifier?.receivers.problems ?? []).map((problem) => ({
+        ...problem,
+        brokerId,
+      })),
     };
   }
 }

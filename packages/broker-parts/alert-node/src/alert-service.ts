@@ -1,9 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { AlertService } from "@mon/proto";
+import type { AlertsConfig } from "@mon/config";
+import type { AlertService, SilenceMatcher } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
 import type { AlertsRequest, AllAlerts } from "./alert-directory.ts";
-import { deliveryMessage, selectDeliveries } from "./delivery-messages.ts";
+import { deliveryMessage, isOfReceiver, selectDeliveries } from "./delivery-messages.ts";
 import type { ReadLimits } from "./inspect/limited-read.ts";
 import type { Receivers } from "./notifiers/receivers.ts";
 import { refusing } from "./refusing.ts";
@@ -13,8 +14,11 @@ import { Silences, type SilencesDeps } from "./silences.ts";
 /** The dependencies of the alert service. */
 export interface AlertServiceDeps extends SilencesDeps {
   readonly nodeId: string;
+  readonly config: () => AlertsConfig;
   readonly all: (request: AlertsRequest) => Promise<AllAlerts>;
-  readonly receivers: () => Promise<Pick<Receivers, "names" | "sendTest">>;
+  readonly receivers: () => Promise<Pick<Receivers, "names" | "routing" | "sendTest">>;
+  /** Returns the problems with `alertmanager.yml`. */
+  readonly routingProblems: () => readonly string[];
   /** Returns the problems with this broker's rule files. */
   readonly problems: () => readonly string[];
   readonly reads: ReadLimits;
@@ -34,10 +38,15 @@ function audit({ values }: HandlerContext, asked: Readonly<Record<string, unknow
   values.get(connectionKey).caller?.describe(asked);
 }
 
+function conditionText({ label, type, value }: SilenceMatcher): string {
+  return `${label}${type}${value}`;
+}
+
 /** Creates the implementation of `mon.v1.AlertService`. */
 export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof AlertService> {
   const { nodeId, all, receivers, problems, agreement, config, now } = deps;
   const silences = new Silences({ agreement, config, now });
+  const withRelabel = async () => ({ ...deps, relabel: (await receivers()).routing.relabel });
   return {
     async listRuleGroups() {
       const { groups, missingBrokerIds } = await all({ loadRules: true });
@@ -54,7 +63,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
     },
 
     async getAlert(request, { signal }) {
-      return await (await loadedLater()).getAlert(deps, request, signal);
+      return await (await loadedLater()).getAlert(await withRelabel(), request, signal);
     },
 
     async *replayRule(request, { signal }) {
@@ -62,7 +71,25 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
     },
 
     async previewSilence({ matchers }) {
-      return (await loadedLater()).previewSilence(await all({ loadRules: true }), matchersFrom(matchers));
+      const { previewSilence } = await loadedLater();
+      const { relabel } = await withRelabel();
+      return previewSilence(await all({ loadRules: true }), matchersFrom(matchers), relabel);
+    },
+
+    async explainRoute(request) {
+      return await (await loadedLater()).explainAlertRoute(deps, (await receivers()).routing, request);
+    },
+
+    async acknowledgeAlerts(request, context) {
+      const { fingerprint, matchers, comment } = request;
+      audit(context, { fingerprint, matchers: matchers.map(conditionText), comment });
+      const createdBy = request.createdBy || (context.values.get(connectionKey).caller?.name ?? "");
+      return await (await loadedLater()).acknowledgeAlerts(await withRelabel(), { ...request, createdBy });
+    },
+
+    async unacknowledgeAlerts(request, context) {
+      audit(context, { fingerprint: request.fingerprint, matchers: request.matchers.map(conditionText) });
+      return await (await loadedLater()).unacknowledgeAlerts(await withRelabel(), request);
     },
 
     async listDeliveries(request) {
@@ -78,7 +105,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
     async sendTestNotification({ receiver }, context) {
       audit(context, { receiver });
       const own = await receivers();
-      const names = own.names.filter((name) => receiver === "" || name === receiver);
+      const names = own.names.filter((name) => isOfReceiver(name, receiver));
       if (names.length === 0) {
         const known = own.names.length === 0 ? "none is configured" : `it has ${own.names.join(", ")}`;
         throw new ConnectError(`broker ${nodeId} has no such receiver: ${known}`, Code.NotFound);
@@ -97,8 +124,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
     async createSilence({ silence }, context) {
       const { matchers = [], startsAtMs = 0n, endsAtMs = 0n, createdBy = "", comment = "" } = silence ?? {};
       const id = randomUUID();
-      const conditions = matchers.map(({ label, type, value }) => `${label}${type}${value}`);
-      audit(context, { id, matchers: conditions, endsAtMs: Number(endsAtMs), comment });
+      audit(context, { id, matchers: matchers.map(conditionText), endsAtMs: Number(endsAtMs), comment });
       const created = await silences.create({
         id,
         createdBy,

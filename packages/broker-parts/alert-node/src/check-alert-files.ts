@@ -2,19 +2,37 @@ import { readFile } from "node:fs/promises";
 import { parseRuleFile, TemplateError, WebhookTemplate } from "@mon/alerts";
 import { type BrokerConfig, type ConfigProblem, fileProblem } from "@mon/config";
 import { textOf } from "@mon/config-file/text";
+import { systemClock } from "@mon/runtime";
+import { loadRoutingFile } from "./routing/routing-file.ts";
 import { filesOfPattern } from "./rule-files.ts";
 
-/** Parses the rule files, and renders each body template with sample alerts. */
+/** Parses the rule files and `alertmanager.yml`, and renders each body template with sample alerts. */
 export async function problemsOfAlertFiles({
   ruleFiles,
   webhook,
+  alertmanagerConfig,
 }: BrokerConfig["alerts"]): Promise<ConfigProblem[]> {
   const problems: ConfigProblem[] = [];
   for (const pattern of ruleFiles)
     for (const file of await filesOfPattern(pattern)) problems.push(...(await problemsOfRuleFile(file)));
   if (webhook.bodyFile !== undefined)
     problems.push(...(await problemsOfTemplate("alerts.webhook.bodyFile", webhook.bodyFile)));
+  if (alertmanagerConfig !== undefined) problems.push(...(await problemsOfRoutingFile(alertmanagerConfig)));
   return problems;
+}
+
+/** Parses an `alertmanager.yml` and its templates. */
+export async function problemsOfRoutingFile(file: string): Promise<ConfigProblem[]> {
+  const place = { path: "alerts.alertmanagerConfig", origin: "file", source: file } as const;
+  try {
+    await loadRoutingFile(file, { clock: systemClock, externalUrl: "" });
+    return [];
+  } catch (error) {
+    if (!(error instanceof Error) || "syscall" in error) return [fileProblem(error, place)];
+    return [
+      { ...place, expected: "a valid Alertmanager file", value: error.message, message: error.message },
+    ];
+  }
 }
 
 async function problemsOfRuleFile(file: string): Promise<ConfigProblem[]> {

@@ -38,10 +38,15 @@ export function selectDeliveries(
   const byLabels = Object.keys(labels).length > 0;
   return (
     deliveries
-      .filter((delivery) => receiver === "" || delivery.receiver === receiver)
+      .filter((delivery) => isOfReceiver(delivery.receiver ?? "", receiver))
       .filter(({ delivered, partial }) => !failedOnly || !delivered || partial)
       // Older brokers ignore the labels, and report no alerts with their deliveries.
       .filter(({ firingCount = 0, resolvedCount = 0 }) => !byLabels || firingCount + resolvedCount > 0)
       .slice(0, limit || undefined)
   );
+}
+
+/** Returns whether a request's `receiver` selects a name. It may be empty, the name itself, or `team` for `team/slack[0]`. */
+export function isOfReceiver(name: string, receiver: string): boolean {
+  return receiver === "" || name === receiver || name.replace(/\/\w+\[\d+\]$/, "") === receiver;
 }

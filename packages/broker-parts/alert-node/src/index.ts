@@ -7,6 +7,6 @@
 export type { AlertAgreement } from "./agreement.ts";
 export type { AlertCluster } from "./alert-cluster.ts";
 export { AlertNode, type AlertNodeDeps, type MemberGate } from "./alert-node.ts";
-export { checkAlertFiles, checkAlertsConfig } from "./check-config.ts";
+export { checkAlertFiles, checkAlertRouting, checkAlertsConfig } from "./check-config.ts";
 export type { QueryLimits } from "./inspect/limited-read.ts";
 export type { StoredSeries } from "./shared-reads.ts";

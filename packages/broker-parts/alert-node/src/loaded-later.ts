@@ -1,14 +1,16 @@
 /** The modules that a broker imports lazily, as one chunk, so that it starts faster. */
 export { parseRuleFile } from "@mon/alerts";
+export { acknowledgeAlerts, unacknowledgeAlerts } from "./acknowledgements.ts";
 export { AlertEngine } from "./alert-engine.ts";
 export { answerAlerts } from "./alert-routes.ts";
-export { problemsOfAlertFiles } from "./check-alert-files.ts";
+export { problemsOfAlertFiles, problemsOfRoutingFile } from "./check-alert-files.ts";
 export { withHostStates } from "./host-states.ts";
+export { explainAlertRoute } from "./inspect/explain-route.ts";
 export { getAlert } from "./inspect/get-alert.ts";
 export { listAlertHistory } from "./inspect/list-history.ts";
 export { identifiedGroups, previewSilence } from "./inspect/present-alerts.ts";
 export { replayRule } from "./inspect/replay-rule.ts";
 export { withMutedTargets } from "./muted-targets.ts";
-export { Receivers } from "./notifiers/receivers.ts";
 export { Recorder } from "./recorder.ts";
+export { Notifier } from "./routing/notifier.ts";
 export { StoredRuleStore } from "./stored-rule-store.ts";

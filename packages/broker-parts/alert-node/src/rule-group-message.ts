@@ -1,14 +1,27 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Alert, RuleStatus } from "@mon/alerts";
+import type { Acknowledgement } from "@mon/alerts/agreed";
 import { formatDuration } from "@mon/config";
-import type { Labels } from "@mon/promql";
-import { type AlertRuleSchema, type AlertSchema, AlertState, RuleKind } from "@mon/proto";
+import {
+  type AlertAcknowledgementSchema,
+  type AlertRuleSchema,
+  type AlertSchema,
+  AlertState,
+  RuleKind,
+} from "@mon/proto";
 
 const states = {
   pending: AlertState.PENDING,
   firing: AlertState.FIRING,
   resolved: AlertState.RESOLVED,
 } as const;
+
+/** What holds an alert's notifications back. */
+export interface AlertMarks {
+  readonly silenced?: boolean;
+  readonly inhibited?: boolean;
+  readonly acknowledgement?: Acknowledgement | undefined;
+}
 
 /** Adds a note to a rule's `lastError` if it has missed an evaluation. Its alerts are left unchanged. */
 export function withLateness(status: RuleStatus, intervalMs: number, nowMs: number): RuleStatus {
@@ -21,7 +34,7 @@ export function withLateness(status: RuleStatus, intervalMs: number, nowMs: numb
 /** Converts a rule's status to its API message. */
 export function ruleMessage(
   { rule, health, lastError, evaluatedAtMs, durationMs, alerts }: RuleStatus,
-  isSilenced: (labels: Labels) => boolean,
+  marksOf: (alert: Alert) => AlertMarks,
 ): MessageInitShape<typeof AlertRuleSchema> {
   const common = {
     name: rule.name,
@@ -39,16 +52,19 @@ export function ruleMessage(
     forMs: BigInt(rule.forMs),
     keepFiringForMs: BigInt(rule.keepFiringForMs),
     annotations: Object.fromEntries(rule.annotations),
-    alerts: alerts.map((alert) => alertMessage(alert, isSilenced(alert.labels))),
+    alerts: alerts.map((alert) => alertMessage(alert, marksOf(alert))),
   };
 }
 
 /** Converts an alert to its API message. */
-export function alertMessage(alert: Alert, silenced: boolean): MessageInitShape<typeof AlertSchema> {
+export function alertMessage(alert: Alert, marks: AlertMarks = {}): MessageInitShape<typeof AlertSchema> {
   const { labels, annotations, state, value, activeAtMs, firedAtMs, keepFiringSinceMs, resolvedAtMs } = alert;
+  const { silenced = false, inhibited = false, acknowledgement } = marks;
   return {
     value,
     silenced,
+    inhibited,
+    ...(acknowledgement && { acknowledgement: acknowledgementMessage(acknowledgement) }),
     state: states[state],
     labels: Object.fromEntries(labels),
     annotations: Object.fromEntries(annotations),
@@ -57,4 +73,12 @@ export function alertMessage(alert: Alert, silenced: boolean): MessageInitShape<
     keepFiringSinceMs: BigInt(keepFiringSinceMs ?? 0),
     resolvedAtMs: BigInt(resolvedAtMs ?? 0),
   };
+}
+
+function acknowledgementMessage({
+  createdBy,
+  createdAtMs,
+  comment,
+}: Acknowledgement): MessageInitShape<typeof AlertAcknowledgementSchema> {
+  return { createdBy, comment, createdAtMs: BigInt(createdAtMs) };
 }

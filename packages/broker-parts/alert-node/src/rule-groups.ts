@@ -9,10 +9,11 @@ import {
 } from "@mon/alerts";
 import type { Clock } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
-import { Labels } from "@mon/promql";
+import type { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { type Evaluated, GroupRunner } from "./group-runner.ts";
+import { externalLabelsOf } from "./outgoing-labels.ts";
 import { OwnMetrics } from "./own-metrics.ts";
 import type { LoadedFile } from "./rule-files.ts";
 import { StarterRuleStore } from "./starter-rule-store.ts";
@@ -205,7 +206,9 @@ export class RuleGroups {
       store:
         scope === "data" ? stored : new StarterRuleStore({ metrics: this.#own, stored, instance, clock }),
       settings: {
-        externalLabels: Labels.empty,
+        get externalLabels(): Labels {
+          return externalLabelsOf(config());
+        },
         get externalUrl(): string {
           return config().externalUrl ?? "";
         },

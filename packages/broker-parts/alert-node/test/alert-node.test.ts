@@ -11,7 +11,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { OwnAgreement } from "../src/agreement.ts";
 import { AlertEngine } from "../src/alert-engine.ts";
-import { Receivers } from "../src/notifiers/receivers.ts";
+import { Notifier } from "../src/routing/notifier.ts";
 import { RuleFiles } from "../src/rule-files.ts";
 import { startMs } from "./support/start-time.ts";
 import { TestNode } from "./support/test-node.ts";
@@ -70,12 +70,19 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     email: { server: undefined, username: undefined, password: undefined, from: undefined, to: undefined },
   };
   const logger = pino({ level: "silent" });
-  const receivers = new Receivers(config, { nodeId: "b1", senders: () => 1, clock, logger });
+  const notifier = new Notifier(config, {
+    nodeId: "b1",
+    cluster: undefined,
+    notificationsFile: undefined,
+    clock,
+    logger,
+  });
+  const { receivers } = notifier;
   engine = new AlertEngine({
     hostStates: () => [],
     nodeId: "b1",
     config,
-    receivers,
+    notifier,
     store,
     clock,
     metrics: new Registry(),

@@ -86,7 +86,7 @@ export class Lifecycle {
         (finding) => finding.severity !== "notice" && !isAboutHosts(finding) && !isAboutSenders(finding),
       )
       // Alerts and their receivers say nothing about how this broker serves.
-      .filter(({ kind }) => kind !== "broker_alert" && kind !== "alert_delivery")
+      .filter(({ kind }) => kind !== "broker_alert" && !kind.startsWith("alert_"))
       .map(findingText);
     return {
       state: problems.length === 0 ? "serving" : "degraded",

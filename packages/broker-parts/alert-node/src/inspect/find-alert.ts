@@ -11,7 +11,9 @@ import {
   queryVector,
   type RuleStore,
   readAlertHistory,
+  type TemplateSettings,
 } from "@mon/alerts";
+import type { AlertsConfig } from "@mon/config";
 import { isLabelName, Labels } from "@mon/promql";
 import {
   type Alert as AlertMessage,
@@ -21,6 +23,7 @@ import {
   type RuleGroup,
   RuleKind,
 } from "@mon/proto";
+import { externalLabelsOf } from "../outgoing-labels.ts";
 import { alertMessage } from "../rule-group-message.ts";
 import { identityOf } from "./history-message.ts";
 import { type LimitedRead, type ReadLimits, withRead } from "./limited-read.ts";
@@ -29,6 +32,7 @@ import { type LimitedRead, type ReadLimits, withRead } from "./limited-read.ts";
 export interface FindAlertDeps {
   readonly reads: ReadLimits;
   readonly externalUrl: () => string;
+  readonly config: () => Pick<AlertsConfig, "externalLabels">;
   readonly now: () => number;
 }
 
@@ -125,7 +129,7 @@ async function findStored(
     candidates,
     { labels, atMs: period.firedAtMs ?? period.activeAtMs },
     read,
-    deps.externalUrl(),
+    { externalUrl: deps.externalUrl(), externalLabels: externalLabelsOf(deps.config()) },
   );
   const placed = raised?.placed ?? present?.placed ?? candidates[0];
   const plain = Object.entries(placed?.rule.annotations ?? {}).filter(([, text]) => !text.includes("{{"));
@@ -140,7 +144,7 @@ async function findStored(
     keepFiringSinceMs: undefined,
     resolvedAtMs: isActive ? undefined : period.endMs,
   };
-  return { ...known, placed, alert: { ...alertMessage(alert, false), ...identityOf(labels) } };
+  return { ...known, placed, alert: { ...alertMessage(alert), ...identityOf(labels) } };
 }
 
 /** Searches the store for the label set with a fingerprint, and for one of its samples near the requested time. */
@@ -166,7 +170,7 @@ async function raisedAgain(
   candidates: readonly Placed[],
   { labels, atMs }: { readonly labels: Labels; readonly atMs: number },
   { source, options }: LimitedRead,
-  externalUrl: string,
+  settings: TemplateSettings,
 ): Promise<{ readonly placed: Placed; readonly alert: Alert } | undefined> {
   const store: RuleStore = {
     query: async (query, queryAtMs) => ({
@@ -176,7 +180,7 @@ async function raisedAgain(
     select: (request) => source.select(request),
     write: async () => {},
   };
-  const deps = { store, settings: { externalLabels: Labels.empty, externalUrl }, monotonicNow: () => 0 };
+  const deps = { store, settings, monotonicNow: () => 0 };
   for (const placed of candidates) {
     const group = {
       name: "",

@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { fingerprintOf, watchedQuery } from "@mon/alerts";
+import type { Relabel } from "@mon/alerts/internal/routing";
 import type { GetAlertRequest, GetAlertResponseSchema } from "@mon/proto";
 import type { AlertAgreement } from "../agreement.ts";
 import type { AlertsRequest, AllAlerts } from "../alert-directory.ts";
@@ -15,6 +16,7 @@ import { identifiedGroups, matcherOf } from "./present-alerts.ts";
 export interface GetAlertDeps extends FindAlertDeps {
   readonly all: (request: AlertsRequest) => Promise<AllAlerts>;
   readonly agreement: AlertAgreement;
+  readonly relabel: Relabel;
   /** The ids of all brokers of the cluster. */
   readonly brokerIds: () => readonly string[];
 }
@@ -39,7 +41,7 @@ export async function getAlert(
   const test = tests.find(({ labels }) => fingerprintOf(labels) === fingerprint);
   if (test !== undefined)
     return {
-      alert: { ...alertMessage({ ...test, state: "resolved", resolvedAtMs: atMs }, false), fingerprint },
+      alert: { ...alertMessage({ ...test, state: "resolved", resolvedAtMs: atMs }), fingerprint },
     };
 
   const { groups, missingBrokerIds } = await deps.all({ loadRules: true });
@@ -51,7 +53,7 @@ export async function getAlert(
   );
   const watched = placed && watchedQuery(alertingRuleFrom(placed.rule), labels);
   const silences = deps.agreement.machine.silences.filter(({ matchers }) =>
-    matcherOf(matchers)(Object.fromEntries(labels)),
+    matcherOf(matchers)(Object.fromEntries(deps.relabel(labels) ?? labels)),
   );
   return {
     alert,

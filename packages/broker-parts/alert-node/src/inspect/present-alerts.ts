@@ -1,7 +1,14 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
+import type { Relabel } from "@mon/alerts/internal/routing";
 import { Labels } from "@mon/promql";
-import { AlertState, type PreviewSilenceResponseSchema, type RuleGroup, RuleGroupSchema } from "@mon/proto";
+import {
+  type Alert,
+  AlertState,
+  type PreviewSilenceResponseSchema,
+  type RuleGroup,
+  RuleGroupSchema,
+} from "@mon/proto";
 import { compileMatchers, type Matcher } from "@mon/store";
 import type { AllAlerts, GroupMessage } from "../alert-directory.ts";
 import { identityOf } from "./history-message.ts";
@@ -19,15 +26,33 @@ export function identifiedGroups(given: readonly GroupMessage[]): RuleGroup[] {
   return groups;
 }
 
+/** Returns the pending and firing alerts of all groups. */
+export function activeAlerts(groups: readonly GroupMessage[]): Alert[] {
+  return identifiedGroups(groups)
+    .flatMap(({ rules }) => rules.flatMap((rule) => rule.alerts))
+    .filter(({ state }) => state !== AlertState.RESOLVED);
+}
+
+/** Returns the alerts whose outgoing labels satisfy all matchers. @throws {ConnectError} as {@link matcherOf} */
+export function matchingAlerts(
+  alerts: readonly Alert[],
+  matchers: readonly Matcher[],
+  relabel: Relabel,
+): Alert[] {
+  const matches = matcherOf(matchers);
+  return alerts.filter((alert) => {
+    const labels = Labels.from(Object.entries(alert.labels));
+    return matches(Object.fromEntries(relabel(labels) ?? labels));
+  });
+}
+
 /** Answers `AlertService.PreviewSilence`. */
 export function previewSilence(
   { groups, missingBrokerIds }: AllAlerts,
   matchers: readonly Matcher[],
+  relabel: Relabel,
 ): MessageInitShape<typeof PreviewSilenceResponseSchema> {
-  const matches = matcherOf(matchers);
-  const alerts = identifiedGroups(groups)
-    .flatMap(({ rules }) => rules.flatMap((rule) => rule.alerts))
-    .filter(({ state, labels }) => state !== AlertState.RESOLVED && matches(labels));
+  const alerts = matchingAlerts(activeAlerts(groups), matchers, relabel);
   return {
     alerts: alerts.slice(0, previewedMax),
     count: alerts.length,

@@ -2,8 +2,9 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type Firing, parseRuleFile, type RuleGroup, replayStepMs, replaySteps } from "@mon/alerts";
 import { nextQueryTurn } from "@mon/base/internal";
-import { Labels } from "@mon/promql";
+import type { AlertsConfig } from "@mon/config";
 import type { AlertRule, ReplayRuleRequest, ReplayRuleResponseSchema } from "@mon/proto";
+import { externalLabelsOf } from "../outgoing-labels.ts";
 import { historyMessages } from "./history-message.ts";
 import { openRead, type ReadLimits, rangeFrom } from "./limited-read.ts";
 
@@ -16,7 +17,11 @@ const firingsMax = 5_000;
 
 /** Answers `AlertService.ReplayRule`. At a limit or an error it stops, and reports what it has found until then. */
 export async function* replayRule(
-  { reads, now }: { readonly reads: ReadLimits; readonly now: () => number },
+  {
+    reads,
+    now,
+    config,
+  }: { readonly reads: ReadLimits; readonly now: () => number; readonly config: () => AlertsConfig },
   request: ReplayRuleRequest,
   gone: AbortSignal,
 ): AsyncGenerator<MessageInitShape<typeof ReplayRuleResponseSchema>> {
@@ -24,7 +29,7 @@ export async function* replayRule(
   const { startMs, endMs } = rangeFrom(request, now());
   const stepMs = replayStepMs(startMs, endMs);
   const range = { startMs: Math.ceil(startMs / stepMs) * stepMs, endMs, stepMs };
-  const settings = { externalLabels: Labels.empty, externalUrl: "" };
+  const settings = { externalLabels: externalLabelsOf(config()), externalUrl: "" };
   const read = await openRead(reads, gone);
   // The generator is not resumed after its caller disconnects, so the `finally` block may never run.
   read.options.signal.addEventListener("abort", () => read.close());

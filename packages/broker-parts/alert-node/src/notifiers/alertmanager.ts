@@ -1,8 +1,10 @@
 import { type Alert, AlertFeed, alertUrl } from "@mon/alerts";
+import type { Relabel } from "@mon/alerts/internal/routing";
 import { Backoff } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
+import { relabeled } from "../outgoing-labels.ts";
 import { callAlertmanager } from "./alertmanager-api.ts";
-import { type AlertSnapshot, type Delivery, type Receiver, reasonOf } from "./receiver.ts";
+import { type AlertSnapshot, type Delivery, deliveredAlert, type Receiver, reasonOf } from "./receiver.ts";
 
 /** As in Prometheus, firing alerts are resent every minute, and expire at the Alertmanager after four minutes. */
 const repeatMs = 60_000;
@@ -18,35 +20,40 @@ export class Alertmanager implements Receiver {
   readonly waiting = 0;
   readonly #url: string;
   #externalUrl = "";
+  #relabel: Relabel = (labels) => labels;
   #auth: AlertsConfig["alertmanagerAuth"];
   readonly #feed = new AlertFeed(repeatMs);
   #retryAtMs = 0;
   readonly #backoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
 
   /** @param url - the base URL, without `/api/v2` */
-  constructor(url: string, config: AlertsConfig) {
+  constructor(url: string) {
     this.#url = url;
-    this.configure(config);
   }
 
-  configure({ externalUrl = "", alertmanagerAuth }: AlertsConfig): void {
+  configure({ externalUrl = "", alertmanagerAuth }: AlertsConfig, relabel: Relabel): void {
+    this.#relabel = relabel;
     this.#auth = alertmanagerAuth;
     this.#externalUrl = externalUrl;
   }
 
+  /** Returns whether the Alertmanager has accepted the alert in its current state. */
   hasTold(alert: Alert): boolean {
     return this.#feed.hasTold(alert);
   }
 
-  async notify({ alerts, isUnready, nowMs, signal }: AlertSnapshot): Promise<readonly Delivery[]> {
+  async notify({ alerts, nowMs, signal }: AlertSnapshot): Promise<readonly Delivery[]> {
     if (nowMs < this.#retryAtMs) return [];
-    const due = this.#feed.due(alerts, nowMs).filter(({ labels }) => !isUnready(labels));
+    const due = this.#feed.due(
+      alerts.filter(({ isUnready }) => !isUnready),
+      nowMs,
+    );
     const deliveries: Delivery[] = [];
     for (let start = 0; start < due.length; start += alertsPerRequest) {
       const part = due.slice(start, start + alertsPerRequest);
-      const delivery = await this.#attempt(part, nowMs, signal);
-      deliveries.push(delivery);
-      if (!delivery.delivered) {
+      const outgoing = part.flatMap((alert) => relabeled(alert, this.#relabel) ?? []);
+      if (outgoing.length > 0) deliveries.push(await this.#attempt(outgoing, nowMs, signal));
+      if (deliveries.at(-1)?.delivered === false) {
         this.#retryAtMs = nowMs + this.#backoff.next();
         break;
       }
@@ -72,19 +79,19 @@ export class Alertmanager implements Receiver {
       receiver: this.#url,
       summary: alerts.length === 1 ? "1 alert" : `${alerts.length} alerts`,
       partial: false,
-      alerts: alerts.map(({ labels, state }) => ({ labels, state })),
+      alerts: alerts.map(deliveredAlert),
       groupKey: "",
       test: false,
     };
   }
 
   async #post(alerts: readonly Alert[], nowMs: number, signal: AbortSignal): Promise<string> {
-    const body = alerts.map(({ labels, annotations, activeAtMs, resolvedAtMs }) => ({
+    const body = alerts.map(({ labels, ruleLabels = labels, annotations, activeAtMs, resolvedAtMs }) => ({
       labels: Object.fromEntries(labels),
       annotations: Object.fromEntries(annotations),
       startsAt: new Date(activeAtMs).toISOString(),
       endsAt: new Date(resolvedAtMs ?? nowMs + validMs).toISOString(),
-      generatorURL: alertUrl(this.#externalUrl, { labels, activeAtMs }),
+      generatorURL: alertUrl(this.#externalUrl, { labels: ruleLabels, activeAtMs }),
     }));
     const { status } = await callAlertmanager(this.#url, {
       method: "POST",

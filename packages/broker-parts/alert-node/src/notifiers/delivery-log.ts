@@ -57,20 +57,25 @@ export class DeliveryLog {
   }
 
   /**
-   * Forgets failed messages that this broker will not retry, because it no longer has their firing alerts: another broker has
-   * taken the rule over, and reports the receiver if it still fails.
+   * Forgets failed messages that this broker will not retry, because it no longer has their firing alerts, or because another
+   * broker has delivered them.
    *
-   * @param alerts - all alerts of this broker
+   * @param alerts - all alerts that this broker sends to the receiver
    */
-  retainFailuresOf(alerts: Delivery["alerts"]): void {
+  retainFailuresOf(
+    receiver: string,
+    alerts: Delivery["alerts"],
+    isSuperseded: (failure: Delivery) => boolean = () => false,
+  ): void {
     let keys: ReadonlySet<string> | undefined;
     const isOwed = ({ labels, state }: Delivery["alerts"][number]): boolean => {
       keys ??= new Set(alerts.map((alert) => alert.labels.key));
       return state === "resolved" || keys.has(labels.key);
     };
-    for (const failures of this.#failures.values()) {
-      for (const [key, failure] of failures)
-        if (!failure.partial && !failure.test && !failure.alerts.some(isOwed)) failures.delete(key);
+    const failures = this.#failures.get(receiver);
+    for (const [key, failure] of failures ?? []) {
+      if (failure.partial || failure.test) continue;
+      if (!failure.alerts.some(isOwed) || isSuperseded(failure)) failures?.delete(key);
     }
   }
 

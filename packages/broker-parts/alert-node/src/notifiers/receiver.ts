@@ -1,5 +1,5 @@
-import type { Alert, createSilencer } from "@mon/alerts";
-import type { AlertsConfig } from "@mon/config";
+import type { Alert } from "@mon/alerts";
+import type { DispatchConditions, OutgoingAlert } from "@mon/alerts/internal/routing";
 
 /** One attempt to send a message, and the receiver's response. */
 export interface Delivery {
@@ -21,13 +21,9 @@ export interface Delivery {
 }
 
 /** The state of all alerts at one point in time. */
-export interface AlertSnapshot {
-  /** All alerts that this broker is responsible for, including pending and recently resolved ones. */
-  readonly alerts: readonly Alert[];
-  readonly isSilenced: ReturnType<typeof createSilencer>;
-  /** Returns whether an alert must be held back until the current evaluation has finished. */
-  readonly isUnready: (labels: Alert["labels"]) => boolean;
-  readonly nowMs: number;
+export interface AlertSnapshot extends DispatchConditions {
+  /** The alerts that this broker evaluates, including pending and recently resolved ones. */
+  readonly alerts: readonly OutgoingAlert[];
   readonly signal: AbortSignal;
 }
 
@@ -39,10 +35,11 @@ export interface Receiver {
   sendTest(alert: Alert, signal: AbortSignal): Promise<Delivery>;
   /** The number of messages that are due and wait for a rate limit. */
   readonly waiting: number;
-  /** Returns whether the receiver has accepted a notification of the alert's current state, firing or resolved. */
-  hasTold(alert: Alert): boolean;
-  /** Applies new settings, and keeps the record of what has been sent. */
-  configure(config: AlertsConfig): void;
+}
+
+/** Returns what a {@link Delivery} keeps of an alert. */
+export function deliveredAlert({ labels, ruleLabels = labels, state }: Alert): Delivery["alerts"][number] {
+  return { labels: ruleLabels, state };
 }
 
 /** Describes an error and its cause. */

@@ -1,15 +1,24 @@
 import type { Alert } from "@mon/alerts";
+import type { Integration } from "@mon/alerts/internal/receivers";
+import {
+  type ClusterAlerts,
+  Dispatcher,
+  NotificationLog,
+  Routing,
+  type RoutingOptions,
+} from "@mon/alerts/internal/routing";
 import type { AlertsConfig } from "@mon/config";
 import type { Logger } from "@mon/runtime";
+import { outgoingLabels, relabeled } from "../outgoing-labels.ts";
 import { Alertmanager } from "./alertmanager.ts";
 import { DeliveryLog, type DeliveryProblem, isComplete, type LabelFilter } from "./delivery-log.ts";
-import { type GroupedKind, GroupedReceiver, type GroupedReceiverDeps } from "./grouped-receiver.ts";
+import { IntegrationSender, type IntegrationSenderDeps } from "./integration-sender.ts";
 import { settingsIntegrations } from "./integrations.ts";
 import type { AlertSnapshot, Delivery, Receiver } from "./receiver.ts";
 import { testAlert } from "./test-alert.ts";
 
 /** The dependencies of {@link Receivers}. */
-export interface ReceiversDeps extends GroupedReceiverDeps {
+export interface ReceiversDeps extends Omit<IntegrationSenderDeps, "dispatcher"> {
   readonly nodeId: string;
   readonly logger: Logger;
 }
@@ -19,16 +28,20 @@ interface Active {
   readonly receiver: Receiver;
   /** Aborted when it is removed. */
   readonly removed: AbortController;
-  /** Whether it was added while the broker ran, and has not seen the alerts yet. */
-  isNew: boolean;
 }
 
 /** Manages all configured receivers and the log of deliveries to them. */
 export class Receivers {
+  /** What the receivers of routes have been told, by any broker. */
+  readonly notifications: NotificationLog = new NotificationLog();
   readonly #deps: ReceiversDeps;
+  #routing = new Routing<Integration>({});
+  readonly #dispatcher = new Dispatcher(this.#routing, this.notifications);
+  #alertmanagers = new Map<string, Alertmanager>();
+  #senders = new Map<string, IntegrationSender>();
   readonly #log = new DeliveryLog();
   #answered: () => void = () => {};
-  /** The receivers by name, which is the URL for an Alertmanager and the kind for all others. */
+  /** The Alertmanagers by URL, and the integrations by name. */
   #active = new Map<string, Active>();
   /** The `notify` calls in progress, at most one per receiver. */
   readonly #busy = new Map<Active, Promise<void>>();
@@ -36,7 +49,15 @@ export class Receivers {
   constructor(config: AlertsConfig, deps: ReceiversDeps) {
     this.#deps = deps;
     this.configure(config);
-    for (const active of this.#active.values()) active.isNew = false;
+  }
+
+  get routing(): Routing {
+    return this.#routing;
+  }
+
+  /** The ids of the messages that other brokers should leave to this one. */
+  get queued(): readonly string[] {
+    return [...this.#senders.values()].flatMap(({ queued }) => queued);
   }
 
   /** The names of all receivers. */
@@ -75,13 +96,27 @@ export class Receivers {
    * Applies new settings. An existing receiver is not notified again, even at a new address. A new one gets all firing
    * alerts.
    */
-  configure(config: AlertsConfig): void {
+  configure(config: AlertsConfig, file?: RoutingOptions<Integration>["file"]): void {
+    const relabel = outgoingLabels(config);
+    const defaults = { grouping: config, integrations: settingsIntegrations(config, this.#deps) };
+    this.#routing = new Routing({ defaults, file, relabel });
+    this.#dispatcher.configure(this.#routing);
+    this.#alertmanagers = new Map(
+      config.alertmanagers.map((url) => [url, this.#alertmanagers.get(url) ?? new Alertmanager(url)]),
+    );
+    for (const alertmanager of this.#alertmanagers.values()) alertmanager.configure(config, relabel);
+    const senderDeps = { ...this.#deps, dispatcher: this.#dispatcher };
+    this.#senders = new Map(
+      this.#routing.integrations.map(({ receiver, integration }) => {
+        const known = this.#senders.get(integration.name);
+        known?.configure(integration);
+        return [integration.name, known ?? new IntegrationSender(receiver, integration, senderDeps)];
+      }),
+    );
     const before = this.#active;
     this.#active = new Map();
-    for (const [name, create] of receiversOf(config, this.#deps)) {
-      const known = before.get(name);
-      known?.receiver.configure(config);
-      this.#active.set(name, known ?? { receiver: create(), removed: new AbortController(), isNew: true });
+    for (const [name, receiver] of [...this.#alertmanagers, ...this.#senders]) {
+      this.#active.set(name, before.get(name) ?? { receiver, removed: new AbortController() });
       before.delete(name);
     }
     for (const [name, { removed }] of before) {
@@ -90,9 +125,17 @@ export class Receivers {
     }
   }
 
-  /** Starts sending due notifications to each idle receiver. A slow receiver does not delay the others. */
-  notify(snapshot: Omit<AlertSnapshot, "signal">): void {
-    this.#log.retainFailuresOf(snapshot.alerts);
+  /**
+   * Starts sending due notifications to each idle receiver. A slow receiver does not delay the others.
+   *
+   * @param all - the alerts for routes. Alertmanagers get only this broker's, which the snapshot has.
+   */
+  notify(snapshot: Omit<AlertSnapshot, "signal">, all: ClusterAlerts = snapshot): void {
+    this.#dispatcher.update(all, snapshot.nowMs);
+    const isSuperseded = ({ receiver, alerts, atMs }: Delivery): boolean =>
+      alerts.every(({ labels }) => this.#dispatcher.hasDeliveredSince(receiver, labels, atMs));
+    for (const url of this.#alertmanagers.keys()) this.#log.retainFailuresOf(url, snapshot.alerts);
+    for (const name of this.#senders.keys()) this.#log.retainFailuresOf(name, all.alerts, isSuperseded);
     for (const active of this.#active.values()) {
       if (!this.#busy.has(active)) this.#busy.set(active, this.#notify(active, snapshot));
     }
@@ -100,7 +143,8 @@ export class Receivers {
 
   /** Sends a test alert to the named receivers concurrently. */
   async sendTest(names: readonly string[], signal: AbortSignal): Promise<Delivery[]> {
-    const alert = testAlert(this.#deps.nodeId, this.#deps.clock.now());
+    const test = testAlert(this.#deps.nodeId, this.#deps.clock.now());
+    const alert = relabeled(test, this.#routing.relabel) ?? test;
     return await Promise.all(
       names.map(async (name) => {
         const { receiver, removed } = this.#active.get(name)!;
@@ -116,7 +160,15 @@ export class Receivers {
 
   /** Returns whether all receivers have accepted a notification of the alert's current state. */
   haveTold(alert: Alert): boolean {
-    return [...this.#active.values()].every(({ receiver }) => receiver.hasTold(alert));
+    const routed = this.#dispatcher.notifiedOf(alert);
+    if (routed === undefined) return false;
+    const all = [...routed, ...[...this.#alertmanagers.values()].map((each) => each.hasTold(alert))];
+    // A firing alert without receivers has not been notified, so that a receiver that is added later still gets it.
+    return all.every(Boolean) && (all.length > 0 || alert.state === "resolved");
+  }
+
+  isInhibited(alert: Alert): boolean {
+    return alert.state === "firing" && this.#dispatcher.isInhibited(alert);
   }
 
   /** Resolves when all calls in progress have finished. */
@@ -131,10 +183,8 @@ export class Receivers {
   }
 
   async #notify(active: Active, snapshot: Omit<AlertSnapshot, "signal">): Promise<void> {
-    const { receiver, removed, isNew } = active;
-    active.isNew = false;
-    const alerts = isNew ? snapshot.alerts.map(withoutNotificationState) : snapshot.alerts;
-    const deliveries = await receiver.notify({ ...snapshot, alerts, signal: removed.signal });
+    const { receiver, removed } = active;
+    const deliveries = await receiver.notify({ ...snapshot, signal: removed.signal });
     this.#busy.delete(active);
     if (deliveries.length === 0) return;
     // Requests that were aborted here do not count as failures of the receiver.
@@ -147,24 +197,4 @@ export class Receivers {
     this.#log.add(kept);
     this.#answered();
   }
-}
-
-/** Clears an alert's notification state for a new receiver, which then gets firing alerts but not already resolved ones. */
-function withoutNotificationState(alert: Alert): Alert {
-  return { ...alert, notifiedAtMs: undefined, ...(alert.state === "resolved" && { firedAtMs: undefined }) };
-}
-
-/** Returns a factory for each configured receiver, by name. */
-function receiversOf(config: AlertsConfig, deps: ReceiversDeps): Map<string, () => Receiver> {
-  const receivers = new Map<string, () => Receiver>();
-  const addGrouped = (kind: GroupedKind): void =>
-    void receivers.set(kind.name, () => new GroupedReceiver(kind, config, deps));
-  for (const url of config.alertmanagers) receivers.set(url, () => new Alertmanager(url, config));
-  for (const { name, rateLimits } of settingsIntegrations(config, deps))
-    addGrouped({
-      name,
-      rateLimits,
-      sendOf: (next) => settingsIntegrations(next, deps).find((each) => each.name === name)!.send,
-    });
-  return receivers;
 }

@@ -54,7 +54,6 @@ export class TestReceivers {
       alerts,
       nowMs: this.clock.now(),
       isSilenced: () => false,
-      isUnready: () => false,
     });
     await this.receivers.idle();
     return this.receivers

@@ -15,6 +15,8 @@ export interface HealthFacts {
   readonly silence?: SilenceFacts | undefined;
   /** What is wrong with rules for alerts. */
   readonly ruleProblems: readonly string[];
+  /** What is wrong with `alertmanager.yml`. */
+  readonly routingProblems?: readonly string[] | undefined;
   /** Problems of all brokers with the notifications of alerts. */
   readonly deliveryProblems?: readonly DeliveryFacts[] | undefined;
   /** The `Host` and `Origin` values of recently refused HTTP requests. */

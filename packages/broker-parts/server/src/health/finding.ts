@@ -36,6 +36,7 @@ export const findingKinds = [
   "hosts_scraping",
   "broker_alert",
   "rule_file",
+  "alert_routing",
   "alert_delivery",
   "config_unusable",
   "connection_limit",

@@ -28,6 +28,12 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
     ...few("hosts_scraping", "warning", facts.scrapeProblems ?? [], "see the agent's log"),
+    ...few(
+      "alert_routing",
+      "warning",
+      facts.routingProblems ?? [],
+      "correct the file: it is read again within seconds",
+    ),
     ...backupFindings(facts),
     ...deliveryFindings(facts),
     ...retentionFindings(facts),

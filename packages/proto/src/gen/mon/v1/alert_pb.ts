@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert.proto.
  */
 export const file_mon_v1_alert: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSKVAwoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgSEwoLZmluZ2VycHJpbnQYCiABKAkSDwoHaG9zdF9pZBgLIAEoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKwAwoJQWxlcnRSdWxlEh4KBGtpbmQYASABKA4yEC5tb24udjEuUnVsZUtpbmQSDAoEbmFtZRgCIAEoCRINCgVxdWVyeRgDIAEoCRIOCgZmb3JfbXMYBCABKAMSGgoSa2VlcF9maXJpbmdfZm9yX21zGAUgASgDEi0KBmxhYmVscxgGIAMoCzIdLm1vbi52MS5BbGVydFJ1bGUuTGFiZWxzRW50cnkSNwoLYW5ub3RhdGlvbnMYByADKAsyIi5tb24udjEuQWxlcnRSdWxlLkFubm90YXRpb25zRW50cnkSDgoGaGVhbHRoGAggASgJEhIKCmxhc3RfZXJyb3IYCSABKAkSFwoPZXZhbHVhdGVkX2F0X21zGAogASgDEhMKC2R1cmF0aW9uX21zGAsgASgBEh0KBmFsZXJ0cxgMIAMoCzINLm1vbi52MS5BbGVydBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjIKEEFubm90YXRpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKAAQoJUnVsZUdyb3VwEgwKBG5hbWUYASABKAkSDAoEZmlsZRgCIAEoCRITCgtpbnRlcnZhbF9tcxgDIAEoAxINCgVsaW1pdBgEIAEoDRIgCgVydWxlcxgFIAMoCzIRLm1vbi52MS5BbGVydFJ1bGUSEQoJYnJva2VyX2lkGAYgASgJIhcKFUxpc3RSdWxlR3JvdXBzUmVxdWVzdCJpChZMaXN0UnVsZUdyb3Vwc1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASGgoSbWlzc2luZ19icm9rZXJfaWRzGAIgAygJEhAKCHByb2JsZW1zGAMgAygJIjwKDlNpbGVuY2VNYXRjaGVyEg0KBWxhYmVsGAEgASgJEgwKBHR5cGUYAiABKAkSDQoFdmFsdWUYAyABKAkijgEKB1NpbGVuY2USCgoCaWQYASABKAkSKAoIbWF0Y2hlcnMYAiADKAsyFi5tb24udjEuU2lsZW5jZU1hdGNoZXISFAoMc3RhcnRzX2F0X21zGAMgASgDEhIKCmVuZHNfYXRfbXMYBCABKAMSEgoKY3JlYXRlZF9ieRgFIAEoCRIPCgdjb21tZW50GAYgASgJIhUKE0xpc3RTaWxlbmNlc1JlcXVlc3QiSwoUTGlzdFNpbGVuY2VzUmVzcG9uc2USIQoIc2lsZW5jZXMYASADKAsyDy5tb24udjEuU2lsZW5jZRIQCghwcm9ibGVtcxgCIAMoCSI4ChRDcmVhdGVTaWxlbmNlUmVxdWVzdBIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2UiSwoVQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZRIQCghwcm9ibGVtcxgCIAMoCSIfChFFbmRTaWxlbmNlUmVxdWVzdBIKCgJpZBgBIAEoCSJIChJFbmRTaWxlbmNlUmVzcG9uc2USIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIi8KEUFwcGx5UnVsZXNSZXF1ZXN0EgwKBG5hbWUYASABKAkSDAoEdGV4dBgCIAEoCSIUChJBcHBseVJ1bGVzUmVzcG9uc2UiIgoSUmVtb3ZlUnVsZXNSZXF1ZXN0EgwKBG5hbWUYASABKAkiFQoTUmVtb3ZlUnVsZXNSZXNwb25zZSLUAQoIRGVsaXZlcnkSDQoFYXRfbXMYASABKAMSEAoIcmVjZWl2ZXIYAiABKAkSDwoHc3VtbWFyeRgDIAEoCRIRCglkZWxpdmVyZWQYBCABKAgSDgoGYW5zd2VyGAUgASgJEhEKCWJyb2tlcl9pZBgGIAEoCRIPCgdwYXJ0aWFsGAcgASgIEgwKBHRlc3QYCCABKAgSEwoLYWxlcnRfbmFtZXMYCSADKAkSFAoMZmlyaW5nX2NvdW50GAogASgNEhYKDnJlc29sdmVkX2NvdW50GAsgASgNIs0BChVMaXN0RGVsaXZlcmllc1JlcXVlc3QSOQoGbGFiZWxzGAEgAygLMikubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdC5MYWJlbHNFbnRyeRIQCghyZWNlaXZlchgCIAEoCRITCgtmYWlsZWRfb25seRgDIAEoCBINCgVsaW1pdBgEIAEoDRIUCgxleGFjdF9sYWJlbHMYBSABKAgaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJtChZMaXN0RGVsaXZlcmllc1Jlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkSGgoSbWlzc2luZ19icm9rZXJfaWRzGAIgAygJEhEKCXJlY2VpdmVycxgDIAMoCSIvChtTZW5kVGVzdE5vdGlmaWNhdGlvblJlcXVlc3QSEAoIcmVjZWl2ZXIYASABKAkiRAocU2VuZFRlc3ROb3RpZmljYXRpb25SZXNwb25zZRIkCgpkZWxpdmVyaWVzGAEgAygLMhAubW9uLnYxLkRlbGl2ZXJ5Im4KC0FsZXJ0UGVyaW9kEhQKDGFjdGl2ZV9hdF9tcxgBIAEoAxITCgtmaXJlZF9hdF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMSDAoEb3BlbhgEIAEoCBIWCg5ub3RpZmllZF9hdF9tcxgFIAEoAyK7AQoMQWxlcnRIaXN0b3J5EhMKC2ZpbmdlcnByaW50GAEgASgJEjAKBmxhYmVscxgCIAMoCzIgLm1vbi52MS5BbGVydEhpc3RvcnkuTGFiZWxzRW50cnkSDwoHaG9zdF9pZBgDIAEoCRIkCgdwZXJpb2RzGAQgAygLMhMubW9uLnYxLkFsZXJ0UGVyaW9kGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiTAoXTGlzdEFsZXJ0SGlzdG9yeVJlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDEg8KB2hvc3RfaWQYAyABKAkiagoYTGlzdEFsZXJ0SGlzdG9yeVJlc3BvbnNlEiQKBmFsZXJ0cxgBIAMoCzIULm1vbi52MS5BbGVydEhpc3RvcnkSFwoPb21pdHRlZF9wZXJpb2RzGAIgASgNEg8KB21pc3NpbmcYAyADKAkiNQoPR2V0QWxlcnRSZXF1ZXN0EhMKC2ZpbmdlcnByaW50GAEgASgJEg0KBWF0X21zGAIgASgDIk8KDkFsZXJ0VGhyZXNob2xkEhAKCG9wZXJhdG9yGAEgASgJEhIKBXZhbHVlGAIgASgBSACIAQESDQoFcXVlcnkYAyABKAlCCAoGX3ZhbHVlIu8BChBHZXRBbGVydFJlc3BvbnNlEhwKBWFsZXJ0GAEgASgLMg0ubW9uLnYxLkFsZXJ0EiAKBWdyb3VwGAIgASgLMhEubW9uLnYxLlJ1bGVHcm91cBIkCgdwZXJpb2RzGAMgAygLMhMubW9uLnYxLkFsZXJ0UGVyaW9kEhUKDXdhdGNoZWRfcXVlcnkYBCABKAkSKgoKdGhyZXNob2xkcxgFIAMoCzIWLm1vbi52MS5BbGVydFRocmVzaG9sZBIhCghzaWxlbmNlcxgGIAMoCzIPLm1vbi52MS5TaWxlbmNlEg8KB21pc3NpbmcYByADKAkiVgoRUmVwbGF5UnVsZVJlcXVlc3QSHwoEcnVsZRgBIAEoCzIRLm1vbi52MS5BbGVydFJ1bGUSEAoIc3RhcnRfbXMYAiABKAMSDgoGZW5kX21zGAMgASgDIo4BChJSZXBsYXlSdWxlUmVzcG9uc2USDQoFYXRfbXMYASABKAMSDwoHc3RlcF9tcxgCIAEoAxIMCgRkb25lGAMgASgIEiQKBmFsZXJ0cxgEIAMoCzIULm1vbi52MS5BbGVydEhpc3RvcnkSEwoLc3RvcF9yZWFzb24YBSABKAkSDwoHbWlzc2luZxgGIAMoCSJBChVQcmV2aWV3U2lsZW5jZVJlcXVlc3QSKAoIbWF0Y2hlcnMYASADKAsyFi5tb24udjEuU2lsZW5jZU1hdGNoZXIiYgoWUHJldmlld1NpbGVuY2VSZXNwb25zZRIdCgZhbGVydHMYASADKAsyDS5tb24udjEuQWxlcnQSDQoFY291bnQYAiABKA0SGgoSbWlzc2luZ19icm9rZXJfaWRzGAMgAygJKnQKCkFsZXJ0U3RhdGUSGwoXQUxFUlRfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNBTEVSVF9TVEFURV9QRU5ESU5HEAESFgoSQUxFUlRfU1RBVEVfRklSSU5HEAISGAoUQUxFUlRfU1RBVEVfUkVTT0xWRUQQAypWCghSdWxlS2luZBIZChVSVUxFX0tJTkRfVU5TUEVDSUZJRUQQABIWChJSVUxFX0tJTkRfQUxFUlRJTkcQARIXChNSVUxFX0tJTkRfUkVDT1JESU5HEAIyrAcKDEFsZXJ0U2VydmljZRJPCg5MaXN0UnVsZUdyb3VwcxIdLm1vbi52MS5MaXN0UnVsZUdyb3Vwc1JlcXVlc3QaHi5tb24udjEuTGlzdFJ1bGVHcm91cHNSZXNwb25zZRJVChBMaXN0QWxlcnRIaXN0b3J5Eh8ubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXF1ZXN0GiAubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXNwb25zZRI9CghHZXRBbGVydBIXLm1vbi52MS5HZXRBbGVydFJlcXVlc3QaGC5tb24udjEuR2V0QWxlcnRSZXNwb25zZRJFCgpSZXBsYXlSdWxlEhkubW9uLnYxLlJlcGxheVJ1bGVSZXF1ZXN0GhoubW9uLnYxLlJlcGxheVJ1bGVSZXNwb25zZTABEk8KDlByZXZpZXdTaWxlbmNlEh0ubW9uLnYxLlByZXZpZXdTaWxlbmNlUmVxdWVzdBoeLm1vbi52MS5QcmV2aWV3U2lsZW5jZVJlc3BvbnNlEkkKDExpc3RTaWxlbmNlcxIbLm1vbi52MS5MaXN0U2lsZW5jZXNSZXF1ZXN0GhwubW9uLnYxLkxpc3RTaWxlbmNlc1Jlc3BvbnNlEkwKDUNyZWF0ZVNpbGVuY2USHC5tb24udjEuQ3JlYXRlU2lsZW5jZVJlcXVlc3QaHS5tb24udjEuQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEkMKCkVuZFNpbGVuY2USGS5tb24udjEuRW5kU2lsZW5jZVJlcXVlc3QaGi5tb24udjEuRW5kU2lsZW5jZVJlc3BvbnNlEkMKCkFwcGx5UnVsZXMSGS5tb24udjEuQXBwbHlSdWxlc1JlcXVlc3QaGi5tb24udjEuQXBwbHlSdWxlc1Jlc3BvbnNlEkYKC1JlbW92ZVJ1bGVzEhoubW9uLnYxLlJlbW92ZVJ1bGVzUmVxdWVzdBobLm1vbi52MS5SZW1vdmVSdWxlc1Jlc3BvbnNlEk8KDkxpc3REZWxpdmVyaWVzEh0ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBoeLm1vbi52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlEmEKFFNlbmRUZXN0Tm90aWZpY2F0aW9uEiMubW9uLnYxLlNlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBokLm1vbi52MS5TZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSLfAwoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgSEwoLZmluZ2VycHJpbnQYCiABKAkSDwoHaG9zdF9pZBgLIAEoCRIRCglpbmhpYml0ZWQYDCABKAgSNQoPYWNrbm93bGVkZ2VtZW50GA0gASgLMhwubW9uLnYxLkFsZXJ0QWNrbm93bGVkZ2VtZW50Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrADCglBbGVydFJ1bGUSHgoEa2luZBgBIAEoDjIQLm1vbi52MS5SdWxlS2luZBIMCgRuYW1lGAIgASgJEg0KBXF1ZXJ5GAMgASgJEg4KBmZvcl9tcxgEIAEoAxIaChJrZWVwX2ZpcmluZ19mb3JfbXMYBSABKAMSLQoGbGFiZWxzGAYgAygLMh0ubW9uLnYxLkFsZXJ0UnVsZS5MYWJlbHNFbnRyeRI3Cgthbm5vdGF0aW9ucxgHIAMoCzIiLm1vbi52MS5BbGVydFJ1bGUuQW5ub3RhdGlvbnNFbnRyeRIOCgZoZWFsdGgYCCABKAkSEgoKbGFzdF9lcnJvchgJIAEoCRIXCg9ldmFsdWF0ZWRfYXRfbXMYCiABKAMSEwoLZHVyYXRpb25fbXMYCyABKAESHQoGYWxlcnRzGAwgAygLMg0ubW9uLnYxLkFsZXJ0Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoABCglSdWxlR3JvdXASDAoEbmFtZRgBIAEoCRIMCgRmaWxlGAIgASgJEhMKC2ludGVydmFsX21zGAMgASgDEg0KBWxpbWl0GAQgASgNEiAKBXJ1bGVzGAUgAygLMhEubW9uLnYxLkFsZXJ0UnVsZRIRCglicm9rZXJfaWQYBiABKAkiFwoVTGlzdFJ1bGVHcm91cHNSZXF1ZXN0ImkKFkxpc3RSdWxlR3JvdXBzUmVzcG9uc2USIQoGZ3JvdXBzGAEgAygLMhEubW9uLnYxLlJ1bGVHcm91cBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEAoIcHJvYmxlbXMYAyADKAkiPAoOU2lsZW5jZU1hdGNoZXISDQoFbGFiZWwYASABKAkSDAoEdHlwZRgCIAEoCRINCgV2YWx1ZRgDIAEoCSKOAQoHU2lsZW5jZRIKCgJpZBgBIAEoCRIoCghtYXRjaGVycxgCIAMoCzIWLm1vbi52MS5TaWxlbmNlTWF0Y2hlchIUCgxzdGFydHNfYXRfbXMYAyABKAMSEgoKZW5kc19hdF9tcxgEIAEoAxISCgpjcmVhdGVkX2J5GAUgASgJEg8KB2NvbW1lbnQYBiABKAkiFQoTTGlzdFNpbGVuY2VzUmVxdWVzdCJLChRMaXN0U2lsZW5jZXNSZXNwb25zZRIhCghzaWxlbmNlcxgBIAMoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIjgKFENyZWF0ZVNpbGVuY2VSZXF1ZXN0EiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZSJLChVDcmVhdGVTaWxlbmNlUmVzcG9uc2USIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIh8KEUVuZFNpbGVuY2VSZXF1ZXN0EgoKAmlkGAEgASgJIkgKEkVuZFNpbGVuY2VSZXNwb25zZRIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiLwoRQXBwbHlSdWxlc1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgR0ZXh0GAIgASgJIhQKEkFwcGx5UnVsZXNSZXNwb25zZSIiChJSZW1vdmVSdWxlc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSIVChNSZW1vdmVSdWxlc1Jlc3BvbnNlItQBCghEZWxpdmVyeRINCgVhdF9tcxgBIAEoAxIQCghyZWNlaXZlchgCIAEoCRIPCgdzdW1tYXJ5GAMgASgJEhEKCWRlbGl2ZXJlZBgEIAEoCBIOCgZhbnN3ZXIYBSABKAkSEQoJYnJva2VyX2lkGAYgASgJEg8KB3BhcnRpYWwYByABKAgSDAoEdGVzdBgIIAEoCBITCgthbGVydF9uYW1lcxgJIAMoCRIUCgxmaXJpbmdfY291bnQYCiABKA0SFgoOcmVzb2x2ZWRfY291bnQYCyABKA0izQEKFUxpc3REZWxpdmVyaWVzUmVxdWVzdBI5CgZsYWJlbHMYASADKAsyKS5tb24udjEuTGlzdERlbGl2ZXJpZXNSZXF1ZXN0LkxhYmVsc0VudHJ5EhAKCHJlY2VpdmVyGAIgASgJEhMKC2ZhaWxlZF9vbmx5GAMgASgIEg0KBWxpbWl0GAQgASgNEhQKDGV4YWN0X2xhYmVscxgFIAEoCBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIm0KFkxpc3REZWxpdmVyaWVzUmVzcG9uc2USJAoKZGVsaXZlcmllcxgBIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEQoJcmVjZWl2ZXJzGAMgAygJIi8KG1NlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBIQCghyZWNlaXZlchgBIAEoCSJEChxTZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkibgoLQWxlcnRQZXJpb2QSFAoMYWN0aXZlX2F0X21zGAEgASgDEhMKC2ZpcmVkX2F0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAxIMCgRvcGVuGAQgASgIEhYKDm5vdGlmaWVkX2F0X21zGAUgASgDIrsBCgxBbGVydEhpc3RvcnkSEwoLZmluZ2VycHJpbnQYASABKAkSMAoGbGFiZWxzGAIgAygLMiAubW9uLnYxLkFsZXJ0SGlzdG9yeS5MYWJlbHNFbnRyeRIPCgdob3N0X2lkGAMgASgJEiQKB3BlcmlvZHMYBCADKAsyEy5tb24udjEuQWxlcnRQZXJpb2QaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJMChdMaXN0QWxlcnRIaXN0b3J5UmVxdWVzdBIQCghzdGFydF9tcxgBIAEoAxIOCgZlbmRfbXMYAiABKAMSDwoHaG9zdF9pZBgDIAEoCSJqChhMaXN0QWxlcnRIaXN0b3J5UmVzcG9uc2USJAoGYWxlcnRzGAEgAygLMhQubW9uLnYxLkFsZXJ0SGlzdG9yeRIXCg9vbWl0dGVkX3BlcmlvZHMYAiABKA0SDwoHbWlzc2luZxgDIAMoCSI1Cg9HZXRBbGVydFJlcXVlc3QSEwoLZmluZ2VycHJpbnQYASABKAkSDQoFYXRfbXMYAiABKAMiTwoOQWxlcnRUaHJlc2hvbGQSEAoIb3BlcmF0b3IYASABKAkSEgoFdmFsdWUYAiABKAFIAIgBARINCgVxdWVyeRgDIAEoCUIICgZfdmFsdWUi7wEKEEdldEFsZXJ0UmVzcG9uc2USHAoFYWxlcnQYASABKAsyDS5tb24udjEuQWxlcnQSIAoFZ3JvdXAYAiABKAsyES5tb24udjEuUnVsZUdyb3VwEiQKB3BlcmlvZHMYAyADKAsyEy5tb24udjEuQWxlcnRQZXJpb2QSFQoNd2F0Y2hlZF9xdWVyeRgEIAEoCRIqCgp0aHJlc2hvbGRzGAUgAygLMhYubW9uLnYxLkFsZXJ0VGhyZXNob2xkEiEKCHNpbGVuY2VzGAYgAygLMg8ubW9uLnYxLlNpbGVuY2USDwoHbWlzc2luZxgHIAMoCSJWChFSZXBsYXlSdWxlUmVxdWVzdBIfCgRydWxlGAEgASgLMhEubW9uLnYxLkFsZXJ0UnVsZRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMijgEKElJlcGxheVJ1bGVSZXNwb25zZRINCgVhdF9tcxgBIAEoAxIPCgdzdGVwX21zGAIgASgDEgwKBGRvbmUYAyABKAgSJAoGYWxlcnRzGAQgAygLMhQubW9uLnYxLkFsZXJ0SGlzdG9yeRITCgtzdG9wX3JlYXNvbhgFIAEoCRIPCgdtaXNzaW5nGAYgAygJIkEKFVByZXZpZXdTaWxlbmNlUmVxdWVzdBIoCghtYXRjaGVycxgBIAMoCzIWLm1vbi52MS5TaWxlbmNlTWF0Y2hlciJiChZQcmV2aWV3U2lsZW5jZVJlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBINCgVjb3VudBgCIAEoDRIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAyADKAkiUgoUQWxlcnRBY2tub3dsZWRnZW1lbnQSEgoKY3JlYXRlZF9ieRgBIAEoCRIVCg1jcmVhdGVkX2F0X21zGAIgASgDEg8KB2NvbW1lbnQYAyABKAkifgoYQWNrbm93bGVkZ2VBbGVydHNSZXF1ZXN0EhMKC2ZpbmdlcnByaW50GAEgASgJEigKCG1hdGNoZXJzGAIgAygLMhYubW9uLnYxLlNpbGVuY2VNYXRjaGVyEhIKCmNyZWF0ZWRfYnkYAyABKAkSDwoHY29tbWVudBgEIAEoCSJoChlBY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEAoIcHJvYmxlbXMYAyADKAkiWwoaVW5hY2tub3dsZWRnZUFsZXJ0c1JlcXVlc3QSEwoLZmluZ2VycHJpbnQYASABKAkSKAoIbWF0Y2hlcnMYAiADKAsyFi5tb24udjEuU2lsZW5jZU1hdGNoZXIiWAobVW5hY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkijAEKE0V4cGxhaW5Sb3V0ZVJlcXVlc3QSNwoGbGFiZWxzGAEgAygLMicubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlcXVlc3QuTGFiZWxzRW50cnkSDQoFYXRfbXMYAiABKAMaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJXCglSb3V0ZVN0ZXASDAoEcGF0aBgBIAEoCRIQCghtYXRjaGVycxgCIAMoCRIXCg9mYWlsZWRfbWF0Y2hlcnMYAyADKAkSEQoJY29udGludWVzGAQgASgIIjcKEFJvdXRlSW50ZWdyYXRpb24SDAoEbmFtZRgBIAEoCRIVCg1zZW5kX3Jlc29sdmVkGAIgASgIIvYCCgxNYXRjaGVkUm91dGUSDAoEcGF0aBgBIAEoCRIQCghyZWNlaXZlchgCIAEoCRIuCgxpbnRlZ3JhdGlvbnMYAyADKAsyGC5tb24udjEuUm91dGVJbnRlZ3JhdGlvbhIQCghncm91cF9ieRgEIAMoCRI7Cgxncm91cF9sYWJlbHMYBSADKAsyJS5tb24udjEuTWF0Y2hlZFJvdXRlLkdyb3VwTGFiZWxzRW50cnkSFQoNZ3JvdXBfd2FpdF9tcxgGIAEoARIZChFncm91cF9pbnRlcnZhbF9tcxgHIAEoARIaChJyZXBlYXRfaW50ZXJ2YWxfbXMYCCABKAESFgoObXV0ZV9pbnRlcnZhbHMYCSADKAkSGAoQYWN0aXZlX2ludGVydmFscxgKIAMoCRITCgttdXRlX3JlYXNvbhgLIAEoCRoyChBHcm91cExhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi0QEKD1JvdXRlSW5oaWJpdGlvbhIMCgRydWxlGAEgASgJEhcKD3NvdXJjZV9tYXRjaGVycxgCIAMoCRINCgVlcXVhbBgDIAMoCRIRCglpbmhpYml0ZWQYBCABKAgSQAoNc291cmNlX2xhYmVscxgFIAMoCzIpLm1vbi52MS5Sb3V0ZUluaGliaXRpb24uU291cmNlTGFiZWxzRW50cnkaMwoRU291cmNlTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLPAgoURXhwbGFpblJvdXRlUmVzcG9uc2USOAoGbGFiZWxzGAEgAygLMigubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlc3BvbnNlLkxhYmVsc0VudHJ5EiAKBXN0ZXBzGAIgAygLMhEubW9uLnYxLlJvdXRlU3RlcBIkCgZyb3V0ZXMYAyADKAsyFC5tb24udjEuTWF0Y2hlZFJvdXRlEiwKC2luaGliaXRpb25zGAQgAygLMhcubW9uLnYxLlJvdXRlSW5oaWJpdGlvbhITCgtzaWxlbmNlX2lkcxgFIAMoCRIVCg1hbGVydG1hbmFnZXJzGAYgAygJEhoKEm1pc3NpbmdfYnJva2VyX2lkcxgHIAMoCRIQCghwcm9ibGVtcxgIIAMoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBKnQKCkFsZXJ0U3RhdGUSGwoXQUxFUlRfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNBTEVSVF9TVEFURV9QRU5ESU5HEAESFgoSQUxFUlRfU1RBVEVfRklSSU5HEAISGAoUQUxFUlRfU1RBVEVfUkVTT0xWRUQQAypWCghSdWxlS2luZBIZChVSVUxFX0tJTkRfVU5TUEVDSUZJRUQQABIWChJSVUxFX0tJTkRfQUxFUlRJTkcQARIXChNSVUxFX0tJTkRfUkVDT1JESU5HEAIysQkKDEFsZXJ0U2VydmljZRJPCg5MaXN0UnVsZUdyb3VwcxIdLm1vbi52MS5MaXN0UnVsZUdyb3Vwc1JlcXVlc3QaHi5tb24udjEuTGlzdFJ1bGVHcm91cHNSZXNwb25zZRJVChBMaXN0QWxlcnRIaXN0b3J5Eh8ubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXF1ZXN0GiAubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXNwb25zZRI9CghHZXRBbGVydBIXLm1vbi52MS5HZXRBbGVydFJlcXVlc3QaGC5tb24udjEuR2V0QWxlcnRSZXNwb25zZRJFCgpSZXBsYXlSdWxlEhkubW9uLnYxLlJlcGxheVJ1bGVSZXF1ZXN0GhoubW9uLnYxLlJlcGxheVJ1bGVSZXNwb25zZTABEk8KDlByZXZpZXdTaWxlbmNlEh0ubW9uLnYxLlByZXZpZXdTaWxlbmNlUmVxdWVzdBoeLm1vbi52MS5QcmV2aWV3U2lsZW5jZVJlc3BvbnNlEkkKDExpc3RTaWxlbmNlcxIbLm1vbi52MS5MaXN0U2lsZW5jZXNSZXF1ZXN0GhwubW9uLnYxLkxpc3RTaWxlbmNlc1Jlc3BvbnNlEkwKDUNyZWF0ZVNpbGVuY2USHC5tb24udjEuQ3JlYXRlU2lsZW5jZVJlcXVlc3QaHS5tb24udjEuQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEkMKCkVuZFNpbGVuY2USGS5tb24udjEuRW5kU2lsZW5jZVJlcXVlc3QaGi5tb24udjEuRW5kU2lsZW5jZVJlc3BvbnNlEkMKCkFwcGx5UnVsZXMSGS5tb24udjEuQXBwbHlSdWxlc1JlcXVlc3QaGi5tb24udjEuQXBwbHlSdWxlc1Jlc3BvbnNlEkYKC1JlbW92ZVJ1bGVzEhoubW9uLnYxLlJlbW92ZVJ1bGVzUmVxdWVzdBobLm1vbi52MS5SZW1vdmVSdWxlc1Jlc3BvbnNlEk8KDkxpc3REZWxpdmVyaWVzEh0ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBoeLm1vbi52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlEmEKFFNlbmRUZXN0Tm90aWZpY2F0aW9uEiMubW9uLnYxLlNlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBokLm1vbi52MS5TZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEkkKDEV4cGxhaW5Sb3V0ZRIbLm1vbi52MS5FeHBsYWluUm91dGVSZXF1ZXN0GhwubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlc3BvbnNlElgKEUFja25vd2xlZGdlQWxlcnRzEiAubW9uLnYxLkFja25vd2xlZGdlQWxlcnRzUmVxdWVzdBohLm1vbi52MS5BY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEl4KE1VuYWNrbm93bGVkZ2VBbGVydHMSIi5tb24udjEuVW5hY2tub3dsZWRnZUFsZXJ0c1JlcXVlc3QaIy5tb24udjEuVW5hY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlYgZwcm90bzM");
 
 /**
  * An alert.
@@ -94,6 +94,20 @@ export type Alert = Message<"mon.v1.Alert"> & {
    * @generated from field: string host_id = 11;
    */
   hostId: string;
+
+  /**
+   * Whether another firing alert holds its notifications back, by an inhibition rule.
+   *
+   * @generated from field: bool inhibited = 12;
+   */
+  inhibited: boolean;
+
+  /**
+   * Absent unless the alert is firing and acknowledged.
+   *
+   * @generated from field: mon.v1.AlertAcknowledgement acknowledgement = 13;
+   */
+  acknowledgement?: AlertAcknowledgement | undefined;
 };
 
 /**
@@ -1271,6 +1285,482 @@ export const PreviewSilenceResponseSchema: GenMessage<PreviewSilenceResponse> = 
   messageDesc(file_mon_v1_alert, 32);
 
 /**
+ * Says that a person is handling an alert.
+ *
+ * @generated from message mon.v1.AlertAcknowledgement
+ */
+export type AlertAcknowledgement = Message<"mon.v1.AlertAcknowledgement"> & {
+  /**
+   * Who acknowledged the alert.
+   *
+   * @generated from field: string created_by = 1;
+   */
+  createdBy: string;
+
+  /**
+   * When, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 created_at_ms = 2;
+   */
+  createdAtMs: bigint;
+
+  /**
+   * A note for others.
+   *
+   * @generated from field: string comment = 3;
+   */
+  comment: string;
+};
+
+/**
+ * Describes the message mon.v1.AlertAcknowledgement.
+ * Use `create(AlertAcknowledgementSchema)` to create a new message.
+ */
+export const AlertAcknowledgementSchema: GenMessage<AlertAcknowledgement> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 33);
+
+/**
+ * A request to acknowledge firing alerts. It needs a fingerprint or matchers.
+ *
+ * @generated from message mon.v1.AcknowledgeAlertsRequest
+ */
+export type AcknowledgeAlertsRequest = Message<"mon.v1.AcknowledgeAlertsRequest"> & {
+  /**
+   * Only the alert with this fingerprint.
+   *
+   * @generated from field: string fingerprint = 1;
+   */
+  fingerprint: string;
+
+  /**
+   * Only alerts that satisfy all of these.
+   *
+   * @generated from field: repeated mon.v1.SilenceMatcher matchers = 2;
+   */
+  matchers: SilenceMatcher[];
+
+  /**
+   * Who acknowledges them; empty for the name of the caller's token or certificate.
+   *
+   * @generated from field: string created_by = 3;
+   */
+  createdBy: string;
+
+  /**
+   * A note for others.
+   *
+   * @generated from field: string comment = 4;
+   */
+  comment: string;
+};
+
+/**
+ * Describes the message mon.v1.AcknowledgeAlertsRequest.
+ * Use `create(AcknowledgeAlertsRequestSchema)` to create a new message.
+ */
+export const AcknowledgeAlertsRequestSchema: GenMessage<AcknowledgeAlertsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 34);
+
+/**
+ * The acknowledged alerts.
+ *
+ * @generated from message mon.v1.AcknowledgeAlertsResponse
+ */
+export type AcknowledgeAlertsResponse = Message<"mon.v1.AcknowledgeAlertsResponse"> & {
+  /**
+   * The alerts, with their acknowledgements.
+   *
+   * @generated from field: repeated mon.v1.Alert alerts = 1;
+   */
+  alerts: Alert[];
+
+  /**
+   * Brokers that did not answer; their alerts are unchanged.
+   *
+   * @generated from field: repeated string missing_broker_ids = 2;
+   */
+  missingBrokerIds: string[];
+
+  /**
+   * Where the acknowledgement has no effect, for people.
+   *
+   * @generated from field: repeated string problems = 3;
+   */
+  problems: string[];
+};
+
+/**
+ * Describes the message mon.v1.AcknowledgeAlertsResponse.
+ * Use `create(AcknowledgeAlertsResponseSchema)` to create a new message.
+ */
+export const AcknowledgeAlertsResponseSchema: GenMessage<AcknowledgeAlertsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 35);
+
+/**
+ * A request to remove acknowledgements. It needs a fingerprint or matchers.
+ *
+ * @generated from message mon.v1.UnacknowledgeAlertsRequest
+ */
+export type UnacknowledgeAlertsRequest = Message<"mon.v1.UnacknowledgeAlertsRequest"> & {
+  /**
+   * Only the alert with this fingerprint.
+   *
+   * @generated from field: string fingerprint = 1;
+   */
+  fingerprint: string;
+
+  /**
+   * Only alerts that satisfy all of these.
+   *
+   * @generated from field: repeated mon.v1.SilenceMatcher matchers = 2;
+   */
+  matchers: SilenceMatcher[];
+};
+
+/**
+ * Describes the message mon.v1.UnacknowledgeAlertsRequest.
+ * Use `create(UnacknowledgeAlertsRequestSchema)` to create a new message.
+ */
+export const UnacknowledgeAlertsRequestSchema: GenMessage<UnacknowledgeAlertsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 36);
+
+/**
+ * The alerts whose notifications are repeated again.
+ *
+ * @generated from message mon.v1.UnacknowledgeAlertsResponse
+ */
+export type UnacknowledgeAlertsResponse = Message<"mon.v1.UnacknowledgeAlertsResponse"> & {
+  /**
+   * The alerts.
+   *
+   * @generated from field: repeated mon.v1.Alert alerts = 1;
+   */
+  alerts: Alert[];
+
+  /**
+   * Brokers that did not answer; their alerts are unchanged.
+   *
+   * @generated from field: repeated string missing_broker_ids = 2;
+   */
+  missingBrokerIds: string[];
+};
+
+/**
+ * Describes the message mon.v1.UnacknowledgeAlertsResponse.
+ * Use `create(UnacknowledgeAlertsResponseSchema)` to create a new message.
+ */
+export const UnacknowledgeAlertsResponseSchema: GenMessage<UnacknowledgeAlertsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 37);
+
+/**
+ * A request to route an alert without sending anything.
+ *
+ * @generated from message mon.v1.ExplainRouteRequest
+ */
+export type ExplainRouteRequest = Message<"mon.v1.ExplainRouteRequest"> & {
+  /**
+   * The alert's labels. No such alert needs to exist.
+   *
+   * @generated from field: map<string, string> labels = 1;
+   */
+  labels: { [key: string]: string };
+
+  /**
+   * The time for time intervals and silences, in milliseconds since the Unix epoch; 0 for now.
+   *
+   * @generated from field: int64 at_ms = 2;
+   */
+  atMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.ExplainRouteRequest.
+ * Use `create(ExplainRouteRequestSchema)` to create a new message.
+ */
+export const ExplainRouteRequestSchema: GenMessage<ExplainRouteRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 38);
+
+/**
+ * A route of `alertmanager.yml` that an alert was tested against.
+ *
+ * @generated from message mon.v1.RouteStep
+ */
+export type RouteStep = Message<"mon.v1.RouteStep"> & {
+  /**
+   * Its place in the file, such as "route.routes[1]".
+   *
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * Its matchers, such as `severity="critical"`.
+   *
+   * @generated from field: repeated string matchers = 2;
+   */
+  matchers: string[];
+
+  /**
+   * Those that the alert does not satisfy; empty if the route matches.
+   *
+   * @generated from field: repeated string failed_matchers = 3;
+   */
+  failedMatchers: string[];
+
+  /**
+   * Whether the following routes are also tested after a match.
+   *
+   * @generated from field: bool continues = 4;
+   */
+  continues: boolean;
+};
+
+/**
+ * Describes the message mon.v1.RouteStep.
+ * Use `create(RouteStepSchema)` to create a new message.
+ */
+export const RouteStepSchema: GenMessage<RouteStep> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 39);
+
+/**
+ * One destination of a receiver.
+ *
+ * @generated from message mon.v1.RouteIntegration
+ */
+export type RouteIntegration = Message<"mon.v1.RouteIntegration"> & {
+  /**
+   * Its name, as in `Delivery.receiver`.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Whether it is also notified when the alert resolves.
+   *
+   * @generated from field: bool send_resolved = 2;
+   */
+  sendResolved: boolean;
+};
+
+/**
+ * Describes the message mon.v1.RouteIntegration.
+ * Use `create(RouteIntegrationSchema)` to create a new message.
+ */
+export const RouteIntegrationSchema: GenMessage<RouteIntegration> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 40);
+
+/**
+ * A route that notifies about an alert. Its durations are whole numbers.
+ *
+ * @generated from message mon.v1.MatchedRoute
+ */
+export type MatchedRoute = Message<"mon.v1.MatchedRoute"> & {
+  /**
+   * As in `RouteStep`, or "alerts.*" for the default route.
+   *
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * The name of its receiver.
+   *
+   * @generated from field: string receiver = 2;
+   */
+  receiver: string;
+
+  /**
+   * The receiver's destinations; empty for a receiver that discards alerts.
+   *
+   * @generated from field: repeated mon.v1.RouteIntegration integrations = 3;
+   */
+  integrations: RouteIntegration[];
+
+  /**
+   * The labels by which it groups alerts; "..." stands for all.
+   *
+   * @generated from field: repeated string group_by = 4;
+   */
+  groupBy: string[];
+
+  /**
+   * The labels of the alert's group.
+   *
+   * @generated from field: map<string, string> group_labels = 5;
+   */
+  groupLabels: { [key: string]: string };
+
+  /**
+   * The wait before a group's first notification, in milliseconds.
+   *
+   * @generated from field: double group_wait_ms = 6;
+   */
+  groupWaitMs: number;
+
+  /**
+   * The time between notifications about changes, in milliseconds.
+   *
+   * @generated from field: double group_interval_ms = 7;
+   */
+  groupIntervalMs: number;
+
+  /**
+   * The time between repeated notifications, in milliseconds.
+   *
+   * @generated from field: double repeat_interval_ms = 8;
+   */
+  repeatIntervalMs: number;
+
+  /**
+   * The time intervals in which it sends nothing.
+   *
+   * @generated from field: repeated string mute_intervals = 9;
+   */
+  muteIntervals: string[];
+
+  /**
+   * The time intervals outside which it sends nothing; empty for no restriction.
+   *
+   * @generated from field: repeated string active_intervals = 10;
+   */
+  activeIntervals: string[];
+
+  /**
+   * Why it sends nothing at the requested time, for people; empty if it does send.
+   *
+   * @generated from field: string mute_reason = 11;
+   */
+  muteReason: string;
+};
+
+/**
+ * Describes the message mon.v1.MatchedRoute.
+ * Use `create(MatchedRouteSchema)` to create a new message.
+ */
+export const MatchedRouteSchema: GenMessage<MatchedRoute> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 41);
+
+/**
+ * An inhibition rule whose target matches an alert.
+ *
+ * @generated from message mon.v1.RouteInhibition
+ */
+export type RouteInhibition = Message<"mon.v1.RouteInhibition"> & {
+  /**
+   * Its name, or its place in the file.
+   *
+   * @generated from field: string rule = 1;
+   */
+  rule: string;
+
+  /**
+   * The matchers of the alerts that inhibit.
+   *
+   * @generated from field: repeated string source_matchers = 2;
+   */
+  sourceMatchers: string[];
+
+  /**
+   * The labels that must be equal in both alerts.
+   *
+   * @generated from field: repeated string equal = 3;
+   */
+  equal: string[];
+
+  /**
+   * Whether such an alert is firing now.
+   *
+   * @generated from field: bool inhibited = 4;
+   */
+  inhibited: boolean;
+
+  /**
+   * The labels of one such alert.
+   *
+   * @generated from field: map<string, string> source_labels = 5;
+   */
+  sourceLabels: { [key: string]: string };
+};
+
+/**
+ * Describes the message mon.v1.RouteInhibition.
+ * Use `create(RouteInhibitionSchema)` to create a new message.
+ */
+export const RouteInhibitionSchema: GenMessage<RouteInhibition> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 42);
+
+/**
+ * Who would be notified, and why.
+ *
+ * @generated from message mon.v1.ExplainRouteResponse
+ */
+export type ExplainRouteResponse = Message<"mon.v1.ExplainRouteResponse"> & {
+  /**
+   * The labels with which the alert is sent, including external labels; empty if relabeling drops it.
+   *
+   * @generated from field: map<string, string> labels = 1;
+   */
+  labels: { [key: string]: string };
+
+  /**
+   * The routes that were tested, in order.
+   *
+   * @generated from field: repeated mon.v1.RouteStep steps = 2;
+   */
+  steps: RouteStep[];
+
+  /**
+   * The routes that notify.
+   *
+   * @generated from field: repeated mon.v1.MatchedRoute routes = 3;
+   */
+  routes: MatchedRoute[];
+
+  /**
+   * The inhibition rules that can apply.
+   *
+   * @generated from field: repeated mon.v1.RouteInhibition inhibitions = 4;
+   */
+  inhibitions: RouteInhibition[];
+
+  /**
+   * The silences that mute the alert.
+   *
+   * @generated from field: repeated string silence_ids = 5;
+   */
+  silenceIds: string[];
+
+  /**
+   * The Alertmanagers, which get the alert regardless of all this.
+   *
+   * @generated from field: repeated string alertmanagers = 6;
+   */
+  alertmanagers: string[];
+
+  /**
+   * Brokers that did not answer; their alerts may inhibit this one.
+   *
+   * @generated from field: repeated string missing_broker_ids = 7;
+   */
+  missingBrokerIds: string[];
+
+  /**
+   * Problems of `alertmanager.yml`, for people.
+   *
+   * @generated from field: repeated string problems = 8;
+   */
+  problems: string[];
+};
+
+/**
+ * Describes the message mon.v1.ExplainRouteResponse.
+ * Use `create(ExplainRouteResponseSchema)` to create a new message.
+ */
+export const ExplainRouteResponseSchema: GenMessage<ExplainRouteResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 43);
+
+/**
  * The state of an alert.
  *
  * @generated from enum mon.v1.AlertState
@@ -1487,6 +1977,37 @@ export const AlertService: GenService<{
     methodKind: "unary";
     input: typeof SendTestNotificationRequestSchema;
     output: typeof SendTestNotificationResponseSchema;
+  },
+  /**
+   * Who would be notified about an alert with the given labels, and why, by the configuration of the broker that is called.
+   *
+   * @generated from rpc mon.v1.AlertService.ExplainRoute
+   */
+  explainRoute: {
+    methodKind: "unary";
+    input: typeof ExplainRouteRequestSchema;
+    output: typeof ExplainRouteResponseSchema;
+  },
+  /**
+   * Stops the repeated notifications of firing alerts until they resolve. `NOT_FOUND` when no such alert is firing; `UNAVAILABLE`
+   * while a majority of the voters does not respond, or a broker is too old.
+   *
+   * @generated from rpc mon.v1.AlertService.AcknowledgeAlerts
+   */
+  acknowledgeAlerts: {
+    methodKind: "unary";
+    input: typeof AcknowledgeAlertsRequestSchema;
+    output: typeof AcknowledgeAlertsResponseSchema;
+  },
+  /**
+   * Removes the acknowledgements of firing alerts. It fails as `AcknowledgeAlerts` does.
+   *
+   * @generated from rpc mon.v1.AlertService.UnacknowledgeAlerts
+   */
+  unacknowledgeAlerts: {
+    methodKind: "unary";
+    input: typeof UnacknowledgeAlertsRequestSchema;
+    output: typeof UnacknowledgeAlertsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_alert, 0);

@@ -4,7 +4,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Delivery, RuleGroup } from "./alert_pb.ts";
+import type { Alert, Delivery, RuleGroup } from "./alert_pb.ts";
 import { file_mon_v1_alert } from "./alert_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert_peer.proto.
  */
 export const file_mon_v1_alert_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxItEBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIEhQKDGV4YWN0X2xhYmVscxgEIAEoCBo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iVgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkSDgoGYW5zd2VyGAQgASgJMl0KEEFsZXJ0UGVlclNlcnZpY2USSQoMR2V0T3duQWxlcnRzEhsubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QaHC5tb24udjEuR2V0T3duQWxlcnRzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_alert]);
+  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxItEBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIEhQKDGV4YWN0X2xhYmVscxgEIAEoCBo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iVgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkSDgoGYW5zd2VyGAQgASgJIlAKC0FsZXJ0Q3Vyc29yEhIKCnByb2Nlc3NfaWQYASABKAkSFwoPYWxlcnRzX3JldmlzaW9uGAIgASgEEhQKDGxvZ19yZXZpc2lvbhgDIAEoBCJJChFTeW5jQWxlcnRzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEiMKBmN1cnNvchgCIAEoCzITLm1vbi52MS5BbGVydEN1cnNvciJUCgtTaGFyZWRBbGVydBIcCgVhbGVydBgBIAEoCzINLm1vbi52MS5BbGVydBIPCgd1bnJlYWR5GAIgASgIEhYKDm5vdGlmaWVkX2F0X21zGAMgASgDIooBChROb3RpZmljYXRpb25Mb2dFbnRyeRIRCglhbGVydF9rZXkYASABKAkSDwoHY2hhbm5lbBgCIAEoCRINCgVzdGF0ZRgDIAEoCRIUCgxhY3RpdmVfYXRfbXMYBCABKAMSEgoKc2VudF9hdF9tcxgFIAEoAxIVCg13cml0dGVuX2F0X21zGAYgASgDIlAKEUFsZXJ0U2VuZGVyU3RhdHVzEhQKDGludGVncmF0aW9ucxgBIAMoCRIOCgZxdWV1ZWQYAiADKAkSFQoNY29uZmlnX2RpZ2VzdBgDIAEoCSK4AQoSU3luY0FsZXJ0c1Jlc3BvbnNlEiMKBmFsZXJ0cxgBIAMoCzITLm1vbi52MS5TaGFyZWRBbGVydBItCgdlbnRyaWVzGAIgAygLMhwubW9uLnYxLk5vdGlmaWNhdGlvbkxvZ0VudHJ5EiMKBmN1cnNvchgDIAEoCzITLm1vbi52MS5BbGVydEN1cnNvchIpCgZzdGF0dXMYBCABKAsyGS5tb24udjEuQWxlcnRTZW5kZXJTdGF0dXMypAEKEEFsZXJ0UGVlclNlcnZpY2USSQoMR2V0T3duQWxlcnRzEhsubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QaHC5tb24udjEuR2V0T3duQWxlcnRzUmVzcG9uc2USRQoKU3luY0FsZXJ0cxIZLm1vbi52MS5TeW5jQWxlcnRzUmVxdWVzdBoaLm1vbi52MS5TeW5jQWxlcnRzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_alert]);
 
 /**
  * A request for the receiver's groups.
@@ -134,6 +134,237 @@ export const DeliveryProblemSchema: GenMessage<DeliveryProblem> = /*@__PURE__*/
   messageDesc(file_mon_v1_alert_peer, 2);
 
 /**
+ * Identifies a state of a broker's alerts and of its notification log.
+ *
+ * @generated from message mon.v1.AlertCursor
+ */
+export type AlertCursor = Message<"mon.v1.AlertCursor"> & {
+  /**
+   * A random id of the broker's process. The revisions apply only within it.
+   *
+   * @generated from field: string process_id = 1;
+   */
+  processId: string;
+
+  /**
+   * The revision of its alerts.
+   *
+   * @generated from field: uint64 alerts_revision = 2;
+   */
+  alertsRevision: bigint;
+
+  /**
+   * The revision of its notification log.
+   *
+   * @generated from field: uint64 log_revision = 3;
+   */
+  logRevision: bigint;
+};
+
+/**
+ * Describes the message mon.v1.AlertCursor.
+ * Use `create(AlertCursorSchema)` to create a new message.
+ */
+export const AlertCursorSchema: GenMessage<AlertCursor> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 3);
+
+/**
+ * A request for changes.
+ *
+ * @generated from message mon.v1.SyncAlertsRequest
+ */
+export type SyncAlertsRequest = Message<"mon.v1.SyncAlertsRequest"> & {
+  /**
+   * The sender.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * The cursor of the last complete response; absent for everything.
+   *
+   * @generated from field: mon.v1.AlertCursor cursor = 2;
+   */
+  cursor?: AlertCursor | undefined;
+};
+
+/**
+ * Describes the message mon.v1.SyncAlertsRequest.
+ * Use `create(SyncAlertsRequestSchema)` to create a new message.
+ */
+export const SyncAlertsRequestSchema: GenMessage<SyncAlertsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 4);
+
+/**
+ * A firing or recently resolved alert of the broker that evaluates its rule.
+ *
+ * @generated from message mon.v1.SharedAlert
+ */
+export type SharedAlert = Message<"mon.v1.SharedAlert"> & {
+  /**
+   * The alert, without external labels.
+   *
+   * @generated from field: mon.v1.Alert alert = 1;
+   */
+  alert?: Alert | undefined;
+
+  /**
+   * Whether it must not cause a notification yet.
+   *
+   * @generated from field: bool unready = 2;
+   */
+  unready: boolean;
+
+  /**
+   * When all receivers had been notified that it fires, in milliseconds since the Unix epoch; 0 before.
+   *
+   * @generated from field: int64 notified_at_ms = 3;
+   */
+  notifiedAtMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.SharedAlert.
+ * Use `create(SharedAlertSchema)` to create a new message.
+ */
+export const SharedAlertSchema: GenMessage<SharedAlert> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 5);
+
+/**
+ * The last notification about one alert through one integration of one route.
+ *
+ * @generated from message mon.v1.NotificationLogEntry
+ */
+export type NotificationLogEntry = Message<"mon.v1.NotificationLogEntry"> & {
+  /**
+   * The sorted names and values of the alert's labels, as a JSON array.
+   *
+   * @generated from field: string alert_key = 1;
+   */
+  alertKey: string;
+
+  /**
+   * A hash of the route's key and the integration's name.
+   *
+   * @generated from field: string channel = 2;
+   */
+  channel: string;
+
+  /**
+   * "firing", "resolved", or "assumed" if only the alert's stored state says that it was notified.
+   *
+   * @generated from field: string state = 3;
+   */
+  state: string;
+
+  /**
+   * When the alert had become active, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 active_at_ms = 4;
+   */
+  activeAtMs: bigint;
+
+  /**
+   * The time from which the group's intervals count, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 sent_at_ms = 5;
+   */
+  sentAtMs: bigint;
+
+  /**
+   * Of two entries for the same alert and channel, the one with the higher value wins.
+   *
+   * @generated from field: int64 written_at_ms = 6;
+   */
+  writtenAtMs: bigint;
+};
+
+/**
+ * Describes the message mon.v1.NotificationLogEntry.
+ * Use `create(NotificationLogEntrySchema)` to create a new message.
+ */
+export const NotificationLogEntrySchema: GenMessage<NotificationLogEntry> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 6);
+
+/**
+ * What a broker can send.
+ *
+ * @generated from message mon.v1.AlertSenderStatus
+ */
+export type AlertSenderStatus = Message<"mon.v1.AlertSenderStatus"> & {
+  /**
+   * The names of its integrations; empty while it sends no notifications.
+   *
+   * @generated from field: repeated string integrations = 1;
+   */
+  integrations: string[];
+
+  /**
+   * The ids of the messages that it is sending, or that wait for a receiver that works.
+   *
+   * @generated from field: repeated string queued = 2;
+   */
+  queued: string[];
+
+  /**
+   * A hash of its `alertmanager.yml`, templates and external labels; empty while they are not loaded.
+   *
+   * @generated from field: string config_digest = 3;
+   */
+  configDigest: string;
+};
+
+/**
+ * Describes the message mon.v1.AlertSenderStatus.
+ * Use `create(AlertSenderStatusSchema)` to create a new message.
+ */
+export const AlertSenderStatusSchema: GenMessage<AlertSenderStatus> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 7);
+
+/**
+ * A part of the changes. The caller applies them when it has the last part, which has the cursor.
+ *
+ * @generated from message mon.v1.SyncAlertsResponse
+ */
+export type SyncAlertsResponse = Message<"mon.v1.SyncAlertsResponse"> & {
+  /**
+   * If the revision of the alerts has changed, the parts together have all alerts.
+   *
+   * @generated from field: repeated mon.v1.SharedAlert alerts = 1;
+   */
+  alerts: SharedAlert[];
+
+  /**
+   * Entries that were added to the log.
+   *
+   * @generated from field: repeated mon.v1.NotificationLogEntry entries = 2;
+   */
+  entries: NotificationLogEntry[];
+
+  /**
+   * The state after these changes.
+   *
+   * @generated from field: mon.v1.AlertCursor cursor = 3;
+   */
+  cursor?: AlertCursor | undefined;
+
+  /**
+   * Set together with the cursor.
+   *
+   * @generated from field: mon.v1.AlertSenderStatus status = 4;
+   */
+  status?: AlertSenderStatus | undefined;
+};
+
+/**
+ * Describes the message mon.v1.SyncAlertsResponse.
+ * Use `create(SyncAlertsResponseSchema)` to create a new message.
+ */
+export const SyncAlertsResponseSchema: GenMessage<SyncAlertsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 8);
+
+/**
  * What a broker tells the others of the rules that it evaluates.
  *
  * @generated from service mon.v1.AlertPeerService
@@ -148,6 +379,16 @@ export const AlertPeerService: GenService<{
     methodKind: "unary";
     input: typeof GetOwnAlertsRequestSchema;
     output: typeof GetOwnAlertsResponseSchema;
+  },
+  /**
+   * What has changed in the receiver's alerts and in its notification log. Each broker calls each other one every second.
+   *
+   * @generated from rpc mon.v1.AlertPeerService.SyncAlerts
+   */
+  syncAlerts: {
+    methodKind: "server_streaming";
+    input: typeof SyncAlertsRequestSchema;
+    output: typeof SyncAlertsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_alert_peer, 0);

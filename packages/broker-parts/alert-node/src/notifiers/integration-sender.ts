@@ -1,0 +1,182 @@
+import { type Alert, notificationText } from "@mon/alerts";
+import {
+  type GroupNotification,
+  type Integration,
+  RefusalError,
+  type SendMessage,
+} from "@mon/alerts/internal/receivers";
+import type { Dispatch, Dispatcher } from "@mon/alerts/internal/routing";
+import { type Clock, monotonicNow } from "@mon/base";
+import { RateLimiter } from "./rate-limiter.ts";
+import { type AlertSnapshot, type Delivery, deliveredAlert, type Receiver, reasonOf } from "./receiver.ts";
+
+/** The dependencies of an {@link IntegrationSender}. */
+export interface IntegrationSenderDeps {
+  readonly clock: Clock;
+  /** The number of brokers that share a receiver's rate limits. */
+  readonly senders: () => number;
+  readonly dispatcher: Pick<Dispatcher, "due">;
+}
+
+type Message = Pick<Dispatch, "id" | "notification">;
+
+/** A message that some of its recipients have rejected temporarily. */
+interface Deferred extends Message {
+  readonly send: SendMessage;
+  readonly dueAtMs: number;
+  readonly retries: number;
+}
+
+interface Attempt {
+  readonly delivery: Delivery;
+  /** Sends to the recipients that were rejected temporarily. */
+  readonly retry?: SendMessage | undefined;
+  readonly isRetryable?: boolean;
+}
+
+/** The delays before each retry of a {@link Deferred} message. They outlast the greylisting of mail servers. */
+const deferredWaitsMs = [60_000, 300_000, 900_000, 1_800_000];
+/** A test notification waits at most this long for a rate limit. If it would have to wait longer, it fails. */
+const testWaitMsMax = 3_000;
+/** Messages that have waited this long behind others are planned again, because another broker may have sent them meanwhile. */
+const plannedMsMax = 5_000;
+
+/** Sends the notifications of all routes to one integration, one at a time and within its rate limits. */
+export class IntegrationSender implements Receiver {
+  readonly #receiver: string;
+  readonly #deps: IntegrationSenderDeps;
+  readonly #limiter: RateLimiter;
+  /** Deferred messages by id. A newer message for the group replaces the deferred one. */
+  readonly #deferred = new Map<string, Deferred>();
+  #integration: Integration;
+  /** The ids of the messages that are due and not yet sent, in the order in which they became due. */
+  #queue = new Set<string>();
+  #waiting = 0;
+  #isFailing = false;
+
+  /** @param receiver - the name of the receiver that has the integration */
+  constructor(receiver: string, integration: Integration, deps: IntegrationSenderDeps) {
+    const { clock, senders } = deps;
+    this.#receiver = receiver;
+    this.#integration = integration;
+    this.#deps = deps;
+    this.#limiter = new RateLimiter(integration.rateLimits, { now: () => monotonicNow(clock), senders });
+  }
+
+  get waiting(): number {
+    return this.#waiting;
+  }
+
+  /** The ids of the messages that other brokers should leave to this one. There are none while its attempts fail. */
+  get queued(): readonly string[] {
+    return this.#isFailing ? [] : [...this.#queue];
+  }
+
+  /** Replaces the integration with one of the same name. */
+  configure(integration: Integration): void {
+    this.#integration = integration;
+    // Clear any pause, because the URL may now point to another bot.
+    this.#limiter.pause(0);
+  }
+
+  async notify(snapshot: AlertSnapshot): Promise<readonly Delivery[]> {
+    const { clock, dispatcher } = this.#deps;
+    const { signal } = snapshot;
+    const due = this.#inQueueOrder(dispatcher.due(this.#integration.name, snapshot));
+    const plannedAtMs = monotonicNow(clock);
+    this.#queue = new Set(due.map(({ id }) => id));
+    const deliveries: Delivery[] = [];
+    for (const dispatch of due) {
+      // Unsent notifications stay due, and are planned again with the alerts that are current then.
+      if (this.#limiter.waitMs > 0 || monotonicNow(clock) - plannedAtMs > plannedMsMax) break;
+      const {
+        delivery,
+        retry,
+        isRetryable = true,
+      } = await this.#attempt(this.#integration.send, dispatch, signal);
+      if (delivery.delivered) dispatch.delivered();
+      else dispatch.failed(isRetryable);
+      this.#isFailing = !delivery.delivered;
+      this.#queue.delete(dispatch.id);
+      this.#defer(dispatch, retry, 0);
+      deliveries.push(delivery);
+    }
+    this.#waiting = this.#limiter.waitMs > 0 ? this.#queue.size : 0;
+    return [...deliveries, ...(await this.#retryDeferred(snapshot))];
+  }
+
+  async sendTest(alert: Alert, signal: AbortSignal): Promise<Delivery> {
+    const { waitMs } = this.#limiter;
+    if (waitMs > 0 && waitMs <= testWaitMsMax)
+      await new Promise<void>((resolve) => this.#deps.clock.setTimeout(resolve, waitMs));
+    const notification: GroupNotification = {
+      receiver: this.#receiver,
+      groupKey: `{}:${alert.labels}`,
+      groupLabels: alert.labels,
+      status: "firing",
+      alerts: [alert],
+    };
+    const message = { id: "test", notification };
+    if (waitMs <= testWaitMsMax)
+      return (await this.#attempt(this.#integration.send, message, signal)).delivery;
+    const answer = `not sent because of the rate limit: try again in ${Math.ceil(waitMs / 1_000)} s`;
+    return { ...this.#deliveryOf(message), answer };
+  }
+
+  /** Puts the groups that have waited first, so that groups that change often cannot starve them. */
+  #inQueueOrder(due: readonly Dispatch[]): Dispatch[] {
+    const places = new Map([...this.#queue].map((id, place) => [id, place]));
+    const placeOf = ({ id }: Dispatch): number => places.get(id) ?? places.size;
+    return due.toSorted((a, b) => placeOf(a) - placeOf(b));
+  }
+
+  async #retryDeferred({ nowMs, signal }: AlertSnapshot): Promise<Delivery[]> {
+    const deliveries: Delivery[] = [];
+    for (const deferred of [...this.#deferred.values()]) {
+      const { send, dueAtMs, retries } = deferred;
+      if (nowMs < dueAtMs) continue;
+      const { delivery, retry } = await this.#attempt(send, deferred, signal);
+      this.#defer(deferred, delivery.delivered ? retry : send, retries + 1);
+      deliveries.push(delivery);
+    }
+    return deliveries;
+  }
+
+  #defer({ id, notification }: Message, send: SendMessage | undefined, retries: number): void {
+    const waitMs = deferredWaitsMs[retries];
+    if (send === undefined || waitMs === undefined) this.#deferred.delete(id);
+    else
+      this.#deferred.set(id, { id, notification, send, retries, dueAtMs: this.#deps.clock.now() + waitMs });
+  }
+
+  async #attempt(send: SendMessage, message: Message, signal: AbortSignal): Promise<Attempt> {
+    const failed = this.#deliveryOf(message);
+    try {
+      const {
+        answer,
+        partial = false,
+        retry,
+      } = await this.#limiter.count(() => send(message.notification, signal));
+      return { delivery: { ...failed, delivered: true, partial, answer }, retry };
+    } catch (error) {
+      const { pauseMs = 0, isRetryable = true } = error instanceof RefusalError ? error : {};
+      if (pauseMs > 0) this.#limiter.pause(pauseMs);
+      return { delivery: { ...failed, answer: reasonOf(error) }, isRetryable };
+    }
+  }
+
+  /** Describes an attempt that has no response yet. */
+  #deliveryOf({ id, notification }: Message): Delivery {
+    return {
+      atMs: this.#deps.clock.now(),
+      receiver: this.#integration.name,
+      summary: notificationText(notification).title,
+      delivered: false,
+      partial: false,
+      answer: "",
+      alerts: notification.alerts.map(deliveredAlert),
+      groupKey: id,
+      test: false,
+    };
+  }
+}

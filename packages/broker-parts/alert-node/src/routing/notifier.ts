@@ -1,0 +1,168 @@
+import { hash } from "node:crypto";
+import { MergedAlerts, standbyMsOf } from "@mon/alerts/internal/routing";
+import type { Clock } from "@mon/base";
+import { defaultFailureDetectorOptions } from "@mon/cluster";
+import type { AlertsConfig } from "@mon/config";
+import type { Logger } from "@mon/runtime";
+import type { AlertCluster } from "../alert-cluster.ts";
+import type { AlertSnapshot } from "../notifiers/receiver.ts";
+import { Receivers } from "../notifiers/receivers.ts";
+import { externalLabelsOf } from "../outgoing-labels.ts";
+import { AlertExchange } from "./alert-exchange.ts";
+import { NotificationFile } from "./notification-file.ts";
+import { RoutingFile } from "./routing-file.ts";
+
+/** The dependencies of a {@link Notifier}. */
+export interface NotifierDeps {
+  readonly nodeId: string;
+  readonly cluster: AlertCluster | undefined;
+  readonly notificationsFile: string | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** How long an alert normally takes from its evaluation to the other brokers. */
+const exchangeDelayMs = 3_000;
+/** The limit on how long an alert that no broker reports still inhibits others. */
+const holdMsMax = 300_000;
+const queuedMax = 10_000;
+
+/** Connects a broker's receivers with their configuration file, and with the alerts and notifications of the other brokers. */
+export class Notifier {
+  readonly receivers: Receivers;
+  readonly exchange: AlertExchange;
+  readonly #deps: NotifierDeps;
+  readonly #routingFile: RoutingFile;
+  readonly #notificationFile: NotificationFile | undefined;
+  readonly #merged = new MergedAlerts();
+  #config: AlertsConfig;
+  #opening: Promise<void> | undefined;
+  #state: "opening" | "open" | "sending" | "stopped" = "opening";
+  #changed: () => void = () => {};
+
+  constructor(config: AlertsConfig, deps: NotifierDeps) {
+    const { cluster, notificationsFile, clock, logger } = deps;
+    this.#deps = deps;
+    this.#config = config;
+    const senders = (): number =>
+      [...(cluster?.state.members.values() ?? [])].filter(({ state }) => state === "active").length;
+    this.receivers = new Receivers(config, { ...deps, senders });
+    const log = this.receivers.notifications;
+    if (notificationsFile !== undefined)
+      this.#notificationFile = new NotificationFile(notificationsFile, log, logger);
+    this.#routingFile = new RoutingFile({
+      clock,
+      logger,
+      config: () => this.#config,
+      changed: () => this.#apply(),
+    });
+    this.exchange = new AlertExchange({
+      ...deps,
+      log,
+      status: () => ({
+        integrations: this.#isSending
+          ? this.receivers.routing.integrations.map(({ integration }) => integration.name)
+          : [],
+        queued: this.receivers.queued.slice(0, queuedMax),
+        configDigest: this.#state === "opening" ? "" : this.#digest,
+      }),
+      changed: () => this.#changed(),
+      now: () => clock.now(),
+    });
+  }
+
+  /** Human-readable problems with `alertmanager.yml`. */
+  get problems(): readonly string[] {
+    const { errors, loaded } = this.#routingFile;
+    const ids = this.exchange.peers
+      .filter(({ configDigest }) => configDigest !== "" && configDigest !== this.#digest)
+      .map(({ nodeId }) => nodeId)
+      .sort();
+    const difference =
+      `the Alertmanager file, its templates or the external labels on ${ids.join(", ")} differ from those on ${this.#deps.nodeId}, ` +
+      "so notifications may be late or duplicated";
+    return [...errors, ...(ids.length > 0 ? [difference] : []), ...(loaded?.warnings ?? [])];
+  }
+
+  /** Sets the function that is called when notifications may have become due. */
+  onChanged(listener: () => void): void {
+    this.#changed = listener;
+  }
+
+  /** Reads the files, once however often it is called. It never rejects. */
+  open(): Promise<void> {
+    this.#opening ??= this.#open();
+    return this.#opening;
+  }
+
+  /** Begins to take a share of the cluster's notifications. Call it after {@link open}. */
+  start(): void {
+    this.#state = "sending";
+    this.exchange.start();
+  }
+
+  configure(config: AlertsConfig): void {
+    this.#config = config;
+    this.#apply();
+    this.#routingFile.poll();
+  }
+
+  /** Reads `alertmanager.yml` now, and returns why it was rejected, if it was. */
+  async reload(): Promise<string[]> {
+    await this.#routingFile.read();
+    return this.#routingFile.errors;
+  }
+
+  /** Offers this broker's alerts to the others, and starts to send the notifications that are due here. */
+  notify(own: Omit<AlertSnapshot, "signal" | "standbyMs">): void {
+    const { nodeId, cluster } = this.#deps;
+    this.exchange.publish(own.alerts);
+    if (!this.#isSending) return;
+    if (cluster === undefined) {
+      this.receivers.notify(own);
+      return;
+    }
+    const { peers } = this.exchange;
+    // The hold covers a failover: the dead broker is detected, and another one restores its groups at its next evaluation.
+    const holdMs = Math.min(
+      2 * (defaultFailureDetectorOptions.downAfterMs + this.#config.everyMs),
+      holdMsMax,
+    );
+    const alerts = this.#merged.merge(
+      [own, ...peers].flatMap((broker) => broker.alerts),
+      own.nowMs,
+      holdMs,
+    );
+    this.receivers.notify(
+      { ...own, standbyMs: (message) => standbyMsOf(nodeId, peers, message) },
+      { alerts, sourceDelayMs: exchangeDelayMs, isPartial: peers.length < cluster.state.members.size - 1 },
+    );
+  }
+
+  /** Aborts the notifications in flight, and saves the log. */
+  async stop(): Promise<void> {
+    this.#state = "stopped";
+    await Promise.all([this.#opening, this.#routingFile.stop(), this.exchange.stop(), this.receivers.stop()]);
+    await this.#notificationFile?.close();
+  }
+
+  get #isSending(): boolean {
+    return this.#state === "sending" && this.exchange.isSettled && this.#deps.cluster?.hasDeparted !== true;
+  }
+
+  get #digest(): string {
+    return hash("sha256", `${this.#routingFile.loaded?.digest ?? ""}${externalLabelsOf(this.#config).key}`);
+  }
+
+  async #open(): Promise<void> {
+    await Promise.all([this.#routingFile.read(), this.#notificationFile?.open(this.#deps.clock.now())]);
+    if (this.#state === "opening") this.#state = "open";
+    this.#routingFile.poll();
+  }
+
+  #apply(): void {
+    if (this.#state === "stopped") return;
+    this.receivers.configure(this.#config, this.#routingFile.loaded);
+    this.#changed();
+  }
+}
