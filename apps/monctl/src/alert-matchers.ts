@@ -66,3 +66,12 @@ function unquote(literal: string): string {
       code === undefined ? (escapes[character] ?? character) : String.fromCharCode(Number.parseInt(code, 16)),
   );
 }
+
+/** Parses arguments as {@link parseAlertMatchers} does. As in amtool, the first one may be just the name of an alert. */
+export function parseAlertSelector(args: readonly string[]): AlertMatcher[] {
+  return args.flatMap((text, i): AlertMatcher[] =>
+    i === 0 && /^[^=~{}]+$/.test(text)
+      ? [{ label: "alertname", type: "=", value: text }]
+      : parseAlertMatchers(text),
+  );
+}

@@ -39,7 +39,7 @@ export function isAboutHosts({ kind }: Shown): boolean {
 
 /** Whether a finding is an alert, or concerns monitored hosts or alert receivers, as opposed to the broker's own state. */
 export function isAlert(finding: Shown): boolean {
-  return isAboutHosts(finding) || finding.kind === "broker_alert" || finding.kind === "alert_delivery";
+  return isAboutHosts(finding) || finding.kind === "broker_alert" || finding.kind.startsWith("alert_");
 }
 
 /** Joins the summaries of the first few findings, for use in a sentence. */

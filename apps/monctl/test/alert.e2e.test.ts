@@ -71,6 +71,23 @@ describe.each(deployments)("alert on %s", (deployment) => {
     expect((await alert("deliveries", "--failed")).stderr).toContain("no deliveries");
   });
 
+  it("acknowledges an alert, shows by whom, and undoes it", async () => {
+    const stateOf = async (): Promise<string> => (await alert("show", "MonWatchdog")).stdout;
+    const acknowledge = () => alert("ack", "MonWatchdog", "--by", "ann", "--comment", "on it");
+    await expect.poll(async () => (await acknowledge()).stdout, waiting).toContain("firing (acknowledged)");
+    await expect.poll(stateOf, waiting).toMatch(/^acknowledged .* by ann: on it$/m);
+    expect((await alert("unack", "alertname=~MonWatch.*")).code).toBe(0);
+    await expect.poll(stateOf, waiting).not.toContain("acknowledged");
+    expect(await alert("ack", "Missing")).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining("no firing alert"),
+    });
+  });
+
+  it("shows the default route of a broker without an Alertmanager file", async () => {
+    expect((await alert("route", "team=db")).stdout).toMatch(/^mon +log +alerts\.\* +alertname /m);
+  });
+
   it("makes, lists and ends silences", async () => {
     const { stdout } = await alert(
       "silence",

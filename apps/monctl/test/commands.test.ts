@@ -39,6 +39,9 @@ describe("every --help", () => {
     " silence",
     " silences",
     " unsilence",
+    " ack",
+    " unack",
+    " route",
     " test",
   ];
   const agreement = ["ring", "ring show", "ring plan", "raft", "raft status", "raft transfer", "raft verify"];

@@ -75,11 +75,21 @@ function activeAlerts({ groups }: ListRuleGroupsResponse): Alert[] {
 }
 
 function documentOf(alert: Alert): Readonly<Record<string, unknown>> {
-  const { labels, annotations, state, value, silenced } = alert;
+  const { labels, annotations, state, value, silenced, inhibited, fingerprint, acknowledgement } = alert;
   return {
     labels,
     annotations,
+    fingerprint,
     silenced,
+    inhibited,
+    acknowledgement:
+      acknowledgement === undefined
+        ? null
+        : {
+            createdBy: acknowledgement.createdBy,
+            createdAtMs: jsonInteger(acknowledgement.createdAtMs),
+            comment: acknowledgement.comment,
+          },
     state: enumWord(AlertState, state),
     value: jsonNumber(value),
     activeAtMs: jsonInteger(alert.activeAtMs),
@@ -89,17 +99,22 @@ function documentOf(alert: Alert): Readonly<Record<string, unknown>> {
 
 function alertsView(answer: ListRuleGroupsResponse, firingOnly: boolean, nowMs: number): View {
   const shown = activeAlerts(answer).filter(({ state }) => !firingOnly || state === AlertState.FIRING);
+  return alertTableView(shown, notesOf(answer), nowMs);
+}
+
+/** Shows alerts as `alert ls` does. */
+export function alertTableView(shown: readonly Alert[], notes: readonly string[], nowMs: number): View {
   const rows = shown.map(documentOf);
   return {
     document: { alerts: rows },
     rows,
     ids: shown.map(({ labels }) => labels.alertname ?? ""),
-    notes: [...notesOf(answer), ...(shown.length === 0 ? ["no alerts"] : [])],
+    notes: [...notes, ...(shown.length === 0 ? ["no alerts"] : [])],
     table: ({ headers, style }) =>
       formatTable(
         [{ title: "STATE" }, { title: "ALERT" }, { title: "SINCE" }, { title: "SUMMARY" }],
         shown.map((alert) => [
-          enumWord(AlertState, alert.state) + (alert.silenced ? " (silenced)" : ""),
+          stateText(alert),
           printable(alert.labels.alertname ?? ""),
           formatAge(Number(alert.activeAtMs), nowMs),
           printable(alert.annotations.summary || labelsText(alert)),
@@ -107,6 +122,21 @@ function alertsView(answer: ListRuleGroupsResponse, firingOnly: boolean, nowMs: 
         { headers, styleHeader: (line) => style("dim", line) },
       ),
   };
+}
+
+function stateText({ state, silenced, inhibited, acknowledgement }: Alert): string {
+  const marks = [silenced && "silenced", inhibited && "inhibited", acknowledgement && "acknowledged"].filter(
+    Boolean,
+  );
+  return enumWord(AlertState, state) + (marks.length === 0 ? "" : ` (${marks.join(", ")})`);
+}
+
+function acknowledgementLines({ acknowledgement }: Alert): [string, string][] {
+  if (acknowledgement === undefined) return [];
+  const { createdAtMs, createdBy, comment } = acknowledgement;
+  return [
+    ["acknowledged", `${formatInstant(Number(createdAtMs))} by ${createdBy}${comment && `: ${comment}`}`],
+  ];
 }
 
 function labelsText({ labels }: Alert): string {
@@ -128,8 +158,9 @@ function detailsView(answer: ListRuleGroupsResponse, name: string): View {
       shown
         .map((alert) => {
           const lines: [string, string][] = [
-            ["state", enumWord(AlertState, alert.state) + (alert.silenced ? " (silenced)" : "")],
+            ["state", stateText(alert)],
             ["since", formatInstant(Number(alert.activeAtMs))],
+            ...acknowledgementLines(alert),
             ["value", String(alert.value)],
             ...Object.entries(alert.labels),
             ...Object.entries(alert.annotations),

@@ -79,7 +79,7 @@ export function addSilence(alert: Command, choose: Choose): void {
 }
 
 /** Returns the current user's name, or "" if the user has none, as may be the case in a container. */
-function userName(): string {
+export function userName(): string {
   try {
     return userInfo().username;
   } catch {

@@ -1,8 +1,10 @@
 import type { Command } from "commander";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
 import { examples, instantHelp } from "../help.ts";
+import { addAcknowledge } from "./alert-acknowledge.ts";
 import { addDeliveries } from "./alert-deliveries.ts";
 import { addAlertLists } from "./alert-lists.ts";
+import { addRoute } from "./alert-route.ts";
 import { addRules } from "./alert-rules.ts";
 import { addSilence } from "./alert-silence.ts";
 
@@ -17,18 +19,23 @@ export function addAlert(program: Command, choose: Choose): void {
   const alert = program
     .command("alert")
     .summary("alerts and their rules")
-    .description("Lists and silences alerts, and manages their rules, which use Prometheus's format.")
+    .description(
+      "Lists, silences and acknowledges alerts, and manages their rules, which use Prometheus's format.",
+    )
     .addHelpText(
       "after",
       examples(
         "monctl alert ls",
         "monctl alert silence instance=db-7 --for 12h",
+        "monctl alert route severity=critical team=db",
         "monctl alert deliveries --failed",
         "monctl alert test rules.yaml --since -7d",
       ),
     );
   addAlertLists(alert, choose);
   addSilence(alert, choose);
+  addAcknowledge(alert, choose);
+  addRoute(alert, choose);
   addRules(alert, choose);
   addDeliveries(alert, choose);
   addTest(alert, choose);
@@ -61,10 +68,10 @@ function addTest(alert: Command, choose: Choose): void {
       choose(commonFormats, async (context) => {
         // The rule engine is imported on demand, because it takes longer to load than all other commands.
         if (since !== undefined) {
-          const { replayView } = await import("../alert-replay.ts");
+          const { replayView } = await import("../alert-engine.ts");
           return await showOnce(context, () => replayView(context, files, since, until));
         }
-        const { runTestFiles, testView } = await import("../alert-test.ts");
+        const { runTestFiles, testView } = await import("../alert-engine.ts");
         const results = await runTestFiles(files, run);
         await showOnce(context, async () => testView(results));
         return results.some(({ failures }) => failures.length > 0) ? 1 : 0;

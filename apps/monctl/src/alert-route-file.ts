@@ -1,0 +1,30 @@
+import {
+  explainRoute,
+  type RouteExplanation,
+  Routing,
+  readAlertmanagerConfig,
+} from "@mon/alerts/internal/routing";
+import { ConfigSection } from "@mon/config-file/internal";
+import { Labels } from "@mon/promql";
+import { problemsError } from "./errors.ts";
+import { readTextFile } from "./named-file.ts";
+
+/** Routes an alert by an `alertmanager.yml`, without a broker. `problems` lists what mon does not support in the file. */
+export async function explainRouteInFile(
+  path: string,
+  labels: Readonly<Record<string, string>>,
+  atMs: number,
+): Promise<RouteExplanation & { readonly problems: string[] }> {
+  const text = await readTextFile("--alertmanager-config", path);
+  try {
+    const root = ConfigSection.parse(text);
+    const routing = new Routing({ file: readAlertmanagerConfig(root) });
+    const unsupported = root.findings.filter(({ kind }) => kind === "unsupported");
+    return {
+      ...explainRoute(routing, Labels.from(Object.entries(labels)), { atMs }),
+      problems: unsupported.map(({ field, message }) => `${path}: ${field}: ${message}`),
+    };
+  } catch (error) {
+    throw error instanceof RangeError ? problemsError([`${path}: ${error.message}`], error) : error;
+  }
+}
