@@ -12,6 +12,8 @@ export interface GroupRunnerDeps<Evaluator extends Evaluated> {
   readonly intervalMs: number;
   /** How often the runner checks whether the group has become this broker's, if that is shorter than the interval. */
   readonly checkEveryMs?: () => number;
+  /** Whether a first evaluation between two scheduled times uses the earlier one as its timestamp. Default: false. */
+  readonly alignsFirstEvaluation?: boolean;
   readonly create: () => Evaluator;
   /** Whether this broker evaluates the group now. */
   readonly isOwn: () => boolean;
@@ -131,7 +133,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   }
 
   async #run(atMs: number, isDue: boolean): Promise<void> {
-    const { create, isOwn, mayEvaluate, changed } = this.#deps;
+    const { create, isOwn, mayEvaluate, alignsFirstEvaluation, changed } = this.#deps;
     if (!isOwn()) {
       this.#evaluator = undefined;
       this.#isEvaluated = false;
@@ -143,7 +145,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     if (!this.#isEvaluated) await this.#restore(atMs);
     if (mayEvaluate?.() === false) return;
     this.#isEvaluated = true;
-    await this.#evaluator.evaluate(atMs);
+    await this.#evaluator.evaluate(alignsFirstEvaluation ? atMs - (atMs % this.#intervalMs) : atMs);
     changed();
   }
 

@@ -186,6 +186,7 @@ export class RuleGroups {
     const runner = new GroupRunner({
       key,
       intervalMs: this.#intervalOf(group),
+      alignsFirstEvaluation: recordsPeriods(group),
       checkEveryMs: () => config().everyMs,
       create: () => this.#evaluatorOf(group, scope),
       isOwn: () => (scope === "broker" ? !hasDeparted?.() : isOwn(key)),
@@ -238,4 +239,15 @@ function searchBackMs(atMs: number, firstMs: number, lastMs: number | undefined)
   if (lastMs < firstMs + collectRepeatMs) return collectBackMs.later;
   // Consecutive ranges overlap, because a sample may be stored late.
   return Math.min(collectBackMs.later, 2 * (atMs - lastMs));
+}
+
+/** PromQL's look-back. Results that are further apart can only be queried over a range. */
+const lookBackMs = 300_000;
+
+/**
+ * Whether a group only records figures of long periods, such as hourly sums. Queries add these up, so an additional sample after a restart
+ * or a takeover would count a period twice.
+ */
+function recordsPeriods({ intervalMs = 0, rules }: RuleGroup): boolean {
+  return intervalMs > lookBackMs && rules.every(({ kind }) => kind === "recording");
 }

@@ -123,6 +123,21 @@ it("a group with a long interval is evaluated soon, and keeps its alerts through
   expect(toldBefore).toEqual(["firing Long"]);
 });
 
+it("hourly recording rules write only at full hours, also after restarts", async () => {
+  const hourly = file(group("g", "{record: 'queue:sum1h', expr: vector(1)}", "interval: 1h,"));
+  const fullHourMs = Math.ceil(nowMs / hour) * hour;
+  const added = vi.spyOn(store, "add");
+  const recordedMinutes = () =>
+    added.mock.calls.flatMap(([labels, atMs]) =>
+      labels.get("__name__") === "queue:sum1h" ? (atMs - fullHourMs) / minute : [],
+    );
+  for (const [index, minutes] of [5, 20, 65].entries()) {
+    nowMs = fullHourMs + minutes * minute;
+    await run(hourly, (test) => test.until(() => expect(recordedMinutes()).toHaveLength(index + 1)));
+  }
+  expect(recordedMinutes()).toEqual([0, 0, 60]);
+});
+
 describe.each([
   ["deleted", file(), []],
   ["renamed", file(group("g", rule("a", { name: "New" }))), ["New"]],
