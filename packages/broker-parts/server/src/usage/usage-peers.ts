@@ -91,6 +91,8 @@ export class UsagePeers {
             hasYesterday: part.yesterday[i]!,
             packedBytes: part.packedBytes[i],
             packedMs: part.packedMs[i],
+            firstMs: part.firstMs[i],
+            lastMs: part.lastMs[i],
           });
         }
       }
@@ -163,6 +165,8 @@ function* messagesOf({
       yesterday: rows.map((row) => row.hasYesterday),
       packedBytes: rows.map((row) => row.packedBytes ?? 0),
       packedMs: rows.map((row) => row.packedMs ?? 0),
+      firstMs: rows.map((row) => row.firstMs ?? Number.POSITIVE_INFINITY),
+      lastMs: rows.map((row) => row.lastMs ?? Number.NEGATIVE_INFINITY),
       recentMs,
       missing: [...missing],
     };

@@ -7,6 +7,8 @@ import type { RetentionForecast, SeriesGrowth } from "./retention-forecast.ts";
 
 /** The usage of a series, with its copies counted once. */
 interface Figures extends SeriesGrowth {
+  firstMs: number;
+  lastMs: number;
   hasToday: boolean;
   hasYesterday: boolean;
 }
@@ -128,11 +130,23 @@ function joined(copies: readonly HostUsage[], divisor: number): Iterable<Figures
     .toSorted((a, b) => b.recentMs - a.recentMs)
     .flatMap(({ series, recentMs }) =>
       series.map(
-        ({ series: one, bytes, recentSamples, hasToday, hasYesterday, packedBytes = 0, packedMs = 0 }) => ({
+        ({
+          series: one,
+          bytes,
+          recentSamples,
+          hasToday,
+          hasYesterday,
+          packedBytes = 0,
+          packedMs = 0,
+          firstMs,
+          lastMs,
+        }) => ({
           series: one,
           bytes: bytes / divisor,
           packedBytes: packedBytes / divisor,
           packedMs: packedMs / divisor,
+          firstMs: firstMs ?? Number.POSITIVE_INFINITY,
+          lastMs: lastMs ?? Number.NEGATIVE_INFINITY,
           samplesPerSecond: recentSamples === 0 ? 0 : (1_000 * recentSamples) / recentMs,
           hasToday,
           hasYesterday,
@@ -142,6 +156,9 @@ function joined(copies: readonly HostUsage[], divisor: number): Iterable<Figures
   if (copies.length === 1) return all;
   const byKey = new Map<string, Figures>();
   for (const figures of all) merge(byKey, figures);
+  // A store's time ranges include the hours between its partitions, which other brokers own.
+  for (const one of byKey.values())
+    if (one.lastMs > one.firstMs) one.packedMs = Math.min(one.packedMs, one.lastMs - one.firstMs);
   return byKey.values();
 }
 
@@ -155,6 +172,8 @@ function merge(byKey: Map<string, Figures>, figures: Figures): void {
   known.bytes += figures.bytes;
   known.packedBytes += figures.packedBytes;
   known.packedMs += figures.packedMs;
+  known.firstMs = Math.min(known.firstMs, figures.firstMs);
+  known.lastMs = Math.max(known.lastMs, figures.lastMs);
   known.samplesPerSecond ||= figures.samplesPerSecond;
   known.hasToday ||= figures.hasToday;
   known.hasYesterday ||= figures.hasYesterday;

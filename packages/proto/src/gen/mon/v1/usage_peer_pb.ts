@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/usage_peer.proto.
  */
 export const file_mon_v1_usage_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvdXNhZ2VfcGVlci5wcm90bxIGbW9uLnYxIlUKEExpc3RVc2FnZVJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIhCghtYXRjaGVycxgCIAMoCzIPLm1vbi52MS5NYXRjaGVyEg0KBWF0X21zGAMgASgDIsoBChFMaXN0VXNhZ2VSZXNwb25zZRIPCgdob3N0X2lkGAEgASgJEg4KBnNlcmllcxgCIAEoDBINCgVieXRlcxgDIAMoARIWCg5yZWNlbnRfc2FtcGxlcxgEIAMoDRINCgV0b2RheRgFIAMoCBIRCgl5ZXN0ZXJkYXkYBiADKAgSEQoJcmVjZW50X21zGAcgASgBEg8KB21pc3NpbmcYCCADKAkSFAoMcGFja2VkX2J5dGVzGAkgAygBEhEKCXBhY2tlZF9tcxgKIAMoASIqChdMaXN0TGltaXRlZEhvc3RzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIj4KGExpc3RMaW1pdGVkSG9zdHNSZXNwb25zZRIiCgVob3N0cxgBIAMoCzITLm1vbi52MS5MaW1pdGVkSG9zdCJ2CgtMaW1pdGVkSG9zdBIPCgdob3N0X2lkGAEgASgJEg8KB3NhbXBsZXMYAiABKAESDgoGbWV0cmljGAMgASgJEg0KBWxhYmVsGAQgASgJEg4KBnZhbHVlcxgFIAEoDRIWCg5sYXJnZXN0X21ldHJpYxgGIAEoCTKtAQoQVXNhZ2VQZWVyU2VydmljZRJCCglMaXN0VXNhZ2USGC5tb24udjEuTGlzdFVzYWdlUmVxdWVzdBoZLm1vbi52MS5MaXN0VXNhZ2VSZXNwb25zZTABElUKEExpc3RMaW1pdGVkSG9zdHMSHy5tb24udjEuTGlzdExpbWl0ZWRIb3N0c1JlcXVlc3QaIC5tb24udjEuTGlzdExpbWl0ZWRIb3N0c1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_query]);
+  fileDesc("Chdtb24vdjEvdXNhZ2VfcGVlci5wcm90bxIGbW9uLnYxIlUKEExpc3RVc2FnZVJlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIhCghtYXRjaGVycxgCIAMoCzIPLm1vbi52MS5NYXRjaGVyEg0KBWF0X21zGAMgASgDIu0BChFMaXN0VXNhZ2VSZXNwb25zZRIPCgdob3N0X2lkGAEgASgJEg4KBnNlcmllcxgCIAEoDBINCgVieXRlcxgDIAMoARIWCg5yZWNlbnRfc2FtcGxlcxgEIAMoDRINCgV0b2RheRgFIAMoCBIRCgl5ZXN0ZXJkYXkYBiADKAgSEQoJcmVjZW50X21zGAcgASgBEg8KB21pc3NpbmcYCCADKAkSFAoMcGFja2VkX2J5dGVzGAkgAygBEhEKCXBhY2tlZF9tcxgKIAMoARIQCghmaXJzdF9tcxgLIAMoARIPCgdsYXN0X21zGAwgAygBIioKF0xpc3RMaW1pdGVkSG9zdHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkiPgoYTGlzdExpbWl0ZWRIb3N0c1Jlc3BvbnNlEiIKBWhvc3RzGAEgAygLMhMubW9uLnYxLkxpbWl0ZWRIb3N0InYKC0xpbWl0ZWRIb3N0Eg8KB2hvc3RfaWQYASABKAkSDwoHc2FtcGxlcxgCIAEoARIOCgZtZXRyaWMYAyABKAkSDQoFbGFiZWwYBCABKAkSDgoGdmFsdWVzGAUgASgNEhYKDmxhcmdlc3RfbWV0cmljGAYgASgJMq0BChBVc2FnZVBlZXJTZXJ2aWNlEkIKCUxpc3RVc2FnZRIYLm1vbi52MS5MaXN0VXNhZ2VSZXF1ZXN0GhkubW9uLnYxLkxpc3RVc2FnZVJlc3BvbnNlMAESVQoQTGlzdExpbWl0ZWRIb3N0cxIfLm1vbi52MS5MaXN0TGltaXRlZEhvc3RzUmVxdWVzdBogLm1vbi52MS5MaXN0TGltaXRlZEhvc3RzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_query]);
 
 /**
  * Which series to list.
@@ -124,6 +124,20 @@ export type ListUsageResponse = Message<"mon.v1.ListUsageResponse"> & {
    * @generated from field: repeated double packed_ms = 10;
    */
   packedMs: number[];
+
+  /**
+   * The estimated first timestamp, in milliseconds since the Unix epoch. It is infinity if the store does not know it.
+   *
+   * @generated from field: repeated double first_ms = 11;
+   */
+  firstMs: number[];
+
+  /**
+   * The estimated last timestamp, or negative infinity.
+   *
+   * @generated from field: repeated double last_ms = 12;
+   */
+  lastMs: number[];
 };
 
 /**
