@@ -21,7 +21,6 @@ let broker: BrokerProcess;
 let env: Record<string, string>;
 
 beforeAll(async () => {
-  // Only Redis keeps some hosts longer than others.
   redis = await startDeployment("standalone");
   const settings = [...redisSettings(redis), "store.retentionRules=[{hosts: kept, retentionMs: 90d}]"];
   broker = await BrokerProcess.start({ args: settings.flatMap((setting) => ["--set", setting]) });
@@ -147,7 +146,7 @@ describe("files", () => {
       ["kept", "other"].map((instance) => lineOf({ __name__: "old", instance }, times)).join(""),
     );
     const warning =
-      /2 samples would be rejected for being older than the retention of 7d.*store\.retentionMs=31d.*--start (\S+)/;
+      /2 samples would be rejected for being older than the retention of their series.*31d in store\.retentionRules.*--start (\S+)/;
     expect(await run("import", file, "--dry-run")).toEqual({
       code: 1,
       stdout: expect.stringContaining("has 6 samples"),
@@ -168,6 +167,13 @@ describe("files", () => {
       ),
     ]);
     expect((await run("import", file, "--start", warning.exec(stderr)![1]!)).code).toBe(0);
+  });
+
+  it("are advised a longer default retention by a broker without rules", async () => {
+    await using plain = await BrokerProcess.start();
+    const file = await fileOf("older.jsonl", lineOf({ __name__: "old" }, [nowMs - 700 * hourMs]));
+    const { stderr } = await run("import", file, "--dry-run", "--broker", plain.address);
+    expect(stderr).toMatch(/older than the retention of 7d.*store\.retentionMs=31d.*--start /);
   });
 });
 

@@ -40,6 +40,7 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
     routes: createImportRoutes({
       importer,
       rejected,
+      hasRetentionRules: () => storage.storeNode.retention.hasRules,
       lineBytesMax: inputBytesMax,
       now: knownClock.now,
       draining,
@@ -52,7 +53,10 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
         describe: () => {},
         ...shared,
       }),
-      retention: storage.storeNode.retention,
+      // A migration replaces the retention together with the store.
+      get retention() {
+        return storage.storeNode.retention;
+      },
       aheadMs: () => inForce.config.intake.aheadMs,
       storedName: (name) => ingestion.intake.storedName(name, Kind.unspecified),
       now: knownClock.now,

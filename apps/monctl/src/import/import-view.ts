@@ -26,11 +26,9 @@ export function isComplete({ totals, comparison }: ImportResult): boolean {
 
 /** The timestamps that the broker accepts for every series. */
 export interface AcceptedRange extends TimeRange {
-  /** Whether rules with selectors keep some series for longer. */
-  readonly hasSelectorRules: boolean;
+  /** Whether rules keep some series for longer. */
+  readonly hasRetentionRules: boolean;
 }
-
-const ruleAdvice = "to keep them, give their series a longer retention in store.retentionRules";
 
 /** Returns warnings about the samples that the broker would reject, with the remedy for each reason. */
 export function surveyWarnings(
@@ -44,11 +42,12 @@ export function surveyWarnings(
       return `${amount} would be rejected for being in the future, such as ${printable(example)}; check the clocks and the time zone, or leave them out with --end now`;
     if (reason !== "timestamp_too_old")
       return `${amount} would be rejected (${reason}), such as ${printable(example)}`;
-    if (accepted.hasSelectorRules)
-      return `${amount} would be rejected for being older than the retention of their series, such as ${printable(example)}; ${ruleAdvice}`;
-    const retention = formatDuration(Math.round((nowMs - accepted.startMs) / 60_000) * 60_000);
     const start = formatInstant(Math.ceil(accepted.startMs / marginMs + 0.25) * marginMs).replace(".000", "");
-    return `${amount} would be rejected for being older than the retention of ${retention}, the oldest from ${formatInstant(oldestMs)}; ${retentionAdvice(oldestMs, nowMs)}; to leave them out, add --start ${start}`;
+    const advice = retentionAdvice(oldestMs, nowMs, accepted.hasRetentionRules);
+    if (accepted.hasRetentionRules)
+      return `${amount} would be rejected for being older than the retention of their series, such as ${printable(example)}; ${advice}; to import only the time that all series keep, add --start ${start}`;
+    const retention = formatDuration(Math.round((nowMs - accepted.startMs) / 60_000) * 60_000);
+    return `${amount} would be rejected for being older than the retention of ${retention}, the oldest from ${formatInstant(oldestMs)}; ${advice}; to leave them out, add --start ${start}`;
   });
 }
 
@@ -132,7 +131,7 @@ function rejectedLine(
 ): string {
   const rejected = `rejected ${plural(samples, "sample")}`;
   if (reason === "timestamp_too_old")
-    return `${rejected} older than the retention; ${accepted.hasSelectorRules ? ruleAdvice : retentionAdvice(oldestMs, nowMs)}, and import again`;
+    return `${rejected} older than the retention; ${retentionAdvice(oldestMs, nowMs, accepted.hasRetentionRules)}, and import again`;
   return `${rejected} (${reason}), such as ${example}`;
 }
 

@@ -82,8 +82,8 @@ export async function runImport(context: Context, job: ImportJob): Promise<numbe
 
 async function acceptedRange(context: Context): Promise<AcceptedRange> {
   const { imports, call } = await context.broker();
-  const { oldestMs, newestMs, hasSelectorRules } = await imports.getImportRange({}, call);
-  return { startMs: Number(oldestMs), endMs: Number(newestMs), hasSelectorRules };
+  const { oldestMs, newestMs, hasRetentionRules } = await imports.getImportRange({}, call);
+  return { startMs: Number(oldestMs), endMs: Number(newestMs), hasRetentionRules };
 }
 
 /** Imports the source, starting at a checkpoint. @returns the totals, including those of the checkpoint */

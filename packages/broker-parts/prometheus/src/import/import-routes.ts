@@ -16,6 +16,8 @@ export interface ImportRoutesDeps {
   readonly importer: Pick<Importer, "run">;
   /** Counts requests whose body cannot be read. */
   readonly rejected?: (reason: string, count: number, detail: RejectionDetail) => void;
+  /** Whether retention rules are in force, which changes the advice for samples that are too old. */
+  readonly hasRetentionRules?: () => boolean;
   /** The longest JSON line, after decompression. */
   readonly lineBytesMax: number;
   /** Milliseconds since the Unix epoch. */
@@ -62,7 +64,10 @@ type ReadBody = (
   request: { readonly query: URLSearchParams; readonly tally: ImportTally },
 ) => AsyncIterable<SeriesSamples>;
 
-function importRoute({ importer, rejected, now, draining }: ImportRoutesDeps, read: ReadBody): Route {
+function importRoute(
+  { importer, rejected, hasRetentionRules, now, draining }: ImportRoutesDeps,
+  read: ReadBody,
+): Route {
   return async (request, response, { caller }) => {
     const stop = new AbortController();
     const onDraining = (): void => stop.abort(stopping());
@@ -89,7 +94,7 @@ function importRoute({ importer, rejected, now, draining }: ImportRoutesDeps, re
       if (failure.status !== 408) await discardBody(request, stop.signal);
     }
     response.setHeaders(countHeaders(tally));
-    const problems = [failure?.message ?? [], tally.problems(now())].flat();
+    const problems = [failure?.message ?? [], tally.problems(now(), hasRetentionRules?.())].flat();
     if (problems.length === 0) {
       response.writeHead(204).end();
       return;

@@ -16,7 +16,7 @@ export interface ImportServiceDeps {
   /** The retention in milliseconds: the shortest of any host, and that of a given host. */
   readonly retention: {
     readonly shortestMs: number;
-    readonly hasSelectors?: boolean;
+    readonly hasRules?: boolean;
     of(hostId: string): number;
   };
   /** How far a timestamp may be ahead of the clock, in milliseconds. */
@@ -33,12 +33,12 @@ const anyone: ImportCaller = { name: "anonymous", mayReportFor: undefined, asser
 export function createImportService(
   deps: ImportServiceDeps,
 ): Omit<ServiceImpl<typeof ImportService>, "countSamples"> {
-  const { importer, dryRunImporter, retention, aheadMs, storedName, now } = deps;
+  const { importer, dryRunImporter, aheadMs, storedName, now } = deps;
   return {
     getImportRange: () => ({
-      oldestMs: BigInt(Math.ceil(now() - retention.shortestMs)),
+      oldestMs: BigInt(Math.ceil(now() - deps.retention.shortestMs)),
       newestMs: BigInt(Math.floor(now() + aheadMs())),
-      hasSelectorRules: retention.hasSelectors === true,
+      hasRetentionRules: deps.retention.hasRules === true,
     }),
 
     async importSeries(request, { values, signal }) {

@@ -68,10 +68,10 @@ export class ImportTally {
   }
 
   /** A line for each reason for which samples were rejected. */
-  problems(nowMs: number): string[] {
+  problems(nowMs: number, hasRetentionRules = false): string[] {
     return this.rejected.map(({ reason, samples, oldestMs, example }) =>
       reason === "timestamp_too_old"
-        ? `${samplesWere(samples)} rejected for being older than the retention, such as ${example}; ${retentionAdvice(oldestMs, nowMs)}`
+        ? `${samplesWere(samples)} rejected for being older than the retention, such as ${example}; ${retentionAdvice(oldestMs, nowMs, hasRetentionRules)}`
         : `${samplesWere(samples)} rejected (${reason}), such as ${example}`,
     );
   }

@@ -19,7 +19,7 @@ export const file_mon_v1_target: GenFile = /*@__PURE__*/
  */
 export type ReportTargetsRequest = Message<"mon.v1.ReportTargetsRequest"> & {
   /**
-   * The agent, with some of its targets. All other fields are the same in each part.
+   * The agent, with some of its targets. Only the first part needs the jobs and problems.
    *
    * @generated from field: mon.v1.ScrapeAgent agent = 1;
    */
