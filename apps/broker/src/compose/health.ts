@@ -53,7 +53,13 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const connectionRefusals = new ConnectionRefusals(monotonicNow, logger);
   const collisions = new Collisions(monotonicNow);
   const lifecycle = new Lifecycle(
-    { stats: () => observed().storeNode.stats() },
+    {
+      async stats() {
+        const { storeNode } = observed();
+        const stats = await storeNode.stats();
+        return { ...stats, warnings: [...(stats.warnings ?? []), ...storeNode.warnings] };
+      },
+    },
     () => {
       const { storeNode, replication, hosts, alerts, configuration } = observed();
       return {
