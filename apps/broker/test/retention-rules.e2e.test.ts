@@ -114,11 +114,15 @@ describe("retention by selector", { timeout: 180_000 }, () => {
       await using cluster = await BrokerCluster.start([]);
       cluster.sources.set("old", release.path);
       const old = await cluster.add("old");
-      const upgraded = await cluster.add("new");
+      const upgraded = await cluster.add("new", ["--set", `store.retentionRules=[${dropTests}]`]);
       await cluster.settled(["old", "new"]);
       await expect(setRules(upgraded, keepUp)).rejects.toThrow(
         /store.retentionRules: .*upgrade old .* first/,
       );
+      expect((await push(upgraded, 5, 0)).outcome!.rejections).toEqual([]);
+      expect(await daysOf(upgraded)).toEqual({ up: 2, load: 2, debug: 2 });
+      const { findings } = await upgraded.admin.status({});
+      expect(JSON.stringify(findings)).toContain("not in force until every broker is upgraded");
       await old.stop();
       cluster.sources.delete("old");
       await cluster.restart("old");
@@ -141,7 +145,9 @@ describe("retention by selector", { timeout: 180_000 }, () => {
       method: "POST",
       body: lines.join("\n"),
     });
-    expect(await response.text()).toMatch(/1,?000 samples were rejected for being older/);
+    expect(await response.text()).toMatch(
+      /1,?000 samples were rejected for being older.* in store.retentionRules/,
+    );
     expect(await daysOf(broker)).toEqual({ up: 1 });
   });
 

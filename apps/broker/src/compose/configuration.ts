@@ -34,6 +34,7 @@ export function composeConfiguration(context: Context, deps: ConfigurationDeps):
     now: time.knownClock.now,
     logger,
     configure: (loaded) => applyLiveKeys(context, configurable(), fitToMemory(loaded, memoryLimitBytes())),
+    reconciled: () => storage.storeNode.advanceExpiry(),
     previewRetention: (changed) => storage.storeNode.previewRetention(changed),
   });
   configuration.addMetrics(metrics);

@@ -18,6 +18,8 @@ export interface ConfigNodeDeps {
   /** Undefined for a standalone broker. */
   readonly cluster: ConfigCluster | undefined;
   readonly configure: Configure;
+  /** Called after each attempt to apply the newest version, when {@link ConfigNode.isSettled} may have changed. */
+  readonly reconciled?: () => void;
   /** Without it the result of a change does not say what a shorter retention deletes. */
   readonly previewRetention?: PreviewRetention;
   /** Milliseconds since the Unix epoch. */
@@ -180,7 +182,10 @@ export class ConfigNode {
 
   async #reconcile(): Promise<void> {
     try {
-      await this.#reconciler.reconcile(() => this.#events.emit("round"));
+      await this.#reconciler.reconcile(() => {
+        this.#deps.reconciled?.();
+        this.#events.emit("round");
+      });
     } catch (error) {
       // Either there is no majority, or another broker proposed first. The next round retries whatever is still needed.
       this.#deps.logger.debug({ err: error }, "could not reconcile the configuration");

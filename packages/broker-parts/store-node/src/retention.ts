@@ -5,6 +5,7 @@ import {
   dataRetentionOf,
   hasSelectors,
   hostRetentionOf,
+  longestOf,
   type RetentionPolicy,
   seriesRetentionOf,
 } from "./grace/policy.ts";
@@ -21,10 +22,14 @@ export const longestRetentionMs: number = 3_650 * 86_400_000;
  */
 export class Retention {
   #config: RetentionConfig;
-  /** The configured policy, then the held ones. */
+  #held: readonly RetentionPolicy[] = [];
+  #areRulesDeferred = false;
+  /** The configured policy, then the held ones and, while the rules are deferred, one that keeps all series. */
   #policies: readonly RetentionPolicy[];
   #bySeries: SeriesRetention | undefined;
   #expiry: Expiry | undefined;
+  /** The policies and the time of the last {@link advance}. */
+  #advanced: { readonly policies: readonly RetentionPolicy[]; readonly atMs: number } | undefined;
 
   constructor(config: RetentionConfig) {
     this.#config = config;
@@ -34,19 +39,32 @@ export class Retention {
   /** Sets the configured retention, which applies to all further writes and cleanings. */
   set(config: RetentionConfig): void {
     this.#config = config;
-    this.#use(this.#policies.with(0, policyOf(config)));
+    this.#update();
   }
 
   /** Replaces the earlier policies that are still in force. */
   hold(policies: readonly RetentionPolicy[]): void {
-    this.#use([this.#policies[0]!, ...policies]);
+    this.#held = policies;
+    this.#update();
   }
 
-  #use(policies: readonly RetentionPolicy[]): void {
+  /** While the rules are deferred, every series has the longest retention. @returns whether the state has changed */
+  deferRules(areDeferred: boolean): boolean {
+    if (areDeferred === this.#areRulesDeferred) return false;
+    this.#areRulesDeferred = areDeferred;
+    this.#update();
+    return true;
+  }
+
+  #update(): void {
+    const policies = [policyOf(this.#config), ...this.#held];
+    if (this.#areRulesDeferred) policies.push(longestOf(policies));
     if (isDeepStrictEqual(policies, this.#policies)) return;
     this.#policies = policies;
     this.#bySeries = undefined;
-    this.#expiry = undefined;
+    const advanced = this.#advanced;
+    this.#expiry =
+      advanced && new Expiry(seriesRetentionOf([...policies, ...advanced.policies]), advanced.atMs);
   }
 
   /** The retention of each series. Its first policy is the configured one. */
@@ -60,13 +78,17 @@ export class Retention {
     return this.#config.retentionRules;
   }
 
-  /** What the store hides and removes by series. After the retention has changed, it is undefined until {@link advance} is called. */
+  /**
+   * What the store hides and removes by series. A change of the retention may still be rolled back, so until the next {@link advance}
+   * this covers only the samples that have expired under both the old and the new retention.
+   */
   get expiry(): Expiry | undefined {
     return this.#expiry;
   }
 
   /** Makes {@link expiry} undefined until the next {@link advance}. */
   suspend(): void {
+    this.#advanced = undefined;
     this.#expiry = undefined;
   }
 
@@ -74,6 +96,7 @@ export class Retention {
   advance(nowMs: number): boolean {
     const expiry = new Expiry(this.bySeries, nowMs);
     if (expiry.id === this.#expiry?.id) return false;
+    this.#advanced = { policies: this.#policies, atMs: nowMs };
     this.#expiry = expiry;
     return true;
   }

@@ -125,7 +125,7 @@ export class StoreNode {
   readonly #upkeep: Upkeep;
   readonly #losses: LossNode;
   readonly #backups: ScheduledBackups;
-  readonly #expiring: Recurring = new Recurring(async () => this.#advanceExpiry(), expiryPeriodMs);
+  readonly #expiring: Recurring = new Recurring(async () => this.advanceExpiry(), expiryPeriodMs);
   /** Callbacks that run as soon as the store is in Redis. */
   readonly #awaitingRedis: (() => void)[] = [];
 
@@ -257,10 +257,7 @@ export class StoreNode {
   get warnings(): readonly string[] {
     const waiting =
       "store.retentionRules are not in force until every broker is upgraded, and older brokers may delete what the rules keep";
-    return [
-      ...(this.#deps.migrations?.warnings ?? []),
-      ...(this.#needsExpiry && !this.#isExpiryAgreed ? [waiting] : []),
-    ];
+    return [...(this.#deps.migrations?.warnings ?? []), ...(this.#awaitsUpgrade ? [waiting] : [])];
   }
 
   /** Undefined unless the last scheduled backup failed or is incomplete. */
@@ -341,6 +338,19 @@ export class StoreNode {
     };
   }
 
+  /** Brings the expiry up to date with the clock, the configuration and the cluster's version. This also happens every second. */
+  advanceExpiry(): void {
+    const { clock, clockProblem, contentChanged, retentionChanged } = this.#deps;
+    if (this.retention.deferRules(this.#awaitsUpgrade)) retentionChanged?.();
+    // The expiry may have been computed before the clock was known to be wrong.
+    if (!this.#needsExpiry || this.#awaitsUpgrade || clockProblem() !== undefined) this.retention.suspend();
+    else if (this.#mayDelete && this.retention.advance(clock.now())) {
+      // A report that has expired must not count as a duplicate if it is sent again under a longer retention.
+      contentChanged();
+      this.#upkeep.noteExpiry();
+    }
+  }
+
   /** Ends all that {@link start} has begun. The store stays open. */
   async stop(): Promise<void> {
     this.#upkeep.stop();
@@ -373,19 +383,12 @@ export class StoreNode {
     return this.redis === undefined ? this.retention.hasRules : this.retention.hasSelectors;
   }
 
-  get #isExpiryAgreed(): boolean {
+  /** Whether the rules need an expiry that some member does not support. */
+  get #awaitsUpgrade(): boolean {
     const { cluster } = this.#deps;
-    return cluster === undefined || agreedCommandVersion(cluster.state) >= longTermStorageSince;
-  }
-
-  #advanceExpiry(): void {
-    // The expiry may have been computed before the clock was known to be wrong.
-    if (this.#deps.clockProblem() !== undefined) this.retention.suspend();
-    if (!this.#needsExpiry || !this.#isExpiryAgreed || !this.#mayDelete) return;
-    if (!this.retention.advance(this.#deps.clock.now())) return;
-    // A report that has expired must not count as a duplicate if it is sent again under a longer retention.
-    this.#deps.contentChanged();
-    this.#upkeep.noteExpiry();
+    return (
+      this.#needsExpiry && cluster !== undefined && agreedCommandVersion(cluster.state) < longTermStorageSince
+    );
   }
 
   #graceNode(): GraceNode {
@@ -399,11 +402,11 @@ export class StoreNode {
       clockProblem,
       isConfigSettled,
       changed: () => {
-        this.#advanceExpiry();
+        this.advanceExpiry();
         retentionChanged?.();
       },
       deleteNow: (isRequested) => {
-        this.#advanceExpiry();
+        this.advanceExpiry();
         if (this.redis === undefined) this.#upkeep.trimNow();
         else this.redis.cleanNow(isRequested && !clockCheck.isAhead);
       },

@@ -217,6 +217,36 @@ describe.each(["level", "redis"] as const)("a shorter retention with %s", (kind)
     expect([await a.pending(), a.node.retentionMs, b.node.copyRetentionMs]).toEqual([[], 7 * day, 7 * day]);
   });
 
+  it.each([
+    ["is applied on a broker that was down when it was applied", "7d", 7],
+    ["waits on a broker that returns with a shorter one than was applied", "3d", 90],
+  ])("%s", async (_name, configured, keptDays) => {
+    const site = new Site(kind);
+    site.members.set("a", undefined);
+    await using a = await site.start("a", long);
+    await a.pending();
+    site.members.set("b", undefined);
+    {
+      await using b = await site.start("b", long);
+      await b.pending();
+    }
+    a.configure();
+    await a.apply();
+    site.isSettled = false;
+    await using b = await site.start("b", long);
+    site.aheadMs = 60_000;
+    b.configure(`store.retentionMs=${configured}`);
+    site.isSettled = true;
+    await b.pending();
+    expect(b.node.retentionMs).toBe(keptDays * day);
+
+    // A later change has its own grace period.
+    site.aheadMs = 120_000;
+    b.configure(long);
+    b.configure();
+    expect(await b.pending()).toEqual([shortened]);
+  });
+
   it("of one broker is reported by the others", async () => {
     const site = new Site(kind);
     site.members.set("a", undefined).set("b", undefined);
@@ -327,9 +357,34 @@ it("applies selector rules only while all members support them and the clock is 
   await broker.pending();
   expect(node.retention.expiry).toBeUndefined();
   expect(node.warnings).toEqual([expect.stringContaining("until every broker is upgraded")]);
+  expect(node.retention.bySeries.of("web-1", { name: "t", labels: [] })).toBe(7 * day);
   site.commandVersion = longTermStorageSince;
   await expect.poll(() => node.retention.expiry, waiting).toBeDefined();
   expect(node.warnings).toEqual([]);
+  expect(node.retention.bySeries.of("web-1", { name: "t", labels: [] })).toBe(2 * day);
   site.clockProblem = "this clock is ahead";
   await expect.poll(() => node.retention.expiry, waiting).toBeUndefined();
 });
+
+it.each(["level", "redis"] as const)(
+  "an unconfirmed change hides what both retentions expire, with %s",
+  async (kind) => {
+    const site = new Site(kind);
+    const keeping = (days: number) => [
+      `store.retentionRules=[{ match: t, retentionMs: ${days}d }]`,
+      "store.retentionGraceMs=0",
+    ];
+    await using broker = await site.start("a", ...keeping(2));
+    await broker.pending();
+    site.isSettled = false;
+    const visibleDaysWith = (days: number): number => {
+      broker.configure(...keeping(days));
+      broker.node.advanceExpiry();
+      const cutoffMs = broker.node.retention.expiry?.cutoffOf("web-1", { name: "t", labels: [] }) ?? 0;
+      return Math.round((Date.now() - cutoffMs) / day);
+    };
+    expect([4, 1].map(visibleDaysWith)).toEqual([4, 2]);
+    site.isSettled = true;
+    expect(visibleDaysWith(1)).toBe(1);
+  },
+);

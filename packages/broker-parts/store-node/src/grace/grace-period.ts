@@ -2,6 +2,7 @@ import type { BrokerConfig } from "@mon/config";
 import type { Retention } from "../retention.ts";
 import { type PendingRetention, pendingOf } from "./pending.ts";
 import {
+  type Downtime,
   decodeRecord,
   encodeRecord,
   nextRecord,
@@ -65,6 +66,8 @@ export class GracePeriod {
   readonly #others = new Map<string, RetentionRecord>();
   /** The survey of a store without any record, until the first is made. */
   #unrecorded: Survey | undefined;
+  /** Undefined if the broker started without a record. */
+  #downtime: Downtime | undefined;
 
   constructor(deps: GracePeriodDeps) {
     this.#deps = deps;
@@ -131,7 +134,9 @@ export class GracePeriod {
   /** Brings the record up to date with the settings and the time, and puts its holds in force. */
   advance(): void {
     if (!this.#isLoaded) return;
-    this.#current = this.#next(this.#own, this.#settings);
+    this.#current = this.#next(this.#own, this.#settings, this.#downtime);
+    if (this.#downtime?.endMs === Number.POSITIVE_INFINITY && this.#use?.mayExpire())
+      this.#downtime = { ...this.#downtime, endMs: this.#current.updatedAtMs };
     // Before the broker uses the store, its settings may not be the cluster's yet.
     if (this.#use !== undefined && (this.#own !== undefined || this.#use.mayBegin())) {
       this.#own = this.#current;
@@ -155,6 +160,7 @@ export class GracePeriod {
     if (!this.#isLoaded) {
       this.#unrecorded = survey;
       this.#own = records.get(brokerId);
+      this.#downtime = this.#own && { appliedAtMs: this.#own.appliedAtMs, endMs: Number.POSITIVE_INFINITY };
       this.#isLoaded = true;
     }
     this.#stored = texts.get(brokerId);
@@ -225,7 +231,7 @@ export class GracePeriod {
     return this.#recorded && (await seriesLossOf(this.#recorded.store, survey, shortening));
   }
 
-  #next(own: RetentionRecord | undefined, settings: RetentionSettings): RetentionRecord {
+  #next(own: RetentionRecord | undefined, settings: RetentionSettings, downtime?: Downtime): RetentionRecord {
     const nowMs = this.#nowMs;
     const survey = own === undefined ? this.#unrecorded : undefined;
     return nextRecord({
@@ -234,6 +240,7 @@ export class GracePeriod {
       others: [...this.#others.values()],
       inferred:
         survey && inferredPolicy(survey, settings.policy, { sinceMs: nowMs, graceMs: settings.graceMs }),
+      downtime,
       nowMs,
       mayExpire: this.#use?.mayExpire() ?? false,
     });

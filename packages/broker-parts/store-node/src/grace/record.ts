@@ -27,6 +27,14 @@ export interface RetentionRecord extends RetentionSettings {
   readonly updatedAtMs: number;
 }
 
+/** Identifies what a broker has missed while it was down. */
+export interface Downtime {
+  /** The `appliedAtMs` of the record that the broker started with. */
+  readonly appliedAtMs: number;
+  /** When the broker had caught up with the configuration. It is infinite until then. */
+  readonly endMs: number;
+}
+
 /** What a broker's next record follows from. */
 export interface RecordInputs {
   readonly settings: RetentionSettings;
@@ -35,6 +43,7 @@ export interface RecordInputs {
   readonly others: readonly RetentionRecord[];
   /** A policy that keeps the data of a store without a record; undefined when the settings keep it. */
   readonly inferred: RetentionPolicy | undefined;
+  readonly downtime?: Downtime | undefined;
   readonly nowMs: number;
   /** False while the clock or the configuration is in doubt: then no grace period ends. */
   readonly mayExpire: boolean;
@@ -67,12 +76,28 @@ export function nextRecord(inputs: RecordInputs): RetentionRecord {
   ]
     .map((hold) => ({ ...hold, untilMs: Math.max(hold.untilMs, hold.sinceMs + settings.graceMs) }))
     .filter((hold) => settings.graceMs > 0 && hold.sinceMs > appliedAtMs)
+    .filter((hold) => !wasAppliedInDowntime(hold, inputs))
     .filter((hold) => (hold.untilMs > nowMs || !mayExpire) && isShorter(settings.policy, hold.policy));
   const next = { ...settings, holds: reduced(holds), appliedAtMs, updatedAtMs: own?.updatedAtMs ?? 0 };
   const isCurrent = next.updatedAtMs > appliedAtMs && Math.abs(nowMs - next.updatedAtMs) < renewalMs;
   return own !== undefined && isCurrent && isDeepStrictEqual(next, own)
     ? own
     : { ...next, updatedAtMs: sinceMs };
+}
+
+/**
+ * Whether a hold is for a change that the broker has missed, and that an operator has since applied on the other brokers. They have deleted
+ * their part of the data, so the hold would only bring back incomplete series.
+ */
+function wasAppliedInDowntime(
+  { sinceMs }: Hold,
+  { settings, others, downtime, mayExpire }: RecordInputs,
+): boolean {
+  if (!mayExpire || downtime === undefined || sinceMs > downtime.endMs) return false;
+  return others.some(
+    ({ appliedAtMs, holds, policy }) =>
+      appliedAtMs > downtime.appliedAtMs && holds.length === 0 && !isShorter(settings.policy, policy),
+  );
 }
 
 function isShorter(policy: RetentionPolicy, earlier: RetentionPolicy): boolean {
