@@ -62,6 +62,12 @@ export class ConfigEntry {
    */
   parse(name: string, text: string): FieldTemplate {
     const field = `${this.section.path}.${name}`;
+    if (text.includes("#/silences/new"))
+      this.section.note(
+        "differs",
+        name,
+        "the console has no page #/silences/new; link to .GeneratorURL, where the alert can be silenced",
+      );
     try {
       const template = { field, ...parseNotificationTemplate(text) };
       this.templates.push(template);

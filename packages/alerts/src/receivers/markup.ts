@@ -21,8 +21,11 @@ const lookAlikes: Readonly<Record<string, string>> = { "*": "∗", _: "＿", "~"
 const lookBehind = 512;
 
 /** Escapes `@name`, and leaves e-mail addresses and the paths of URLs intact. */
-export function withoutMentions(text: string): string {
-  return text.replaceAll(/(?<![a-z\d/])@(?!\s)|@(?=(?:everyone|here)\b)/gi, `@${separator}`);
+function withoutMentions(text: string): string {
+  return text.replaceAll(
+    /@(?<![a-z\d]@|:\/\/\S{1,200}\/@)(?!\s)|@(?=everyone|here|(?:all|channel)\b)/gi,
+    `@${separator}`,
+  );
 }
 
 /** Escapes the three control characters of Slack's messages. */
@@ -37,7 +40,9 @@ export const slackMarkup: Markup = chatMarkup(/`+/g, (text, place) => {
   const target = /<([^\s<>|]*)$/.exec(place.before)?.[1];
   if (target === undefined) return slackEntities(withLookAlikes(text, place));
   // In `<{{ .url }}|runbook>`, the value `!channel` would be a mention.
-  return slackEntities(text.replaceAll(target === "" ? /^[!@#]|\|/g : /\|/g, percentEncoded));
+  return slackEntities(
+    withoutMentions(text.replaceAll(target === "" ? /^[!@#]|\|/g : /\|/g, percentEncoded)),
+  );
 });
 
 /** The Markdown of WeCom and Teams, where a backslash is not an escape in every client. */

@@ -62,6 +62,15 @@ export function readPayload(
 
 function decoded(text: string): unknown {
   try {
+    // This is much faster than parsing the same text as YAML.
+    return JSON.parse(text);
+  } catch {
+    return decodedYaml(text);
+  }
+}
+
+function decodedYaml(text: string): unknown {
+  try {
     const document = parseYaml(text, { lineCounter: new LineCounter() });
     const value: unknown = document.errors.length === 0 ? document.toJS({ maxAliasCount: 0 }) : null;
     return value === null || typeof value === "string" ? text : value;

@@ -218,6 +218,8 @@ class Execution {
     // Results are limited too, because a loop can double a variable in each iteration without writing any output.
     if (sizeOf(result) > charactersMax)
       throw new TemplateError(`the result of ${name} is longer than ${charactersMax}`);
+    // These two take constant time for a list or a map.
+    if ((name === "len" || name === "index") && typeof underlyingOf(values[0]) === "object") return result;
     this.#step(values.reduce<number>((sum, value) => sum + sizeOf(value), sizeOf(result)) / sizePerStep);
     return result;
   }

@@ -68,7 +68,7 @@ export class HtmlEscaper implements Escaper {
         return "";
       case "tagName":
       case "tag":
-        return /^[a-z\d ]*$/i.test(text) ? text : rejected;
+        return /^[a-z\d\s]*$/i.test(text) ? text : rejected;
       case "rawText":
         return this.#element === "style" ? cssValue(text) : rejected;
       case "beforeValue":

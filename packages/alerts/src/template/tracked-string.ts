@@ -81,7 +81,7 @@ export function tracking(name: string, callee: TemplateFunction): TemplateFuncti
     if (typeof result !== "string" || (name !== "html" && !builders.has(name))) return result;
     const shadow =
       name === "html"
-        ? result.replaceAll(/&#?\w+;/g, marked)
+        ? result.replaceAll(/&#?\w+;|\+/g, marked)
         : String(callee(...values.map((value, i) => shadowOf(value, name, i))));
     // Data that contains a noncharacter fails this comparison, so it cannot pose as the template's punctuation.
     if (unmarked(shadow) !== result) return result;
