@@ -1,0 +1,202 @@
+import { describe, expect, it } from "vitest";
+import { origin, TestIntegration } from "./support/test-integration.ts";
+
+const entries = {
+  webhook: { url: origin },
+  slack: { api_url: origin },
+  pagerduty: { routing_key: "key" },
+  opsgenie: { api_key: "key" },
+  telegram: { bot_token: "1:key", chat_id: -1 },
+  discord: { webhook_url: origin },
+  pushover: { api_url: origin, token: "app", user_key: "user" },
+  wechat: { corp_id: "corp", api_secret: "key" },
+  msteams: { webhook_url: origin },
+  msteamsv2: { webhook_url: origin },
+};
+type Kind = keyof typeof entries;
+const create = (kind: Kind, fields: object = {}): TestIntegration =>
+  new TestIntegration(kind, { ...entries[kind], ...fields });
+const label = "{{ .CommonLabels.v }}";
+
+describe.each(Object.keys(entries) as Kind[])("%s", (kind) => {
+  it("names the alert with the default templates", async () => {
+    const test = create(kind);
+    await test.send();
+    expect(test.body).toContain("db-7");
+  });
+
+  it.each([
+    [400, false],
+    [429, true],
+    [503, true],
+  ])("reports whether HTTP %d is retryable", async (status, isRetryable) => {
+    const test = create(kind);
+    await test.send();
+    test.responses.push([status, {}]);
+    await expect(test.send()).rejects.toMatchObject({ isRetryable });
+  });
+});
+
+it.each<Kind>(["slack", "telegram", "discord", "wechat", "msteams", "msteamsv2"])(
+  "%s escapes a mention in a label",
+  async (kind) => {
+    const test = create(kind);
+    await test.send(["<@U1>"]);
+    expect(test.body).toContain("U1");
+    expect(test.body).not.toContain("<@");
+  },
+);
+
+it.each<[Kind, number, unknown, object]>([
+  ["slack", 200, { ok: false, error: "invalid_auth" }, { isRetryable: false }],
+  ["telegram", 429, { parameters: { retry_after: 7 } }, { pauseMs: 7_000 }],
+  ["discord", 429, { retry_after: 1.5 }, { pauseMs: 1_500 }],
+  ["pushover", 200, { status: 0 }, { isRetryable: false }],
+  ["wechat", 200, { errcode: 45_009 }, { pauseMs: 60_000 }],
+  ["wechat", 200, { errcode: 81_013 }, { isRetryable: false }],
+  ["msteams", 200, "Microsoft Teams endpoint returned HTTP error 429", { isRetryable: true }],
+])("%s reads the error in HTTP %d %j", async (kind, status, body, error) => {
+  const test = create(kind);
+  await test.send();
+  test.responses.push([status, body]);
+  await expect(test.send()).rejects.toMatchObject(error);
+});
+
+it.each<[Kind, string, number]>([
+  ["slack", "title", 1_023],
+  ["pagerduty", "description", 1_023],
+  ["opsgenie", "message", 129],
+  ["telegram", "message", 4_095],
+  ["discord", "title", 255],
+  ["discord", "message", 4_095],
+  ["discord", "content", 1_999],
+  ["wechat", "message", 511],
+  ["msteamsv2", "text", 4_999],
+])("%s cuts a long %s between characters", async (kind, field, count) => {
+  const test = create(kind, { [field]: "🔥".repeat(6_000) });
+  await test.send();
+  expect(test.body).toContain(`"${"🔥".repeat(count)}…"`);
+});
+
+describe("PagerDuty", () => {
+  it("triggers and resolves the same incident with a service key", async () => {
+    const test = new TestIntegration("pagerduty", {
+      service_key: `key-${label}`,
+      url: `${origin}/v2/enqueue`,
+    });
+    await test.send();
+    const trigger = JSON.parse(test.body);
+    expect(test.requests[0]!.url.pathname).toBe("/generic/2010-04-15/create_event.json");
+    expect(trigger).toMatchObject({
+      service_key: "key-db-7",
+      event_type: "trigger",
+      description: "[FIRING:1] Down (db-7)",
+    });
+    test.responses.push([403, {}]);
+    await expect(test.send(["db-7"], "resolved")).rejects.toMatchObject({ isRetryable: true });
+    expect(JSON.parse(test.body)).toMatchObject({
+      event_type: "resolve",
+      incident_key: trigger.incident_key,
+    });
+  });
+
+  it("counts all alerts of a large group, and lists the first", async () => {
+    const test = create("pagerduty");
+    await test.send(Array.from({ length: 5_000 }, (_, i) => `db-${i}`));
+    expect(JSON.parse(test.body).payload.custom_details).toMatchObject({
+      num_firing: "5000",
+      firing: expect.stringContaining("and 4900 more"),
+    });
+  });
+
+  it("drops the details of an event that is too large", async () => {
+    const test = create("pagerduty");
+    await test.send(["a".repeat(300_000)]);
+    expect(Object.keys(JSON.parse(test.body).payload.custom_details)).toEqual(["error"]);
+  });
+});
+
+it("Telegram gets plain text after it refuses the markup", async () => {
+  const test = create("telegram", { message: `<p>${label}` });
+  test.responses.push([400, { ok: false, description: "Bad Request: can't parse entities" }]);
+  await test.send(["a<b"]);
+  expect(JSON.parse(test.body)).toEqual({ chat_id: "-1", text: "a<b", disable_web_page_preview: "true" });
+});
+
+it("Pushover gets a form, with HTML only if it fits", async () => {
+  const test = create("pushover", { html: true, message: `<b>${label}</b>`, ttl: "1.5h" });
+  const form = (): object => Object.fromEntries(new URLSearchParams(test.body));
+  await test.send(["<"]);
+  expect(form()).toMatchObject({
+    token: "app",
+    user: "user",
+    html: "1",
+    message: "<b>&lt;</b>",
+    priority: "2",
+    retry: "60",
+    expire: "3600",
+    ttl: "5400",
+  });
+  await test.send(["<".repeat(2_000)], "resolved");
+  expect(form()).toMatchObject({ message: `${"<".repeat(1_023)}…`, priority: "0" });
+  expect(form()).not.toHaveProperty("html");
+});
+
+it("WeChat's token is reused until it is refused or expires", async () => {
+  const test = create("wechat");
+  await test.send();
+  test.responses.push([200, { errcode: 42_001 }]);
+  await test.send();
+  test.nowMs += 7_200_000;
+  await test.send();
+  expect(test.requests.flatMap(({ url }) => url.searchParams.get("access_token") ?? [])).toEqual([
+    "token-1",
+    "token-1",
+    "token-4",
+    "token-6",
+  ]);
+});
+
+it("Slack's global app token is sent only to the app's URL", async () => {
+  const tests = [{}, entries.slack].map(
+    (entry) => new TestIntegration("slack", entry, { slack_app_token: "xoxb" }),
+  );
+  for (const test of tests) await test.send();
+  expect(tests.map(({ requests }) => requests[0]!.headers)).toEqual([{ authorization: "Bearer xoxb" }, {}]);
+});
+
+it("a webhook's payload has the structure of its templates, and not that of a label", async () => {
+  const test = create("webhook", {
+    payload: { text: label, count: "{{ len .Alerts }}", list: ["{{ toJson .GroupLabels }}"] },
+  });
+  await test.send(["a: b"]);
+  expect(JSON.parse(test.body)).toEqual({ text: "a: b", count: 1, list: [{ alertname: "Down" }] });
+});
+
+it.each(["{{ .Nosuch }}", "{{ if }}"])("the error of %s names its field", async (text) => {
+  await expect(create("slack", { text }).send()).rejects.toMatchObject({
+    isRetryable: false,
+    message: expect.stringContaining("slack_configs[0].text: "),
+  });
+});
+
+it.each([
+  [{}, "required"],
+  [{ require_tls: false }, "off"],
+  [{ smarthost: "127.0.0.1:465" }, "implicit"],
+])("e-mail combines %j with the global settings", async (fields, encryption) => {
+  const global = {
+    smtp_smarthost: "127.0.0.1:9",
+    smtp_from: "mon@example.org",
+    smtp_auth_username: "ann",
+    smtp_auth_password_file: "/password",
+  };
+  const test = new TestIntegration("email", { to: "db@example.org", ...fields }, global);
+  await test.send(["<i>\r\nBcc: a"]);
+  expect(test.mails).toMatchObject([
+    {
+      server: { encryption, login: { username: "ann", password: "content of /password" } },
+      mail: { subject: "[FIRING:1] Down (<i> Bcc: a)", html: expect.stringContaining("<b>&lt;i&gt;") },
+    },
+  ]);
+});
