@@ -169,9 +169,7 @@ it.runIf(hasAlertmanager)(
     using theirs = Object.assign(await startMockService(""), { response: success });
     using ourMail = await startMailServer();
     using theirMail = await startMailServer();
-    await using alertmanager = await startAlertmanager(
-      fileFor(theirs, theirMail, templateFile),
-    );
+    await using alertmanager = await startAlertmanager(fileFor(theirs, theirMail, templateFile));
     const { integrations } = await loadIntegrations(fileFor(ours, ourMail, templateFile));
     // Alertmanager would send an old alert at once, before it has the second one.
     const activeAtMs = Date.now();
