@@ -1,6 +1,6 @@
 import type { ConfigSection } from "@mon/config-file/internal";
 import type { Labels, TargetGroup } from "@mon/hostmgr/targets";
-import { readTargetSources } from "@mon/hostmgr-node/internal/target-config";
+import { readTargetSources } from "@mon/hostmgr-node/internal-target-config";
 import type { TargetSourceConfig } from "@mon/hostmgr-node/targets";
 import { type LabelSet, type RelabelRule, setLabel } from "./relabel.ts";
 import { readRelabelRule } from "./relabel-config.ts";
