@@ -23,6 +23,7 @@ const samples: Readonly<Record<string, readonly unknown[]>> = {
   ProviderError: ["PROVIDER_REFUSED", "refused"],
   QueryError: ["QUERY_CANCELLED", "cancelled"],
   RaftError: ["RAFT_BUSY", "busy"],
+  RefusalError: ["HTTP 400"],
   ReplicationError: ["REPLICATION_PEER_SILENT", "silent"],
   RingError: ["RING_MALFORMED", "malformed"],
   ServerError: ["STORE_UNAVAILABLE", "busy", { fault: "busy", isRetryable: true, isInDoubt: false }],

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
-import { NotificationTemplates } from "../src/internal-receivers.ts";
+import { NotificationTemplates } from "../src/internal/receivers.ts";
 import { alertmanagerMessage } from "../src/notify/webhook-message.ts";
 import { html } from "../src/receivers/markup.ts";
 import { amtool } from "./support/promtool.ts";

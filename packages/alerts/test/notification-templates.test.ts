@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { NotificationTemplates } from "../src/internal-receivers.ts";
+import { NotificationTemplates } from "../src/internal/receivers.ts";
 import {
   basicMarkdown,
   discordMarkdown,

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { MergedAlerts, standbyMsOf } from "../src/internal-routing.ts";
+import { MergedAlerts, standbyMsOf } from "../src/internal/routing.ts";
 import { eventsOf, receiversOf, TestRouter } from "./support/test-router.ts";
 
 const config = {

@@ -1,6 +1,6 @@
 import { ConfigSection } from "@mon/config-file/internal";
 import { expect, it } from "vitest";
-import { explainRoute, readAlertmanagerConfig } from "../src/internal-routing.ts";
+import { explainRoute, readAlertmanagerConfig } from "../src/internal/routing.ts";
 import { labelsOf, routingOf } from "./support/test-router.ts";
 
 const withChild = (child: object, rest: object = {}): object => ({

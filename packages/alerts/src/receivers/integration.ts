@@ -40,6 +40,7 @@ export interface SendResult {
 /** A receiver has refused a message, or the message cannot be built. Errors of other classes are always retryable. */
 export class RefusalError extends Error {
   override readonly name = "RefusalError";
+  readonly code = "NOTIFICATION_REFUSED";
   /** How long to stop sending to the integration. It is 0 unless the receiver reported a rate limit. */
   readonly pauseMs: number;
   /** False if the same message would fail again, so that the next attempt should wait for the group's interval. */
@@ -52,5 +53,12 @@ export class RefusalError extends Error {
     super(message);
     this.pauseMs = pauseMs;
     this.isRetryable = isRetryable;
+  }
+
+  /** Recognizes errors of another copy of this package by their code: npm installs two copies where versions differ. */
+  static override [Symbol.hasInstance](error: unknown): boolean {
+    return this === RefusalError
+      ? error instanceof Error && "code" in error && error.code === "NOTIFICATION_REFUSED"
+      : super[Symbol.hasInstance](error);
   }
 }

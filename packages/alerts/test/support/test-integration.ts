@@ -10,7 +10,7 @@ import {
   readReceivers,
   type SmtpServer,
   type Transport,
-} from "../../src/internal-receivers.ts";
+} from "../../src/internal/receivers.ts";
 import { alertmanagerMessage } from "../../src/notify/webhook-message.ts";
 import type { SendResult } from "../../src/receivers/integration.ts";
 import type { Markup } from "../../src/receivers/markup.ts";

@@ -8,7 +8,7 @@ import {
   type OutgoingAlert,
   Routing,
   readAlertmanagerConfig,
-} from "../../src/internal-routing.ts";
+} from "../../src/internal/routing.ts";
 import type { GroupNotification } from "../../src/receivers/integration.ts";
 
 /** Reads an `alertmanager.yml`, given as text or as its content. */
