@@ -11,6 +11,7 @@ import {
   idleSettings,
   longTermStorageSince,
   type MemberState,
+  membersWithout,
   nativeHistogramsSince,
   type PeerHealth,
   type StoreScope,
@@ -241,9 +242,13 @@ export class ClusterNode {
     return agreedCommandVersion(this.state) >= longTermStorageSince;
   }
 
-  /** Whether all members keep the parts of native histograms together, and hide them. */
-  get allowsHistograms(): boolean {
-    return agreedCommandVersion(this.state) >= nativeHistogramsSince;
+  /**
+   * Whether all members keep the parts of native histograms together, and hide them. It is `pending` if no known member is too old, but
+   * this broker has yet to learn that the cluster has agreed on it.
+   */
+  get allowsHistograms(): boolean | "pending" {
+    if (agreedCommandVersion(this.state) >= nativeHistogramsSince) return true;
+    return membersWithout(nativeHistogramsSince, this.state).length === 0 && "pending";
   }
 
   /** Reads the cluster's state linearizably. @throws {RaftError} while there is no majority */

@@ -105,7 +105,7 @@ export { ClusterRefusal, type RefusalCode } from "./state/refusal.ts";
 export { assertNotRemoved, type BrokerCertificate, removalOf, removedCertificate } from "./state/removal.ts";
 export { decodeStateBackup, encodeStateBackup, type StateBackup } from "./state/state-backup.ts";
 export { addToken, revokeToken, type TokenState } from "./state/tokens.ts";
-export { announcedVersion, softwareVersion } from "./state/version.ts";
+export { announcedVersion, membersWithout, softwareVersion } from "./state/version.ts";
 export {
   defaultVoterOptions,
   planSuccessor,

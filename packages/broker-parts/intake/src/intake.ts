@@ -64,8 +64,8 @@ export interface IntakeDeps {
   readonly store: Pick<MetricStore, "write" | "writesColumns">;
   /** Whether fragments may have columns now. If so, the routes and the callbacks must handle them. Default false. */
   readonly allowsColumns?: (() => boolean) | undefined;
-  /** Whether native histograms may be stored now. Default true. */
-  readonly allowsHistograms?: (() => boolean) | undefined;
+  /** Whether native histograms may be stored. While that is `pending`, senders are asked to retry. Default true. */
+  readonly allowsHistograms?: (() => boolean | "pending") | undefined;
   readonly clock: Clock;
   /** Identifies the series of a scrape, so that they are validated only once. Default SHA-256. */
   readonly digest?: Digest;

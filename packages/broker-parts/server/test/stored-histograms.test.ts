@@ -145,6 +145,8 @@ describe("native histograms", () => {
       await writeFloats("web-1", [0, 1, 2, 3, 4, 9]);
       const reduction = { keep, endMs: 0, stepMs: 0, rangeMs: 7_200_000 };
       expect(await read({ reduction })).toEqual([{ floats: [0, 1, 2, 3, 9], histograms }]);
+      await writeFloats("web-2", [20, 21, 22, 23]);
+      expect(await read({ reduction })).toEqual([{ floats: [0, 1, 2, 3, 9, 20, 21, 22, 23], histograms }]);
     },
   );
 
@@ -211,11 +213,17 @@ describe("native histograms", () => {
     expect([warnings, (await store.stats()).series]).toEqual([[], 5]);
   });
 
-  it("are rejected until the cluster allows them, and refused while the store is unavailable", async () => {
+  it("are rejected until the cluster allows them, and refused where a retry may store them", async () => {
     const early = await open({}, { allowsHistograms: () => false });
     expect(await early.write(at(0, small))).toMatchObject({
       stored: 0,
       rejections: [{ reason: "native_histogram" }],
+    });
+    const joining = await open({}, { allowsHistograms: () => "pending" });
+    expect(await joining.write(at(0, small))).toEqual({
+      stored: 0,
+      rejections: [],
+      refusal: expect.stringContaining("yet"),
     });
     const unavailable = await open({}, { refusal: () => "the disk is full" });
     expect(await unavailable.write(at(0, small))).toEqual({

@@ -16,7 +16,7 @@ import { type PartTable, PartTables } from "./part-tables.ts";
 
 export interface HistogramSink {
   /** Whether histograms may be stored at all. */
-  readonly isAllowed: boolean;
+  readonly isAllowed: boolean | "pending";
   readonly bucketsMax: number;
   /** Submits tables whose series have the reserved label. Never rejects. */
   submit(tables: readonly SampleTable[]): Promise<Outcome>;
@@ -39,6 +39,8 @@ export async function submitHistograms(
   all: readonly HistogramSeries[],
   sink: HistogramSink,
 ): Promise<HistogramOutcome> {
+  if (sink.isAllowed === "pending")
+    return { stored: 0, rejections: [], refusal: "the cluster has not enabled native histograms yet" };
   const submission = new HistogramSubmission(all, sink);
   for (const gathered of submission.tables()) {
     for (const { tables } of partsOf(gathered)) {

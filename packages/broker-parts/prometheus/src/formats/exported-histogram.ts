@@ -7,7 +7,7 @@ const lengthMax = 1_048_576;
 
 /** Whether a cell of a table begins as the native histograms of an export do. */
 export function isExportedHistogram(text: string): boolean {
-  return /^\{\s*"count"\s*:/.test(text);
+  return /^\s*\{\s*"count"\s*:/.test(text);
 }
 
 /** Parses a native histogram as mon's exports write it. @throws {MalformedInput} */
