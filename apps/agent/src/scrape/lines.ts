@@ -102,7 +102,7 @@ export class LineReader {
     }
     if (bytes[decimal.end] !== newline) return -1;
     this.#cache.confirm();
-    this.#scrape.add(line.series, value, timestampMs);
+    this.#scrape.add(line, value, timestampMs);
     return decimal.end;
   }
 

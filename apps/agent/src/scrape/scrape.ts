@@ -44,12 +44,13 @@ export class Scrape {
     cache.begin();
   }
 
-  /** Adds a sample of a cached line. @param series - undefined if relabeling drops it */
-  add(series: Series | undefined, value: number, timestampMs: number | undefined): void {
+  /** Adds a sample of a cached line. */
+  add({ series, kind }: Line, value: number, timestampMs: number | undefined): void {
     this.scraped++;
     if (series === undefined) return;
     if (series.scrape !== this.#cache.scrape) {
       series.scrape = this.#cache.scrape;
+      series.kind = kind;
       series.hasValue = false;
     }
     if (++this.#kept > this.#samplesMax) return;
@@ -72,9 +73,8 @@ export class Scrape {
   addParsed(text: string, sample: PrintedSample): Line | undefined {
     const line = this.#cache.find(text) ?? this.#addLine(text, sample.series);
     if (line === undefined) return undefined;
-    const { series } = line;
-    if (series !== undefined && series.scrape !== this.#cache.scrape) series.kind = sample.kind;
-    this.add(series, sample.value, sample.timestampMs);
+    line.kind = sample.kind;
+    this.add(line, sample.value, sample.timestampMs);
     return line;
   }
 

@@ -25,8 +25,9 @@ export interface Line {
   readonly is: "sample" | "type" | "metadata";
   /** Undefined for a comment, and if relabeling drops the series. */
   readonly series: Series | undefined;
-  /** The text of the last `# TYPE` before a sample, which determined the kind of its series. */
+  /** The text of the last `# TYPE` before a sample, and the kind that follows from it. */
   type: string;
+  kind: SampleKind | undefined;
 }
 
 /**
@@ -100,7 +101,7 @@ export class SeriesCache {
 
   /** Adds the line that {@link find} has just not found. */
   add(text: string, is: Line["is"], series: Series | undefined): Line {
-    const line = { text: intern(text), is, series, type: "" };
+    const line = { text: intern(text), is, series, type: "", kind: undefined };
     this.#indexByText!.set(line.text, this.#lines.push(line) - 1);
     this.#seen!.push(line);
     return line;
