@@ -184,8 +184,6 @@ export class Agent {
       log.debug({ samples, reports }, "rejection totals");
     });
     client.on("dropped", (drop) => {
-      // The disk buffer has saved these reports, and logs those that it could not.
-      if (drop.reason === "stopped" && this.#deps.buffer !== undefined) return;
       if (this.#limiter.allows(`dropped ${drop.reason}`, performance.now())) log.warn(drop, "dropped");
       else log.debug(drop, "dropped");
     });

@@ -170,7 +170,8 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   /**
    * Like `report`, for a report that is already encoded.
    *
-   * @param onDone - called when the report leaves the buffer, except by `stop`; it must not call the client
+   * @param onDone - called when the report leaves the buffer; it must not call the client. If the client stops first, the report is not
+   * counted as dropped, and the caller must keep it.
    * @internal
    */
   reportEncoded(encoded: EncodedReport, onDone?: () => void): PushResult {

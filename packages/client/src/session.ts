@@ -59,7 +59,7 @@ interface Held extends EncodedReport {
   /** The report's position in the order of pushes. */
   readonly order: number;
   readonly pushedAtMs: number;
-  onDone: (() => void) | undefined;
+  readonly onDone: (() => void) | undefined;
 }
 
 interface Refused {
@@ -263,13 +263,16 @@ export class ReportSession {
     this.#waiting.prepend(reports);
   }
 
-  /** Drops everything in the buffer. */
+  /** Empties the buffer. Its reports are dropped, except that those with `onDone` stay with their caller and count as buffered. */
   abandon(): Count {
     this.disconnect();
     let reports = 0;
     let samples = 0;
     for (let held = this.#takeOldestWaiting(); held !== undefined; held = this.#takeOldestWaiting()) {
-      held.onDone = undefined;
+      if (held.onDone !== undefined) {
+        this.#release({ ...held, onDone: undefined });
+        continue;
+      }
       this.#drop(held);
       reports += 1;
       samples += held.samples;
