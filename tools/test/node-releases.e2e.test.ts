@@ -74,8 +74,11 @@ test.each(releases)(
     const address = ["--broker", `http://127.0.0.1:${grpcPort}`];
     const monctl = (...words: string[]) => start(node, "monctl", [...address, ...words]).ended;
 
-    const unit = await readFile(path.join(built, "systemd/mon-agent.service"), "utf8");
-    const [, NODE_OPTIONS] = /"NODE_OPTIONS=([^"]+)"/.exec(unit)!;
+    const chart = await readFile(
+      new URL("../../deploy/helm/mon/templates/agent.yaml", import.meta.url),
+      "utf8",
+    );
+    const [, NODE_OPTIONS] = /NODE_OPTIONS, value: (.+) \}/.exec(chart)!;
     const scrape = ["--scrape", `http://127.0.0.1:${httpPort}/metrics`];
     const agent = start(node, "mon-agent", [...address, ...scrape, "--host-id", "box", "--once"], {
       NODE_OPTIONS,

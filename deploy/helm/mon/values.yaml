@@ -67,6 +67,9 @@ agent:
   enabled: true
   secretName: mon-agent # has ca.pem, agent.pem and agent.key, as `monctl tls issue agent '*'` makes them
   interval: 15s
+  buffer: # holds reports while no broker responds
+    size: 256Mi
+    hostPath: "" # a directory on each node that user 1000 can write to; without it, the buffer is deleted with its pod
   resources:
     requests:
       cpu: 10m

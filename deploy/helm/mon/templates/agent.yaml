@@ -55,7 +55,9 @@ spec:
             - { name: MON_AGENT_CA, value: /etc/mon/agent/ca.pem }
             - { name: MON_AGENT_CERT, value: /etc/mon/agent/agent.pem }
             - { name: MON_AGENT_KEY, value: /etc/mon/agent/agent.key }
-            # As in the systemd unit, these settings turn off the JIT compiler and reduce memory use.
+            - { name: MON_AGENT_DATA_DIR, value: /var/lib/mon-agent }
+            - { name: MON_AGENT_BUFFER_SIZE, value: {{ .Values.agent.buffer.size | quote }} }
+            # This agent scrapes nothing, so these settings turn off the JIT compiler and reduce memory use.
             - { name: NODE_OPTIONS, value: --jitless --max-semi-space-size=1 --v8-pool-size=0 }
             - { name: MALLOC_ARENA_MAX, value: "1" }
           resources:
@@ -64,6 +66,7 @@ spec:
             {{- include "mon.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - { name: secret, mountPath: /etc/mon/agent, readOnly: true }
+            - { name: buffer, mountPath: /var/lib/mon-agent }
             # This mount lets the agent measure the node's file systems. Their mount points are reported with the prefix /node.
             - { name: node, mountPath: /node, readOnly: true, mountPropagation: HostToContainer }
       volumes:
@@ -71,6 +74,12 @@ spec:
           secret:
             secretName: {{ .Values.agent.secretName }}
             defaultMode: 0440
+        - name: buffer
+          {{- with .Values.agent.buffer.hostPath }}
+          hostPath: { path: {{ quote . }}, type: Directory }
+          {{- else }}
+          emptyDir: {}
+          {{- end }}
         - name: node
           hostPath: { path: / }
 {{- end }}
