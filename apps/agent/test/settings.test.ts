@@ -4,6 +4,7 @@ import { expositionOf } from "../src/exposition.ts";
 import { hostIdFromName, isHostId } from "../src/host-id.ts";
 import { LogLimiter } from "../src/log-limiter.ts";
 import { type Settings, settingsFrom } from "../src/settings.ts";
+import { isScraping } from "../src/workload.ts";
 
 function settingsOf(...args: string[]): { settings: Settings | undefined; said: string } {
   let said = "";
@@ -50,6 +51,23 @@ test("a comma separates the URLs of --scrape, except in a query", () => {
 test("samples are printed with quoted UTF-8 names and Prometheus's spelling of infinity", () => {
   const sample = { name: "a.b", labels: { "c.d": "1" }, value: Number.POSITIVE_INFINITY };
   expect(expositionOf([sample])).toBe('{"a.b","c.d"="1"} +Inf\n');
+});
+
+test("the disk buffer takes binary and decimal sizes, and is only for an agent that keeps running", () => {
+  const bytesOf = (size: string) =>
+    settingsOf("--data-dir=d", "--buffer-size", size).settings?.bufferBytesMax;
+  expect(["2GiB", "256Mi", "1.5 GB", "2000000"].map(bytesOf)).toEqual([2 ** 31, 2 ** 28, 1.5e9, 2e6]);
+  expect(["0", "500", "1h"].map(bytesOf)).toEqual([undefined, undefined, undefined]);
+  expect(settingsOf("--buffer-size=1GB").said).toContain("--buffer-size requires --data-dir");
+  expect(settingsOf("--data-dir=d", "--once").settings).toMatchObject({ dataDir: undefined });
+});
+
+test("V8's compilers are on for each flag and variable that names targets", () => {
+  for (const name of ["scrape", "scrape-config", "prometheus-config"]) {
+    expect(isScraping([`--${name}`, "x"], {}) && isScraping([`--${name}=x`], {})).toBe(true);
+    expect(isScraping([], { [`MON_AGENT_${name.toUpperCase().replace("-", "_")}`]: "x" })).toBe(true);
+  }
+  expect(isScraping(["--data-dir", "scrape"], { MON_AGENT_SCRAPE: " " })).toBe(false);
 });
 
 test("brokers come repeated, by commas, or both", () => {

@@ -6,11 +6,11 @@ import { describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { hasSmallDisks, SmallDisk } from "../../../tools/harness/small-disk.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
-import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
 
 const isFull = process.env.MON_TEST === "full";
 

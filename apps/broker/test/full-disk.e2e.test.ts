@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
-import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
+import { hasSmallDisks, SmallDisk } from "../../../tools/harness/small-disk.ts";
 
 const request = (broker: BrokerProcess, path: string, init?: RequestInit) =>
   fetch(`${broker.httpUrl}${path}`, init);

@@ -21,13 +21,13 @@ import { freePort } from "../../../tools/harness/free-port.ts";
 import { Program } from "../../../tools/harness/program.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
+import { hasSmallDisks, SmallDisk } from "../../../tools/harness/small-disk.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { AlertInbox } from "./support/alert-inbox.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { offsetClock } from "./support/offset-clock.ts";
 import { reportOf } from "./support/reports.ts";
-import { hasSmallDisks, SmallDisk } from "./support/small-disk.ts";
 
 const isFull = process.env.MON_TEST === "full";
 

@@ -29,6 +29,7 @@ export async function measureAgents(
   const agents = ways.map(({ folder, env }, index) =>
     ["15s", "200ms"].map((interval) => {
       const args = ["--broker", url, "--host-id", `agent-${index}-${interval}`, "--interval", interval];
+      args.push("--data-dir", path.join(scratch, `agent-${index}-${interval}`));
       return stack.use(new Program(folder, "mon-agent", args, { env }));
     }),
   );

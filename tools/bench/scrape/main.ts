@@ -16,12 +16,12 @@ const ratioMax = 2.5;
 const warmUp = 4;
 
 const help = `Lets mon-agent and vmagent scrape the same simulated node_exporters, and checks that all samples are stored. It fails when
-mon-agent takes more than ${ratioMax} times the CPU time of vmagent. One run of a case takes about a minute.
+mon-agent takes more than ${ratioMax} times the CPU time of vmagent. One run of all cases takes about five minutes.
 
 usage: npm run bench -- scrape [options]
 
   --only <cases>      with commas: 100 and 1000 targets, and one large target (default 100,1000,large)
-  --interval <s>      the scrape interval in seconds (default 5)
+  --interval <s>      the scrape interval in seconds (default 5, and 10 for 1000 targets)
   --scrapes <n>       measured scrapes of each target, after ${warmUp} to warm up (default 6)
   --runs <n>          runs of each case, of which the median counts (default 1)
   --profile <folder>  writes CPU profiles of the agent there, which slows it down
@@ -30,7 +30,7 @@ usage: npm run bench -- scrape [options]
 
 const options = {
   only: { type: "string", default: "100,1000,large" },
-  interval: { type: "string", default: "5" },
+  interval: { type: "string" },
   scrapes: { type: "string", default: "6" },
   runs: { type: "string", default: "1" },
   profile: { type: "string" },
@@ -39,9 +39,9 @@ const options = {
 } as const;
 
 const workloads = new Map([
-  ["100", { title: "100 node_exporters", targets: 100, series: seriesPerHost }],
-  ["1000", { title: "1,000 node_exporters", targets: 1_000, series: seriesPerHost }],
-  ["large", { title: "one with 100,000 series", targets: 1, series: 100_000 }],
+  ["100", { title: "100 node_exporters", targets: 100, intervalSeconds: 5, series: seriesPerHost }],
+  ["1000", { title: "1,000 node_exporters", targets: 1_000, intervalSeconds: 10, series: seriesPerHost }],
+  ["large", { title: "one with 100,000 series", targets: 1, intervalSeconds: 5, series: 100_000 }],
 ]);
 
 const { values } = parseArgs({ options });
@@ -49,7 +49,7 @@ if (values.help) console.log(help);
 else await run();
 
 async function run(): Promise<void> {
-  const [intervalSeconds, scrapes, runs] = [countOf("interval"), countOf("scrapes"), countOf("runs")];
+  const [scrapes, runs] = [countOf("scrapes"), countOf("runs")];
   const chosen = values.only.split(",").map((name) => workloads.get(name));
   if (!chosen.every((workload) => workload !== undefined))
     throw new UsageError(`--only: expected 100, 1000 or large, got ${values.only}`);
@@ -62,6 +62,7 @@ async function run(): Promise<void> {
 
   const rows: string[] = [];
   for (const workload of chosen) {
+    const intervalSeconds = values.interval === undefined ? workload.intervalSeconds : countOf("interval");
     const results: { mon: Cost; vmagent: Cost }[] = [];
     for (let each = 1; each <= runs; each++) {
       console.error(`bench: ${workload.title}, run ${each} of ${runs}`);
@@ -76,7 +77,7 @@ async function run(): Promise<void> {
     );
     if (ratio.median > ratioMax) process.exitCode = 1;
     const cells = [
-      workload.title,
+      `${workload.title}, every ${intervalSeconds} s`,
       ratio.median.toFixed(2) + (runs > 1 ? ` [${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)}]` : ""),
       both((cost) => cost.cpuSecondsPerSample * 1e6, 2),
       both((cost) => cost.warmUpCpuSeconds, 1),
@@ -89,7 +90,7 @@ async function run(): Promise<void> {
 
 The packed \`mon-agent\` and vmagent run at the same time, each with a directory for its disk buffer. The agent reports to a broker, and
 vmagent to VictoriaMetrics. A simulated node_exporter has the ${seriesPerHost} series of the [fleet](fleet.md), with values that change, and responds
-with gzip. Each target is scraped every ${intervalSeconds} s: ${warmUp} times to warm up, and then ${scrapes} times for the measurement. Afterwards, the number and the sum
+with gzip. Each target is scraped ${warmUp} times to warm up, and then ${scrapes} times for the measurement. Afterwards, the number and the sum
 of each metric's samples in both servers matched what the targets had served.
 
 The goal is at most ${ratioMax} times the CPU time of vmagent after the warm-up. Pairs of figures are \`mon-agent\` / vmagent.

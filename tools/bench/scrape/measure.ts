@@ -4,6 +4,7 @@ import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startChild } from "../../harness/children.mjs";
 import { TempDirectory } from "../../harness/temp-directory.ts";
+import { until } from "../../harness/until.ts";
 import { ensureProgram } from "../../setup.mjs";
 import { cpuSeconds, memoryBytes } from "../cpu-time.ts";
 import { startMon, startVictoriaMetrics } from "../queries/servers.ts";
@@ -64,6 +65,10 @@ export async function measure(
     const cost = await costOf(name, child.pid!, exporters, workload, schedule);
     exporters.isPaused = true;
     await sleep(deliveryMs);
+    await until(
+      `an empty disk buffer of ${name}`,
+      () => fs.globSync("*.buffer", { cwd: inTemp(name) }).length === 0,
+    );
     await stop();
     return { cost, totals: exporters.totals() };
   };
@@ -73,7 +78,7 @@ export async function measure(
       `--scrape-config=${inTemp("mon-agent.yml")}`,
       `--broker=http://127.0.0.1:${broker.grpcPort}`,
       `--data-dir=${inTemp("mon-agent")}`,
-      "--log-level=warn",
+      "--log-level=error",
     ]),
     run("vmagent", vmagentFile, [
       `-promscrape.config=${inTemp("vmagent.yml")}`,

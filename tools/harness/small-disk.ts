@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
+import { TempDirectory } from "./temp-directory.ts";
 
 const run = promisify(execFile);
 
@@ -47,6 +47,11 @@ export class SmallDisk implements AsyncDisposable {
   /** Frees the space that {@link fill} used. */
   async free(): Promise<void> {
     await rm(this.#ballast);
+  }
+
+  /** Remounts the file system. No file may be open for writing. */
+  async makeReadOnly(): Promise<void> {
+    await run("mount", ["-o", "remount,ro", this.path]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
