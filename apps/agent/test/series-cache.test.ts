@@ -1,4 +1,5 @@
 import { reportBytes } from "@mon/client/internal";
+import { targetOf } from "@mon/prometheus-config";
 import { expect, test } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { DecimalReader } from "../src/scrape/decimal.ts";
@@ -6,7 +7,6 @@ import { LineReader } from "../src/scrape/lines.ts";
 import { Scrape } from "../src/scrape/scrape.ts";
 import { ReportWriter, type ScrapeReport } from "../src/scrape/scrape-reports.ts";
 import { SeriesCache } from "../src/scrape/series-cache.ts";
-import { targetOf } from "../src/scrape/target.ts";
 
 const target = targetOf(new URL("http://127.0.0.1:9100/metrics"), { ownHostId: "web-1", intervalMs: 15_000 });
 const random = createRandom(1);

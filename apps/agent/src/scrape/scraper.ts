@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { systemClock } from "@mon/base/node";
 import type { MonClient } from "@mon/client";
+import { reportBytes } from "@mon/client/internal";
 import { createTargetSource } from "@mon/hostmgr-node/targets";
 import { redactedUrl } from "@mon/http-client";
 import type { Target } from "@mon/prometheus-config";
@@ -11,6 +12,7 @@ import { wait } from "../rounds.ts";
 import type { Settings } from "../settings.ts";
 import { KnownHosts } from "./known-hosts.ts";
 import { type LoadedPlan, loadPlan } from "./plan.ts";
+import { ScrapeReport } from "./scrape-reports.ts";
 import { TargetManager, type TargetSnapshot } from "./target-manager.ts";
 import { TargetReporter } from "./target-reporter.ts";
 import type { ScrapeOutput, ScrapeResult } from "./target-scraper.ts";
@@ -27,7 +29,6 @@ interface ScraperDeps {
 
 /** The state of {@link Scraper.run}. */
 interface Running {
-  readonly client: MonClient;
   readonly signal: AbortSignal;
   /** Undefined without a data directory. */
   readonly knownHosts: KnownHosts | undefined;
@@ -83,7 +84,7 @@ export class Scraper {
         ? undefined
         : new KnownHosts(join(settings.dataDir, "scraped-hosts.json"), onError);
     await knownHosts?.load();
-    this.#running = { client, signal, knownHosts };
+    this.#running = { signal, knownHosts };
     this.#manager.configure(this.#plan);
     this.#manager.start();
     await this.#reporter.run(client, signal);
@@ -138,15 +139,16 @@ export class Scraper {
   }
 
   /** Brokers learn from a stale `up` that a host is no longer a target. */
-  #endFormerHosts({ client, knownHosts }: Running): void {
+  #endFormerHosts({ knownHosts }: Running): void {
     const targets = this.#manager.snapshot.active.map(({ target }) => target);
     for (const { hostId, labels } of knownHosts?.update(targets, (job) => this.#manager.isComplete(job)) ??
-      [])
-      client.report({
-        hostId,
-        scraped: true,
-        samples: [{ name: "up", kind: "gauge", labels, value: Number.NaN, stale: true }],
-      });
+      []) {
+      const samples = [{ name: "up", kind: "gauge", labels, value: Number.NaN, stale: true } as const];
+      const nowMs = Date.now();
+      this.#deps.output.report(
+        new ScrapeReport(hostId, nowMs, reportBytes({ hostId, samples, scraped: true }, nowMs)),
+      );
+    }
   }
 
   #noteResult(
