@@ -42,11 +42,7 @@ export function beaconSecretOf({ beaconSecretFile }: Settings): string | undefin
   throw new RangeError(`expected --beacon-secret-file to have at least 16 characters, got ${secret.length}`);
 }
 
-export function readNamed<Content>(
-  flag: string,
-  file: string,
-  contentOf: (bytes: Buffer) => Content,
-): Content {
+function readNamed<Content>(flag: string, file: string, contentOf: (bytes: Buffer) => Content): Content {
   try {
     return contentOf(readFileSync(file));
   } catch (cause) {

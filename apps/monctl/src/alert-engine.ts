@@ -2,3 +2,4 @@
 export { replayView } from "./alert-replay.ts";
 export { explainRouteInFile } from "./alert-route-file.ts";
 export { runTestFiles, testView } from "./alert-test.ts";
+export { checkConfigFiles } from "./config-check.ts";

@@ -2,6 +2,7 @@ import { Command, CommanderError } from "commander";
 import { addAlert } from "./commands/alert.ts";
 import { addBackup } from "./commands/backup.ts";
 import { addChanges } from "./commands/changes.ts";
+import { addCheck } from "./commands/check.ts";
 import { addCluster } from "./commands/cluster.ts";
 import { addCompletion } from "./commands/completion.ts";
 import { addConfig } from "./commands/config.ts";
@@ -82,6 +83,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addChanges,
     addExport,
     addPush,
+    addCheck,
     addImport,
     addDelete,
     addWatch,

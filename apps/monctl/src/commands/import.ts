@@ -1,5 +1,4 @@
 import type { LabelPair } from "@mon/prometheus/formats";
-import { loadPrometheusConfig } from "@mon/prometheus-config";
 import { type Command, Option } from "commander";
 import { type Choose, type Context, commonFormats } from "../context.ts";
 import { MonctlError } from "../errors.ts";
@@ -126,7 +125,7 @@ export function addImport(program: Command, choose: Choose): void {
         assertOneSource(names, options);
         const labels = {
           added: (options.label ?? []).map(parseLabel),
-          dropped: droppedLabels(context, options),
+          dropped: await droppedLabels(context, options),
         };
         const job = await (from === undefined
           ? fileJob(context, names, options, cleanUp)
@@ -206,7 +205,10 @@ function parseLabel(text: string): LabelPair {
   );
 }
 
-function droppedLabels({ env, output }: Context, options: ImportOptions): LabelChanges["dropped"] {
+async function droppedLabels(
+  { env, output }: Context,
+  options: ImportOptions,
+): Promise<LabelChanges["dropped"]> {
   const named = (options.dropLabel ?? []).map((text) => {
     const [name = "", ...value] = text.split("=");
     if (name !== "" && name !== "__name__")
@@ -217,6 +219,7 @@ function droppedLabels({ env, output }: Context, options: ImportOptions): LabelC
     );
   });
   if (options.dropExternalLabels === undefined) return named;
+  const { loadPrometheusConfig } = await import("@mon/prometheus-config");
   try {
     const { externalLabels, findings } = loadPrometheusConfig(options.dropExternalLabels, { env });
     for (const { field, message } of findings)

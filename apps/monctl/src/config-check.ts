@@ -1,0 +1,121 @@
+import { readFileSync } from "node:fs";
+import { basename } from "node:path";
+import { parseRuleFile } from "@mon/alerts";
+import { NotificationTemplates, undefinedTemplates } from "@mon/alerts/internal/receivers";
+import { readAlertmanagerConfig } from "@mon/alerts/internal/routing";
+import type { ConfigSection, Finding } from "@mon/config-file/internal";
+import { textOf } from "@mon/config-file/text";
+import {
+  matchingFiles,
+  missingFileWarnings,
+  parseConfigFile,
+  type ReadOptions,
+  readPrometheusConfig,
+} from "@mon/prometheus-config";
+import { problemLines } from "./rule-files.ts";
+
+/** The result of checking one file. */
+export interface CheckedFile {
+  readonly file: string;
+  /** The kind is unknown if the file cannot be parsed. */
+  readonly kind: "prometheus" | "alertmanager" | "rules" | "unknown";
+  /** Why the file is invalid; empty if it is valid. */
+  readonly errors: readonly string[];
+  readonly findings: readonly Finding[];
+}
+
+type Outcome = Pick<CheckedFile, "errors" | "findings">;
+
+const alertmanagerSections = [
+  "route",
+  "receivers",
+  "inhibit_rules",
+  "templates",
+  "time_intervals",
+  "mute_time_intervals",
+];
+
+/** Checks configuration files without making a connection. One file of each kind is checked as `mon start` would use the pair. */
+export function checkConfigFiles(
+  files: readonly string[],
+  env: NonNullable<ReadOptions["env"]>,
+): CheckedFile[] {
+  const checked = files.map((file) => checkFile(file, { env }));
+  const isPair = ["prometheus", "alertmanager"].every(
+    (wanted) => checked.filter(({ kind }) => kind === wanted).length === 1,
+  );
+  return checked.map((one) =>
+    isPair && one.kind === "prometheus" ? checkFile(one.file, { env, routesAlerts: true }) : one,
+  );
+}
+
+function checkFile(file: string, options: ReadOptions): CheckedFile {
+  let kind: CheckedFile["kind"] = "unknown";
+  try {
+    const root = parseConfigFile(file);
+    kind = kindOf(root);
+    if (kind === "rules") return { file, kind, ...checkRules(file, "groups") };
+    return {
+      file,
+      kind,
+      ...(kind === "prometheus" ? checkPrometheus(root, options) : checkAlertmanager(root)),
+    };
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    return { file, kind, errors: [error.message], findings: [] };
+  }
+}
+
+function kindOf({ names }: ConfigSection): CheckedFile["kind"] {
+  if (names.length === 0) throw new RangeError("the file is empty");
+  if (names.includes("scrape_configs")) return "prometheus";
+  if (names.some((name) => alertmanagerSections.includes(name))) return "alertmanager";
+  return names.includes("groups") ? "rules" : "prometheus";
+}
+
+function checkPrometheus(root: ConfigSection, options: ReadOptions): Outcome {
+  const { findings, ruleFiles } = readPrometheusConfig(root, options);
+  const rules = Array.from(new Set(ruleFiles.flatMap(matchingFiles)), (file) =>
+    checkRules(file, "rule_files"),
+  );
+  return {
+    errors: rules.flatMap(({ errors }) => errors),
+    findings: [...findings, ...rules.flatMap((one) => one.findings)],
+  };
+}
+
+function checkAlertmanager(root: ConfigSection): Outcome {
+  const config = readAlertmanagerConfig(root);
+  const templates = new NotificationTemplates();
+  for (const file of config.templateFiles.flatMap(matchingFiles)) {
+    try {
+      templates.add(basename(file), textOf(readFileSync(file)));
+    } catch (error) {
+      const { syscall, message } = error as NodeJS.ErrnoException;
+      if (syscall === undefined) throw root.error("templates", `${file}: ${message}`);
+      root.note("warning", "templates", `cannot read ${file}: ${message}`);
+    }
+  }
+  for (const { field, message } of undefinedTemplates(config, templates))
+    root.note("warning", field, message);
+  return { errors: [], findings: [...root.findings, ...missingFileWarnings(root.references)] };
+}
+
+function checkRules(file: string, field: string): Outcome {
+  let text: string;
+  try {
+    text = textOf(readFileSync(file));
+  } catch (error) {
+    return {
+      errors: [],
+      findings: [{ kind: "warning", field, message: `cannot read ${file}: ${(error as Error).message}` }],
+    };
+  }
+  const { groups, problems } = parseRuleFile(text);
+  if (problems.length > 0) return { errors: problemLines(file, problems), findings: [] };
+  const { length } = groups.flatMap(({ rules }) => rules);
+  return {
+    errors: [],
+    findings: [{ kind: "works", field, message: `${length} ${length === 1 ? "rule" : "rules"} in ${file}` }],
+  };
+}
