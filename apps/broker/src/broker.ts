@@ -32,6 +32,7 @@ export class Broker {
     const { storeNode: store, replication } = this.#parts.storage;
     const { telemetry, descriptions, rejectionFile } = this.#parts.ingestion;
     const hosts = this.#parts.hosts.node;
+    this.#parts.prometheusFile.configure(this.#deps.config.alerts);
     telemetry.start();
     await store.open();
     try {
@@ -62,6 +63,7 @@ export class Broker {
       await Promise.all([
         ports.close(),
         hosts.discovery.stop(),
+        this.#parts.prometheusFile.stop(),
         descriptions.stop(),
         rejectionFile.stop(),
         cluster?.stop(),
@@ -92,7 +94,7 @@ export class Broker {
       logger.warn("cutting off calls that did not end in time");
       ports.destroy();
     }, drainTimeoutMs * 0.8);
-    await Promise.all([hosts.finishHistory(), alerts.stop()]);
+    await Promise.all([hosts.finishHistory(), this.#parts.prometheusFile.stop(), alerts.stop()]);
     // The ports stay open during this drain, so that health checks see the broker draining. The wait is bounded because a
     // cluster member keeps accepting reports, so its intake may never become empty.
     const drainLimit = delay(drainTimeoutMs * 0.2, undefined, { ref: false });
@@ -130,10 +132,9 @@ export class Broker {
     cluster?.renewTls();
   }
 
-  /** Reads the configuration file again. */
+  /** Reads the configuration files again. */
   reload(): void {
-    this.#parts.configuration.reload();
-    void this.#parts.alerts.reload();
+    void this.#parts.reloading.reload();
   }
 
   /** Opens the client ports, then opens the peer port and joins the cluster. */

@@ -8,6 +8,7 @@ import { readNamed, readPem } from "@mon/runtime";
 import { redisServersOptions } from "@mon/store-node";
 import { checkRetentionRules } from "@mon/store-node/internal";
 import { readAuthority } from "./authority-files.ts";
+import { readPrometheusFile } from "./prometheus-file.ts";
 import { readTlsFiles } from "./tls-files.ts";
 
 /**
@@ -45,11 +46,16 @@ export function checkFiles(loaded: LoadedConfig<BrokerConfig>, cluster?: Cluster
  * @throws {ConfigError} with the problems of all files
  */
 export async function checkFilesAndRules(loaded: LoadedConfig<BrokerConfig>): Promise<void> {
-  const found = problemsOf(() => checkFiles(loaded));
+  const { alerts } = loaded.config;
+  const ruleFiles = [...alerts.ruleFiles];
+  const found = [
+    ...problemsOf(() => checkFiles(loaded)),
+    ...problemsOf(() => ruleFiles.push(...(readPrometheusFile(alerts)?.ruleFiles ?? []))),
+  ];
   const known = new Set(found.map(({ path }) => path));
   const problems = [
     ...found,
-    ...(await checkAlertFiles(loaded.config)).filter(({ path }) => !known.has(path)),
+    ...(await checkAlertFiles({ alerts: { ...alerts, ruleFiles } })).filter(({ path }) => !known.has(path)),
   ];
   if (problems.length > 0) throw new ConfigError(problems);
 }

@@ -21,8 +21,10 @@ import { composeMetrics } from "./compose/metrics.ts";
 import { composePorts } from "./compose/ports.ts";
 import { composeProtocols } from "./compose/protocols.ts";
 import { composeQueries, type Queries } from "./compose/queries.ts";
+import { composeReloading, type Reloading } from "./compose/reloading.ts";
 import { composeStorage, type Storage } from "./compose/storage.ts";
 import { composeTime } from "./compose/time.ts";
+import { PrometheusFile } from "./prometheus-file.ts";
 
 /** The parts of a broker that start, stop or change while it runs. */
 export interface BrokerParts extends Core {
@@ -33,6 +35,8 @@ export interface BrokerParts extends Core {
   readonly backups: Backups;
   readonly alerts: AlertNode;
   readonly configuration: ConfigNode;
+  readonly prometheusFile: PrometheusFile;
+  readonly reloading: Reloading;
   readonly administration: Administration;
   readonly ports: CallerPorts;
   /** The names of the open ports, for metrics. */
@@ -55,6 +59,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     hosts: hosts.node,
     alerts,
     configuration,
+    prometheusFile,
   }));
   const boards = composeBoards(context);
   const backups: Backups = composeBackups(context, {
@@ -81,6 +86,11 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const metrics = composeMetrics(context, { ...core, protocols, queries, canary, portNames });
   const alerts = composeAlerts(context, { ...core, queries, metrics, portNames });
   const configuration = composeConfiguration(context, { ...core, metrics, configurable: () => parts });
+  const prometheusFile = new PrometheusFile({
+    apply: (settings) => alerts.configurePrometheus(settings),
+    logger: context.logger,
+  });
+  const reloading = composeReloading(context, { configuration, prometheusFile, alerts });
   const administration = composeAdministration(context, {
     ...core,
     queries,
@@ -97,6 +107,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     alerts,
     boards,
     administration,
+    reloading,
     fleet: composeFleet(hosts, queries, configuration),
   });
   const load = new OwnLoad({
@@ -115,6 +126,8 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     alerts,
     configuration,
     administration,
+    prometheusFile,
+    reloading,
     ports,
     portNames,
     load,

@@ -133,6 +133,10 @@ async function main(): Promise<void> {
   const ownAgentToken = process.env.MON_AGENT_OWN_TOKEN;
   // Brokers that the autoscaler starts must not inherit it.
   delete process.env.MON_AGENT_OWN_TOKEN;
+  // `mon start` reloads its agent together with this broker.
+  const notifyLauncher = (event: "reloadable" | "reloaded"): void => {
+    if (ownAgentToken && process.connected) process.send?.(event);
+  };
   const broker = new Broker({
     config,
     local,
@@ -146,6 +150,7 @@ async function main(): Promise<void> {
     audit,
     cluster,
     ownAgent: ownAgentToken ? new OwnAgent(ownAgentToken) : undefined,
+    onReloaded: () => notifyLauncher("reloaded"),
     member,
     // The provider gets only the local configuration: new brokers receive the cluster-wide keys when they join.
     scalingProvider: cluster && (await createProvider({ config: local.own.config, cluster, authority })),
@@ -157,8 +162,9 @@ async function main(): Promise<void> {
   certificates.watch(() => broker.renewTls());
   stopOnSignal(broker, local, logger);
   // Without a file there is nothing to reload, so SIGHUP keeps its default action and ends the process when its terminal closes.
-  if ((local.configFile ?? config.alerts.alertmanagerConfig) !== undefined)
+  if ((local.configFile ?? config.alerts.prometheusConfig ?? config.alerts.alertmanagerConfig) !== undefined)
     process.on("SIGHUP", () => broker.reload());
+  notifyLauncher("reloadable");
   const scheme = config.tls.certFile === undefined ? "http" : "https";
   const urlOf = (port: number): string =>
     `${scheme}://${formatHostAndPort({ host: config.listen.address, port })}`;
@@ -169,6 +175,7 @@ async function main(): Promise<void> {
   logger.info(
     {
       ...addresses,
+      dataDir: resolve(config.dataDir),
       grpc: urlOf(addresses.grpcPort),
       http: urlOf(addresses.httpPort),
     },

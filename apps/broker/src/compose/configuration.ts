@@ -5,6 +5,7 @@ import { memoryLimitBytes } from "@mon/runtime";
 import type { CallerPorts } from "@mon/server";
 import { batcherOptions, budgetsOf, intakeRules } from "../intake-options.ts";
 import { fitToMemory } from "../memory.ts";
+import type { PrometheusFile } from "../prometheus-file.ts";
 import type { Administration } from "./administration.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -15,6 +16,7 @@ import type { Queries } from "./queries.ts";
 interface ConfigurableParts extends Core {
   readonly queries: Queries;
   readonly alerts: AlertNode;
+  readonly prometheusFile: PrometheusFile;
   readonly administration: Administration;
   readonly ports: CallerPorts;
 }
@@ -50,6 +52,7 @@ function applyLiveKeys(context: Context, parts: ConfigurableParts, changed: Brok
 
   // Parts that can reject a value come first.
   const configureStore = storeNode.prepare(changed);
+  parts.prometheusFile.configure(changed.alerts);
   for (const part of [hosts.node, alerts, administration.scaling, cluster]) part?.configure(changed);
 
   if (`${changed.listen.hostNames}` !== `${inForce.config.listen.hostNames}`) health.refusedNames.clear();

@@ -33,6 +33,8 @@ export interface BrokerDeps {
   readonly audit: AuditLog;
   /** Set if `mon` has started this broker together with an agent. */
   readonly ownAgent?: OwnAgent | undefined;
+  /** Called after SIGHUP or `/-/reload`. */
+  readonly onReloaded?: () => void;
   /** Undefined for a standalone broker. */
   readonly cluster: ClusterNode | undefined;
   /** The lazily loaded module that only cluster members need; undefined for a standalone broker. */

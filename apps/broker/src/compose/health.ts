@@ -14,6 +14,7 @@ import {
 } from "@mon/server";
 import { AvailabilityPeers, ConnectionRefusals } from "@mon/server/internal";
 import type { StoreNode } from "@mon/store-node";
+import type { PrometheusFile } from "../prometheus-file.ts";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
 
@@ -38,6 +39,7 @@ interface ObservedParts {
   readonly replication: Replication | undefined;
   readonly hosts: HostNode;
   readonly alerts: AlertNode;
+  readonly prometheusFile: PrometheusFile;
   readonly configuration: ConfigNode;
 }
 
@@ -61,7 +63,8 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
       },
     },
     () => {
-      const { storeNode, replication, hosts, alerts, configuration } = observed();
+      const { storeNode, replication, hosts, alerts, configuration, prometheusFile } = observed();
+      const { facts } = configuration;
       return {
         refusal: accessProblem() ?? refusal() ?? replication?.problem,
         clock: { offset: clockProblem(), doubt: clockCheck.problem },
@@ -69,11 +72,19 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         silence: hosts.watch.silence,
         ruleProblems: alerts.problems,
         routingProblems: alerts.routingProblems,
-        deliveryProblems: alerts.deliveryProblems,
+        deliveryProblems: [
+          ...alerts.deliveryProblems,
+          ...prometheusFile.discoveryProblems.map((summary) => ({
+            brokerId: context.config.nodeId,
+            summary,
+            answer: "",
+            ongoing: true,
+          })),
+        ],
         refusedNames: refusedNames.facts,
         connectionLimits: connectionRefusals.facts,
         collisions: collisionFactsOf(collisions),
-        config: configuration.facts,
+        config: { ...facts, problems: [...facts.problems, ...prometheusFile.reloadProblems] },
         backupFailure: storeNode.backupFailure,
         pendingRetentions: storeNode.pendingRetentions,
         certificates: certificates(),

@@ -9,6 +9,7 @@ import type { Fleet } from "./fleet.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Protocols } from "./protocols.ts";
 import type { Queries } from "./queries.ts";
+import type { Reloading } from "./reloading.ts";
 
 interface PortsDeps extends Core {
   readonly protocols: Protocols;
@@ -19,6 +20,7 @@ interface PortsDeps extends Core {
   readonly boards: Boards;
   readonly administration: Administration;
   readonly fleet: Fleet;
+  readonly reloading: Reloading;
 }
 
 /** Creates the gRPC and HTTP ports, with the services and routes of all areas. */
@@ -47,6 +49,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       ...hosts.node.routes,
       ...hosts.targets.routes,
       ...alerts.routes,
+      ...deps.reloading.routes,
     },
     hostNames: [...hostNames, config.cluster.advertisedHost ?? []].flat(),
     failedWrites: ingestion.failedWrites,

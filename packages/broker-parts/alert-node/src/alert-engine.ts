@@ -1,8 +1,14 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type Alert, createSilencer, parseRuleFile, type RuleStatus, starterRules } from "@mon/alerts";
+import {
+  type Alert,
+  createSilencer,
+  parseRuleFile,
+  type RuleGroup,
+  type RuleStatus,
+  starterRules,
+} from "@mon/alerts";
 import type { OutgoingAlert } from "@mon/alerts/internal/routing";
-import type { AlertsConfig } from "@mon/config";
 import type { Labels } from "@mon/promql";
 import type { RuleGroupSchema } from "@mon/proto";
 import { Recurring } from "@mon/runtime";
@@ -10,6 +16,7 @@ import { acknowledgementOf, removeEndedAcknowledgements } from "./acknowledgemen
 import type { AlertAgreement } from "./agreement.ts";
 import type { HostStates } from "./host-states.ts";
 import { postponedAlerts } from "./outage-notifications.ts";
+import type { AlertSettings } from "./prometheus-settings.ts";
 import type { Notifier } from "./routing/notifier.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
 import { type AlertMarks, ruleMessage, withLateness } from "./rule-group-message.ts";
@@ -17,7 +24,7 @@ import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.
 
 /** The dependencies of an {@link AlertEngine}. */
 export interface AlertEngineDeps extends Omit<RuleGroupsDeps, "changed" | "config" | "hasAllRules"> {
-  readonly config: AlertsConfig;
+  readonly config: AlertSettings;
   readonly agreement: AlertAgreement;
   readonly hostStates: HostStates;
   /** The engine takes ownership: it starts, reconfigures and stops the notifier. */
@@ -37,7 +44,7 @@ export class AlertEngine {
   readonly #notifier: Notifier;
   readonly #cleaning: Recurring;
   readonly #notifying: Recurring;
-  #config: AlertsConfig;
+  #config: AlertSettings;
   #state: "listing" | "evaluating" | "stopped" = "listing";
   /** The starter rule files, parsed on first use. */
   readonly #starter = new Map<keyof typeof starterRules, ScopedFile>();
@@ -134,7 +141,7 @@ export class AlertEngine {
   }
 
   /** Applies a new configuration. Existing groups keep their alerts, and existing receivers are not notified of them again. */
-  configure(config: AlertsConfig): void {
+  configure(config: AlertSettings): void {
     if (this.#state === "stopped") return;
     this.#config = config;
     this.#notifier.configure(config);
@@ -182,7 +189,17 @@ export class AlertEngine {
       return { file: name, groups, scope: "data" as const };
     });
     this.#agreedProblems = problems;
-    const files = this.#loaded.map(({ file, groups }) => ({ file, groups, scope: "data" as const }));
+    const defaults = this.#config.prometheus?.groupDefaults;
+    const withDefaults = (group: RuleGroup): RuleGroup => ({
+      ...group,
+      intervalMs: group.intervalMs ?? defaults?.intervalMs,
+      queryOffsetMs: group.queryOffsetMs ?? defaults?.queryOffsetMs,
+    });
+    const files = this.#loaded.map(({ file, groups }) => ({
+      file,
+      groups: groups.map(withDefaults),
+      scope: "data" as const,
+    }));
     return [...this.#starterNames().map((name) => this.#starterFile(name)), ...files, ...agreed];
   }
 

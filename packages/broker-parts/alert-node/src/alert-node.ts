@@ -27,6 +27,7 @@ import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
 import type { QueryLimits } from "./inspect/limited-read.ts";
 import { hasLabels } from "./notifiers/delivery-log.ts";
+import { type AlertSettings, type PrometheusSettings, withPrometheus } from "./prometheus-settings.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Notifier } from "./routing/notifier.ts";
 import type { Senders } from "./sender-series.ts";
@@ -97,6 +98,7 @@ export class AlertNode {
   #deliveryProblems: readonly BrokerDeliveryProblem[] = [];
   #asking: Promise<void> | undefined;
   #config: AlertsConfig;
+  #prometheus: PrometheusSettings | undefined;
   /** Set during the startup delay, before the first evaluation. */
   #waiting: { readonly startedAtMs: number; readonly timer: Timer } | undefined;
   #resuming: Timer | undefined;
@@ -121,7 +123,7 @@ export class AlertNode {
       receivers: async () => (await this.#loadNotifier()).receivers,
       routingProblems: () => this.routingProblems,
       problems: () => this.problems,
-      config: () => this.#config,
+      config: () => withPrometheus(this.#config, this.#prometheus),
       reads: { series: deps.series, limits: deps.queryLimits ?? deps.config.query, draining: deps.draining },
       brokerIds: () => [deps.config.nodeId, ...(deps.cluster?.state.members.keys() ?? [])],
       externalUrl: () => this.#effectiveConfig().externalUrl ?? "",
@@ -185,9 +187,13 @@ export class AlertNode {
     if (isDeepStrictEqual(config.alerts, this.#config)) return;
     checkAlertsConfig(config);
     this.#config = config.alerts;
-    (this.#engine ?? this.#notifier)?.configure(this.#effectiveConfig());
-    this.#recorder?.setInterval(config.alerts.everyMs);
-    if (this.#waiting !== undefined) this.#evaluateLater(this.#waiting.startedAtMs);
+    this.#applySettings();
+  }
+
+  /** Applies the settings of a `prometheus.yml` in the same way as {@link configure}. */
+  configurePrometheus(settings: PrometheusSettings | undefined): void {
+    this.#prometheus = settings;
+    this.#applySettings();
   }
 
   /** Reads `alertmanager.yml` and its templates now. Returns why they were rejected, or nothing if they are in force. */
@@ -218,15 +224,25 @@ export class AlertNode {
     });
   }
 
+  #applySettings(): void {
+    (this.#engine ?? this.#notifier)?.configure(this.#effectiveConfig());
+    this.#recorder?.setInterval(this.#config.everyMs);
+    if (this.#waiting !== undefined) this.#evaluateLater(this.#waiting.startedAtMs);
+  }
+
   /** The configuration, with this broker's own address as the default of the external URL. */
-  #effectiveConfig(): AlertsConfig {
-    return { ...this.#config, externalUrl: this.#config.externalUrl ?? this.#deps.pageUrl?.() };
+  #effectiveConfig(): AlertSettings {
+    return {
+      ...withPrometheus(this.#config, this.#prometheus),
+      externalUrl: this.#config.externalUrl ?? this.#deps.pageUrl?.(),
+    };
   }
 
   /** Returns the delay from startup to the first evaluation. */
   #startMs(): number {
-    const { everyMs, ruleFiles } = this.#config;
-    return everyMs * startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
+    const { everyMs, ruleFiles } = this.#effectiveConfig();
+    const intervalMs = Math.min(everyMs, this.#prometheus?.groupDefaults.intervalMs ?? everyMs);
+    return intervalMs * startIntervals[ruleFiles.length > 0 ? "ownRules" : "starterRules"];
   }
 
   #evaluateLater(startedAtMs: number): void {

@@ -1,5 +1,6 @@
 import type { Silence } from "@mon/alerts/agreed";
 import type { AlertmanagerAuthConfig } from "@mon/config";
+import type { HttpClientConfig } from "@mon/http-client";
 import type { Matcher } from "@mon/store";
 import { callAlertmanager } from "./notifiers/alertmanager-api.ts";
 
@@ -31,10 +32,12 @@ const timeoutMs = 3_000;
 export class AlertmanagerSilences {
   readonly #url: string;
   readonly #auth: AlertmanagerAuthConfig | undefined;
+  readonly #http: HttpClientConfig | undefined;
 
-  constructor(url: string, auth: AlertmanagerAuthConfig | undefined) {
+  constructor(url: string, auth: AlertmanagerAuthConfig | undefined, http?: HttpClientConfig) {
     this.#url = url;
     this.#auth = auth;
+    this.#http = http;
   }
 
   /** Lists all silences, including expired ones. Those that mon forwarded are returned with mon's id. */
@@ -75,7 +78,7 @@ export class AlertmanagerSilences {
     path: string,
     body?: unknown,
   ): ReturnType<typeof callAlertmanager> {
-    return callAlertmanager(this.#url, { method, path, body, auth: this.#auth, timeoutMs });
+    return callAlertmanager(this.#url, { method, path, body, auth: this.#auth, http: this.#http, timeoutMs });
   }
 }
 

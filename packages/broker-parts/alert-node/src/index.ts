@@ -9,4 +9,5 @@ export type { AlertCluster } from "./alert-cluster.ts";
 export { AlertNode, type AlertNodeDeps, type MemberGate } from "./alert-node.ts";
 export { checkAlertFiles, checkAlertRouting, checkAlertsConfig } from "./check-config.ts";
 export type { QueryLimits } from "./inspect/limited-read.ts";
+export type { AlertmanagerEndpoint, PrometheusSettings } from "./prometheus-settings.ts";
 export type { StoredSeries } from "./shared-reads.ts";

@@ -1,17 +1,17 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type AlertsChange, encodeAlertsCommand, type Silence } from "@mon/alerts/agreed";
-import type { AlertsConfig } from "@mon/config";
 import { compileMatchers } from "@mon/store";
 import type { AlertAgreement } from "./agreement.ts";
 import { AlertmanagerSilences } from "./alertmanager-silences.ts";
 import { reasonOf } from "./notifiers/receiver.ts";
+import type { AlertSettings } from "./prometheus-settings.ts";
 import { refusing } from "./refusing.ts";
 
 /** Where silences are kept. */
 export interface SilencesDeps {
   readonly agreement: AlertAgreement;
   /** Returns the current settings. */
-  readonly config: () => Pick<AlertsConfig, "alertmanagerAuth" | "alertmanagers">;
+  readonly config: () => Pick<AlertSettings, "alertmanagerAuth" | "alertmanagers" | "prometheus">;
   readonly now: () => number;
 }
 
@@ -96,10 +96,12 @@ export class Silences {
     failure: string,
     call: (alertmanager: AlertmanagerSilences) => Promise<Value>,
   ): Promise<Answered<Value[]>> {
-    const { alertmanagers, alertmanagerAuth } = this.#deps.config();
+    const { alertmanagers, alertmanagerAuth, prometheus } = this.#deps.config();
     const urls = [...new Set(alertmanagers)];
     const results = await Promise.allSettled(
-      urls.map((url) => call(new AlertmanagerSilences(url, alertmanagerAuth))),
+      urls.map((url) =>
+        call(new AlertmanagerSilences(url, alertmanagerAuth, prometheus?.alertmanagers.get(url)?.http)),
+      ),
     );
     return {
       value: results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : [])),

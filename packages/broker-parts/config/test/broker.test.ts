@@ -144,6 +144,7 @@ describe("the broker's configuration", () => {
         groupBy: ["alertname"],
         groupWaitMs: 30_000,
         externalLabels: [],
+        prometheusConfig: undefined,
         alertmanagerConfig: undefined,
         groupIntervalMs: 300_000,
         repeatIntervalMs: 14_400_000,

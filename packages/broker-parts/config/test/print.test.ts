@@ -216,6 +216,7 @@ describe("describing", () => {
       ["--peer-port <port>", "peerPort", "cluster.listenPort"],
       ["--zone <name>", "zone", "cluster.zone"],
       ["--log-level <level>", "logLevel", "log.level"],
+      ["--prometheus-config <file>", "prometheusConfig", "alerts.prometheusConfig"],
       ["--alertmanager-config <file>", "alertmanagerConfig", "alerts.alertmanagerConfig"],
     ]);
   });

@@ -1,5 +1,6 @@
 import type { HttpRequest, HttpResponse } from "@mon/alerts/internal/receivers";
 import type { AlertmanagerAuthConfig } from "@mon/config";
+import type { HttpClientConfig } from "@mon/http-client";
 import { sendRequest } from "./http-client.ts";
 
 /** This is enough for a list of about 50,000 silences. */
@@ -12,6 +13,8 @@ export interface AlertmanagerCall extends Pick<HttpRequest, "method" | "timeoutM
   /** Sent as JSON. */
   readonly body?: unknown;
   readonly auth: AlertmanagerAuthConfig | undefined;
+  /** The settings from a `prometheus.yml`. They replace `auth`, and decide whether redirects are followed. */
+  readonly http?: HttpClientConfig | undefined;
   readonly signal?: AbortSignal;
 }
 
@@ -22,7 +25,7 @@ export interface AlertmanagerCall extends Pick<HttpRequest, "method" | "timeoutM
  * @throws if the Alertmanager is unreachable or responds with an error
  */
 export async function callAlertmanager(baseUrl: string, call: AlertmanagerCall): Promise<HttpResponse> {
-  const { method, path, auth, timeoutMs, signal } = call;
+  const { method, path, auth, http, timeoutMs, signal } = call;
   const body = call.body === undefined ? undefined : JSON.stringify(call.body);
   let url = new URL(`api/v2/${path}`, baseUrl.replace(/\/?$/, "/"));
   for (let redirects = 0; ; redirects++) {
@@ -30,10 +33,11 @@ export async function callAlertmanager(baseUrl: string, call: AlertmanagerCall):
       ? auth
       : undefined;
     const response = await sendRequest(
-      { method, url, body, credentials, timeoutMs, responseBytesMax },
+      { method, url, body, credentials, timeoutMs, responseBytesMax, ...(http && { http }) },
       signal,
     );
     if (response.ok) return response;
+    if (http !== undefined) throw new Error(response.answer);
     if (response.status === 401) throw new Error(`${response.answer}; check alerts.alertmanagerAuth`);
     const location = redirectOf(response, method);
     if (location === undefined || redirects === redirectsMax) throw new Error(response.answer);

@@ -1,8 +1,8 @@
 import { type Alert, AlertFeed, alertUrl } from "@mon/alerts";
 import type { Relabel } from "@mon/alerts/internal/routing";
 import { Backoff } from "@mon/base";
-import type { AlertsConfig } from "@mon/config";
-import { relabeled } from "../outgoing-labels.ts";
+import { followedBy, relabeled } from "../outgoing-labels.ts";
+import type { AlertmanagerEndpoint, AlertSettings } from "../prometheus-settings.ts";
 import { callAlertmanager } from "./alertmanager-api.ts";
 import { type AlertSnapshot, type Delivery, deliveredAlert, type Receiver, reasonOf } from "./receiver.ts";
 
@@ -21,7 +21,8 @@ export class Alertmanager implements Receiver {
   readonly #url: string;
   #externalUrl = "";
   #relabel: Relabel = (labels) => labels;
-  #auth: AlertsConfig["alertmanagerAuth"];
+  #auth: AlertSettings["alertmanagerAuth"];
+  #endpoint: AlertmanagerEndpoint | undefined;
   readonly #feed = new AlertFeed(repeatMs);
   #retryAtMs = 0;
   readonly #backoff = new Backoff({ msMin: retryMsMin, msMax: retryMsMax });
@@ -31,8 +32,9 @@ export class Alertmanager implements Receiver {
     this.#url = url;
   }
 
-  configure({ externalUrl = "", alertmanagerAuth }: AlertsConfig, relabel: Relabel): void {
-    this.#relabel = relabel;
+  configure({ externalUrl = "", alertmanagerAuth, prometheus }: AlertSettings, relabel: Relabel): void {
+    this.#endpoint = prometheus?.alertmanagers.get(this.#url);
+    this.#relabel = followedBy(relabel, this.#endpoint?.relabel);
     this.#auth = alertmanagerAuth;
     this.#externalUrl = externalUrl;
   }
@@ -98,7 +100,8 @@ export class Alertmanager implements Receiver {
       path: "alerts",
       body,
       auth: this.#auth,
-      timeoutMs,
+      http: this.#endpoint?.http,
+      timeoutMs: this.#endpoint?.timeoutMs ?? timeoutMs,
       signal,
     });
     return `HTTP ${status}`;

@@ -7,9 +7,9 @@ import {
   Routing,
   type RoutingOptions,
 } from "@mon/alerts/internal/routing";
-import type { AlertsConfig } from "@mon/config";
 import type { Logger } from "@mon/runtime";
 import { outgoingLabels, relabeled } from "../outgoing-labels.ts";
+import type { AlertSettings } from "../prometheus-settings.ts";
 import { Alertmanager } from "./alertmanager.ts";
 import { DeliveryLog, type DeliveryProblem, isComplete, type LabelFilter } from "./delivery-log.ts";
 import { IntegrationSender, type IntegrationSenderDeps } from "./integration-sender.ts";
@@ -46,7 +46,7 @@ export class Receivers {
   /** The `notify` calls in progress, at most one per receiver. */
   readonly #busy = new Map<Active, Promise<void>>();
 
-  constructor(config: AlertsConfig, deps: ReceiversDeps) {
+  constructor(config: AlertSettings, deps: ReceiversDeps) {
     this.#deps = deps;
     this.configure(config);
   }
@@ -96,7 +96,7 @@ export class Receivers {
    * Applies new settings. An existing receiver is not notified again, even at a new address. A new one gets all firing
    * alerts.
    */
-  configure(config: AlertsConfig, file?: RoutingOptions<Integration>["file"]): void {
+  configure(config: AlertSettings, file?: RoutingOptions<Integration>["file"]): void {
     const relabel = outgoingLabels(config);
     const defaults = { grouping: config, integrations: settingsIntegrations(config, this.#deps) };
     this.#routing = new Routing({ defaults, file, relabel });

@@ -2,12 +2,12 @@ import { hash } from "node:crypto";
 import { MergedAlerts, standbyMsOf } from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
-import type { AlertsConfig } from "@mon/config";
 import type { Logger } from "@mon/runtime";
 import type { AlertCluster } from "../alert-cluster.ts";
 import type { AlertSnapshot } from "../notifiers/receiver.ts";
 import { Receivers } from "../notifiers/receivers.ts";
 import { externalLabelsOf } from "../outgoing-labels.ts";
+import type { AlertSettings } from "../prometheus-settings.ts";
 import { AlertExchange } from "./alert-exchange.ts";
 import { NotificationFile } from "./notification-file.ts";
 import { RoutingFile } from "./routing-file.ts";
@@ -35,12 +35,12 @@ export class Notifier {
   readonly #routingFile: RoutingFile;
   readonly #notificationFile: NotificationFile | undefined;
   readonly #merged = new MergedAlerts();
-  #config: AlertsConfig;
+  #config: AlertSettings;
   #opening: Promise<void> | undefined;
   #state: "opening" | "open" | "sending" | "stopped" = "opening";
   #changed: () => void = () => {};
 
-  constructor(config: AlertsConfig, deps: NotifierDeps) {
+  constructor(config: AlertSettings, deps: NotifierDeps) {
     const { cluster, notificationsFile, clock, logger } = deps;
     this.#deps = deps;
     this.#config = config;
@@ -101,7 +101,7 @@ export class Notifier {
     this.exchange.start();
   }
 
-  configure(config: AlertsConfig): void {
+  configure(config: AlertSettings): void {
     this.#config = config;
     this.#apply();
     this.#routingFile.poll();

@@ -26,6 +26,8 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   ["GET /readyz", "anyone"],
   ["GET /-/healthy", "anyone"],
   ["GET /-/ready", "anyone"],
+  ["POST /-/reload", admins],
+  ["PUT /-/reload", admins],
   ["GET /metrics", ["metrics", "admin"]],
   ["GET /api/v1/openapi.json", "anyone"],
   ["GET /api/v1/hosts", readers],

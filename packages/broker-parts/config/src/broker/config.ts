@@ -262,6 +262,8 @@ export interface AlertsConfig extends ReceiversConfig {
   readonly externalLabels?: readonly string[];
   /** The path of an Alertmanager's configuration file. */
   readonly alertmanagerConfig?: string | undefined;
+  /** The path of a Prometheus's configuration file. */
+  readonly prometheusConfig?: string | undefined;
   readonly log: boolean;
   readonly alertmanagers: readonly string[];
   readonly alertmanagerAuth?: AlertmanagerAuthConfig;

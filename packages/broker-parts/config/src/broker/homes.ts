@@ -47,6 +47,7 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     "scaling.kubernetes": "node",
     alerts: "cluster",
     "alerts.ruleFiles": "node",
+    "alerts.prometheusConfig": "node",
     "alerts.alertmanagerConfig": "node",
     // This includes the servers that get the credentials, so that a change of `alerts.alertmanagers` cannot send them elsewhere.
     "alerts.alertmanagerAuth": "node",

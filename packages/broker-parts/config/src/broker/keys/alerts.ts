@@ -58,6 +58,13 @@ export const alertsKeys: Keys<AlertsConfig> = {
         "Labels such as `region=eu`, which outgoing alerts get unless they have their own. Stored series do not get them.",
     },
   ),
+  prometheusConfig: key(path, {
+    optional: "none",
+    flag: "--prometheus-config <file>",
+    restart: false,
+    description:
+      "A `prometheus.yml` with rule files, external labels and Alertmanagers, which is reloaded on SIGHUP. `mon start` also scrapes its targets.",
+  }),
   alertmanagerConfig: key(path, {
     optional: "only the receivers below",
     flag: "--alertmanager-config <file>",

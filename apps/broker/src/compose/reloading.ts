@@ -1,0 +1,38 @@
+import type { AlertNode } from "@mon/alert-node";
+import type { ConfigNode } from "@mon/config-node";
+import type { Route, Routes } from "@mon/rpc";
+import type { PrometheusFile } from "../prometheus-file.ts";
+import type { Context } from "./context.ts";
+
+/** Reloads the broker's own file, `prometheus.yml` and `alertmanager.yml`. */
+export interface Reloading {
+  /** Returns why files were rejected. Their previous content then stays in force. */
+  reload(): Promise<string[]>;
+  /** Prometheus's `/-/reload`. */
+  readonly routes: Routes;
+}
+
+interface ReloadingDeps {
+  readonly configuration: ConfigNode;
+  readonly prometheusFile: PrometheusFile;
+  readonly alerts: AlertNode;
+}
+
+export function composeReloading(
+  { inForce, onReloaded }: Context,
+  { configuration, prometheusFile, alerts }: ReloadingDeps,
+): Reloading {
+  async function reload(): Promise<string[]> {
+    configuration.reload();
+    prometheusFile.reload();
+    onReloaded?.();
+    const ofRouting = inForce.config.alerts.alertmanagerConfig === undefined ? [] : await alerts.reload();
+    return [...configuration.facts.problems, ...prometheusFile.reloadProblems, ...ofRouting];
+  }
+  const route: Route = async (_request, response) => {
+    const problems = await reload();
+    response.writeHead(problems.length === 0 ? 200 : 500, { "content-type": "text/plain; charset=utf-8" });
+    response.end(problems.map((problem) => `${problem}\n`).join(""));
+  };
+  return { reload, routes: { "POST /-/reload": route, "PUT /-/reload": route } };
+}
