@@ -7,6 +7,7 @@ import { dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ensureConfigFile } from "./config-file.ts";
 import { isCheckout, type RunningProgram, startProgram } from "./programs.ts";
+import { ReloadRelay } from "./reload-relay.ts";
 
 /** How long to wait for the broker to become ready. Replaying a large store can be slow. */
 const readyTimeoutMs = 120_000;
@@ -24,6 +25,8 @@ const logFolder = join(homeFolder, "logs");
 interface Addresses {
   readonly http: string;
   readonly grpc: string;
+  /** Unknown if the broker's log level hides it. */
+  readonly dataDir?: string | undefined;
 }
 
 /** What the broker is started with. */
@@ -31,6 +34,8 @@ interface BrokerSetup {
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly configFile: string | undefined;
+  /** The data directory, unless the configuration file names another. */
+  readonly dataDir: string;
 }
 
 interface LoggedProgram extends RunningProgram {
@@ -44,13 +49,18 @@ interface LoggedProgram extends RunningProgram {
  * @returns the broker's exit code
  */
 export async function start(brokerArgs: readonly string[]): Promise<number> {
-  const { args, env, configFile } = brokerSetup(brokerArgs);
+  const { args, env, configFile, dataDir } = brokerSetup(brokerArgs);
   // With this token the agent keeps working once the broker requires tokens. It is valid until the broker exits.
   const token = `mon_${randomBytes(8).toString("hex")}_${randomBytes(32).toString("base64url")}`;
   const broker = startLogged("broker", args, { ...env, MON_AGENT_OWN_TOKEN: token });
   const running = [broker];
   let isStopping = false;
-  onStopSignal((count) => {
+  const prometheusConfig =
+    flagValue(brokerArgs, "--prometheus-config") ?? (process.env.MON_ALERTS_PROMETHEUS_CONFIG || undefined);
+  // Prometheus and Alertmanager reload on SIGHUP. Without their files, it means that the terminal has closed.
+  const reloads = (prometheusConfig ?? flagValue(brokerArgs, "--alertmanager-config")) !== undefined;
+  const relay = reloads ? new ReloadRelay(broker.child) : undefined;
+  onStopSignal(reloads ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"], (count) => {
     if (count > 1) {
       for (const { child } of running) child.kill("SIGKILL");
       return;
@@ -66,16 +76,23 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
     return code;
   }
 
-  const agent = startLogged("agent", ["--interval", "1s", "--broker", addresses.grpc], {
+  const scraping = prometheusConfig === undefined ? [] : ["--prometheus-config", prometheusConfig];
+  const agent = startLogged("agent", ["--interval", "1s", "--broker", addresses.grpc, ...scraping], {
+    MON_AGENT_DATA_DIR: join(addresses.dataDir ?? dataDir, "agent"),
     ...process.env,
     MON_AGENT_TOKEN: process.env.MON_AGENT_TOKEN || token,
   });
   running.push(agent);
+  relay?.addAgent(agent.child);
   void agent.exited.then((code) => {
     if (!isStopping)
       console.error(`the agent stopped with code ${code}; the broker is still running\n${tailOf(agent.log)}`);
   });
-  printWelcome(addresses, configFile);
+  printFindings(broker.log);
+  printWelcome(addresses, reloads ? undefined : configFile);
+  if (prometheusConfig !== undefined)
+    console.log(`The targets of ${prometheusConfig} are at ${addresses.http}/#/targets.`);
+  if (reloads) console.log(`To reload the configuration, run: kill -HUP ${process.pid}`);
 
   const code = await broker.exited;
   if (!isStopping) {
@@ -97,10 +114,10 @@ async function stop(running: readonly LoggedProgram[]): Promise<void> {
 }
 
 /** Calls `handle` with 1 at the first stop signal, with 2 at the second, and so on. */
-function onStopSignal(handle: (count: number) => void): void {
+function onStopSignal(signals: readonly NodeJS.Signals[], handle: (count: number) => void): void {
   let count = 0;
   let lastMs = Number.NEGATIVE_INFINITY;
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  for (const signal of signals) {
     process.on(signal, () => {
       const nowMs = performance.now();
       if (nowMs - lastMs < repeatedSignalMs) return;
@@ -134,19 +151,20 @@ function tailOf(log: string): string {
 /** Gives the broker a data directory and a configuration file in it, unless the user has named a file. */
 function brokerSetup(args: readonly string[]): BrokerSetup {
   const named = flagValue(args, "--config") ?? (process.env.MON_CONFIG || undefined);
-  // A default data directory would override the one in that file.
-  if (named !== undefined) return { args, env: process.env, configFile: resolve(named) };
   const env = { MON_DATA_DIR: join(homeFolder, "data"), ...process.env };
   const assigned = args
     .findLast((argument) => /^(--set=)?dataDir=/.test(argument))
     ?.replace(/^.*?dataDir=/, "");
+  const dataDir = flagValue(args, "--data-dir") ?? assigned ?? env.MON_DATA_DIR;
+  // A default data directory would override the one in that file.
+  if (named !== undefined) return { args, env: process.env, configFile: resolve(named), dataDir };
   try {
-    const configFile = ensureConfigFile(flagValue(args, "--data-dir") ?? assigned ?? env.MON_DATA_DIR);
-    return { args: ["--config", configFile, ...args], env, configFile };
+    const configFile = ensureConfigFile(dataDir);
+    return { args: ["--config", configFile, ...args], env, configFile, dataDir };
   } catch (error) {
     // If the directory is unusable, the broker says so and exits with the code for it.
     console.error(`mon: could not create a configuration file: ${(error as Error).message}`);
-    return { args, env, configFile: undefined };
+    return { args, env, configFile: undefined, dataDir };
   }
 }
 
@@ -189,10 +207,10 @@ function addressesInLog(log: string): Addresses | undefined {
     .split("\n")
     .find((candidate) => candidate.includes('"msg":"serving"'));
   if (line === undefined) return undefined;
-  const { http, grpc } = JSON.parse(line) as Addresses;
+  const { http, grpc, dataDir } = JSON.parse(line) as Addresses;
   // A browser cannot open a wildcard address.
   const toLoopback = (url: string): string => url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, "//127.0.0.1:");
-  return { http: toLoopback(http), grpc: toLoopback(grpc) };
+  return { http: toLoopback(http), grpc: toLoopback(grpc), dataDir };
 }
 
 /** Derives the addresses from the flags, for a broker whose log level hides the `serving` line. */
@@ -206,6 +224,17 @@ function addressesByFlags(args: readonly string[]): Addresses {
 function flagValue(args: readonly string[], name: string): string | undefined {
   const at = args.findLastIndex((argument) => argument === name || argument.startsWith(`${name}=`));
   return args[at] === name ? args[at + 1] : args[at]?.slice(name.length + 1);
+}
+
+/** Prints what the broker has logged about parts of the Prometheus and Alertmanager files that do not work as they did. */
+function printFindings(log: string): void {
+  // The last line may be incomplete.
+  for (const line of readFileSync(log, "utf8").split("\n").slice(0, -1)) {
+    if (!line.startsWith("{")) continue;
+    const { file, kind, field, reason, msg = "" } = JSON.parse(line) as Record<string, string>;
+    if (file && kind && field) console.error(`${file}: ${kind}: ${field}: ${msg}`);
+    else if (reason && msg.includes("Alertmanager file")) console.error(reason);
+  }
 }
 
 function printWelcome({ http, grpc }: Addresses, configFile: string | undefined): void {

@@ -1,0 +1,175 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { rename, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { appCommand } from "../../../tools/harness/app-command.ts";
+import { type RecordingServer, startRecordingServer } from "../../../tools/harness/recording-server.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { until } from "../../../tools/harness/until.ts";
+
+const waiting = { timeout: 60_000, interval: 250 };
+let temp: TempDirectory;
+let server: RecordingServer;
+let mon: ChildProcess;
+let output: string;
+let url: string;
+
+async function write(name: string, text: string): Promise<void> {
+  await writeFile(join(temp.path, "next"), text);
+  await rename(join(temp.path, "next"), join(temp.path, name));
+}
+
+function writePrometheusFile(furtherJobs = ""): Promise<void> {
+  return write(
+    "prometheus.yml",
+    `
+global: { scrape_interval: 1s, evaluation_interval: 1s, external_labels: { region: eu, replica: a } }
+rule_files: ['*.rules']
+alerting:
+  alert_relabel_configs: [{ action: labeldrop, regex: replica }, { action: drop, source_labels: [job], regex: nodes }]
+  alertmanagers: [{ static_configs: [{ targets: ['127.0.0.1:${server.port}'] }] }]
+scrape_configs:
+  - { job_name: app, static_configs: [{ targets: ['localhost:${server.port}'], labels: { team: db } }] }
+  - { job_name: nodes, file_sd_configs: [{ files: [nodes.json], refresh_interval: 1s }] }
+  ${furtherJobs}`,
+  );
+}
+
+function writeNodes(...names: string[]): Promise<void> {
+  return write(
+    "nodes.json",
+    JSON.stringify(
+      names.map((instance) => ({ targets: [`127.0.0.1:${server.port}`], labels: { instance } })),
+    ),
+  );
+}
+
+async function startMon(): Promise<void> {
+  const files = ["--prometheus-config", "prometheus.yml", "--alertmanager-config", "alertmanager.yml"];
+  const options = ["--data-dir=data", "--http-port=0", "--grpc-port=0", "--set=alerts.starterRules=false"];
+  const main = resolve(import.meta.dirname, "../src/main.ts");
+  mon = spawn(process.execPath, ["--conditions=@mon/source", main, "start", ...files, ...options], {
+    cwd: temp.path,
+    env: appCommand("broker").env,
+  });
+  output = "";
+  for (const stream of [mon.stdout!, mon.stderr!])
+    stream.on("data", (chunk) => {
+      output += chunk;
+    });
+  await until("mon to start", () => output.includes("kill -HUP") || mon.exitCode !== null, 120_000);
+  expect(output).toContain("mon is running");
+  url = /open (\S+)/.exec(output)![1]!;
+}
+
+async function stopMon(): Promise<void> {
+  if (mon.kill()) await once(mon, "exit");
+}
+
+async function get<Data>(path: string): Promise<Data> {
+  return ((await (await fetch(`${url}/api/v1/${path}`)).json()) as { data: Data }).data;
+}
+
+async function seriesOf(query: string): Promise<unknown[]> {
+  const { result } = await get<{ result: { metric: unknown }[] }>(`query?${new URLSearchParams({ query })}`);
+  return result.map(({ metric }) => metric);
+}
+
+async function status(): Promise<string> {
+  const request = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
+  return await (await fetch(`${url}/mon.v1.AdminService/Status`, request)).text();
+}
+
+/** Returns whether the broker expects reports of a host, and would report it as down without them. */
+async function isWatched(hostId: string): Promise<boolean> {
+  const response = await fetch(`${url}/api/v1/hosts/${hostId}`);
+  return /"state":\s*"(registered|healthy|suspect|down)"/.test(await response.text());
+}
+
+beforeAll(async () => {
+  temp = await TempDirectory.create();
+  server = await startRecordingServer("node_load1 7\n");
+  await writePrometheusFile();
+  await writeNodes("node-1", "node-2", "node-3");
+  await write("app.rules", "groups: [{ name: app, rules: [{ alert: Busy, expr: node_load1 > 1 }] }]");
+  await write(
+    "alertmanager.yml",
+    `
+route: { receiver: other, group_wait: 1s, routes: [{ matchers: [team=db, region=eu], receiver: db }] }
+receivers:
+  - { name: other, webhook_configs: [{ url: 'http://127.0.0.1:${server.port}/other' }] }
+  - { name: db, webhook_configs: [{ url: 'http://127.0.0.1:${server.port}/db' }] }`,
+  );
+  await startMon();
+}, 150_000);
+
+afterAll(async () => {
+  await stopMon();
+  server[Symbol.dispose]();
+  await temp[Symbol.asyncDispose]();
+}, 60_000);
+
+describe("mon start with a prometheus.yml and an alertmanager.yml", { timeout: 180_000 }, () => {
+  const appLabels = () => ({ job: "app", instance: `localhost:${server.port}`, team: "db" });
+
+  it("scrapes with Prometheus's labels, so that imported history continues", async () => {
+    await expect
+      .poll(() => get("targets?scrapePool=app"), waiting)
+      .toMatchObject({ activeTargets: [{ health: "up", labels: appLabels(), scrapeInterval: "1s" }] });
+    const history = {
+      metric: { __name__: "node_load1", ...appLabels() },
+      values: [3],
+      timestamps: [Date.now() - 600_000],
+    };
+    await fetch(`${url}/api/v1/import`, { method: "POST", body: JSON.stringify(history) });
+    await expect
+      .poll(() => seriesOf('changes(node_load1{job="app"}[1h]) == 1'), waiting)
+      .toEqual([appLabels()]);
+  });
+
+  it("routes relabeled alerts with the external labels, and says that it replaces the Alertmanager", async () => {
+    await until("a notification", () => server.posts.length > 0);
+    const labels = { ...appLabels(), alertname: "Busy", region: "eu" };
+    expect(server.posts[0]!.body).toHaveProperty("commonLabels", labels);
+    expect(await get("rules")).toMatchObject({ groups: [{ name: "app", interval: 1 }] });
+    expect(output).toContain("alerting.alertmanagers: --alertmanager-config replaces this section");
+  });
+
+  it("keeps the targets of a failing source, and ends the host of a target that is removed", async () => {
+    await expect.poll(() => isWatched("node-1"), waiting).toBe(true);
+    await write("nodes.json", "[{");
+    await expect.poll(status, waiting).toContain("job nodes: file discovery fails");
+    expect(await seriesOf('up{job="nodes"}')).toHaveLength(3);
+    await writeNodes("node-2", "node-3");
+    await expect.poll(() => seriesOf('{job="nodes",instance="node-1",alertname=""}'), waiting).toEqual([]);
+    await expect.poll(() => isWatched("node-1"), waiting).toBe(false);
+  });
+
+  it("keeps its configuration if a reload finds an invalid one, and applies the next on SIGHUP", async () => {
+    await writePrometheusFile("- { job_name: new, typo: 1 }");
+    const response = await fetch(`${url}/-/reload`, { method: "POST" });
+    expect([response.status, await response.text()]).toEqual([
+      500,
+      expect.stringContaining("typo: unknown field"),
+    ]);
+    await expect.poll(status, waiting).toMatch(/agent \S+: cannot reload the configuration/);
+    expect(await get("scrape_pools")).toEqual({ scrapePools: ["app", "nodes"] });
+    await writePrometheusFile("- { job_name: new }");
+    mon.kill("SIGHUP");
+    await expect.poll(() => get("scrape_pools"), waiting).toEqual({ scrapePools: ["app", "new", "nodes"] });
+    expect(await status()).not.toContain("typo");
+  });
+
+  it("ends the host of a target that was removed while it was stopped", async () => {
+    await stopMon();
+    await writeNodes("node-3");
+    await startMon();
+    await expect.poll(() => seriesOf('up{job="nodes"}'), waiting).toMatchObject([{ instance: "node-3" }]);
+    await expect.poll(() => Promise.all(["node-2", "node-3"].map(isWatched)), waiting).toEqual([false, true]);
+  });
+
+  it("has sent nothing to the replaced Alertmanager or to another team", () => {
+    expect(new Set(server.posts.map(({ path }) => path))).toEqual(new Set(["/db"]));
+  });
+});
