@@ -22,10 +22,7 @@ async function ruleArgs(folder: string): Promise<string[]> {
   }));
   const file = join(folder, "rules.yaml");
   await writeFile(file, JSON.stringify({ groups }));
-  return [`ruleFiles=["${file}"]`, "starterRules=false", "everyMs=1s"].flatMap((setting) => [
-    "--set",
-    `alerts.${setting}`,
-  ]);
+  return [`ruleFiles=["${file}"]`, "starterRules=false"].flatMap((setting) => ["--set", `alerts.${setting}`]);
 }
 
 /** Fires or resolves one alert of each of these rules. */
@@ -62,7 +59,9 @@ async function startRouted(stack: AsyncDisposableStack) {
     inhibit_rules: [{ source_match: { case: "cause" }, target_match: { case: "effect" } }],
     receivers: [{ name: "team", webhook_configs: [{ url: inbox.url }] }],
   };
-  const cluster = stack.use(await BrokerCluster.start([], await ruleArgs(path)));
+  const cluster = stack.use(
+    await BrokerCluster.start([], [...(await ruleArgs(path)), "--set", "alerts.everyMs=1s"]),
+  );
   for (const id of ids) {
     await writeFile(join(path, id), JSON.stringify(config));
     cluster.env.set(id, { MON_ALERTS_ALERTMANAGER_CONFIG: join(path, id) });

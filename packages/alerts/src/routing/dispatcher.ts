@@ -68,6 +68,8 @@ export class Dispatcher {
   #byIntegration = new Map<string, RouteChannel[]>();
   #placements = new Map<string, Placement>();
   #inhibitor = new Inhibitor();
+  /** The routes that their time intervals muted at the last {@link update}. */
+  #mutedRoutes = new Set<Route>();
 
   constructor(routing: Routing, log: NotificationLog) {
     this.#log = log;
@@ -104,6 +106,9 @@ export class Dispatcher {
     const before = this.#placements;
     this.#placements = new Map();
     this.#inhibitor = new Inhibitor();
+    this.#mutedRoutes = new Set(
+      [...this.#byRoute.keys()].filter((route) => muteReason(route, nowMs) !== undefined),
+    );
     const routed = new Map<Route, OutgoingAlert[]>([...this.#byRoute.keys()].map((route) => [route, []]));
     for (const alert of alerts) {
       if (alert.state === "pending") continue;
@@ -131,7 +136,7 @@ export class Dispatcher {
   due(integration: string, conditions: DispatchConditions): Dispatch[] {
     const { nowMs, isSilenced, isAcknowledged = () => false, standbyMs = () => 0 } = conditions;
     return (this.#byIntegration.get(integration) ?? []).flatMap(({ id: channelId, route, channel }) => {
-      const isRouteMuted = muteReason(route, nowMs) !== undefined;
+      const isRouteMuted = this.#mutedRoutes.has(route);
       const messageOf = (groupLabels: Labels): DueMessage => ({
         id: shortHash(channelId + groupLabels.key),
         groupKey: `${route.key}:${groupLabels}`,
@@ -166,9 +171,11 @@ export class Dispatcher {
   notifiedOf(alert: Alert): boolean[] | undefined {
     const placement = this.#placements.get(keyOf(alert));
     if (placement?.routing !== this.#routing) return undefined;
-    return placement.routes
-      .flatMap((route) => this.#byRoute.get(route) ?? [])
-      .map(({ channel }) => channel.hasNotified(alert));
+    const all = placement.routes.flatMap((route) => this.#byRoute.get(route) ?? []);
+    const active = all.filter(({ route }) => !this.#mutedRoutes.has(route));
+    // If a file has routes for the day and for the night, only one of them can be notified.
+    const isCovered = alert.state === "firing" && active.some(({ route }) => route.isPeriodic);
+    return (isCovered ? active : all).map(({ channel }) => channel.hasNotified(alert));
   }
 
   /** Returns whether any broker has delivered a message with an alert to an integration after a time. */

@@ -132,6 +132,26 @@ it("a restart keeps an acknowledgement and what each receiver got, and the next 
   await untilSent(test, "db", ["resolved db", "firing db", "firing db"]);
 });
 
+it("sends the end of an alert after a restart, although another of its routes was muted", async () => {
+  const routes = [
+    { receiver: "db", group_interval: "1h", continue: true },
+    { receiver: "web", mute_time_intervals: ["always"] },
+  ];
+  const intervals = { time_intervals: [{ name: "always", time_intervals: [{}] }] };
+  await using before = await TestNode.start();
+  await configure(before, await writeRoutes(before, routes, intervals));
+  setUp(before, "db", 0);
+  await untilSent(before, "db", ["firing db"]);
+  setUp(before, "db", 1);
+  await before.pass(0);
+  await before.node.stop();
+
+  await using test = await TestNode.start({}, before.store);
+  test.clock.set(before.clock.now());
+  await configure(test, await writeRoutes(test, routes, intervals));
+  await untilSent(test, "db", ["resolved db"]);
+});
+
 it("notifies although its notification log is damaged", async () => {
   await using temp = await TempDirectory.create();
   const notificationsFile = join(temp.path, "notifications.json");

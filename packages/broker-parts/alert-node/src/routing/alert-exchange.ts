@@ -15,7 +15,7 @@ import { entriesFrom, entryMessage, sharedAlertMessage, sharedAlertsFrom } from 
 /** The dependencies of an {@link AlertExchange}. */
 export interface AlertExchangeDeps {
   readonly nodeId: string;
-  readonly cluster: Pick<AlertCluster, "alertPeerOf" | "state"> | undefined;
+  readonly cluster: Pick<AlertCluster, "alertPeerOf" | "hasDeparted" | "state"> | undefined;
   readonly log: NotificationLog;
   readonly status: () => Pick<AlertSenderStatus, "configDigest" | "integrations" | "queued">;
   /** Called when the alerts of another broker have changed. */
@@ -105,6 +105,7 @@ export class AlertExchange {
 
   async #pullAll(signal: AbortSignal): Promise<void> {
     const { nodeId, cluster, changed } = this.#deps;
+    if (cluster!.hasDeparted) return;
     const { members } = cluster!.state;
     for (const id of this.#peers.keys()) if (!members.has(id)) this.#peers.delete(id);
     for (const id of members.keys()) {

@@ -6,7 +6,7 @@ import { entriesFrom } from "./sync-messages.ts";
 const version = 1;
 const saveEveryMs = 1_000;
 
-/** Keeps the notification log in a file, so that a restart repeats no notifications. Losing the file can only cause duplicates. */
+/** Keeps the notification log in a file, so that a restart repeats no notifications. Without it, the stored states of the alerts are used. */
 export class NotificationFile {
   readonly #path: string;
   readonly #log: NotificationLog;
