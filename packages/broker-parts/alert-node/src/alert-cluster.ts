@@ -3,6 +3,8 @@ import type { ClusterState, PeerHealth } from "@mon/cluster";
 import type { AlertPeerService } from "@mon/proto";
 import type { AlertAgreement } from "./agreement.ts";
 
+type PeerClient = Client<typeof AlertPeerService>;
+
 /** The part of the broker's cluster that this package uses. */
 export interface AlertCluster {
   readonly state: ClusterState;
@@ -12,6 +14,6 @@ export interface AlertCluster {
   /** How long ago another member last answered a heartbeat, in milliseconds. */
   silentMsOf?(nodeId: string): number | undefined;
   /** Returns a client for a member. @throws {ConnectError} UNAVAILABLE at once if the member is not answering heartbeats */
-  alertPeerOf(nodeId: string): Client<typeof AlertPeerService>;
+  alertPeerOf(nodeId: string): Pick<PeerClient, "getOwnAlerts"> & Partial<PeerClient>;
   readonly alerts: AlertAgreement;
 }

@@ -141,7 +141,7 @@ export class AlertExchange {
     const alerts: OutgoingAlert[] = [];
     const entries: LogEntry[] = [];
     let last: SyncAlertsResponse | undefined;
-    for await (const part of cluster!.alertPeerOf(id).syncAlerts(request, { timeoutMs, signal })) {
+    for await (const part of cluster!.alertPeerOf(id).syncAlerts?.(request, { timeoutMs, signal }) ?? []) {
       alerts.push(...sharedAlertsFrom(part.alerts));
       entries.push(...entriesFrom(part.entries));
       last = part;
