@@ -118,6 +118,7 @@ describe("enums", () => {
       "RuleKind",
       "ScalingPause",
       "ScanState",
+      "TargetState",
       "UsageOrder",
     ]);
   });

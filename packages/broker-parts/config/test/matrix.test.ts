@@ -199,6 +199,7 @@ describe("bad input", () => {
       expected.startsWith("a rule of ") ||
       expected.startsWith("an address or a range ") ||
       expected.startsWith("a host name") ||
+      expected.startsWith("a label such as ") ||
       expected.startsWith("an http or https URL") ||
       expected.startsWith("the name of a ") ||
       expected.startsWith("an IPv4 address ") ||
