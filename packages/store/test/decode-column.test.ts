@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { method } from "../src/chunk/column-format.ts";
 import { ByteWriter, decodeColumn, writeColumn } from "../src/driver.ts";
 import { StoreError } from "../src/index.ts";
 import { arbitraryColumns, bitsOfValues, Random } from "./support/arbitrary-columns.ts";
@@ -46,6 +47,22 @@ describe("decodeColumn", () => {
       }
     }
   });
+
+  it.each([240, 40_000])(
+    "decodes prefix codes with runs of zeros and jumps of every width, in %i samples",
+    (length) => {
+      const random = new Random(length);
+      for (let width = 2; width <= 40; width += length > 240 ? 13 : 1) {
+        const values = new Float64Array(length);
+        for (let i = 1; i < length; i++) {
+          const step = i > 200 || random.next() < 0.7 ? 0 : i % 3 === 0 ? 2 ** width : 3;
+          values[i] = values[i - 1]! + Math.round((random.next() - 0.3) * step);
+        }
+        expect(encoded(values).memory.bytes[3]).toBe(method.prefixed);
+        expectRoundTrip(values);
+      }
+    },
+  );
 
   it("adds an offset to integers, whichever encoding they have", () => {
     const offset = 1_700_000_000_000;

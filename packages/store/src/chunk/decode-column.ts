@@ -8,6 +8,7 @@
 import { ByteReader, chunkInvalid } from "./byte-reader.ts";
 import { decimalsHead, method } from "./column-format.ts";
 import { powerOfTen } from "./decimals.ts";
+import { unpackPrefixed } from "./prefix-coder.ts";
 import { readValuesInto } from "./read-column.ts";
 
 /** Memory that holds encoded columns. At least four bytes must follow each column, because residuals are read a word at a time. */
@@ -63,7 +64,12 @@ function decodeDecimals(
   at: number,
   stop: number,
 ): boolean {
-  if (encoding !== method.packed && encoding !== method.varints && encoding !== method.constantDecimal)
+  if (
+    encoding !== method.prefixed &&
+    encoding !== method.packed &&
+    encoding !== method.varints &&
+    encoding !== method.constantDecimal
+  )
     return false;
   const head = reader.byte();
   if (encoding === method.constantDecimal) {
@@ -76,9 +82,11 @@ function decodeDecimals(
   if ((head & decimalsHead.hasExceptions) !== 0 || order === 3 || from > stop) return false;
   // A scaled offset could exceed 53 bits.
   if ((head & decimalsHead.exponentMask) !== 0 && header[4] !== 0) return false;
+  if (encoding === method.prefixed && order === 0) return false;
   readHeader(reader, head, order);
   const signBits = order === 0 ? 0 : 1;
   if (encoding === method.varints) unpackVarints(reader, signBits, target, from, stop);
+  else if (encoding === method.prefixed) unpackPrefixed(reader, view, target, from, stop);
   else {
     const width = reader.byte();
     if (width > wideWidthMax) return false;

@@ -18,6 +18,9 @@ export class PrefixCode {
   /** The serialized code lengths, up to the last used class. A 0 followed by a nibble n stands for n + 1 zeros. */
   readonly #nibbles: Uint8Array;
   #nibbleCount = 0;
+  /** The classes that occur, ascending. Most columns use few, but those of runs are the last. */
+  readonly #used: Uint8Array;
+  #usedCount = 0;
   /** Work space: counts and classes, sorted. */
   readonly #order: Float64Array;
   /** Work space: counts, then depths. */
@@ -31,9 +34,17 @@ export class PrefixCode {
     this.counts = new Uint32Array(classCount);
     this.codes = new Uint16Array(classCount);
     this.#lengths = new Uint8Array(classCount);
+    this.#used = new Uint8Array(classCount);
     this.#nibbles = new Uint8Array(2 * classCount);
     this.#order = new Float64Array(classCount);
     this.#weights = new Float64Array(classCount);
+  }
+
+  /** Whether any class in [`from`, `to`) occurs. */
+  usesAnyOf(from: number, to: number): boolean {
+    let i = this.#usedCount - 1;
+    while (i >= 0 && this.#used[i]! >= to) i--;
+    return i >= 0 && this.#used[i]! >= from;
   }
 
   /** Computes the code lengths from {@link counts}. @returns the size in bits of the code table and all encoded classes */
@@ -47,7 +58,7 @@ export class PrefixCode {
 
   /** Writes the code lengths, and fills {@link codes}. */
   write(out: ByteWriter): void {
-    this.#makeCodes(this.#classCount);
+    this.#makeCodes();
     out.byte(Math.ceil(this.#nibbleCount / 2));
     const nibbles = this.#nibbles;
     for (let i = 0; i < this.#nibbleCount; i += 2) out.byte(nibbles[i]! | (nibbles[i + 1]! << 4));
@@ -60,18 +71,15 @@ export class PrefixCode {
    * @throws {StoreError} STORE_CHUNK_INVALID
    */
   read(reader: ByteReader): number {
-    const classCount = this.#readLengths(reader);
-    if (!this.#makeCodes(classCount))
+    const mask = (1 << this.#readLengths(reader)) - 1;
+    if (!this.#makeCodes())
       throw chunkInvalid("the lengths of a code are too short for the number of classes");
     const { codes, table } = this;
     const lengths = this.#lengths;
-    let longest = 1;
-    for (let i = 0; i < classCount; i++) if (lengths[i]! > longest) longest = lengths[i]!;
-    const mask = (1 << longest) - 1;
     table.fill(0, 0, mask + 1);
-    for (let i = 0; i < classCount; i++) {
+    for (let n = 0; n < this.#usedCount; n++) {
+      const i = this.#used[n]!;
       const length = lengths[i]!;
-      if (length === 0) continue;
       const entry = i * 16 + length;
       for (let bits = codes[i]! >>> 4; bits <= mask; bits += 1 << length) table[bits] = entry;
     }
@@ -86,7 +94,12 @@ export class PrefixCode {
     const weights = this.#weights;
     lengths.fill(0);
     let used = 0;
-    for (let i = 0; i < this.#classCount; i++) if (counts[i]! > 0) order[used++] = counts[i]! * 256 + i;
+    for (let i = 0; i < this.#classCount; i++) {
+      if (counts[i] === 0) continue;
+      this.#used[used] = i;
+      order[used++] = counts[i]! * 256 + i;
+    }
+    this.#usedCount = used;
     if (used === 0) return;
     const sorted = order.subarray(0, used).sort();
     if (used === 1) {
@@ -132,10 +145,11 @@ export class PrefixCode {
     this.#nibbleCount = count;
   }
 
-  /** @returns the number of classes up to the last that occurs */
+  /** Reads the lengths of the classes that occur, and leaves the others as they were. @returns the greatest */
   #readLengths(reader: ByteReader): number {
     const lengths = this.#lengths;
-    lengths.fill(0);
+    this.#usedCount = 0;
+    let longest = 1;
     const { bytes } = reader;
     const size = reader.byte();
     const first = 2 * reader.skip(size);
@@ -149,18 +163,22 @@ export class PrefixCode {
         throw chunkInvalid(
           `the code table does not hold ${this.#classCount} lengths of at most ${codeLengthMax} bits`,
         );
-      } else lengths[found++] = length;
+      } else {
+        this.#used[this.#usedCount++] = found;
+        lengths[found++] = length;
+        if (length > longest) longest = length;
+      }
     }
-    return Math.min(found, this.#classCount);
+    return longest;
   }
 
   /** Assigns canonical codes, by length and then by class. @returns false if the lengths do not form a prefix code */
-  #makeCodes(classCount: number): boolean {
+  #makeCodes(): boolean {
+    const used = this.#used;
     const lengths = this.#lengths;
     const next = this.#next;
     for (let i = 0; i < next.length; i++) next[i] = 0;
-    for (let i = 0; i < classCount; i++) next[lengths[i]! + 1]!++;
-    next[1] = 0;
+    for (let i = 0; i < this.#usedCount; i++) next[lengths[used[i]!]! + 1]!++;
     for (let length = 1; length <= codeLengthMax; length++) {
       const first = 2 * next[length]!;
       const used = next[length + 1]!;
@@ -168,9 +186,9 @@ export class PrefixCode {
       next[length] = first;
       next[length + 1] = first + used;
     }
-    for (let i = 0; i < classCount; i++) {
-      const length = lengths[i]!;
-      if (length > 0) this.codes[i] = (reversed(next[length]!++, length) << 4) | length;
+    for (let i = 0; i < this.#usedCount; i++) {
+      const length = lengths[used[i]!]!;
+      this.codes[used[i]!] = (reversed(next[length]!++, length) << 4) | length;
     }
     return true;
   }

@@ -6,7 +6,7 @@
 
 import type { ByteWriter } from "../bytes/byte-writer.ts";
 import { BitReader, BitWriter, bitLength, pastEnd } from "./bits.ts";
-import { type ByteReader, chunkInvalid } from "./byte-reader.ts";
+import { type ByteReader, chunkInvalid, unzigzag } from "./byte-reader.ts";
 import { codeLengthMax, PrefixCode } from "./prefix-code.ts";
 
 /** Each number below this one is its own class. */
@@ -134,7 +134,79 @@ export function writePrefixed(out: ByteWriter): void {
  * @throws {StoreError} STORE_CHUNK_INVALID
  */
 export function readPrefixed(reader: ByteReader, values: Float64Array, length: number, count: number): void {
+  readCoded(reader, code.read(reader), values, length, count);
+}
+
+/**
+ * Decodes all zigzag residuals of a column into `target`, at [`from`, `stop`).
+ *
+ * @param view - of the reader's bytes, of which at least four follow the column
+ * @throws {StoreError} STORE_CHUNK_INVALID
+ */
+export function unpackPrefixed(
+  reader: ByteReader,
+  view: DataView,
+  target: Float64Array,
+  from: number,
+  stop: number,
+): void {
   const tableMask = code.read(reader);
+  if (!code.usesAnyOf(shortClasses, runs) && stop - from < 2 << windowExtraBitsMax) {
+    unpackShort(reader, view, tableMask, target, from, stop);
+    return;
+  }
+  readCoded(reader, tableMask, target.subarray(from, stop), stop - from, stop - from);
+  for (let i = from; i < stop; i++) {
+    const value = target[i]!;
+    target[i] = value < 0x8000_0000 ? (value >>> 1) ^ -(value & 1) : unzigzag(value);
+  }
+}
+
+/** The case in which each token fits in one window, as in slow counters. It reads the column in place. */
+function unpackShort(
+  { position: body, remaining }: ByteReader,
+  view: DataView,
+  tableMask: number,
+  target: Float64Array,
+  from: number,
+  stop: number,
+): void {
+  const { table } = code;
+  const end = 8 * remaining;
+  let bit = 0;
+  for (let i = from | 0; i < stop; ) {
+    const window = view.getInt32((body + (bit >>> 3)) | 0, true) >> (bit & 7);
+    const entry = table[window & tableMask]!;
+    const codeLength = entry & 15;
+    const found = entry >>> 4;
+    if (codeLength === 0) throw chunkInvalid("the bits are not a code");
+    bit = (bit + codeLength) | 0;
+    if (found < runs) {
+      const short = shortNumbers[found]!;
+      const residual = (short >> 4) | ((window >> codeLength) & ~(-1 << (short & 15)));
+      target[i] = (residual >> 1) ^ ((residual << 31) >> 31);
+      i = (i + 1) | 0;
+      bit = (bit + (short & 15)) | 0;
+    } else {
+      const log = found - runs + 1;
+      const run = (1 << log) | ((window >> codeLength) & ~(-1 << log));
+      if (run > stop - i) throw chunkInvalid(`expected a run of at most ${stop - i} zeros, got ${run}`);
+      for (const runEnd = (i + run) | 0; i < runEnd; i = (i + 1) | 0) target[i] = 0;
+      bit = (bit + log) | 0;
+    }
+    if (bit > end) throw pastEnd();
+  }
+  if (end - bit >= 8 || (bit < end && view.getUint8(body + (bit >>> 3)) >>> (bit & 7) !== 0))
+    throw chunkInvalid("bits follow the end");
+}
+
+function readCoded(
+  reader: ByteReader,
+  tableMask: number,
+  values: Float64Array,
+  length: number,
+  count: number,
+): void {
   const { table } = code;
   const bits = new BitReader(reader.take(reader.remaining));
   const { view, length: end } = bits;
