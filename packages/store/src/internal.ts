@@ -43,8 +43,10 @@ export { instanceOf, listSubset } from "./read/series-subset.ts";
 export { addPacked, addStored } from "./read/usage.ts";
 export {
   checksumPart,
+  groupByWholeSeries,
   isHistogramPart,
   isListed,
+  isSameWholeSeries,
   partLabel,
   partNameOf,
   wholeSeriesKey,

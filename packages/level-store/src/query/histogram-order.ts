@@ -1,17 +1,18 @@
-import { isHistogramPart, wholeSeriesKey } from "@mon/store/internal";
+import { groupByWholeSeries, isHistogramPart, isSameWholeSeries } from "@mon/store/internal";
 import type { FoundSeries } from "./search.ts";
 
 /** Puts the parts of each native histogram of a host next to each other. Returns undefined if the host has none. */
 export function byHistogram(series: readonly FoundSeries[]): FoundSeries[] | undefined {
   if (!series.some(({ shape }) => isHistogramPart(shape))) return undefined;
-  return [...Map.groupBy(series, keyOf).values()].flat();
+  const ordered: FoundSeries[] = [];
+  for (const ofTarget of Map.groupBy(series, ({ target }) => target).values())
+    for (const group of groupByWholeSeries(ofTarget, ({ shape }) => shape))
+      for (const one of group) ordered.push(one);
+  return ordered;
 }
 
 /** Whether a result may end after the series at `index`, because that would not divide a histogram. */
 export function mayEndAfter(series: readonly FoundSeries[], index: number): boolean {
-  return index + 1 === series.length || keyOf(series[index]!) !== keyOf(series[index + 1]!);
-}
-
-function keyOf({ shape, target }: FoundSeries): string {
-  return target.key + wholeSeriesKey(shape);
+  const [one, next] = [series[index]!, series[index + 1]];
+  return next?.target !== one.target || !isSameWholeSeries(one.shape, next.shape);
 }

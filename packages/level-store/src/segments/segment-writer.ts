@@ -2,6 +2,7 @@ import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { blockMs } from "@mon/store";
 import { ByteWriter } from "@mon/store/driver";
+import { isHistogramPart } from "@mon/store/internal";
 import {
   blockBytesMin,
   checksumOf,
@@ -86,7 +87,7 @@ export class SegmentWriter implements Disposable {
     const out = this.#out;
     const group = this.#group;
     const host = this.#hostOfTarget[target]!;
-    const hasSummaries = needsSummaries(pages);
+    const hasSummaries = needsSummaries(pages) && !isHistogramPart(shape);
     for (let next = 0; next < pages.length; ) {
       const start = out.length;
       const firstHour = this.#hourOf(pages[next]!.times);

@@ -1,9 +1,9 @@
 import type { MemoryAccount, SeriesRun } from "@mon/store";
 import {
   checksumPart,
+  groupByWholeSeries,
   isHistogramPart,
   partNameOf,
-  wholeSeriesKey,
   withoutPartLabel,
   wordsOf,
 } from "@mon/store/internal";
@@ -35,7 +35,7 @@ export function* joinParts(
   runs: readonly SeriesRun[],
   memory?: Pick<MemoryAccount, "hold">,
 ): Generator<JoinedRun, void, void> {
-  for (const group of Map.groupBy(runs, ({ series }) => wholeSeriesKey(series)).values()) {
+  for (const group of groupByWholeSeries(runs, ({ series }) => series)) {
     const floats = group.find(({ series }) => !isHistogramPart(series));
     const checksums = group.find(({ series }) => partNameOf(series) === checksumPart);
     if (checksums === undefined) {

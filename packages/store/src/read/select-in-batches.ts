@@ -1,4 +1,4 @@
-import { isHistogramPart, wholeSeriesKey } from "../sample/histogram-part.ts";
+import { groupByWholeSeries, isHistogramPart, isSameWholeSeries } from "../sample/histogram-part.ts";
 import type { TimeRange } from "../sample/time-range.ts";
 import type { HostRuns, HostSeries } from "../store.ts";
 import { samplesIn } from "./reduction.ts";
@@ -99,14 +99,12 @@ class Batches {
   }
 
   async *#readBySeries({ hostId, series: listed }: HostSeries): AsyncGenerator<readonly HostRuns[], void> {
-    const series = listed.some(isHistogramPart)
-      ? [...Map.groupBy(listed, wholeSeriesKey).values()].flat()
-      : listed;
+    const series = listed.some(isHistogramPart) ? groupByWholeSeries(listed, (one) => one).flat() : listed;
     const samplesMax = splitSize.reads * this.#reader.samplesPerRead;
     let count = samplesMax / (this.#density * (this.#endMs - this.#startMs + 1));
     for (let start = 0; start < series.length; ) {
       let end = start + Math.max(splitSize.seriesMin, Math.floor(count));
-      while (end < series.length && wholeSeriesKey(series[end]!) === wholeSeriesKey(series[end - 1]!)) end++;
+      while (end < series.length && isSameWholeSeries(series[end]!, series[end - 1]!)) end++;
       const some = series.slice(start, end);
       const found = await this.#readBatch([{ hostId, series: some }], some.length);
       count = some.length * Math.min(densityFallMax, samplesMax / samplesOf(found));

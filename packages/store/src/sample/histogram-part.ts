@@ -43,6 +43,44 @@ export function wholeSeriesKey({ name, labels }: Labelled): string {
   return key;
 }
 
+/** Whether two series have the same {@link wholeSeriesKey}. */
+export function isSameWholeSeries(
+  { name, labels: a }: Labelled,
+  { name: other, labels: b }: Labelled,
+): boolean {
+  if (name !== other) return false;
+  for (let i = 0, j = 0; ; i++, j++) {
+    if (i < a.length && a[i]!.name === partLabel) i++;
+    if (j < b.length && b[j]!.name === partLabel) j++;
+    if (i === a.length || j === b.length) return i === a.length && j === b.length;
+    if (a[i]!.value !== b[j]!.value || a[i]!.name !== b[j]!.name) return false;
+  }
+}
+
+/**
+ * Groups items by {@link wholeSeriesKey}. Parts come in order of their histogram or of their name, so the group of the previous item and
+ * the next group are tried before a key is built.
+ */
+export function groupByWholeSeries<T>(items: readonly T[], seriesOf: (item: T) => Labelled): T[][] {
+  const groups: T[][] = [];
+  const indexes = new Map<string, number>();
+  const isIn = (index: number, series: Labelled): boolean =>
+    index < groups.length && isSameWholeSeries(seriesOf(groups[index]![0]!), series);
+  let index = 0;
+  for (const item of items) {
+    const series = seriesOf(item);
+    const next = index + 1 < groups.length ? index + 1 : 0;
+    if (isIn(next, series)) index = next;
+    else if (!isIn(index, series)) {
+      const key = wholeSeriesKey(series);
+      index = indexes.get(key) ?? groups.push([]) - 1;
+      indexes.set(key, index);
+    }
+    groups[index]!.push(item);
+  }
+  return groups;
+}
+
 /** Returns the series of a host as users see them, with one for each histogram. */
 export function wholeSeriesOf(stored: readonly Series[]): readonly Series[] {
   if (!stored.some(isHistogramPart)) return stored;
