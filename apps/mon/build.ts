@@ -8,6 +8,7 @@ await buildProgramPackage(import.meta.dirname, {
     "mon-agent": "apps/agent/src/launch.ts",
     monctl: "apps/monctl/src/main.ts",
   },
+  separate: { "mon-agent-later": "apps/agent/src/loaded-later.ts" },
   // `npx @mon/broker` runs the command named `broker`.
   aliases: { broker: "mon" },
   helpers: { "follow-parent": "tools/harness/follow-parent.mjs" },

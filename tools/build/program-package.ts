@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { cp, glob, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
-import { type BuildOptions, build } from "esbuild";
+import { type BuildOptions, build, type Plugin } from "esbuild";
 import { readManifest } from "../checks/workspace.ts";
 import { billOfMaterials } from "./bill-of-materials.ts";
 import { commonJsNames, requiredBuiltins } from "./bundling.ts";
@@ -23,6 +23,8 @@ export interface ProgramPackage {
   readonly commands: Readonly<Record<string, string>>;
   /** Commands that share little code with the others. Each is bundled into a single file. */
   readonly standalone?: Readonly<Record<string, string>>;
+  /** Modules that a standalone command imports dynamically, by output file name. Each is bundled on its own. */
+  readonly separate?: Readonly<Record<string, string>>;
   /** Maps each alias to the command that it runs. */
   readonly aliases?: Readonly<Record<string, string>>;
   /** Programs that the commands start as child processes, by output file name. */
@@ -51,6 +53,7 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
   const {
     commands,
     standalone = {},
+    separate = {},
     aliases = {},
     helpers = {},
     common = [],
@@ -68,8 +71,10 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
     splitting: true,
     inject: [...common],
   });
-  for (const file of await bundle({ entryPoints: { ...standalone }, outdir: programs, ...smallest }))
+  const plugins = [separateFiles(separate)];
+  for (const file of await bundle({ entryPoints: { ...standalone }, outdir: programs, plugins, ...smallest }))
     used.add(file);
+  for (const file of await bundle({ entryPoints: { ...separate }, outdir: programs })) used.add(file);
   // Workers are bundled separately, because sharing chunks with the programs would split everything into small files.
   for (const file of await bundle({ entryPoints: [...workers], outdir: programs })) used.add(file);
 
@@ -105,8 +110,22 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
   await writeFile(path.join(out, "sbom.cdx.json"), `${JSON.stringify(bill, null, 2)}\n`);
 }
 
+/** Points the dynamic imports of {@link ProgramPackage.separate} modules to their own output files. */
+function separateFiles(modules: Readonly<Record<string, string>>): Plugin {
+  const names = new Map(Object.entries(modules).map(([name, source]) => [path.join(root, source), name]));
+  return {
+    name: "separate-files",
+    setup(build) {
+      build.onResolve({ filter: /^\..*\.ts$/ }, ({ path: file, resolveDir, kind }) => {
+        const name = kind === "dynamic-import" ? names.get(path.join(resolveDir, file)) : undefined;
+        return name === undefined ? undefined : { path: `./${name}.js`, external: true };
+      });
+    },
+  };
+}
+
 /** @returns the packages from `node_modules` that contribute code to the bundle */
-async function bundle(options: BuildOptions): Promise<Set<string>> {
+async function bundle({ plugins = [], ...options }: BuildOptions): Promise<Set<string>> {
   const { metafile } = await build({
     absWorkingDir: root,
     entryNames: "[name]",
@@ -121,7 +140,7 @@ async function bundle(options: BuildOptions): Promise<Set<string>> {
     lineLimit: 200,
     legalComments: "none",
     banner: { js: commonJsNames },
-    plugins: [requiredBuiltins, stampedVersion(root)],
+    plugins: [requiredBuiltins, stampedVersion(root), ...plugins],
     logLevel: "warning",
     ...options,
     metafile: true,

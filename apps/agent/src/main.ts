@@ -173,7 +173,8 @@ async function run(
 async function loadScraping(settings: Settings, log: Logger): Promise<ScraperFactory | undefined> {
   if ((settings.scrape[0] ?? settings.scrapeConfigFile ?? settings.prometheusConfigFile) === undefined)
     return undefined;
-  const { prepareScraper } = await import("./scrape/scraper.ts");
+  const { loadScraper } = await import("./loaded-later.ts");
+  const { prepareScraper } = await loadScraper();
   return prepareScraper(settings, log);
 }
 

@@ -21,7 +21,8 @@ export async function collectorsOf(
 
 /** Loads the portable collectors on demand, because `systeminformation` is large. */
 async function otherCollectors(): Promise<Collector[]> {
-  const { portableCollectors } = await import("./portable-collectors.ts");
+  const { loadPortableCollectors } = await import("./loaded-later.ts");
+  const { portableCollectors } = await loadPortableCollectors();
   return portableCollectors();
 }
 
