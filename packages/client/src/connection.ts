@@ -5,7 +5,9 @@ import http2, {
   type OutgoingHttpHeaders,
 } from "node:http2";
 import { Code, ConnectError, type Transport } from "@connectrpc/connect";
-import { createGrpcTransport } from "@connectrpc/connect-node";
+import { type UniversalClientFn, validateReadWriteMaxBytes } from "@connectrpc/connect/protocol";
+import { createTransport } from "@connectrpc/connect/protocol-grpc";
+import { createNodeHttpClient } from "@connectrpc/connect-node";
 import { connectHttp2, type Http2Connection } from "@mon/base/internal";
 import type { Clock, Timer } from "./clock.ts";
 import { ClientError } from "./errors.ts";
@@ -42,6 +44,7 @@ export class BrokerConnection {
   readonly #clock: Clock;
   readonly #options: ResolvedOptions;
   readonly #closed: Promise<void>;
+  readonly #httpClient = createNodeHttpClient({ httpVersion: "2", sessionProvider: () => this });
   #pingTimer: Timer | undefined;
 
   private constructor(
@@ -57,13 +60,7 @@ export class BrokerConnection {
     this.#destroy = destroy;
     this.#clock = deps.clock;
     this.#options = options;
-    this.transport = createGrpcTransport({
-      baseUrl: origin,
-      sessionManager: this,
-      readMaxBytes: responseBytesMax,
-      // Outcomes are a few bytes: compression gains nothing.
-      acceptCompression: [],
-    });
+    this.transport = grpcTransport(origin, this.#httpClient);
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#closed = promise;
     const onAbort = (): void => this.#destroy();
@@ -150,6 +147,14 @@ export class BrokerConnection {
     });
   }
 
+  /**
+   * Returns a transport for one call, which sends encoded gRPC messages in place of the call's input. It requests the next message only
+   * when the previous one has been written.
+   */
+  transportWithBody(body: AsyncIterable<Uint8Array>): Transport {
+    return grpcTransport(this.authority, (request) => this.#httpClient({ ...request, body }));
+  }
+
   /** Opens a stream; called by Connect. */
   request(
     method: string,
@@ -195,4 +200,17 @@ export class BrokerConnection {
       this.#schedulePing();
     });
   }
+}
+
+function grpcTransport(baseUrl: string, httpClient: UniversalClientFn): Transport {
+  return createTransport({
+    ...validateReadWriteMaxBytes(responseBytesMax, undefined, undefined),
+    baseUrl,
+    httpClient,
+    useBinaryFormat: true,
+    interceptors: [],
+    sendCompression: null,
+    // Outcomes are a few bytes: compression gains nothing.
+    acceptCompression: [],
+  });
 }

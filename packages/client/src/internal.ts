@@ -4,5 +4,6 @@
  * @packageDocumentation
  */
 
+export { writeFieldHeader } from "./batch-frames.ts";
 export { decodeSamples, reportBytes, staleMarkerBits } from "./report-bytes.ts";
 export type { EncodedReport } from "./session.ts";

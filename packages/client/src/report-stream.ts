@@ -1,15 +1,9 @@
-import type { DescMethodBiDiStreaming, MessageInitShape } from "@bufbuild/protobuf";
-import { Durability, MonitorService, type ReportResponse, type ReportResponseSchema } from "@mon/proto";
-import { ReportBatchSchema } from "@mon/proto/wire";
+import { createAsyncIterable } from "@connectrpc/connect/protocol";
+import { MonitorService, type ReportResponse } from "@mon/proto";
+import { batchFrames } from "./batch-frames.ts";
 import type { BrokerConnection } from "./connection.ts";
 import type { ResolvedOptions } from "./options.ts";
 import type { Batch } from "./session.ts";
-
-/** `MonitorService.Report` with the reports declared as bytes. The wire format is the same, and reports are not encoded again. */
-const reportMethod: DescMethodBiDiStreaming<typeof ReportBatchSchema, typeof ReportResponseSchema> = {
-  ...MonitorService.method.report,
-  input: ReportBatchSchema,
-};
 
 /**
  * Opens the `Report` stream, sends batches and receives outcomes until either side ends it.
@@ -23,29 +17,13 @@ export async function* reportStream(
   { headers, durability }: Pick<ResolvedOptions, "headers" | "durability">,
   signal: AbortSignal,
 ): AsyncGenerator<ReportResponse> {
-  const response = await connection.transport.stream(
-    reportMethod,
+  const transport = connection.transportWithBody(batchFrames(batches, durability));
+  const response = await transport.stream(
+    MonitorService.method.report,
     signal,
     undefined,
     headers,
-    requestsOf(batches, asked[durability]),
+    createAsyncIterable([]),
   );
   yield* response.message;
-}
-
-/** Maps the option to the request's field. `stored` is the default, so it is left unspecified. */
-const asked = { stored: Durability.UNSPECIFIED, queued: Durability.QUEUED } as const;
-
-async function* requestsOf(
-  batches: AsyncIterable<Batch>,
-  durability: Durability,
-): AsyncGenerator<MessageInitShape<typeof ReportBatchSchema>> {
-  for await (const { sequence, reports } of batches) {
-    yield {
-      sequence,
-      durability,
-      scraped: reports[0]?.scraped === true,
-      reports: reports.map(({ bytes }) => bytes),
-    };
-  }
 }

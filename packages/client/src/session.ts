@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { freeBuffer } from "@mon/base";
 import type { Outcome } from "@mon/proto";
 import { Fifo } from "./fifo.ts";
 import { type Count, Ledger, type LedgerSnapshot } from "./ledger.ts";
@@ -11,6 +12,8 @@ export interface EncodedReport {
   readonly samples: number;
   /** See `ReportInput.scraped`. The flag applies to a whole batch, so all reports of a batch have the same value. */
   readonly scraped?: boolean | undefined;
+  /** If true, the memory behind `bytes` is freed as soon as a broker has stored or rejected the report. */
+  readonly ownsBuffer?: boolean | undefined;
 }
 
 /** A numbered batch of reports, as it goes on the stream. */
@@ -176,6 +179,7 @@ export class ReportSession {
       bytes: report.bytes,
       samples: report.samples,
       scraped: report.scraped,
+      ownsBuffer: report.ownsBuffer,
       order: this.#nextOrder,
       pushedAtMs: nowMs,
       onDone,
@@ -239,7 +243,9 @@ export class ReportSession {
     this.#ledger.settle(settlement.acked, settlement.rejected);
     const refused = new Set(settlement.refused);
     reports.forEach((held, index) => {
-      if (!refused.has(index)) this.#release(held);
+      if (refused.has(index)) return;
+      this.#release(held);
+      if (held.ownsBuffer === true) freeBuffer(held.bytes.buffer);
     });
     if (refused.size > 0) {
       const delayMs = Math.min(Math.max(outcome.retryDelayMs, retryDelayMsMin), retryDelayMsMax);

@@ -110,8 +110,9 @@ export class DiskBuffer {
    * @returns the file, or undefined if it was not written
    */
   saveCopy(reports: readonly EncodedReport[]): Promise<BufferFile | undefined> {
+    // The client may free the reports before this operation has its turn.
+    const record = encodeRecord(reports);
     return this.#enqueue("write", async () => {
-      const record = encodeRecord(reports);
       await this.#makeRoom(record.length);
       const copy = await this.#create("sending");
       await this.#write(copy, record);

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { promisify } from "node:util";
 import { gunzip, gunzipSync } from "node:zlib";
+import { freeBuffer } from "@mon/base";
 
 /** The limit of a decompressed body if `body_size_limit` is not set: about a million series. */
 const defaultBodyBytesMax = 128 * 1_048_576;
@@ -32,6 +33,12 @@ export async function receiveBody(response: IncomingMessage, bodySizeLimit: numb
   }
 }
 
+/** Frees a result of {@link receiveBody}, so that it does not bring the next full garbage collection closer. */
+export function freeBody(body: Buffer): void {
+  // Smaller buffers share Node's pool.
+  if (body.length > Buffer.poolSize / 2) freeBuffer(body.buffer);
+}
+
 function receive(response: IncomingMessage, bytesMax: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     if (response.destroyed) reject(response.errored ?? new Error("aborted"));
@@ -42,7 +49,7 @@ function receive(response: IncomingMessage, bytesMax: number): Promise<Buffer> {
       if (bytes < bytesMax) chunks.push(chunk);
       else response.destroy(tooLong(bytesMax));
     });
-    response.on("end", () => resolve(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)));
+    response.on("end", () => resolve(Buffer.concat(chunks)));
     response.on("error", reject);
   });
 }

@@ -1,5 +1,5 @@
 import type { ReportInput, SampleInput } from "@mon/client";
-import { decodeSamples, type EncodedReport, staleMarkerBits } from "@mon/client/internal";
+import { decodeSamples, type EncodedReport, staleMarkerBits, writeFieldHeader } from "@mon/client/internal";
 import type { Series } from "./series-cache.ts";
 import { fieldEnd } from "./series-key.ts";
 
@@ -17,7 +17,7 @@ const overheadBytesMax = 256;
 let buffer = Buffer.allocUnsafeSlow(reportBytesMax);
 let view = new DataView(buffer.buffer);
 
-/** A report of scraped samples. It is sent as it is encoded, and decoded only to be shown. */
+/** A report of scraped samples. It is either passed to the client, which frees its bytes, or decoded to be shown. */
 export class ScrapeReport implements ReportInput {
   readonly hostId: string;
   readonly timestampMs: number;
@@ -70,7 +70,7 @@ export class ReportWriter {
     // Canonical Protobuf omits plus zero.
     const valueBytes = isMarker || !Object.is(value, 0) ? fixed64FieldBytes : 0;
     const length = key.length + valueBytes + (kind === undefined ? 0 : 2);
-    const start = writeHeader(this.#length, tags.sample, length);
+    const start = writeFieldHeader(buffer, this.#length, tags.sample, length);
     buffer.write(key, start + valueBytes, key.length, "latin1");
     if (valueBytes > 0) {
       // The value belongs between the name and the labels.
@@ -89,11 +89,9 @@ export class ReportWriter {
   /** Ends the current report. */
   flush(): void {
     if (this.#samples === 0) return;
-    const encoded = {
-      bytes: Buffer.from(buffer.subarray(0, this.#length)),
-      samples: this.#samples,
-      scraped: true,
-    };
+    const bytes = Buffer.allocUnsafeSlow(this.#length);
+    buffer.copy(bytes);
+    const encoded = { bytes, samples: this.#samples, scraped: true, ownsBuffer: true };
     this.#samples = 0;
     this.#onReport(new ScrapeReport(this.#hostId, this.#timestampMs, encoded));
   }
@@ -104,21 +102,11 @@ export class ReportWriter {
       view = new DataView(buffer.buffer);
     }
     // A host id has at most 128 ASCII characters.
-    const start = writeHeader(0, tags.hostId, this.#hostId.length);
+    const start = writeFieldHeader(buffer, 0, tags.hostId, this.#hostId.length);
     const end = start + buffer.write(this.#hostId, start, "latin1");
     buffer[end] = tags.timestamp;
     view.setBigUint64(end + 1, BigInt(timestampMs), true);
     this.#timestampMs = timestampMs;
     this.#length = end + fixed64FieldBytes;
   }
-}
-
-/** Writes the tag and the length of a field, and returns the position of its content. */
-function writeHeader(position: number, tag: number, length: number): number {
-  let i = position;
-  let rest = length;
-  buffer[i++] = tag;
-  for (; rest >= 0x80; rest >>>= 7) buffer[i++] = (rest & 0x7f) | 0x80;
-  buffer[i++] = rest;
-  return i;
 }

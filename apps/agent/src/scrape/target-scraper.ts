@@ -1,6 +1,7 @@
 import type { MetricDescription } from "@mon/client";
 import type { Target } from "@mon/prometheus-config";
 import { isOpenMetrics } from "@mon/prometheus-config";
+import { freeBody } from "./body.ts";
 import { LineReader } from "./lines.ts";
 import { MetricsEndpoint } from "./request.ts";
 import { ownSeries, Scrape } from "./scrape.ts";
@@ -74,6 +75,7 @@ export class TargetScraper {
       const { contentType, body } = await this.#endpoint.request(signal);
       reader = new LineReader(scrape, this.#cache, isOpenMetrics(contentType, target.fallbackProtocol));
       await reader.read(body);
+      freeBody(body);
       scrape.checkSampleLimit();
     } catch (error) {
       if (reader === undefined && signal.aborted) return undefined;
