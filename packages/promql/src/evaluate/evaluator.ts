@@ -612,7 +612,7 @@ function mapFloats(
   { values, present, firstStep }: SteppedSeries,
   change: NonNullable<Change["ofFloat"]>,
 ): void {
-  for (let i = firstStep; i < present.length; i++) {
+  for (let i = firstStep | 0, length = present.length | 0; i < length; i++) {
     if (present[i] === 0) continue;
     const value = change(values[i]!, i);
     if (value === undefined) present[i] = 0;

@@ -178,7 +178,7 @@ class VectorMatch {
     const [leftSeries, rightSeries] = this.#isLeftMany ? [many, one] : [one, many];
     const [left, right] = [leftSeries.values, rightSeries.values];
     const combine = this.#combine;
-    const isMixed = (many.histograms ?? one.histograms) !== undefined || this.#binary.trims;
+    const isMixed = (many.histograms ?? one.histograms) !== undefined || this.#binary.trims === true;
     for (let i = Math.max(many.firstStep, one.firstStep); i < left.length; i++) {
       if (many.present[i] === 0 || one.present[i] === 0) continue;
       if (takenAt?.[i] === 1) throw severalMatches(isGrouped, labels);
