@@ -132,10 +132,11 @@ function spanFields(field: number, indexes: readonly number[]): Buffer[] {
 }
 
 function deltasField(field: number, counts: readonly number[]): Buffer {
-  return block(
-    field,
-    counts.map((count, i) => varint(zigzag(count - (counts[i - 1] ?? 0)))),
-  );
+  // The benchmark encodes too many buckets to give each a buffer.
+  const bytes: number[] = [];
+  for (let i = 0; i < counts.length; i++)
+    pushVarint(bytes, zigzag(counts[i]! - (i === 0 ? 0 : counts[i - 1]!)));
+  return block(field, [Buffer.from(bytes)]);
 }
 
 function zigzag(value: number): number {
@@ -156,9 +157,16 @@ function doubles(values: readonly number[]): Buffer {
 
 function varint(value: number): Buffer {
   const bytes: number[] = [];
-  let rest = BigInt.asUintN(64, BigInt(value));
-  for (; rest >= 0x80n; rest >>= 7n) bytes.push(Number(rest & 0x7fn) | 0x80);
-  return Buffer.from([...bytes, Number(rest)]);
+  pushVarint(bytes, value);
+  return Buffer.from(bytes);
+}
+
+/** A negative number takes ten bytes, as its 64-bit two's complement. */
+function pushVarint(bytes: number[], value: number): void {
+  let rest = value;
+  for (let i = 0; i < 9 && (rest < 0 || rest >= 0x80); i++, rest = Math.floor(rest / 0x80))
+    bytes.push((rest & 0x7f) | 0x80);
+  bytes.push(rest < 0 ? 1 : rest);
 }
 
 function text(field: number, value: string): Buffer {

@@ -3,8 +3,12 @@ import {
   customBucketsSchema,
   type Histogram,
   type HistogramSample,
+  histogramRuns,
   ResetHint,
 } from "@mon/promql/histograms";
+import { splitIntoParts } from "@mon/promql/internal-parts";
+import type { SampleInput } from "@mon/store";
+import { partLabel } from "@mon/store/internal";
 import fc from "fast-check";
 
 /** Counts by bucket index. */
@@ -48,6 +52,20 @@ export function histogramOf(positive: Buckets, options: HistogramOptions = {}): 
     zeroCount,
     buckets,
   };
+}
+
+/** Returns the float samples under which a store keeps a histogram. */
+export function partSamples(
+  name: string,
+  labels: Readonly<Record<string, string>>,
+  histogram: Histogram,
+): SampleInput[] {
+  const parts = splitIntoParts(histogramRuns([{ timestampMs: 0, histogram }])[0]!);
+  return Array.from(parts, ([part, [value]]) => ({
+    name,
+    labels: { ...labels, [partLabel]: part },
+    value: value!,
+  }));
 }
 
 /** Removes the empty buckets, which a store may add or drop. */

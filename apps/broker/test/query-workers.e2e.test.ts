@@ -12,6 +12,7 @@ import { openSeries, type StoredSeries } from "@mon/server/prometheus-api";
 import { fragmentFromSamples, Kind, MemoryStore, type MetricStore, StoreError } from "@mon/store";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { histogramOf, partSamples } from "../../../tools/harness/histograms.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { startQueryWorker } from "../src/query-workers.ts";
@@ -50,13 +51,19 @@ function createRunner(workersMax: number, isForced = false) {
       const input = { query: text, at, limit: 1e9, lookBackMs: undefined, cachedSteps: 0, cacheBytesMax: 0 };
       const task = { name: "json", input } as const;
       const thread = isForced ? dispatcherOf(runner).pools!.queries.pick() : undefined;
-      const { body, missing } = await query.run((attempt) =>
+      const { body, missing, value } = await query.run((attempt) =>
         thread === undefined
           ? evaluateTask(runner, attempt, task, stored)
           : thread.run(task, stored, { ...attempt, meter: query.newMeter(), samplesMax: 1e12 }),
       );
       const { result } = JSON.parse(await textOf(Readable.from(body!)));
-      return { result, missing, isInWorker: query.isInWorker || thread !== undefined };
+      const notes = [...value.warnings, ...value.infos].sort();
+      return {
+        result,
+        missing,
+        ...(notes.length > 0 && { notes }),
+        isInWorker: query.isInWorker || thread !== undefined,
+      };
     },
   };
 }
@@ -286,6 +293,30 @@ describe("a long query with three idle workers", { timeout: 120_000 }, () => {
       const expected = await onMain.ask(stored, query, at);
       expect(await split.ask(stored, query, at), query).toEqual({ ...expected, isInWorker: true });
       expect(countUsed(), query).toBe(workers);
+    }
+  });
+
+  it("returns the same native histograms and annotations, whichever thread reads them", async () => {
+    const { store, stored, countUsed } = await fleet();
+    const report = (i: number, histogram = histogramOf({ 1: i, [2 + (i >> 7)]: 2 * i })) =>
+      fragmentFromSamples("abc"[i % 3]!, t0 + 2 * i * minute, partSamples("h", {}, histogram));
+    // The last report conflicts with an earlier one, so the source warns.
+    await store.write([
+      ...Array.from({ length: 720 }, (_, i) => report(i)),
+      report(9, histogramOf({ 7: 1 })),
+    ]);
+    for (const [query, at, notes] of [
+      ["sum(h)", day, 1],
+      ["2 *\n delta(h[1d])", day.endMs, 2],
+    ] as const) {
+      const expected = { ...(await onMain.ask(stored, query, at)), isInWorker: true };
+      expect(JSON.stringify(expected.result)).toContain('"buckets"');
+      expect(expected.notes).toHaveLength(notes);
+      expect(await split.ask(stored, query, at), query).toEqual(expected);
+      expect(countUsed(), query).toBe(3);
+      expect(await inWorker.ask({ source: stored.source, missing: stored.missing }, query, at)).toEqual(
+        expected,
+      );
     }
   });
 

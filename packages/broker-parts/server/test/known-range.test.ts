@@ -1,8 +1,10 @@
 import { hostLabels, type QueryRange, queryRange, type SeriesSource } from "@mon/promql";
+import { joinParts } from "@mon/promql/internal-parts";
 import { fragmentFromSamples, Kind, MemoryStore, selectSamples } from "@mon/store";
 import fc from "fast-check";
 import { Registry } from "prom-client";
 import { expect, it } from "vitest";
+import { histogramOf, partSamples } from "../../../../tools/harness/histograms.ts";
 import { continueRange, lookUpRange } from "../src/prometheus-api/known-range.ts";
 import { ResultCache } from "../src/prometheus-api/result-cache.ts";
 
@@ -28,7 +30,7 @@ function sourceOf(store: MemoryStore): SeriesSource {
     async *select({ matchers, afterMs, untilMs }) {
       const range = { startMs: Math.floor(afterMs) + 1, endMs: untilMs };
       for await (const { hostId, runs } of selectSamples(store, { matchers, range }))
-        yield runs.map((run) => ({ ...run, labels: hostLabels(hostId, run.series) }));
+        yield Array.from(joinParts(runs), (run) => ({ ...run, labels: hostLabels(hostId, run.series) }));
     },
   };
 }
@@ -145,4 +147,25 @@ it("does not reuse a result from before a loss was recorded, which would lack it
     lookUpRange(results, changes, "m", { startMs: t0, endMs: t0, stepMs: minute }, lossIds)!;
   lookUp().finish([]);
   expect([lookUp().steps, lookUp("lost").steps]).toEqual([1, 0]);
+});
+
+it("continues a cached series that changes between floats and native histograms", async () => {
+  const store = new MemoryStore();
+  await store.open();
+  const samplesAt = (i: number) =>
+    i % 20 < 3 ? [{ name: "m", value: i }] : partSamples("m", {}, histogramOf({ 1: i }));
+  await store.write(
+    Array.from({ length: 60 }, (_, i) => fragmentFromSamples("a", t0 + i * minute, samplesAt(i))),
+  );
+  const results = new ResultCache();
+  for (const start of [0, 5, 12, 20]) {
+    const range = { startMs: t0 + start * minute, endMs: t0 + (start + 10) * minute, stepMs: minute };
+    const [cached, plain] = [
+      await queryCached(store, results, "m", range),
+      await queryRange(sourceOf(store), "m", range),
+    ];
+    expect(cached.series[0]!.histograms).toHaveLength(1);
+    expect(cached.series).toEqual(plain.series);
+    if (start > 0) expect(cached.samplesUsed).toBeLessThan(plain.samplesUsed);
+  }
 });

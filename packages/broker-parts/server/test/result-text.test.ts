@@ -1,6 +1,8 @@
-import { formatNumber, Labels, type SeriesValues } from "@mon/promql";
+import { formatNumber, Labels, type QueryValue, type SeriesValues } from "@mon/promql";
+import { histogramRuns } from "@mon/promql/histograms";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { histogramOf } from "../../../../tools/harness/histograms.ts";
 import { JsonBuffer } from "../src/prometheus-api/json-buffer.ts";
 import { resultText } from "../src/prometheus-api/result-text.ts";
 
@@ -43,4 +45,52 @@ it("writes a large matrix in pieces that stay intact while later ones are writte
       })),
     }),
   );
+});
+
+it("writes native histograms as Prometheus does", () => {
+  const resultOf = (value: QueryValue): unknown =>
+    JSON.parse(
+      Buffer.concat([
+        ...resultText({ ...value, warnings: [], infos: [], samplesUsed: 0 }, 1_500, 10),
+      ]).toString(),
+    ).result;
+  const labels = Labels.empty;
+  const histogram = histogramOf({ 0: 1, 1: 0 }, { negative: { 2: 2 }, zeroCount: 3, zeroThreshold: 0.75 });
+  const buckets = [
+    [1, "-4", "-2", "2"],
+    [3, "-0.75", "0.75", "3"],
+    [0, "0.75", "1", "1"],
+  ];
+  expect(resultOf({ type: "vector", samples: [{ labels, value: Number.NaN, histogram }] })).toEqual([
+    { metric: {}, histogram: [1.5, { count: "6", sum: "12", buckets }] },
+  ]);
+
+  const histograms = histogramRuns([
+    { timestampMs: 1_000, histogram: histogramOf({}) },
+    { timestampMs: 2_000, histogram: histogramOf({ 0: 1, 1: 2 }, { customBounds: [5] }) },
+  ]);
+  const series = [Float64Array.of(), Float64Array.of(3_000)].map((values) => ({
+    labels,
+    timestampsMs: values,
+    values,
+    histograms,
+  }));
+  const expected = [
+    [1, { count: "0", sum: "0" }],
+    [
+      2,
+      {
+        count: "3",
+        sum: "6",
+        buckets: [
+          [3, "-Inf", "5", "1"],
+          [0, "5", "+Inf", "2"],
+        ],
+      },
+    ],
+  ];
+  expect(resultOf({ type: "matrix", series })).toEqual([
+    { metric: {}, histograms: expected },
+    { metric: {}, histograms: expected, values: [[3, "3000"]] },
+  ]);
 });
