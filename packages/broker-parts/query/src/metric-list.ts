@@ -13,9 +13,13 @@ export interface MetricListRequest extends Selection {
   readonly limit?: number;
 }
 
+interface ListedMetric extends MetricEntry {
+  readonly hasNativeHistograms?: boolean;
+}
+
 /** Metrics by name. */
 export interface MetricList {
-  readonly metrics: readonly MetricEntry[];
+  readonly metrics: readonly ListedMetric[];
   /** Whether there are more. */
   readonly truncated: boolean;
 }
@@ -57,7 +61,7 @@ export async function listMetrics(
 async function wholeMetricsOf(
   store: MetricSource,
   selector: SeriesSelector,
-): Promise<readonly MetricEntry[]> {
+): Promise<readonly ListedMetric[]> {
   const stored = await store.metrics(selector);
   if (!stored.some(({ labelNames }) => labelNames.includes(partLabel))) return stored;
   const matchers = [
@@ -66,6 +70,7 @@ async function wholeMetricsOf(
   ];
   return (await store.metrics({ ...selector, matchers })).map((metric) => ({
     ...metric,
+    ...(metric.labelNames.includes(partLabel) && { hasNativeHistograms: true }),
     labelNames: metric.labelNames.filter((name) => name !== partLabel),
   }));
 }

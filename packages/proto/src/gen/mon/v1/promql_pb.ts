@@ -65,7 +65,8 @@ export const EvaluateRequestSchema: GenMessage<EvaluateRequest> = /*@__PURE__*/
  */
 export type EvaluateResponse = Message<"mon.v1.EvaluateResponse"> & {
   /**
-   * Whole series. A scalar is one series without labels.
+   * Whole series. A scalar is one series without labels. A series of native histograms is sent as three series of
+   * estimates, with the label `percentile` set to `p50`, `p95` and `p99`.
    *
    * @generated from field: repeated mon.v1.EvaluatedSeries series = 1;
    */
