@@ -4,6 +4,8 @@ import { hostResourceQueries } from "@mon/promql/host-resources";
 import { BoardService, Kind } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
+import { encodeWrite, snappyLiteral } from "../../../tools/harness/encode-write.ts";
+import { histogramOf } from "../../../tools/harness/histograms.ts";
 import { formatValue } from "../src/i18n/unit.ts";
 import { HOSTILE_TEXTS } from "./support/fleet.ts";
 import { accessibilityProblems, chartValues, countActions, dragOver, routeOf } from "./support/inspection.ts";
@@ -284,4 +286,39 @@ it("shows what changed with an alert within three actions", async () => {
     .filter({ hasText: "queue_workers" });
   expect(await workers.textContent()).toMatch(/Fell from 16(\.0)? to 1\b/);
   expect(await actions()).toBe(2);
+});
+
+it("shows the percentiles of a native histogram, whether it is picked or typed", async () => {
+  const histograms = Array.from({ length: 70 }, (_, i) => ({
+    timestampMs: Date.now() - (70 - i) * MINUTE_MS,
+    histogram: histogramOf({ [-3]: 50 * i, [-2]: 45 * i, [-1]: 4 * i, 0: i }),
+  }));
+  const labels = { __name__: "checkout_seconds", instance: "web-eu-01", service: "cart" };
+  const response = await fetch(`${site.broker.httpUrl}/api/v1/write`, {
+    method: "POST",
+    headers: { "content-type": "application/x-protobuf", "content-encoding": "snappy" },
+    body: new Uint8Array(snappyLiteral(encodeWrite([{ labels, samples: [], histograms }]))),
+  });
+  expect(response.status).toBe(204);
+  const firstValues = async (page: Page) =>
+    Array.from(await chartValues(page, /checkout_seconds/), ([name, values]) => [
+      name,
+      [...values.values()][0],
+    ]);
+
+  const picked = await explore({});
+  await picked.getByRole("searchbox", { name: "Search metrics" }).fill("checkout");
+  await picked.getByRole("link", { name: "checkout_seconds by service" }).click();
+  expect(await firstValues(picked)).toEqual([["checkout_seconds, p95 by service", expect.closeTo(0.25)]]);
+  expect(await picked.getByRole("textbox", { name: "PromQL query" }).textContent()).toMatch(
+    /^histogram_quantile\(0.95, sum by \(service\) \(rate\(checkout_seconds\[/,
+  );
+
+  const typed = await explore({ expr: "rate(checkout_seconds[5m])" });
+  expect(await firstValues(typed)).toEqual([
+    ["p50", expect.closeTo(0.125)],
+    ["p95", expect.closeTo(0.25)],
+    ["p99", expect.closeTo(0.5)],
+  ]);
+  expect(await typed.getByRole("region", { name: "Result" }).textContent()).toMatch(/500\sms/);
 });

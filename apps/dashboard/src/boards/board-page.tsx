@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useClient, useRpc } from "../api/use-rpc.ts";
 import { PromqlChart } from "../charts/promql-chart.tsx";
-import { unitOfQuery } from "../explore/query-outline.ts";
+import { unitOfResult } from "../explore/query-outline.ts";
 import { DAY_MS } from "../explore/result-rows.ts";
 import { useMessages } from "../i18n/language.ts";
 import { usePermissions } from "../shell/permissions.ts";
@@ -91,7 +91,7 @@ export function BoardPage({ name }: { name: string }): VNode {
                   key={`${index} ${query}`}
                   title={title || query}
                   query={query}
-                  unit={unitOfQuery(query)}
+                  unitOf={(series) => unitOfResult(query, series)}
                   heightPx={200}
                   compareOffsetMs={isCompared ? DAY_MS : undefined}
                 />

@@ -3,6 +3,7 @@ import { useMemo } from "preact/hooks";
 import type { ResultSeries } from "../api/promql.ts";
 import { type Expression, type RangeResult, useRangePromql } from "../api/use-promql.ts";
 import { useMessages } from "../i18n/language.ts";
+import type { Unit } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import type { Interval } from "../time/time-range.ts";
 import { ButtonLink } from "../ui/button.tsx";
@@ -21,6 +22,8 @@ interface PromqlChartProps extends ResultChartProps {
   readonly query: Expression;
   /** A fixed interval to show instead of the page's time range. */
   readonly interval?: Interval | undefined;
+  /** Derives the unit from the result, in place of `unit`. */
+  readonly unitOf?: (series: readonly ResultSeries[]) => Unit;
   readonly pointsMax?: number;
   /** Whether the title has a link to the query in Explore. The default is true. */
   readonly linksToExplore?: boolean;
@@ -66,6 +69,7 @@ export function PromqlChart(props: PromqlChartProps): VNode {
   return (
     <Chart
       {...props}
+      {...(props.unitOf && { unit: props.unitOf(current.data?.series ?? []) })}
       data={data}
       isLoading={current.isLoading}
       error={current.error ?? earlier.error}

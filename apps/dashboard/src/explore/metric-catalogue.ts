@@ -15,12 +15,15 @@ export interface CatalogueMetric {
   readonly labels: readonly string[];
   /** Whether it is the sum or the count of a histogram or summary that has its own entry. */
   readonly isPart: boolean;
+  /** Set for a native histogram. The buckets of a gauge are current counts, which need no rate. */
+  readonly native?: "counter" | "gauge";
 }
 
 /** The data of `/api/v1/metadata`. */
 export type Metadata = Readonly<Record<string, readonly { readonly type: string; readonly help: string }[]>>;
 
-type StoredMetric = Pick<Metric, "name" | "kind" | "series" | "labelNames">;
+type StoredMetric = Pick<Metric, "name" | "kind" | "series" | "labelNames"> &
+  Partial<Pick<Metric, "hasNativeHistograms">>;
 
 /**
  * Joins metrics with their metadata. Without metadata, the type follows from Prometheus's naming conventions.
@@ -46,7 +49,7 @@ export function catalogueOf(
     };
   };
 
-  return metrics.map(({ name, kind, series, labelNames }) => {
+  return metrics.map(({ name, kind, series, labelNames, hasNativeHistograms }) => {
     const family = name.replace(/_(?:bucket|sum|count)$/, "");
     const main = mainOf(family);
     const isMain = main?.name === name;
@@ -62,6 +65,10 @@ export function catalogueOf(
       series,
       labels: [...new Set([...labels, "instance"])].sort(),
       isPart,
+      ...(hasNativeHistograms && {
+        type: "histogram",
+        native: own?.type === "gaugehistogram" ? "gauge" : "counter",
+      }),
     };
   });
 }

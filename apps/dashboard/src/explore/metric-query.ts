@@ -43,7 +43,9 @@ export function metricQuery(metric: CatalogueMetric, choice: MetricChoice, rateW
   const combination = combinationOf(metric, choice);
   if (metric.type === "histogram") {
     const quantile = Number(combination.slice(1)) / 100;
-    return `histogram_quantile(${quantile}, ${aggregate("sum", rate(metric.name), ["le", ...choice.by])})`;
+    const buckets = metric.native === "gauge" ? selectorOf(metric.name, choice.hosts) : rate(metric.name);
+    const by = metric.native === undefined ? ["le", ...choice.by] : choice.by;
+    return `histogram_quantile(${quantile}, ${aggregate("sum", buckets, by)})`;
   }
   if (metric.type === "summary")
     return ["sum", "count"].map((part) => aggregate("sum", rate(`${metric.family}_${part}`))).join(" / ");

@@ -1,3 +1,4 @@
+import type { ResultSeries } from "../api/promql.ts";
 import { type Unit, unitOfMetric } from "../i18n/unit.ts";
 
 /** Strings, comments, matchers, ranges and label lists. The PromQL parser is too large for the page's main bundle. */
@@ -38,9 +39,16 @@ export function unitOfQuery(query: string): Unit {
     const isMean = operators.join() === "/" && first === `${family}_sum` && second === `${family}_count`;
     return isMean && others === "" ? unitOfMetric(family) : "none";
   }
-  if (others === "histogram_quantile") return unitOfMetric(family);
+  if (/^histogram_(?:quantiles?|avg|stddev)$/.test(others)) return unitOfMetric(family);
   // These hold a point in time, not a duration.
   if (others !== "" || /_time(?:stamp)?_seconds$/.test(first)) return "none";
   const units = new Set(metrics.map((name) => unitOfMetric(name.replace(/_sum$/, ""), isRate)));
   return units.size === 1 ? [...units][0]! : "none";
+}
+
+/** Like {@link unitOfQuery}, but recognises the percentiles that the broker returns in place of native histograms. */
+export function unitOfResult(query: string, series: readonly ResultSeries[] = []): Unit {
+  const arePercentiles =
+    series.length > 0 && series.every(({ labels }) => /^p\d+$/.test(labels.percentile ?? ""));
+  return unitOfQuery(arePercentiles ? `histogram_quantile(0.5, ${query})` : query);
 }

@@ -15,7 +15,7 @@ import { Loaded, Notice, PartialResult } from "../ui/states.tsx";
 import { Segmented } from "../ui/tabs.tsx";
 import { csvOf, downloadCsv } from "./csv.ts";
 import { messages } from "./messages.ts";
-import { metricsInQuery, unitOfQuery } from "./query-outline.ts";
+import { metricsInQuery, unitOfResult } from "./query-outline.ts";
 import { DAY_MS, type Figure, filterSeries, labelNamesOf, resultRows, stepRows } from "./result-rows.ts";
 import { ResultTable } from "./result-table.tsx";
 
@@ -37,10 +37,10 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
   const view = params.get("view") === "table" ? "table" : "chart";
   const isCompared = params.get("compare") === "1d";
   const filter = params.get("series") ?? "";
-  const unit = unitOfQuery(query);
   const figures = isCompared ? COMPARED_FIGURES : FIGURES;
 
   const current = useRangePromql(query);
+  const unit = unitOfResult(query, current.data?.series);
   const before = useRangePromql(isCompared ? query : null, { offsetMs: DAY_MS });
   const atEnd = useInstantPromql(view === "table" ? query : null);
   const range = useMemo(() => filterSeries(current.data?.series ?? [], filter), [current.data, filter]);
