@@ -151,6 +151,7 @@ describe.each(["embedded", "packed", "plain", "cluster"])(
       ).toContainEqual({ name: "latency", value: 1 });
       expect((await query.listMetrics({ hosts: ["web-1"] })).metrics[1]).toMatchObject({
         series: 1,
+        hasNativeHistograms: true,
         labelNames: ["instance", "job"],
       });
       expect((await query.queryLatest({ name: "latency" })).hosts).toEqual([]);
@@ -163,6 +164,24 @@ describe.each(["embedded", "packed", "plain", "cluster"])(
       const usage = await monctl(reader, "usage", "latency", "--json");
       expect([usage.includes("latency"), usage.includes("__mon_part__")]).toEqual([true, false]);
     });
+
+    it.runIf(store === "embedded")(
+      "are shown as percentiles by monctl, which also replays rules on them",
+      async () => {
+        expect(await monctl(reader, "query", "sum(rate(latency[5m]))")).toMatch(
+          /p50.* 2\.3[78].*\n.*p95.*\n.*p99/,
+        );
+        await using temp = await TempDirectory.create();
+        const rules = join(temp.path, "rules.yml");
+        await writeFile(
+          rules,
+          "groups: [{name: a, rules: [{alert: Many, expr: latency and histogram_count(latency) > 1000}]}]",
+        );
+        expect(await monctl(reader, "alert", "test", rules, "--since", "-2h")).toMatch(
+          /^Many +1 .*instance=web-1:80/m,
+        );
+      },
+    );
 
     it("are rejected whole at the limits (P13)", async () => {
       const withBuckets = (count: number) => seriesOf("latency", [histogramOf(new Array(count).fill(1))], 1);

@@ -7,10 +7,11 @@ import {
   type SeriesSamples,
   type SeriesSource,
 } from "@mon/promql";
-import { MatchType, type QuerySummary, QuerySummarySchema } from "@mon/proto";
+import { ExportFormat, MatchType, type QuerySummary, QuerySummarySchema } from "@mon/proto";
 import type { Matcher } from "@mon/store";
 import { type Broker, eachMessageWithin } from "./broker.ts";
 import type { Context } from "./context.ts";
+import { exportedHistograms } from "./exported-histograms.ts";
 import { SeriesCollector } from "./series-collector.ts";
 
 const matchTypes: Readonly<Record<Matcher["type"], MatchType>> = {
@@ -33,13 +34,19 @@ export class BrokerSource implements SeriesSource {
   }
 
   async *select({ matchers, afterMs, untilMs }: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
+    const range = { startMs: BigInt(Math.floor(afterMs) + 1), endMs: BigInt(Math.floor(untilMs)) };
+    let hasHistograms = false;
     const pieces: SeriesSamples[] = [];
     for (const conditions of hostMatchers(matchers)) {
       const request = {
         matchers: conditions.map(({ label, type, value }) => ({ label, type: matchTypes[type], value })),
-        startMs: BigInt(Math.floor(afterMs) + 1),
-        endMs: BigInt(Math.floor(untilMs)),
+        ...range,
       };
+      const { metrics } = await this.#broker.query.listMetrics(
+        { matchers: request.matchers },
+        this.#broker.call,
+      );
+      hasHistograms ||= metrics.some(({ hasNativeHistograms }) => hasNativeHistograms);
       const collector = new SeriesCollector(Number.POSITIVE_INFINITY);
       for await (const message of eachMessageWithin(this.#context.settings.timeoutMs, (silence) =>
         this.#broker.query.queryRange(request, { signal: AbortSignal.any([this.#context.stop, silence]) }),
@@ -55,7 +62,30 @@ export class BrokerSource implements SeriesSource {
         });
       }
     }
+    if (hasHistograms) for await (const piece of this.#histograms(matchers, range)) pieces.push(piece);
     yield Array.from(Map.groupBy(pieces, ({ labels }) => labels.key).values(), mergeSeries);
+  }
+
+  /** `QueryRange` returns only floats, so histograms come from an export. The former has already reported what is missing. */
+  #histograms(
+    matchers: readonly Matcher[],
+    range: { readonly startMs: bigint; readonly endMs: bigint },
+  ): AsyncIterable<SeriesSamples> {
+    const conditions = matchers.map(
+      ({ label, type, value }) => JSON.stringify(label) + type + JSON.stringify(value),
+    );
+    const request = {
+      selectors: [`{${conditions}}`],
+      ...range,
+      format: ExportFormat.JSON_LINES,
+      allowPartial: true,
+    };
+    const { settings, stop } = this.#context;
+    return exportedHistograms(
+      eachMessageWithin(settings.timeoutMs, (silence) =>
+        this.#broker.export.export(request, { signal: AbortSignal.any([stop, silence]) }),
+      ),
+    );
   }
 
   #note({ samplesRead, partial, missing, ageMs }: QuerySummary): void {

@@ -1,5 +1,6 @@
 import { ConnectError } from "@connectrpc/connect";
 import { closestNames } from "@mon/base";
+import type { Metric } from "@mon/proto";
 import type { Context } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 import { parseSelector } from "./selector.ts";
@@ -27,8 +28,11 @@ export function selectedMetrics(selectors: readonly (string | undefined)[]): str
 
 /** Returns a "did you mean" note for each unknown metric that has similar names. Callers use it to explain an empty result. */
 export async function metricSuggestions(context: Context, names: readonly string[]): Promise<string[]> {
-  if (names.length === 0) return [];
-  const known = await knownMetrics(context);
+  return names.length === 0 ? [] : similarNotes(names, await knownMetrics(context));
+}
+
+function similarNotes(names: readonly string[], metrics: readonly Metric[]): string[] {
+  const known = metrics.map(({ name }) => name);
   return [...new Set(names)].flatMap((name) => {
     const similar = known.includes(name) ? [] : similarNames(name, known);
     return similar.length === 0
@@ -37,16 +41,33 @@ export async function metricSuggestions(context: Context, names: readonly string
   });
 }
 
-/** Adds suggestions to the notes of a view that lists nothing. */
-export async function withSuggestions(context: Context, names: readonly string[], view: View): Promise<View> {
-  if (view.ids.length > 0) return view;
-  return { ...view, notes: [...view.notes, ...(await metricSuggestions(context, names))] };
+/** Like {@link metricSuggestions}, but also explains that a plain selector leaves out native histograms. */
+export async function selectorSuggestions(context: Context, names: readonly string[]): Promise<string[]> {
+  const metrics = names.length === 0 ? [] : await knownMetrics(context);
+  const native = metrics.find(
+    ({ name, hasNativeHistograms }) => hasNativeHistograms && names.includes(name),
+  )?.name;
+  if (native === undefined) return similarNotes(names, metrics);
+  return [
+    printable(`${native} is a native histogram: see its percentiles with monctl query 'rate(${native}[5m])'`),
+  ];
 }
 
-async function knownMetrics(context: Context): Promise<string[]> {
+/** Adds suggestions to the notes of a view that lists nothing. */
+export async function withSuggestions(
+  context: Context,
+  names: readonly string[],
+  view: View,
+  suggest: typeof metricSuggestions = metricSuggestions,
+): Promise<View> {
+  if (view.ids.length > 0) return view;
+  return { ...view, notes: [...view.notes, ...(await suggest(context, names))] };
+}
+
+async function knownMetrics(context: Context): Promise<Metric[]> {
   const broker = await context.broker();
   try {
-    return (await broker.query.listMetrics({}, broker.call)).metrics.map(({ name }) => name);
+    return (await broker.query.listMetrics({}, broker.call)).metrics;
   } catch (error) {
     // The command itself has succeeded, and must not fail because of a hint.
     if (error instanceof ConnectError) return [];

@@ -6,7 +6,7 @@ import { MonctlError } from "../errors.ts";
 import { examples, gather, instantHelp } from "../help.ts";
 import { fetchLatest } from "../latest.ts";
 import { matchersFromSelector, type SeriesChoice } from "../matchers.ts";
-import { metricSuggestions, selectedMetrics, withSuggestions } from "../metric-suggestions.ts";
+import { selectedMetrics, selectorSuggestions, withSuggestions } from "../metric-suggestions.ts";
 import type { QueryOptions } from "../query-options.ts";
 import { aggregationNames, type Range, resolveRange } from "../range.ts";
 import { rangeView, summaryDocument, summaryNotes } from "../range-view.ts";
@@ -92,7 +92,7 @@ async function query(context: Context, selector: string, options: QueryOptions):
   const names = selectedMetrics([selector]);
   const hosts = options.host ?? [];
   const show = (view: View): Promise<number> =>
-    showOnce(context, () => withSuggestions(context, names, view));
+    showOnce(context, () => withSuggestions(context, names, view, selectorSuggestions));
   if (options.latest) return await show(await fetchLatest(context, choice, hosts));
   const range = resolveRange(options, context.now(), (message) => context.output.note(message));
   const broker = await context.broker();
@@ -157,7 +157,7 @@ async function stream(context: Context, answer: RangeAnswer, names: readonly str
       if (!csv) await output.write(`${JSON.stringify({ summary: summaryDocument(part.value) })}\n`);
       for (const note of summaryNotes(part.value)) output.note(note);
       if (part.value.series === 0)
-        for (const note of await metricSuggestions(context, names)) output.note(note);
+        for (const note of await selectorSuggestions(context, names)) output.note(note);
       return 0;
     }
     await output.write(messageText(part.value, csv));
