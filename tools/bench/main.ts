@@ -11,6 +11,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
     script: "./healing/main.ts",
     about: "how long a cluster takes to replace a dead broker's copies",
   },
+  histograms: { script: "./histograms/main.ts", about: "native histograms in mon and Prometheus" },
   hosts: { script: "./hosts/main.ts", about: "finding and watching hosts" },
   import: { script: "./import/main.ts", about: "the same JSON lines into mon and VictoriaMetrics" },
   install: { script: "./install/main.ts", about: "size, start and memory of the packed product" },

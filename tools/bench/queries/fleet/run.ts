@@ -220,12 +220,15 @@ export async function loadCost(
 ): Promise<LoadCost> {
   const pids = [pid, ...otherPids];
   const cpuSeconds = await cpuSecondsUntilIdle(pids, idleCores);
-  const diskBytes = fs
+  const residentBytesMax = pids.reduce((sum, one) => sum + memoryBytes(one, "VmHWM"), 0);
+  return { cpuSeconds, residentBytesMax, diskBytes: diskBytesOf(folder) };
+}
+
+export function diskBytesOf(folder: string): number {
+  return fs
     .readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((name) => fs.statSync(path.join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0)
     .reduce((bytes, blocks) => bytes + 512 * blocks, 0);
-  const residentBytesMax = pids.reduce((sum, one) => sum + memoryBytes(one, "VmHWM"), 0);
-  return { cpuSeconds, residentBytesMax, diskBytes };
 }
 
 export function urlOf({ port }: QueryServer): string {
