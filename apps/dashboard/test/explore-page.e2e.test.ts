@@ -39,9 +39,9 @@ it("shows a rate summed by region within three actions, with the values of the q
   const lines = await chartValues(page, "http_requests_total, sum by region");
   expect(await actions()).toBe(3);
   const query = await page.getByRole("textbox", { name: "PromQL query" }).textContent();
-  expect(query).toBe("sum by (region) (rate(http_requests_total[10m]))");
+  expect(query).toBe("sum by (region) (rate(http_requests_total[$__rate_interval]))");
   const [atMs] = lines.get("eu")!.keys();
-  const expected = await valuesOfApi(query!, atMs!, "region");
+  const expected = await valuesOfApi(query!.replace("$__rate_interval", "4m"), atMs!, "region");
   expect([...lines.keys()]).toEqual(["eu", "us"]);
   for (const [region, values] of lines) expect(values.get(atMs!)).toBeCloseTo(expected.get(region)!, 9);
   expect(await accessibilityProblems(page)).toEqual([]);

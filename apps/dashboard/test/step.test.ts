@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { gridOver, refreshMs, windowOf } from "../src/charts/step.ts";
+import { gridOver, refreshMs } from "../src/charts/step.ts";
 
 const HOUR_MS = 3_600_000;
 const nowMs = 1_700_000_001_234;
@@ -24,9 +24,8 @@ describe("the grid of a chart", () => {
   });
 });
 
-it("the window of a rate covers at least two steps", () => {
-  expect(windowOf(last(HOUR_MS), 15_000).rateWindow).toBe("10m");
-  expect(windowOf(last(168 * HOUR_MS), HOUR_MS).rateWindow).toBe("120m");
+it("a long range ends with a shorter step, so that it includes the present", () => {
+  expect(gridOver(last(168 * HOUR_MS), 300, nowMs)).toMatchObject({ stepMs: HOUR_MS, endMs: nowMs });
 });
 
 it("a chart is refreshed each half step, between 2 s and 30 s", () => {

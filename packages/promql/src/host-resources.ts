@@ -18,6 +18,8 @@ export interface HostResourceQueries {
   readonly network: string;
   /** The load average over one minute. */
   readonly load: string;
+  /** Bytes per second over all physical disks, by `direction`: `read` or `write`. */
+  readonly diskIo?: string;
   /** The number of logical processors. */
   readonly processors: string;
 }
@@ -29,6 +31,11 @@ export interface HostResourceOptions {
   readonly rateRange?: string;
   /** If set, gauges are averaged over this range, and rates over `rateRange`. By default, only the latest samples are used. */
   readonly meanRange?: string;
+  /**
+   * The selectors that have samples for a host, as they are written in the full expressions. If set, each expression has only the first
+   * definition that these allow, and is empty if there is none.
+   */
+  readonly selectors?: readonly string[];
 }
 
 /** The labels that name the file system of a `disk` result. The first one that it has applies. */
@@ -43,31 +50,42 @@ export const mountPointLabels: readonly string[] = [
 const virtualTypes = "tmpfs|devtmpfs|ramfs|rootfs|squashfs|erofs|iso9660|udf|nsfs|fuse.lxcfs|fuse.snapfuse";
 /** Interfaces whose traffic is local, or is counted at a physical interface too. */
 const virtualInterfaces = "lo[0-9]*|veth.*|ifb.*|dummy.*|docker.*|br-.*|cali.*|cni.*|flannel.*";
+/** Partitions and virtual block devices, whose traffic is counted at a physical disk too. */
+const virtualDisks = "(loop|z?ram|dm-|md|[hsv]d[a-z]+|xvd[a-z]+|.+[0-9]p)[0-9]+";
+/** Replaces a selector that has no samples, and thereby marks the definitions that need it. */
+const absent = "\0";
 
 /** Returns the expressions that starter rules, dashboards and `monctl hosts` use. */
-export function hostResourceQueries(options: HostResourceOptions = {}): HostResourceQueries {
-  const { matchers = "", rateRange = "5m", meanRange } = options;
+export function hostResourceQueries(options: HostResourceOptions = {}): Required<HostResourceQueries> {
+  const { matchers = "", rateRange = "5m", meanRange, selectors } = options;
   const series = (name: string, own = ""): string => {
     const all = [own, matchers].filter((part) => part !== "").join(",");
-    return all === "" ? name : `${name}{${all}}`;
+    const selector = all === "" ? name : `${name}{${all}}`;
+    return selectors?.includes(selector) === false ? absent : selector;
   };
+  const firstOf: Choose = (...expressions) =>
+    selectors === undefined ? anyOf(...expressions) : (expressions.find(isPresent) ?? absent);
+  const orEmpty = (expression: string): string => (isPresent(expression) ? expression : "");
   const gauge: Select = (name, own) =>
     meanRange === undefined ? series(name, own) : `avg_over_time(${series(name, own)}[${meanRange}])`;
   const lastRate: Select = (name, own) => `irate(${series(name, own)}[${rateRange}])`;
   const rate: Select = (name, own) =>
     meanRange === undefined ? lastRate(name, own) : `rate(${series(name, own)}[${rateRange}])`;
   return {
-    cpu: cpu(gauge, rate, lastRate),
-    memory: memory(gauge),
-    disk: disk(gauge),
-    network: network(rate),
-    load: load(gauge),
-    processors: firstOf(
-      series("system_cpu_logical_count"),
-      `count without (cpu, mode) (${series("node_cpu_seconds_total", 'mode="idle"')})`,
-      `count without (cpu, state) (${series("system_cpu_time_seconds_total", 'state="idle"')})`,
-      `count without (core, mode) (${series("windows_cpu_time_total", 'mode="idle"')})`,
-      series("system_n_cpus"),
+    cpu: orEmpty(firstOf(...cpu(gauge, rate, lastRate, meanRange !== undefined))),
+    memory: orEmpty(firstOf(...memory(gauge))),
+    disk: orEmpty(firstOf(...disk(gauge))),
+    network: orEmpty(network(rate, firstOf)),
+    diskIo: orEmpty(diskIo(rate, firstOf)),
+    load: orEmpty(firstOf(...load(gauge))),
+    processors: orEmpty(
+      firstOf(
+        series("system_cpu_logical_count"),
+        `count without (cpu, mode) (${series("node_cpu_seconds_total", 'mode="idle"')})`,
+        `count without (cpu, state) (${series("system_cpu_time_seconds_total", 'state="idle"')})`,
+        `count without (core, mode) (${series("windows_cpu_time_total", 'mode="idle"')})`,
+        series("system_n_cpus"),
+      ),
     ),
   };
 }
@@ -79,37 +97,46 @@ export function hostResourceGauges(): string[] {
     names.add(name);
     return name;
   };
-  cpu(gauge, String, String);
+  cpu(gauge, String, String, false);
   for (const resource of [memory, disk, load]) resource(gauge);
   return [...names];
 }
 
 /** Builds a selector from a metric's name and matchers. */
 type Select = (name: string, matchers?: string) => string;
+/** Combines alternative definitions. If a sender has the metrics for several of them, the first one is used. */
+type Choose = (...expressions: readonly string[]) => string;
 
-function cpu(gauge: Select, rate: Select, lastRate: Select): string {
+function cpu(gauge: Select, rate: Select, lastRate: Select, isMean: boolean): string[] {
   const ratio = (matchers: string): string => gauge("system_cpu_utilization_ratio", matchers);
   const time = (matchers: string): string =>
     `sum without (cpu, state) (${rate("system_cpu_time_seconds_total", matchers)})`;
   // `rate` underestimates a series that started within its range, which would make an idle machine look busy.
   const nodeIdle = lastRate("node_cpu_seconds_total", 'mode=~"idle|iowait"');
+  // A mean needs `rate`. In the share of the busy modes, that error cancels out.
+  const meanShare = (name: string, busy: string, all: string): string[] => {
+    const sum = (modes: string): string => `sum without (cpu, core, mode) (${rate(name, modes)})`;
+    return isMean ? [`${sum(busy)} / (${sum(all)} > 0)`] : [];
+  };
   const idle = gauge("cpu_usage_idle");
-  return firstOf(
+  return [
     `avg without (cpu_mode, cpu_logical_number) (${ratio('cpu_mode=~"busy|",state=""')})`,
     `1 - avg without (cpu_logical_number) (sum without (cpu_mode) (${ratio('cpu_mode=~"idle|iowait"')}))`,
+    ...meanShare("node_cpu_seconds_total", 'mode!~"idle|iowait"', ""),
     `clamp_min(1 - avg without (cpu) (sum without (mode) (${nodeIdle})), 0)`,
     `1 - ${time('state=~"idle|wait"')} / (${time('state!=""')} > 0)`,
+    ...meanShare("windows_cpu_time_total", 'mode=~"user|privileged"', 'mode=~"user|privileged|idle"'),
     `clamp_min(1 - avg without (core, mode) (${lastRate("windows_cpu_time_total", 'mode="idle"')}), 0)`,
-    `1 - avg without (cpu) (${idle} + ${gauge("cpu_usage_iowait")} or ${idle}) / 100`,
-  );
+    `1 - avg without (cpu) ${anyOf(`${idle} + ${gauge("cpu_usage_iowait")}`, idle)} / 100`,
+  ];
 }
 
-function memory(gauge: Select): string {
+function memory(gauge: Select): string[] {
   const used = gauge("system_memory_utilization_ratio", 'system_memory_state=~"used|",state=~"used|"');
   // The Collector's other memory states are subsets of the ones summed below.
   const usage = (states: string): string =>
     `sum without (state) (${gauge("system_memory_usage_bytes", `state=~"${states}"`)})`;
-  return firstOf(
+  return [
     `sum without (system_memory_state, state) (${used})`,
     `1 - ${gauge("system_memory_linux_available_bytes")} / ${gauge("system_memory_limit_bytes")}`,
     `1 - ${gauge("node_memory_MemAvailable_bytes")} / ${gauge("node_memory_MemTotal_bytes")}`,
@@ -118,10 +145,10 @@ function memory(gauge: Select): string {
     // Older versions of windows_exporter use these names.
     `1 - ${gauge("windows_os_physical_memory_free_bytes")} / ${gauge("windows_cs_physical_memory_bytes")}`,
     `1 - ${gauge("mem_available_percent")} / 100`,
-  );
+  ];
 }
 
-function disk(gauge: Select): string {
+function disk(gauge: Select): string[] {
   const real = (prefix: string): string => `${prefix}mode!="ro",${prefix}type!~"${virtualTypes}"`;
   const inState = (name: string, prefix: string, state: string): string =>
     gauge(name, `${prefix}state="${state}",${real(prefix)}`);
@@ -133,51 +160,85 @@ function disk(gauge: Select): string {
   const [size, free, available] = ["size", "free", "avail"].map((part) =>
     gauge(`node_filesystem_${part}_bytes`, `fstype!~"${virtualTypes}"`),
   );
+  const node = `1 - ${available} / (${anyOf(`${size} - ${free} + ${available}`, size!)} > 0)`;
+  const readOnly = gauge("node_filesystem_readonly");
   // Volumes without a drive letter are mostly recovery and boot partitions, which are nearly full by design.
   const windows = (part: string): string =>
     gauge(`windows_logical_disk_${part}_bytes`, 'volume!~"HarddiskVolume.*|_Total"');
   const ratio = "system_filesystem_utilization_ratio";
-  return firstOf(
+  return [
     usedShare(ratio, "system_filesystem_"),
     inState(ratio, "system_filesystem_", "used"),
-    `(1 - ${available} / ((${size} - ${free} + ${available} or ${size}) > 0) unless ${gauge("node_filesystem_readonly")} == 1)`,
+    isPresent(readOnly) ? `(${node} unless ${readOnly} == 1)` : node,
     usedShare("system_filesystem_usage_bytes", ""),
     `1 - ${windows("free")} / (${windows("size")} > 0)`,
     `${gauge("disk_used_percent", `mode!="ro",fstype!~"${virtualTypes}"`)} / 100`,
-  );
+  ];
 }
 
-function load(gauge: Select): string {
+function load(gauge: Select): string[] {
   const names = [
     "system_cpu_load_average_1m",
     "system_cpu_load_average_1m_ratio",
     "node_load1",
     "system_load1",
   ];
-  return firstOf(...names.map((name) => gauge(name)));
+  return names.map((name) => gauge(name));
 }
 
-function network(rate: Select): string {
+function network(rate: Select, firstOf: Choose): string {
   const real = (label: string): string => `${label}!~"${virtualInterfaces}"`;
   const agent = rate(
     "system_network_io_bytes_total",
     `network_io_direction!="",${real("network_interface_name")}`,
   );
-  const directions = (receive: string, transmit: string, matchers?: string): string[] =>
-    Object.entries({ receive, transmit }).map(
-      ([direction, name]) => `label_replace(${rate(name, matchers)}, "direction", "${direction}", "", "")`,
-    );
+  const directions = (receive: string, transmit: string, matchers?: string): string =>
+    byDirection(rate, { receive, transmit }, matchers);
   const all = firstOf(
     `label_replace(${agent}, "direction", "$1", "network_io_direction", "(.*)")`,
-    ...directions("node_network_receive_bytes_total", "node_network_transmit_bytes_total", real("device")),
-    ...directions("windows_net_bytes_received_total", "windows_net_bytes_sent_total"),
-    ...directions("net_bytes_recv", "net_bytes_sent", real("interface")),
+    directions("node_network_receive_bytes_total", "node_network_transmit_bytes_total", real("device")),
+    directions("windows_net_bytes_received_total", "windows_net_bytes_sent_total"),
+    directions("net_bytes_recv", "net_bytes_sent", real("interface")),
     rate("system_network_io_bytes_total", `direction!="",${real("device")}`),
   );
-  return `sum without (device, nic, interface, network_interface_name, network_io_direction) ${all}`;
+  return `sum without (device, nic, interface, network_interface_name, network_io_direction) ${enclosed(all)}`;
 }
 
-/** Joins alternatives with `or`. If a sender has the metrics for several of them, the first one is used. */
-function firstOf(...expressions: readonly string[]): string {
-  return `(${expressions.join(" or ")})`;
+function diskIo(rate: Select, firstOf: Choose): string {
+  const real = (label: string): string => `${label}!~"${virtualDisks}"`;
+  const agent = rate("system_disk_io_bytes_total", `disk_io_direction!="",${real("system_device")}`);
+  const directions = (read: string, write: string, matchers: string): string =>
+    byDirection(rate, { read, write }, matchers);
+  const all = firstOf(
+    `label_replace(${agent}, "direction", "$1", "disk_io_direction", "(.*)")`,
+    directions("node_disk_read_bytes_total", "node_disk_written_bytes_total", real("device")),
+    directions(
+      "windows_logical_disk_read_bytes_total",
+      "windows_logical_disk_write_bytes_total",
+      'volume!="_Total"',
+    ),
+    directions("diskio_read_bytes", "diskio_write_bytes", real("name")),
+    rate("system_disk_io_bytes_total", `direction!="",${real("device")}`),
+  );
+  return `sum without (device, volume, name, system_device, disk_io_direction) ${enclosed(all)}`;
+}
+
+/** Joins the rates of counters that have their direction in their names. */
+function byDirection(rate: Select, names: Readonly<Record<string, string>>, matchers?: string): string {
+  const rates = Object.entries(names).map(
+    ([direction, name]) => `label_replace(${rate(name, matchers)}, "direction", "${direction}", "", "")`,
+  );
+  return rates.filter(isPresent).join(" or ") || absent;
+}
+
+function anyOf(...expressions: readonly string[]): string {
+  return `(${expressions.filter(isPresent).join(" or ") || absent})`;
+}
+
+function enclosed(expression: string): string {
+  return expression.startsWith("(") ? expression : `(${expression})`;
+}
+
+function isPresent(expression: string): boolean {
+  return !expression.includes(absent);
 }

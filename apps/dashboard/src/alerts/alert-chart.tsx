@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { type RangeResult, useRangePromql } from "../api/use-promql.ts";
 import { Chart } from "../charts/chart.tsx";
-import { type ChartLine, timesOf, valuesOn } from "../charts/chart-data.ts";
+import { type ChartLine, emptyReasonOf, lineOf, timesOf } from "../charts/chart-data.ts";
 import type { Band } from "../charts/plot-options.ts";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
@@ -29,7 +29,7 @@ export function AlertChart({ found, alert }: { found: GetAlertResponse; alert: A
     if (watched.data === undefined) return undefined;
     const { grid, interval } = watched.data;
     // The alert has the labels of its series, except those that its rule overwrites.
-    const lineOf = (name: string, result: RangeResult | undefined): ChartLine[] =>
+    const ownLine = (name: string, result: RangeResult | undefined): ChartLine[] =>
       (result?.series ?? [])
         .filter(({ labels }) =>
           Object.entries(labels).every(
@@ -37,10 +37,10 @@ export function AlertChart({ found, alert }: { found: GetAlertResponse; alert: A
           ),
         )
         .slice(0, 1)
-        .map((series) => ({ name, values: valuesOn(grid, series) }));
+        .map((series) => lineOf(name, grid, series));
     const lines = [
-      ...lineOf(alert.labels.instance ?? t.value, watched.data),
-      ...lineOf(t.page.threshold, limit.data),
+      ...ownLine(alert.labels.instance ?? t.value, watched.data),
+      ...ownLine(t.page.threshold, limit.data),
     ];
     return { timesMs: timesOf(grid), lines, interval };
   }, [watched.data, limit.data, t]);
@@ -61,6 +61,7 @@ export function AlertChart({ found, alert }: { found: GetAlertResponse; alert: A
       heightPx={220}
       unit={unit}
       data={data}
+      emptyReason={emptyReasonOf(watched.data)}
       thresholds={thresholds}
       bands={bands.filter(({ startMs, endMs }) => startMs < endMs)}
       isLoading={watched.isLoading}

@@ -1,16 +1,11 @@
-import { type Grid, gridOver, type QueryWindow, refreshMs, windowOf } from "../charts/step.ts";
+import { type Grid, gridOver, refreshMs } from "../charts/step.ts";
 import { usePageTools } from "../shell/page-context.ts";
 import type { Interval } from "../time/time-range.ts";
 import { useTimeRange } from "../time/use-time-range.ts";
 import { evaluate, type PromqlResult } from "./promql.ts";
 import { type Query, type QueryOptions, useQuery } from "./use-query.ts";
 
-/** PromQL, or a function that writes it for the step of a chart. */
-export type Expression = string | ((window: QueryWindow) => string);
-
 export interface RangeResult extends PromqlResult {
-  /** The PromQL that was evaluated. */
-  readonly query: string;
   readonly grid: Grid;
   /** The interval that was requested, which the grid may not fill. */
   readonly interval: Interval;
@@ -23,6 +18,8 @@ export interface RangeOptions extends QueryOptions {
   readonly pointsMax?: number;
   /** Evaluates the query this much earlier, and moves the result forward onto the range. */
   readonly offsetMs?: number;
+  /** Whether each step has its peak or dip instead of the value at its end. The default is true. */
+  readonly keepsPeaks?: boolean;
 }
 
 /** Loads data of the page's time range: again when the range changes, and periodically while it is relative. */
@@ -44,34 +41,35 @@ export function useInstantPromql(query: string | null, options?: QueryOptions): 
   const { connection, clock } = usePageTools();
   return useRangeQuery(
     query,
-    ({ endMs }, signal) => evaluate(connection.transport, query!, Math.min(endMs, clock.now()), signal),
+    (interval, signal) =>
+      evaluate(
+        connection.transport,
+        query!,
+        { atMs: Math.min(interval.endMs, clock.now()), interval },
+        signal,
+      ),
     options,
   );
 }
 
-/** Evaluates PromQL over the page's time range. @param expression - null sends no request */
-export function useRangePromql(
-  expression: Expression | null,
-  options: RangeOptions = {},
-): Query<RangeResult> {
-  const { interval: fixed, pointsMax = 300, offsetMs = 0 } = options;
+/** Evaluates PromQL over the page's time range. @param query - null sends no request */
+export function useRangePromql(query: string | null, options: RangeOptions = {}): Query<RangeResult> {
+  const { interval: fixed, pointsMax = 300, offsetMs = 0, keepsPeaks = true } = options;
   const { connection, clock } = usePageTools();
   const time = useTimeRange();
-  const plan = (): { interval: Interval; grid: Grid; query: string | null } => {
+  const plan = (): { interval: Interval; grid: Grid } => {
     const interval = fixed ?? time.interval();
-    const grid = gridOver(interval, pointsMax, clock.now());
-    const query = typeof expression === "function" ? expression(windowOf(interval, grid.stepMs)) : expression;
-    return { interval, grid, query };
+    return { interval, grid: gridOver(interval, pointsMax, clock.now()) };
   };
   const load = async (signal: AbortSignal): Promise<RangeResult> => {
-    const { interval, grid, query } = plan();
-    const earlier = { ...grid, startMs: grid.startMs - offsetMs, endMs: grid.endMs - offsetMs };
-    const { series, warnings } = await evaluate(connection.transport, query!, earlier, signal);
+    const { interval, grid } = plan();
+    const earlier = { ...grid, keepsPeaks, startMs: grid.startMs - offsetMs, endMs: grid.endMs - offsetMs };
+    const { series, ...result } = await evaluate(connection.transport, query!, earlier, signal);
     const moved = series.map((each) => ({ ...each, timesMs: each.timesMs.map((atMs) => atMs + offsetMs) }));
-    return { series: moved, warnings, query: query!, grid, interval };
+    return { ...result, series: moved, grid, interval };
   };
-  const { grid, query } = plan();
-  const key = JSON.stringify([query, fixed ?? time.key, grid.stepMs, offsetMs]);
+  const { grid } = plan();
+  const key = JSON.stringify([query, fixed ?? time.key, grid.stepMs, offsetMs, keepsPeaks]);
   const intervalMs = fixed === undefined && time.isLive ? refreshMs(grid.stepMs) : null;
   return useQuery(query === null ? null : key, load, { intervalMs, ...options });
 }

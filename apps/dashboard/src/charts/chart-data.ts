@@ -1,4 +1,4 @@
-import type { ResultSeries } from "../api/promql.ts";
+import type { PromqlResult, ResultSeries, Statistics } from "../api/promql.ts";
 import type { Interval } from "../time/time-range.ts";
 import { type LineStyle, lineStyle } from "./palette.ts";
 import type { Grid } from "./step.ts";
@@ -10,6 +10,8 @@ export interface ChartLine {
   readonly name: string;
   /** One value for each of the chart's timestamps. */
   readonly values: readonly ChartValue[];
+  /** By default they are computed from the values. */
+  readonly statistics?: Statistics | undefined;
   /** The name of the line with which this one is compared. It is drawn faint and dashed in that line's colour. */
   readonly comparedWith?: string;
 }
@@ -26,8 +28,6 @@ export interface StyledLine extends ChartLine {
   readonly style: LineStyle;
 }
 
-export type Statistics = Readonly<Record<"last" | "min" | "mean" | "max", number | undefined>>;
-
 export function statisticsOf(values: readonly ChartValue[]): Statistics {
   const numbers = values.filter(
     (value): value is number => typeof value === "number" && !Number.isNaN(value),
@@ -39,6 +39,37 @@ export function statisticsOf(values: readonly ChartValue[]): Statistics {
     mean: numbers.reduce((a, b) => a + b) / numbers.length,
     max: numbers.reduce((a, b) => Math.max(a, b)),
   };
+}
+
+/** Returns the figures of a line or a series, preferably those that the broker has computed. */
+export function figuresOf({ values, statistics }: Pick<ChartLine, "values" | "statistics">): Statistics {
+  return statistics ?? statisticsOf(values);
+}
+
+/** Why a chart has no values. */
+export type EmptyReason =
+  | { readonly kind: "noSeries" | "notFinite" | "noResult" | "filtered" | "oneSample" | "notRead" }
+  | { readonly kind: "ended"; readonly lastSampleMs: number }
+  | { readonly kind: "shortRange"; readonly intervalMs: number };
+
+/** Explains a result, for the case that its chart is empty. */
+export function emptyReasonOf(
+  result: (PromqlResult & { readonly interval?: Interval }) | undefined,
+): EmptyReason | undefined {
+  if (result === undefined) return undefined;
+  const { query, series, sampling, interval } = result;
+  if (series.length > 0)
+    return { kind: series.some(({ values }) => values.some(Number.isFinite)) ? "filtered" : "notFinite" };
+  if (sampling === undefined) return { kind: "noResult" };
+  const { lastSampleMs, intervalMs } = sampling;
+  if (lastSampleMs === 0) return { kind: "noSeries" };
+  const rangesMs = Array.from(
+    query.matchAll(/\[(\d+)([smh])\]/g),
+    ([, count, unit]) => Number(count) * 1_000 * 60 ** "smh".indexOf(unit!),
+  );
+  if (lastSampleMs + intervalMs < (interval?.startMs ?? 0)) return { kind: "ended", lastSampleMs };
+  if (rangesMs.some((rangeMs) => rangeMs < 2 * intervalMs)) return { kind: "shortRange", intervalMs };
+  return { kind: intervalMs === 0 && rangesMs.length > 0 ? "oneSample" : "noResult" };
 }
 
 /** Gives each line a style. Of more than `linesMax` lines, those with the highest peaks remain, with their comparisons. */
@@ -72,9 +103,8 @@ export function styledLines(lines: readonly ChartLine[], linesMax: number): Styl
 
 /** Returns the timestamps of a grid. */
 export function timesOf({ startMs, endMs, stepMs }: Grid): number[] {
-  return Array.from(
-    { length: Math.floor((endMs - startMs) / stepMs) + 1 },
-    (_, index) => startMs + index * stepMs,
+  return Array.from({ length: Math.ceil((endMs - startMs) / stepMs) + 1 }, (_, index) =>
+    Math.min(endMs, startMs + index * stepMs),
   );
 }
 
@@ -82,10 +112,14 @@ export function timesOf({ startMs, endMs, stepMs }: Grid): number[] {
 export function valuesOn(grid: Grid, { timesMs, values }: ResultSeries): ChartValue[] {
   const placed: ChartValue[] = timesOf(grid).map(() => null);
   for (const [at, timeMs] of timesMs.entries()) {
-    const index = Math.round((timeMs - grid.startMs) / grid.stepMs);
+    const index = Math.ceil((timeMs - grid.startMs) / grid.stepMs);
     if (index >= 0 && index < placed.length && Number.isFinite(values[at])) placed[index] = values[at];
   }
   return placed;
+}
+
+export function lineOf(name: string, grid: Grid, series: ResultSeries): ChartLine {
+  return { name, values: valuesOn(grid, series), statistics: series.statistics };
 }
 
 /** Returns a function that names a series by the values of the labels that tell it apart from the others. */

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { formatValue, type Unit } from "../i18n/unit.ts";
 import { type Column, Table } from "../ui/table.tsx";
-import { type StyledLine, statisticsOf } from "./chart-data.ts";
+import { figuresOf, type StyledLine } from "./chart-data.ts";
 import { messages } from "./messages.ts";
 import { Swatch } from "./swatch.tsx";
 
@@ -26,7 +26,7 @@ export function ChartLegend({
   onHighlight,
 }: ChartLegendProps): VNode {
   const t = useMessages(messages);
-  const rows = lines.map((line, index) => ({ line, index, statistics: statisticsOf(line.values) }));
+  const rows = lines.map((line, index) => ({ line, index, statistics: figuresOf(line) }));
   type Row = (typeof rows)[number];
   const figure = (value: number | undefined): VNode => <data value={value}>{formatValue(value, unit)}</data>;
   const toggle = ({ line }: Row): VNode => {

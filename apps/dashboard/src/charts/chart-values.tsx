@@ -1,11 +1,12 @@
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
+import { statisticsOf } from "./chart-data.ts";
 import { messages } from "./messages.ts";
 import type { PlotModel } from "./plot-options.ts";
 
 const ROWS_MAX = 24;
 
-/** The values of a chart as a table for screen readers, at evenly spaced timestamps that have values. */
+/** The values of a chart as a table for screen readers, at evenly spaced timestamps that have values and at the extremes. */
 export function ChartValues({ title, model }: { title: string; model: PlotModel }): VNode {
   const t = useMessages(messages);
   const { timesMs, lines, format, unit } = model;
@@ -13,7 +14,15 @@ export function ChartValues({ title, model }: { title: string; model: PlotModel 
     lines.some(({ values }) => typeof values[index] === "number"),
   );
   const stride = Math.ceil(filled.length / ROWS_MAX);
-  const indexes = filled.filter((_, place) => (filled.length - 1 - place) % stride === 0);
+  const extremes = new Set(
+    lines.flatMap(({ values }) => {
+      const { min, max } = statisticsOf(values);
+      return [values.lastIndexOf(min), values.lastIndexOf(max)];
+    }),
+  );
+  const indexes = filled.filter(
+    (index, place) => extremes.has(index) || (filled.length - 1 - place) % stride === 0,
+  );
   return (
     <div class="hidden">
       <table>

@@ -5,7 +5,7 @@ import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { useTimeRange } from "../time/use-time-range.ts";
 import { ErrorState, Loading, PartialResult, RefreshError } from "../ui/states.tsx";
-import { type ChartData, type StyledLine, statisticsOf, styledLines } from "./chart-data.ts";
+import { type ChartData, type EmptyReason, figuresOf, type StyledLine, styledLines } from "./chart-data.ts";
 import { ChartLegend } from "./chart-legend.tsx";
 import { ChartPlot } from "./chart-plot.tsx";
 import { ChartValues } from "./chart-values.tsx";
@@ -34,6 +34,8 @@ interface ChartProps extends ChartAppearance {
   readonly isLoading?: boolean;
   readonly error?: ConnectError | undefined;
   readonly onRetry?: () => void;
+  /** Shown if the data has no values. */
+  readonly emptyReason?: EmptyReason | undefined;
   /** Why the data may be incomplete. */
   readonly warnings?: readonly string[] | undefined;
 }
@@ -61,7 +63,7 @@ export function Chart(props: ChartProps): VNode {
 
   const hasValues = lines.some((line) => line.values.some((value) => typeof value === "number"));
   const hasHeadline = legend === undefined && lines.length === 1 && !isBare;
-  const last = hasHeadline ? statisticsOf(lines[0]!.values).last : undefined;
+  const last = hasHeadline ? figuresOf(lines[0]!).last : undefined;
   const total = data?.lines.filter(({ comparedWith }) => comparedWith === undefined).length ?? 0;
   return (
     <figure
@@ -102,7 +104,7 @@ export function Chart(props: ChartProps): VNode {
       ) : (
         <div class="ui-chart-blank" style={{ minHeight: `${heightPx}px` }}>
           {data !== undefined ? (
-            t.noData
+            <NoData reason={props.emptyReason} />
           ) : error === undefined ? (
             <Loading />
           ) : (
@@ -113,5 +115,22 @@ export function Chart(props: ChartProps): VNode {
       {data !== undefined && error !== undefined && <RefreshError error={error} />}
       <PartialResult warnings={props.warnings ?? []} />
     </figure>
+  );
+}
+
+function NoData({ reason }: { reason: EmptyReason | undefined }): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const explain = (why: EmptyReason): string => {
+    if (why.kind === "ended") return t.empty.ended(format.dateTime(why.lastSampleMs));
+    return why.kind === "shortRange"
+      ? t.empty.shortRange(format.duration(why.intervalMs))
+      : t.empty[why.kind];
+  };
+  return (
+    <p class="ui-chart-empty">
+      <strong>{t.noData}</strong>
+      {reason !== undefined && <span>{explain(reason)}</span>}
+    </p>
   );
 }

@@ -31,7 +31,7 @@ export function HistoryChart<Point extends HistoryPoint>({
 }: HistoryChartProps<Point>): VNode {
   const hasGaps = !appearance.isStepped;
   const data = useMemo(() => chartDataOf(points, lines, hasGaps), [points, appearance.title]);
-  return <Chart heightPx={140} fromZero data={data} {...appearance} />;
+  return <Chart heightPx={140} fromZero data={data} emptyReason={{ kind: "notRead" }} {...appearance} />;
 }
 
 function chartDataOf<Point extends HistoryPoint>(

@@ -2,6 +2,17 @@ import type { Catalogue } from "../i18n/language.ts";
 
 const en = {
   noData: "No data in this time range",
+  empty: {
+    noSeries: "No matching series has samples in this range, or in the day before it.",
+    notFinite: "All values are NaN or infinite, as after a division by zero.",
+    noResult: "The conditions of the query leave no series.",
+    filtered: "No series matches the filter.",
+    oneSample: "There is only one sample so far, and a rate needs two.",
+    notRead: "This chart fills while the page is open and the broker reports a value.",
+    ended: (time: string): string => `The last sample before this range is from ${time}.`,
+    shortRange: (interval: string): string =>
+      `Samples are ${interval} apart, so the range in the query is too short. Use [$__rate_interval].`,
+  },
   zoom: "Zoom",
   whatChanged: "What changed?",
   selection: "Selected interval",
@@ -23,6 +34,16 @@ export const messages: Catalogue<typeof en> = {
   en,
   zh: {
     noData: "此时间范围内没有数据",
+    empty: {
+      noSeries: "此范围及之前一天内，没有匹配的序列上报样本。",
+      notFinite: "所有值均为 NaN 或无穷大，例如除数为零。",
+      noResult: "没有序列满足查询条件。",
+      filtered: "没有序列符合筛选条件。",
+      oneSample: "目前只有一个样本，计算速率至少需要两个。",
+      notRead: "页面保持打开且 broker 报告数值后，图表才会显示数据。",
+      ended: (time) => `此范围之前的最后一个样本在 ${time}。`,
+      shortRange: (interval) => `样本间隔为 ${interval}，查询中的区间过短。请改用 [$__rate_interval]。`,
+    },
     zoom: "放大",
     whatChanged: "有何变化？",
     selection: "所选时段",

@@ -1,14 +1,14 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import type { ResultSeries } from "../api/promql.ts";
-import { type Expression, type RangeResult, useRangePromql } from "../api/use-promql.ts";
+import { type RangeResult, useRangePromql } from "../api/use-promql.ts";
 import { useMessages } from "../i18n/language.ts";
 import type { Unit } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import type { Interval } from "../time/time-range.ts";
 import { ButtonLink } from "../ui/button.tsx";
 import { Chart, type ChartAppearance } from "./chart.tsx";
-import { type ChartData, seriesNamer, timesOf, valuesOn } from "./chart-data.ts";
+import { type ChartData, emptyReasonOf, lineOf, seriesNamer, timesOf } from "./chart-data.ts";
 import { messages } from "./messages.ts";
 
 interface ResultChartProps extends ChartAppearance {
@@ -19,7 +19,7 @@ interface ResultChartProps extends ChartAppearance {
 }
 
 interface PromqlChartProps extends ResultChartProps {
-  readonly query: Expression;
+  readonly query: string;
   /** A fixed interval to show instead of the page's time range. */
   readonly interval?: Interval | undefined;
   /** Derives the unit from the result, in place of `unit`. */
@@ -61,7 +61,7 @@ export function PromqlChart(props: PromqlChartProps): VNode {
       isSmall
       icon="explore"
       to="/explore"
-      params={{ expr: current.data.query }}
+      params={{ expr: query, title, unit: props.unit ?? null }}
       title={t.explore}
       aria-label={t.explore}
     />
@@ -71,6 +71,7 @@ export function PromqlChart(props: PromqlChartProps): VNode {
       {...props}
       {...(props.unitOf && { unit: props.unitOf(current.data?.series ?? []) })}
       data={data}
+      emptyReason={emptyReasonOf(current.data)}
       isLoading={current.isLoading}
       error={current.error ?? earlier.error}
       onRetry={current.reload}
@@ -92,10 +93,10 @@ export function chartData(
   nameOf: (labels: ResultSeries["labels"]) => string,
   earlierName: (name: string) => string,
 ): ChartData {
-  const lines = series.map((each) => ({ name: nameOf(each.labels), values: valuesOn(grid, each) }));
+  const lines = series.map((each) => lineOf(nameOf(each.labels), grid, each));
   const comparisons = earlier.map((each) => {
     const comparedWith = nameOf(each.labels);
-    return { name: earlierName(comparedWith), values: valuesOn(grid, each), comparedWith };
+    return { ...lineOf(earlierName(comparedWith), grid, each), comparedWith };
   });
   // Colours follow the order of the lines, which must not change between refreshes.
   lines.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));

@@ -1,12 +1,14 @@
 import type { Interval } from "../time/time-range.ts";
 
-/** The timestamps at which a chart has values: start, start + step, … , end. */
+/** The timestamps at which a chart has values: start, start + step, … , end. The last step may be shorter. */
 export interface Grid {
   readonly startMs: number;
   readonly endMs: number;
   readonly stepMs: number;
 }
 
+/** With longer steps, a chart that ended at its last full step would hide too much of the present. */
+const LAG_MS_MAX = 15_000;
 /** Steps that are easy to read on a time axis. */
 const STEPS_MS = [
   1_000, 2_000, 5_000, 10_000, 15_000, 30_000, 60_000, 120_000, 300_000, 600_000, 1_800_000, 3_600_000,
@@ -20,26 +22,9 @@ export function gridOver({ startMs, endMs }: Interval, pointsMax: number, nowMs:
   const wantedMs = (endMs - startMs) / pointsMax;
   const stepMs = STEPS_MS.find((each) => each >= wantedMs) ?? Math.ceil(wantedMs / 3_600_000) * 3_600_000;
   const firstMs = Math.ceil(startMs / stepMs) * stepMs;
-  const lastMs = Math.floor(Math.min(endMs, nowMs) / stepMs) * stepMs;
+  const alignmentMs = stepMs > LAG_MS_MAX ? 1 : stepMs;
+  const lastMs = Math.floor(Math.min(endMs, nowMs) / alignmentMs) * alignmentMs;
   return { startMs: firstMs, endMs: Math.max(firstMs, lastMs), stepMs };
-}
-
-/** The durations with which a query is written for a chart. */
-export interface QueryWindow {
-  readonly stepMs: number;
-  /** The step as a PromQL duration. */
-  readonly step: string;
-  /** A PromQL duration for `rate`: a sixth of the range, from 1 to 10 minutes, and at least two steps. */
-  readonly rateWindow: string;
-}
-
-export function windowOf({ startMs, endMs }: Interval, stepMs: number): QueryWindow {
-  const minutes = Math.min(10, Math.max(1, Math.round((endMs - startMs) / 360_000)));
-  return {
-    stepMs,
-    step: `${stepMs / 1_000}s`,
-    rateWindow: `${Math.max(minutes, Math.ceil(stepMs / 30_000))}m`,
-  };
 }
 
 /** Returns the refresh interval of a chart: half a step, between 2 s and 30 s. */

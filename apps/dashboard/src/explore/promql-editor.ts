@@ -8,13 +8,16 @@ import {
 import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from "@codemirror/commands";
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
 import { forEachDiagnostic } from "@codemirror/lint";
-import { Compartment, type EditorState, type Extension } from "@codemirror/state";
+import { Compartment, EditorState, type Extension } from "@codemirror/state";
 import { EditorView, keymap, placeholder } from "@codemirror/view";
 import { tags } from "@lezer/highlight";
+import { maskIntervals } from "@mon/promql/internal-intervals";
 import {
   type CompleteStrategy,
+  LanguageType,
   newCompleteStrategy,
   PromQLExtension,
+  promQLLanguage,
 } from "@prometheus-io/codemirror-promql";
 
 export interface EditorTexts {
@@ -83,6 +86,17 @@ export function createEditor(host: HTMLElement, deps: EditorDeps): PromqlEditor 
   const root = host.attachShadow({ mode: "open" });
   const texts = new Compartment();
   const promql = new PromQLExtension().setComplete({ completeStrategy: completionOf(deps) });
+  const lint = promql.getLinter().promQL();
+  // The linter does not know `$__interval` and its siblings, so it gets a view whose document has placeholders for them.
+  promql.setLinter({
+    promQL: () => (shown) => {
+      const doc = maskIntervals(shown.state.doc.toString());
+      const state = EditorState.create({ doc, extensions: promQLLanguage(LanguageType.PromQL) });
+      return lint(
+        doc === shown.state.doc.toString() ? shown : Object.create(shown, { state: { value: state } }),
+      );
+    },
+  });
   const run = (view: EditorView): boolean => {
     closeCompletion(view);
     deps.onRun(view.state.doc.toString());

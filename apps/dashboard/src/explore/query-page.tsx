@@ -1,9 +1,7 @@
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { gridOver, windowOf } from "../charts/step.ts";
 import { useMessages } from "../i18n/language.ts";
 import { useRoute } from "../shell/router.ts";
-import { useTimeRange } from "../time/use-time-range.ts";
 import { Card } from "../ui/card.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { messages } from "./messages.ts";
@@ -20,7 +18,6 @@ import { useMetricCatalogue } from "./use-metric-catalogue.ts";
 export function QueryPage(): VNode {
   const t = useMessages(messages);
   const { params, setParams } = useRoute();
-  const interval = useTimeRange().interval();
   const catalogue = useMetricCatalogue();
   const [runs, setRuns] = useState(0);
   const top = useRef<HTMLDivElement>(null);
@@ -35,8 +32,7 @@ export function QueryPage(): VNode {
     combination: params.get("combine"),
     hosts: listOf("hosts"),
   };
-  const { rateWindow } = windowOf(interval, gridOver(interval, 300, interval.endMs).stepMs);
-  const query = metric === undefined ? (expr ?? "") : metricQuery(metric, choice, rateWindow);
+  const query = metric === undefined ? (expr ?? "") : metricQuery(metric, choice, "$__rate_interval");
   const title =
     metric === undefined
       ? query

@@ -1,5 +1,5 @@
 import type { ResultSeries } from "../api/promql.ts";
-import { statisticsOf, timesOf, valuesOn } from "../charts/chart-data.ts";
+import { figuresOf, timesOf, valuesOn } from "../charts/chart-data.ts";
 import type { Grid } from "../charts/step.ts";
 import type { CsvCell } from "./csv.ts";
 
@@ -32,28 +32,29 @@ export function filterSeries(series: readonly ResultSeries[], filter: string): R
   });
 }
 
-/** Joins the results of a query over the range, at its end, and over the earlier period. */
+/** Joins the results of a query over the range, at its end, and over the earlier period. The order is that at the end. */
 export function resultRows(
   results: Record<"range" | "instant" | "earlier", readonly ResultSeries[]>,
 ): ResultRow[] {
   const rows = new Map<string, ResultRow>();
   const add = (
     series: readonly ResultSeries[],
-    figures: (values: readonly number[]) => Partial<ResultRow>,
+    figures: (series: ResultSeries) => Partial<ResultRow>,
   ): void => {
-    for (const { labels, values } of series) {
+    for (const each of series) {
+      const { labels } = each;
       const key = seriesText(labels);
       rows.set(key, {
         ...rows.get(key),
         key,
         labels,
-        ...figures(values),
+        ...figures(each),
       });
     }
   };
-  add(results.range, statisticsOf);
-  add(results.instant, ([value]) => ({ value }));
-  add(results.earlier, (values) => ({ earlierMean: statisticsOf(values).mean }));
+  add(results.instant, ({ values: [value] }) => ({ value }));
+  add(results.range, figuresOf);
+  add(results.earlier, (series) => ({ earlierMean: figuresOf(series).mean }));
   return [...rows.values()];
 }
 

@@ -1,41 +1,47 @@
 import { hostResourceQueries, mountPointLabels } from "@mon/promql/host-resources";
-import type { QueryWindow } from "../charts/step.ts";
 
-export const CHARTS = ["cpu", "memory", "disk", "load", "network"] as const;
+export const CHARTS = ["cpu", "memory", "disk", "load", "network", "diskIo"] as const;
 export type ChartName = (typeof CHARTS)[number];
 
-/** With longer steps, the last sample of each step would miss most of the data, so gauges are averaged. */
-const LAST_VALUE_STEP_MS_MAX = 300_000;
-
-/** The matcher for the series of some hosts. */
-export function hostMatcher(hostIds: readonly string[]): string {
-  if (hostIds.length === 1) return `__host__=${JSON.stringify(hostIds[0])}`;
-  return `__host__=~${JSON.stringify(hostIds.map((id) => id.replace(/[^\w-]/g, "\\$&")).join("|"))}`;
+/** The matcher for the series of a host. */
+export function hostMatcher(hostId: string): string {
+  return `__host__=${JSON.stringify(hostId)}`;
 }
 
-/** The query of each chart. Its series keep all their labels. */
+/**
+ * The query of each chart. Its series keep all their labels.
+ *
+ * @param selectors - those of {@link combinedQuery} that have samples. They limit the queries to the metrics of one program.
+ */
 export function chartQueries(
-  hostIds: readonly string[],
-  window: QueryWindow,
+  hostId: string,
+  selectors?: readonly string[],
 ): Readonly<Record<ChartName, string>> {
   return hostResourceQueries({
-    matchers: hostMatcher(hostIds),
-    rateRange: window.rateWindow,
-    ...(window.stepMs > LAST_VALUE_STEP_MS_MAX && { meanRange: `${window.stepMs}ms` }),
+    matchers: hostMatcher(hostId),
+    rateRange: "$__rate_interval",
+    ...(selectors && { selectors }),
   });
 }
 
 /**
- * One query for all charts of a host. The label `chart` names the chart of a series.
+ * One query for all charts of a host. The label `chart` names the chart of a series, and `line` its file system or direction. Where two
+ * programs report the same line, the higher value counts.
  *
  * @param isDetailed - whether each file system and each direction of traffic has a series
  */
-export function combinedQuery(hostId: string, window: QueryWindow, isDetailed: boolean): string {
-  const queries = chartQueries([hostId], window);
-  const by = isDetailed ? `by (${mountPointLabels.join(", ")}, direction) ` : "";
-  return CHARTS.map((chart) => {
-    const query =
-      chart === "network" && !isDetailed ? `sum without (direction) (${queries[chart]})` : queries[chart];
-    return `label_replace(max ${by}(${query}), "chart", "${chart}", "", "")`;
-  }).join(" or ");
+export function combinedQuery(hostId: string, isDetailed: boolean): string {
+  const queries = chartQueries(hostId);
+  const linesOf = (chart: ChartName): string => {
+    const query = queries[chart];
+    const isTraffic = chart === "network" || chart === "diskIo";
+    if (!isDetailed && isTraffic) return `max(sum without (direction) (${query}))`;
+    if (!isDetailed || !(isTraffic || chart === "disk")) return `max(${query})`;
+    const named = (isTraffic ? ["direction"] : mountPointLabels).reduceRight(
+      (inner, label) => `label_replace(${inner}, "line", "$1", "${label}", "(.+)")`,
+      query,
+    );
+    return `max by (line) (${named})`;
+  };
+  return CHARTS.map((chart) => `label_replace(${linesOf(chart)}, "chart", "${chart}", "", "")`).join(" or ");
 }

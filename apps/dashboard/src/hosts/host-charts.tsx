@@ -1,11 +1,10 @@
-import { mountPointLabels } from "@mon/promql/host-resources";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
-import { evaluate, type ResultSeries } from "../api/promql.ts";
+import { evaluate } from "../api/promql.ts";
 import { useRangeQuery } from "../api/use-promql.ts";
 import { Chart } from "../charts/chart.tsx";
-import { type ChartData, timesOf, valuesOn } from "../charts/chart-data.ts";
-import { gridOver, windowOf } from "../charts/step.ts";
+import { emptyReasonOf, lineOf, timesOf } from "../charts/chart-data.ts";
+import { gridOver } from "../charts/step.ts";
 import { useMessages } from "../i18n/language.ts";
 import type { Unit } from "../i18n/unit.ts";
 import { usePageTools } from "../shell/page-context.ts";
@@ -21,6 +20,7 @@ const UNITS: Readonly<Record<ChartName, Unit>> = {
   disk: "ratio",
   load: "none",
   network: "bytes/s",
+  diskIo: "bytes/s",
 };
 
 /** The resources of one host, or of several for comparison. All charts of a host take one request. */
@@ -30,61 +30,73 @@ export function HostCharts({ hostIds }: { hostIds: readonly string[] }): VNode {
   const query = useRangeQuery(
     hostIds.join(),
     async (interval, signal) => {
-      const grid = gridOver(interval, POINTS_MAX, clock.now());
-      const window = windowOf(interval, grid.stepMs);
+      const grid = { ...gridOver(interval, POINTS_MAX, clock.now()), keepsPeaks: true };
       const results = await Promise.all(
         hostIds.map((id) =>
-          evaluate(connection.transport, combinedQuery(id, window, hostIds.length === 1), grid, signal),
+          evaluate(connection.transport, combinedQuery(id, hostIds.length === 1), grid, signal),
         ),
       );
-      return { hostIds, interval, grid, results, queries: chartQueries(hostIds, window) };
+      return { hostIds, interval, grid, results };
     },
     { keepsPrevious: true },
   );
   const charts = useMemo(() => {
     if (query.data === undefined) return [];
     const { hostIds: ids, interval, grid, results } = query.data;
-    const nameOf = (hostId: string, { labels }: ResultSeries): string => {
-      if (labels.direction !== undefined) return labels.direction === "receive" ? t.received : t.sent;
-      return mountPointLabels.map((label) => labels[label]).find(Boolean) ?? hostId;
-    };
-    return CHARTS.map((name): readonly [ChartName, ChartData] => {
+    const directions = new Map(Object.entries(t.directions));
+    const queries = results.map(({ sampling }, index) => chartQueries(ids[index]!, sampling?.selectors));
+    return CHARTS.map((name) => {
       const lines = results.flatMap(({ series }, index) =>
         series
           .filter(({ labels }) => labels.chart === name)
-          .map((each) => ({ name: nameOf(ids[index]!, each), values: valuesOn(grid, each) })),
+          .map((each) => {
+            const { line } = each.labels;
+            return lineOf(line === undefined ? ids[index]! : (directions.get(line) ?? line), grid, each);
+          }),
       );
-      return [name, { timesMs: timesOf(grid), lines, interval }];
+      const expr = queries
+        .map((own) => own[name])
+        .filter(Boolean)
+        .join(" or ");
+      const emptyReason = emptyReasonOf({ ...results[0]!, series: [], interval });
+      return { name, expr, emptyReason, data: { timesMs: timesOf(grid), lines, interval } };
     });
   }, [query.data, t]);
-  // A sender that is not a machine has none of these. One empty chart still says that the range has no data.
-  const drawn = charts.filter(([, { lines }]) => lines.length > 0);
+  // A sender that is not a machine has none of these metrics. One empty chart still says that the range has no data.
+  const drawn = charts.filter(({ expr, data }) => expr !== "" || data.lines.length > 0);
   return (
     <Loaded query={query}>
-      {({ results, queries }) => (
+      {({ results }) => (
         <>
           <PartialResult warnings={[...new Set(results.flatMap(({ warnings }) => warnings))]} />
           <div class="hosts-charts">
-            {(drawn.length > 0 ? drawn : charts.slice(0, 1)).map(([name, data]) => (
+            {(drawn.length > 0 ? drawn : charts.slice(0, 1)).map(({ name, expr, emptyReason, data }) => (
               <Chart
                 key={name}
                 title={t.resources[name]}
                 data={data}
+                emptyReason={emptyReason}
                 isLoading={query.isLoading}
                 unit={UNITS[name]}
                 fromZero
                 {...(UNITS[name] === "ratio" && { axisMax: 1 })}
                 heightPx={150}
                 actions={
-                  <ButtonLink
-                    variant="quiet"
-                    isSmall
-                    icon="explore"
-                    to="/explore"
-                    params={{ expr: queries[name] }}
-                    title={t.exploreChart(t.resources[name])}
-                    aria-label={t.exploreChart(t.resources[name])}
-                  />
+                  expr !== "" && (
+                    <ButtonLink
+                      variant="quiet"
+                      isSmall
+                      icon="explore"
+                      to="/explore"
+                      params={{
+                        expr,
+                        unit: UNITS[name],
+                        title: `${t.resources[name]} · ${hostIds.join(", ")}`,
+                      }}
+                      title={t.exploreChart(t.resources[name])}
+                      aria-label={t.exploreChart(t.resources[name])}
+                    />
+                  )
                 }
               />
             ))}

@@ -34,7 +34,7 @@ export function HostPage({ hostId }: { hostId: string }): VNode {
   const known = isUnknown ? undefined : query.data;
   const host = known?.host;
   const state = host && stateOf(host.state);
-  const selector = `{${hostMatcher([hostId])}}`;
+  const selector = `{${hostMatcher(hostId)}}`;
   return (
     <>
       <PageHeader

@@ -35,15 +35,13 @@ export function IntakeCharts({ history }: { history: readonly IntakePoint[] }): 
             title={t.stored}
             unit="per second"
             fromZero
-            query={({ rateWindow }) => `sum by (instance) (rate(mon_intake_samples_total[${rateWindow}]))`}
+            query="sum by (instance) (rate(mon_intake_samples_total[$__rate_interval]))"
           />
           <PromqlChart
             title={`${t.latency} (p99)`}
             unit="seconds"
             fromZero
-            query={({ rateWindow }) =>
-              `histogram_quantile(0.99, rate(mon_intake_ack_duration_seconds_bucket[${rateWindow}]))`
-            }
+            query="histogram_quantile(0.99, rate(mon_intake_ack_duration_seconds_bucket[$__rate_interval]))"
           />
         </div>
       ) : (

@@ -1,11 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { nextQueryTurn } from "@mon/base/internal";
 import { parse, type SeriesValues, typeOf } from "@mon/promql";
+import { maskIntervals } from "@mon/promql/internal-intervals";
 import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } from "@mon/proto";
 import type { Caller } from "@mon/rpc";
+import type { ChartSummary } from "../charts/chart-task.ts";
 import { evaluateTask } from "../queries/evaluate-task.ts";
 import { runnerOf } from "../queries/query-runner.ts";
 import type { PromqlInput } from "../queries/task.ts";
+import type { Task } from "../queries/tasks.ts";
 import { completeness } from "../services/completeness.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { ApiError } from "./api-error.ts";
@@ -30,15 +33,16 @@ export async function* evaluate(
   const { timeoutMs } = deps;
   const runner = runnerOf(deps);
   try {
-    const task = { name: "series", input: inputOf(request, deps.clock.now()) } as const;
+    const task = taskOf(request, deps.clock.now());
     using query = runner.begin({ api: "Evaluate", text: request.query, caller, signal, timeoutMs });
     const running = query.run((attempt) =>
       evaluateTask(runner, attempt, task, storedSeriesOf(deps.source.view())),
     );
     while (!(await settlesWithin(running, progressMs))) yield {};
     const { value, series: result = [], missing } = await running;
+    const { sampling, statistics }: ChartSummary = value;
     const series = await withPercentiles(result, query.signal);
-    for (const message of messagesOf(series)) {
+    for (const message of messagesOf(series, statistics)) {
       query.noteSending();
       yield message;
       await nextQueryTurn(query.signal);
@@ -52,14 +56,25 @@ export async function* evaluate(
       },
       warnings: [...value.warnings],
       infos: [...value.infos],
+      ...(sampling && { sampling }),
     };
   } catch (error) {
     throw callError(error, timeoutMs);
   }
 }
 
+function taskOf(request: EvaluateRequest, nowMs: number): Task<"series" | "chart"> {
+  const { query: template, keepsPeaks } = request;
+  const input = inputOf(request, nowMs);
+  const { query, at } = input;
+  const isInstant = typeof at === "number";
+  if (query === template && (isInstant || !keepsPeaks)) return { name: "series", input };
+  const rangeMs = isInstant ? at - (Number(request.startMs) || at) : at.endMs - at.startMs;
+  return { name: "chart", input: { ...input, template, rangeMs, keepsPeaks } };
+}
+
 function inputOf(request: EvaluateRequest, nowMs: number): PromqlInput {
-  const { query } = request;
+  const query = maskIntervals(request.query);
   const endMs = request.endMs === 0n ? nowMs : Number(request.endMs);
   const range = { startMs: Number(request.startMs), endMs, stepMs: Number(request.stepMs) };
   if (!Object.values(range).every(Number.isSafeInteger) || range.stepMs < 0)
@@ -77,14 +92,18 @@ function inputOf(request: EvaluateRequest, nowMs: number): PromqlInput {
   return { query, at: endMs };
 }
 
-function* messagesOf(all: readonly SeriesValues[]): Generator<Response> {
+function* messagesOf(
+  all: readonly SeriesValues[],
+  statistics: ChartSummary["statistics"],
+): Generator<Response> {
   let series: MessageInitShape<typeof EvaluatedSeriesSchema>[] = [];
   let size = 0;
-  for (const { labels, timestampsMs, values } of all) {
+  for (const [index, { labels, timestampsMs, values }] of all.entries()) {
     series.push({
       labels: Array.from(labels, ([name, value]) => ({ name, value })),
       timestampsMs: [...timestampsMs],
       values: [...values],
+      ...(statistics?.[index] && { statistics: statistics[index] }),
     });
     size += valuesPerLabels + values.length;
     if (size < valuesPerMessage) continue;

@@ -5,6 +5,7 @@ import type { SeriesSamples, SeriesSource, SeriesValues } from "@mon/promql";
 import { histogramsIn } from "@mon/promql/internal";
 import { samplesIn } from "@mon/store";
 import { compareSeries } from "../changes/compare-task.ts";
+import { evaluateChart } from "../charts/chart-task.ts";
 import { evaluateToJson, evaluateToSeries } from "./promql-tasks.ts";
 import type { QueryMeter } from "./query-meter.ts";
 import { planSplit } from "./split-plan.ts";
@@ -13,6 +14,7 @@ import type { TaskContext, TaskResult } from "./task.ts";
 interface Tasks {
   readonly json: typeof evaluateToJson;
   readonly series: typeof evaluateToSeries;
+  readonly chart: typeof evaluateChart;
   readonly changes: typeof compareSeries;
 }
 
@@ -50,6 +52,7 @@ const tasks: {
 } = {
   json: evaluateToJson,
   series: evaluateToSeries,
+  chart: evaluateChart,
   changes: compareSeries,
 };
 

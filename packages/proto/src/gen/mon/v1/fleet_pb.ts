@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/fleet.proto.
  */
 export const file_mon_v1_fleet: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvZmxlZXQucHJvdG8SBm1vbi52MSIoCg9HZXRGbGVldFJlcXVlc3QSFQoNa25vd25fdmVyc2lvbhgBIAEoCSJoChBHZXRGbGVldFJlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSIQoFaG9zdHMYAiABKAsyEi5tb24udjEuRmxlZXRIb3N0cxIgCgVhbGFybRgDIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0ioAMKCkZsZWV0SG9zdHMSDQoFdG90YWwYASABKA0SDAoEa2V5cxgCIAMoCRIhCgZzdGF0ZXMYAyADKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHNpbmNlX21zGAQgAygDEhYKDnJlYXNvbl9pbmRleGVzGAUgAygNEhkKEWxhYmVsX3NldF9pbmRleGVzGAYgAygNEhEKCWFkZHJlc3NlcxgHIAMoCRIUCgxzb3VyY2VfbWFza3MYCCADKA0SDwoHcmVhc29ucxgJIAMoCRImCgpsYWJlbF9zZXRzGAogAygLMhIubW9uLnYxLkhvc3RMYWJlbHMSOAoLbWFpbnRlbmFuY2UYCyADKAsyIy5tb24udjEuRmxlZXRIb3N0cy5NYWludGVuYW5jZUVudHJ5EiQKB291dGFnZXMYDCADKAsyEy5tb24udjEuRmxlZXRPdXRhZ2UaSwoQTWFpbnRlbmFuY2VFbnRyeRILCgNrZXkYASABKAkSJgoFdmFsdWUYAiABKAsyFy5tb24udjEuSG9zdE1haW50ZW5hbmNlOgI4ASI9CgtGbGVldE91dGFnZRIQCghzaW5jZV9tcxgBIAEoAxIMCgRrZXlzGAIgAygJEg4KBmNvbW1vbhgDIAEoCSJTChhHZXRGbGVldFJlc291cmNlc1JlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDEhUKDWtub3duX3ZlcnNpb24YAyABKAkiVwoZR2V0RmxlZXRSZXNvdXJjZXNSZXNwb25zZRIPCgd2ZXJzaW9uGAEgASgJEikKCXJlc291cmNlcxgCIAEoCzIWLm1vbi52MS5GbGVldFJlc291cmNlcyKnAQoORmxlZXRSZXNvdXJjZXMSDQoFYXRfbXMYASABKAMSEAoIaG9zdF9pZHMYAiADKAkSFAoMbGFzdF9zZWVuX21zGAMgAygDEgsKA2NwdRgEIAMoARIOCgZtZW1vcnkYBSADKAESDAoEZGlzaxgGIAMoARIUCgxtb3VudF9wb2ludHMYByADKAkSDAoEbG9hZBgIIAMoARIPCgdtaXNzaW5nGAkgAygJIjYKEkdldFRpbWVsaW5lUmVxdWVzdBIQCghzdGFydF9tcxgBIAEoAxIOCgZlbmRfbXMYAiABKAMikQEKE0dldFRpbWVsaW5lUmVzcG9uc2USJQoIZXBpc29kZXMYASADKAsyEy5tb24udjEuSG9zdEVwaXNvZGUSFgoOZXBpc29kZXNfdG90YWwYAiABKA0SKgoNY29uZmlnX2V2ZW50cxgDIAMoCzITLm1vbi52MS5Db25maWdFdmVudBIPCgdtaXNzaW5nGAQgAygJIl4KC0hvc3RFcGlzb2RlEgsKA2tleRgBIAEoCRIgCgVzdGF0ZRgCIAEoDjIRLm1vbi52MS5Ib3N0U3RhdGUSEAoIc3RhcnRfbXMYAyABKAMSDgoGZW5kX21zGAQgASgDIjsKC0NvbmZpZ0V2ZW50Eg8KB3ZlcnNpb24YASABKA0SDQoFYXRfbXMYAiABKAMSDAoEa2V5cxgDIAMoCSIoChVMaXN0UmVqZWN0aW9uc1JlcXVlc3QSDwoHaG9zdF9pZBgBIAEoCSJbChZMaXN0UmVqZWN0aW9uc1Jlc3BvbnNlEiYKBmdyb3VwcxgBIAMoCzIWLm1vbi52MS5SZWplY3Rpb25Hcm91cBIZChFzaWxlbnRfYnJva2VyX2lkcxgCIAMoCSLzAQoOUmVqZWN0aW9uR3JvdXASDwoHaG9zdF9pZBgBIAEoCRIeCgZyZWFzb24YAiABKA4yDi5tb24udjEuUmVhc29uEgwKBG5hbWUYAyABKAkSDQoFY291bnQYBCABKAQSEAoIZmlyc3RfbXMYBSABKAMSDwoHbGFzdF9tcxgGIAEoAxIPCgdtZXNzYWdlGAcgASgJEg0KBWNhdXNlGAggASgJEhAKCHByb3RvY29sGAkgASgJEg8KB2FkZHJlc3MYCiABKAkSDgoGZWZmZWN0GAsgASgJEg0KBXRpdGxlGAwgASgJEg4KBnJlbWVkeRgNIAEoCTLAAgoMRmxlZXRTZXJ2aWNlEj0KCEdldEZsZWV0EhcubW9uLnYxLkdldEZsZWV0UmVxdWVzdBoYLm1vbi52MS5HZXRGbGVldFJlc3BvbnNlElgKEUdldEZsZWV0UmVzb3VyY2VzEiAubW9uLnYxLkdldEZsZWV0UmVzb3VyY2VzUmVxdWVzdBohLm1vbi52MS5HZXRGbGVldFJlc291cmNlc1Jlc3BvbnNlEkYKC0dldFRpbWVsaW5lEhoubW9uLnYxLkdldFRpbWVsaW5lUmVxdWVzdBobLm1vbi52MS5HZXRUaW1lbGluZVJlc3BvbnNlEk8KDkxpc3RSZWplY3Rpb25zEh0ubW9uLnYxLkxpc3RSZWplY3Rpb25zUmVxdWVzdBoeLm1vbi52MS5MaXN0UmVqZWN0aW9uc1Jlc3BvbnNlYgZwcm90bzM", [file_mon_v1_host, file_mon_v1_monitor]);
+  fileDesc("ChJtb24vdjEvZmxlZXQucHJvdG8SBm1vbi52MSIoCg9HZXRGbGVldFJlcXVlc3QSFQoNa25vd25fdmVyc2lvbhgBIAEoCSJoChBHZXRGbGVldFJlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSIQoFaG9zdHMYAiABKAsyEi5tb24udjEuRmxlZXRIb3N0cxIgCgVhbGFybRgDIAEoCzIRLm1vbi52MS5Ib3N0QWxhcm0iuAMKCkZsZWV0SG9zdHMSDQoFdG90YWwYASABKA0SDAoEa2V5cxgCIAMoCRIhCgZzdGF0ZXMYAyADKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHNpbmNlX21zGAQgAygDEhYKDnJlYXNvbl9pbmRleGVzGAUgAygNEhkKEWxhYmVsX3NldF9pbmRleGVzGAYgAygNEhEKCWFkZHJlc3NlcxgHIAMoCRIUCgxzb3VyY2VfbWFza3MYCCADKA0SDwoHcmVhc29ucxgJIAMoCRImCgpsYWJlbF9zZXRzGAogAygLMhIubW9uLnYxLkhvc3RMYWJlbHMSOAoLbWFpbnRlbmFuY2UYCyADKAsyIy5tb24udjEuRmxlZXRIb3N0cy5NYWludGVuYW5jZUVudHJ5EiQKB291dGFnZXMYDCADKAsyEy5tb24udjEuRmxlZXRPdXRhZ2USFgoOYWdlbnRfdmVyc2lvbnMYDSADKAkaSwoQTWFpbnRlbmFuY2VFbnRyeRILCgNrZXkYASABKAkSJgoFdmFsdWUYAiABKAsyFy5tb24udjEuSG9zdE1haW50ZW5hbmNlOgI4ASJTCgtGbGVldE91dGFnZRIQCghzaW5jZV9tcxgBIAEoAxIMCgRrZXlzGAIgAygJEg4KBmNvbW1vbhgDIAEoCRIUCgxjb21tb25fY291bnQYBCABKA0idQoYR2V0RmxlZXRSZXNvdXJjZXNSZXF1ZXN0EhAKCHN0YXJ0X21zGAEgASgDEg4KBmVuZF9tcxgCIAEoAxIVCg1rbm93bl92ZXJzaW9uGAMgASgJEg8KB2RldGFpbHMYBCABKAgSDwoHaG9zdF9pZBgFIAEoCSJXChlHZXRGbGVldFJlc291cmNlc1Jlc3BvbnNlEg8KB3ZlcnNpb24YASABKAkSKQoJcmVzb3VyY2VzGAIgASgLMhYubW9uLnYxLkZsZWV0UmVzb3VyY2VzIs4BCg5GbGVldFJlc291cmNlcxINCgVhdF9tcxgBIAEoAxIQCghob3N0X2lkcxgCIAMoCRIUCgxsYXN0X3NlZW5fbXMYAyADKAMSCwoDY3B1GAQgAygBEg4KBm1lbW9yeRgFIAMoARIMCgRkaXNrGAYgAygBEhQKDG1vdW50X3BvaW50cxgHIAMoCRIMCgRsb2FkGAggAygBEg8KB21pc3NpbmcYCSADKAkSJQoHZGV0YWlscxgKIAEoCzIULm1vbi52MS5GbGVldERldGFpbHMihgEKDEZsZWV0RGV0YWlscxIPCgdkaXNrX2lvGAEgAygBEhIKCmZ1bGxfaW5fbXMYAiADKAESHAoUZmlsbGluZ19tb3VudF9wb2ludHMYAyADKAkSDwoHYm9vdF9tcxgEIAMoARIPCgdyZWJvb3RzGAUgAygBEhEKCWV4cG9ydGVycxgGIAMoCSI2ChJHZXRUaW1lbGluZVJlcXVlc3QSEAoIc3RhcnRfbXMYASABKAMSDgoGZW5kX21zGAIgASgDIpEBChNHZXRUaW1lbGluZVJlc3BvbnNlEiUKCGVwaXNvZGVzGAEgAygLMhMubW9uLnYxLkhvc3RFcGlzb2RlEhYKDmVwaXNvZGVzX3RvdGFsGAIgASgNEioKDWNvbmZpZ19ldmVudHMYAyADKAsyEy5tb24udjEuQ29uZmlnRXZlbnQSDwoHbWlzc2luZxgEIAMoCSJeCgtIb3N0RXBpc29kZRILCgNrZXkYASABKAkSIAoFc3RhdGUYAiABKA4yES5tb24udjEuSG9zdFN0YXRlEhAKCHN0YXJ0X21zGAMgASgDEg4KBmVuZF9tcxgEIAEoAyI7CgtDb25maWdFdmVudBIPCgd2ZXJzaW9uGAEgASgNEg0KBWF0X21zGAIgASgDEgwKBGtleXMYAyADKAkiKAoVTGlzdFJlamVjdGlvbnNSZXF1ZXN0Eg8KB2hvc3RfaWQYASABKAkiWwoWTGlzdFJlamVjdGlvbnNSZXNwb25zZRImCgZncm91cHMYASADKAsyFi5tb24udjEuUmVqZWN0aW9uR3JvdXASGQoRc2lsZW50X2Jyb2tlcl9pZHMYAiADKAki8wEKDlJlamVjdGlvbkdyb3VwEg8KB2hvc3RfaWQYASABKAkSHgoGcmVhc29uGAIgASgOMg4ubW9uLnYxLlJlYXNvbhIMCgRuYW1lGAMgASgJEg0KBWNvdW50GAQgASgEEhAKCGZpcnN0X21zGAUgASgDEg8KB2xhc3RfbXMYBiABKAMSDwoHbWVzc2FnZRgHIAEoCRINCgVjYXVzZRgIIAEoCRIQCghwcm90b2NvbBgJIAEoCRIPCgdhZGRyZXNzGAogASgJEg4KBmVmZmVjdBgLIAEoCRINCgV0aXRsZRgMIAEoCRIOCgZyZW1lZHkYDSABKAkywAIKDEZsZWV0U2VydmljZRI9CghHZXRGbGVldBIXLm1vbi52MS5HZXRGbGVldFJlcXVlc3QaGC5tb24udjEuR2V0RmxlZXRSZXNwb25zZRJYChFHZXRGbGVldFJlc291cmNlcxIgLm1vbi52MS5HZXRGbGVldFJlc291cmNlc1JlcXVlc3QaIS5tb24udjEuR2V0RmxlZXRSZXNvdXJjZXNSZXNwb25zZRJGCgtHZXRUaW1lbGluZRIaLm1vbi52MS5HZXRUaW1lbGluZVJlcXVlc3QaGy5tb24udjEuR2V0VGltZWxpbmVSZXNwb25zZRJPCg5MaXN0UmVqZWN0aW9ucxIdLm1vbi52MS5MaXN0UmVqZWN0aW9uc1JlcXVlc3QaHi5tb24udjEuTGlzdFJlamVjdGlvbnNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_host, file_mon_v1_monitor]);
 
 /**
  * A request for all hosts.
@@ -161,6 +161,13 @@ export type FleetHosts = Message<"mon.v1.FleetHosts"> & {
    * @generated from field: repeated mon.v1.FleetOutage outages = 12;
    */
   outages: FleetOutage[];
+
+  /**
+   * The version of each host's mon-agent; empty for a host without one.
+   *
+   * @generated from field: repeated string agent_versions = 13;
+   */
+  agentVersions: string[];
 };
 
 /**
@@ -196,6 +203,13 @@ export type FleetOutage = Message<"mon.v1.FleetOutage"> & {
    * @generated from field: string common = 3;
    */
   common: string;
+
+  /**
+   * The number of all hosts that have this in common, including those that still report; 0 when unknown.
+   *
+   * @generated from field: uint32 common_count = 4;
+   */
+  commonCount: number;
 };
 
 /**
@@ -212,7 +226,7 @@ export const FleetOutageSchema: GenMessage<FleetOutage> = /*@__PURE__*/
  */
 export type GetFleetResourcesRequest = Message<"mon.v1.GetFleetResourcesRequest"> & {
   /**
-   * With `end_ms`, asks for the means over this range, from 20 evenly spaced evaluations. Milliseconds since the Unix epoch.
+   * With `end_ms`, asks for the means over this range. Milliseconds since the Unix epoch.
    *
    * @generated from field: int64 start_ms = 1;
    */
@@ -231,6 +245,20 @@ export type GetFleetResourcesRequest = Message<"mon.v1.GetFleetResourcesRequest"
    * @generated from field: string known_version = 3;
    */
   knownVersion: string;
+
+  /**
+   * Asks for `details` instead of CPU, memory, disk and load. They need more history, and take longer.
+   *
+   * @generated from field: bool details = 4;
+   */
+  details: boolean;
+
+  /**
+   * Only this host; empty for all hosts.
+   *
+   * @generated from field: string host_id = 5;
+   */
+  hostId: string;
 };
 
 /**
@@ -336,6 +364,13 @@ export type FleetResources = Message<"mon.v1.FleetResources"> & {
    * @generated from field: repeated string missing = 9;
    */
   missing: string[];
+
+  /**
+   * Further columns, if the request asks for them.
+   *
+   * @generated from field: mon.v1.FleetDetails details = 10;
+   */
+  details?: FleetDetails | undefined;
 };
 
 /**
@@ -344,6 +379,62 @@ export type FleetResources = Message<"mon.v1.FleetResources"> & {
  */
 export const FleetResourcesSchema: GenMessage<FleetResources> = /*@__PURE__*/
   messageDesc(file_mon_v1_fleet, 6);
+
+/**
+ * Further columns of `FleetResources`. Only `disk_io` depends on the requested range. An unknown number is NaN.
+ *
+ * @generated from message mon.v1.FleetDetails
+ */
+export type FleetDetails = Message<"mon.v1.FleetDetails"> & {
+  /**
+   * The bytes per second that its disks read and write.
+   *
+   * @generated from field: repeated double disk_io = 1;
+   */
+  diskIo: number[];
+
+  /**
+   * The milliseconds until its first file system is full, at the trend of the last six hours; infinite if none is within a year.
+   *
+   * @generated from field: repeated double full_in_ms = 2;
+   */
+  fullInMs: number[];
+
+  /**
+   * The mount point of that file system; empty when unknown.
+   *
+   * @generated from field: repeated string filling_mount_points = 3;
+   */
+  fillingMountPoints: string[];
+
+  /**
+   * When it last booted, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: repeated double boot_ms = 4;
+   */
+  bootMs: number[];
+
+  /**
+   * The number of its reboots in the last seven days.
+   *
+   * @generated from field: repeated double reboots = 5;
+   */
+  reboots: number[];
+
+  /**
+   * The name and version of its exporter, such as `node_exporter 1.9.1`; empty when unknown.
+   *
+   * @generated from field: repeated string exporters = 6;
+   */
+  exporters: string[];
+};
+
+/**
+ * Describes the message mon.v1.FleetDetails.
+ * Use `create(FleetDetailsSchema)` to create a new message.
+ */
+export const FleetDetailsSchema: GenMessage<FleetDetails> = /*@__PURE__*/
+  messageDesc(file_mon_v1_fleet, 7);
 
 /**
  * A time range.
@@ -371,7 +462,7 @@ export type GetTimelineRequest = Message<"mon.v1.GetTimelineRequest"> & {
  * Use `create(GetTimelineRequestSchema)` to create a new message.
  */
 export const GetTimelineRequestSchema: GenMessage<GetTimelineRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 7);
+  messageDesc(file_mon_v1_fleet, 8);
 
 /**
  * What happened in a time range.
@@ -413,7 +504,7 @@ export type GetTimelineResponse = Message<"mon.v1.GetTimelineResponse"> & {
  * Use `create(GetTimelineResponseSchema)` to create a new message.
  */
 export const GetTimelineResponseSchema: GenMessage<GetTimelineResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 8);
+  messageDesc(file_mon_v1_fleet, 9);
 
 /**
  * An uninterrupted period in which a host was degraded, suspect or down.
@@ -455,7 +546,7 @@ export type HostEpisode = Message<"mon.v1.HostEpisode"> & {
  * Use `create(HostEpisodeSchema)` to create a new message.
  */
 export const HostEpisodeSchema: GenMessage<HostEpisode> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 9);
+  messageDesc(file_mon_v1_fleet, 10);
 
 /**
  * A change of the configuration, without its values and its author, which only administrators may read.
@@ -490,7 +581,7 @@ export type ConfigEvent = Message<"mon.v1.ConfigEvent"> & {
  * Use `create(ConfigEventSchema)` to create a new message.
  */
 export const ConfigEventSchema: GenMessage<ConfigEvent> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 10);
+  messageDesc(file_mon_v1_fleet, 11);
 
 /**
  * A request for recent rejections.
@@ -511,7 +602,7 @@ export type ListRejectionsRequest = Message<"mon.v1.ListRejectionsRequest"> & {
  * Use `create(ListRejectionsRequestSchema)` to create a new message.
  */
 export const ListRejectionsRequestSchema: GenMessage<ListRejectionsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 11);
+  messageDesc(file_mon_v1_fleet, 12);
 
 /**
  * Recent rejections.
@@ -539,7 +630,7 @@ export type ListRejectionsResponse = Message<"mon.v1.ListRejectionsResponse"> & 
  * Use `create(ListRejectionsResponseSchema)` to create a new message.
  */
 export const ListRejectionsResponseSchema: GenMessage<ListRejectionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 12);
+  messageDesc(file_mon_v1_fleet, 13);
 
 /**
  * Rejections with the same sender, cause, protocol and metric. The sender is the host if that is known, and otherwise the address.
@@ -644,7 +735,7 @@ export type RejectionGroup = Message<"mon.v1.RejectionGroup"> & {
  * Use `create(RejectionGroupSchema)` to create a new message.
  */
 export const RejectionGroupSchema: GenMessage<RejectionGroup> = /*@__PURE__*/
-  messageDesc(file_mon_v1_fleet, 13);
+  messageDesc(file_mon_v1_fleet, 14);
 
 /**
  * Describes all hosts at once, for a console that searches, sorts and groups them itself. Lists of hosts are columns of equal

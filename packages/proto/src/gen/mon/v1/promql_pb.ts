@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/promql.proto.
  */
 export const file_mon_v1_promql: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvcHJvbXFsLnByb3RvEgZtb24udjEiUwoPRXZhbHVhdGVSZXF1ZXN0Eg0KBXF1ZXJ5GAEgASgJEhAKCHN0YXJ0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAxIPCgdzdGVwX21zGAQgASgDIoMBChBFdmFsdWF0ZVJlc3BvbnNlEicKBnNlcmllcxgBIAMoCzIXLm1vbi52MS5FdmFsdWF0ZWRTZXJpZXMSJQoHc3VtbWFyeRgCIAEoCzIULm1vbi52MS5RdWVyeVN1bW1hcnkSEAoId2FybmluZ3MYAyADKAkSDQoFaW5mb3MYBCADKAkiVwoPRXZhbHVhdGVkU2VyaWVzEh0KBmxhYmVscxgBIAMoCzINLm1vbi52MS5MYWJlbBIVCg10aW1lc3RhbXBzX21zGAIgAygBEg4KBnZhbHVlcxgDIAMoATJQCg1Qcm9tcWxTZXJ2aWNlEj8KCEV2YWx1YXRlEhcubW9uLnYxLkV2YWx1YXRlUmVxdWVzdBoYLm1vbi52MS5FdmFsdWF0ZVJlc3BvbnNlMAFiBnByb3RvMw", [file_mon_v1_query, file_mon_v1_report]);
+  fileDesc("ChNtb24vdjEvcHJvbXFsLnByb3RvEgZtb24udjEiaAoPRXZhbHVhdGVSZXF1ZXN0Eg0KBXF1ZXJ5GAEgASgJEhAKCHN0YXJ0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAxIPCgdzdGVwX21zGAQgASgDEhMKC2tlZXBzX3BlYWtzGAUgASgIIqcBChBFdmFsdWF0ZVJlc3BvbnNlEicKBnNlcmllcxgBIAMoCzIXLm1vbi52MS5FdmFsdWF0ZWRTZXJpZXMSJQoHc3VtbWFyeRgCIAEoCzIULm1vbi52MS5RdWVyeVN1bW1hcnkSEAoId2FybmluZ3MYAyADKAkSDQoFaW5mb3MYBCADKAkSIgoIc2FtcGxpbmcYBSABKAsyEC5tb24udjEuU2FtcGxpbmcibAoIU2FtcGxpbmcSDQoFcXVlcnkYASABKAkSEQoJc2VsZWN0b3JzGAIgAygJEhMKC2ludGVydmFsX21zGAMgASgBEhYKDmxhc3Rfc2FtcGxlX21zGAQgASgBEhEKCWhhc19wZWFrcxgFIAEoCCJIChBTZXJpZXNTdGF0aXN0aWNzEgwKBGxhc3QYASABKAESCwoDbWluGAIgASgBEgwKBG1lYW4YAyABKAESCwoDbWF4GAQgASgBIoUBCg9FdmFsdWF0ZWRTZXJpZXMSHQoGbGFiZWxzGAEgAygLMg0ubW9uLnYxLkxhYmVsEhUKDXRpbWVzdGFtcHNfbXMYAiADKAESDgoGdmFsdWVzGAMgAygBEiwKCnN0YXRpc3RpY3MYBCABKAsyGC5tb24udjEuU2VyaWVzU3RhdGlzdGljczJQCg1Qcm9tcWxTZXJ2aWNlEj8KCEV2YWx1YXRlEhcubW9uLnYxLkV2YWx1YXRlUmVxdWVzdBoYLm1vbi52MS5FdmFsdWF0ZVJlc3BvbnNlMAFiBnByb3RvMw", [file_mon_v1_query, file_mon_v1_report]);
 
 /**
  * A query, and the times at which it is evaluated.
@@ -23,14 +23,15 @@ export const file_mon_v1_promql: GenFile = /*@__PURE__*/
  */
 export type EvaluateRequest = Message<"mon.v1.EvaluateRequest"> & {
   /**
-   * The query.
+   * The query. It may have Grafana's variables `$__interval`, `$__rate_interval` and `$__range`, which follow from the times below and
+   * from the measured sample interval of its series.
    *
    * @generated from field: string query = 1;
    */
   query: string;
 
   /**
-   * The first time, in milliseconds since the Unix epoch. Ignored without a step.
+   * The first time, in milliseconds since the Unix epoch. Without a step, it only determines `$__range`.
    *
    * @generated from field: int64 start_ms = 2;
    */
@@ -49,6 +50,14 @@ export type EvaluateRequest = Message<"mon.v1.EvaluateRequest"> & {
    * @generated from field: int64 step_ms = 4;
    */
   stepMs: bigint;
+
+  /**
+   * Looks at the whole of each step, and returns its peak or dip instead of the value at its end. If `end_ms` lies between two steps,
+   * a last, shorter step ends there. Ignored without a step.
+   *
+   * @generated from field: bool keeps_peaks = 5;
+   */
+  keepsPeaks: boolean;
 };
 
 /**
@@ -92,6 +101,13 @@ export type EvaluateResponse = Message<"mon.v1.EvaluateResponse"> & {
    * @generated from field: repeated string infos = 4;
    */
   infos: string[];
+
+  /**
+   * In the last message only, if the query has variables or the request has `keeps_peaks`.
+   *
+   * @generated from field: mon.v1.Sampling sampling = 5;
+   */
+  sampling?: Sampling | undefined;
 };
 
 /**
@@ -100,6 +116,97 @@ export type EvaluateResponse = Message<"mon.v1.EvaluateResponse"> & {
  */
 export const EvaluateResponseSchema: GenMessage<EvaluateResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_promql, 1);
+
+/**
+ * What is known about the samples that a query selects.
+ *
+ * @generated from message mon.v1.Sampling
+ */
+export type Sampling = Message<"mon.v1.Sampling"> & {
+  /**
+   * The query with the values of its variables.
+   *
+   * @generated from field: string query = 1;
+   */
+  query: string;
+
+  /**
+   * The selectors that have samples in or shortly before the range, as they are written in the query.
+   *
+   * @generated from field: repeated string selectors = 2;
+   */
+  selectors: string[];
+
+  /**
+   * The longest regular interval between the samples of a series, in milliseconds; 0 if it is unknown.
+   *
+   * @generated from field: double interval_ms = 3;
+   */
+  intervalMs: number;
+
+  /**
+   * The time of the newest sample up to the end of the range; 0 if there is none from a day before its start.
+   *
+   * @generated from field: double last_sample_ms = 4;
+   */
+  lastSampleMs: number;
+
+  /**
+   * Whether steps were examined between their ends, so that values may differ from those of `/api/v1/query_range`.
+   *
+   * @generated from field: bool has_peaks = 5;
+   */
+  hasPeaks: boolean;
+};
+
+/**
+ * Describes the message mon.v1.Sampling.
+ * Use `create(SamplingSchema)` to create a new message.
+ */
+export const SamplingSchema: GenMessage<Sampling> = /*@__PURE__*/
+  messageDesc(file_mon_v1_promql, 2);
+
+/**
+ * Figures of a series that its peaks alone would distort. Values that are not finite are ignored.
+ *
+ * @generated from message mon.v1.SeriesStatistics
+ */
+export type SeriesStatistics = Message<"mon.v1.SeriesStatistics"> & {
+  /**
+   * The last value.
+   *
+   * @generated from field: double last = 1;
+   */
+  last: number;
+
+  /**
+   * The lowest value.
+   *
+   * @generated from field: double min = 2;
+   */
+  min: number;
+
+  /**
+   * The mean.
+   *
+   * @generated from field: double mean = 3;
+   */
+  mean: number;
+
+  /**
+   * The highest value.
+   *
+   * @generated from field: double max = 4;
+   */
+  max: number;
+};
+
+/**
+ * Describes the message mon.v1.SeriesStatistics.
+ * Use `create(SeriesStatisticsSchema)` to create a new message.
+ */
+export const SeriesStatisticsSchema: GenMessage<SeriesStatistics> = /*@__PURE__*/
+  messageDesc(file_mon_v1_promql, 3);
 
 /**
  * A series of the result, as columns of equal length.
@@ -127,6 +234,13 @@ export type EvaluatedSeries = Message<"mon.v1.EvaluatedSeries"> & {
    * @generated from field: repeated double values = 3;
    */
   values: number[];
+
+  /**
+   * Set if the values are peaks.
+   *
+   * @generated from field: mon.v1.SeriesStatistics statistics = 4;
+   */
+  statistics?: SeriesStatistics | undefined;
 };
 
 /**
@@ -134,7 +248,7 @@ export type EvaluatedSeries = Message<"mon.v1.EvaluatedSeries"> & {
  * Use `create(EvaluatedSeriesSchema)` to create a new message.
  */
 export const EvaluatedSeriesSchema: GenMessage<EvaluatedSeries> = /*@__PURE__*/
-  messageDesc(file_mon_v1_promql, 2);
+  messageDesc(file_mon_v1_promql, 4);
 
 /**
  * Evaluates PromQL, with the results and limits of `/api/v1/query` and `/api/v1/query_range`.

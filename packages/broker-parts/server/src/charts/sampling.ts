@@ -1,0 +1,98 @@
+import type { QueryRange, SelectRequest, SeriesSamples } from "@mon/promql";
+import { selectionsOf } from "@mon/promql/internal";
+import { valueCountOf } from "@mon/promql/internal-parts";
+import type { TaskContext } from "../queries/task.ts";
+
+/** How the series of a query are sampled. */
+export interface Sampling {
+  /** The selectors that have samples, as they are written in the query. */
+  readonly selectors: string[];
+  /** The number of series, where a native histogram counts once for each bucket. Infinite if there were too many to examine. */
+  width: number;
+  hasHistograms: boolean;
+  /** The shortest regular sample interval; infinite if it is unknown. */
+  intervalMsMin: number;
+  /** The longest regular sample interval; 0 if it is unknown. */
+  intervalMsMax: number;
+  lastSampleMs: number;
+}
+
+/** How far before the range samples are read. The second distance is used only if the first one shows no interval. */
+const reachMs = { near: 1_800_000, far: 86_400_000 } as const;
+/** The store may reduce a series to the ends and the sample counts of this many cells. */
+const cellCount = 32;
+const readMax = { series: 5_000, values: 3_000_000 } as const;
+/** An interval is regular if it occurs this often in a row. Outages and retries are thereby ignored. */
+const repeats = 3;
+
+/** Measures the sample intervals of the series that a query selects. @throws {PromqlError} PROMQL_INVALID */
+export async function samplingOf(query: string, range: QueryRange, context: TaskContext): Promise<Sampling> {
+  const selections = selectionsOf(query, range);
+  const near = await measure(selections, reachMs.near, context);
+  return near.intervalMsMax > 0 ? near : await measure(selections, reachMs.far, context);
+}
+
+async function measure(
+  selections: ReadonlyMap<string, SelectRequest>,
+  earlierMs: number,
+  { source, options: { signal, memory, breathe } }: TaskContext,
+): Promise<Sampling> {
+  const sampling: Sampling = {
+    selectors: [],
+    width: 0,
+    hasHistograms: false,
+    intervalMsMin: Number.POSITIVE_INFINITY,
+    intervalMsMax: 0,
+    lastSampleMs: 0,
+  };
+  const read = { series: 0, values: 0 };
+  for (const [selector, { matchers, afterMs: startMs, untilMs }] of selections) {
+    const afterMs = startMs - earlierMs;
+    const stepMs = Math.ceil((untilMs - afterMs) / cellCount);
+    const reduction = { keep: "ends", endMs: untilMs, stepMs, rangeMs: stepMs } as const;
+    const request = { matchers, afterMs, untilMs, lastOnly: false, reduction, signal, memory };
+    const seriesBefore = read.series;
+    for await (const batch of source.lend?.(request) ?? source.select(request)) {
+      for (const series of batch) {
+        addSeries(sampling, series, startMs);
+        read.series++;
+        read.values += valueCountOf(series);
+      }
+      await breathe();
+      signal.throwIfAborted();
+      if (read.series <= readMax.series && read.values <= readMax.values) continue;
+      sampling.width = Number.POSITIVE_INFINITY;
+      break;
+    }
+    if (read.series > seriesBefore) sampling.selectors.push(selector);
+  }
+  return sampling;
+}
+
+function addSeries(sampling: Sampling, series: SeriesSamples, startMs: number): void {
+  const { histograms, skipped } = series;
+  const timesMs = histograms?.flatMap((run) => [...run.timestampsMs]) ?? series.timestampsMs;
+  if (timesMs.length === 0) return;
+  sampling.width += Math.ceil(valueCountOf(series) / timesMs.length);
+  sampling.hasHistograms ||= histograms !== undefined;
+  sampling.lastSampleMs = Math.max(sampling.lastSampleMs, timesMs.at(-1)!);
+  // A series with fewer intervals than `repeats` is judged by all that it has.
+  const count = Math.min(repeats, timesMs.length - 1);
+  for (let end = Math.max(1, count); end < timesMs.length; end++) {
+    if (timesMs[end]! < startMs && end < timesMs.length - 1) continue;
+    let [shortest, longest] = [Number.POSITIVE_INFINITY, 0];
+    for (let i = end; i > end - count; i--) {
+      const gapMs = (timesMs[i]! - timesMs[i - 1]!) / (1 + (skipped?.[i] ?? 0));
+      shortest = Math.min(shortest, gapMs);
+      longest = Math.max(longest, gapMs);
+    }
+    if (shortest > reachMs.far / repeats) continue;
+    sampling.intervalMsMax = Math.max(sampling.intervalMsMax, wholeSeconds(shortest));
+    sampling.intervalMsMin = Math.min(sampling.intervalMsMin, wholeSeconds(longest));
+  }
+}
+
+/** Removes the jitter from an interval. */
+function wholeSeconds(ms: number): number {
+  return 1_000 * Math.max(1, Math.round(ms / 1_000));
+}

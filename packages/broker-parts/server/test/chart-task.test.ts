@@ -1,0 +1,111 @@
+import { Labels, type SeriesSamples, type SeriesSource } from "@mon/promql";
+import { expandIntervals, maskIntervals } from "@mon/promql/internal-intervals";
+import { expect, it } from "vitest";
+import { evaluateChart } from "../src/charts/chart-task.ts";
+
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+const endMs = Date.UTC(2026, 0, 31, 14, 33, 30);
+const eventMs = Date.UTC(2026, 0, 31, 3, 9);
+
+/** Half a day of a series. @param valueAt - undefined leaves a sample out */
+function seriesOf(
+  valueAt: (timeMs: number) => number | undefined,
+  intervalMs = 15_000,
+  instance = "a",
+): SeriesSamples {
+  const all = Array.from({ length: (12 * hourMs) / intervalMs }, (_, i) => endMs - i * intervalMs).reverse();
+  const timestampsMs = Float64Array.from(all.filter((timeMs) => valueAt(timeMs) !== undefined));
+  const labels = Labels.from(Object.entries({ __name__: "x", instance }));
+  return { labels, timestampsMs, values: timestampsMs.map((timeMs) => valueAt(timeMs)!) };
+}
+
+/** Evaluates 240 steps. By default they span a month. */
+async function chartOf(template: string, all: SeriesSamples[], stepMs = 3 * hourMs, samplesMax = 50_000_000) {
+  const source: SeriesSource = {
+    async *select({ afterMs, untilMs }) {
+      yield all.flatMap(({ labels, timestampsMs, values }) => {
+        const isRead = (_: number, i: number) => timestampsMs[i]! > afterMs && timestampsMs[i]! <= untilMs;
+        const read = { labels, timestampsMs: timestampsMs.filter(isRead), values: values.filter(isRead) };
+        return read.values.length > 0 ? read : [];
+      });
+    },
+  };
+  const rangeMs = 240 * stepMs;
+  const at = { startMs: Math.ceil((endMs - rangeMs) / stepMs) * stepMs, endMs, stepMs };
+  const memory = { hold() {}, release() {} };
+  const options = { signal: new AbortController().signal, breathe: async () => {}, memory, samplesMax };
+  const { value, series = [] } = await evaluateChart(
+    { template, query: maskIntervals(template), at, rangeMs, keepsPeaks: true },
+    { source, options, cached: [], workers: [] },
+  );
+  return { ...value, series, values: series.flatMap(({ values }) => [...values]) };
+}
+
+const once = (value: number, atMs = eventMs) => seriesOf((timeMs) => (timeMs === atMs ? value : 1));
+const burst = seriesOf((timeMs) => (timeMs < eventMs ? 10_000 : 11_500));
+
+it.each([
+  ["x", once(9), 9],
+  ["x", once(0), 0],
+  ["x", once(9, endMs - 15_000), 9],
+  ["x offset 1h", once(9), 9],
+  ["last_over_time(x[1d])", once(9), 9],
+  ["max by (instance) (x)", once(9), 9],
+  ["min(x)", once(0), 0],
+  ["max_over_time(x[30s])", once(9), 9],
+  ["irate(x[5m])", burst, 100],
+  ["increase(x[1m])", burst, 2_000],
+])("a month of %s shows a single sample (%#)", async (query, stored, expected) => {
+  const { series, values, warnings } = await chartOf(query, [stored]);
+  expect(warnings).toEqual([]);
+  expect(series).toHaveLength(1);
+  expect(values).toContain(expected);
+});
+
+it.each(["sum(rate(x[$__rate_interval]))", "rate(x[30s])"])("%s leaves no increase out", async (query) => {
+  expect(Math.max(...(await chartOf(query, [burst])).values)).toBeGreaterThan(5);
+});
+
+it("a peak in the last step distorts neither the last value nor the mean", async () => {
+  const { statistics } = await chartOf("x", [once(9, endMs - 15_000)]);
+  expect(statistics).toEqual([{ last: 1, min: 1, max: 9, mean: expect.closeTo(1, 1) }]);
+});
+
+it("a trend keeps the values at the ends of its steps", async () => {
+  const [line] = (await chartOf("x", [seriesOf((timeMs) => timeMs)], minuteMs)).series;
+  expect(line!.values.slice(1)).toEqual(line!.timestampsMs.slice(1));
+});
+
+it("a sum does not add a series to its successor", async () => {
+  const before = seriesOf((timeMs) => (timeMs < eventMs ? 1 : undefined));
+  const after = seriesOf((timeMs) => (timeMs > eventMs + 5 * minuteMs ? 1 : undefined), 15_000, "b");
+  expect(new Set((await chartOf("sum(x)", [before, after], 45 * hourMs)).values)).toEqual(new Set([1]));
+});
+
+it.each([4, 10, 60])("20 minutes have no gaps if samples are %i minutes apart", async (minutes) => {
+  const stored = seriesOf((timeMs) => timeMs / 1_000, minutes * minuteMs);
+  for (const query of ["x", "rate(x[$__rate_interval])"])
+    expect((await chartOf(query, [stored], 5_000)).values).toHaveLength(241);
+});
+
+it("an outage is a gap, and not the sample interval", async () => {
+  const stored = seriesOf((timeMs) => (Math.abs(timeMs - endMs + 2 * hourMs) < hourMs ? undefined : 1));
+  const { sampling, values } = await chartOf("x", [stored], minuteMs);
+  expect(sampling).toMatchObject({ intervalMs: 15_000, lastSampleMs: endMs, selectors: ["x"] });
+  expect(values.length).toBeLessThan(130);
+});
+
+it("warns if the limits allow only the plain query", async () => {
+  const { warnings, values } = await chartOf("x", [once(9)], 3 * hourMs, 5_000);
+  expect(warnings).toEqual([expect.stringContaining("peaks between steps may be missing")]);
+  expect(values).toContain(1);
+});
+
+it("expands variables as Grafana does, except in strings", () => {
+  const query = `x{a="$__range"}[$__rate_interval] \${__interval} $__range_s $__interval_ms $__other`;
+  expect(expandIntervals(query, { stepMs: minuteMs, rangeMs: hourMs, sampleIntervalMs: 15_000 })).toBe(
+    'x{a="$__range"}[75s] 1m 3600 60000 $__other',
+  );
+  expect(maskIntervals(query)).toHaveLength(query.length);
+});
