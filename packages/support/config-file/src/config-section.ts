@@ -197,7 +197,9 @@ export class ConfigSection {
 
   #refer(name: string, written: string): string {
     const isAbsolute = /^([a-z]:)?[\\/]/i.test(written);
-    const file = isAbsolute ? written : `${this.#context.directory}/${written.replace(/^\.\//, "")}`;
+    const { directory } = this.#context;
+    const prefix = isAbsolute || directory === "." ? "" : directory.replace(/\/?$/, "/");
+    const file = prefix + written.replace(/^\.\/+/, "");
     this.#context.references.push({ field: this.#pathOf(name), file });
     return file;
   }

@@ -17,6 +17,7 @@ it("resolves and collects file names", () => {
   const file = ConfigSection.parse("{ tls: { ca: ./ca.pem }, rules: [/r/*.yml] }", { directory: "/etc" });
   expect(file.section("tls").file("ca")).toBe("/etc/ca.pem");
   expect(file.files("rules")).toEqual(["/r/*.yml"]);
+  expect(ConfigSection.parse("a: ./b").file("a")).toBe("b");
   expect(file.file("missing")).toBeUndefined();
   expect(file.references.map(({ field }) => field)).toEqual(["tls.ca", "rules[0]"]);
 });

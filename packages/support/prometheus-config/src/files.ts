@@ -1,5 +1,5 @@
 import { existsSync, globSync, readFileSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname, normalize } from "node:path";
 import { ConfigSection, type FileReference, type Finding } from "@mon/config-file/internal";
 import { textOf } from "@mon/config-file/text";
 
@@ -11,7 +11,8 @@ export function parseConfigFile(file: string): ConfigSection {
   } catch (cause) {
     throw new RangeError((cause as Error).message, { cause });
   }
-  return ConfigSection.parse(text, { directory: dirname(resolve(file)) });
+  // As in Prometheus, a relative path stays relative, because rules can match it in `__meta_filepath`.
+  return ConfigSection.parse(text, { directory: dirname(normalize(file)) });
 }
 
 /** Returns the existing files that match a name or a glob pattern, sorted. */
