@@ -12,6 +12,7 @@ import { runScript, type ScriptSample } from "../../../tools/harness/promqltest/
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 
 const folder = process.env.PROMQLTEST_DIR;
+const suffix = process.env.MON_TEST === "full" ? ".test" : "histograms.test";
 const maker = new ChunkMaker();
 const yearMs = 365 * 86_400_000;
 
@@ -34,7 +35,7 @@ describe.runIf(folder !== undefined)(
   "Prometheus's scripts on the embedded store",
   { timeout: 120_000 },
   () => {
-    const scripts = folder === undefined ? [] : readdirSync(folder).filter((name) => name.endsWith(".test"));
+    const scripts = folder === undefined ? [] : readdirSync(folder).filter((name) => name.endsWith(suffix));
 
     it.each(scripts)("%s passes, except for experimental features", async (script) => {
       await using stack = new AsyncDisposableStack();
