@@ -1,5 +1,8 @@
 import fs from "node:fs";
 import path from "node:path";
+import { LevelStore } from "@mon/level-store";
+import { newestChunkVersion } from "@mon/store";
+import { TempDirectory } from "../../harness/temp-directory.ts";
 import { sendAll } from "../queries/fleet/load.ts";
 import { diskBytesOf, type LoadCost, loadCost, urlOf } from "../queries/fleet/run.ts";
 import { type QueryServer, startMon, startPrometheus } from "../queries/servers.ts";
@@ -31,12 +34,28 @@ export function start(parent: string, name: ServerName): Promise<QueryServer> {
 export async function load(parent: string, name: ServerName, endMs: number): Promise<Load> {
   const folder = path.join(parent, name);
   fs.rmSync(folder, { recursive: true, force: true });
-  await using server = await start(parent, name);
+  await using running = new AsyncDisposableStack();
+  const server = running.use(await start(parent, name));
   await sendAll(urlOf(server), requestsOf(endMs));
   const cost = await loadCost(server, folder, idleCores);
   if (name === "prometheus") return { ...cost, compactedBytes: await snapshotBytes(server, folder) };
-  // An idle broker has moved all samples of past hours to segments, and keeps the journal's files only to reuse them.
-  return { ...cost, compactedBytes: cost.diskBytes - diskBytesOf(path.join(folder, "store/journal")) };
+  await running.disposeAsync();
+  return { ...cost, compactedBytes: await flushedBytes(path.join(folder, "store")) };
+}
+
+/** Flushes the journal of a copy of mon's store, and returns the size of all its other files. */
+async function flushedBytes(original: string): Promise<number> {
+  await using temp = await TempDirectory.create();
+  const directory = path.join(temp.path, "store");
+  fs.cpSync(original, directory, { recursive: true });
+  let nowMs = Date.now();
+  await using store = new LevelStore({ directory, now: () => nowMs, chunkVersion: () => newestChunkVersion });
+  await store.open();
+  // The journal is flushed when it is half an hour old.
+  nowMs += 3_600_000;
+  await store.pack(nowMs);
+  await store.close();
+  return diskBytesOf(directory) - diskBytesOf(path.join(directory, "journal"));
 }
 
 /** A snapshot has Prometheus's blocks, and one more for the samples that are only in its memory and its log. */

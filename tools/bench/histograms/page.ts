@@ -40,7 +40,8 @@ export function renderHistograms(
   );
   return `${instances} instances of ${services} services have ${handlers} native histograms each, with ${buckets} populated buckets and a sample every ${intervalMs / 1_000} s for ${spanMs / 3_600_000} hours.
 Both servers receive them by remote write, five minutes of one instance at a time, and are then restarted. Each query sums rates over five
-minutes. Its time is the median of ${runs} runs after one that warms up, without a cache of results.
+minutes. Its time is the median of ${runs} runs after one that warms up, without a cache of results. CPU times include the
+background work of a server while the other one answers.
 
 ${table}
 
