@@ -125,7 +125,7 @@ interface AlertGroupProps {
 
 function AlertGroup({ label, value, rows, onSilence }: AlertGroupProps): VNode {
   const t = useMessages(messages);
-  const { mayAdminister } = usePermissions();
+  const { mayOperate } = usePermissions();
   const isRule = label === "alertname";
   const title = value === "" ? t.list.withoutLabel(label) : isRule ? value : `${label}=${value}`;
   const count = (state: string): number => rows.filter((row) => row.state === state).length;
@@ -138,7 +138,7 @@ function AlertGroup({ label, value, rows, onSilence }: AlertGroupProps): VNode {
       {counts.join(" · ")}
     </span>
   );
-  const silenceAll = mayAdminister && value !== "" && count("firing") + count("pending") > 1 && (
+  const silenceAll = mayOperate && value !== "" && count("firing") + count("pending") > 1 && (
     <Button isSmall variant="quiet" icon="silenced" onClick={() => onSilence({ [label]: value })}>
       {t.silence.all}
     </Button>

@@ -75,7 +75,7 @@ function AlertDetails({ found, alert, onChange }: DetailsProps & { onChange: () 
   const t = useMessages(messages);
   const format = useFormat();
   const nowMs = useNow(5_000);
-  const { mayAdminister } = usePermissions();
+  const { mayOperate } = usePermissions();
   const [onSilence, dialog] = useSilenceDialog(onChange);
   const { labels, annotations, fingerprint } = alert;
   const state = stateOf(alert);
@@ -116,7 +116,7 @@ function AlertDetails({ found, alert, onChange }: DetailsProps & { onChange: () 
                 {t.explore}
               </ButtonLink>
             )}
-            {mayAdminister && silences.length === 0 && (
+            {mayOperate && silences.length === 0 && (
               <Button
                 variant={state === "resolved" ? "default" : "primary"}
                 icon="silenced"

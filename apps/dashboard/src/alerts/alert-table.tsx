@@ -25,7 +25,7 @@ export function AlertTable({ label, rows, common, onSilence }: AlertTableProps):
   const t = useMessages(messages);
   const format = useFormat();
   const nowMs = useNow(5_000);
-  const { mayAdminister } = usePermissions();
+  const { mayOperate } = usePermissions();
   const [shown, more] = useShowMore(rows, 10);
   const duration = ({
     state,
@@ -94,10 +94,10 @@ export function AlertTable({ label, rows, common, onSilence }: AlertTableProps):
       shownFrom: "desktop",
       cell: duration,
     },
-    mayAdminister && { id: "actions", title: t.actions, isTitleHidden: true, isNumeric: true, cell: silence },
+    mayOperate && { id: "actions", title: t.actions, isTitleHidden: true, isNumeric: true, cell: silence },
   ];
   return (
-    <div class={mayAdminister ? "alert-table has-actions" : "alert-table"}>
+    <div class={mayOperate ? "alert-table has-actions" : "alert-table"}>
       <Table
         label={label}
         rows={shown}

@@ -12,6 +12,7 @@ import { SelectField, TextField } from "../ui/fields.tsx";
 import { Segmented } from "../ui/tabs.tsx";
 import { useToast } from "../ui/toast.tsx";
 import type { AlertLabels } from "./alert-row.ts";
+import { AuthorField } from "./author-field.tsx";
 import { messages } from "./messages.ts";
 import { durationFromText } from "./period.ts";
 import { type Matcher, SilencePreview, useSilencePreview } from "./silence-preview.tsx";
@@ -62,7 +63,7 @@ function SilenceDialog({ labels, onCreated, onClose }: SilenceDialogProps): VNod
     const silence = {
       matchers,
       comment: comment.trim(),
-      createdBy: author.trim() || "console",
+      createdBy: author.trim(),
       endsAtMs: BigInt(endsAtMs),
     };
     const { problems } = await client.createSilence({ silence });
@@ -90,7 +91,7 @@ function SilenceDialog({ labels, onCreated, onClose }: SilenceDialogProps): VNod
           value={comment}
           onValue={setComment}
         />
-        <TextField label={t.author} maxLength={100} value={author} onValue={setAuthor} />
+        <AuthorField value={author} onValue={setAuthor} />
       </div>
       <div class="alert-duration">
         <TextField

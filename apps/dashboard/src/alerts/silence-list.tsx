@@ -25,7 +25,7 @@ export const CLOCK_SLACK_MS = 1_000;
 /** The silences of the brokers and their Alertmanagers, at `#/alerts/silences`. */
 export function SilenceList(): VNode {
   const t = useMessages(messages);
-  const { mayAdminister } = usePermissions();
+  const { mayOperate } = usePermissions();
   const nowMs = usePageTools().clock.now() + CLOCK_SLACK_MS;
   const query = useRpc(AlertService.method.listSilences, {});
   const [onSilence, dialog] = useSilenceDialog(query.reload);
@@ -74,7 +74,7 @@ export function SilenceList(): VNode {
     <>
       <div class="ui-row alert-filters">
         <p class="muted">{t.silence.explanation}</p>
-        {mayAdminister && (
+        {mayOperate && (
           <Button icon="add" onClick={() => onSilence({})}>
             {t.silence.create}
           </Button>
@@ -124,7 +124,7 @@ interface EndSilenceProps {
 export function EndSilenceButton(props: EndSilenceProps): VNode | null {
   const t = useMessages(messages).silence;
   const [isOpen, setOpen] = useState(false);
-  if (!usePermissions().mayAdminister) return null;
+  if (!usePermissions().mayOperate) return null;
   return (
     <>
       <Button isSmall onClick={() => setOpen(true)}>

@@ -28,7 +28,7 @@ import { messages, reasonText } from "./messages.ts";
 export function HostPage({ hostId }: { hostId: string }): VNode {
   const t = useMessages(messages);
   const { startMs, endMs } = useTimeRange().interval();
-  const { mayAdminister } = usePermissions();
+  const { mayOperate } = usePermissions();
   const query = useRpc(HostService.method.getHost, { key: hostId }, { intervalMs: 5_000 });
   const isUnknown = query.error?.code === Code.NotFound;
   const known = isUnknown ? undefined : query.data;
@@ -59,9 +59,7 @@ export function HostPage({ hostId }: { hostId: string }): VNode {
             >
               {t.whatChanged}
             </ButtonLink>
-            {host !== undefined && mayAdminister && (
-              <MaintenanceButton host={host} onChanged={query.reload} />
-            )}
+            {host !== undefined && mayOperate && <MaintenanceButton host={host} onChanged={query.reload} />}
           </>
         }
       />

@@ -41,7 +41,7 @@ export function SettingsView(): VNode {
   const page = PAGES.find(({ path }) => path === (segments[1] ?? "storage"));
   if (page === undefined) return <NotFound />;
 
-  const { name = "", role = AccessRole.UNSPECIFIED } = caller.data ?? {};
+  const { displayName = "", role = AccessRole.UNSPECIFIED } = caller.data ?? {};
   const tabs = PAGES.filter(({ isForAdmins }) => mayAdminister || !isForAdmins).map(({ path, title }) => ({
     to: `/settings/${path}`,
     label: pages[title],
@@ -54,7 +54,7 @@ export function SettingsView(): VNode {
     <>
       <PageHeader
         title={views.settings}
-        description={role !== AccessRole.UNSPECIFIED && t.signedIn(name, t.roles[role] ?? `${role}`)}
+        description={role !== AccessRole.UNSPECIFIED && t.signedIn(displayName, t.roles[role] ?? `${role}`)}
         actions={
           mayAdminister && (
             <Button icon="add" onClick={() => setCreating(true)}>

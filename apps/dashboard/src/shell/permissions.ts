@@ -5,11 +5,13 @@ export interface Permissions {
   readonly mayRead: boolean;
   /** Whether the user may send reports. */
   readonly mayWrite: boolean;
-  /** Whether the user may change anything else, such as silences, boards, tokens or the configuration. */
+  /** Whether the user may silence and acknowledge alerts, set maintenance, and edit boards and rules. */
+  readonly mayOperate: boolean;
+  /** Whether the user may change anything else, such as tokens or the configuration. */
   readonly mayAdminister: boolean;
 }
 
-const UNKNOWN: Permissions = { mayRead: true, mayWrite: false, mayAdminister: false };
+const UNKNOWN: Permissions = { mayRead: true, mayWrite: false, mayOperate: false, mayAdminister: false };
 
 /** Returns what the user may do. Until the broker has said so, the user counts as a reader. */
 export function usePermissions(): Permissions {

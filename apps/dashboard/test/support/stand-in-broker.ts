@@ -19,7 +19,7 @@ export class StandInBroker {
   constructor(pageDir: string, routes: (router: ConnectRouter) => void, promqlAnswer?: object) {
     const calls = connectNodeAdapter({
       routes: (router) => {
-        const caller = { isOpen: true, mayRead: true, mayWrite: true, mayAdminister: true };
+        const caller = { isOpen: true, mayRead: true, mayWrite: true, mayOperate: true, mayAdminister: true };
         routes(router.service(AccessService, { getCaller: () => caller }));
       },
     });

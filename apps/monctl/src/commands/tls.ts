@@ -4,7 +4,14 @@ import { join, resolve } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { formatHostAndPort, parseHostAndPort } from "@mon/base/address";
 import { Authority, createKeyPair, provePossession } from "@mon/certificates";
-import { certifiedNameOf, createToken, type Role, tokenIdBytes, tokenSecretBytes, uriOf } from "@mon/cluster";
+import {
+  certifiedNameOf,
+  createToken,
+  type GrantedRole,
+  tokenIdBytes,
+  tokenSecretBytes,
+  uriOf,
+} from "@mon/cluster";
 import { Argument, type Command } from "commander";
 import { fileAt } from "../backup-location.ts";
 import { connectBroker } from "../broker.ts";
@@ -30,12 +37,13 @@ const agentPort = 7_400;
 
 const forceHelp = "replace existing certificates, keys and tokens; a configuration file is kept";
 
-const roles: Readonly<Record<string, Role>> = {
-  broker: "peer",
-  agent: "agent",
-  reader: "reader",
-  admin: "admin",
-  metrics: "metrics",
+const roles: Readonly<Record<string, GrantedRole>> = {
+  broker: { role: "peer" },
+  agent: { role: "agent" },
+  reader: { role: "reader" },
+  operator: { role: "reader", isOperator: true },
+  admin: { role: "admin" },
+  metrics: { role: "metrics" },
 };
 
 /** Adds `tls init`, `tls issue`, `tls join` and `tls restore`. */
@@ -106,7 +114,7 @@ function addIssue(tls: Command, choose: Choose): void {
     .summary("sign a certificate")
     .description(
       "Makes a key and signs a certificate for it: of a broker (its id), an agent (the hosts that it may report for, with * for " +
-        "any characters), a reader, an admin or a scraper of metrics (any name). A broker reads new files by itself.",
+        "any characters), a reader, an operator, an admin or a scraper of metrics (any name). A broker reads new files by itself.",
     )
     .addArgument(new Argument("<role>", "the role of its holder").choices(Object.keys(roles)))
     .argument("<name>", "the name of its holder")
@@ -145,7 +153,7 @@ async function issue(role: string, name: string, options: IssueOptions, nowMs: n
   ]);
   const authority = checked(() => Authority.from(certificate, key));
   const validityMs = parseDuration(options.ttl, "--ttl");
-  const files = certified(authority, role, { role: roles[role]!, name, hosts, nowMs, validityMs });
+  const files = certified(authority, role, { ...roles[role]!, name, hosts, nowMs, validityMs });
   const result = await writeFiles(options.out, files, options.force ?? false);
   return filesView(options.out, result, []);
 }
@@ -320,11 +328,11 @@ function brokerOf({ nodeId = hostname(), host = [hostname()], out = nodeId }: Br
 function certified(
   authority: Authority,
   file: string,
-  who: { role: Role; name: string; hosts: readonly string[]; nowMs: number; validityMs?: number },
+  who: GrantedRole & { name: string; hosts: readonly string[]; nowMs: number; validityMs?: number },
 ): NewFile[] {
-  const { role, name, hosts, nowMs, validityMs = certificateMs } = who;
+  const { name, hosts, nowMs, validityMs = certificateMs } = who;
   const { privateKey, publicKey } = createKeyPair();
-  const uri = uriOf({ role, name });
+  const uri = uriOf(who);
   if (certifiedNameOf(`URI:${uri}`) === undefined) {
     const expected = "letters, digits, dots, dashes, underscores and at most four stars";
     throw new MonctlError("MONCTL_USAGE", `expected a name of ${expected}, got "${name}"`);

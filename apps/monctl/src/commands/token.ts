@@ -13,6 +13,7 @@ import type { View } from "../view.ts";
 const roles: Readonly<Record<string, AccessRole>> = {
   agent: AccessRole.AGENT,
   reader: AccessRole.READER,
+  operator: AccessRole.OPERATOR,
   admin: AccessRole.ADMIN,
   metrics: AccessRole.METRICS,
 };
@@ -45,12 +46,13 @@ function addCreate(token: Command, choose: Choose): void {
     .addArgument(new Argument("<role>", "the role that it grants").choices(Object.keys(roles)))
     .option("--hosts <pattern>", "the hosts that an agent may report for, with * for any characters", "*")
     .option("--ttl <duration>", "how long it is valid (default: forever)")
-    .option("--note <text>", "what it is for", "")
+    .option("--note <text>", "who or what uses it; silences and other actions carry this name", "")
     .option("--yes", "do not ask before the first token")
     .addHelpText(
       "after",
       examples(
         "monctl token create admin > admin.token",
+        "monctl token create operator --note 'Ann Lee'",
         "monctl token create agent --hosts 'web-*' --ttl 90d --note 'rack 7'",
       ),
     )

@@ -38,6 +38,10 @@ function audit({ values }: HandlerContext, asked: Readonly<Record<string, unknow
   values.get(connectionKey).caller?.describe(asked);
 }
 
+function authorOf({ values }: HandlerContext): string {
+  return values.get(connectionKey).caller?.displayName ?? "";
+}
+
 function conditionText({ label, type, value }: SilenceMatcher): string {
   return `${label}${type}${value}`;
 }
@@ -83,7 +87,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
     async acknowledgeAlerts(request, context) {
       const { fingerprint, matchers, comment } = request;
       audit(context, { fingerprint, matchers: matchers.map(conditionText), comment });
-      const createdBy = request.createdBy || (context.values.get(connectionKey).caller?.name ?? "");
+      const createdBy = request.createdBy || authorOf(context);
       return await (await loadedLater()).acknowledgeAlerts(await withRelabel(), { ...request, createdBy });
     },
 
@@ -127,7 +131,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       audit(context, { id, matchers: matchers.map(conditionText), endsAtMs: Number(endsAtMs), comment });
       const created = await silences.create({
         id,
-        createdBy,
+        createdBy: createdBy || authorOf(context),
         comment,
         matchers: matchersFrom(matchers),
         startsAtMs: Number(startsAtMs) || now(),
@@ -142,7 +146,8 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       return { silence: ended.value ? silenceMessage(ended.value) : { id }, problems: ended.problems };
     },
 
-    async applyRules({ name, text }) {
+    async applyRules({ name, text }, context) {
+      audit(context, { name });
       const { parseRuleFile } = await loadedLater();
       const { problems: found } = parseRuleFile(text);
       if (found.length > 0) {
@@ -153,7 +158,8 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       return {};
     },
 
-    async removeRules({ name }) {
+    async removeRules({ name }, context) {
+      audit(context, { name });
       await refusing(Code.NotFound, () => agreement.propose({ type: "removeRules", name }));
       return {};
     },

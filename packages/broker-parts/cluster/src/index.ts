@@ -20,7 +20,15 @@ export {
   type GuessLimiterOptions,
 } from "./access/guess-limiter.ts";
 export { assertHostPattern, fitsPattern } from "./access/host-pattern.ts";
-export { type Audience, audiences, mayCall, type Role } from "./access/role.ts";
+export {
+  type Audience,
+  audiences,
+  type GrantedRole,
+  mayCall,
+  type Role,
+  type RoleName,
+  roleNameOf,
+} from "./access/role.ts";
 export {
   type CreatedToken,
   createToken,
@@ -98,6 +106,7 @@ export {
   evictionsRecordedSince,
   longTermStorageSince,
   nativeHistogramsSince,
+  operatorsSince,
 } from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
 export { recoveredState, type Survivor } from "./state/recovery.ts";

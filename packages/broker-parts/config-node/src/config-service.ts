@@ -88,7 +88,7 @@ function optionsOf(options: ConfigChangeOptions | undefined, { values }: Handler
     const reason = `confirm_within_ms: expected at most ${confirmWithinMsMax} (a day), got ${confirmWithinMs}`;
     throw new ConnectError(reason, Code.InvalidArgument);
   }
-  const author = values.get(connectionKey).caller?.name ?? "anonymous";
+  const author = values.get(connectionKey).caller?.displayName ?? "anonymous";
   return { author, comment, baseVersion, confirmWithinMs: Number(confirmWithinMs), isDryRun: dryRun };
 }
 

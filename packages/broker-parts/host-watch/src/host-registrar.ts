@@ -1,3 +1,4 @@
+import { Code, ConnectError } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
 import { parseHostAndPort } from "@mon/base/address";
 import type { HostSighting, HostSource, Maintenance } from "@mon/hostmgr/hosts";
@@ -22,7 +23,8 @@ export interface HostRegistrarDeps {
 }
 
 /** The caller that registers hosts. */
-export type Registrant = Pick<Caller, "name" | "mayReportFor" | "assertHost">;
+export type Registrant = Pick<Caller, "name" | "mayReportFor" | "assertHost"> &
+  Partial<Pick<Caller, "displayName" | "roleName">>;
 
 /** A registered host. */
 export interface Registration {
@@ -91,6 +93,11 @@ export class HostRegistrar {
   async update(key: string, sent: unknown, by: Registrant | undefined): Promise<void> {
     const { hosts, clock } = this.#deps;
     const { labels, maintenance } = checked(hostChangeSchema, sent);
+    if (labels !== undefined && by?.roleName === "operator")
+      throw new ConnectError(
+        "the role operator may change a host's maintenance, but not its labels",
+        Code.PermissionDenied,
+      );
     const untilMs = maintenance?.untilMs;
     if (untilMs !== undefined && untilMs <= clock.now())
       throw new HostRequestError("invalid", {
@@ -98,7 +105,9 @@ export class HostRegistrar {
         expected: "a time in the future",
         value: untilMs,
       });
-    const begun = maintenance ? { untilMs, by: by?.name ?? "", reason: maintenance.reason ?? "" } : undefined;
+    const begun = maintenance
+      ? { untilMs, by: by?.displayName ?? by?.name ?? "", reason: maintenance.reason ?? "" }
+      : undefined;
     // Both parts are sent at once, so that the second is applied even if the first cannot be replicated.
     const areKnown = await Promise.all([
       labels === undefined || hosts.relabel(key, new Map(Object.entries(labels))),

@@ -7,6 +7,8 @@ import {
   hostRefusal,
   type Principal,
   type Role,
+  type RoleName,
+  roleNameOf,
 } from "@mon/cluster";
 import type { AuditEntry, AuditLog } from "./audit-log.ts";
 
@@ -69,6 +71,16 @@ export class Caller {
     return this.#entry.who;
   }
 
+  /** The name that the caller's actions carry: the note of its token, or else {@link name}. */
+  get displayName(): string {
+    return this.#principal?.note ?? this.name;
+  }
+
+  /** Like {@link role}, but it distinguishes operators from readers. */
+  get roleName(): RoleName | undefined {
+    return this.#principal && roleNameOf(this.#principal);
+  }
+
   /** Undefined for a caller without credentials. */
   get role(): Role | undefined {
     return this.#principal?.role;
@@ -103,7 +115,7 @@ export class Caller {
     this.#request = request;
   }
 
-  /** Audits the outcome of the call, if only admins may make it. */
+  /** Audits the outcome of the call, if only admins and operators may make it. */
   ended(outcome: string): void {
     const audience = audiences.get(this.#operation);
     const isForAdmins = audience !== undefined && audience !== "anyone" && audience.join() === "admin";
@@ -114,7 +126,7 @@ export class Caller {
     const who = this.#principal ?? this.#refusal?.who;
     return {
       who: who?.name ?? "anonymous",
-      role: who?.role,
+      role: who && roleNameOf(who),
       address: this.address,
       operation: this.#operation,
       ...(this.#request !== undefined && { request: this.#request }),

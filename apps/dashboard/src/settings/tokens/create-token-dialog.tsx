@@ -20,7 +20,13 @@ import { SelectField, TextField } from "../../ui/fields.tsx";
 import { Loading, Notice } from "../../ui/states.tsx";
 import { messages } from "./messages.ts";
 
-const ROLES = [AccessRole.AGENT, AccessRole.READER, AccessRole.ADMIN, AccessRole.METRICS] as const;
+const ROLES = [
+  AccessRole.AGENT,
+  AccessRole.READER,
+  AccessRole.OPERATOR,
+  AccessRole.ADMIN,
+  AccessRole.METRICS,
+] as const;
 const DAY_MS = 86_400_000;
 const LIFETIME_DAYS = [1, 7, 30, 90, 365];
 /** A host that has reported within this time counts as sending. */
@@ -97,7 +103,14 @@ export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: Cr
       onConfirm={create}
       onClose={onClose}
     >
-      <TextField label={t.note} placeholder={t.noteExample} maxLength={200} value={note} onValue={setNote} />
+      <TextField
+        label={t.note}
+        placeholder={t.noteExample}
+        hint={t.noteHelp}
+        maxLength={200}
+        value={note}
+        onValue={setNote}
+      />
       {!isFirst && !isForAgent && (
         <SelectField
           label={t.role}

@@ -19,6 +19,7 @@ const documentSchema = z.lazy(() =>
         id: z.string().regex(/^[0-9a-f]{16}$/),
         secretHash: z.string().regex(/^[0-9a-f]{64}$/),
         role: z.enum(["agent", "reader", "admin", "metrics"]),
+        isOperator: z.literal(true).optional(),
         hostPattern: z.string(),
         expiresAtMs: z.number().int().optional(),
         createdAtMs: z.number().int(),

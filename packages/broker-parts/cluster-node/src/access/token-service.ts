@@ -5,6 +5,7 @@ import {
   createToken,
   everyHost,
   type JoinToken,
+  roleNameOf,
   tokenIdBytes,
   tokenSecretBytes,
 } from "@mon/cluster";
@@ -42,13 +43,15 @@ export interface TokenServiceDeps {
 const roles: Readonly<Record<number, AccessToken["role"]>> = {
   [AccessRole.AGENT]: "agent",
   [AccessRole.READER]: "reader",
+  [AccessRole.OPERATOR]: "reader",
   [AccessRole.ADMIN]: "admin",
   [AccessRole.METRICS]: "metrics",
 };
 
-const roleMessages: Readonly<Record<AccessToken["role"], AccessRole>> = {
+const roleMessages: Readonly<Record<AccessToken["role"] | "operator", AccessRole>> = {
   agent: AccessRole.AGENT,
   reader: AccessRole.READER,
+  operator: AccessRole.OPERATOR,
   admin: AccessRole.ADMIN,
   metrics: AccessRole.METRICS,
 };
@@ -75,7 +78,7 @@ export function createTokenService({
       const role = roles[wanted];
       if (role === undefined) {
         throw new ConnectError(
-          `role: expected agent, reader, admin or metrics, got ${wanted}`,
+          `role: expected agent, reader, operator, admin or metrics, got ${wanted}`,
           Code.InvalidArgument,
         );
       }
@@ -95,7 +98,8 @@ export function createTokenService({
       const lifetimeMs = boundedTtl(ttlMs, tokenLifetimeMs || ttlMsMax) || tokenLifetimeMs;
       const ends = lifetimeMs === 0 ? {} : { expiresAtMs: atMs + lifetimeMs };
       const { text, id, secretHash } = createToken("mon", randomBytes(tokenIdBytes + tokenSecretBytes));
-      const grant = { role, hostPattern: hostPattern || everyHost, note, ...ends };
+      const flag = wanted === AccessRole.OPERATOR && ({ isOperator: true } as const);
+      const grant = { role, ...flag, hostPattern: hostPattern || everyHost, note, ...ends };
       values.get(connectionKey).caller?.describe({ id, ...grant });
       await answered(() => tokens.propose({ kind: "addToken", id, secretHash, ...grant, atMs }));
       return { token: text, info: tokenMessage(id, { secretHash, ...grant, createdAtMs: atMs }) };
@@ -147,10 +151,11 @@ function sorted<Token>(tokens: ReadonlyMap<string, Token>): [string, Token][] {
   return [...tokens].sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-function tokenMessage(id: string, { role, hostPattern, expiresAtMs = 0, createdAtMs, note }: AccessToken) {
+function tokenMessage(id: string, token: AccessToken) {
+  const { hostPattern, expiresAtMs = 0, createdAtMs, note } = token;
   return {
     id,
-    role: roleMessages[role],
+    role: roleMessages[roleNameOf(token)],
     hostPattern,
     expiresAtMs: BigInt(expiresAtMs),
     createdAtMs: BigInt(createdAtMs),

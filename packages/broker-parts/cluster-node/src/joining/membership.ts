@@ -10,6 +10,7 @@ import {
   type Member,
   type MemberFacts,
   nextFormationStep,
+  operatorsSince,
   originOf,
   readToken,
   type StoreScope,
@@ -217,7 +218,11 @@ export class Membership {
   /** Adds the tokens that this broker had before it formed the cluster, so that their callers keep working. */
   async #shareStandaloneTokens(): Promise<void> {
     const { config, propose } = this.#deps;
-    for (const [id, { createdAtMs, ...token }] of StandaloneTokens.open(config).state.tokens)
+    const { tokens } = StandaloneTokens.open(config).state;
+    // A new cluster begins with a command version that has no operators.
+    if ([...tokens.values()].some(({ isOperator }) => isOperator))
+      await propose({ kind: "raiseCommandVersion", version: operatorsSince, atMs: Date.now() });
+    for (const [id, { createdAtMs, ...token }] of tokens)
       if (!this.#state.tokens.has(id)) await propose({ kind: "addToken", id, ...token, atMs: createdAtMs });
   }
 

@@ -1,7 +1,7 @@
 import type { CertifiedName } from "./certified-name.ts";
 import type { GuessLimiter } from "./guess-limiter.ts";
 import { fitsPattern } from "./host-pattern.ts";
-import { mayCall, type Role } from "./role.ts";
+import { type GrantedRole, mayCall, type Role, roleNameOf } from "./role.ts";
 import { findToken, type SecretRecord, type TokenGrant } from "./token.ts";
 
 /** The credentials of a caller: a token, or the name from a verified certificate. A certificate has precedence. */
@@ -13,12 +13,14 @@ export interface Credentials {
 }
 
 /** A caller that was admitted. */
-export interface Principal {
+export interface Principal extends GrantedRole<Role | undefined> {
   /** Undefined for a caller without credentials. */
   readonly role: Role | undefined;
   /** For logs and the audit: `token:<id>`, `certificate:<name>`, `broker:<node>`, or `anonymous`. */
   readonly name: string;
   readonly tokenId?: string;
+  /** The note of its token, if that has one. */
+  readonly note?: string;
   /** The pattern of the hosts that the caller may report for. */
   readonly hostPattern: string;
   /** Whether the caller was admitted only because authentication is off. Such a caller is refused once it is turned on. */
@@ -32,7 +34,7 @@ export interface AccessRefusal {
   /** How long the caller should wait before it retries, in milliseconds. */
   readonly retryDelayMs?: number;
   /** The caller, where it is known. */
-  readonly who?: Pick<Principal, "name" | "role">;
+  readonly who?: Pick<Principal, "name" | "role" | "isOperator">;
 }
 
 /** The state that access decisions depend on. It is read again for each call, because it may change. */
@@ -87,21 +89,25 @@ export class Access {
   }
 
   #allow(operation: string, who: Principal): Principal | AccessRefusal {
-    if (mayCall(operation, who.role)) return who;
+    if (mayCall(operation, roleNameOf(who))) return who;
     const { tokens, isOpen } = this.#deps;
     if (who.role === undefined) {
       if (tokens() === undefined) return notKnown;
       return isOpen() ? { ...who, isUnchecked: true } : missingCredentials(`call ${operation}`);
     }
-    const reason = `the role ${who.role} may not call ${operation}`;
+    const reason = `the role ${roleNameOf(who)} may not call ${operation}`;
     return { code: "PERMISSION_DENIED", reason, who };
   }
 
   #identify({ address, token, certified }: Credentials, nowMs: number): Principal | AccessRefusal {
     const { tokens, isMember, isOpen } = this.#deps;
     if (certified !== undefined) {
-      const { role, name } = certified;
-      if (role !== "peer") return principal(role, `certificate:${name}`, role === "agent" ? name : everyHost);
+      const { role, name, isOperator } = certified;
+      if (role !== "peer")
+        return {
+          ...principal(role, `certificate:${name}`, role === "agent" ? name : everyHost),
+          ...(isOperator && { isOperator }),
+        };
       if (isMember(name)) return principal(role, `${peerPrefix}${name}`, everyHost);
       return { code: "PERMISSION_DENIED", reason: `${name} is not a member of the cluster` };
     }
@@ -116,8 +122,11 @@ export class Access {
     const { id, record } = found;
     const name = `token:${id}`;
     const refusal = refusalOf(record, nowMs);
-    if (refusal === undefined) return { ...principal(record.role, name, record.hostPattern), tokenId: id };
-    return { ...this.#throttled(refusal, address, nowMs), who: { name, role: record.role } };
+    const { role, isOperator, hostPattern, note } = record;
+    const who = { name, role, ...(isOperator && { isOperator }) };
+    if (refusal === undefined)
+      return { ...who, hostPattern, isUnchecked: false, tokenId: id, ...(note && { note }) };
+    return { ...this.#throttled(refusal, address, nowMs), who };
   }
 
   /** Records an invalid token, and adds a retry delay if the address has sent too many. */

@@ -1,9 +1,8 @@
 import { assertHostPattern } from "./host-pattern.ts";
-import type { Role } from "./role.ts";
+import { type GrantedRole, type Role, roleNameOf } from "./role.ts";
 
 /** The role and name of a certificate's bearer, by a URI among its subject alternative names. */
-export interface CertifiedName {
-  readonly role: Role;
+export interface CertifiedName extends GrantedRole {
   /** A broker's node id, the pattern of the hosts of an agent, or any name. */
   readonly name: string;
 }
@@ -12,13 +11,15 @@ export interface CertifiedName {
 const roles: Readonly<Record<string, Role>> = {
   agent: "agent",
   reader: "reader",
+  operator: "reader",
   admin: "admin",
   metrics: "metrics",
   broker: "peer",
 };
 
 /** The URI of a name: `spiffe://mon/admin/ann`, `spiffe://mon/agent/web-*`, `spiffe://mon/broker/mon-1`. */
-export function uriOf({ role, name }: CertifiedName): string {
+export function uriOf({ name, ...granted }: CertifiedName): string {
+  const role = roleNameOf(granted);
   return `spiffe://mon/${role === "peer" ? "broker" : role}/${name}`;
 }
 
@@ -40,5 +41,5 @@ export function certifiedNameOf(subjectAltName: string | undefined): CertifiedNa
     // The name has too many stars to be a host pattern.
     return undefined;
   }
-  return { role, name };
+  return { role, name, ...(kind === "operator" && { isOperator: true }) };
 }

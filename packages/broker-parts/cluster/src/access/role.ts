@@ -14,13 +14,34 @@ export type Role =
 /** The roles that may call an operation. */
 export type Audience = readonly Role[] | "anyone";
 
-const agents: Audience = ["agent", "admin"];
-const readers: Audience = ["reader", "admin"];
-const admins: Audience = ["admin"];
-const peers: Audience = ["peer"];
+/** A role as users name it. */
+export type RoleName = Role | "operator";
+
+/**
+ * The role of a token, a certificate or a caller. An operator is represented as a reader with a flag, so that an older broker that
+ * opens the same tokens grants less access instead of failing.
+ */
+export interface GrantedRole<Base = Role> {
+  readonly role: Base;
+  /** Whether a reader may also silence and acknowledge alerts, set maintenance, and edit boards and rules. */
+  readonly isOperator?: true | undefined;
+}
+
+/** Returns the name of a granted role. */
+export function roleNameOf<Base>({ role, isOperator }: GrantedRole<Base>): Base | "operator" {
+  return isOperator && role === "reader" ? "operator" : role;
+}
+
+type Allowed = readonly RoleName[] | "anyone";
+
+const agents: Allowed = ["agent", "admin"];
+const readers: Allowed = ["reader", "operator", "admin"];
+const operators: Allowed = ["operator", "admin"];
+const admins: Allowed = ["admin"];
+const peers: Allowed = ["peer"];
 
 /** Plain requests on the HTTP port, by method and path. The page itself has no secrets, and is not listed. */
-const routes: readonly (readonly [operation: string, Audience])[] = [
+const routes: readonly (readonly [operation: string, Allowed])[] = [
   ["GET /health", "anyone"],
   ["GET /healthz", "anyone"],
   ["GET /readyz", "anyone"],
@@ -35,7 +56,8 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
   // An agent may only register the hosts that its token names.
   ["POST /api/v1/hosts", agents],
   ["DELETE /api/v1/hosts/{key}", agents],
-  ["PATCH /api/v1/hosts/{key}", admins],
+  // An operator may change a host's maintenance, but not its labels.
+  ["PATCH /api/v1/hosts/{key}", operators],
   ["POST /api/v1/write", agents],
   ["POST /v1/metrics", agents],
   ["POST /api/v1/import", agents],
@@ -72,7 +94,7 @@ const routes: readonly (readonly [operation: string, Audience])[] = [
 ];
 
 /** The roles that may call each operation (`package.Service/Method` or `GET /path`). Unlisted operations are refused. */
-export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience>([
+const allowedRoles = new Map<string, Allowed>([
   ...routes,
   ["mon.v1.MonitorService/Report", agents],
   ["mon.v1.MonitorService/Push", agents],
@@ -142,7 +164,7 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.HostService/WatchHosts", readers],
   ["mon.v1.HostService/RegisterHost", agents],
   ["mon.v1.HostService/UnregisterHost", agents],
-  ["mon.v1.HostService/UpdateHost", admins],
+  ["mon.v1.HostService/UpdateHost", operators],
   ["mon.v1.HostService/ForceDown", admins],
   ["mon.v1.HostService/StartScan", admins],
   ["mon.v1.HostService/ListScans", readers],
@@ -157,19 +179,19 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["mon.v1.AlertService/ReplayRule", readers],
   ["mon.v1.AlertService/PreviewSilence", readers],
   ["mon.v1.AlertService/ListSilences", readers],
-  ["mon.v1.AlertService/CreateSilence", admins],
-  ["mon.v1.AlertService/EndSilence", admins],
+  ["mon.v1.AlertService/CreateSilence", operators],
+  ["mon.v1.AlertService/EndSilence", operators],
   ["mon.v1.AlertService/ExplainRoute", readers],
-  ["mon.v1.AlertService/AcknowledgeAlerts", admins],
-  ["mon.v1.AlertService/UnacknowledgeAlerts", admins],
-  ["mon.v1.AlertService/ApplyRules", admins],
-  ["mon.v1.AlertService/RemoveRules", admins],
+  ["mon.v1.AlertService/AcknowledgeAlerts", operators],
+  ["mon.v1.AlertService/UnacknowledgeAlerts", operators],
+  ["mon.v1.AlertService/ApplyRules", operators],
+  ["mon.v1.AlertService/RemoveRules", operators],
   ["mon.v1.AlertService/ListDeliveries", readers],
   ["mon.v1.AlertService/SendTestNotification", admins],
   ["mon.v1.BoardService/ListBoards", readers],
-  ["mon.v1.BoardService/CreateBoard", admins],
-  ["mon.v1.BoardService/UpdateBoard", admins],
-  ["mon.v1.BoardService/DeleteBoard", admins],
+  ["mon.v1.BoardService/CreateBoard", operators],
+  ["mon.v1.BoardService/UpdateBoard", operators],
+  ["mon.v1.BoardService/DeleteBoard", operators],
   ["mon.v1.ScalingService/GetScaling", readers],
   ["mon.v1.ScalingService/ListScalingDecisions", readers],
   ["mon.v1.ScalingService/SetBrokers", admins],
@@ -229,9 +251,17 @@ export const audiences: ReadonlyMap<string, Audience> = new Map<string, Audience
   ["grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo", "anyone"],
 ]);
 
+/** The audience of each operation. It does not list operators: use {@link mayCall} to decide on a call. */
+export const audiences: ReadonlyMap<string, Audience> = new Map(
+  Array.from(allowedRoles, ([operation, allowed]) => [
+    operation,
+    allowed === "anyone" ? allowed : allowed.filter((role) => role !== "operator"),
+  ]),
+);
+
 /** Whether a role may call an operation; without a role, whether anyone may. */
-export function mayCall(operation: string, role: Role | undefined): boolean {
-  const audience = audiences.get(operation);
+export function mayCall(operation: string, role: RoleName | undefined): boolean {
+  const audience = allowedRoles.get(operation);
   if (audience === undefined) return false;
   return audience === "anyone" || (role !== undefined && audience.includes(role));
 }

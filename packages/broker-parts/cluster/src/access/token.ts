@@ -1,10 +1,11 @@
 import { hash, timingSafeEqual } from "node:crypto";
 import { assertHostPattern } from "./host-pattern.ts";
-import type { Role } from "./role.ts";
+import type { GrantedRole, Role } from "./role.ts";
 
 /** What the bearer of a token may do. */
-export interface TokenGrant {
-  readonly role: Exclude<Role, "peer">;
+export interface TokenGrant extends GrantedRole<Exclude<Role, "peer">> {
+  /** Who or what uses the token. */
+  readonly note?: string;
   /** The hosts that an agent may report for, as a pattern for {@link fitsPattern}. `*` matches all. */
   readonly hostPattern: string;
   /** When it expires, milliseconds since the Unix epoch; absent for never. */

@@ -86,6 +86,8 @@ export interface JoinToken {
 export interface AccessToken {
   readonly secretHash: string;
   readonly role: "agent" | "reader" | "admin" | "metrics";
+  /** Makes a reader an operator. */
+  readonly isOperator?: true | undefined;
   readonly hostPattern: string;
   readonly expiresAtMs?: number | undefined;
   /** The time is that of the clock of the broker that proposed the command. */

@@ -21,6 +21,9 @@ export const alertRoutingSince = 11;
 /** The version from which brokers store native histograms. It has no commands of its own. */
 export const nativeHistogramsSince = 11;
 
+/** The version from which a token can have the role `operator`. */
+export const operatorsSince = 11;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

@@ -8,7 +8,7 @@ import type {
   SampleDeletion,
   StoreScope,
 } from "./cluster-state.ts";
-import { deletesSince } from "./command-version.ts";
+import { deletesSince, operatorsSince } from "./command-version.ts";
 import type { MemberFacts } from "./member.ts";
 
 interface Commands {
@@ -99,6 +99,14 @@ const parameters = z.object({
 
 const role = z.enum(["agent", "reader", "admin", "metrics"]);
 const hex = (bytes: number) => z.string().regex(new RegExp(`^[0-9a-f]{${2 * bytes}}$`));
+const token = {
+  id: hex(8),
+  secretHash: hex(32),
+  role,
+  hostPattern: z.string().max(128),
+  expiresAtMs: instant.optional(),
+  note: z.string().max(200),
+};
 const epoch = z.number().int().min(1);
 const count = z.number().int().min(0);
 
@@ -130,14 +138,7 @@ const version1: z.ZodType<ClusterCommand> = z.lazy(() =>
     command("cleared", { epoch, nodeId }),
     command("addJoinToken", { id: hex(8), secretHash: hex(32), expiresAtMs: instant, nodeId }),
     command("useJoinToken", { id: hex(8), nodeId }),
-    command("addToken", {
-      id: hex(8),
-      secretHash: hex(32),
-      role,
-      hostPattern: z.string().max(128),
-      expiresAtMs: instant.optional(),
-      note: z.string().max(200),
-    }),
+    command("addToken", token),
     command("revokeToken", { id: hex(8) }),
   ]),
 );
@@ -180,11 +181,15 @@ const version7 = z.discriminatedUnion("kind", [
   command("deleted", { epoch, nodeId }),
 ]);
 
+/** What version 11 adds. An older member would drop the flag, and its state would differ from the others'. */
+const version11 = command("addToken", { ...token, role: z.literal("reader"), isOperator: z.literal(true) });
+
 /** The commands that each version introduced. */
 const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [1, version1],
   [2, version2],
   [deletesSince, version7],
+  [operatorsSince, version11],
 ]);
 
 const versionsOfKinds = new Map<string, number>([
@@ -193,8 +198,9 @@ const versionsOfKinds = new Map<string, number>([
 ]);
 
 /** Returns the version that introduced a command. */
-export function versionOf({ kind }: ClusterCommand): number {
-  return versionsOfKinds.get(kind) ?? 1;
+export function versionOf(command: ClusterCommand): number {
+  if (command.kind === "addToken" && command.isOperator) return operatorsSince;
+  return versionsOfKinds.get(command.kind) ?? 1;
 }
 
 const envelopeSchema = z.object({ version: z.number().int().min(1), command: z.unknown() });

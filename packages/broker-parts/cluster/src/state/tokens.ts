@@ -30,7 +30,7 @@ export function useJoinToken(state: ClusterState, command: CommandOf<"useJoinTok
 
 /** Adds a token for callers. */
 export function addToken<State extends TokenState>(state: State, command: CommandOf<"addToken">): State {
-  const { id, secretHash, role, hostPattern, expiresAtMs, note, atMs } = command;
+  const { id, secretHash, role, isOperator, hostPattern, expiresAtMs, note, atMs } = command;
   try {
     assertGrant({ role, hostPattern });
   } catch (error) {
@@ -38,7 +38,15 @@ export function addToken<State extends TokenState>(state: State, command: Comman
   }
   assertRoom(state.tokens.size);
   const ends = expiresAtMs === undefined ? {} : { expiresAtMs };
-  const token = { secretHash, role, hostPattern, createdAtMs: atMs, note, ...ends };
+  const token = {
+    secretHash,
+    role,
+    hostPattern,
+    createdAtMs: atMs,
+    note,
+    ...ends,
+    ...(isOperator && { isOperator }),
+  };
   return { ...state, isGuarded: true, tokens: new Map(state.tokens).set(id, token) };
 }
 

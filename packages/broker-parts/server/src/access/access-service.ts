@@ -16,6 +16,7 @@ export interface AccessServiceDeps {
 const roles = {
   agent: AccessRole.AGENT,
   reader: AccessRole.READER,
+  operator: AccessRole.OPERATOR,
   admin: AccessRole.ADMIN,
   metrics: AccessRole.METRICS,
   peer: AccessRole.UNSPECIFIED,
@@ -29,7 +30,11 @@ export function createAccessService({
 }: AccessServiceDeps): ServiceImpl<typeof AccessService> {
   return {
     getCaller(_request, { values }) {
-      const { name = "anonymous", role } = values.get(connectionKey).caller ?? {};
+      const {
+        name = "anonymous",
+        displayName = name,
+        roleName: role,
+      } = values.get(connectionKey).caller ?? {};
       if (role === undefined && !access.knowsTokens) {
         const reason = "this broker cannot check tokens yet, because it is catching up with its cluster";
         throw new ConnectError(reason, Code.Unavailable);
@@ -38,11 +43,13 @@ export function createAccessService({
       const may = (operation: string): boolean => isOpen || mayCall(operation, role);
       return {
         name,
+        displayName,
         role: role === undefined ? AccessRole.UNSPECIFIED : roles[role],
         isOpen,
         ownAgentHostId: isOpen ? (ownAgent?.hostId ?? "") : "",
         mayRead: may("mon.v1.QueryService/QueryRange"),
         mayWrite: may("mon.v1.MonitorService/Report"),
+        mayOperate: may("mon.v1.AlertService/CreateSilence"),
         mayAdminister: may("mon.v1.AdminService/CreateToken"),
       };
     },

@@ -26,7 +26,7 @@ export function createStateService(
           throw new RangeError(`expected name to be one of ${names}, got "${name.slice(0, 64)}"`);
         }
         const warnings: string[] = [];
-        const author = values.get(connectionKey).caller?.name ?? "anonymous";
+        const author = values.get(connectionKey).caller?.displayName ?? "anonymous";
         const added = await document.restore(saved, {
           dryRun,
           withTokens: true,

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/access.proto.
  */
 export const file_mon_v1_access: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvYWNjZXNzLnByb3RvEgZtb24udjEiEgoQR2V0Q2FsbGVyUmVxdWVzdCKsAQoRR2V0Q2FsbGVyUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIgCgRyb2xlGAIgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSDwoHaXNfb3BlbhgDIAEoCBIQCghtYXlfcmVhZBgEIAEoCBIRCgltYXlfd3JpdGUYBSABKAgSFgoObWF5X2FkbWluaXN0ZXIYBiABKAgSGQoRb3duX2FnZW50X2hvc3RfaWQYByABKAkiFQoTR2V0RW5kcG9pbnRzUmVxdWVzdCKEAQoUR2V0RW5kcG9pbnRzUmVzcG9uc2USDQoFaG9zdHMYASADKAkSEwoLaXNfbG9vcGJhY2sYAiABKAgSEQoJZ3JwY19wb3J0GAMgASgNEhEKCWh0dHBfcG9ydBgEIAEoDRIPCgdoYXNfdGxzGAUgASgIEhEKCWF1dGhvcml0eRgGIAEoCTKcAQoNQWNjZXNzU2VydmljZRJACglHZXRDYWxsZXISGC5tb24udjEuR2V0Q2FsbGVyUmVxdWVzdBoZLm1vbi52MS5HZXRDYWxsZXJSZXNwb25zZRJJCgxHZXRFbmRwb2ludHMSGy5tb24udjEuR2V0RW5kcG9pbnRzUmVxdWVzdBocLm1vbi52MS5HZXRFbmRwb2ludHNSZXNwb25zZWIGcHJvdG8z", [file_mon_v1_admin]);
+  fileDesc("ChNtb24vdjEvYWNjZXNzLnByb3RvEgZtb24udjEiEgoQR2V0Q2FsbGVyUmVxdWVzdCLXAQoRR2V0Q2FsbGVyUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIgCgRyb2xlGAIgASgOMhIubW9uLnYxLkFjY2Vzc1JvbGUSDwoHaXNfb3BlbhgDIAEoCBIQCghtYXlfcmVhZBgEIAEoCBIRCgltYXlfd3JpdGUYBSABKAgSFgoObWF5X2FkbWluaXN0ZXIYBiABKAgSGQoRb3duX2FnZW50X2hvc3RfaWQYByABKAkSEwoLbWF5X29wZXJhdGUYCCABKAgSFAoMZGlzcGxheV9uYW1lGAkgASgJIhUKE0dldEVuZHBvaW50c1JlcXVlc3QihAEKFEdldEVuZHBvaW50c1Jlc3BvbnNlEg0KBWhvc3RzGAEgAygJEhMKC2lzX2xvb3BiYWNrGAIgASgIEhEKCWdycGNfcG9ydBgDIAEoDRIRCglodHRwX3BvcnQYBCABKA0SDwoHaGFzX3RscxgFIAEoCBIRCglhdXRob3JpdHkYBiABKAkynAEKDUFjY2Vzc1NlcnZpY2USQAoJR2V0Q2FsbGVyEhgubW9uLnYxLkdldENhbGxlclJlcXVlc3QaGS5tb24udjEuR2V0Q2FsbGVyUmVzcG9uc2USSQoMR2V0RW5kcG9pbnRzEhsubW9uLnYxLkdldEVuZHBvaW50c1JlcXVlc3QaHC5tb24udjEuR2V0RW5kcG9pbnRzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_admin]);
 
 /**
  * A request for the caller's permissions.
@@ -83,6 +83,20 @@ export type GetCallerResponse = Message<"mon.v1.GetCallerResponse"> & {
    * @generated from field: string own_agent_host_id = 7;
    */
   ownAgentHostId: string;
+
+  /**
+   * Whether it may silence and acknowledge alerts, set maintenance, and edit boards and rules.
+   *
+   * @generated from field: bool may_operate = 8;
+   */
+  mayOperate: boolean;
+
+  /**
+   * The name that its actions carry: the note of its token, or else `name`.
+   *
+   * @generated from field: string display_name = 9;
+   */
+  displayName: string;
 };
 
 /**

@@ -391,7 +391,7 @@ export type Silence = Message<"mon.v1.Silence"> & {
   endsAtMs: bigint;
 
   /**
-   * Who created it.
+   * Who created it; empty in requests for the name of the caller's token or certificate.
    *
    * @generated from field: string created_by = 5;
    */

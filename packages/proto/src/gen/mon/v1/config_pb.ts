@@ -197,8 +197,8 @@ export type ConfigVersion = Message<"mon.v1.ConfigVersion"> & {
   atMs: bigint;
 
   /**
-   * "token:<id>", "certificate:<name>" or "anonymous"; "broker:<id>" for a rollback by a broker; "file" for a change of a
-   * standalone broker's file.
+   * A token's note, "token:<id>", "certificate:<name>" or "anonymous"; "broker:<id>" for a rollback by a broker; "file" for a change
+   * of a standalone broker's file.
    *
    * @generated from field: string author = 3;
    */
