@@ -10,12 +10,14 @@ import { splitIntoParts } from "@mon/promql/internal-parts";
 import { type QueryView, StoreSource } from "@mon/query";
 import { systemClock } from "@mon/runtime";
 import { MemoryStore, selectSamples } from "@mon/store";
-import { SamplePicker } from "@mon/store/driver";
+import { isInSubset, SamplePicker } from "@mon/store/driver";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { anyHistogramSamples, compacted, histogramOf } from "../../../../tools/harness/histograms.ts";
+import { ExportReader } from "../src/export/export-reader.ts";
 import { storedSeriesOf } from "../src/prometheus-api/host-series-source.ts";
+import { SeriesSelection } from "../src/prometheus-api/series-selection.ts";
 
 const t0 = Date.now() - 7_200_000;
 const series = { name: "latency", labels: { Zone: "a", instance: "web-1:80" } };
@@ -165,6 +167,37 @@ describe("native histograms", () => {
     expect(await read({ matchers: parseSelector('latency{__mon_part__!="p1"}') })).toEqual([
       { floats: [], histograms: [at(0, small)] },
     ]);
+  });
+
+  it("stay whole when an export or a cluster divides a large host (R37)", async () => {
+    const { store, protocol } = await open({ histogramBucketsMax: 3_000 });
+    const sent = [2_500, 900, 900, 900].map((buckets) =>
+      at(0, histogramOf(new Array(buckets).fill(1), { schema: 8 })),
+    );
+    await protocol.submitHistograms!(
+      sent.map((sample, i) => ({
+        hostId: "web-1",
+        series: { name: "latency", labels: { path: `/${i}` } },
+        samples: [sample],
+      })),
+    );
+    const range = { startMs: t0, endMs: t0 };
+    const read = {
+      selection: new SeriesSelection([]),
+      range,
+      kept: range,
+      mergesHosts: false,
+      onMissing: () => {},
+      signal: new AbortController().signal,
+    };
+    const exported = (await collect(new ExportReader(new StoreSource(store).view(), read).sections())).flat();
+    expect(exported.flatMap(({ histograms }) => [...histogramSamples(histograms)])).toEqual(sent);
+
+    const [host] = await collect(store.series({ matchers: parseSelector('{path="/1"}') }));
+    const areInShard = host!.series.map((part) =>
+      isInSubset({ shard: { index: 0, count: 2 } }, "web-1", part),
+    );
+    expect(new Set(areInShard).size).toBe(1);
   });
 
   it("are not subject to the rules for floats, and may have as many labels", async () => {
