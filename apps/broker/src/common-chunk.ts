@@ -6,5 +6,6 @@ export * as commonBase from "@mon/base";
 export * as commonAddress from "@mon/base/address";
 export * as commonInternal from "@mon/base/internal";
 export * as commonNode from "@mon/base/node";
+export * as commonHistograms from "@mon/promql/histograms";
 export * as commonAllocator from "@mon/runtime/allocator";
 export * as commonRejections from "@mon/store/internal-rejections";

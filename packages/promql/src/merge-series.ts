@@ -1,7 +1,6 @@
 import { compareBits } from "@mon/store";
 import type { Histogram } from "./histogram/histogram.ts";
-import { withoutTimestamps } from "./histogram/mixed-series.ts";
-import { type HistogramRun, histogramRuns, histogramSamples } from "./histogram/run.ts";
+import { type HistogramRun, histogramRuns, histogramSamples, withoutTimestamps } from "./histogram/run.ts";
 import type { SeriesSamples } from "./source.ts";
 
 /**

@@ -1,3 +1,4 @@
+import type { RunSamples } from "@mon/store/internal";
 import { firstAfter } from "../window/cursor.ts";
 import {
   type BucketLayout,
@@ -144,4 +145,21 @@ export function joinRuns(
 
 function columnsOf(run: HistogramRun): (Float64Array | Uint8Array)[] {
   return [run.timestampsMs, run.resetHints, run.counts, run.sums, run.zeroCounts, ...run.buckets];
+}
+
+/** Copies the floats of a series, except those that have the timestamp of one of its histograms. */
+export function withoutTimestamps(
+  { timestampsMs, values, skipped }: RunSamples,
+  histograms: readonly Pick<RunSamples, "timestampsMs">[],
+): RunSamples {
+  const free = new Set(timestampsMs);
+  for (const run of histograms) for (const timestampMs of run.timestampsMs) free.delete(timestampMs);
+  const isFree = (_: unknown, index: number): boolean => free.has(timestampsMs[index]!);
+  // A stale marker may lose its bits as a number.
+  const bits = new BigInt64Array(values.buffer, values.byteOffset, values.length);
+  return {
+    timestampsMs: timestampsMs.filter(isFree),
+    values: new Float64Array(bits.filter(isFree).buffer),
+    skipped: skipped?.filter(isFree),
+  };
 }

@@ -7,8 +7,8 @@ import {
   withoutPartLabel,
   wordsOf,
 } from "@mon/store/internal";
-import { withoutTimestamps } from "../histogram/mixed-series.ts";
 import type { HistogramRun } from "../histogram/run.ts";
+import { withoutTimestamps } from "../histogram/run.ts";
 import { checksumsOf, type Parts, partNames, partPrefixes } from "./format.ts";
 
 /** The floats and the histograms of one series. */
