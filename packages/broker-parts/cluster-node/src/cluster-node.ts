@@ -16,6 +16,7 @@ import {
   type PeerHealth,
   type StoreScope,
 } from "@mon/cluster";
+import type { ElectionLog } from "@mon/cluster/internal-ha";
 import type { BrokerConfig } from "@mon/config";
 import type { HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
 import {
@@ -38,6 +39,7 @@ import {
   type AgreedVersions,
   agreedAlerts,
   agreedBoards,
+  agreedElections,
   agreedVersions,
 } from "./agreement/agreed-views.ts";
 import { agreedChunkVersion, agreedDirectoryFormat } from "./agreement/agreement.ts";
@@ -367,6 +369,11 @@ export class ClusterNode {
   /** The replicated boards of the console. Like {@link state}, they may lag. */
   get boards(): AgreedBoards {
     return agreedBoards(this.#log, this.#stopped.signal);
+  }
+
+  /** The replicated elections of HA pairs. Like {@link state}, they may lag. */
+  get haElections(): ElectionLog {
+    return agreedElections(this.#log);
   }
 
   /** The replicated configuration versions. Like {@link state}, they may lag. */

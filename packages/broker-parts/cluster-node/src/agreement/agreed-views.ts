@@ -2,6 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import type { AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
 import type { BoardsCommand, BoardsState } from "@mon/boards";
 import { alertRoutingSince, assertAgreedVersion } from "@mon/cluster";
+import type { ElectionLog } from "@mon/cluster/internal-ha";
 import type { VersionsCommand, VersionsState } from "@mon/config/versions";
 import type { AgreedLog } from "./agreed-log.ts";
 import { answered } from "./answered.ts";
@@ -33,6 +34,8 @@ export interface AgreedBoards {
 }
 
 const proposeTimeoutMs = 10_000;
+/** A renewal that was sent to a failed leader must be repeated well before other brokers consider its replica silent. */
+const claimTimeoutMs = 2_000;
 
 export function agreedAlerts(log: AgreedLog): AgreedAlerts {
   const part = log.part(replicatedParts.alerts);
@@ -80,5 +83,18 @@ export function agreedBoards(log: AgreedLog, signal: AbortSignal): AgreedBoards 
           throw error instanceof RangeError ? new ConnectError(error.message, Code.Aborted) : error;
         }),
       ),
+  };
+}
+
+export function agreedElections(log: AgreedLog): ElectionLog {
+  const part = log.part(replicatedParts.haElections);
+  return {
+    get groups() {
+      return part.machine.groups;
+    },
+    get isCurrent() {
+      return !log.isReplaying && log.status?.leaderId !== undefined;
+    },
+    propose: (claims) => part.propose(claims, { signal: AbortSignal.timeout(claimTimeoutMs) }),
   };
 }

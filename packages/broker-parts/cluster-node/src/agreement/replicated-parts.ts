@@ -6,6 +6,7 @@ import {
   encodeAlertsCommand,
 } from "@mon/alerts/agreed";
 import { type BoardsCommand, BoardsFsm, encodeBoardsCommand } from "@mon/boards";
+import { type Claim, ElectionsFsm, encodeClaims, haElectionsSince } from "@mon/cluster/internal-ha";
 import { encodeVersionsCommand, type VersionsCommand, VersionsFsm } from "@mon/config/versions";
 import { encodeHostsCommand, type HostsCommand, HostsFsm } from "@mon/hostmgr/hosts";
 import { encodeScalingCommand, type ScalingCommand, ScalingFsm } from "@mon/hostmgr/scaling";
@@ -47,6 +48,7 @@ export const replicatedParts: {
   readonly alerts: ReplicatedPart<AlertsFsm, AlertsCommand<AlertsChange | AcknowledgementChange>, undefined>;
   readonly config: ReplicatedPart<VersionsFsm, VersionsCommand, undefined>;
   readonly boards: ReplicatedPart<BoardsFsm, BoardsCommand>;
+  readonly haElections: ReplicatedPart<ElectionsFsm, readonly Claim[]>;
 } = {
   hosts: {
     number: 1,
@@ -77,6 +79,12 @@ export const replicatedParts: {
     since: 8,
     create: () => new BoardsFsm(),
     encode: encodeBoardsCommand,
+  },
+  haElections: {
+    number: 6,
+    since: haElectionsSince,
+    create: () => new ElectionsFsm(),
+    encode: encodeClaims,
   },
 };
 

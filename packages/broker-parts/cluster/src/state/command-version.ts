@@ -24,6 +24,9 @@ export const nativeHistogramsSince = 11;
 /** The version from which a token can have the role `operator`. */
 export const operatorsSince = 11;
 
+/** The version that introduced the elections of HA pairs. */
+export const haElectionsSince = 11;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,
