@@ -35,9 +35,13 @@ export class Program implements AsyncDisposable {
 
   /** Sends SIGTERM, and waits until the program has flushed its data and exited. */
   async [Symbol.asyncDispose](): Promise<void> {
+    await this.stop("SIGTERM");
+  }
+
+  async stop(signal: NodeJS.Signals): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const ended = once(this.#child, "exit");
-    this.#child.kill();
+    this.#child.kill(signal);
     await ended;
   }
 }

@@ -30,7 +30,7 @@ export class Broker {
     const { clockWatch } = this.#parts.time;
     const { lifecycle, readiness, availability, availabilityPeers } = this.#parts.health;
     const { storeNode: store, replication } = this.#parts.storage;
-    const { telemetry, descriptions, rejectionFile } = this.#parts.ingestion;
+    const { telemetry, descriptions, rejectionFile, haPairs } = this.#parts.ingestion;
     const hosts = this.#parts.hosts.node;
     this.#parts.prometheusFile.configure(this.#deps.config.alerts);
     telemetry.start();
@@ -39,6 +39,7 @@ export class Broker {
       await clockWatch.start(created.ownStore);
       await descriptions.start();
       await rejectionFile.start();
+      await haPairs.start();
       const addresses = await this.#listen();
       // Claim the Redis again: a broker that has just joined did not know its cluster id when it opened the store.
       if (cluster !== undefined) await created.redis?.claim();
@@ -66,6 +67,7 @@ export class Broker {
         this.#parts.prometheusFile.stop(),
         descriptions.stop(),
         rejectionFile.stop(),
+        haPairs.stop(),
         cluster?.stop(),
       ]);
       await this.#parts.deletes.ofCluster?.stop();
@@ -84,7 +86,7 @@ export class Broker {
     const { clockWatch } = this.#parts.time;
     const { lifecycle, readiness, availability, availabilityPeers } = this.#parts.health;
     const { storeNode: store, replication } = this.#parts.storage;
-    const { intake, telemetry, metadataWriter, descriptions, rejectionFile } = this.#parts.ingestion;
+    const { intake, telemetry, metadataWriter, descriptions, rejectionFile, haPairs } = this.#parts.ingestion;
     const hosts = this.#parts.hosts.node;
     const { drainTimeoutMs } = inForce.config.shutdown;
     lifecycle.drain();
@@ -116,6 +118,7 @@ export class Broker {
       metadataWriter,
       descriptions,
       rejectionFile,
+      haPairs,
       store,
       this.#parts.deletes.ofCluster,
       replication,
@@ -169,6 +172,7 @@ export class Broker {
           health.availabilityPeers?.routes(router, gate);
           storage.storeNode.routes(router, gate);
           ingestion.descriptions.routes(router, gate);
+          ingestion.haPairs.peerRoutes(router, gate);
           queries.usage.routes(router, gate);
           queries.activity.routes(router, gate);
           this.#parts.hosts.targets.peerRoutes(router, gate);

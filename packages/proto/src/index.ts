@@ -22,6 +22,7 @@ export * from "./gen/mon/v1/export_pb.ts";
 export * from "./gen/mon/v1/finding_pb.ts";
 export * from "./gen/mon/v1/fleet_pb.ts";
 export * from "./gen/mon/v1/flush_pb.ts";
+export * from "./gen/mon/v1/ha_peer_pb.ts";
 export * from "./gen/mon/v1/host_pb.ts";
 export * from "./gen/mon/v1/host_peer_pb.ts";
 export * from "./gen/mon/v1/import_pb.ts";

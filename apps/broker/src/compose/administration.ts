@@ -133,6 +133,7 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
     limitedHosts: () => deps.queries.usage.limitedHosts(),
     rejections: () => deps.hosts.node.watch.rejections.summary(),
     scrapeProblems: () => deps.hosts.targets.problems(),
+    ha: () => deps.ingestion.haPairs.facts(),
     clusterId: () => cluster?.state.clusterId ?? "",
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
   });

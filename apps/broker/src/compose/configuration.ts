@@ -48,7 +48,7 @@ function applyLiveKeys(context: Context, parts: ConfigurableParts, changed: Brok
   const { inForce, cluster } = context;
   const { health, hosts, queries, alerts, administration, ports } = parts;
   const { storeNode, replication, peerBudget } = parts.storage;
-  const { intake, budget } = parts.ingestion;
+  const { intake, budget, haPairs } = parts.ingestion;
 
   // Parts that can reject a value come first.
   const configureStore = storeNode.prepare(changed);
@@ -60,6 +60,7 @@ function applyLiveKeys(context: Context, parts: ConfigurableParts, changed: Brok
   configureStore();
   intake.configure(intakeRules(changed, storeNode.retention));
   intake.configureBatching(batcherOptions(changed));
+  haPairs.configure(changed);
   budget.resize(budgetsOf(changed).agents);
   peerBudget.resize(budgetsOf(changed).peers);
   replication?.setCopyRate(changed.cluster.copyBytesPerSecondMax);

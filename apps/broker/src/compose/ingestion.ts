@@ -2,7 +2,7 @@ import type { HostNode } from "@mon/host-watch";
 import { ByteBudget, type HistoryIntake, Intake, type ProtocolIntake } from "@mon/intake";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
-import { FailedWrites, RejectionFile } from "@mon/server/internal";
+import { FailedWrites, HaNode, RejectionFile } from "@mon/server/internal";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
 import { keyedDigest } from "../keyed-digest.ts";
 import type { Context } from "./context.ts";
@@ -22,6 +22,7 @@ export interface Ingestion {
   readonly telemetry: Telemetry;
   readonly failedWrites: FailedWrites;
   readonly rejectionFile: RejectionFile;
+  readonly haPairs: HaNode;
   readonly metadataWriter: MetadataWriter;
   readonly descriptions: MetricDescriptions;
   readonly samplesMax: () => number;
@@ -78,6 +79,14 @@ export function composeIngestion(
     telemetry: new Telemetry(steadyClock, intake.counters),
     failedWrites: new FailedWrites(intake.rejected),
     rejectionFile: new RejectionFile({ log: intake.rejected, path: fileOf("rejections.json"), logger }),
+    haPairs: new HaNode({
+      cluster,
+      file: fileOf("ha-elections.json"),
+      settings: config.ha!,
+      now: () => clock.now(),
+      monotonicNow: time.knownClock.monotonicNow,
+      logger,
+    }),
     metadataWriter: new MetadataWriter({ store: replication ?? store, logger }),
     descriptions: new MetricDescriptions({
       brokerId: config.nodeId,

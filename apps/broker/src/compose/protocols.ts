@@ -23,7 +23,7 @@ const writeElementsMax = 1_000_000;
 
 export function composeProtocols(context: Context, core: Core): Protocols {
   const { health, ingestion, hosts } = core;
-  const { intake, foreign, budget, descriptions, samplesMax, keepsNames } = ingestion;
+  const { intake, foreign, budget, descriptions, samplesMax, keepsNames, haPairs } = ingestion;
   const activity = {
     remote_write: createProtocolWrites("remote_write", foreign, intake.rejected),
     otlp: createProtocolWrites("otlp", foreign, intake.rejected),
@@ -56,7 +56,8 @@ export function composeProtocols(context: Context, core: Core): Protocols {
       otherLimits: { [MetricsService.typeName]: metricsServiceLimits(otlpWrites), ...imports.serviceLimits },
     },
     routes: {
-      "POST /api/v1/write": createRemoteWrite(writesBy(activity.remote_write)),
+      "POST /api/v1/write": createRemoteWrite({ ...writesBy(activity.remote_write), haPairs }),
+      ...haPairs.routes,
       "POST /v1/metrics": createMetricsRoute({ ...otlpWrites, metrics: otlp }),
       ...imports.routes,
     },

@@ -163,6 +163,8 @@ export const messages: Catalogue<OverviewMessages> = {
       samples_rejected: "样本被拒绝",
       outliers_marked: "样本被标记为异常值",
       samples_collide: "样本冲突",
+      ha_pair_unconfigured: "Prometheus 高可用副本未去重，请设置 ha.replicaLabel 和 ha.groupLabels",
+      ha_group_limit: "Prometheus 高可用副本的分组超过上限",
       retention_pending: "保留期变更待生效",
       config_unconfirmed: "配置尚未确认",
       restart_needed: "需要重启",

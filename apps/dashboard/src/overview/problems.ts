@@ -68,6 +68,7 @@ const PLACES: readonly (readonly [kinds: RegExp, area: Problem["area"], to: stri
   [/^rule_file$/, "alerts", "/alerts/rules"],
   [/^alert_(delivery|routing)$/, "alerts", "/alerts/deliveries"],
   [/^hosts_series_limit$/, "data", "/settings/storage"],
+  [/^ha_/, "data", "/settings/configuration"],
   [
     /^(reports_refused|writes_refused|samples_rejected|samples_collide|outliers_marked)$/,
     "data",

@@ -112,6 +112,7 @@ describe("the broker's configuration", () => {
         httpBodyBytesMax: 256 * 2 ** 10,
       },
       otlp: { promoteResourceAttributes: [], histogramRanges: [], nativeHistograms: false },
+      ha: { replicaLabel: undefined, groupLabels: ["cluster", "prometheus"], failoverTimeoutMs: 30_000 },
       query: {
         samplesMax: 1_000_000_000_000,
         memoryBytesMax: 1_073_741_824,

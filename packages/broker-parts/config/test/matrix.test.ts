@@ -204,6 +204,7 @@ describe("bad input", () => {
       expected.startsWith("the name of a ") ||
       expected.startsWith("an IPv4 address ") ||
       expected === "an absolute path" ||
+      expected === "a label name other than __name__" ||
       expected === "one document of YAML";
     if (!isItem) expect(expected).toContain(range);
   });

@@ -10,13 +10,16 @@ import {
 import { type Caller, type Route, stopping } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
 import { buffers } from "./buffers.ts";
+import { PairSampler } from "./ha/pair-sampler.ts";
+import { type HaPairs, ReplicaFilter } from "./ha/replica-filter.ts";
 import { SentHistograms } from "./histograms/sent-histograms.ts";
 import { HostTables } from "./host-tables.ts";
 import { PartScheduler } from "./part-scheduler.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { Refusal, reasonsByStatus } from "./refusal.ts";
 import { RecentMetadata } from "./sent-metadata.ts";
-import { type RequestPart, WriteRequest, type WriteVersion } from "./write-request.ts";
+import type { WriteVersion } from "./series-labels.ts";
+import { type RequestPart, WriteRequest } from "./write-request.ts";
 
 /** Dependencies of {@link createRemoteWrite}. */
 export interface RemoteWriteDeps {
@@ -30,6 +33,8 @@ export interface RemoteWriteDeps {
   readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** Receives the type, help text and unit of metrics. */
   readonly describe?: DescribeMetrics;
+  /** Without it, the samples of all replicas of an HA pair are stored. */
+  readonly haPairs?: HaPairs;
   /** Limits the bytes of request bodies in flight. */
   readonly budget: ByteBudget;
   /** Maximum size of a request body, both before and after decompression. */
@@ -56,6 +61,8 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
   const hosts = new HostNames();
   const recent = new RecentMetadata();
   const scheduler = new PartScheduler();
+  const sampler = new PairSampler();
+  const { haPairs } = deps;
   return async (request, response, { caller }) => {
     const { address } = caller;
     const samples = new Tally("sample");
@@ -69,8 +76,11 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       if (deps.draining.aborted) throw new Refusal(503, stopping().rawMessage, "restarting");
       await using body = await readSnappy(request, deps.bodyBytesMax, deps.budget);
       recent.advance(performance.now());
-      write = new WriteRequest(body.bytes, version, hosts, hosts.idOf(caller.name), recent);
-      using tables = deps.submitTables && new HostTables(body.bytes);
+      const filter = haPairs && new ReplicaFilter(haPairs, body.bytes, version);
+      const bytes = filter?.apply() ?? body.bytes;
+      for (const sighting of sampler.inspect(bytes, version, performance.now())) haPairs?.sighted(sighting);
+      write = new WriteRequest(bytes, version, hosts, hosts.idOf(caller.name), recent);
+      using tables = deps.submitTables && new HostTables(bytes);
       const submit = (part: RequestPart): Promise<PartOutcome> => submitPart(deps, part, caller);
       const parts = write.parts(deps.samplesMax?.(), tables, new SentHistograms());
       for await (const [part, outcome] of scheduler.run(parts, submit)) {
@@ -78,6 +88,12 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
         ("histograms" in part ? histograms : samples).add(outcome);
         // A refusal throws above, so its buffer is not reused: the store may still be reading it for a write that timed out.
         if ("reports" in part) buffers.give(part.reports[0]!);
+      }
+      if (filter !== undefined) {
+        filter.complete(samples.written + histograms.written > 0);
+        // Prometheus counts samples as failed unless the response says that they were written.
+        samples.written += filter.discarded.samples;
+        histograms.written += filter.discarded.histograms;
       }
       problem = [...samples.problems(), ...histograms.problems()].join("\n");
       if (problem !== "") status = 400;

@@ -5,13 +5,11 @@ import { readHistogram } from "./histograms/message.ts";
 import type { HistogramPart, SentHistograms } from "./histograms/sent-histograms.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";
 import type { HostTables } from "./host-tables.ts";
-import { MalformedRequest, ProtoReader } from "./proto-reader.ts";
-import { RecentMetadata, SentMetadata, type Span } from "./sent-metadata.ts";
+import { ProtoReader } from "./proto-reader.ts";
+import { RecentMetadata, SentMetadata } from "./sent-metadata.ts";
 import { SentSample } from "./sent-sample.ts";
 import { SentSeries } from "./sent-series.ts";
-
-/** The messages of remote write: 1 is `prometheus.WriteRequest`, 2 is `io.prometheus.write.v2.Request`. */
-export type WriteVersion = 1 | 2;
+import { SeriesLabels, type WriteVersion, writeTags } from "./series-labels.ts";
 
 /** What is submitted to the intake in one call. */
 export type RequestPart = WritePart | TablePart | HistogramPart;
@@ -24,13 +22,6 @@ export type RequestPart = WritePart | TablePart | HistogramPart;
 const partSamplesMax = 5_000;
 const partBytesMax = 2_097_152;
 
-/** Field tags of both versions: of the request, of a series, of a label, and of a sample. */
-const tags = {
-  1: { series: 0x0a, symbol: undefined, histogram: 0x22, family: 0x1a, metadata: undefined },
-  2: { series: 0x2a, symbol: 0x22, histogram: 0x1a, family: undefined, metadata: 0x2a },
-} as const;
-const labelsTag = 0x0a;
-
 /** Converts a remote write request to reports and tables in one pass over its bytes, without allocating an object per sample. */
 export class WriteRequest {
   /** The number of native histograms so far that were stale markers. They are in the reports, as float samples. */
@@ -39,11 +30,10 @@ export class WriteRequest {
   readonly #version: WriteVersion;
   readonly #request: ProtoReader;
   readonly #sample: SentSample;
-  /** Readers for the current series, and for a label or metadata inside it. */
+  /** Readers for the current series, and for a histogram or metadata inside it. */
   readonly #seriesFields: ProtoReader;
   readonly #innerFields: ProtoReader;
-  /** The start and end of each string in the request's symbol table. Only version 2 has one. */
-  readonly #symbols: number[] = [];
+  readonly #labels: SeriesLabels;
   readonly #series: SentSeries;
   readonly #metadata: SentMetadata;
   #hostId = "";
@@ -68,6 +58,7 @@ export class WriteRequest {
     this.#reports = new HostReports(new Memory(bytes));
     this.#seriesFields = new ProtoReader(bytes, 0, 0);
     this.#innerFields = new ProtoReader(bytes, 0, 0);
+    this.#labels = new SeriesLabels(bytes, version);
     this.#series = new SentSeries(bytes, hosts, fallbackHost);
     this.#metadata = new SentMetadata(bytes, recent);
   }
@@ -129,7 +120,7 @@ export class WriteRequest {
   }
 
   #readOtherField(fields: ProtoReader): void {
-    const { histogram, metadata } = tags[this.#version];
+    const { histogram, metadata } = writeTags[this.#version];
     const field = fields.varint();
     if (field === histogram) this.#readHistogram(fields.enter(this.#innerFields));
     else if (field === metadata) this.#readMetadata(fields.enter(this.#innerFields));
@@ -147,11 +138,11 @@ export class WriteRequest {
 
   /** Reads the labels of the next series. @returns whether there is one */
   #beginSeries(): boolean {
-    const known = tags[this.#version];
+    const known = writeTags[this.#version];
     const request = this.#request;
     while (request.hasMore) {
       const tag = request.varint();
-      if (tag === known.symbol) this.#symbols.push(request.block(), request.position);
+      if (tag === known.symbol) this.#labels.readSymbol(request);
       else if (tag === known.family) this.#metadata.readFamily(request.enter(this.#innerFields));
       else if (tag !== known.series) request.skipField(tag);
       else {
@@ -162,48 +153,13 @@ export class WriteRequest {
     return false;
   }
 
-  /** Reads the labels, which come first in a series. */
   #readLabels(fields: ProtoReader): void {
     this.#series.clear();
     this.#reports.beginSeries();
     this.#histograms?.beginSeries();
     this.#seriesSamples = 0;
-    while (fields.hasMore && fields.bytes[fields.position] === labelsTag) {
-      fields.position++;
-      if (this.#version === 1) this.#readLabel(fields.enter(this.#innerFields));
-      else this.#readReferences(fields.enter(this.#innerFields));
-    }
+    this.#labels.read(fields, this.#series);
     this.#hostId = this.#series.hostId();
-  }
-
-  /** Reads a label of version 1, which is an embedded message. */
-  #readLabel(label: ProtoReader): void {
-    let nameStart = 0;
-    let nameEnd = 0;
-    let valueStart = 0;
-    let valueEnd = 0;
-    while (label.hasMore) {
-      const field = label.varint();
-      if (field === 0x0a) {
-        nameStart = label.block();
-        nameEnd = label.position;
-      } else if (field === 0x12) {
-        valueStart = label.block();
-        valueEnd = label.position;
-      } else label.skipField(field);
-    }
-    this.#series.addLabel(nameStart, nameEnd, valueStart, valueEnd);
-  }
-
-  /** Reads the labels of version 2, which are indexes into the request's symbol table. */
-  #readReferences(references: ProtoReader): void {
-    const symbols = this.#symbols;
-    while (references.hasMore) {
-      const name = this.#symbolAt(references.varint());
-      if (!references.hasMore) throw new MalformedRequest("labels_refs: the last label has no value");
-      const value = this.#symbolAt(references.varint());
-      this.#series.addLabel(symbols[name]!, symbols[name + 1]!, symbols[value]!, symbols[value + 1]!);
-    }
   }
 
   /** Reads the metadata of a version 2 series. */
@@ -219,18 +175,12 @@ export class WriteRequest {
       else fields.skipField(field);
     }
     if (type + help + unit === 0) return;
-    this.#metadata.addOfSeries(type, this.#series.nameSpan, this.#spanOf(help), this.#spanOf(unit));
-  }
-
-  #spanOf(index: number): Span {
-    const at = this.#symbolAt(index, "metadata");
-    return [this.#symbols[at]!, this.#symbols[at + 1]!];
-  }
-
-  #symbolAt(index: number, field = "labels_refs"): number {
-    const count = this.#symbols.length / 2;
-    if (index >= count) throw new MalformedRequest(`${field}: expected 0 to ${count - 1}, got ${index}`);
-    return 2 * index;
+    this.#metadata.addOfSeries(
+      type,
+      this.#series.nameSpan,
+      this.#labels.metadataSymbol(help),
+      this.#labels.metadataSymbol(unit),
+    );
   }
 
   /** Adds the sample that was just read, then copies the following series that belong to the same scrape. */

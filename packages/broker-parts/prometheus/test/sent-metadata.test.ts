@@ -7,7 +7,8 @@ import {
   type SentSeries,
 } from "../../../../tools/harness/encode-write.ts";
 import { RecentMetadata } from "../src/sent-metadata.ts";
-import { WriteRequest, type WriteVersion } from "../src/write-request.ts";
+import type { WriteVersion } from "../src/series-labels.ts";
+import { WriteRequest } from "../src/write-request.ts";
 
 function metadataOf(bytes: Buffer, version: WriteVersion, recent?: RecentMetadata): unknown {
   const request = new WriteRequest(bytes, version, new HostNames(), "sender", recent);

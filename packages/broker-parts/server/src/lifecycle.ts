@@ -74,12 +74,13 @@ export class Lifecycle {
     limitedHosts: HealthFacts["limitedHosts"] = [],
     rejections: HealthFacts["rejections"] = [],
     scrapeProblems: readonly string[] = [],
+    ha?: HealthFacts["ha"],
   ): Promise<Health> {
     if (this.#phase === "starting")
       return transientHealth("starting", this.#waitsFor() ?? "opening the store, or joining the cluster");
     if (this.#phase === "draining") return transientHealth("draining", "stopping");
     const store = await this.#store.stats();
-    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections, scrapeProblems };
+    const facts = { ...this.#otherFacts(), store, alerts, limitedHosts, rejections, scrapeProblems, ha };
     const findings = findingsFrom(facts);
     const problems = findings
       .filter(

@@ -84,6 +84,7 @@ const routes: readonly (readonly [operation: string, Allowed])[] = [
   ["GET /api/v1/label/{key}/values", readers],
   ["GET /api/v1/metadata", readers],
   ["GET /api/v1/status/buildinfo", readers],
+  ["GET /api/v1/status/ha", readers],
   ...["delete_series", "clean_tombstones"].flatMap((path) =>
     ["POST", "PUT"].map((method) => [`${method} /api/v1/admin/tsdb/${path}`, admins] as const),
   ),
@@ -231,6 +232,7 @@ const allowedRoles = new Map<string, Allowed>([
   ["mon.v1.QueryActivityPeerService/ListOwnQueries", peers],
   ["mon.v1.QueryActivityPeerService/CancelOwnQuery", peers],
   ["mon.v1.TargetPeerService/ListOwnTargets", peers],
+  ["mon.v1.HaPeerService/ListSightings", peers],
   ["mon.v1.ConfigPeerService/ValidateConfig", peers],
   ["mon.v1.ConfigPeerService/GetOwnConfig", peers],
   ["mon.v1.HostPeerService/TellOfHosts", peers],

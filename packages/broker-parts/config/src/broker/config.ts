@@ -182,6 +182,12 @@ export interface BrokerConfig {
     readonly dedupBytesMax: number;
     readonly ranges: readonly RangeRule[];
   };
+  readonly ha?: {
+    /** Undefined stores the samples of all replicas. */
+    readonly replicaLabel: string | undefined;
+    readonly groupLabels: readonly string[];
+    readonly failoverTimeoutMs: number;
+  };
   readonly otlp?: {
     readonly promoteResourceAttributes: readonly string[];
     readonly histogramRanges: readonly HistogramRangeRule[];

@@ -31,6 +31,7 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     "store.redis.queueRetentionMs": "cluster",
     "store.redis.cleanIntervalMs": "cluster",
     intake: "cluster",
+    ha: "cluster",
     limits: "cluster",
     query: "cluster",
     log: "cluster",

@@ -45,6 +45,14 @@ export const rules: readonly Rule<BrokerConfig>[] = [
       return "no caller could identify itself: set access.adminTokenFile, tls.clientCaFile or cluster.join";
     },
   },
+  {
+    paths: ["ha.replicaLabel", "ha.groupLabels"],
+    isMessage: true,
+    check({ ha }) {
+      if (ha?.replicaLabel === undefined || !ha.groupLabels.includes(ha.replicaLabel)) return undefined;
+      return `each replica would form its own group: remove ${ha.replicaLabel} from ha.groupLabels`;
+    },
+  },
   ...listenPorts.flatMap((later, i) =>
     listenPorts.slice(0, i).map(
       (earlier): Rule<BrokerConfig> => ({

@@ -6,7 +6,7 @@ import type { BrokerConfig } from "./config.ts";
 import { alertsKeys } from "./keys/alerts.ts";
 import { clusterKeys } from "./keys/cluster.ts";
 import { hostsKeys } from "./keys/hosts.ts";
-import { intakeKeys, otlpKeys } from "./keys/intake.ts";
+import { haKeys, intakeKeys, otlpKeys } from "./keys/intake.ts";
 import { limitsKeys, queryKeys } from "./keys/limits.ts";
 import { accessKeys, listenKeys, tlsKeys } from "./keys/ports.ts";
 import { scalingKeys } from "./keys/scaling.ts";
@@ -65,6 +65,7 @@ export const brokerSchema: Schema<BrokerConfig> = defineSchema<BrokerConfig>({
     store: storeKeys,
     intake: intakeKeys,
     otlp: otlpKeys,
+    ha: haKeys,
     limits: limitsKeys,
     query: queryKeys,
     log: {

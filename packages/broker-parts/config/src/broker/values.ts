@@ -146,6 +146,11 @@ export const unitRule: z.ZodType<UnitRule> = z.strictObject(
 const attribute = { error: "the name of a resource attribute, such as service.version" };
 export const attributeName: z.ZodType<string> = z.string(attribute).regex(/^[\p{L}_]\S{0,1023}$/u, attribute);
 
+const label = { error: "a label name other than __name__" };
+export const labelName: z.ZodType<string> = z
+  .string(label)
+  .regex(/^(?!__name__$)[A-Za-z_][\w.]{0,127}$/, label);
+
 const magnitude = { error: "a number from 1e-30 to 1e30" };
 const histogramBound = z.number(magnitude).min(1e-30, magnitude).max(1e30, magnitude);
 export const histogramRangeRule: z.ZodType<HistogramRangeRule> = z

@@ -102,6 +102,18 @@ export function readHistogram(fields: ProtoReader): SentHistogram | StaleHistogr
   return { timestampMs, histogram: { layout, resetHint, count, sum, zeroCount, buckets } };
 }
 
+/** Reads only a histogram's timestamp and the offset of its sum, which is −1 if it has none. @throws {MalformedRequest} */
+export function skimHistogram(fields: ProtoReader): { timestampMs: number; valueAt: number } {
+  const found = { timestampMs: 0, valueAt: -1 };
+  while (fields.hasMore) {
+    const tag = fields.varint();
+    if (tag === tags.timestamp) found.timestampMs = fields.int64();
+    else if (tag === tags.sum) found.valueAt = fields.skip(8);
+    else fields.skipField(tag);
+  }
+  return found;
+}
+
 class HistogramFields {
   timestampMs = 0;
   isFloat = false;

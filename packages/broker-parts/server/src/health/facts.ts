@@ -23,6 +23,7 @@ export interface HealthFacts {
   readonly refusedNames?: readonly RefusedNameFacts[] | undefined;
   readonly connectionLimits?: readonly ConnectionLimitFacts[] | undefined;
   readonly collisions?: CollisionFacts | undefined;
+  readonly ha?: HaFacts | undefined;
   /** Hosts whose new series any broker has recently rejected. */
   readonly limitedHosts?: readonly LimitedHostFacts[] | undefined;
   /** The summaries of the rejection logs of all brokers. */
@@ -220,4 +221,14 @@ export interface LimitedHostFacts {
 /** The last refusal of one kind at a limit on connections, and the number of recent ones. */
 export interface ConnectionLimitFacts extends ConnectionRefusal {
   readonly count: number;
+}
+
+/** The settings for HA pairs, and the pairs of which any broker stores both replicas. */
+export interface HaFacts {
+  readonly replicaLabel: string | undefined;
+  readonly groupLabels: readonly string[];
+  /** The labels that distinguish the replicas of such pairs, each with two of its values. */
+  readonly unconfigured: ReadonlyMap<string, readonly string[]>;
+  /** Whether a recent write had no election, because of the limits on groups. */
+  readonly hasUntracked: boolean;
 }

@@ -49,6 +49,8 @@ export const findingKinds = [
   "setting_ignored",
   "name_refused",
   "samples_collide",
+  "ha_pair_unconfigured",
+  "ha_group_limit",
   "retention_pending",
   "config_unconfirmed",
   "restart_needed",

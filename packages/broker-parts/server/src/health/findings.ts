@@ -4,6 +4,7 @@ import { backupFindings } from "./backup-findings.ts";
 import { clusterFindings } from "./cluster-findings.ts";
 import type { CertificateFacts, ClusterFacts, ConfigFacts, HealthFacts, StoreFacts } from "./facts.ts";
 import { type Finding, type FindingKind, severities } from "./finding.ts";
+import { haFindings } from "./ha-findings.ts";
 import { hostFindings } from "./host-findings.ts";
 import { rejectionFindings } from "./rejection-findings.ts";
 
@@ -40,6 +41,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...connectionLimitFindings(facts),
     ...refusedNameFindings(facts),
     ...collisionFindings(facts),
+    ...(facts.ha === undefined ? [] : haFindings(facts.ha)),
     ...seriesLimitFindings(facts),
     ...(facts.config === undefined ? [] : configFindings(facts.config)),
   ];

@@ -6,7 +6,7 @@ import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
 import type { MetricStore, StoreStats } from "@mon/store";
-import type { AlertFacts, LimitedHostFacts } from "../health/facts.ts";
+import type { AlertFacts, HaFacts, LimitedHostFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { AvailabilityShares } from "../observe/availability.ts";
@@ -45,6 +45,7 @@ export interface AdminDeps {
   readonly rejections?: () => Promise<readonly RejectionEntry[]>;
   /** The problems of all agents that scrape. */
   readonly scrapeProblems?: () => Promise<readonly string[]>;
+  readonly ha?: () => Promise<HaFacts>;
   readonly stored: StoreStatus;
   readonly intake: Intake;
   /** The collisions that were noticed when samples arrived. */
@@ -83,6 +84,7 @@ export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof Adm
         deps.limitedHosts?.(),
         deps.rejections?.(),
         deps.scrapeProblems?.(),
+        deps.ha?.(),
       ]);
       const { state, problems, findings, isReady } = await lifecycle.health(...facts);
       return {

@@ -1,9 +1,9 @@
 import { key } from "../../key.ts";
 import type { Keys } from "../../schema.ts";
 import { day, GiB, KiB, MiB, minute, second } from "../../units.ts";
-import { boolean, bytes, duration, integer, list, oneOf } from "../../value-type.ts";
+import { boolean, bytes, duration, integer, list, oneOf, text } from "../../value-type.ts";
 import type { BrokerConfig } from "../config.ts";
-import { attributeName, histogramRangeRule, policy, rangeRule, unitRule } from "../values.ts";
+import { attributeName, histogramRangeRule, labelName, policy, rangeRule, unitRule } from "../values.ts";
 
 /** How reports are validated and batched. */
 export const intakeKeys: Keys<BrokerConfig["intake"]> = {
@@ -106,5 +106,34 @@ export const otlpKeys: Keys<NonNullable<BrokerConfig["otlp"]>> = {
     restart: false,
     description:
       "Stores exponential histograms as native histograms, instead of converting them to classic buckets.",
+  }),
+};
+
+/** How one replica of each HA pair of Prometheus servers is elected. */
+export const haKeys: Keys<NonNullable<BrokerConfig["ha"]>> = {
+  replicaLabel: key(
+    text({
+      what: "a label name other than __name__,",
+      lengthMax: 128,
+      accepts: (name) => labelName.safeParse(name).success,
+    }),
+    {
+      optional: "all replicas are stored",
+      restart: false,
+      description:
+        "External label that distinguishes the replicas of an [HA pair](ha-pairs.md), such as `__replica__`. Remote write then keeps one replica of each group, and drops this label.",
+    },
+  ),
+  groupLabels: key(list(labelName, { of: "label names", itemsMax: 8 }), {
+    default: ["cluster", "prometheus"],
+    restart: false,
+    description:
+      "External labels that identify a group of replicas. A series that has none of them is stored as it is sent. With an empty list, all replicas form one group.",
+  }),
+  failoverTimeoutMs: key(duration({ min: 5 * second, max: 30 * minute }), {
+    default: 30 * second,
+    restart: false,
+    description:
+      "How long the elected replica may be silent before another is elected. It must exceed the time between a replica's writes.",
   }),
 };

@@ -1,0 +1,208 @@
+import type { ConnectRouter } from "@connectrpc/connect";
+import {
+  type Admission,
+  type ElectionLog,
+  HaTracker,
+  pairsAmong,
+  type ReplicaWrite,
+  type Sighting,
+  Sightings,
+} from "@mon/cluster/internal-ha";
+import type { BrokerConfig } from "@mon/config";
+import { HaPeerService } from "@mon/proto";
+import type { Routes } from "@mon/rpc";
+import { addCounter, addGauges, type Logger, Recurring } from "@mon/runtime";
+import type { Registry } from "prom-client";
+import type { HaFacts } from "../health/facts.ts";
+import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
+import { callPeers, type PeerCluster } from "../peer-calls.ts";
+import { ElectionFile } from "./election-file.ts";
+
+type HaSettings = NonNullable<BrokerConfig["ha"]>;
+
+interface HaNodeDeps {
+  /** Undefined for a standalone broker. */
+  readonly cluster: (PeerCluster<typeof HaPeerService> & { readonly haElections: ElectionLog }) | undefined;
+  /** Where a standalone broker keeps its elections; undefined keeps them in memory. */
+  readonly file: string | undefined;
+  readonly settings: HaSettings;
+  readonly now: () => number;
+  readonly monotonicNow: () => number;
+  readonly logger: Pick<Logger, "info" | "warn">;
+}
+
+/** Renewals are recorded at this interval, in one command for all groups. */
+const flushIntervalMs = 1_000;
+/** The status must stay quick while another broker hangs. */
+const peerTimeoutMs = 500;
+/** How long the status mentions a write that had no election. */
+const listedMs = 600_000;
+
+/** Runs a broker's {@link HaTracker}: records its claims in the background, and reports on HA pairs. */
+export class HaNode {
+  readonly #deps: HaNodeDeps;
+  readonly #file: ElectionFile;
+  readonly #tracker: HaTracker;
+  readonly #sightings: Sightings;
+  readonly #flushes = new Recurring(() => this.#flush(), flushIntervalMs);
+  readonly #counts = { discarded: 0, failovers: 0, untracked: 0 };
+  #settings: HaSettings;
+  #untrackedAtMs = Number.NEGATIVE_INFINITY;
+  /** When a renewal last began a flush. The renewals that follow it closely wait for the next one. */
+  #wokenAtMs = Number.NEGATIVE_INFINITY;
+  #isFailing = false;
+
+  constructor(deps: HaNodeDeps) {
+    this.#deps = deps;
+    this.#settings = deps.settings;
+    this.#file = new ElectionFile(deps.file);
+    this.#sightings = new Sightings(deps.monotonicNow);
+    this.#tracker = new HaTracker({
+      log: deps.cluster?.haElections ?? this.#file,
+      now: () => Math.round(deps.now()),
+      failoverTimeoutMs: () => this.#settings.failoverTimeoutMs,
+      claimed: (isUrgent) => {
+        const nowMs = deps.monotonicNow();
+        if (this.#isFailing || (!isUrgent && nowMs - this.#wokenAtMs < flushIntervalMs)) return;
+        if (!isUrgent) this.#wokenAtMs = nowMs;
+        this.#flushes.wake();
+      },
+      failedOver: (event) => {
+        this.#counts.failovers++;
+        deps.logger.info(event, "elected another replica of an HA pair");
+      },
+      untracked: () => {
+        this.#counts.untracked++;
+        this.#untrackedAtMs = deps.monotonicNow();
+      },
+    });
+  }
+
+  async start(): Promise<void> {
+    if (this.#deps.cluster === undefined) await this.#file.load(this.#deps.logger);
+    this.#flushes.wake();
+  }
+
+  /** Records the last claims, unless the log is failing. */
+  async stop(): Promise<void> {
+    await this.#flushes.stop();
+    if (!this.#isFailing) await this.#flush();
+  }
+
+  get settings(): HaSettings {
+    return this.#settings;
+  }
+
+  configure({ ha = this.#settings }: BrokerConfig): void {
+    if (JSON.stringify(ha) !== JSON.stringify(this.#settings)) this.#sightings.clear();
+    this.#settings = ha;
+  }
+
+  admit(write: ReplicaWrite): Admission | undefined {
+    return this.#tracker.admit(write);
+  }
+
+  discarded(count: number): void {
+    this.#counts.discarded += count;
+  }
+
+  sighted(sighting: Sighting): void {
+    this.#sightings.add(sighting);
+  }
+
+  /** Combines what all brokers have seen, because each replica may write to a different one. */
+  async facts(): Promise<HaFacts> {
+    const { responses } = await callPeers(this.#deps.cluster, HaPeerService, (peer, nodeId) =>
+      peer.listSightings({ nodeId }, { timeoutMs: peerTimeoutMs }),
+    );
+    const all = [this.#ownSightings(), ...responses];
+    return {
+      ...this.#settings,
+      unconfigured: pairsAmong(all.flatMap(({ sightings }) => sightings)),
+      hasUntracked: all.some(({ hasUntracked }) => hasUntracked),
+    };
+  }
+
+  peerRoutes(router: ConnectRouter, gate: MemberGate): void {
+    router.service(HaPeerService, {
+      listSightings: ({ nodeId }, context) => {
+        gate.assertMember(context, nodeId);
+        return this.#ownSightings();
+      },
+    });
+  }
+
+  get routes(): Routes {
+    return {
+      "GET /api/v1/status/ha": async (_, response) => {
+        const groups = this.#tracker.activeGroups().map(({ group, terms }) => ({
+          group,
+          elected: terms.at(-1)!.replica,
+          lastWrite: new Date(terms.at(-1)!.writtenAtMs),
+          terms: terms.map(({ replica, fromMs, newestMs }) => ({
+            replica,
+            from: new Date(fromMs),
+            newest: new Date(newestMs),
+          })),
+        }));
+        response.writeHead(200, { "content-type": "application/json", "cache-control": "no-store" });
+        response.end(JSON.stringify({ status: "success", data: { groups } }));
+      },
+    };
+  }
+
+  addMetrics(registry: Registry): void {
+    const counts = this.#counts;
+    addCounter(
+      registry,
+      "mon_ha_discarded_samples_total",
+      "Samples of HA pairs that were acknowledged and discarded, because their replica was not elected.",
+      () => counts.discarded,
+    );
+    addCounter(
+      registry,
+      "mon_ha_failovers_total",
+      "Times that this broker elected another replica of an HA pair.",
+      () => counts.failovers,
+    );
+    addCounter(
+      registry,
+      "mon_ha_untracked_writes_total",
+      "Writes of replicas that were stored without an election, because of the limits on groups.",
+      () => counts.untracked,
+    );
+    const elected = {
+      name: "mon_ha_elected_last_write_timestamp_seconds",
+      help: "When the elected replica of each group last wrote to any broker.",
+      // A label named `replica` could be the replica label of the pair that scrapes this broker.
+      labelNames: ["group", "elected"],
+    };
+    addGauges(registry, elected, () =>
+      this.#tracker.activeGroups().map(({ group, terms }) => {
+        const { replica, writtenAtMs } = terms.at(-1)!;
+        return [{ group, elected: replica }, writtenAtMs / 1_000] as const;
+      }),
+    );
+  }
+
+  #ownSightings(): { sightings: Sighting[]; hasUntracked: boolean } {
+    return {
+      sightings: this.#sightings.recent(),
+      hasUntracked: this.#deps.monotonicNow() - this.#untrackedAtMs < listedMs,
+    };
+  }
+
+  async #flush(): Promise<void> {
+    try {
+      await this.#tracker.flush();
+      this.#isFailing = false;
+    } catch (error) {
+      if (!this.#isFailing)
+        this.#deps.logger.warn(
+          { reason: Object(error).message },
+          "could not record the elections of HA pairs: this broker elects on its own meanwhile",
+        );
+      this.#isFailing = true;
+    }
+  }
+}
