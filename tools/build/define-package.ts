@@ -66,6 +66,6 @@ function emitDeclarations(entry: readonly string[]): Record<string, string> {
   };
   fs.writeFileSync(path.join(outDir, "tsconfig.json"), JSON.stringify(project));
   execFileSync(path.join(modules, ".bin", "tsc"), ["-p", outDir, "--singleThreaded"], { stdio: "inherit" });
-  const names = entry.map((file) => path.basename(file, ".ts"));
+  const names = entry.map((file) => path.posix.relative("src", file).replace(/\.ts$/, ""));
   return Object.fromEntries(names.map((name) => [name, path.join(outDir, `${name}.d.ts`)]));
 }
