@@ -154,6 +154,26 @@ describe("FindChanges", { timeout: 60_000 }, () => {
     expect(listed).toEqual(["all", ["node-1", "node-2"]]);
   });
 
+  it.each([
+    [24, 72],
+    [24, 27],
+    [24, 24],
+    [168, 27],
+  ])("finds 20 minutes in a window of %i hours, with %i hours of data", async (windowHours, dataHours) => {
+    await using long = new MemoryStore();
+    await long.open();
+    for (let ago = 60 * dataHours; ago >= 0; ago -= 4) {
+      const samples = [sample("queue", ago > 600 && ago <= 620 ? 50 : 1), sample("steady", 1)];
+      await long.write([fragmentFromSamples("db", nowMs - ago * minuteMs, samples)]);
+    }
+    const request = { startMs: BigInt(nowMs - 60 * windowHours * minuteMs) };
+    const { series, missing } = await ask(request, { source: new StoreSource(long) });
+    expect(series).toMatchObject([{ metric: "queue", kind: ChangeKind.ROSE, before: 1, during: 50 }]);
+    expect(series[0]!.points).toContain(50);
+    expect(series[0]!.points.length).toBeLessThanOrEqual(62);
+    expect(missing).toHaveLength(dataHours > windowHours ? 0 : 1);
+  });
+
   it("says what is missing", async () => {
     const view = { ...source.view(), missing: new Set(["broker b did not answer"]) };
     const early = { startMs: BigInt(startMs - 60 * minuteMs), selector: "threads" };

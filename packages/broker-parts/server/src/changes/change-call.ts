@@ -52,7 +52,7 @@ export async function findChanges(
     timeoutMs,
   });
   try {
-    return await query.run((attempt) => compare(deps, request.selector, periods, limits, attempt));
+    return await query.run((attempt) => compare(deps, request, periods, limits, attempt));
   } catch (error) {
     if (query.signal.reason === timedOut)
       throw new ConnectError(
@@ -67,7 +67,7 @@ export async function findChanges(
 
 async function compare(
   deps: ChangeDeps,
-  selector: string,
+  { selector, baselineMs }: FindChangesRequest,
   periods: Periods,
   limits: { readonly groups: number; readonly series: number },
   attempt: Attempt,
@@ -85,7 +85,7 @@ async function compare(
 
   const counters = new Set<string>();
   for (const [name, kind] of survey.kinds) if (isCounter(name, kind, descriptions)) counters.add(name);
-  const input = { matchers: selectors[0] ?? [], periods, limits, counters, samplesMax };
+  const input = { matchers: selectors[0] ?? [], periods, mayShorten: baselineMs === 0n, limits, counters, samplesMax };
   const stored = storedSeriesOf(sampled ? sampledView(view, survey, affordable) : view);
   const source = { select: (read: SelectRequest) => stored.source.select(read, survey.shared) };
   const { value, missing } = await evaluateTask(
@@ -103,9 +103,11 @@ async function compare(
   }
   if (examined > 0 && withBaseline === 0)
     reasons.push("no series has samples in the period before the window");
+  if (value.periods.startMs > startMs)
+    reasons.push("there is too little data before the window, so the start of the data is the baseline, and was not examined");
   return Object.assign(value.response, {
-    baselineStartMs: BigInt(baselineStartMs),
-    startMs: BigInt(startMs),
+    baselineStartMs: BigInt(value.periods.baselineStartMs),
+    startMs: BigInt(value.periods.startMs),
     endMs: BigInt(endMs),
     // The index may name series that have no samples in the range.
     seriesTotal: sampled ? Math.max(survey.seriesCount, examined) : examined,

@@ -7,6 +7,8 @@ import type { Periods } from "./profile.ts";
 export interface CompareInput {
   readonly matchers: readonly LabelMatcher[];
   readonly periods: Periods;
+  /** Whether the window may start later if the data begins too late for a baseline. */
+  readonly mayShorten: boolean;
   readonly limits: { readonly groups: number; readonly series: number };
   /** The names of the metrics that are counters. */
   readonly counters: ReadonlySet<string>;
@@ -17,6 +19,8 @@ export interface CompareInput {
 export interface Compared {
   readonly response: ChangesResponse;
   readonly counts: Comparison["counts"];
+  /** The periods that were compared. */
+  readonly periods: Periods;
   readonly isCutShort: boolean;
 }
 
@@ -24,12 +28,26 @@ export interface Compared {
 const workPerTurn = 200_000;
 /** The fixed cost of examining a series, expressed in samples. */
 const workPerSeries = 1_000;
+/** A baseline that is taken from the start of the data has this share of it, and needs data of at least `dataMsMin`. */
+const earlyBaseline = { share: 1 / 12, msMin: 3_600_000, dataMsMin: 10_800_000 } as const;
 
-/** Reads the selected series, and ranks their changes. */
-export async function compareSeries(
+/** Reads the selected series, and ranks their changes. If the window includes the start of all data, that start is the baseline. */
+export async function compareSeries(input: CompareInput, context: TaskContext): Promise<TaskResult<Compared>> {
+  const { comparison, value } = await compareIn(input, context);
+  const { hasBaseline, firstMs } = comparison;
+  const { endMs } = input.periods;
+  const dataMs = endMs - firstMs;
+  if (hasBaseline || !input.mayShorten || dataMs < earlyBaseline.dataMsMin) return { value };
+  const baselineMs = earlyBaseline.msMin * Math.ceil((earlyBaseline.share * dataMs) / earlyBaseline.msMin);
+  const periods = { baselineStartMs: firstMs, startMs: firstMs + baselineMs, endMs };
+  if (periods.startMs <= input.periods.startMs) return { value };
+  return { value: (await compareIn({ ...input, periods }, context)).value };
+}
+
+async function compareIn(
   { matchers, periods, limits, counters, samplesMax }: CompareInput,
   { source, options: { signal, memory, breathe } }: TaskContext,
-): Promise<TaskResult<Compared>> {
+): Promise<{ readonly comparison: Comparison; readonly value: Compared }> {
   const read = {
     matchers,
     afterMs: periods.baselineStartMs - 1,
@@ -55,5 +73,5 @@ export async function compareSeries(
     }
   }
   const response = rankedResponse(comparison, limits.groups);
-  return { value: { response, counts: comparison.counts, isCutShort: samples > samplesMax } };
+  return { comparison, value: { response, periods, counts: comparison.counts, isCutShort: samples > samplesMax } };
 }

@@ -1,3 +1,4 @@
+import { baselinePointsMin } from "./level-shift.ts";
 import type { Labels, SeriesSamples } from "@mon/promql";
 import { chartOf } from "./chart.ts";
 import { type Change, Detector } from "./detector.ts";
@@ -20,6 +21,10 @@ export class Comparison {
     changed: 0,
     withBaseline: 0,
   };
+  /** Whether any series has enough of a baseline for a comparison. */
+  hasBaseline = false;
+  /** The time of the earliest sample. */
+  firstMs: number = Number.POSITIVE_INFINITY;
   readonly #profile: Profile;
   readonly #detector: Detector;
 
@@ -46,13 +51,16 @@ export class Comparison {
     this.metrics.count(metric);
     this.counts.examined++;
     if (this.#profile.baselineLength > 0) this.counts.withBaseline++;
+    // A counter has no rate in its first cell.
+    this.hasBaseline ||= this.#profile.baselineLength > baselinePointsMin;
+    if (this.#profile.length > 0) this.firstMs = Math.min(this.firstMs, this.#profile.firstsMs[0]!);
     if (change === "sparse") this.counts.sparse++;
     if (typeof change === "string") return;
 
     this.counts.changed++;
     let described: ChangedSeries | undefined;
     const describe = (): ChangedSeries => {
-      described ??= { ...change, labels, isRate, chart: chartOf(this.#profile) };
+      described ??= { ...change, labels, isRate, chart: chartOf(this.#profile, change.before ?? 0) };
       return described;
     };
     this.hosts.add(host, change, labels, describe);

@@ -9,7 +9,10 @@ export interface Periods {
 }
 
 /** The maximum number of cells in a profile. */
-export const cellsMax = 60;
+export const cellsMax = 2_048;
+/** A profile has up to this many cells, unless they would be so long that an incident disappeared in their means. */
+export const cellsUsual = 60;
+const cellMsMax = 300_000;
 
 /**
  * One series, reduced to equal cells of time: the mean of a gauge, or the rate of a counter. A cell boundary lies at the start of
@@ -41,7 +44,8 @@ export class Profile {
     const { baselineStartMs, startMs, endMs } = periods;
     this.periods = periods;
     // The first and the last cell may be partial.
-    this.stepMs = Math.ceil((endMs - baselineStartMs + 1) / (cellsMax - 2));
+    const stepFor = (cells: number): number => Math.ceil((endMs - baselineStartMs + 1) / (cells - 2));
+    this.stepMs = Math.max(stepFor(cellsMax), Math.min(stepFor(cellsUsual), cellMsMax));
     this.windowCell = Math.ceil((startMs - baselineStartMs) / this.stepMs);
     this.originMs = startMs - this.windowCell * this.stepMs;
     this.cellCount = this.windowCell + Math.ceil((endMs - startMs + 1) / this.stepMs);
