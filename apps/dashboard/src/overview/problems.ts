@@ -149,8 +149,8 @@ function hostProblems({ fleet, alarm, usage }: ProblemInputs, { t, hostText, for
   const outages = fleet.outages.slice(0, OUTAGES_MAX);
   const inOutage = new Set(outages.flatMap(({ keys }) => keys));
   const others = fleet.hosts.filter((host) => isTroubled(host) && !inOutage.has(host.key));
-  const problems = outages.map(({ keys, common, sinceMs }) =>
-    problem("bad", t.silent(keys.length, common), keys, "down", [since(Number(sinceMs))]),
+  const problems = outages.map(({ keys, common, commonCount, sinceMs }) =>
+    problem("bad", t.silent(keys.length, common, commonCount), keys, "down", [since(Number(sinceMs))]),
   );
   for (const state of STATES) {
     const hosts = others.filter((host) => host.state === state);

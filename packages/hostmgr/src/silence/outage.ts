@@ -9,6 +9,8 @@ export interface Outage {
   readonly hosts: readonly string[];
   /** A trait that these hosts share and most others lack, such as `rack=r12`, `10.2.3.0/24` or `db-*`; empty if there is none. */
   readonly common: string;
+  /** The number of all hosts with that trait; absent if only these have it. */
+  readonly commonCount?: number;
 }
 
 /** Hosts whose last reports are at most this many milliseconds apart belong to the same outage. */
@@ -37,7 +39,7 @@ export function outagesOf(hosts: Iterable<Host>): readonly Outage[] {
   return events.map((event, index) => ({
     sinceMs: event[0]!.sinceMs,
     hosts: event.map(({ key }) => key).sort(),
-    common: event.length === 1 || index >= explainedMax ? "" : commonTrait(event, all),
+    ...(event.length === 1 || index >= explainedMax ? { common: "" } : commonTrait(event, all)),
   }));
 }
 
@@ -47,7 +49,7 @@ function isSilent({ state, transitions, maintenance }: Host): boolean {
 }
 
 /** The rarest trait that all hosts of an event share; empty when there is none. */
-function commonTrait([first, ...others]: readonly Host[], all: readonly Host[]): string {
+function commonTrait([first, ...others]: readonly Host[], all: readonly Host[]): Pick<Outage, "common" | "commonCount"> {
   let rarest = "";
   let least = all.length * traitShareMax;
   for (const [name, has] of traitsOf(first!)) {
@@ -57,7 +59,7 @@ function commonTrait([first, ...others]: readonly Host[], all: readonly Host[]):
     rarest = name;
     least = count;
   }
-  return rarest;
+  return { common: rarest, ...(rarest !== "" && least > 1 + others.length && { commonCount: least }) };
 }
 
 /** Yields the traits that a host may share with others: the prefixes of its name, its networks, and its labels. */

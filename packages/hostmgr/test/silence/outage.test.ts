@@ -30,6 +30,12 @@ it("hosts that fall silent together are one event", () => {
   ]);
 });
 
+it("counts the hosts that have the same trait and still report", () => {
+  const silent = { silentMs: minute };
+  const hosts = hostsOf({ "db-1": silent, "db-2": silent, "db-3": {}, a: {}, b: {}, c: {} });
+  expect(outagesOf(hosts)).toMatchObject([{ hosts: ["db-1", "db-2"], common: "db-*", commonCount: 3 }]);
+});
+
 it.each([
   ["a label", { labels: { rack: "r12", site: "a" } }, { labels: { rack: "r1", site: "a" } }, "rack=r12"],
   ["a network", { network: "10.2.3" }, { network: "10.2.4" }, "10.2.3.0/24"],

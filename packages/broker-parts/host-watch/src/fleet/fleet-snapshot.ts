@@ -77,10 +77,11 @@ function fleetColumns(
     maintenance: Object.fromEntries(
       hosts.flatMap(({ key, maintenance }) => (maintenance ? [[key, maintenanceMessage(maintenance)]] : [])),
     ),
-    outages: outages.map(({ sinceMs, hosts: keys, common }) => ({
+    outages: outages.map(({ sinceMs, hosts: keys, common, commonCount = 0 }) => ({
       sinceMs: BigInt(sinceMs),
       keys: [...keys],
       common,
+      commonCount,
     })),
   };
 }

@@ -51,6 +51,8 @@ export interface SilenceFacts {
     readonly hosts: readonly string[];
     /** What the hosts have in common, such as `rack=r12`; empty if nothing. */
     readonly common: string;
+    /** The number of all hosts that have this in common; absent if only these do. */
+    readonly commonCount?: number;
   }[];
   /** Since when almost no host has reported, which suggests that this broker is cut off; undefined while hosts report. */
   readonly unheardSinceMs: number | undefined;

@@ -55,8 +55,9 @@ function mixedFinding(hostId: string): Finding {
 function silenceFindings({ outages, unheardSinceMs }: SilenceFacts, nowMs: number): readonly Finding[] {
   const shown = outages.length > outagesMax ? outages.slice(0, outagesMax - 1) : outages;
   const others = outages.slice(shown.length);
-  const silent = shown.map(({ hosts, sinceMs, common }) => {
-    const shared = common === "" ? "" : ` (all ${common})`;
+  const silent = shown.map(({ hosts, sinceMs, common, commonCount }) => {
+ const share = commonCount === undefined ? "all" : `${hosts.length} of ${commonCount}`;
+    const shared = common === "" ? "" : ` (${share} ${common})`;
     return `${counted(hosts.length, "host")} silent since ${timeText(sinceMs, nowMs)}${shared}: ${listed(hosts)}`;
   });
   if (others.length > 0) {
