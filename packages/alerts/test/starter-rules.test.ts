@@ -111,3 +111,34 @@ describe.each(scenarios)("the starter rule $alert", (scenario) => {
     }
   });
 });
+
+it.each([
+  ["db-1:9100", "other", true],
+  ["db-1", "other", true],
+  ["localhost:9100", "db-1", true],
+  ["db-2:9100", "db-2", false],
+])("node_exporter at %s on %s duplicates the agent of db-1: %s", async (instance, nodename, isDuplicate) => {
+  const [agent, node] = ['instance="db-1"', `instance="${instance}",job="node"`];
+  const values = {
+    [`system_cpu_utilization_ratio{${agent},cpu_mode="busy"}`]: 1,
+    [`system_memory_utilization_ratio{${agent},system_memory_state="used"}`]: 1,
+    [`system_filesystem_utilization_ratio{${agent},system_filesystem_state="used",system_filesystem_mountpoint="/"}`]: 1,
+    [`node_uname_info{${node},nodename="${nodename}"}`]: 1,
+    [`node_cpu_seconds_total{${node},cpu="0",mode="idle"}`]: 1,
+    [`node_memory_MemTotal_bytes{${node}}`]: 1,
+    [`node_memory_MemAvailable_bytes{${node}}`]: 0,
+    [`node_filesystem_size_bytes{${node},mountpoint="/"}`]: 1,
+    [`node_filesystem_avail_bytes{${node},mountpoint="/"}`]: 0,
+    // The agent does not report this file system, so its alert remains.
+    [`node_filesystem_size_bytes{${node},mountpoint="/nfs"}`]: 1,
+    [`node_filesystem_avail_bytes{${node},mountpoint="/nfs"}`]: 0,
+  };
+  const store = new MemoryRuleStore();
+  for (const [series, value] of Object.entries(values))
+    for (const atMs of [0, stepMs]) store.add(parseMetric(series), atMs, value);
+  for (const [name, count] of Object.entries({ HostCpuBusy: 1, HostMemoryFull: 1, HostDiskFull: 2 })) {
+    const evaluator = evaluatorOf(name, store);
+    await evaluator.evaluate(stepMs);
+    expect(evaluator.alerts, name).toHaveLength(isDuplicate ? count : count + 1);
+  }
+});
