@@ -1,3 +1,4 @@
+import { filtersFrom, filtersText } from "../src/explore/label-filter.ts";
 import { parse } from "@mon/promql";
 import { Kind } from "@mon/proto";
 import { expect, it } from "vitest";
@@ -35,6 +36,7 @@ it.each<[string, Partial<MetricChoice>, string]>([
   ["load", {}, "load"],
   ["load", { by: ["k8s.pod"], combination: "max" }, 'max by ("k8s.pod") (load)'],
   ["load", { hosts: ["a.b", "c"] }, String.raw`load{instance=~"(a\\.b|c)(:[0-9]+)?"}`],
+  ["load", { filters: filtersFrom('a=x.y,b!=",a=机房') }, String.raw`load{a=~"x\\.y|机房", b!="\""}`],
   ["thread_count", {}, "thread_count"],
   ["http.active", {}, '{"http.active"}'],
   ["build_info", { by: ["version"] }, "count by (version) (build_info)"],
@@ -145,4 +147,9 @@ it.each([
   ["", ""],
 ])("the filter %j is the selector %j", (text, selector) => {
   expect(selectorFromText(text)).toBe(selector);
+});
+
+it("a filter keeps any label and value in the URL", () => {
+  const filters = ["a,b=c", "\\", "!\n", ""].map((value) => ({ label: "x!", isNegated: value === "", value }));
+  expect(filtersFrom(filtersText(filters))).toEqual(filters);
 });

@@ -1,3 +1,4 @@
+import { FilterControls } from "./filter-controls.tsx";
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { useRoute } from "../shell/router.ts";
@@ -46,6 +47,7 @@ export function MetricControls({ metric, choice }: { metric: CatalogueMetric; ch
           </button>
         ))}
       </div>
+      <FilterControls key={metric.name} metric={metric} choice={choice} />
       {hosts.length > 0 && (
         <div class="ui-row">
           <span class="explore-caption">{t.hosts}</span>

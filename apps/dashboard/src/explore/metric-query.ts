@@ -1,3 +1,4 @@
+import type { LabelFilter } from "./label-filter.ts";
 import type { CatalogueMetric, MetricType } from "./metric-catalogue.ts";
 
 /** How the series of a metric are combined. `each` shows them all. */
@@ -23,6 +24,8 @@ export interface MetricChoice {
   readonly combination: string | null;
   /** Limits the query to these hosts, unless it is empty. */
   readonly hosts: readonly string[];
+  /** Several required values of one label are alternatives. */
+  readonly filters?: readonly LabelFilter[];
 }
 
 export function combinationOf({ type, series }: CatalogueMetric, choice: MetricChoice): Combination {
@@ -35,7 +38,7 @@ export function combinationOf({ type, series }: CatalogueMetric, choice: MetricC
 
 /** Writes the PromQL for a metric. @param rateWindow - a PromQL duration */
 export function metricQuery(metric: CatalogueMetric, choice: MetricChoice, rateWindow: string): string {
-  const rate = (name: string): string => `rate(${selectorOf(name, choice.hosts)}[${rateWindow}])`;
+  const rate = (name: string): string => `rate(${selectorOf(name, choice)}[${rateWindow}])`;
   const aggregate = (operator: string, body: string, labels = choice.by): string =>
     labels.length === 0
       ? `${operator}(${body})`
@@ -43,25 +46,38 @@ export function metricQuery(metric: CatalogueMetric, choice: MetricChoice, rateW
   const combination = combinationOf(metric, choice);
   if (metric.type === "histogram") {
     const quantile = Number(combination.slice(1)) / 100;
-    const buckets = metric.native === "gauge" ? selectorOf(metric.name, choice.hosts) : rate(metric.name);
+    const buckets = metric.native === "gauge" ? selectorOf(metric.name, choice) : rate(metric.name);
     const by = metric.native === undefined ? ["le", ...choice.by] : choice.by;
     return `histogram_quantile(${quantile}, ${aggregate("sum", buckets, by)})`;
   }
   if (metric.type === "summary")
     return ["sum", "count"].map((part) => aggregate("sum", rate(`${metric.family}_${part}`))).join(" / ");
-  const values = metric.type === "counter" ? rate(metric.name) : selectorOf(metric.name, choice.hosts);
+  const values = metric.type === "counter" ? rate(metric.name) : selectorOf(metric.name, choice);
   return combination === "each" ? values : aggregate(combination, values);
 }
 
-function selectorOf(name: string, hosts: readonly string[]): string {
+export function selectorOf(name: string, { hosts, filters = [] }: MetricChoice): string {
   const isPlain = /^[a-zA-Z_:][\w:]*$/.test(name);
   // The `instance` of a scraped host is its id with a port.
-  const pattern = `(${hosts.map((host) => host.replace(/[^\w-]/g, "\\$&")).join("|")})(:[0-9]+)?`;
+  const pattern = `(${hosts.map(literalPattern).join("|")})(:[0-9]+)?`;
   const matchers = [
     ...(isPlain ? [] : [JSON.stringify(name)]),
     ...(hosts.length === 0 ? [] : [`instance=~${JSON.stringify(pattern)}`]),
+    ...[...Map.groupBy(filters, ({ label, isNegated }) => `${isNegated} ${label}`).values()].map(matcherOf),
   ];
   return `${isPlain ? name : ""}${matchers.length === 0 ? "" : `{${matchers.join(", ")}}`}`;
+}
+
+/** @param filters - with the same label and operator */
+function matcherOf(filters: readonly LabelFilter[]): string {
+  const { label, isNegated, value } = filters[0]!;
+  if (filters.length === 1) return `${labelText(label)}${isNegated ? "!=" : "="}${JSON.stringify(value)}`;
+  const pattern = filters.map((filter) => literalPattern(filter.value)).join("|");
+  return `${labelText(label)}${isNegated ? "!~" : "=~"}${JSON.stringify(pattern)}`;
+}
+
+function literalPattern(text: string): string {
+  return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
 }
 
 function labelText(label: string): string {

@@ -13,7 +13,7 @@ const KEEPS_UNIT =
 
 function outlineOf(query: string): { metrics: string[]; calls: string[]; operators: string[] } {
   const text = DETAILS.reduce((rest, pattern) => rest.replace(pattern, " "), query);
-  const words = [...text.matchAll(/(?<![\w:.])([a-zA-Z_:][\w:]*)(\s*\()?/g)].filter(
+  const words = [...text.matchAll(/(?<![\w:.$])([a-zA-Z_:][\w:]*)(\s*\()?/g)].filter(
     ([, word]) => !KEYWORD.test(word!),
   );
   return {
@@ -26,6 +26,11 @@ function outlineOf(query: string): { metrics: string[]; calls: string[]; operato
 /** Returns the distinct metric names that a query mentions. */
 export function metricsInQuery(query: string): string[] {
   return [...new Set(outlineOf(query).metrics)];
+}
+
+/** Whether a query chooses the order of its series. */
+export function isOrdered(query: string): boolean {
+  return outlineOf(query).calls.some((call) => /^(?:sort\w*|bottomk)$/.test(call));
 }
 
 /** Returns the unit of a query's result where the names of its metrics and its functions leave no doubt, and otherwise `none`. */

@@ -1,3 +1,4 @@
+import { filtersFrom, filterText } from "./label-filter.ts";
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
@@ -14,6 +15,9 @@ import { QueryResult } from "./query-result.tsx";
 import { UnknownMetric } from "./unknown-metric.tsx";
 import { useMetricCatalogue } from "./use-metric-catalogue.ts";
 
+/** The parameters that describe a query, and do not apply to an edited one. */
+const CLEARED = { metric: null, by: null, combine: null, hosts: null, where: null, title: null, unit: null };
+
 /** The URL has either PromQL in `expr`, or a `metric` with the choices from which its query is written. */
 export function QueryPage(): VNode {
   const t = useMessages(messages);
@@ -27,20 +31,22 @@ export function QueryPage(): VNode {
   const metrics = catalogue.data?.metrics ?? [];
   const metric = metrics.find((each) => each.name === name) ?? metrics.find(({ family }) => family === name);
   const listOf = (key: string): string[] => params.get(key)?.split(",").filter(Boolean) ?? [];
+  const filters = filtersFrom(params.get("where"));
   const choice: MetricChoice = {
     by: listOf("by"),
     combination: params.get("combine"),
     hosts: listOf("hosts"),
+    filters,
   };
   const query = metric === undefined ? (expr ?? "") : metricQuery(metric, choice, "$__rate_interval");
   const title =
     metric === undefined
-      ? query
-      : t.chartTitle(metric.family, t.combinations[combinationOf(metric, choice)], choice.by);
+      ? params.get("title") || query
+      : [t.chartTitle(metric.family, t.combinations[combinationOf(metric, choice)], choice.by), ...filters.map(filterText)].join(" · ");
 
   const run = (text: string): void => {
     if (text.trim() === query) setRuns(runs + 1);
-    else setParams({ expr: text.trim(), metric: null, by: null, combine: null, hosts: null }, { push: true });
+    else setParams({ expr: text.trim(), ...CLEARED }, { push: true });
   };
   const showResult = (): void => {
     top.current?.focus({ preventScroll: true });

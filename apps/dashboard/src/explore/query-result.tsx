@@ -1,10 +1,11 @@
+import { UNITS } from "../i18n/unit.ts";
 import { Code } from "@connectrpc/connect";
 import type { ComponentChildren, VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useInstantPromql, useRangePromql } from "../api/use-promql.ts";
 import { PinButton } from "../boards/pin-button.tsx";
 import { Chart } from "../charts/chart.tsx";
-import { seriesNamer } from "../charts/chart-data.ts";
+import { emptyReasonOf, seriesNamer } from "../charts/chart-data.ts";
 import { chartData } from "../charts/promql-chart.tsx";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
@@ -15,7 +16,7 @@ import { Loaded, Notice, PartialResult } from "../ui/states.tsx";
 import { Segmented } from "../ui/tabs.tsx";
 import { csvOf, downloadCsv } from "./csv.ts";
 import { messages } from "./messages.ts";
-import { metricsInQuery, unitOfResult } from "./query-outline.ts";
+import { isOrdered, metricsInQuery, unitOfResult } from "./query-outline.ts";
 import { DAY_MS, type Figure, filterSeries, labelNamesOf, resultRows, stepRows } from "./result-rows.ts";
 import { ResultTable } from "./result-table.tsx";
 
@@ -37,11 +38,12 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
   const view = params.get("view") === "table" ? "table" : "chart";
   const isCompared = params.get("compare") === "1d";
   const filter = params.get("series") ?? "";
+  const keepsPeaks = params.get("peaks") !== "no";
   const figures = isCompared ? COMPARED_FIGURES : FIGURES;
 
-  const current = useRangePromql(query);
-  const unit = unitOfResult(query, current.data?.series);
-  const before = useRangePromql(isCompared ? query : null, { offsetMs: DAY_MS });
+  const current = useRangePromql(query, { keepsPeaks });
+  const unit = UNITS.find((each) => each === params.get("unit")) ?? unitOfResult(query, current.data?.series);
+  const before = useRangePromql(isCompared ? query : null, { offsetMs: DAY_MS, keepsPeaks });
   const atEnd = useInstantPromql(view === "table" ? query : null);
   const range = useMemo(() => filterSeries(current.data?.series ?? [], filter), [current.data, filter]);
   const earlier = useMemo(() => filterSeries(before.data?.series ?? [], filter), [before.data, filter]);
@@ -68,6 +70,7 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
     );
   }
 
+  const pinned = { title, query, unit, filter };
   const download = (): void => {
     const names = labelNamesOf(rows);
     const table = [
@@ -99,6 +102,7 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
             checked={isCompared}
             onChecked={(on) => setParams({ compare: on ? "1d" : null })}
           />
+          <Checkbox label={t.keepPeaks} checked={keepsPeaks} onChecked={(on) => setParams({ peaks: on ? null : "no" })} />
           <TextField
             type="search"
             label={t.filter}
@@ -111,7 +115,7 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
             <Button icon="download" disabled={range.length === 0} onClick={download}>
               {t.csv}
             </Button>
-            <PinButton chart={{ title, query }} disabled={current.data === undefined} />
+            <PinButton chart={pinned} disabled={current.data === undefined} />
           </div>
         </div>
         {view === "chart" ? (
@@ -119,6 +123,7 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
             title={title}
             data={data}
             unit={unit}
+            emptyReason={emptyReasonOf(current.data)}
             isBare
             heightPx={300}
             legend="table"
@@ -132,7 +137,7 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
             {() => (
               <>
                 <PartialResult warnings={warnings} />
-                <ResultTable rows={rows} figures={figures} unit={unit} />
+                <ResultTable key={query} isOrdered={isOrdered(query)} rows={rows} figures={figures} unit={unit} />
               </>
             )}
           </Loaded>
@@ -140,7 +145,7 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
         {current.data !== undefined && (
           <p class="explore-footnote muted">
             <span>
-              {t.resolution(
+              {(view === "chart" && current.data.sampling?.hasPeaks ? t.peakResolution : t.resolution)(
                 format.count(view === "table" ? rows.length : range.length),
                 format.duration(current.data.grid.stepMs),
               )}

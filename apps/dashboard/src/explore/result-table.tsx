@@ -11,20 +11,24 @@ import { messages } from "./messages.ts";
 import { type Figure, labelNamesOf, type ResultRow } from "./result-rows.ts";
 
 const PAGE_SIZE = 50;
+const HIGHEST_FIRST: TableSort = { column: "value", isDescending: true };
 
 interface ResultTableProps {
   readonly rows: readonly ResultRow[];
   readonly figures: readonly Figure[];
   readonly unit: Unit;
+  /** Whether the rows keep their order until the user chooses a column. Otherwise the highest value is first. */
+  readonly isOrdered: boolean;
 }
 
-/** The series of a result with their labels and figures, the highest value first. */
-export function ResultTable({ rows, figures, unit }: ResultTableProps): VNode {
+/** The series of a result with their labels and figures. */
+export function ResultTable({ rows, figures, unit, isOrdered }: ResultTableProps): VNode {
   const t = useMessages(messages);
   const format = useFormat();
-  const [sort, setSort] = useState<TableSort>({ column: "value", isDescending: true });
+  const [chosen, setSort] = useState<TableSort>();
+ const sort = chosen ?? (isOrdered ? undefined : HIGHEST_FIRST);
   const [shown, setShown] = useState(PAGE_SIZE);
-  const sorted = useMemo(() => sortRows(rows, figures, sort), [rows, figures, sort]);
+  const sorted = useMemo(() => sort === undefined ? rows : sortRows(rows, figures, sort), [rows, figures, sort]);
   const first = rows[0]?.labels ?? {};
   const names = labelNamesOf(rows);
   const shared =
