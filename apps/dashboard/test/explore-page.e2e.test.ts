@@ -57,8 +57,8 @@ it("shows last night from 03:00 to 04:00 within three actions, with the values o
   await page.getByRole("textbox", { name: "From" }).fill("03:00-04:00");
   await page.keyboard.press("Enter");
   await page.getByRole("main").getByText("03:00 – 04:00").waitFor();
-  const { cpu } = hostResourceQueries({ rateRange: "15m" });
-  const top = `sort_desc(topk(5, max by (instance) (avg_over_time((${cpu})[1h:3m]))))`;
+  const { cpu } = hostResourceQueries({ rateRange: "1h", meanRange: "1h" });
+  const top = `sort_desc(topk(5, max by (instance) (${cpu})))`;
   const means = await valuesOfApi(top, endMs, "instance");
   const busiest = page.getByRole("region", { name: /CPU/ }).getByRole("listitem");
   await expect

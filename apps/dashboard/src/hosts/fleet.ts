@@ -34,6 +34,10 @@ export interface FleetHost {
   /** Bit n is set for the `HostSource` with the number n. */
   readonly sourceMask: number;
   readonly maintenance: HostMaintenance | undefined;
+  /** Empty without mon-agent. */
+  readonly agentVersion: string;
+  /** The names of its critical alerts that fire and are not silenced; absent for none. */
+  readonly criticalAlerts?: readonly string[] | undefined;
 }
 
 export interface Fleet {
@@ -65,7 +69,8 @@ const STATE_NAMES = new Map<HostState, State>(
 );
 /** PromQL ignores a sample of this age. */
 const STALE_MS = 300_000;
-const TONES: Partial<Record<State, Tone>> = {
+const TONES: Partial<Record<Condition, Tone>> = {
+ critical: "bad",
   down: "bad",
   suspect: "warning",
   degraded: "warning",
@@ -79,13 +84,32 @@ export function stateOf(state: HostState): State {
   return STATE_NAMES.get(state) ?? "registered";
 }
 
-export function toneOf(state: State): Tone {
+export function toneOf(state: Condition): Tone {
   return TONES[state] ?? "neutral";
 }
 
 /** Whether a host is degraded, suspect or down, and not in maintenance. */
 export function isTroubled({ state, maintenance }: FleetHost): boolean {
   return maintenance === undefined && (state === "down" || state === "suspect" || state === "degraded");
+}
+
+type HostCondition = Pick<FleetHost, "state" | "maintenance" | "criticalAlerts">;
+
+/** Whether a host is shown as critical instead of by its state. */
+export function isCritical({ state, maintenance, criticalAlerts }: HostCondition): boolean {
+  return criticalAlerts !== undefined && maintenance === undefined && state !== "down";
+}
+
+export function needsAttention(host: FleetHost): boolean {
+  return isTroubled(host) || isCritical(host);
+}
+
+/** The states that the console shows, from worst to best. */
+export const CONDITIONS: readonly Condition[] = ["down", "critical", ...STATES.slice(1)];
+export type Condition = State | "critical";
+
+export function conditionOf(host: HostCondition): Condition {
+  return isCritical(host) ? "critical" : host.state;
 }
 
 /** Whether a host has only old samples, so that the broker does not know its health. */
@@ -123,6 +147,7 @@ export function fleetFrom(columns: FleetHosts): Fleet {
       addresses: columns.addresses[row]!,
       sourceMask: columns.sourceMasks[row]!,
       maintenance: maintenance.get(key),
+      agentVersion: columns.agentVersions[row] ?? "",
     }),
   );
   const values = new Map<string, Set<string>>();

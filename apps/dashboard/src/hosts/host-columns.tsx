@@ -1,3 +1,4 @@
+import { agentOf, DETAILS, type Detail, detailOf, detailText, type FleetDetails, urgencyOf } from "./host-details.ts";
 import type { ComponentChildren, VNode } from "preact";
 import type { Format } from "../i18n/format.ts";
 import { pathOf } from "../shell/route.ts";
@@ -11,11 +12,14 @@ import {
   type FleetUsage,
   hasOnlyOldData,
   isTroubled,
+ isCritical,
+ conditionOf,
+ needsAttention,
   RESOURCES,
   type Resource,
   toneOf,
 } from "./fleet.ts";
-import { type HostGroup, labelTerm } from "./host-selection.ts";
+import { type HostGroup, labelTerm, SYSTEM_COLUMNS } from "./host-selection.ts";
 import { type HostMessages, reasonText } from "./messages.ts";
 
 /** A host, or the heading of a group with the means of its hosts. */
@@ -30,6 +34,9 @@ interface ColumnContext {
   readonly t: HostMessages;
   readonly format: Format;
   readonly usage: FleetUsage | undefined;
+  readonly details: FleetDetails | undefined;
+  /** Whether the system columns replace the resources. */
+  readonly isSystem: boolean;
   readonly groupLabel: string;
   /** The column by which the list is sorted, which even a narrow window shows. */
   readonly sortColumn: string;
@@ -37,17 +44,25 @@ interface ColumnContext {
   readonly onCompare: (key: string) => void;
 }
 
+const DETAIL_LAYOUTS: Readonly<Record<Detail, Pick<Column<HostListRow>, "sorts" | "width" | "shownFrom">>> = {
+  diskIo: { sorts: "descending", width: "108px", shownFrom: "wide" },
+  full: { sorts: "ascending", width: "116px", shownFrom: "wide" },
+  uptime: { sorts: "ascending", width: "128px", shownFrom: "tablet" },
+  reboots: { sorts: "descending", width: "124px", shownFrom: "tablet" },
+  agent: { sorts: "ascending", width: "clamp(128px, 14vw, 180px)", shownFrom: "desktop" },
+};
+
 export function groupRow(group: HostGroup, usage: FleetUsage | undefined): GroupRow {
   const mean = (resource: Resource): number | undefined => {
     const values = group.hosts.flatMap((host) => currentValue(host, usage, resource) ?? []);
     return values.length === 0 ? undefined : values.reduce((a, b) => a + b) / values.length;
   };
   const means = new Map(RESOURCES.map((resource) => [resource, mean(resource)]));
-  return { ...group, troubled: group.hosts.filter(isTroubled).length, means };
+  return { ...group, troubled: group.hosts.filter(needsAttention).length, means };
 }
 
 export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
-  const { t, format, usage, groupLabel, sortColumn, compared, onCompare } = context;
+  const { t, format, usage, isSystem, groupLabel, sortColumn, compared, onCompare } = context;
   const either =
     (
       ofHost: (host: FleetHost) => ComponentChildren,
@@ -55,8 +70,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
     ) =>
     (row: HostListRow): ComponentChildren =>
       "key" in row ? ofHost(row) : ofGroup(row);
-  const narrowResource = RESOURCES.find((resource) => resource === sortColumn) ?? "cpu";
-  return [
+  const fixed: Column<HostListRow>[] = [
     {
       id: "compare",
       title: t.compare,
@@ -99,9 +113,9 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       sorts: "ascending",
       width: "118px",
       cell: either(
-        ({ state, maintenance }) =>
-          maintenance === undefined ? (
-            <Status tone={toneOf(state)} label={t.states[state]} />
+        (host) =>
+ host.maintenance === undefined ? (
+            <Status tone={toneOf(conditionOf(host))} label={t.states[conditionOf(host)]} />
           ) : (
             <Status tone="waiting" icon="maintenance" label={t.maintenance} />
           ),
@@ -112,8 +126,10 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       id: "reason",
       title: t.details,
       shownFrom: "desktop",
-      cell: either((host) => details(host, context)),
+      cell: either((host) => reasonOf(host, context)),
     },
+ ];
+ const figures: Column<HostListRow>[] = [
     {
       id: "since",
       title: t.since,
@@ -129,13 +145,20 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
         sorts: "descending",
         isNumeric: resource === "load",
         width: resource === "load" ? "68px" : "clamp(104px, 8.5vw, 150px)",
-        ...(resource !== narrowResource && { shownFrom: "tablet" }),
+        shownFrom: "tablet",
         cell: either(
           (host) => hostFigure(host, resource, context),
           ({ means }) => <span title={t.groupMean}>{figure(resource, means.get(resource))}</span>,
         ),
       }),
     ),
+    ...DETAILS.map((detail): Column<HostListRow> => ({
+      id: detail,
+      title: t.figures[detail],
+      isNumeric: detail !== "agent",
+      ...DETAIL_LAYOUTS[detail],
+      cell: either((host) => detailCell(host, detail, context)),
+    })),
     {
       id: "seen",
       title: t.lastSeen,
@@ -155,13 +178,35 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       }),
     },
   ];
+  const shown = figures.filter(({ id }) => SYSTEM_COLUMNS.includes(id) === isSystem);
+  const narrow = shown.find(({ id }) => id === sortColumn)?.id ?? (isSystem ? "uptime" : "cpu");
+  return [...fixed, ...shown.map(({ shownFrom, ...column }) => (column.id === narrow ? column : { ...column, shownFrom: shownFrom! }))];
+}
+
+function detailCell(host: FleetHost, detail: Detail, { t, format, details }: ColumnContext): VNode {
+  const none = <span class="muted">{details === undefined ? "…" : "–"}</span>;
+  if (detail === "agent") {
+    const agent = agentOf(host, details);
+    return agent === "" ? none : <span title={agent}>{agent}</span>;
+  }
+  const value = detailOf(host, details, detail);
+  if (value === undefined) return none;
+  const text = detailText(detail, value, t, format);
+  const tone = detail === "full" ? urgencyOf(value) : undefined;
+  const isQuiet = detail === "full" ? !Number.isFinite(value) : value === 0;
+  return (
+    <data value={value} class={isQuiet ? "muted" : undefined} title={detail === "full" ? details?.get(host.key)?.mountPoint : undefined}>
+      {tone === undefined ? text : <Badge tone={tone}>{text}</Badge>}
+    </data>
+  );
 }
 
 /** Says why a host is not healthy, and otherwise shows its labels. */
-function details(host: FleetHost, { t, usage }: ColumnContext): VNode {
+function reasonOf(host: FleetHost, { t, usage }: ColumnContext): VNode {
   const { state, maintenance, reason, labels } = host;
   if (maintenance !== undefined)
     return <span>{[t.states[state], maintenance.reason].filter(Boolean).join(" · ")}</span>;
+  if (isCritical(host)) return <span>{host.criticalAlerts!.join(", ")}</span>;
   if (isTroubled(host)) return <span>{reasonText(t, reason)}</span>;
   if (hasOnlyOldData(host, usage)) return <span>{t.noRecentData}</span>;
   const text = Object.entries(labels)

@@ -1,3 +1,5 @@
+import { DETAILS } from "./host-details.ts";
+import { Segmented } from "../ui/tabs.tsx";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
@@ -5,9 +7,9 @@ import { useRoute } from "../shell/router.ts";
 import { Status } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { SelectField, TextField } from "../ui/fields.tsx";
-import { type Fleet, RESOURCES, STATES, toneOf } from "./fleet.ts";
+import { type Fleet, RESOURCES, CONDITIONS, conditionOf, toneOf } from "./fleet.ts";
 import { GroupSelect } from "./group-select.tsx";
-import { type HostFilter, SOURCES, type Source, sortFrom } from "./host-selection.ts";
+import { type HostFilter, SOURCES, type Source, showsSystem, sortFrom } from "./host-selection.ts";
 import { messages } from "./messages.ts";
 
 /** The search, the filters and the grouping of the list, all of which are kept in the URL. */
@@ -30,6 +32,7 @@ export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilte
     { value: "state", label: t.sortedBy(t.state) },
     { value: "host", label: t.sortedBy(t.host) },
     ...RESOURCES.map((value) => ({ value, label: t.sortedBy(t.resources[value]) })),
+    ...DETAILS.map((value) => ({ value, label: t.sortedBy(t.figures[value]) })),
   ];
   return (
     <div class="hosts-filters">
@@ -42,7 +45,7 @@ export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilte
         onValue={(q) => setParams({ q })}
       />
       <div class="ui-row" role="group" aria-label={t.filterByState}>
-        {STATES.filter((state) => byState.has(state) || states.includes(state)).map((state) => (
+        {CONDITIONS.filter((state) => byState.has(state) || states.includes(state)).map((state) => (
           <Button key={state} aria-pressed={states.includes(state)} onClick={() => toggle(state)}>
             <Status
               tone={toneOf(state)}
@@ -72,6 +75,14 @@ export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilte
           onValue={(value) => setParams({ source: value })}
         />
       )}
+      <div class="from-tablet">
+        <Segmented
+          label={t.columns}
+          value={showsSystem(params) ? "system" : "resources"}
+          options={(["resources", "system"] as const).map((value) => ({ value, label: t.columnSets[value] }))}
+          onValue={(columns) => setParams({ columns: columns === "system" ? columns : null, sort: null })}
+        />
+      </div>
       <div class="hosts-sort">
         <SelectField
           label={t.sortBy}
@@ -93,7 +104,7 @@ export function HostFilters({ fleet, filter }: { fleet: Fleet; filter: HostFilte
 function summaryOf({ hosts }: Fleet) {
   const mask = hosts.reduce((all, { sourceMask }) => all | sourceMask, 0);
   return {
-    byState: Map.groupBy(hosts, ({ state }) => state),
+    byState: Map.groupBy(hosts, conditionOf),
     maintained: hosts.filter(({ maintenance }) => maintenance !== undefined).length,
     sources: (Object.keys(SOURCES) as Source[]).filter((source) => (mask & (1 << SOURCES[source])) !== 0),
   };

@@ -1,3 +1,4 @@
+import type { FleetDetails } from "./host-details.ts";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
@@ -14,10 +15,10 @@ import type { FleetHost, FleetUsage } from "./fleet.ts";
 import { HostCharts } from "./host-charts.tsx";
 import { groupRow, type HostListRow, hostColumns } from "./host-columns.tsx";
 import { HostFilters } from "./host-filters.tsx";
-import { filterFrom, grouped, listFrom, matcherOf, sorted, sortFrom, sortText } from "./host-selection.ts";
+import { filterFrom, grouped, listFrom, matcherOf, showsSystem, sorted, sortFrom, sortText } from "./host-selection.ts";
 import { messages } from "./messages.ts";
 import { Scans } from "./scans.tsx";
-import { useFleet, useFleetUsage } from "./use-fleet.ts";
+import { useFleet, useFleetDetails, useFleetUsage } from "./use-fleet.ts";
 
 /** The charts have this many colours. */
 const COMPARED_MAX = 8;
@@ -30,6 +31,8 @@ export function HostList(): VNode {
   const { params, setParams } = useRoute();
   const status = useFleet();
   const usage = useFleetUsage(status.data !== undefined);
+  const details = useFleetDetails(usage.data === undefined ? null : "");
+  const failed = [usage, details].find(({ data, error }) => data === undefined && error !== undefined);
   const all = status.data?.fleet.hosts;
   const filter = filterFrom(params);
   const filterKey = JSON.stringify(filter);
@@ -63,8 +66,8 @@ export function HostList(): VNode {
         {({ fleet }) => (
           <>
             {fleet.total > fleet.hosts.length && <Notice>{t.cut(fleet.hosts.length, fleet.total)}</Notice>}
-            {usage.error !== undefined && usage.data === undefined && (
-              <ErrorState error={usage.error} onRetry={usage.reload} />
+            {failed !== undefined && (
+              <ErrorState error={failed.error!} onRetry={failed.reload} />
             )}
             <PartialResult warnings={usage.data?.missing ?? []} />
             {fleet.total > 0 && <HostFilters fleet={fleet} filter={filter} />}
@@ -72,7 +75,7 @@ export function HostList(): VNode {
               {fleet.total === 0 ? (
                 <EmptyState icon="hosts" title={t.noHosts} />
               ) : (
-                <HostTable hosts={matching} usage={usage.data} compared={compared} filterKey={filterKey} />
+                <HostTable hosts={matching} usage={usage.data} details={details.data} compared={compared} filterKey={filterKey} />
               )}
             </Card>
           </>
@@ -97,21 +100,23 @@ export function HostList(): VNode {
 interface HostTableProps {
   readonly hosts: readonly FleetHost[];
   readonly usage: FleetUsage | undefined;
+  readonly details: FleetDetails | undefined;
   readonly compared: readonly string[];
   readonly filterKey: string;
 }
 
-function HostTable({ hosts, usage, compared, filterKey }: HostTableProps): VNode {
+function HostTable({ hosts, usage, details, compared, filterKey }: HostTableProps): VNode {
   const t = useMessages(messages);
   const format = useFormat();
   const { params, setParams } = useRoute();
   const sort = sortFrom(params.get("sort"));
+  const isSystem = showsSystem(params);
   const groupLabel = params.get("group") ?? "";
   const rows = useMemo((): readonly HostListRow[] => {
-    const ordered = sorted(hosts, usage, sort);
+    const ordered = sorted(hosts, usage, sort, details);
     if (groupLabel === "") return ordered;
     return grouped(ordered, groupLabel).flatMap((group) => [groupRow(group, usage), ...group.hosts]);
-  }, [hosts, usage, sortText(sort), groupLabel]);
+  }, [hosts, usage, details, sortText(sort), groupLabel]);
   const onCompare = (key: string): void => {
     const next = compared.includes(key) ? compared.filter((each) => each !== key) : [...compared, key];
     setParams({ compare: next.slice(-COMPARED_MAX).join(",") });
@@ -124,12 +129,12 @@ function HostTable({ hosts, usage, compared, filterKey }: HostTableProps): VNode
   return (
     <VirtualTable
       label={t.hosts}
-      columns={hostColumns({ t, format, usage, groupLabel, sortColumn: sort.column, compared, onCompare })}
+      columns={hostColumns({ t, format, usage, details, isSystem, groupLabel, sortColumn: sort.column, compared, onCompare })}
       count={rows.length}
       rowAt={(index) => rows[index]}
       rowKey={(row) => ("key" in row ? row.key : `=${row.value}`)}
       sort={sort}
-      onSort={(next) => setParams({ sort: sortText(next) })}
+      onSort={(next) => setParams({ sort: sortText(next), columns: isSystem ? "system" : null })}
       resetKey={`${filterKey} ${sortText(sort)} ${groupLabel}`}
       empty={<EmptyState icon="search" title={t.noMatch} action={showAll} />}
     />

@@ -1,3 +1,7 @@
+import { detailOf, detailText } from "./host-details.ts";
+import { isHostId } from "./host-id.ts";
+import { useCriticalAlerts } from "./use-critical-alerts.ts";
+import { useFleetDetails } from "./use-fleet.ts";
 import { Code } from "@connectrpc/connect";
 import { HostService, type WatchedHost } from "@mon/proto";
 import type { ComponentChildren, VNode } from "preact";
@@ -16,7 +20,7 @@ import { Link } from "../ui/link.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
 import { Loaded, Notice } from "../ui/states.tsx";
 import { hostMatcher } from "./chart-queries.ts";
-import { stateOf, toneOf } from "./fleet.ts";
+import { conditionOf, stateOf, toneOf } from "./fleet.ts";
 import { HostCharts } from "./host-charts.tsx";
 import { HostChecks, StateHistory } from "./host-health.tsx";
 import { HostMetrics, HostRejections } from "./host-samples.tsx";
@@ -33,7 +37,8 @@ export function HostPage({ hostId }: { hostId: string }): VNode {
   const isUnknown = query.error?.code === Code.NotFound;
   const known = isUnknown ? undefined : query.data;
   const host = known?.host;
-  const state = host && stateOf(host.state);
+  const criticalAlerts = useCriticalAlerts().get(hostId);
+  const state = host && conditionOf({ state: stateOf(host.state), maintenance: host.maintenance, criticalAlerts });
   const selector = `{${hostMatcher(hostId)}}`;
   return (
     <>
@@ -84,6 +89,12 @@ function HostFacts({ host }: { host: WatchedHost }): VNode {
   const t = useMessages(messages);
   const format = useFormat();
   const { maintenance, lastTransition, lastReportMs, lastHeartbeatMs } = host;
+  const details = useFleetDetails(isHostId(host.key) ? host.key : null).data;
+  const own = details?.get(host.key);
+  const figure = (detail: "uptime" | "reboots" | "full"): string => {
+    const value = detailOf({ key: host.key, state: stateOf(host.state) }, details, detail);
+    return value === undefined ? "" : detailText(detail, value, t, format);
+  };
   const age = (atMs: bigint): ComponentChildren => atMs > 0n && <Age atMs={Number(atMs)} />;
   const labels = Object.entries(host.labels).map(([name, value]) => (
     <Link key={name} class="hosts-label" to="/hosts" params={{ q: labelTerm(name, value) }}>
@@ -99,7 +110,11 @@ function HostFacts({ host }: { host: WatchedHost }): VNode {
     [t.lastReport, age(lastReportMs)],
     [t.lastHeartbeat, age(lastHeartbeatMs)],
     [t.address, host.addresses.toReversed().join(", ")],
-    [t.agent, host.agentVersion],
+    [t.figures.uptime, figure("uptime")],
+    [t.lastBoot, own !== undefined && own.bootMs > 0 && own.uptime > 0 && <Time key="boot" atMs={own.bootMs} />],
+    [t.figures.reboots, figure("reboots")],
+    [t.figures.full, figure("full") && [figure("full"), own?.mountPoint].filter(Boolean).join(" · ")],
+    [t.figures.agent, [host.agentVersion, own?.exporter].filter(Boolean).join(", ")],
     [t.source, sources.map((source) => t.sources[source]).join(", ")],
     [t.watchedBy, host.brokerId],
     [t.labels, labels.length > 0 && labels],

@@ -1,3 +1,4 @@
+import { agentOf, DETAILS, detailOf, type FleetDetails } from "./host-details.ts";
 import { HostSource } from "@mon/proto";
 import type { TableSort } from "../ui/table.tsx";
 import {
@@ -7,6 +8,8 @@ import {
   type FleetUsage,
   hasOnlyOldData,
   isTroubled,
+ isCritical,
+ conditionOf,
   RESOURCES,
   type Resource,
   STATES,
@@ -38,8 +41,11 @@ export interface HostGroup {
 
 /** From this share of a resource on, a healthy host is listed before the others. */
 const NEARLY_FULL = 0.9;
-const DESCENDING_FIRST: readonly string[] = [...RESOURCES, "since"];
-const COLUMNS: readonly string[] = [...DESCENDING_FIRST, "host", "state", "seen"];
+const DESCENDING_FIRST: readonly string[] = [...RESOURCES, "since", "diskIo", "reboots"];
+const COLUMNS: readonly string[] = [...DESCENDING_FIRST, "host", "state", "seen", ...DETAILS];
+
+/** The columns that do not fit beside the resources. */
+export const SYSTEM_COLUMNS: readonly string[] = ["since", "uptime", "reboots", "agent", "seen"];
 
 export function filterFrom(params: URLSearchParams): HostFilter {
   const source = params.get("source") ?? "";
@@ -88,7 +94,7 @@ export function matcherOf({
 }: HostFilter): (host: FleetHost) => boolean {
   const terms = (search.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? []).map(termMatcher);
   return (host) =>
-    (states.length === 0 || states.includes(host.state)) &&
+    (states.length === 0 || states.includes(conditionOf(host)) || (isTroubled(host) && states.includes(host.state))) &&
     (source === "" || (host.sourceMask & (1 << SOURCES[source])) !== 0) &&
     (!isInMaintenance || host.maintenance !== undefined) &&
     terms.every((matches) => matches(host));
@@ -119,28 +125,49 @@ export function sorted(
   hosts: readonly FleetHost[],
   usage: FleetUsage | undefined,
   sort: TableSort,
+  details?: FleetDetails,
 ): FleetHost[] {
   const sign = sort.isDescending ? -1 : 1;
+  const valueFor = sortKey(hosts, usage, details, sort.column);
   return hosts
     .map((host, index) => {
-      const value = sort.column === "host" ? index : sortValue(host, usage, sort.column);
-      return { host, rank: value === undefined ? Number.MAX_VALUE : sign * value };
+      const value = sort.column === "host" ? index : valueFor(host);
+      return { host, rank: value === undefined ? Number.MAX_VALUE : sign * Math.min(value, Number.MAX_SAFE_INTEGER) };
     })
     .sort((a, b) => a.rank - b.rank)
     .map(({ host }) => host);
 }
 
-function sortValue(host: FleetHost, usage: FleetUsage | undefined, column: string): number | undefined {
-  if (column === "state") return healthRank(host, usage);
-  if (column === "since") return host.sinceMs;
-  if (column === "seen") return usage?.byHost.get(host.key)?.lastSeenMs || undefined;
-  return currentValue(host, usage, column as Resource);
+function sortKey(
+  hosts: readonly FleetHost[],
+  usage: FleetUsage | undefined,
+  details: FleetDetails | undefined,
+  column: string,
+): (host: FleetHost) => number | undefined {
+  const detail = DETAILS.find((each) => each === column);
+  if (detail === "agent") {
+    const versions = [...new Set(hosts.map((host) => agentOf(host, details)))].filter(Boolean).sort(byName);
+    const ranks = new Map(versions.map((version, rank) => [version, rank]));
+    return (host) => ranks.get(agentOf(host, details));
+  }
+  if (detail !== undefined) return (host) => detailOf(host, details, detail);
+  if (column === "state") return (host) => healthRank(host, usage);
+  if (column === "since") return (host) => host.sinceMs;
+  if (column === "seen") return (host) => usage?.byHost.get(host.key)?.lastSeenMs || undefined;
+  return (host) => currentValue(host, usage, column as Resource);
+}
+
+/** Whether the list shows the system columns instead of the resources. The column by which it is sorted is always shown. */
+export function showsSystem(params: URLSearchParams): boolean {
+  const { column } = sortFrom(params.get("sort"));
+  return column === "state" || column === "host" ? params.get("columns") === "system" : SYSTEM_COLUMNS.includes(column);
 }
 
 /** Troubled hosts come first, then those without recent data, then healthy ones that are nearly out of a resource. */
 function healthRank(host: FleetHost, usage: FleetUsage | undefined): number {
   const healthy = STATES.indexOf("healthy");
   const rank = STATES.indexOf(host.state);
+  if (isCritical(host)) return STATES.indexOf("down") + 0.5;
   if (isTroubled(host)) return rank;
   if (hasOnlyOldData(host, usage)) return healthy - 0.5;
   const isFull = (resource: Resource): boolean => (currentValue(host, usage, resource) ?? 0) >= NEARLY_FULL;

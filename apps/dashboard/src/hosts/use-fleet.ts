@@ -1,3 +1,6 @@
+import { useMemo } from "preact/hooks";
+import { detailsFrom, type FleetDetails } from "./host-details.ts";
+import { useCriticalAlerts } from "./use-critical-alerts.ts";
 import { FleetService, type HostAlarm } from "@mon/proto";
 import { useRangeQuery } from "../api/use-promql.ts";
 import { type Query, useQuery } from "../api/use-query.ts";
@@ -22,7 +25,7 @@ const known: {
   usage?: { readonly version: string; readonly value: FleetUsage };
 } = {};
 
-/** Returns all hosts with their states and labels. */
+/** Returns all hosts with their states, labels and critical alerts. */
 export function useFleet(): Query<FleetStatus> {
   const client = useClient(FleetService);
   const load = async (signal: AbortSignal): Promise<FleetStatus> => {
@@ -34,7 +37,15 @@ export function useFleet(): Query<FleetStatus> {
     known.fleet = hosts === undefined ? last! : { version, value: fleetFrom(hosts) };
     return { fleet: known.fleet.value, alarm };
   };
-  return useQuery("fleet", load, { intervalMs: INTERVAL_MS });
+  const query = useQuery("fleet", load, { intervalMs: INTERVAL_MS });
+  const alerts = useCriticalAlerts();
+  const fleet = useMemo(() => {
+    const plain = query.data?.fleet;
+    if (plain === undefined || alerts.size === 0) return plain;
+    const hosts = plain.hosts.map((host) => (alerts.has(host.key) ? { ...host, criticalAlerts: alerts.get(host.key)! } : host));
+    return { ...plain, hosts };
+  }, [query.data?.fleet, alerts]);
+  return { ...query, data: fleet && { fleet, alarm: query.data?.alarm } };
 }
 
 /**
@@ -58,5 +69,25 @@ export function useFleetUsage(isWanted: boolean): Query<FleetUsage> {
       return known.usage.value;
     },
     { intervalMs: isMean ? 60_000 : 5_000 },
+  );
+}
+
+/**
+ * Returns the figures that need the history of the hosts.
+ *
+ * @param hostId - empty for all hosts; null sends no request
+ */
+export function useFleetDetails(hostId: string | null): Query<FleetDetails> {
+  const client = useClient(FleetService);
+  const isMean = useTimeRange().to !== "now";
+  return useRangeQuery(
+    hostId,
+    async ({ startMs, endMs }, signal) => {
+      const range = isMean && { startMs: BigInt(startMs), endMs: BigInt(endMs) };
+      const request = { ...range, hostId: hostId!, details: true };
+      const { resources } = await client.getFleetResources(request, { signal, timeoutMs: USAGE_TIMEOUT_MS });
+      return detailsFrom(resources!);
+    },
+    { intervalMs: 30_000, keepsPrevious: true },
   );
 }

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useId, useMemo } from "preact/hooks";
-import { type Fleet, type FleetHost, type FleetUsage, isTroubled, RESOURCES } from "../hosts/fleet.ts";
+import { type Fleet, type FleetHost, type FleetUsage, needsAttention, RESOURCES } from "../hosts/fleet.ts";
 import { GroupSelect } from "../hosts/group-select.tsx";
 import { grouped, labelTerm } from "../hosts/host-selection.ts";
 import { useRoute } from "../shell/router.ts";
@@ -66,7 +66,7 @@ export function HostMap({ fleet, usage }: { fleet: Fleet; usage: FleetUsage | un
     <Card title={t.map} actions={controls}>
       <div class="ui-grid overview-map">
         {groups.map(({ title, search, hosts }) => {
-          const troubled = hosts.filter(isTroubled).length;
+          const troubled = hosts.filter(needsAttention).length;
           return (
             <div key={search}>
               <h3>
@@ -107,7 +107,7 @@ function mapGroups({ hosts }: Fleet, label: string, { t, hostText }: Wording): M
     hosts: members,
   }));
   if (all.length <= GROUPS_MAX) return all;
-  const byTrouble = Map.groupBy(all, (group) => group.hosts.some(isTroubled));
+  const byTrouble = Map.groupBy(all, (group) => group.hosts.some(needsAttention));
   const ranked = [...(byTrouble.get(true) ?? []), ...(byTrouble.get(false) ?? [])];
   const rest = ranked.splice(GROUPS_MAX - 1);
   return [

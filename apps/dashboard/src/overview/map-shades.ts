@@ -1,4 +1,4 @@
-import { currentValue, type Fleet, type FleetHost, type FleetUsage, type Resource } from "../hosts/fleet.ts";
+import { type Condition, conditionOf, currentValue, type Fleet, type FleetHost, type FleetUsage, type Resource } from "../hosts/fleet.ts";
 import type { Wording } from "./problems.ts";
 
 export type Colouring = "state" | Resource;
@@ -9,7 +9,7 @@ export interface Shade {
   readonly name: string;
   readonly label: string;
   /** A symbol on the cell, so that colour is not the only sign of a problem. */
-  readonly mark?: "cross" | "dash";
+  readonly mark?: "cross" | "dash" | "bang";
 }
 
 export interface Shading {
@@ -62,8 +62,9 @@ export function shadingOf(
 
 function stateShading({ hostText }: Wording): Shading {
   const { states } = hostText;
-  const byState: Partial<Record<FleetHost["state"], Shade>> = {
+  const byState: Partial<Record<Condition, Shade>> = {
     down: { name: "bad", label: states.down, mark: "cross" },
+    critical: { name: "bad", label: states.critical, mark: "bang" },
     suspect: { name: "warning", label: states.suspect, mark: "dash" },
     degraded: { name: "warning", label: states.degraded, mark: "dash" },
     healthy: { name: "good", label: states.healthy },
@@ -72,7 +73,7 @@ function stateShading({ hostText }: Wording): Shading {
   const unknown: Shade = { name: "none", label: states.registered };
   return {
     shades: [...Object.values(byState), maintained, unknown],
-    shadeOf: ({ state, maintenance }) =>
-      maintenance === undefined ? (byState[state] ?? unknown) : maintained,
+    shadeOf: (host) =>
+ host.maintenance === undefined ? (byState[conditionOf(host)] ?? unknown) : maintained,
   };
 }

@@ -3,7 +3,7 @@ import type { Fleet, FleetHost, FleetUsage, HostUsage } from "../../src/hosts/fl
 /** A healthy host without labels, unless `change` says otherwise. */
 export function hostOf(key: string, change: Partial<FleetHost> = {}): FleetHost {
   const usual = { sinceMs: 0, reason: "", labels: {}, addresses: "", sourceMask: 0, maintenance: undefined };
-  return { key, state: "healthy", ...usual, ...change };
+  return { key, state: "healthy", agentVersion: "", ...usual, ...change };
 }
 
 export function fleetOf(...hosts: FleetHost[]): Fleet {

@@ -71,6 +71,7 @@ function fleetColumns(
     reasonIndexes: rows.map(({ reason }) => reason),
     labelSetIndexes: rows.map(({ labelSet }) => labelSet),
     addresses: hosts.map(({ addresses }) => addresses.join(" ")),
+    agentVersions: hosts.map(({ agentVersion = "" }) => agentVersion),
     sourceMasks: hosts.map(sourceMask),
     reasons: reasons.values,
     labelSets: labelSets.values.map((labels) => ({ values: Object.fromEntries(labels) })),

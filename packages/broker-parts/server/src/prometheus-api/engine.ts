@@ -6,6 +6,7 @@ export { answerExport } from "../export/export-answer.ts";
 export { exportCall } from "../export/export-call.ts";
 export { evaluateTask } from "../queries/evaluate-task.ts";
 export { instantSample } from "../queries/promql-tasks.ts";
+export { queryHostDetails } from "../services/host-details.ts";
 export { queryHostResources } from "../services/host-resources.ts";
 export { getUsage } from "../usage/usage-call.ts";
 export { answer } from "./answer.ts";

@@ -1,3 +1,5 @@
+import { queryLatest } from "@mon/query";
+import type { HostDetails } from "./host-details.ts";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { FleetResourcesSchema, FleetService } from "@mon/proto";
@@ -23,36 +25,43 @@ export function createFleetResources(
 ): Pick<ServiceImpl<typeof FleetService>, "getFleetResources"> {
   const results = new SharedResults<FleetResources>(() => performance.now());
   return {
-    async getFleetResources({ startMs, endMs, knownVersion }, context) {
+    async getFleetResources({ startMs, endMs, knownVersion, details, hostId }, context) {
       const range = endMs === 0n ? undefined : { startMs: Number(startMs), endMs: Number(endMs) };
       if (range !== undefined && !(startMs >= 0n && startMs < endMs && Number.isSafeInteger(range.endMs))) {
         const message = `start_ms and end_ms: expected 0 ≤ start < end < 2^53, got ${startMs} and ${endMs}`;
         throw new ConnectError(message, Code.InvalidArgument);
       }
-      const key = range === undefined ? "last" : `${startMs}-${endMs}`;
-      // Other callers may wait for this result, so the first caller's signal does not cancel it.
-      const resources = await results.get(key, () =>
-        runQuery(deps, { ...callOf(context), signal: deps.draining }, (signal) =>
-          readFleet(deps, range, signal),
-        ),
-      );
+      const key = `${details ? "details " : ""}${range === undefined ? "last" : `${startMs}-${endMs}`}`;
+      const read = (called: AbortSignal): Promise<FleetResources> =>
+        runQuery(deps, { ...callOf(context), signal: called }, (signal) => readFleet(deps, { range, details, hostId }, signal));
+      // Other callers may wait for the result of all hosts, so the first caller's signal does not cancel it.
+      const resources = await (hostId === "" ? results.get(key, () => read(deps.draining)) : read(context.signal));
       const version = `${key}/${resources.atMs}`;
       return { version, ...(version !== knownVersion && { resources }) };
     },
   };
 }
 
+interface Scope {
+ readonly range: TimeRange | undefined;
+ readonly details: boolean;
+ /** Empty for all hosts. */
+ readonly hostId: string;
+}
+
+type ListedHost = Pick<HostEntry, "hostId" | "lastSeenMs">;
+
 async function readFleet(
   deps: FleetDeps,
-  range: TimeRange | undefined,
+  { range, details, hostId: only }: Scope,
   signal: AbortSignal,
 ): Promise<FleetResources> {
-  const { queryHostResources } = await import("../prometheus-api/engine.ts");
+  const { queryHostDetails, queryHostResources } = await import("../prometheus-api/engine.ts");
   const { clock, samplesMax } = deps;
   const view = deps.source.view();
   const nowMs = Math.round(clock.now());
   const seenSinceMs = range?.startMs ?? nowMs - silentMsMax;
-  const hosts: (Partial<Omit<HostResources, "lastSeenMs">> & Pick<HostEntry, "hostId" | "lastSeenMs">)[] = [];
+  const hosts: (Partial<Omit<HostResources, "lastSeenMs">> & HostDetails & ListedHost)[] = [];
   const missing: string[] = [];
   for (let after: string | undefined = ""; after !== undefined; ) {
     if (hosts.length >= hostsMax) {
@@ -60,10 +69,10 @@ async function readFleet(
       break;
     }
     const request = { limit: hostsPerPage, seenSinceMs, ...(after !== "" && { after }) };
-    const page: readonly HostEntry[] = await hostsWithoutRuleIds(view, request);
+    const page: readonly ListedHost[] = only === "" ? await hostsWithoutRuleIds(view, request) : (await queryLatest(view, { hostIds: [only] }, { signal })).hosts;
     const hostIds = page.map(({ hostId }) => hostId);
-    const query = { hostIds, nowMs, samplesMax, signal, range, withNetwork: false };
-    const found = page.length === 0 ? [] : await queryHostResources(view, query);
+    const query = { hostIds, nowMs, samplesMax, signal, range, resources: ["cpu", "memory", "disk", "load"] as const };
+    const found = page.length === 0 ? [] : await (details ? queryHostDetails : queryHostResources)(view, query);
     const byId = new Map(found.map((host) => [host.hostId, host]));
     for (const { hostId, lastSeenMs } of page) hosts.push({ ...byId.get(hostId), hostId, lastSeenMs });
     after = page.length === hostsPerPage ? hostIds.at(-1) : undefined;
@@ -77,6 +86,16 @@ async function readFleet(
     disk: hosts.map(({ disk = Number.NaN }) => disk),
     mountPoints: hosts.map(({ mountPoint = "" }) => mountPoint),
     load: hosts.map(({ load = Number.NaN }) => load),
+    ...(details && {
+      details: {
+        diskIo: hosts.map(({ diskIo = Number.NaN }) => diskIo),
+        fullInMs: hosts.map(({ fullInMs = Number.NaN }) => fullInMs),
+        fillingMountPoints: hosts.map(({ fillingMountPoint = "" }) => fillingMountPoint),
+        bootMs: hosts.map(({ bootMs = Number.NaN }) => bootMs),
+        reboots: hosts.map(({ reboots = Number.NaN }) => reboots),
+        exporters: hosts.map(({ exporter = "" }) => exporter),
+      },
+    }),
     missing: completeness(deps, [...missing, ...view.missing]).missing,
   };
 }
