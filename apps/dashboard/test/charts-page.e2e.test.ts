@@ -6,7 +6,10 @@ import { setUpSite } from "./support/site.ts";
 
 type Sample = readonly [name: string, value: number, labels?: Readonly<Record<string, string>>];
 
-const site = setUpSite({ hasFleet: false, args: ["--set", "alerts.everyMs=1s", "--set", "alerts.starterRules=false"] });
+const site = setUpSite({
+  hasFleet: false,
+  args: ["--set", "alerts.everyMs=1s", "--set", "alerts.starterRules=false"],
+});
 const waiting = { timeout: 30_000 };
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -14,7 +17,11 @@ const HOUR_MS = 60 * MINUTE_MS;
 const OLD_PEAK_AGO_MS = 247 * MINUTE_MS;
 
 /** Writes seven hours of a host up to the present. */
-async function report(hostId: string, intervalMs: number, samplesAt: (agoMs: number) => Sample[]): Promise<void> {
+async function report(
+  hostId: string,
+  intervalMs: number,
+  samplesAt: (agoMs: number) => Sample[],
+): Promise<void> {
   const nowMs = Date.now();
   const reports = [];
   for (let agoMs = 7 * HOUR_MS; agoMs >= 0; agoMs -= intervalMs) {
@@ -46,18 +53,31 @@ beforeAll(async () => {
   await report("rare", 10 * MINUTE_MS, (agoMs) => [
     ["node_cpu_seconds_total", 0.75 * secondsAt(agoMs), { cpu: "0", mode: "idle" }],
     ["node_network_receive_bytes_total", 100 * secondsAt(agoMs), { device: "eth0" }],
-    ...["sda", "sda1", "dm-0"].map((device): Sample => ["node_disk_written_bytes_total", 4_096 * secondsAt(agoMs), { device }]),
+    ...["sda", "sda1", "dm-0"].map(
+      (device): Sample => ["node_disk_written_bytes_total", 4_096 * secondsAt(agoMs), { device }],
+    ),
     ["node_filesystem_size_bytes", 100, { mountpoint: "/data" }],
     ["node_filesystem_avail_bytes", 10 + agoMs / HOUR_MS, { mountpoint: "/data" }],
     // The boot time jitters by a second, which is not a reboot.
-    ["node_boot_time_seconds", nowMs / 1_000 - (agoMs > 5 * HOUR_MS ? 1e6 : 18_010) + ((agoMs / 600_000) % 2)],
+    [
+      "node_boot_time_seconds",
+      nowMs / 1_000 - (agoMs > 5 * HOUR_MS ? 1e6 : 18_010) + ((agoMs / 600_000) % 2),
+    ],
     ["node_exporter_build_info", 1, { version: "1.9.1" }],
   ]);
   await report("both", MINUTE_MS, (agoMs) => [
-    ["system_filesystem_utilization_ratio", 0.5, { system_filesystem_mountpoint: "/", system_filesystem_state: "used" }],
+    [
+      "system_filesystem_utilization_ratio",
+      0.5,
+      { system_filesystem_mountpoint: "/", system_filesystem_state: "used" },
+    ],
     ["node_filesystem_size_bytes", 100, { mountpoint: "/", job: "node" }],
     ["node_filesystem_avail_bytes", 50, { mountpoint: "/", job: "node" }],
-    ["system_disk_io_bytes_total", 1_024 * secondsAt(agoMs), { system_device: "vda", disk_io_direction: "read" }],
+    [
+      "system_disk_io_bytes_total",
+      1_024 * secondsAt(agoMs),
+      { system_device: "vda", disk_io_direction: "read" },
+    ],
     ["system_uptime_seconds", ((7 * HOUR_MS - agoMs) % (3 * HOUR_MS)) / 1_000],
     ["node_exporter_build_info", 1, { version: "1.10.0" }],
   ]);
@@ -68,7 +88,12 @@ async function peakOf(page: Page, title: string | RegExp): Promise<number> {
 }
 
 /** Chooses each preset range from `first` on, and expects the chart to reach `peak`. */
-async function expectPeakInPresets(page: Page, title: string | RegExp, peak: number, first: number): Promise<void> {
+async function expectPeakInPresets(
+  page: Page,
+  title: string | RegExp,
+  peak: number,
+  first: number,
+): Promise<void> {
   const presets = page.getByRole("button", { name: /^Last \d/ });
   for (let index = first, count = first + 1; index < count; index++) {
     await page.getByRole("button", { name: "Time range" }).click();
@@ -95,7 +120,9 @@ it.each([
 });
 
 it("shows the values at the ends of the steps on request", async () => {
-  const page = await site.open(`#/explore?expr=${encodeURIComponent('latency_seconds{region="old"}')}&from=now-7d&to=now`);
+  const page = await site.open(
+    `#/explore?expr=${encodeURIComponent('latency_seconds{region="old"}')}&from=now-7d&to=now`,
+  );
   await page.getByText("the peak or dip of every").waitFor();
   await page.getByRole("checkbox", { name: "Keep peaks" }).uncheck();
   await page.getByText("one value every").waitFor();
@@ -119,12 +146,19 @@ it("keeps the rates of a host that reports rarely, and says why a chart is empty
 
 it("draws a disk once for two programs, and opens it as a short query with its unit", async () => {
   const page = await site.open("#/hosts/both");
-  const columns = page.getByRole("figure", { name: "Disk", exact: true }).locator("table:has(caption) thead th");
+  const columns = page
+    .getByRole("figure", { name: "Disk", exact: true })
+    .locator("table:has(caption) thead th");
   await expect.poll(() => columns.allTextContents(), waiting).toEqual(["Time", "/"]);
   await page.getByRole("link", { name: "Open Disk in Explore" }).click();
   await page.getByText(/^1 series · /).waitFor();
-  await page.getByText(/^50(\.0)?\s%$/).first().waitFor();
-  expect(await page.getByRole("textbox", { name: "PromQL query" }).textContent()).toMatch(/^system_filesystem_utilization_ratio\{[^}]*\}$/);
+  await page
+    .getByText(/^50(\.0)?\s%$/)
+    .first()
+    .waitFor();
+  expect(await page.getByRole("textbox", { name: "PromQL query" }).textContent()).toMatch(
+    /^system_filesystem_utilization_ratio\{[^}]*\}$/,
+  );
 });
 
 it("filters by the value of a label, and keeps the order of sort()", async () => {
@@ -135,13 +169,17 @@ it("filters by the value of a label, and keeps the order of sort()", async () =>
   await page.getByRole("radio", { name: "is not" }).check();
   await page.getByText(/^1 series · /).waitFor();
   const editor = page.getByRole("textbox", { name: "PromQL query" });
-  expect(await editor.textContent()).toBe('rate(node_disk_written_bytes_total{device!~"sda|dm-0"}[$__rate_interval])');
+  expect(await editor.textContent()).toBe(
+    'rate(node_disk_written_bytes_total{device!~"sda|dm-0"}[$__rate_interval])',
+  );
   expect(await accessibilityProblems(page)).toEqual([]);
 
   await page.getByRole("radio", { name: "Table" }).check();
   await editor.fill("sort(last_over_time(node_filesystem_avail_bytes[$__range]))");
   await editor.press("Enter");
-  await expect.poll(() => page.locator("tbody tr > :first-child").allTextContents(), waiting).toEqual(["rare", "both"]);
+  await expect
+    .poll(() => page.locator("tbody tr > :first-child").allTextContents(), waiting)
+    .toEqual(["rare", "both"]);
 });
 
 it("sorts hosts by disk I/O, the time until a disk is full, uptime, reboots and version", async () => {
@@ -153,7 +191,8 @@ it("sorts hosts by disk I/O, the time until a disk is full, uptime, reboots and 
     reboots: [/^both.*2$/s, /^rare.*1$/s],
     agent: [/^rare.*node_exporter 1\.9\.1$/s, /^both.*node_exporter 1\.10\.0$/s],
   };
-  const rows = async () => (await page.locator("tbody tr[aria-rowindex]").allInnerTexts()).slice(0, 2).map((row) => row.trim());
+  const rows = async () =>
+    (await page.locator("tbody tr[aria-rowindex]").allInnerTexts()).slice(0, 2).map((row) => row.trim());
   for (const [column, patterns] of Object.entries(orders)) {
     await page.getByRole("combobox", { name: "Sort by" }).selectOption(column);
     await expect.poll(rows, waiting).toEqual(patterns.map((pattern) => expect.stringMatching(pattern)));
@@ -164,11 +203,17 @@ it("sorts hosts by disk I/O, the time until a disk is full, uptime, reboots and 
 it("marks a host with a critical alert, whose chart shows the peak in a month", async () => {
   const expr = 'max_over_time(latency_seconds{region="old"}[30m]) > 0';
   const rules = [{ alert: "Slow", expr, labels: { severity: "critical", instance: "rare" } }];
-  await site.broker.alerts.applyRules({ name: "own", text: JSON.stringify({ groups: [{ name: "own", rules }] }) });
+  await site.broker.alerts.applyRules({
+    name: "own",
+    text: JSON.stringify({ groups: [{ name: "own", rules }] }),
+  });
   const page = await site.open("#/");
   await page.locator(".overview-legend").getByText("Critical").waitFor();
   await page.goto(`${site.broker.httpUrl}/#/hosts?state=critical&from=now-30d&to=now`);
-  await page.getByRole("row", { name: /Critical Slow/ }).getByRole("link", { name: "rare" }).click();
+  await page
+    .getByRole("row", { name: /Critical Slow/ })
+    .getByRole("link", { name: "rare" })
+    .click();
   await page.getByRole("link", { name: "Slow" }).click();
   await page.getByRole("heading", { name: "Slow", level: 1 }).waitFor();
   expect(await peakOf(page, /./)).toBe(1.85);

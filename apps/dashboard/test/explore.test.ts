@@ -1,4 +1,3 @@
-import { filtersFrom, filtersText } from "../src/explore/label-filter.ts";
 import { parse } from "@mon/promql";
 import { Kind } from "@mon/proto";
 import { expect, it } from "vitest";
@@ -6,6 +5,7 @@ import { relativeChange, verdictOf, windowShares } from "../src/changes/change-s
 import { selectorFromText } from "../src/changes/selector.ts";
 import { statisticsOf } from "../src/charts/chart-data.ts";
 import { csvOf } from "../src/explore/csv.ts";
+import { filtersFrom, filtersText } from "../src/explore/label-filter.ts";
 import { catalogueOf } from "../src/explore/metric-catalogue.ts";
 import { type MetricChoice, metricQuery } from "../src/explore/metric-query.ts";
 import { searchMetrics } from "../src/explore/metric-search.ts";
@@ -150,6 +150,10 @@ it.each([
 });
 
 it("a filter keeps any label and value in the URL", () => {
-  const filters = ["a,b=c", "\\", "!\n", ""].map((value) => ({ label: "x!", isNegated: value === "", value }));
+  const filters = ["a,b=c", "\\", "!\n", ""].map((value) => ({
+    label: "x!",
+    isNegated: value === "",
+    value,
+  }));
   expect(filtersFrom(filtersText(filters))).toEqual(filters);
 });

@@ -104,7 +104,9 @@ describe("the verdict", () => {
 
 describe("the problems", () => {
   it("name hosts that fell silent together only once", () => {
-    const outages = [create(FleetOutageSchema, { keys: ["db-7", "db-8"], common: "rack=r1", commonCount: 6 })];
+    const outages = [
+      create(FleetOutageSchema, { keys: ["db-7", "db-8"], common: "rack=r1", commonCount: 6 }),
+    ];
     const findings = [{ kind: "hosts_silent", severity: FindingSeverity.WARNING }];
     const fleet = { ...fleetOf(down("db-7"), down("db-8")), outages };
     expect(problems({ fleet, status: status({ findings }), alerts: [alert("HostDown", "db-7")] })).toEqual([

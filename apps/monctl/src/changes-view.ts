@@ -94,7 +94,9 @@ function notesOf({
     );
   else if (seriesExamined === 0) notes.push("no series matches in the window or the baseline");
   if (2 * seriesSparse > seriesExamined)
-    notes.push(`${seriesSparse} series have too few samples to compare: start later if they are new, or give a longer window or --baseline if they report rarely`);
+    notes.push(
+      `${seriesSparse} series have too few samples to compare: start later if they are new, or give a longer window or --baseline if they report rarely`,
+    );
   return notes;
 }
 

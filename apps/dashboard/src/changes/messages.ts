@@ -33,7 +33,8 @@ const en = {
   nothingHint: (count: string): string =>
     `The ${count} series that were compared behaved as they did in the period before.`,
   emptyHints: {
-    sparse: "A series needs five samples before the window, and one in it. Start later if the series are new, or choose a longer window if they report rarely.",
+    sparse:
+      "A series needs five samples before the window, and one in it. Start later if the series are new, or choose a longer window if they report rarely.",
     noData: "Choose another time range, or a wider selector.",
   },
   mostlySparse: (count: string): string => `${count} series had too few samples to compare`,
@@ -76,7 +77,11 @@ export const messages: Catalogue<typeof en> = {
     legend: "按变化的显著程度排序，阴影部分为所选窗口。",
     empty: { nothing: "没有明显变化", sparse: "样本太少，无法对比", noData: "该窗口内没有序列" },
     nothingHint: (count) => `参与对比的 ${count} 条序列与此前的表现一致。`,
-    emptyHints: { sparse: "序列在窗口之前至少需要五个样本，窗口内至少一个。如果序列刚出现，请推后起始时间；如果上报间隔较长，请加长窗口。", noData: "请更换时间范围，或放宽选择器。" },
+    emptyHints: {
+      sparse:
+        "序列在窗口之前至少需要五个样本，窗口内至少一个。如果序列刚出现，请推后起始时间；如果上报间隔较长，请加长窗口。",
+      noData: "请更换时间范围，或放宽选择器。",
+    },
     mostlySparse: (count) => `${count} 条序列样本太少，无法对比`,
     topOnly: (shown, total) => `共 ${total} 项，仅显示前 ${shown} 项。添加选择器可查看其余结果。`,
     groupCount: (changed, examined) => `${examined} 条序列中有 ${changed} 条变化`,

@@ -76,7 +76,12 @@ function ValuePicker({ label, selector, chosen, onChosen }: ValuePickerProps): V
   const values = useRangeQuery(
     selector,
     async ({ startMs, endMs }, signal): Promise<string[]> => {
-      const params = { "match[]": selector, start: `${startMs / 1_000}`, end: `${endMs / 1_000}`, limit: `${VALUES_MAX}` };
+      const params = {
+        "match[]": selector,
+        start: `${startMs / 1_000}`,
+        end: `${endMs / 1_000}`,
+        limit: `${VALUES_MAX}`,
+      };
       const path = `/api/v1/label/${encodeURIComponent(label)}/values?${new URLSearchParams(params)}`;
       const { data, error } = await (await connection.fetch(path, { signal })).json();
       if (error !== undefined) throw new Error(error);
@@ -86,7 +91,11 @@ function ValuePicker({ label, selector, chosen, onChosen }: ValuePickerProps): V
   );
   const isChosen = (value: string): boolean => chosen.some((filter) => filter.value === value);
   const toggle = (value: string): void =>
-    onChosen(isChosen(value) ? chosen.filter((filter) => filter.value !== value) : [...chosen, { label, isNegated, value }]);
+    onChosen(
+      isChosen(value)
+        ? chosen.filter((filter) => filter.value !== value)
+        : [...chosen, { label, isNegated, value }],
+    );
   const negate = (next: boolean): void => {
     setStartsNegated(next);
     if (chosen.length > 0) onChosen(chosen.map((filter) => ({ ...filter, isNegated: next })));
@@ -108,14 +117,22 @@ function ValuePicker({ label, selector, chosen, onChosen }: ValuePickerProps): V
           placeholder={t.searchValues}
           value={search}
           onValue={setSearch}
-          onKeyDown={({ key }) => key === "Enter" && search !== "" && toggle(matching.length === 1 ? matching[0]! : search)}
+          onKeyDown={({ key }) =>
+            key === "Enter" && search !== "" && toggle(matching.length === 1 ? matching[0]! : search)
+          }
         />
       )}
       <Loaded query={values}>
         {() => (
           <>
             {matching.slice(0, SHOWN_MAX).map((value) => (
-              <button key={value} type="button" class="explore-chip" aria-pressed={isChosen(value)} onClick={() => toggle(value)}>
+              <button
+                key={value}
+                type="button"
+                class="explore-chip"
+                aria-pressed={isChosen(value)}
+                onClick={() => toggle(value)}
+              >
                 {value}
               </button>
             ))}

@@ -16,11 +16,14 @@ export function filtersText(filters: readonly LabelFilter[]): string {
 
 export function filtersFrom(text: string | null): LabelFilter[] {
   const plain = (part: string): string => part.replace(/\\(.)/gs, "$1");
-  return Array.from((text ?? "").matchAll(/((?:\\.|[^\\,=!])+)(!?)=((?:\\.|[^\\,])*)/gs), ([, label, not, value]) => ({
-    label: plain(label!),
-    isNegated: not === "!",
-    value: plain(value!),
-  }));
+  return Array.from(
+    (text ?? "").matchAll(/((?:\\.|[^\\,=!])+)(!?)=((?:\\.|[^\\,])*)/gs),
+    ([, label, not, value]) => ({
+      label: plain(label!),
+      isNegated: not === "!",
+      value: plain(value!),
+    }),
+  );
 }
 
 export function filterText({ label, isNegated, value }: LabelFilter): string {

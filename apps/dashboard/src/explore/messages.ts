@@ -21,7 +21,8 @@ const en = {
   searchValues: "Search values",
   noValues: "No such value in this time range",
   keepPeaks: "Keep peaks",
-  peakResolution: (series: string, step: string): string => `${series} series · the peak or dip of every ${step}`,
+  peakResolution: (series: string, step: string): string =>
+    `${series} series · the peak or dip of every ${step}`,
   hosts: "Hosts",
   allHosts: "Show all hosts",
   types: { counter: "Counter", gauge: "Gauge", histogram: "Histogram", summary: "Summary", info: "Info" },

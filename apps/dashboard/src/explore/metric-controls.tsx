@@ -1,10 +1,10 @@
-import { FilterControls } from "./filter-controls.tsx";
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { useRoute } from "../shell/router.ts";
 import { Badge } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { Segmented } from "../ui/tabs.tsx";
+import { FilterControls } from "./filter-controls.tsx";
 import { messages } from "./messages.ts";
 import type { CatalogueMetric } from "./metric-catalogue.ts";
 import { COMBINATIONS, combinationOf, type MetricChoice } from "./metric-query.ts";

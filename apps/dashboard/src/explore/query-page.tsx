@@ -1,10 +1,10 @@
-import { filtersFrom, filterText } from "./label-filter.ts";
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
 import { useRoute } from "../shell/router.ts";
 import { Card } from "../ui/card.tsx";
 import { Loaded } from "../ui/states.tsx";
+import { filtersFrom, filterText } from "./label-filter.ts";
 import { messages } from "./messages.ts";
 import { MetricBrowser } from "./metric-browser.tsx";
 import { MetricControls } from "./metric-controls.tsx";
@@ -42,7 +42,10 @@ export function QueryPage(): VNode {
   const title =
     metric === undefined
       ? params.get("title") || query
-      : [t.chartTitle(metric.family, t.combinations[combinationOf(metric, choice)], choice.by), ...filters.map(filterText)].join(" · ");
+      : [
+          t.chartTitle(metric.family, t.combinations[combinationOf(metric, choice)], choice.by),
+          ...filters.map(filterText),
+        ].join(" · ");
 
   const run = (text: string): void => {
     if (text.trim() === query) setRuns(runs + 1);

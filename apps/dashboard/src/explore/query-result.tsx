@@ -1,4 +1,3 @@
-import { UNITS } from "../i18n/unit.ts";
 import { Code } from "@connectrpc/connect";
 import type { ComponentChildren, VNode } from "preact";
 import { useMemo } from "preact/hooks";
@@ -8,6 +7,7 @@ import { Chart } from "../charts/chart.tsx";
 import { emptyReasonOf, seriesNamer } from "../charts/chart-data.ts";
 import { chartData } from "../charts/promql-chart.tsx";
 import { useMessages } from "../i18n/language.ts";
+import { UNITS } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { useRoute } from "../shell/router.ts";
 import { Button } from "../ui/button.tsx";
@@ -102,7 +102,11 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
             checked={isCompared}
             onChecked={(on) => setParams({ compare: on ? "1d" : null })}
           />
-          <Checkbox label={t.keepPeaks} checked={keepsPeaks} onChecked={(on) => setParams({ peaks: on ? null : "no" })} />
+          <Checkbox
+            label={t.keepPeaks}
+            checked={keepsPeaks}
+            onChecked={(on) => setParams({ peaks: on ? null : "no" })}
+          />
           <TextField
             type="search"
             label={t.filter}
@@ -137,7 +141,13 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
             {() => (
               <>
                 <PartialResult warnings={warnings} />
-                <ResultTable key={query} isOrdered={isOrdered(query)} rows={rows} figures={figures} unit={unit} />
+                <ResultTable
+                  key={query}
+                  isOrdered={isOrdered(query)}
+                  rows={rows}
+                  figures={figures}
+                  unit={unit}
+                />
               </>
             )}
           </Loaded>

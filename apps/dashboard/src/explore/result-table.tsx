@@ -26,9 +26,12 @@ export function ResultTable({ rows, figures, unit, isOrdered }: ResultTableProps
   const t = useMessages(messages);
   const format = useFormat();
   const [chosen, setSort] = useState<TableSort>();
- const sort = chosen ?? (isOrdered ? undefined : HIGHEST_FIRST);
+  const sort = chosen ?? (isOrdered ? undefined : HIGHEST_FIRST);
   const [shown, setShown] = useState(PAGE_SIZE);
-  const sorted = useMemo(() => sort === undefined ? rows : sortRows(rows, figures, sort), [rows, figures, sort]);
+  const sorted = useMemo(
+    () => (sort === undefined ? rows : sortRows(rows, figures, sort)),
+    [rows, figures, sort],
+  );
   const first = rows[0]?.labels ?? {};
   const names = labelNamesOf(rows);
   const shared =

@@ -70,7 +70,7 @@ const STATE_NAMES = new Map<HostState, State>(
 /** PromQL ignores a sample of this age. */
 const STALE_MS = 300_000;
 const TONES: Partial<Record<Condition, Tone>> = {
- critical: "bad",
+  critical: "bad",
   down: "bad",
   suspect: "warning",
   degraded: "warning",

@@ -1,4 +1,3 @@
-import { agentOf, DETAILS, type Detail, detailOf, detailText, type FleetDetails, urgencyOf } from "./host-details.ts";
 import type { ComponentChildren, VNode } from "preact";
 import type { Format } from "../i18n/format.ts";
 import { pathOf } from "../shell/route.ts";
@@ -7,18 +6,27 @@ import { Link } from "../ui/link.tsx";
 import { Meter } from "../ui/meter.tsx";
 import type { Column } from "../ui/table.tsx";
 import {
+  conditionOf,
   currentValue,
   type FleetHost,
   type FleetUsage,
   hasOnlyOldData,
+  isCritical,
   isTroubled,
- isCritical,
- conditionOf,
- needsAttention,
+  needsAttention,
   RESOURCES,
   type Resource,
   toneOf,
 } from "./fleet.ts";
+import {
+  agentOf,
+  DETAILS,
+  type Detail,
+  detailOf,
+  detailText,
+  type FleetDetails,
+  urgencyOf,
+} from "./host-details.ts";
 import { type HostGroup, labelTerm, SYSTEM_COLUMNS } from "./host-selection.ts";
 import { type HostMessages, reasonText } from "./messages.ts";
 
@@ -114,7 +122,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       width: "118px",
       cell: either(
         (host) =>
- host.maintenance === undefined ? (
+          host.maintenance === undefined ? (
             <Status tone={toneOf(conditionOf(host))} label={t.states[conditionOf(host)]} />
           ) : (
             <Status tone="waiting" icon="maintenance" label={t.maintenance} />
@@ -128,8 +136,8 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       shownFrom: "desktop",
       cell: either((host) => reasonOf(host, context)),
     },
- ];
- const figures: Column<HostListRow>[] = [
+  ];
+  const figures: Column<HostListRow>[] = [
     {
       id: "since",
       title: t.since,
@@ -152,13 +160,15 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
         ),
       }),
     ),
-    ...DETAILS.map((detail): Column<HostListRow> => ({
-      id: detail,
-      title: t.figures[detail],
-      isNumeric: detail !== "agent",
-      ...DETAIL_LAYOUTS[detail],
-      cell: either((host) => detailCell(host, detail, context)),
-    })),
+    ...DETAILS.map(
+      (detail): Column<HostListRow> => ({
+        id: detail,
+        title: t.figures[detail],
+        isNumeric: detail !== "agent",
+        ...DETAIL_LAYOUTS[detail],
+        cell: either((host) => detailCell(host, detail, context)),
+      }),
+    ),
     {
       id: "seen",
       title: t.lastSeen,
@@ -180,7 +190,12 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
   ];
   const shown = figures.filter(({ id }) => SYSTEM_COLUMNS.includes(id) === isSystem);
   const narrow = shown.find(({ id }) => id === sortColumn)?.id ?? (isSystem ? "uptime" : "cpu");
-  return [...fixed, ...shown.map(({ shownFrom, ...column }) => (column.id === narrow ? column : { ...column, shownFrom: shownFrom! }))];
+  return [
+    ...fixed,
+    ...shown.map(({ shownFrom, ...column }) =>
+      column.id === narrow ? column : { ...column, shownFrom: shownFrom! },
+    ),
+  ];
 }
 
 function detailCell(host: FleetHost, detail: Detail, { t, format, details }: ColumnContext): VNode {
@@ -195,7 +210,11 @@ function detailCell(host: FleetHost, detail: Detail, { t, format, details }: Col
   const tone = detail === "full" ? urgencyOf(value) : undefined;
   const isQuiet = detail === "full" ? !Number.isFinite(value) : value === 0;
   return (
-    <data value={value} class={isQuiet ? "muted" : undefined} title={detail === "full" ? details?.get(host.key)?.mountPoint : undefined}>
+    <data
+      value={value}
+      class={isQuiet ? "muted" : undefined}
+      title={detail === "full" ? details?.get(host.key)?.mountPoint : undefined}
+    >
       {tone === undefined ? text : <Badge tone={tone}>{text}</Badge>}
     </data>
   );

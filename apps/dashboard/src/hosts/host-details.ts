@@ -56,7 +56,12 @@ export function detailOf(
   return Number.isNaN(value) || (state === "down" && detail !== "reboots") ? undefined : value;
 }
 
-export function detailText(detail: Exclude<Detail, "agent">, value: number, t: HostMessages, format: Format): string {
+export function detailText(
+  detail: Exclude<Detail, "agent">,
+  value: number,
+  t: HostMessages,
+  format: Format,
+): string {
   if (detail === "diskIo") return format.value(value, "bytes/s");
   if (detail === "reboots") return format.count(value);
   if (detail === "uptime") return format.duration(value);

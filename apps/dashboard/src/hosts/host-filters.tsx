@@ -1,5 +1,3 @@
-import { DETAILS } from "./host-details.ts";
-import { Segmented } from "../ui/tabs.tsx";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
@@ -7,8 +5,10 @@ import { useRoute } from "../shell/router.ts";
 import { Status } from "../ui/badge.tsx";
 import { Button } from "../ui/button.tsx";
 import { SelectField, TextField } from "../ui/fields.tsx";
-import { type Fleet, RESOURCES, CONDITIONS, conditionOf, toneOf } from "./fleet.ts";
+import { Segmented } from "../ui/tabs.tsx";
+import { CONDITIONS, conditionOf, type Fleet, RESOURCES, toneOf } from "./fleet.ts";
 import { GroupSelect } from "./group-select.tsx";
+import { DETAILS } from "./host-details.ts";
 import { type HostFilter, SOURCES, type Source, showsSystem, sortFrom } from "./host-selection.ts";
 import { messages } from "./messages.ts";
 

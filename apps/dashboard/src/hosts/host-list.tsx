@@ -1,4 +1,3 @@
-import type { FleetDetails } from "./host-details.ts";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { useMessages } from "../i18n/language.ts";
@@ -14,8 +13,18 @@ import { VirtualTable } from "../ui/virtual-table.tsx";
 import type { FleetHost, FleetUsage } from "./fleet.ts";
 import { HostCharts } from "./host-charts.tsx";
 import { groupRow, type HostListRow, hostColumns } from "./host-columns.tsx";
+import type { FleetDetails } from "./host-details.ts";
 import { HostFilters } from "./host-filters.tsx";
-import { filterFrom, grouped, listFrom, matcherOf, showsSystem, sorted, sortFrom, sortText } from "./host-selection.ts";
+import {
+  filterFrom,
+  grouped,
+  listFrom,
+  matcherOf,
+  showsSystem,
+  sorted,
+  sortFrom,
+  sortText,
+} from "./host-selection.ts";
 import { messages } from "./messages.ts";
 import { Scans } from "./scans.tsx";
 import { useFleet, useFleetDetails, useFleetUsage } from "./use-fleet.ts";
@@ -66,16 +75,20 @@ export function HostList(): VNode {
         {({ fleet }) => (
           <>
             {fleet.total > fleet.hosts.length && <Notice>{t.cut(fleet.hosts.length, fleet.total)}</Notice>}
-            {failed !== undefined && (
-              <ErrorState error={failed.error!} onRetry={failed.reload} />
-            )}
+            {failed !== undefined && <ErrorState error={failed.error!} onRetry={failed.reload} />}
             <PartialResult warnings={usage.data?.missing ?? []} />
             {fleet.total > 0 && <HostFilters fleet={fleet} filter={filter} />}
             <Card isFlush class={compared.length > 0 ? "hosts-list is-short" : "hosts-list"}>
               {fleet.total === 0 ? (
                 <EmptyState icon="hosts" title={t.noHosts} />
               ) : (
-                <HostTable hosts={matching} usage={usage.data} details={details.data} compared={compared} filterKey={filterKey} />
+                <HostTable
+                  hosts={matching}
+                  usage={usage.data}
+                  details={details.data}
+                  compared={compared}
+                  filterKey={filterKey}
+                />
               )}
             </Card>
           </>
@@ -129,7 +142,17 @@ function HostTable({ hosts, usage, details, compared, filterKey }: HostTableProp
   return (
     <VirtualTable
       label={t.hosts}
-      columns={hostColumns({ t, format, usage, details, isSystem, groupLabel, sortColumn: sort.column, compared, onCompare })}
+      columns={hostColumns({
+        t,
+        format,
+        usage,
+        details,
+        isSystem,
+        groupLabel,
+        sortColumn: sort.column,
+        compared,
+        onCompare,
+      })}
       count={rows.length}
       rowAt={(index) => rows[index]}
       rowKey={(row) => ("key" in row ? row.key : `=${row.value}`)}

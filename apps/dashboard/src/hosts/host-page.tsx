@@ -1,7 +1,3 @@
-import { detailOf, detailText } from "./host-details.ts";
-import { isHostId } from "./host-id.ts";
-import { useCriticalAlerts } from "./use-critical-alerts.ts";
-import { useFleetDetails } from "./use-fleet.ts";
 import { Code } from "@connectrpc/connect";
 import { HostService, type WatchedHost } from "@mon/proto";
 import type { ComponentChildren, VNode } from "preact";
@@ -22,11 +18,15 @@ import { Loaded, Notice } from "../ui/states.tsx";
 import { hostMatcher } from "./chart-queries.ts";
 import { conditionOf, stateOf, toneOf } from "./fleet.ts";
 import { HostCharts } from "./host-charts.tsx";
+import { detailOf, detailText } from "./host-details.ts";
 import { HostChecks, StateHistory } from "./host-health.tsx";
+import { isHostId } from "./host-id.ts";
 import { HostMetrics, HostRejections } from "./host-samples.tsx";
 import { labelTerm, SOURCES, type Source } from "./host-selection.ts";
 import { MaintenanceButton } from "./maintenance-button.tsx";
 import { messages, reasonText } from "./messages.ts";
+import { useCriticalAlerts } from "./use-critical-alerts.ts";
+import { useFleetDetails } from "./use-fleet.ts";
 
 /** The view at `#/hosts/<id>`. @param hostId - the id, or the address in brackets */
 export function HostPage({ hostId }: { hostId: string }): VNode {
@@ -38,7 +38,8 @@ export function HostPage({ hostId }: { hostId: string }): VNode {
   const known = isUnknown ? undefined : query.data;
   const host = known?.host;
   const criticalAlerts = useCriticalAlerts().get(hostId);
-  const state = host && conditionOf({ state: stateOf(host.state), maintenance: host.maintenance, criticalAlerts });
+  const state =
+    host && conditionOf({ state: stateOf(host.state), maintenance: host.maintenance, criticalAlerts });
   const selector = `{${hostMatcher(hostId)}}`;
   return (
     <>
@@ -111,7 +112,10 @@ function HostFacts({ host }: { host: WatchedHost }): VNode {
     [t.lastHeartbeat, age(lastHeartbeatMs)],
     [t.address, host.addresses.toReversed().join(", ")],
     [t.figures.uptime, figure("uptime")],
-    [t.lastBoot, own !== undefined && own.bootMs > 0 && own.uptime > 0 && <Time key="boot" atMs={own.bootMs} />],
+    [
+      t.lastBoot,
+      own !== undefined && own.bootMs > 0 && own.uptime > 0 && <Time key="boot" atMs={own.bootMs} />,
+    ],
     [t.figures.reboots, figure("reboots")],
     [t.figures.full, figure("full") && [figure("full"), own?.mountPoint].filter(Boolean).join(" · ")],
     [t.figures.agent, [host.agentVersion, own?.exporter].filter(Boolean).join(", ")],

@@ -1,19 +1,19 @@
-import { agentOf, DETAILS, detailOf, type FleetDetails } from "./host-details.ts";
 import { HostSource } from "@mon/proto";
 import type { TableSort } from "../ui/table.tsx";
 import {
   byName,
+  conditionOf,
   currentValue,
   type FleetHost,
   type FleetUsage,
   hasOnlyOldData,
+  isCritical,
   isTroubled,
- isCritical,
- conditionOf,
   RESOURCES,
   type Resource,
   STATES,
 } from "./fleet.ts";
+import { agentOf, DETAILS, detailOf, type FleetDetails } from "./host-details.ts";
 
 /** A way in which brokers learn of hosts, by its name in URLs. */
 export type Source = "report" | "file" | "api" | "scan" | "multicast";
@@ -94,7 +94,9 @@ export function matcherOf({
 }: HostFilter): (host: FleetHost) => boolean {
   const terms = (search.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? []).map(termMatcher);
   return (host) =>
-    (states.length === 0 || states.includes(conditionOf(host)) || (isTroubled(host) && states.includes(host.state))) &&
+    (states.length === 0 ||
+      states.includes(conditionOf(host)) ||
+      (isTroubled(host) && states.includes(host.state))) &&
     (source === "" || (host.sourceMask & (1 << SOURCES[source])) !== 0) &&
     (!isInMaintenance || host.maintenance !== undefined) &&
     terms.every((matches) => matches(host));
@@ -132,7 +134,10 @@ export function sorted(
   return hosts
     .map((host, index) => {
       const value = sort.column === "host" ? index : valueFor(host);
-      return { host, rank: value === undefined ? Number.MAX_VALUE : sign * Math.min(value, Number.MAX_SAFE_INTEGER) };
+      return {
+        host,
+        rank: value === undefined ? Number.MAX_VALUE : sign * Math.min(value, Number.MAX_SAFE_INTEGER),
+      };
     })
     .sort((a, b) => a.rank - b.rank)
     .map(({ host }) => host);
@@ -160,7 +165,9 @@ function sortKey(
 /** Whether the list shows the system columns instead of the resources. The column by which it is sorted is always shown. */
 export function showsSystem(params: URLSearchParams): boolean {
   const { column } = sortFrom(params.get("sort"));
-  return column === "state" || column === "host" ? params.get("columns") === "system" : SYSTEM_COLUMNS.includes(column);
+  return column === "state" || column === "host"
+    ? params.get("columns") === "system"
+    : SYSTEM_COLUMNS.includes(column);
 }
 
 /** Troubled hosts come first, then those without recent data, then healthy ones that are nearly out of a resource. */

@@ -6,7 +6,9 @@ import { useRuleGroups } from "../shell/broker-state.tsx";
 export function useCriticalAlerts(): ReadonlyMap<string, readonly string[]> {
   const groups = useRuleGroups().data?.groups;
   const entries = useMemo(() => {
-    const rows = alertRows(groups ?? [], []).filter(({ state, severity }) => state === "firing" && severity === "critical");
+    const rows = alertRows(groups ?? [], []).filter(
+      ({ state, severity }) => state === "firing" && severity === "critical",
+    );
     return Array.from(
       Map.groupBy(rows, ({ hostId }) => hostId),
       ([hostId, own]) => [hostId, [...new Set(own.map(({ name }) => name))]] as const,

@@ -1,12 +1,12 @@
-import { useMemo } from "preact/hooks";
-import { detailsFrom, type FleetDetails } from "./host-details.ts";
-import { useCriticalAlerts } from "./use-critical-alerts.ts";
 import { FleetService, type HostAlarm } from "@mon/proto";
+import { useMemo } from "preact/hooks";
 import { useRangeQuery } from "../api/use-promql.ts";
 import { type Query, useQuery } from "../api/use-query.ts";
 import { useClient } from "../api/use-rpc.ts";
 import { useTimeRange } from "../time/use-time-range.ts";
 import { type Fleet, type FleetUsage, fleetFrom, usageFrom } from "./fleet.ts";
+import { detailsFrom, type FleetDetails } from "./host-details.ts";
+import { useCriticalAlerts } from "./use-critical-alerts.ts";
 
 export interface FleetStatus {
   /** Keeps its identity until a host changes. */
@@ -42,7 +42,9 @@ export function useFleet(): Query<FleetStatus> {
   const fleet = useMemo(() => {
     const plain = query.data?.fleet;
     if (plain === undefined || alerts.size === 0) return plain;
-    const hosts = plain.hosts.map((host) => (alerts.has(host.key) ? { ...host, criticalAlerts: alerts.get(host.key)! } : host));
+    const hosts = plain.hosts.map((host) =>
+      alerts.has(host.key) ? { ...host, criticalAlerts: alerts.get(host.key)! } : host,
+    );
     return { ...plain, hosts };
   }, [query.data?.fleet, alerts]);
   return { ...query, data: fleet && { fleet, alarm: query.data?.alarm } };

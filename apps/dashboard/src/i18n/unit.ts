@@ -1,20 +1,22 @@
+export const UNITS = [
+  "none",
+  "ratio",
+  "percent",
+  "bytes",
+  "seconds",
+  "milliseconds",
+  "celsius",
+  "hertz",
+  "volts",
+  "amperes",
+  "watts",
+  "joules",
+  "bytes/s",
+  "seconds/s",
+  "per second",
+] as const;
 /** The unit of a value. */
-export type Unit =
-  | "none"
-  | "ratio"
-  | "percent"
-  | "bytes"
-  | "seconds"
-  | "milliseconds"
-  | "celsius"
-  | "hertz"
-  | "volts"
-  | "amperes"
-  | "watts"
-  | "joules"
-  | "bytes/s"
-  | "seconds/s"
-  | "per second";
+export type Unit = (typeof UNITS)[number];
 
 const SUFFIXES: readonly (readonly [suffix: string, unit: Unit])[] = [
   ["_ratio", "ratio"],

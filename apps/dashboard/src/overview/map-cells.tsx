@@ -1,7 +1,14 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { useWidth } from "../charts/use-width.ts";
-import { conditionOf, currentValue, type FleetHost, type FleetUsage, RESOURCES, toneOf } from "../hosts/fleet.ts";
+import {
+  conditionOf,
+  currentValue,
+  type FleetHost,
+  type FleetUsage,
+  RESOURCES,
+  toneOf,
+} from "../hosts/fleet.ts";
 import { pathOf } from "../shell/route.ts";
 import { useRoute } from "../shell/router.ts";
 import { Status } from "../ui/badge.tsx";
@@ -97,7 +104,9 @@ export function MapCells({ title, hosts, usage, shading, pitchPx, hintId }: MapC
         >
           <strong>{host.key}</strong>
           <Status tone={toneOf(conditionOf(host))} label={hostText.states[conditionOf(host)]} />
-{host.criticalAlerts?.slice(0, 3).map((alert) => <p key={alert}>{alert}</p>)}
+          {host.criticalAlerts?.slice(0, 3).map((alert) => (
+            <p key={alert}>{alert}</p>
+          ))}
           {RESOURCES.map((resource) => (
             <p key={resource}>
               <span class="muted">{hostText.resources[resource]}</span>
@@ -124,7 +133,8 @@ function pathsOf(
     const shade = shadeOf(host);
     cells.set(shade, `${cells.get(shade)}M${x} ${y}h${sizePx}v${sizePx}h-${sizePx}z`);
     if (shade.mark === "dash") marks += `M${x + inset} ${y + sizePx / 2}h${length}`;
-    if (shade.mark === "bang") marks += `M${x + sizePx / 2} ${y + sizePx / 4}v${sizePx * 0.3}m0 ${sizePx * 0.14}v${sizePx * 0.08}`;
+    if (shade.mark === "bang")
+      marks += `M${x + sizePx / 2} ${y + sizePx / 4}v${sizePx * 0.3}m0 ${sizePx * 0.14}v${sizePx * 0.08}`;
     if (shade.mark === "cross")
       marks += `M${x + inset} ${y + inset}l${length} ${length}m0 -${length}l-${length} ${length}`;
   }

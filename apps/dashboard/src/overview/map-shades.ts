@@ -1,4 +1,12 @@
-import { type Condition, conditionOf, currentValue, type Fleet, type FleetHost, type FleetUsage, type Resource } from "../hosts/fleet.ts";
+import {
+  type Condition,
+  conditionOf,
+  currentValue,
+  type Fleet,
+  type FleetHost,
+  type FleetUsage,
+  type Resource,
+} from "../hosts/fleet.ts";
 import type { Wording } from "./problems.ts";
 
 export type Colouring = "state" | Resource;
@@ -74,6 +82,6 @@ function stateShading({ hostText }: Wording): Shading {
   return {
     shades: [...Object.values(byState), maintained, unknown],
     shadeOf: (host) =>
- host.maintenance === undefined ? (byState[conditionOf(host)] ?? unknown) : maintained,
+      host.maintenance === undefined ? (byState[conditionOf(host)] ?? unknown) : maintained,
   };
 }

@@ -114,7 +114,8 @@ export const messages: Catalogue<OverviewMessages> = {
     areas: { hosts: "主机", alerts: "告警", data: "数据接入", broker: "Broker" },
     since: (time) => `自 ${time} 起`,
     list: (names, more) => `${names.join("、")}${more > 0 ? ` 及另外 ${n(more)} 个` : ""}`,
-    silent: (count, common, of) => `${n(count)} 台主机停止上报${common && `（${of > count ? `${common} 共 ${n(of)} 台` : `${common} 的全部主机`}）`}`,
+    silent: (count, common, of) =>
+      `${n(count)} 台主机停止上报${common && `（${of > count ? `${common} 共 ${n(of)} 台` : `${common} 的全部主机`}）`}`,
     inState: (count, state) => `${n(count)} 台主机${state}`,
     oldData: (count) => `${n(count)} 台主机近期无数据`,
     guard: (failing, all) => `${n(all)} 台主机中有 ${n(failing)} 台同时失联`,

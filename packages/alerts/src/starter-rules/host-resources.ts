@@ -28,15 +28,22 @@ function unlessDuplicate(ofExporter: string, ofAgent: string, part?: string): st
   return `unless ${on("instance, job")} ((${byAddress} or ${byName}) and ${on("nodename")} ${agents})`;
 }
 
-const agentDisks = 'system_filesystem_utilization_ratio{system_filesystem_state="used",system_filesystem_mode!="ro",job=""}';
+const agentDisks =
+  'system_filesystem_utilization_ratio{system_filesystem_state="used",system_filesystem_mode!="ro",job=""}';
 const once = {
   disk: unlessDuplicate(
     'node_filesystem_size_bytes{job!=""}',
     copied(agentDisks, "system_filesystem_mountpoint", "mountpoint"),
     "mountpoint",
   ),
-  memory: unlessDuplicate('node_memory_MemTotal_bytes{job!=""}', 'system_memory_utilization_ratio{system_memory_state="used",job=""}'),
-  cpu: unlessDuplicate('node_cpu_seconds_total{cpu="0",mode="idle",job!=""}', 'system_cpu_utilization_ratio{cpu_mode="busy",job=""}'),
+  memory: unlessDuplicate(
+    'node_memory_MemTotal_bytes{job!=""}',
+    'system_memory_utilization_ratio{system_memory_state="used",job=""}',
+  ),
+  cpu: unlessDuplicate(
+    'node_cpu_seconds_total{cpu="0",mode="idle",job!=""}',
+    'system_cpu_utilization_ratio{cpu_mode="busy",job=""}',
+  ),
 };
 
 /** Rules about a host's disks, memory, CPUs, clock and send buffer. */

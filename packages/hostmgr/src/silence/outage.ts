@@ -49,7 +49,10 @@ function isSilent({ state, transitions, maintenance }: Host): boolean {
 }
 
 /** The rarest trait that all hosts of an event share; empty when there is none. */
-function commonTrait([first, ...others]: readonly Host[], all: readonly Host[]): Pick<Outage, "common" | "commonCount"> {
+function commonTrait(
+  [first, ...others]: readonly Host[],
+  all: readonly Host[],
+): Pick<Outage, "common" | "commonCount"> {
   let rarest = "";
   let least = all.length * traitShareMax;
   for (const [name, has] of traitsOf(first!)) {

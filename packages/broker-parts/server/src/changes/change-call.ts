@@ -85,7 +85,14 @@ async function compare(
 
   const counters = new Set<string>();
   for (const [name, kind] of survey.kinds) if (isCounter(name, kind, descriptions)) counters.add(name);
-  const input = { matchers: selectors[0] ?? [], periods, mayShorten: baselineMs === 0n, limits, counters, samplesMax };
+  const input = {
+    matchers: selectors[0] ?? [],
+    periods,
+    mayShorten: baselineMs === 0n,
+    limits,
+    counters,
+    samplesMax,
+  };
   const stored = storedSeriesOf(sampled ? sampledView(view, survey, affordable) : view);
   const source = { select: (read: SelectRequest) => stored.source.select(read, survey.shared) };
   const { value, missing } = await evaluateTask(
@@ -104,7 +111,9 @@ async function compare(
   if (examined > 0 && withBaseline === 0)
     reasons.push("no series has samples in the period before the window");
   if (value.periods.startMs > startMs)
-    reasons.push("there is too little data before the window, so the start of the data is the baseline, and was not examined");
+    reasons.push(
+      "there is too little data before the window, so the start of the data is the baseline, and was not examined",
+    );
   return Object.assign(value.response, {
     baselineStartMs: BigInt(value.periods.baselineStartMs),
     startMs: BigInt(value.periods.startMs),

@@ -32,7 +32,10 @@ const workPerSeries = 1_000;
 const earlyBaseline = { share: 1 / 12, msMin: 3_600_000, dataMsMin: 10_800_000 } as const;
 
 /** Reads the selected series, and ranks their changes. If the window includes the start of all data, that start is the baseline. */
-export async function compareSeries(input: CompareInput, context: TaskContext): Promise<TaskResult<Compared>> {
+export async function compareSeries(
+  input: CompareInput,
+  context: TaskContext,
+): Promise<TaskResult<Compared>> {
   const { comparison, value } = await compareIn(input, context);
   const { hasBaseline, firstMs } = comparison;
   const { endMs } = input.periods;
@@ -73,5 +76,8 @@ async function compareIn(
     }
   }
   const response = rankedResponse(comparison, limits.groups);
-  return { comparison, value: { response, periods, counts: comparison.counts, isCutShort: samples > samplesMax } };
+  return {
+    comparison,
+    value: { response, periods, counts: comparison.counts, isCutShort: samples > samplesMax },
+  };
 }

@@ -1,7 +1,7 @@
-import { baselinePointsMin } from "./level-shift.ts";
 import type { Labels, SeriesSamples } from "@mon/promql";
 import { chartOf } from "./chart.ts";
 import { type Change, Detector } from "./detector.ts";
+import { baselinePointsMin } from "./level-shift.ts";
 import { type Periods, Profile } from "./profile.ts";
 import { type ChangedSeries, Ranking } from "./ranking.ts";
 

@@ -56,7 +56,7 @@ function silenceFindings({ outages, unheardSinceMs }: SilenceFacts, nowMs: numbe
   const shown = outages.length > outagesMax ? outages.slice(0, outagesMax - 1) : outages;
   const others = outages.slice(shown.length);
   const silent = shown.map(({ hosts, sinceMs, common, commonCount }) => {
- const share = commonCount === undefined ? "all" : `${hosts.length} of ${commonCount}`;
+    const share = commonCount === undefined ? "all" : `${hosts.length} of ${commonCount}`;
     const shared = common === "" ? "" : ` (${share} ${common})`;
     return `${counted(hosts.length, "host")} silent since ${timeText(sinceMs, nowMs)}${shared}: ${listed(hosts)}`;
   });

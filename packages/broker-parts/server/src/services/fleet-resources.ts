@@ -1,11 +1,11 @@
-import { queryLatest } from "@mon/query";
-import type { HostDetails } from "./host-details.ts";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { FleetResourcesSchema, FleetService } from "@mon/proto";
+import { queryLatest } from "@mon/query";
 import { type HostEntry, hostsWithoutRuleIds, type TimeRange } from "@mon/store";
 import { completeness } from "./completeness.ts";
 import { callOf, runQuery } from "./guarded-query.ts";
+import type { HostDetails } from "./host-details.ts";
 import type { HostResources } from "./host-resources.ts";
 import type { QueryDeps } from "./query-deps.ts";
 import { SharedResults } from "./shared-results.ts";
@@ -33,9 +33,13 @@ export function createFleetResources(
       }
       const key = `${details ? "details " : ""}${range === undefined ? "last" : `${startMs}-${endMs}`}`;
       const read = (called: AbortSignal): Promise<FleetResources> =>
-        runQuery(deps, { ...callOf(context), signal: called }, (signal) => readFleet(deps, { range, details, hostId }, signal));
+        runQuery(deps, { ...callOf(context), signal: called }, (signal) =>
+          readFleet(deps, { range, details, hostId }, signal),
+        );
       // Other callers may wait for the result of all hosts, so the first caller's signal does not cancel it.
-      const resources = await (hostId === "" ? results.get(key, () => read(deps.draining)) : read(context.signal));
+      const resources = await (hostId === ""
+        ? results.get(key, () => read(deps.draining))
+        : read(context.signal));
       const version = `${key}/${resources.atMs}`;
       return { version, ...(version !== knownVersion && { resources }) };
     },
@@ -43,10 +47,10 @@ export function createFleetResources(
 }
 
 interface Scope {
- readonly range: TimeRange | undefined;
- readonly details: boolean;
- /** Empty for all hosts. */
- readonly hostId: string;
+  readonly range: TimeRange | undefined;
+  readonly details: boolean;
+  /** Empty for all hosts. */
+  readonly hostId: string;
 }
 
 type ListedHost = Pick<HostEntry, "hostId" | "lastSeenMs">;
@@ -69,10 +73,21 @@ async function readFleet(
       break;
     }
     const request = { limit: hostsPerPage, seenSinceMs, ...(after !== "" && { after }) };
-    const page: readonly ListedHost[] = only === "" ? await hostsWithoutRuleIds(view, request) : (await queryLatest(view, { hostIds: [only] }, { signal })).hosts;
+    const page: readonly ListedHost[] =
+      only === ""
+        ? await hostsWithoutRuleIds(view, request)
+        : (await queryLatest(view, { hostIds: [only] }, { signal })).hosts;
     const hostIds = page.map(({ hostId }) => hostId);
-    const query = { hostIds, nowMs, samplesMax, signal, range, resources: ["cpu", "memory", "disk", "load"] as const };
-    const found = page.length === 0 ? [] : await (details ? queryHostDetails : queryHostResources)(view, query);
+    const query = {
+      hostIds,
+      nowMs,
+      samplesMax,
+      signal,
+      range,
+      resources: ["cpu", "memory", "disk", "load"] as const,
+    };
+    const found =
+      page.length === 0 ? [] : await (details ? queryHostDetails : queryHostResources)(view, query);
     const byId = new Map(found.map((host) => [host.hostId, host]));
     for (const { hostId, lastSeenMs } of page) hosts.push({ ...byId.get(hostId), hostId, lastSeenMs });
     after = page.length === hostsPerPage ? hostIds.at(-1) : undefined;

@@ -71,11 +71,13 @@ export async function queryHostResources(
     hosts.set(hostId, host);
   };
   for (const name of resources) {
-    for (const sample of await vectorOf(source, queryOf(name, range, false), atMs, request)) add(name, sample);
+    for (const sample of await vectorOf(source, queryOf(name, range, false), atMs, request))
+      add(name, sample);
     const rare = hostIds.filter((hostId) => hosts.get(hostId)?.[name] === undefined);
     if (rare.length === 0 || (range === undefined && !rates.includes(name))) continue;
     const rareSource = new HostsSource(view, rare, []);
-    for (const sample of await vectorOf(rareSource, queryOf(name, range, true), atMs, request)) add(name, sample);
+    for (const sample of await vectorOf(rareSource, queryOf(name, range, true), atMs, request))
+      add(name, sample);
   }
   for (const host of hosts.values()) host.lastSeenMs = BigInt(source.lastSeenMs.get(host.hostId) ?? 0);
   return [...hosts.values()].sort((a, b) => (a.hostId < b.hostId ? -1 : 1));
@@ -89,7 +91,12 @@ export function queryOptionsOf({ samplesMax, signal }: HostResourcesRequest): Qu
   return { samplesMax, signal, breathe: () => nextQueryTurn(signal) };
 }
 
-export async function vectorOf(source: HostsSource, query: string, atMs: number, request: HostResourcesRequest): Promise<readonly VectorSample[]> {
+export async function vectorOf(
+  source: HostsSource,
+  query: string,
+  atMs: number,
+  request: HostResourcesRequest,
+): Promise<readonly VectorSample[]> {
   const result = await queryInstant(source, query, atMs, queryOptionsOf(request)).catch(throwQueryError);
   return result.type === "vector" ? result.samples : [];
 }
@@ -102,4 +109,3 @@ export function throwQueryError(error: unknown): never {
     throw new QueryError("QUERY_CANCELLED", error.message, { cause: error.cause });
   throw error;
 }
-

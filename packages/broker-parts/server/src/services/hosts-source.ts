@@ -24,13 +24,15 @@ export class HostsSource implements SeriesSource {
 
   /** @param gaugeNames - the metrics that instant selectors take from the hosts' last reports; if empty, they read the history */
   constructor(view: QueryView, hostIds: readonly string[], gaugeNames: readonly string[]) {
- this.#gaugeNames = gaugeNames;
+    this.#gaugeNames = gaugeNames;
     this.#view = view;
     this.#hostIds = hostIds;
   }
 
   select(request: SelectRequest): AsyncGenerator<readonly SeriesSamples[]> {
-    return request.lastOnly && this.#gaugeNames.length > 0 ? this.#selectLast(request) : this.#selectRange(request);
+    return request.lastOnly && this.#gaugeNames.length > 0
+      ? this.#selectLast(request)
+      : this.#selectRange(request);
   }
 
   /** Selects the last samples. The lookback is counted from each host's last report, so a silent host keeps its last values. */

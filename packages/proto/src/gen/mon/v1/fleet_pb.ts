@@ -205,7 +205,7 @@ export type FleetOutage = Message<"mon.v1.FleetOutage"> & {
   common: string;
 
   /**
-   * The number of all hosts that have this in common, including those that still report; 0 when unknown.
+   * The number of all hosts that have this in common, including those that still report; 0 if only these do.
    *
    * @generated from field: uint32 common_count = 4;
    */
