@@ -164,7 +164,7 @@ it("draws a disk once for two programs, and opens it as a short query with its u
 it("filters by the value of a label, and keeps the order of sort()", async () => {
   const page = await site.open("#/explore?metric=node_disk_written_bytes_total");
   await page.getByRole("combobox", { name: "Filter by label" }).selectOption("device");
-  for (const name of ["sda", "dm-0"]) await page.getByRole("button", { name, exact: true }).click();
+  for (const name of ["sda", "dm-0"]) await page.getByRole("group", { name: "Values of device" }).getByRole("button", { name, exact: true }).click();
   await page.getByText(/^2 series · /).waitFor();
   await page.getByRole("radio", { name: "is not" }).check();
   await page.getByText(/^1 series · /).waitFor();

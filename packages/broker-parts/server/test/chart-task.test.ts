@@ -20,8 +20,8 @@ function seriesOf(
   return { labels, timestampsMs, values: timestampsMs.map((timeMs) => valueAt(timeMs)!) };
 }
 
-/** Evaluates 240 steps. By default they span a month. */
-async function chartOf(template: string, all: SeriesSamples[], stepMs = 3 * hourMs, samplesMax = 50_000_000) {
+/** Evaluates 240 steps. By default they span 480 days, which is too long for an evaluation at each sample. */
+async function chartOf(template: string, all: SeriesSamples[], stepMs = 48 * hourMs, samplesMax = 50_000_000) {
   const source: SeriesSource = {
     async *select({ afterMs, untilMs }) {
       yield all.flatMap(({ labels, timestampsMs, values }) => {
@@ -56,7 +56,7 @@ it.each([
   ["max_over_time(x[30s])", once(9), 9],
   ["irate(x[5m])", burst, 100],
   ["increase(x[1m])", burst, 2_000],
-])("a month of %s shows a single sample (%#)", async (query, stored, expected) => {
+])("a long range of %s shows a single sample (%#)", async (query, stored, expected) => {
   const { series, values, warnings } = await chartOf(query, [stored]);
   expect(warnings).toEqual([]);
   expect(series).toHaveLength(1);
@@ -80,7 +80,7 @@ it("a trend keeps the values at the ends of its steps", async () => {
 it("a sum does not add a series to its successor", async () => {
   const before = seriesOf((timeMs) => (timeMs < eventMs ? 1 : undefined));
   const after = seriesOf((timeMs) => (timeMs > eventMs + 5 * minuteMs ? 1 : undefined), 15_000, "b");
-  expect(new Set((await chartOf("sum(x)", [before, after], 45 * hourMs)).values)).toEqual(new Set([1]));
+  expect(new Set((await chartOf("sum(x)", [before, after], 900 * hourMs)).values)).toEqual(new Set([1]));
 });
 
 it.each([4, 10, 60])("20 minutes have no gaps if samples are %i minutes apart", async (minutes) => {
@@ -94,6 +94,12 @@ it("an outage is a gap, and not the sample interval", async () => {
   const { sampling, values } = await chartOf("x", [stored], minuteMs);
   expect(sampling).toMatchObject({ intervalMs: 15_000, lastSampleMs: endMs, selectors: ["x"] });
   expect(values.length).toBeLessThan(130);
+});
+
+it("a series that reports rarely does not hide the outage of another", async () => {
+  const stopped = seriesOf((timeMs) => (timeMs < endMs - hourMs ? 1 : undefined));
+  const { series } = await chartOf("x", [stopped, seriesOf(() => 1, hourMs, "b")], minuteMs);
+  expect(series[0]!.timestampsMs.at(-1)).toBeLessThan(endMs - 50 * minuteMs);
 });
 
 it("warns if the limits allow only the plain query", async () => {

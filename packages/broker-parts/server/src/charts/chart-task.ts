@@ -6,7 +6,7 @@ import { evaluateToSeries } from "../queries/promql-tasks.ts";
 import { splitRangeQuery } from "../queries/split-query.ts";
 import type { PromqlInput, TaskContext, TaskResult } from "../queries/task.ts";
 import { Peaks, type Statistics } from "./peaks.ts";
-import { type Sampling, samplingOf } from "./sampling.ts";
+import { type Sampling, samplingOf, withoutEmptyReads } from "./sampling.ts";
 import { widen } from "./widen.ts";
 
 /** In `query`, placeholders replace the variables. */
@@ -33,7 +33,7 @@ export interface ChartSummary extends Pick<QueryNotes, "warnings" | "infos"> {
 /** Grafana's default scrape interval. */
 const assumedIntervalMs = 15_000;
 /** Limits the evaluations of a chart, their product with the selected series, and that product within subqueries. */
-const workMax = { steps: 11_000, points: 2_000_000, subqueryPoints: 8_000_000 } as const;
+const workMax = { steps: 200_000, points: 2_000_000, subqueryPoints: 8_000_000 } as const;
 const seriesPerTurn = 100;
 const tooLargeWarning =
   "peaks between steps may be missing, because the query is too large to look for them: select fewer series or a shorter range";
@@ -46,12 +46,12 @@ export async function evaluateChart(
   const { at, keepsPeaks } = input;
   const isInstant = typeof at === "number";
   const [startMs, endMs, stepMs] = isInstant ? [at, at, 0] : [at.startMs, at.endMs, at.stepMs];
-  const whole = { startMs, endMs, stepMs: Math.max(1, endMs - startMs) };
+  const whole = { startMs: startMs - stepMs, endMs, stepMs: Math.max(1, endMs - startMs + stepMs) };
   const sampling = await samplingOf(input.query, whole, context);
   const warnings: string[] = [];
   if (keepsPeaks && !isInstant) {
     try {
-      return await evaluatePeaks(input, at, sampling, context);
+      return await evaluatePeaks(input, at, sampling, { ...context, source: withoutEmptyReads(context.source, sampling) });
     } catch (error) {
       // The unchanged query either succeeds, or fails with an error that refers to what the user wrote.
       if (!(error instanceof PromqlError) || context.options.signal.aborted) throw error;
@@ -90,9 +90,11 @@ async function evaluatePeaks(
   const stepMs = isBoundToRange ? range.stepMs : resolutionOf(range, sampling);
   const query = expanded(input, stepMs, sampling);
   const lookBackMs = lookBackOf(sampling);
-  const subqueryStepMs = Math.max(intervalMsMin, (width * (rangeMs + stepMs)) / workMax.subqueryPoints);
+  // The measurement can miss a short period of frequent samples, such as live data after an import.
+  const coveredMs = Math.min(intervalMsMin, assumedIntervalMs);
+  const subqueryStepMs = Math.max(coveredMs, (width * (rangeMs + stepMs)) / workMax.subqueryPoints);
   const widening = { stepMs, rangeMs, sampleIntervalMs, lookBackMs, subqueryStepMs, hasHistograms };
-  const queries = stepMs > intervalMsMin ? widen(query, widening) : [query];
+  const queries = stepMs > coveredMs && width > 0 ? widen(query, widening) : [query];
   const isWidened = queries[0] !== query;
 
   const fine = { startMs: range.startMs - range.stepMs + stepMs, endMs, stepMs };
@@ -149,9 +151,9 @@ function expanded({ template, rangeMs }: ChartInput, stepMs: number, { intervalM
   return expandIntervals(template, { stepMs, rangeMs, sampleIntervalMs: intervalMsMax || assumedIntervalMs });
 }
 
-/** A series that reports rarely keeps its value until its next sample is overdue. */
-function lookBackOf({ intervalMsMax }: Sampling): number {
-  return Math.max(defaultLookBackMs, 1.25 * intervalMsMax);
+/** Series that all report rarely keep their values until the next sample is overdue. Beside frequent ones, that would hide outages. */
+function lookBackOf({ sharedIntervalMs, intervalMsMax }: Sampling): number {
+  return Math.max(defaultLookBackMs, 1.25 * Math.min(sharedIntervalMs, intervalMsMax));
 }
 
 function described({ selectors, intervalMsMax, lastSampleMs }: Sampling, query: string, hasPeaks: boolean) {

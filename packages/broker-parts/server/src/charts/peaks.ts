@@ -43,12 +43,14 @@ export class Peaks {
 
   /**
    * A step in which the series only moves from the previous value to its last one keeps that value, so that a trend stays smooth. Any
-   * other step keeps the extreme that is further from the series' median.
+   * other step keeps the extreme that is further from the series' median. A series without finite values has a single NaN.
    */
   series(): SeriesValues {
     const { startMs, endMs, stepMs } = this.#range;
+    if (this.#count === 0)
+      return { labels: this.#labels, timestampsMs: Float64Array.of(endMs), values: Float64Array.of(Number.NaN) };
     const steps = [...this.#lasts.keys()].filter((step) => !Number.isNaN(this.#lasts[step]));
-    const median = steps.length === 0 ? 0 : quantile(this.#lasts.filter(Number.isFinite), steps.length, 0.5);
+    const median = quantile(this.#lasts.filter(Number.isFinite), steps.length, 0.5);
     const valueAt = (step: number): number => {
       const [low, high, last] = [this.#lows[step]!, this.#highs[step]!, this.#lasts[step]!];
       const previous = this.#lasts[step - 1] ?? Number.NaN;

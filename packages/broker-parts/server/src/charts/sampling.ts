@@ -1,4 +1,4 @@
-import type { QueryRange, SelectRequest, SeriesSamples } from "@mon/promql";
+import type { QueryRange, SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import { selectionsOf } from "@mon/promql/internal";
 import { valueCountOf } from "@mon/promql/internal-parts";
 import type { TaskContext } from "../queries/task.ts";
@@ -14,7 +14,11 @@ export interface Sampling {
   intervalMsMin: number;
   /** The longest regular sample interval; 0 if it is unknown. */
   intervalMsMax: number;
+  /** The longest regular interval that every series has at some time; infinite if it is unknown. */
+  sharedIntervalMs: number;
   lastSampleMs: number;
+  /** The reads that found nothing, by the JSON of their matchers. */
+  readonly emptyReads: Map<string, SelectRequest>;
 }
 
 /** How far before the range samples are read. The second distance is used only if the first one shows no interval. */
@@ -32,6 +36,22 @@ export async function samplingOf(query: string, range: QueryRange, context: Task
   return near.intervalMsMax > 0 ? near : await measure(selections, reachMs.far, context);
 }
 
+/** Returns a source that does not repeat reads that found nothing. Most selectors of a host's charts are for other programs. */
+export function withoutEmptyReads(source: SeriesSource, { emptyReads }: Sampling): SeriesSource {
+  const isEmpty = ({ matchers, afterMs, untilMs }: SelectRequest): boolean => {
+    const known = emptyReads.get(JSON.stringify(matchers));
+    return known !== undefined && known.afterMs <= afterMs && untilMs <= known.untilMs;
+  };
+  return {
+    async *select(request) {
+      if (!isEmpty(request)) yield* source.select(request);
+    },
+    async *lend(request) {
+      if (!isEmpty(request)) yield* source.lend?.(request) ?? source.select(request);
+    },
+  };
+}
+
 async function measure(
   selections: ReadonlyMap<string, SelectRequest>,
   earlierMs: number,
@@ -43,7 +63,9 @@ async function measure(
     hasHistograms: false,
     intervalMsMin: Number.POSITIVE_INFINITY,
     intervalMsMax: 0,
+    sharedIntervalMs: Number.POSITIVE_INFINITY,
     lastSampleMs: 0,
+ emptyReads: new Map(),
   };
   const read = { series: 0, values: 0 };
   for (const [selector, { matchers, afterMs: startMs, untilMs }] of selections) {
@@ -65,6 +87,7 @@ async function measure(
       break;
     }
     if (read.series > seriesBefore) sampling.selectors.push(selector);
+ else sampling.emptyReads.set(JSON.stringify(matchers), request);
   }
   return sampling;
 }
@@ -78,6 +101,7 @@ function addSeries(sampling: Sampling, series: SeriesSamples, startMs: number): 
   sampling.lastSampleMs = Math.max(sampling.lastSampleMs, timesMs.at(-1)!);
   // A series with fewer intervals than `repeats` is judged by all that it has.
   const count = Math.min(repeats, timesMs.length - 1);
+  let ownMs = 0;
   for (let end = Math.max(1, count); end < timesMs.length; end++) {
     if (timesMs[end]! < startMs && end < timesMs.length - 1) continue;
     let [shortest, longest] = [Number.POSITIVE_INFINITY, 0];
@@ -87,9 +111,12 @@ function addSeries(sampling: Sampling, series: SeriesSamples, startMs: number): 
       longest = Math.max(longest, gapMs);
     }
     if (shortest > reachMs.far / repeats) continue;
-    sampling.intervalMsMax = Math.max(sampling.intervalMsMax, wholeSeconds(shortest));
+    ownMs = Math.max(ownMs, wholeSeconds(shortest));
     sampling.intervalMsMin = Math.min(sampling.intervalMsMin, wholeSeconds(longest));
   }
+  if (ownMs === 0) return;
+  sampling.intervalMsMax = Math.max(sampling.intervalMsMax, ownMs);
+  sampling.sharedIntervalMs = Math.min(sampling.sharedIntervalMs, ownMs);
 }
 
 /** Removes the jitter from an interval. */
