@@ -5,14 +5,14 @@ import { quantile } from "./quantile.ts";
 export interface Chart {
   readonly startMs: number;
   readonly stepMs: number;
-  /** Of the cells in each step, the one that is furthest from the usual level. NaN marks a gap. */
+  /** The highest cell of each step, or the lowest for a series that fell. NaN marks a gap. */
   readonly points: readonly number[];
   /** The usual time between two samples; 0 if it is unknown. */
   readonly intervalMs: number;
 }
 
 /** Builds the chart of the loaded series. Cells are merged to match its sample interval, so that only real gaps are empty. */
-export function chartOf(profile: Profile, level: number): Chart {
+export function chartOf(profile: Profile, hasFallen: boolean): Chart {
   const { cells, values, firstsMs, lastsMs, length, windowCell, cellCount } = profile;
   // The quantile is high enough for a series whose interval changed, and low enough to ignore a gap or two.
   const usual = (distance: (entry: number) => number): number =>
@@ -29,11 +29,12 @@ export function chartOf(profile: Profile, level: number): Chart {
   );
   const windowPoint = Math.ceil(windowCell / joined);
   const count = windowPoint + Math.ceil((cellCount - windowCell) / joined);
+  const extreme = hasFallen ? Math.min : Math.max;
   const points = new Array<number>(count).fill(Number.NaN);
   for (let i = 0; i < length; i++) {
     if (Number.isNaN(values[i])) continue;
     const point = windowPoint + Math.floor((cells[i]! - windowCell) / joined);
-    if (!(Math.abs(points[point]! - level) >= Math.abs(values[i]! - level))) points[point] = values[i]!;
+    points[point] = Number.isNaN(points[point]) ? values[i]! : extreme(points[point]!, values[i]!);
   }
   const stepMs = joined * profile.stepMs;
   return {

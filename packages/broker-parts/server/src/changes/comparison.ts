@@ -60,7 +60,7 @@ export class Comparison {
     this.counts.changed++;
     let described: ChangedSeries | undefined;
     const describe = (): ChangedSeries => {
-      described ??= { ...change, labels, isRate, chart: chartOf(this.#profile, change.before ?? 0) };
+      described ??= { ...change, labels, isRate, chart: chartOf(this.#profile, change.kind === "fell") };
       return described;
     };
     this.hosts.add(host, change, labels, describe);

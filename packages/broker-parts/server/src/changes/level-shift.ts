@@ -12,7 +12,7 @@
  *
  * The score is the product of the confidence, the relative size of the shift, and its duration.
  */
-import { cellsMax, type Profile } from "./profile.ts";
+import { cellsMax, cellsUsual, type Profile } from "./profile.ts";
 import { quantile, valueAtRank } from "./quantile.ts";
 
 /** A run of points that differ from the baseline. */
@@ -40,6 +40,9 @@ const cusum = { slack: 2, cap: 6 } as const;
 const threshold = { long: 2.5, single: 8 } as const;
 /** A run is reported only if it is more than this many times as high as the excursions in the baseline. */
 const precedentFactor = 1.5;
+
+/** The number of points before a run that give its starting level in a long window. */
+const precedingPoints = 12;
 
 /** Holds the buffers of the search, so that a series without a change allocates nothing. */
 export class LevelShiftFinder {
@@ -197,11 +200,13 @@ export class LevelShiftFinder {
     return this.#scratch;
   }
 
-  #shift(sign: 1 | -1, before: number, noise: number): LevelShift | undefined {
+  #shift(sign: 1 | -1, level: number, noise: number): LevelShift | undefined {
     const run = this.#strongestRun(sign, noise);
     if (run === undefined) return undefined;
     const { start, end } = run;
     const length = end - start;
+    // In a long window, a daily cycle may have moved the series far from the level of the baseline.
+    const before = this.#profile.cellCount > cellsUsual ? this.#median(Math.max(0, start - precedingPoints), start) : level;
     // The precedent is the height that the baseline reached in at least half as many points as the run has.
     const earlier = Math.min(start, this.#baselineLength);
     const rank = Math.max(earlier - Math.ceil(length / 2), earlier >> 1);
