@@ -55,9 +55,9 @@ interface ColumnContext {
 const DETAIL_LAYOUTS: Readonly<Record<Detail, Pick<Column<HostListRow>, "sorts" | "width" | "shownFrom">>> = {
   diskIo: { sorts: "descending", width: "108px", shownFrom: "wide" },
   full: { sorts: "ascending", width: "116px", shownFrom: "wide" },
-  uptime: { sorts: "ascending", width: "128px", shownFrom: "tablet" },
+  uptime: { sorts: "ascending", width: "140px", shownFrom: "tablet" },
   reboots: { sorts: "descending", width: "124px", shownFrom: "tablet" },
-  agent: { sorts: "ascending", width: "clamp(128px, 14vw, 180px)", shownFrom: "desktop" },
+  agent: { sorts: "ascending", width: "164px", shownFrom: "desktop" },
 };
 
 export function groupRow(group: HostGroup, usage: FleetUsage | undefined): GroupRow {
@@ -164,7 +164,7 @@ export function hostColumns(context: ColumnContext): Column<HostListRow>[] {
       (detail): Column<HostListRow> => ({
         id: detail,
         title: t.figures[detail],
-        isNumeric: detail !== "agent",
+        isNumeric: true,
         ...DETAIL_LAYOUTS[detail],
         cell: either((host) => detailCell(host, detail, context)),
       }),
