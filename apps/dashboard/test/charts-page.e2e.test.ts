@@ -164,7 +164,11 @@ it("draws a disk once for two programs, and opens it as a short query with its u
 it("filters by the value of a label, and keeps the order of sort()", async () => {
   const page = await site.open("#/explore?metric=node_disk_written_bytes_total");
   await page.getByRole("combobox", { name: "Filter by label" }).selectOption("device");
-  for (const name of ["sda", "dm-0"]) await page.getByRole("group", { name: "Values of device" }).getByRole("button", { name, exact: true }).click();
+  for (const name of ["sda", "dm-0"])
+    await page
+      .getByRole("group", { name: "Values of device" })
+      .getByRole("button", { name, exact: true })
+      .click();
   await page.getByText(/^2 series · /).waitFor();
   await page.getByRole("radio", { name: "is not" }).check();
   await page.getByText(/^1 series · /).waitFor();
@@ -175,6 +179,8 @@ it("filters by the value of a label, and keeps the order of sort()", async () =>
   expect(await accessibilityProblems(page)).toEqual([]);
 
   await page.getByRole("radio", { name: "Table" }).check();
+  await editor.press("ControlOrMeta+a");
+  await editor.press("Backspace");
   await editor.fill("sort(last_over_time(node_filesystem_avail_bytes[$__range]))");
   await editor.press("Enter");
   await expect

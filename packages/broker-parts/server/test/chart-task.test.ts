@@ -21,7 +21,12 @@ function seriesOf(
 }
 
 /** Evaluates 240 steps. By default they span 480 days, which is too long for an evaluation at each sample. */
-async function chartOf(template: string, all: SeriesSamples[], stepMs = 48 * hourMs, samplesMax = 50_000_000) {
+async function chartOf(
+  template: string,
+  all: SeriesSamples[],
+  stepMs = 48 * hourMs,
+  samplesMax = 50_000_000,
+) {
   const source: SeriesSource = {
     async *select({ afterMs, untilMs }) {
       yield all.flatMap(({ labels, timestampsMs, values }) => {

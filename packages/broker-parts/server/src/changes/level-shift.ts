@@ -206,7 +206,10 @@ export class LevelShiftFinder {
     const { start, end } = run;
     const length = end - start;
     // In a long window, a daily cycle may have moved the series far from the level of the baseline.
-    const before = this.#profile.cellCount > cellsUsual ? this.#median(Math.max(0, start - precedingPoints), start) : level;
+    const before =
+      this.#profile.cellCount > cellsUsual
+        ? this.#median(Math.max(0, start - precedingPoints), start)
+        : level;
     // The precedent is the height that the baseline reached in at least half as many points as the run has.
     const earlier = Math.min(start, this.#baselineLength);
     const rank = Math.max(earlier - Math.ceil(length / 2), earlier >> 1);

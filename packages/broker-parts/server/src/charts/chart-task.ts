@@ -51,7 +51,10 @@ export async function evaluateChart(
   const warnings: string[] = [];
   if (keepsPeaks && !isInstant) {
     try {
-      return await evaluatePeaks(input, at, sampling, { ...context, source: withoutEmptyReads(context.source, sampling) });
+      return await evaluatePeaks(input, at, sampling, {
+        ...context,
+        source: withoutEmptyReads(context.source, sampling),
+      });
     } catch (error) {
       // The unchanged query either succeeds, or fails with an error that refers to what the user wrote.
       if (!(error instanceof PromqlError) || context.options.signal.aborted) throw error;

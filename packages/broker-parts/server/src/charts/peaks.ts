@@ -48,7 +48,11 @@ export class Peaks {
   series(): SeriesValues {
     const { startMs, endMs, stepMs } = this.#range;
     if (this.#count === 0)
-      return { labels: this.#labels, timestampsMs: Float64Array.of(endMs), values: Float64Array.of(Number.NaN) };
+      return {
+        labels: this.#labels,
+        timestampsMs: Float64Array.of(endMs),
+        values: Float64Array.of(Number.NaN),
+      };
     const steps = [...this.#lasts.keys()].filter((step) => !Number.isNaN(this.#lasts[step]));
     const median = quantile(this.#lasts.filter(Number.isFinite), steps.length, 0.5);
     const valueAt = (step: number): number => {

@@ -65,7 +65,7 @@ async function measure(
     intervalMsMax: 0,
     sharedIntervalMs: Number.POSITIVE_INFINITY,
     lastSampleMs: 0,
- emptyReads: new Map(),
+    emptyReads: new Map(),
   };
   const read = { series: 0, values: 0 };
   for (const [selector, { matchers, afterMs: startMs, untilMs }] of selections) {
@@ -87,7 +87,7 @@ async function measure(
       break;
     }
     if (read.series > seriesBefore) sampling.selectors.push(selector);
- else sampling.emptyReads.set(JSON.stringify(matchers), request);
+    else sampling.emptyReads.set(JSON.stringify(matchers), request);
   }
   return sampling;
 }
