@@ -15,6 +15,12 @@ const newline = 0x0a;
 const space = 0x20;
 
 /**
+ * A target's first response takes many times as long as later ones, so only one begins in each turn of the event loop. Otherwise a
+ * thousand new targets would delay the loop until responses that have long arrived time out.
+ */
+let firstResponseTurn: Promise<void> = Promise.resolve();
+
+/**
  * Reads the lines of one response into a scrape. For a line that the cache has predicted, only the numbers are parsed. Every other line,
  * and every unusual way to write a value, goes to {@link TextFormat}.
  */
@@ -41,6 +47,10 @@ export class LineReader {
 
   /** @throws {RangeError} if the body is invalid */
   async read(body: Buffer): Promise<void> {
+    if (this.#cache.lines.length === 0) {
+      firstResponseTurn = firstResponseTurn.then(() => nextTurn());
+      await firstResponseTurn;
+    }
     // The format expects `# EOF` only if it has read a line.
     if (body.length > 0) this.#format.read("");
     for (let start = 0; start < body.length; ) {
