@@ -84,6 +84,7 @@ async function run(): Promise<void> {
       both((cost) => cost.residentBytesMax / 2 ** 20, 0),
     ];
     rows.push(`| ${cells.join(" | ")} |`);
+    console.error(`bench: ${rows.at(-1)}`);
   }
 
   const page = `${machineLine(machine).slice(0, -1)}, ${peer}.${doubts.join("")}

@@ -64,13 +64,14 @@ export async function measure(
     stack.defer(stop);
     const cost = await costOf(name, child.pid!, exporters, workload, schedule);
     exporters.isPaused = true;
+    const endMs = Date.now();
     await sleep(deliveryMs);
     await until(
       `an empty disk buffer of ${name}`,
       () => fs.globSync("*.buffer", { cwd: inTemp(name) }).length === 0,
     );
     await stop();
-    return { cost, totals: exporters.totals() };
+    return { cost, endMs, totals: exporters.totals() };
   };
   const [mon, vmagent] = await Promise.all([
     run("mon-agent", process.execPath, [
@@ -89,8 +90,8 @@ export async function measure(
     ]),
   ]);
   await fetch(`http://127.0.0.1:${victoria.port}/internal/force_flush`);
-  await verify("mon-agent", broker.port, mon.totals);
-  await verify("vmagent", victoria.port, vmagent.totals);
+  await verify("mon-agent", broker.port, mon);
+  await verify("vmagent", victoria.port, vmagent);
   return { mon: mon.cost, vmagent: vmagent.cost };
 }
 
@@ -114,16 +115,28 @@ async function costOf(
   };
 }
 
-async function verify(name: string, port: number, totals: ReadonlyMap<string, Total>): Promise<void> {
-  // VictoriaMetrics hides the last 30 seconds from queries for the present.
-  const time = String(Math.ceil(Date.now() / 1_000) + 600);
+async function verify(
+  name: string,
+  port: number,
+  { totals, endMs }: { totals: ReadonlyMap<string, Total>; endMs: number },
+): Promise<void> {
+  const failed = await evaluate(port, "sum(count_over_time(up[2h]) - sum_over_time(up[2h]))", endMs - 1_000);
+  if (failed > 0) throw new Error(`${failed} scrapes of ${name} failed: on a busy machine, raise --interval`);
   for (const [metric, total] of totals)
     for (const aggregate of ["count", "sum"] as const) {
       const query = `sum(${aggregate}_over_time(${metric}[2h]))`;
-      const search = new URLSearchParams({ query, time, nocache: "1" });
-      const body = await (await fetch(`http://127.0.0.1:${port}/api/v1/query?${search}`)).text();
-      const stored = Number(JSON.parse(body).data?.result[0]?.value[1]);
+      // VictoriaMetrics hides the last 30 seconds from queries for the present.
+      const stored = await evaluate(port, query, Date.now() + 600_000);
       if (!(Math.abs(stored - total[aggregate]) <= 1e-9 * Math.abs(total[aggregate])))
-        throw new Error(`${name}: expected ${query} to be ${total[aggregate]}, got ${body}`);
+        throw new Error(`${name}: expected ${query} to be ${total[aggregate]}, got ${stored}`);
     }
+}
+
+/** Returns the value of an instant query, or NaN if it has none. */
+async function evaluate(port: number, query: string, timeMs: number): Promise<number> {
+  const search = new URLSearchParams({ query, time: String(timeMs / 1_000), nocache: "1" });
+  const response = await fetch(`http://127.0.0.1:${port}/api/v1/query?${search}`);
+  const body = await response.text();
+  if (!response.ok) throw new Error(`${query} failed: ${body}`);
+  return Number(JSON.parse(body).data.result[0]?.value[1]);
 }
