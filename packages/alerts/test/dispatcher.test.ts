@@ -88,3 +88,55 @@ it.each([
     expect(router.runUntil(100)).toEqual(expected);
   },
 );
+
+it("an alert that fires again is notified if the response to its end was lost", () => {
+  const router = new TestRouter(configOf());
+  router.change("+A");
+  router.runUntil(20);
+  router.change("-A");
+  router.losesResponses = true;
+  expect(router.runUntil(71)).toEqual(["70 a: -A"]);
+  router.losesResponses = false;
+  router.change("+A");
+  expect(router.runUntil(150)).toEqual(["75 a: +A"]);
+});
+
+it("the end of an alert is sent if the response to its first notification was lost", () => {
+  const router = new TestRouter(configOf());
+  router.change("+A");
+  router.losesResponses = true;
+  expect(router.runUntil(11)).toEqual(["10 a: +A"]);
+  router.losesResponses = false;
+  router.change("-A");
+  expect(router.runUntil(150)).toEqual(["15 a: -A"]);
+});
+
+it("a clock that is set back a day postpones neither new alerts nor repeats", () => {
+  const router = new TestRouter(configOf([{ group_by: ["team"] }]));
+  router.nowMs = 86_400_000;
+  router.change("+A team=db");
+  router.change("+B team=web");
+  router.runUntil(86_420);
+  router.nowMs = 0;
+  router.change("+C team=db");
+  expect(router.runUntil(200)).toEqual(["60 a: +A +C", "180 a: +B"]);
+});
+
+it("a notification by a broker whose clock is ahead does not cover the alert's next occurrence (P14)", () => {
+  const [ahead, router] = [new TestRouter(configOf()), new TestRouter(configOf())];
+  ahead.change("+A");
+  ahead.nowMs = 86_400_000;
+  ahead.step();
+  router.log.merge(ahead.log.since(0), 10_000);
+  router.nowMs = 30_000;
+  router.change("+A");
+  expect(router.runUntil(100)).toEqual(["40 a: +A"]);
+});
+
+it("the starter rules' watchdog inhibits nothing", () => {
+  const rule = { source_matchers: ["severity!=info"], target_matchers: ["severity=info"] };
+  const router = new TestRouter(configOf([], { inhibit_rules: [rule] }));
+  router.change("+MonWatchdog severity=none");
+  router.change("+A severity=info");
+  expect(router.runUntil(20)).toEqual(["10 a: +A"]);
+});

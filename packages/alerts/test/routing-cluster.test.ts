@@ -119,3 +119,19 @@ it("a broker waits for one that has queued the message, and not for one that lac
   expect(waitsOf({ queued: new Set(["m"]) })).toEqual(new Set([0, Number.POSITIVE_INFINITY]));
   expect(waitsOf({ integrations: new Set() })).toEqual(new Set([0]));
 });
+
+it.each([0, 1, 2])(
+  "an alert that only broker %d has is notified, although the others send its group at each interval (P14)",
+  (hidden) => {
+    const cluster = new Simulation();
+    cluster.cuts = 0b001_001_001 << hidden;
+    const runBusy = (change: string): string[] => {
+      cluster.brokers[hidden]!.change(`${change} team=0`);
+      return [0, 1, 2, 3].flatMap((i) => {
+        cluster.brokers[(hidden + 1) % 3]!.change(`+Other team=0 id=${change}${i}`);
+        return cluster.run(20).flat();
+      });
+    };
+    for (const change of ["+Hidden", "-Hidden"]) expect(runBusy(change)).toContain(change);
+  },
+);

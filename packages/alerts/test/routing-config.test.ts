@@ -83,5 +83,8 @@ it("reports the fields that it accepts without applying them", () => {
 
 it("sends the starter rules' watchdog only through a route that names it", () => {
   expect(explain(withChild({}), "MonWatchdog").routes).toEqual([]);
+  for (const matcher of ["alertname!=Watchdog", "alertname!~Watchdog|Info"])
+    expect(explain(withChild({ matchers: [matcher] }), "MonWatchdog").routes).toEqual([]);
+  expect(explain(withChild({ match_re: { alertname: ".*Watchdog" } }), "MonWatchdog").routes).toHaveLength(1);
   expect(explain(withChild({ match: { alertname: "MonWatchdog" } }), "MonWatchdog").routes).toHaveLength(1);
 });

@@ -28,6 +28,10 @@ interface Group {
   readonly labels: Labels;
   readonly members: Set<Member>;
   readonly timer: GroupTimer;
+  /** Whether any broker has sent a message since {@link omitted} was computed. */
+  hasNewMessage: boolean;
+  /** The states and keys of the alerts that were still to be sent after the last message. */
+  omitted: ReadonlySet<string>;
 }
 
 interface Member {
@@ -37,6 +41,8 @@ interface Member {
   sinceMs: number;
   /** Whether the receiver may believe that the alert is firing. */
   needsResolved: boolean;
+  /** Whether the receiver may have been told of the alert's end, although the log does not say so. */
+  mayKnowEnd?: boolean;
 }
 
 /** A resolved notification is given up when it has been overdue for this long. */
@@ -68,8 +74,13 @@ export class Channel {
   configure(options: ChannelOptions): void {
     this.#options = options;
     this.#groupBy = new Set(options.groupBy);
+    this.regroup(Number.POSITIVE_INFINITY);
+  }
+
+  /** Forms the groups again, with new timers. No alert counts as having fired after `latestMs`. */
+  regroup(latestMs: number): void {
     this.#groups.clear();
-    for (const member of [...this.#members.values()]) this.#add(member, Number.POSITIVE_INFINITY);
+    for (const member of [...this.#members.values()]) this.#add(member, latestMs);
   }
 
   /**
@@ -83,8 +94,9 @@ export class Channel {
       if (alert.state === "pending") continue;
       const key = keyOf(alert);
       const member = this.#members.get(key);
-      // An unreachable broker may have sent the alert's end, so the next occurrence counts as new.
-      if (isLogPartial && member?.alert.state === "resolved") member.sinceMs = alert.activeAtMs;
+      // If the receiver may have got the alert's end, the next occurrence counts as new.
+      if (member?.alert.state === "resolved" && (isLogPartial || member.mayKnowEnd))
+        member.sinceMs = alert.activeAtMs;
       const isDropped = alert.state === "resolved" && before.get(key) === "dropped";
       this.#seen.set(key, isDropped ? "dropped" : alert.state);
       if (!isDropped) this.#take(alert, !before.has(key), nowMs);
@@ -94,6 +106,8 @@ export class Channel {
 
   /** Returns the notifications to send now. Each stays due until {@link delivered} or {@link failed} is called. */
   due(conditions: Conditions, nowMs: number): Notification[] {
+    for (const group of this.#groups.values())
+      if (group.hasNewMessage) this.#checkOmitted(group, conditions, nowMs);
     return [...this.#groups.values()].flatMap(
       (group) => (group.timer.isDue(nowMs) && this.#flush(group, conditions, nowMs)) || [],
     );
@@ -117,8 +131,14 @@ export class Channel {
     }
   }
 
-  failed({ groupLabels }: Notification, nowMs: number, isRetryable: boolean): void {
+  failed({ groupLabels, alerts }: Notification, nowMs: number, isRetryable: boolean): void {
     this.#groups.get(groupLabels.key)?.timer.failed(nowMs, isRetryable);
+    if (!isRetryable || !this.#options.isPeriodic) return;
+    // If only the response was lost, the receiver has opened an incident.
+    for (const alert of alerts) {
+      const member = this.#members.get(keyOf(alert));
+      if (member !== undefined && alert.state === "firing") member.needsResolved = true;
+    }
   }
 
   /** Returns whether a firing alert has been notified, or whether a resolved alert needs no further notification. */
@@ -166,7 +186,8 @@ export class Channel {
     const { isPeriodic, groupIntervalMs } = this.#options;
     const entry = this.#entryOf(member);
     if (entry !== undefined) member.needsResolved = isFiring(entry);
-    if (entry !== undefined && entry.state !== "assumed") group.timer.sent(entry.sentAtMs);
+    if (entry !== undefined && entry.state !== "assumed" && group.timer.sent(entry.sentAtMs))
+      group.hasNewMessage = true;
     if (alert.state === "firing") {
       // A firing alert vanishes when its rule moves to a broker that this one cannot reach, which then notifies about it.
       if (!this.#seen.has(keyOf(alert))) this.#remove(member);
@@ -183,16 +204,38 @@ export class Channel {
     const entry = this.#log.get(keyOf(alert), this.#id);
     if (entry === undefined) return undefined;
     if (alert.state === "firing") {
-      // Two brokers that evaluate the same rule may disagree on when its alert became active.
-      return (entry.state === "resolved" ? entry.activeAtMs : entry.writtenAtMs) >= sinceMs
-        ? entry
-        : undefined;
+      if (entry.state === "resolved") return entry.activeAtMs >= sinceMs ? entry : undefined;
+      // Two brokers that evaluate the same rule may disagree on when its alert became active. Of the entry's times, only `sentAtMs`
+      // is never in the future.
+      const isSame =
+        entry.activeAtMs === sinceMs || entry.activeAtMs === alert.activeAtMs || entry.sentAtMs >= sinceMs;
+      return isSame ? entry : undefined;
     }
     if (entry.state === "resolved") return entry.writtenAtMs >= alert.activeAtMs ? entry : undefined;
     // If the alert has fired again, the end of this occurrence must no longer be sent.
     return entry.activeAtMs > (alert.resolvedAtMs ?? entry.activeAtMs)
       ? { ...entry, state: "resolved" }
       : entry;
+  }
+
+  /**
+   * Flushes a group at once if two messages in a row have omitted the same alert. Their sender lacks that alert, and because each of
+   * its messages restarts the group's interval, this broker's turn might never come.
+   */
+  #checkOmitted(group: Group, { isMuted, isAcknowledged }: Conditions, nowMs: number): void {
+    const { sendResolved, repeatIntervalMs } = this.#options;
+    const isUnsent = (member: Member): boolean => {
+      if (member.alert.state === "resolved") return sendResolved && member.needsResolved;
+      const entry = this.#entryOf(member);
+      if (!isFiring(entry)) return true;
+      return group.timer.sentAtMs - entry!.sentAtMs > repeatIntervalMs && !isAcknowledged?.(member.alert);
+    };
+    const omitted = [...group.members]
+      .filter((member) => isUnsent(member) && !member.alert.isUnready && !isMuted(member.alert))
+      .map(({ alert }) => alert.state + keyOf(alert));
+    if (omitted.some((each) => group.omitted.has(each))) group.timer.expedite(nowMs);
+    group.omitted = new Set(omitted);
+    group.hasNewMessage = false;
   }
 
   #flush(group: Group, conditions: Conditions, nowMs: number): Notification | undefined {
@@ -206,6 +249,7 @@ export class Channel {
       group.timer.skipped(nowMs, isWaiting);
       return undefined;
     }
+    for (const member of resolved) member.mayKnowEnd = true;
     if (group.timer.pending(nowMs) < (conditions.standbyMs?.(group.labels) ?? 0)) {
       // The sender may deliver this message, and die before its log has reached this broker.
       for (const member of firing) member.needsResolved = true;
@@ -255,10 +299,12 @@ export class Channel {
   #add(joining: Omit<Member, "group">, nowMs: number): void {
     const { alert } = joining;
     const labels = groupLabelsOf(alert.labels, this.#groupBy);
-    const group = this.#groups.get(labels.key) ?? {
+    const group: Group = this.#groups.get(labels.key) ?? {
       labels,
       members: new Set(),
       timer: new GroupTimer(this.#options),
+      hasNewMessage: false,
+      omitted: new Set(),
     };
     const member = { ...joining, group };
     group.members.add(member);

@@ -20,6 +20,11 @@ export class GroupTimer {
     this.#options = options;
   }
 
+  /** When any broker last sent a message. */
+  get sentAtMs(): number {
+    return this.#sentAtMs;
+  }
+
   isDue(nowMs: number): boolean {
     return nowMs >= Math.max(this.#flushAtMs, this.#pending?.retryAtMs ?? this.#flushAtMs);
   }
@@ -50,13 +55,20 @@ export class GroupTimer {
     this.#flushAtMs = nowMs + groupIntervalMs - ((nowMs - this.#flushAtMs) % groupIntervalMs);
   }
 
-  /** Records that any broker has sent a message. Earlier messages are ignored. */
-  sent(atMs: number): void {
-    if (atMs <= this.#sentAtMs) return;
+  /** Records that any broker has sent a message. Returns false, and has no effect, unless it is later than all known ones. */
+  sent(atMs: number): boolean {
+    if (atMs <= this.#sentAtMs) return false;
     this.#sentAtMs = atMs;
     this.#hasFlushed = true;
     this.#flushAtMs = atMs + this.#options.groupIntervalMs;
     this.#pending = undefined;
+    return true;
+  }
+
+  /** Makes a flush due now, which waits for no other broker. */
+  expedite(nowMs: number): void {
+    this.#flushAtMs = nowMs;
+    this.#pending = { sinceMs: Number.NEGATIVE_INFINITY, failures: 0, retryAtMs: nowMs };
   }
 
   /** Schedules the retry of the pending message. As in Alertmanager, a periodic group tries again at least once in each interval. */

@@ -14,7 +14,7 @@ export interface LogEntry {
 }
 
 interface AlertEntries {
-  readonly byChannel: Map<string, { readonly entry: LogEntry; readonly revision: number }>;
+  readonly byChannel: Map<string, { entry: LogEntry; readonly revision: number }>;
   /** Since when no broker has reported the alert. */
   absentSinceMs: number | undefined;
 }
@@ -58,7 +58,13 @@ export class NotificationLog {
 
   /** Adds the entries of another process. If its clock was ahead, that does not postpone notifications here. */
   merge(entries: readonly LogEntry[], nowMs: number): void {
-    for (const entry of entries) this.add({ ...entry, sentAtMs: Math.min(entry.sentAtMs, nowMs) });
+    for (const entry of entries) this.add(sentBy(entry, nowMs));
+  }
+
+  /** Adjusts the entries to a clock that was set back. */
+  rewind(nowMs: number): void {
+    for (const { byChannel } of this.#alerts.values())
+      for (const each of byChannel.values()) each.entry = sentBy(each.entry, nowMs);
   }
 
   /** Returns the entries that were added after a {@link revision}; all of them for 0. */
@@ -79,4 +85,8 @@ export class NotificationLog {
       if (nowMs - entries.absentSinceMs > absentMsMax || ++absent > absentAlertsMax) this.#alerts.delete(key);
     }
   }
+}
+
+function sentBy(entry: LogEntry, latestMs: number): LogEntry {
+  return { ...entry, sentAtMs: Math.min(entry.sentAtMs, latestMs) };
 }

@@ -70,6 +70,7 @@ export class Dispatcher {
   #inhibitor = new Inhibitor();
   /** The routes that their time intervals muted at the last {@link update}. */
   #mutedRoutes = new Set<Route>();
+  #updatedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(routing: Routing, log: NotificationLog) {
     this.#log = log;
@@ -103,6 +104,8 @@ export class Dispatcher {
 
   /** Replaces the alerts. Call it before {@link due}, and after {@link configure}. */
   update({ alerts, sourceDelayMs = 0, isPartial = false }: ClusterAlerts, nowMs: number): void {
+    if (nowMs < this.#updatedAtMs) this.#rewind(nowMs);
+    this.#updatedAtMs = nowMs;
     const before = this.#placements;
     this.#placements = new Map();
     this.#inhibitor = new Inhibitor();
@@ -183,6 +186,12 @@ export class Dispatcher {
     return (this.#byIntegration.get(integration) ?? []).some(({ channel }) =>
       channel.hasDeliveredSince(ruleLabels.key, sinceMs),
     );
+  }
+
+  /** Restarts the timers after the clock was set back. Otherwise the groups would send nothing until it has caught up. */
+  #rewind(nowMs: number): void {
+    this.#log.rewind(nowMs);
+    for (const { channel } of [...this.#byRoute.values()].flat()) channel.regroup(nowMs);
   }
 
   #place({ labels: own, annotations }: Alert): Placement {

@@ -1,6 +1,7 @@
 import type { ConfigSection } from "@mon/config-file/internal";
 import type { Labels } from "@mon/promql";
 import { type LabelMatcher, matchesAll, readMatchers } from "./matchers.ts";
+import { isWatchdog } from "./watchdog.ts";
 
 /** Mutes the alerts that match `target` while an alert fires that matches `source` and has the same `equal` labels. */
 export interface InhibitRule {
@@ -38,7 +39,8 @@ export function readInhibitRules(root: ConfigSection): InhibitRule[] {
 /** Returns a role for each rule that matches an alert on either side. */
 export function inhibitRolesOf(rules: readonly InhibitRule[], labels: Labels): InhibitRole[] {
   return rules.flatMap((rule, i) => {
-    const [isSource, isTarget] = [matchesAll(rule.source, labels), matchesAll(rule.target, labels)];
+    const isSource = matchesAll(rule.source, labels) && !isWatchdog(labels);
+    const isTarget = matchesAll(rule.target, labels);
     return isSource || isTarget
       ? [{ rule, isSource, isTarget, key: `${i}${labels.only(rule.equal).key}` }]
       : [];

@@ -4,6 +4,7 @@ import type { GroupingOptions } from "../notify/grouping.ts";
 import type { Integration } from "../receivers/integration.ts";
 import type { InhibitRule } from "./inhibition.ts";
 import { allRoutes, matchRoutes, type Route } from "./route.ts";
+import { isForWatchdog, isWatchdog } from "./watchdog.ts";
 
 /** What routing needs to know about an integration. */
 export type Destination = Pick<Integration, "name" | "sendResolved">;
@@ -70,11 +71,7 @@ export class Routing<D extends Destination = Destination> {
     tested?: (route: Route) => void,
   ): Route[] {
     const matched = this.#tree === undefined ? [] : matchRoutes(this.#tree, labels, tested);
-    // The starter rules' watchdog always fires. A file that was not written for it would notify people about it forever.
-    const routes =
-      labels.get("alertname") === "MonWatchdog"
-        ? matched.filter(({ key }) => key.includes("Watchdog"))
-        : matched;
+    const routes = isWatchdog(labels) ? matched.filter(isForWatchdog) : matched;
     // The default route's message about a rule already has the count that a summarizing alert reports.
     const isForPeople = labels.get("severity") !== "none" && !annotations.has("summarizes");
     return this.#default !== undefined && isForPeople ? [...routes, this.#default] : routes;

@@ -33,6 +33,8 @@ export class TestRouter {
   readonly alerts: Map<string, OutgoingAlert> = new Map();
   nowMs = 0;
   conditions: Partial<DispatchConditions> = {};
+  /** Whether the receiver's responses are lost, so that its notifications count as failed. */
+  losesResponses = false;
   readonly #routing: Routing;
   readonly #dispatcher: Dispatcher;
 
@@ -68,7 +70,10 @@ export class TestRouter {
     const due = this.#routing.integrations.flatMap(({ integration }) =>
       this.#dispatcher.due(integration.name, conditions),
     );
-    for (const dispatch of due) dispatch.delivered();
+    for (const dispatch of due) {
+      if (this.losesResponses) dispatch.failed(true);
+      else dispatch.delivered();
+    }
     this.nowMs += 1_000;
     return due.map(({ notification }) => notification);
   }
