@@ -144,8 +144,14 @@ function readHeaders(section: ConfigSection): HttpClientConfig["headers"] {
 }
 
 function readProxy(section: ConfigSection): ProxyConfig | undefined {
-  const url =
-    section.string("proxy_url") && readUrl(section, "proxy_url", ["http", "https", "socks5", "socks5h"]);
+  const url = section.string("proxy_url");
+  // Prometheus and Alertmanager accept such a file too, and fail only the requests that need the proxy.
+  if (url !== "" && !(URL.canParse(url) && /^(?:https?|socks5h?):\/\//i.test(url)))
+    section.note(
+      "warning",
+      "proxy_url",
+      "requests will fail, because this is not a URL that starts with http://, https:// or socks5://",
+    );
   const noProxy = section.string("no_proxy");
   const fromEnvironment = section.boolean("proxy_from_environment", false);
   const headers = section.section("proxy_connect_header");

@@ -28,7 +28,9 @@ export function proxyFor(url: URL, env: NodeJS.ProcessEnv): URL | undefined {
 export function configuredProxy(url: URL, config: ProxyConfig | undefined): URL | undefined {
   if (config?.fromEnvironment) return proxyFor(url, process.env);
   if (!config?.url || (config.noProxy && isExcepted(url, config.noProxy))) return undefined;
-  return new URL(config.url);
+  const proxy = URL.parse(config.url);
+  if (proxy?.host && /^(?:https?|socks5h?):$/.test(proxy.protocol)) return proxy;
+  throw new RangeError("proxy_url: expected a URL that starts with http://, https:// or socks5://");
 }
 
 /** Returns the host and port to connect to for an HTTP, HTTPS or SOCKS URL. */

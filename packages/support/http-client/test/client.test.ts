@@ -247,9 +247,15 @@ it.each([
   [{ oauth2: { token_url: "http://127.0.0.1" } }, "oauth2.client_id: this field is required"],
   [{ http_headers: { Host: {} } }, "http_headers.Host: this header cannot be set"],
   [{ http_headers: { a: { value: "b" } } }, "http_headers.a.value: unknown field"],
-  [{ proxy_url: "ftp://127.0.0.1" }, "proxy_url: expected a URL"],
   [{ no_proxy: "a" }, "no_proxy: it requires proxy_url"],
   [{ proxy_url: "http://127.0.0.1", proxy_from_environment: true }, "cannot be combined with proxy_url"],
 ])("the settings %j are invalid", (settings, message) => {
   expect(() => clientOf(settings)).toThrow(message);
 });
+
+it.each(["foo", "ftp://127.0.0.1"])(
+  "the proxy_url %s fails each request instead of being bypassed",
+  async (proxy_url) => {
+    await expect(clientOf({ proxy_url })("http://127.0.0.1:9")).rejects.toThrow("proxy_url: expected a URL");
+  },
+);
