@@ -4,6 +4,7 @@ import { inspect } from "node:util";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { loadIntegrations, sendGroup } from "./support/file-integrations.ts";
+import { startMailServer } from "./support/mail-server.ts";
 import { firing, startMockService } from "./support/test-receivers.ts";
 
 const alerts = [firing({})];
@@ -70,4 +71,37 @@ it("removes the secret of each integration from a response that repeats it", asy
     expect(error, integration.name).not.toContain("SECRET");
   }
   expect(mock.requests).toHaveLength(11);
+});
+
+async function loadEmail(port: number, fields: object) {
+  const entry = {
+    to: "db@example.org",
+    from: "mon@example.org",
+    smarthost: `127.0.0.1:${port}`,
+    require_tls: false,
+    ...fields,
+  };
+  return (await loadIntegrations({ receivers: [{ name: "db", email_configs: [entry] }] })).integrations[0]!;
+}
+
+it("logs in to a mail server by CRAM-MD5, as in the example of RFC 2195", async () => {
+  using server = await startMailServer();
+  await sendGroup(
+    await loadEmail(server.port, { auth_username: "tim", auth_secret: "tanstaaftanstaaf" }),
+    alerts,
+  );
+  expect(server.logins).toEqual(["tim b913a602c7eda7a495b4e6e7334d3890"]);
+  expect(server.messages).toHaveLength(1);
+});
+
+it("gives the e-mails of each group their own thread", async () => {
+  using server = await startMailServer();
+  const email = await loadEmail(server.port, { threading: { enabled: true } });
+  for (const alertname of ["A", "A", "B"]) await sendGroup(email, [firing({ alertname })]);
+  const idsIn = (header: string) =>
+    server.messages.map((text) => new RegExp(`^${header}: (<.+>)$`, "m").exec(text)![1]);
+  const threads = idsIn("References");
+  expect(threads.map((id) => threads.indexOf(id))).toEqual([0, 0, 2]);
+  expect(idsIn("In-Reply-To")).toEqual(threads);
+  expect(new Set(idsIn("Message-ID")).size).toBe(3);
 });

@@ -8,7 +8,7 @@ export interface MailServer extends Disposable {
   readonly messages: readonly string[];
   /** The recipients that were accepted, for all messages. */
   readonly recipients: readonly string[];
-  /** User and password of each login, with a space between them, and ` (TLS)` if the connection was encrypted. */
+  /** User and password or digest of each login, with a space between them, and ` (TLS)` if the connection was encrypted. */
   readonly logins: readonly string[];
   /** Responses that reject recipients, by their addresses. */
   readonly rejections: Map<string, string>;
@@ -20,6 +20,9 @@ export interface MailServerOptions {
   /** Whether connections start with TLS instead. */
   readonly isImplicitTls?: boolean;
 }
+
+/** The challenge in the example of RFC 2195. */
+const cramChallenge = "<1896.697170952@postoffice.reston.mci.net>";
 
 /**
  * Starts a mail server that accepts all messages. It rejects the password `wrong-password`, and echoes the command when it
@@ -33,7 +36,13 @@ export async function startMailServer({
   const rejections = new Map<string, string>();
   const answerTo = (line: string, isEncrypted: boolean): string => {
     if (line.startsWith("EHLO"))
-      return `250-hello\r\n${tls && !isEncrypted ? "250-STARTTLS\r\n" : ""}250 AUTH PLAIN`;
+      return `250-hello\r\n${tls && !isEncrypted ? "250-STARTTLS\r\n" : ""}250 AUTH PLAIN CRAM-MD5`;
+    if (line === "AUTH CRAM-MD5") return `334 ${btoa(cramChallenge)}`;
+    // The response to the challenge is Base64, and longer than any command without arguments.
+    if (/^[\w+/=]{40,}$/.test(line)) {
+      logins.push(atob(line));
+      return "235 welcome";
+    }
     if (line === "STARTTLS") return tls === undefined ? "502 not implemented" : "220 go on";
     const recipient = /^RCPT TO:<(.*)>/.exec(line)?.[1];
     if (recipient !== undefined && rejections.has(recipient)) return rejections.get(recipient)!;
