@@ -52,6 +52,10 @@ it.each<[Kind, number, unknown, object]>([
   ["telegram", 429, { parameters: { retry_after: 7 } }, { pauseMs: 7_000 }],
   ["discord", 429, { retry_after: 1.5 }, { pauseMs: 1_500 }],
   ["pushover", 200, { status: 0 }, { isRetryable: false }],
+  ["pushover", 200, "a proxy's page", { isRetryable: false }],
+  ["pushover", 429, { status: 0 }, { pauseMs: 600_000 }],
+  ["pushover", 500, {}, { pauseMs: 5_000 }],
+  ["pagerduty", 429, {}, { pauseMs: 30_000 }],
   ["wechat", 200, { errcode: 45_009 }, { pauseMs: 60_000 }],
   ["wechat", 200, { errcode: 81_013 }, { isRetryable: false }],
   ["msteams", 200, "Microsoft Teams endpoint returned HTTP error 429", { isRetryable: true }],
@@ -100,6 +104,20 @@ describe("PagerDuty", () => {
     });
   });
 
+  it.each([
+    ["page", "error"],
+    ["Critical", "critical"],
+  ])("sends a valid event for the severity %s and empty required fields", async (given, severity) => {
+    const empty = "{{ .CommonAnnotations.missing }}";
+    const test = create("pagerduty", { severity: label, description: `${empty}\n`, client: empty });
+    await test.send([given]);
+    expect(JSON.parse(test.body).payload).toMatchObject({
+      severity,
+      source: "mon",
+      summary: `[FIRING:1] Down (${given})`,
+    });
+  });
+
   it("counts all alerts of a large group, and lists the first", async () => {
     const test = create("pagerduty");
     await test.send(Array.from({ length: 5_000 }, (_, i) => `db-${i}`));
@@ -140,6 +158,40 @@ it("Pushover gets a form, with HTML only if it fits", async () => {
   await test.send(["<".repeat(2_000)], "resolved");
   expect(form()).toMatchObject({ message: `${"<".repeat(1_023)}…`, priority: "0" });
   expect(form()).not.toHaveProperty("html");
+});
+
+it("Pushover gets a retry and an expiry within its limits", async () => {
+  const test = create("pushover", { retry: "10s", expire: "24h" });
+  await test.send();
+  expect(test.body).toContain("retry=30&expire=10800");
+});
+
+it("Telegram gets the subject instead of an empty message", async () => {
+  const test = create("telegram", { message: "<b>{{ .CommonAnnotations.missing }}</b>" });
+  await test.send();
+  expect(JSON.parse(test.body).text).toBe("[FIRING:1] Down (db-7)");
+});
+
+it("Discord is asked to confirm that it has saved the message", async () => {
+  const test = create("discord", { webhook_url: `${origin}/?thread_id=7` });
+  await test.send();
+  expect(test.requests[0]!.url.search).toBe("?thread_id=7&wait=true");
+});
+
+it("two adjacent values cannot form a mention", async () => {
+  const test = create("discord", { content: "{{ range .Alerts }}{{ .Labels.v }}{{ end }}" });
+  await test.send(["a@", "everyone"]);
+  expect(JSON.parse(test.body).content).toBe("a@\u200beveryone");
+});
+
+it.each([
+  [40_001, { isRetryable: false }],
+  [45_009, { pauseMs: 60_000 }],
+  [-1, { isRetryable: true }],
+])("WeChat's code %d for a token decides the next attempt", async (errcode, error) => {
+  const test = create("wechat");
+  test.responses.push([200, { errcode }]);
+  await expect(test.send()).rejects.toMatchObject(error);
 });
 
 it("WeChat's token is reused until it is refused or expires", async () => {
@@ -200,3 +252,23 @@ it.each([
     },
   ]);
 });
+
+it.each([
+  ["daily", 2],
+  ["none", 1],
+])(
+  "with thread_by_date: %s, a group's e-mails of two days form %d threads",
+  async (thread_by_date, count) => {
+    const test = new TestIntegration("email", {
+      to: "db@example.org",
+      from: "mon@example.org",
+      smarthost: "127.0.0.1:9",
+      threading: { enabled: true, thread_by_date },
+    });
+    for (const hours of [0, 23, 24]) {
+      test.nowMs = hours * 3_600_000;
+      await test.send([`db-${hours}`]);
+    }
+    expect(new Set(test.mails.map(({ mail }) => mail.headers?.references)).size).toBe(count);
+  },
+);

@@ -36,8 +36,26 @@ it.each([
   [`slack_configs: [{api_url: ${url}, update_message: true}]`, "differs", "slack_configs[0].update_message"],
   [`slack_configs: [{api_url: ${url}, text: "{{ nosuch }}"}]`, "warning", "slack_configs[0].text"],
   ["webhook_configs: [{url: 'http://<host>/SECRET'}]", "warning", "webhook_configs[0].url"],
+  [
+    `webhook_configs: [{url: ${url}, http_config: {proxy_url: SECRET}}]`,
+    "warning",
+    "webhook_configs[0].http_config.proxy_url",
+  ],
+  [
+    "pushover_configs: [{token: SECRET, user_key: SECRET, retry: 1s}]",
+    "differs",
+    "pushover_configs[0].retry",
+  ],
 ])("accepts %s with a finding", (receiver, kind, field) => {
   const file = fileOf(receiver);
   expect(JSON.stringify([readReceivers(file), file.findings])).not.toContain("SECRET");
   expect(file.findings[0]).toMatchObject({ kind, field: `receivers[0].${field}` });
+});
+
+it("lists the integrations of a receiver that work", () => {
+  const file = fileOf(`webhook_configs: [{url: ${url}}, {url: ${url}}]`);
+  readReceivers(file);
+  expect(file.findings).toMatchObject([
+    { kind: "works", field: "receivers[0]", message: "a sends to webhook[0], webhook[1]" },
+  ]);
 });

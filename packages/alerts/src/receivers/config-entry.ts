@@ -19,6 +19,7 @@ export interface IntegrationKind {
   /** The default of `send_resolved`. */
   readonly sendResolved: boolean;
   readonly rateLimits?: readonly RateLimit[];
+  readonly concurrency?: number;
   /** Reads an entry, and returns the function that sends its messages. @throws {RangeError} that names the field */
   read(entry: ConfigEntry): (attempt: Attempt) => Promise<SendResult>;
 }

@@ -4,7 +4,6 @@ import type { HttpRequest, HttpResponse, Transport } from "./transport.ts";
 
 const timeoutMsDefault = 10_000;
 const responseBytesMax = 65_536;
-/** Applies to HTTP 429 without a usable `Retry-After`. */
 const pauseMsDefault = 5_000;
 const pauseMsMax = 600_000;
 
@@ -12,6 +11,8 @@ const pauseMsMax = 600_000;
 export interface JsonRequest extends Omit<HttpRequest, "method" | "responseBytesMax" | "timeoutMs"> {
   readonly method?: HttpRequest["method"];
   readonly timeoutMs?: number | undefined;
+  /** How long to stop sending after HTTP 429 without a usable `Retry-After`. */
+  readonly pauseMs?: number;
 }
 
 /** The response to a {@link JsonRequest}. */
@@ -26,14 +27,15 @@ export async function postJson(
   request: JsonRequest,
   signal: AbortSignal,
 ): Promise<JsonResponse> {
-  const { method = "POST", timeoutMs = timeoutMsDefault } = request;
+  const { method = "POST", timeoutMs = timeoutMsDefault, pauseMs = pauseMsDefault } = request;
   const secrets = [...secretsOfUrl(request.url), ...(request.secrets ?? [])];
   const received = await transport.request(
     { ...request, method, secrets, timeoutMs, responseBytesMax },
     signal,
   );
   const response = { ...received, json: membersOf(received.text) };
-  if (response.status === 429) throw new RefusalError(response.answer, { pauseMs: pauseMsOf(response) });
+  if (response.status === 429)
+    throw new RefusalError(response.answer, { pauseMs: pauseMsOf(response) ?? pauseMs });
   return response;
 }
 
@@ -66,7 +68,7 @@ function membersOf(text: string): Readonly<Record<string, unknown>> {
 }
 
 /** `Retry-After` is a number of seconds, or a date by the server's clock. Discord and Telegram have the seconds in the body. */
-function pauseMsOf({ headers, json }: JsonResponse): number {
+function pauseMsOf({ headers, json }: JsonResponse): number | undefined {
   const retryAfter = String(
     json.retry_after ?? Object(json.parameters).retry_after ?? headers["retry-after"],
   );
@@ -74,5 +76,5 @@ function pauseMsOf({ headers, json }: JsonResponse): number {
   const pauseMs = Number.isNaN(seconds)
     ? Date.parse(retryAfter) - Date.parse(String(headers.date))
     : seconds * 1_000;
-  return pauseMs > 0 ? Math.min(pauseMs, pauseMsMax) : pauseMsDefault;
+  return pauseMs > 0 ? Math.min(pauseMs, pauseMsMax) : undefined;
 }

@@ -15,6 +15,8 @@ export interface Integration {
   /** Whether it gets resolved alerts. Otherwise the caller removes them from each notification. */
   readonly sendResolved: boolean;
   readonly rateLimits: readonly RateLimit[];
+  /** How many messages may be in flight at once. Default: 1. */
+  readonly concurrency?: number | undefined;
   readonly send: SendMessage;
 }
 

@@ -23,7 +23,7 @@ const lookBehind = 512;
 /** Escapes `@name`, and leaves e-mail addresses and the paths of URLs intact. */
 function withoutMentions(text: string): string {
   return text.replaceAll(
-    /@(?<![a-z\d]@|:\/\/\S{1,200}\/@)(?!\s)|@(?=everyone|here|(?:all|channel)\b)/gi,
+    /@(?<![a-z\d]@|:\/\/\S{1,200}\/@)(?!\s)|@(?=$|everyone|here|(?:all|channel)\b)/gi,
     `@${separator}`,
   );
 }

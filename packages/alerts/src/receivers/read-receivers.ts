@@ -134,6 +134,8 @@ function readReceiver(section: ConfigSection, global: GlobalSettings): ReceiverC
     "they have no effect, because mon's API does not filter receivers by label",
   );
   section.refuseUnread();
+  if (integrations.length > 0)
+    section.note("works", "", `${name} sends to ${integrations.map((each) => each.name).join(", ")}`);
   return { name, integrations };
 }
 
@@ -151,6 +153,7 @@ function readIntegration(name: string, kind: IntegrationKind, entry: ConfigEntry
       name,
       sendResolved,
       rateLimits: kind.rateLimits ?? [],
+      concurrency: kind.concurrency,
       send: async (notification, signal) =>
         await send(new Attempt(notification, signal, { ...deps, templates, http, field: section.path })),
     }),

@@ -15,7 +15,9 @@ export function secretsOfUrl({ pathname, search, searchParams }: URL): string[] 
     ...tokens,
     ...search.split("&").map((pair) => pair.replace(/^[^=]*=/, "")),
   ];
-  return [...encoded, ...encoded.map(encodeURIComponent), ...searchParams.values()];
+  return [...encoded, ...encoded.map(encodeURIComponent), ...searchParams.values()].filter(
+    (part) => part !== "true",
+  );
 }
 
 /** Replaces secrets in a response: error pages often repeat the request. */

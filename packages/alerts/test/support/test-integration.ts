@@ -78,7 +78,7 @@ export class TestIntegration {
         this.requests.push(request);
         const [status, body] = this.responses.shift() ?? [
           200,
-          { errcode: 0, access_token: `token-${this.requests.length}` },
+          { status: 1, errcode: 0, access_token: `token-${this.requests.length}` },
         ];
         return {
           status,

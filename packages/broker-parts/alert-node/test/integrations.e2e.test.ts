@@ -112,7 +112,7 @@ function fileFor({ origin }: MockService, { port }: MailServer, templateFile: st
     telegram_configs: [
       { bot_token: "1:key", chat_id: -100, message: `<b>${list}</b>`, disable_notifications: true },
     ],
-    discord_configs: [{ webhook_url: `${origin}/discord`, message: list }],
+    discord_configs: [{ webhook_url: `${origin}/discord?wait=true`, message: list }],
     wechat_configs: [{ corp_id: "corp", api_secret: "key", agent_id: "1", to_party: team, message: list }],
   };
   const route = { receiver: receiver.name, group_by: ["alertname"], group_wait: "1s", group_interval: "1s" };

@@ -14,7 +14,7 @@ const rules = `groups: [{name: g, rules: [
 
 /** Writes a file with these routes, whose receivers post to the paths that have their names. */
 function writeRoutes(test: TestNode, routes: readonly object[], rest: object = {}): Promise<string> {
-  const receivers = ["db", "web", "wrong"].map((name) => ({
+  const receivers = ["db", "web", "wrong", "hanging"].map((name) => ({
     name,
     webhook_configs: [{ url: test.url(name) }],
   }));
@@ -161,4 +161,13 @@ it("notifies although its notification log is damaged", async () => {
   setUp(test, "db", 0);
   await untilSent(test, "db", ["firing db"]);
   expect(test.logged).toContainEqual(expect.stringContaining("could not read the notification log"));
+});
+
+it("sends the groups of a webhook without waiting for each response, up to a limit", async () => {
+  await using test = await TestNode.start();
+  for (let i = 0; i < 20; i++) setUp(test, `team-${i}`, 0);
+  await configure(test, await writeRoutes(test, [{ receiver: "hanging", group_by: ["team"] }]));
+  await test.until(() => expect(test.bodies("hanging")).toHaveLength(16));
+  await test.pass(0);
+  expect(test.bodies("hanging")).toHaveLength(16);
 });

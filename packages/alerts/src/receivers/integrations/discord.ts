@@ -35,7 +35,10 @@ export const discord: IntegrationKind = {
         embeds: [embed],
         ...sender,
       };
-      return resultOf(await attempt.request(await attempt.secretUrl(url), payload));
+      const target = await attempt.secretUrl(url);
+      // Without this, Discord reports success even if it does not save the message.
+      target.searchParams.set("wait", "true");
+      return resultOf(await attempt.request(target, payload));
     };
   },
 };

@@ -8,6 +8,9 @@ import { truncate } from "../truncate.ts";
 
 const summaryLengthMax = 1_024;
 const eventBytesMax = 512_000;
+const severities = ["critical", "error", "warning", "info"];
+/** PagerDuty recommends this wait after a rate limit. */
+const pauseMs = 30_000;
 
 /**
  * PagerDuty's Events API: version 1 for a `service_key`, and version 2 for a `routing_key`.
@@ -34,6 +37,7 @@ export const pagerduty: IntegrationKind = {
         "mon also uses the configured URL with a service_key, where Alertmanager ignores it",
       );
     const description = entry.template("description", "pagerduty.default.description");
+    const subject = entry.parse("description", '{{ template "__subject" . }}');
     const client = entry.template("client", "pagerduty.default.client");
     const clientUrl = entry.template("client_url", "pagerduty.default.clientURL");
     const [source, severity] = [entry.template("source"), entry.template("severity")];
@@ -46,7 +50,10 @@ export const pagerduty: IntegrationKind = {
       const { render, isFiring, incidentKey } = attempt;
       const key = await attempt.secret(secret);
       const action = isFiring ? "trigger" : "resolve";
-      const summary = truncate(render(description), summaryLengthMax);
+      // PagerDuty refuses an event without a summary, a source or a known severity. Labels and annotations may supply none.
+      const text = render(description);
+      const summary = truncate(text.trim() === "" ? render(subject) : text, summaryLengthMax);
+      const level = render(severity).trim().toLowerCase();
       const sender = withoutEmpty({ client: render(client), client_url: render(clientUrl) });
       const version1 = (custom: object): object => ({
         service_key: key,
@@ -63,8 +70,8 @@ export const pagerduty: IntegrationKind = {
           event_action: action,
           payload: withoutEmpty({
             summary,
-            source: render(source) || sender.client,
-            severity: render(severity) || "error",
+            source: render(source) || sender.client || "mon",
+            severity: severities.includes(level) ? level : "error",
             ...classification(render),
             custom_details: custom,
           }),
@@ -78,9 +85,9 @@ export const pagerduty: IntegrationKind = {
         event = eventOf({
           error: "The details were removed, because the event exceeded PagerDuty's limit of 512 KB.",
         });
-      const response = await attempt.request(url, event, { timeoutMs });
+      const response = await attempt.request(url, event, { timeoutMs, pauseMs });
       // Version 1 reports its rate limit with this status.
-      if (isVersion1 && response.status === 403) throw new RefusalError(response.answer, { pauseMs: 30_000 });
+      if (isVersion1 && response.status === 403) throw new RefusalError(response.answer, { pauseMs });
       return resultOf(response);
     };
   },

@@ -2,10 +2,16 @@ import { textOfHtml } from "../../template/html-escaper.ts";
 import type { IntegrationKind } from "../config-entry.ts";
 import { readOptionalUrl } from "../global-settings.ts";
 import { resultOf } from "../http-post.ts";
+import { RefusalError } from "../integration.ts";
 import { html } from "../markup.ts";
 import { truncate } from "../truncate.ts";
 
 const lengthsMax = { title: 250, message: 1_024, url: 512, urlTitle: 100 };
+const retrySecondsMin = 30;
+const expireSecondsMax = 10_800;
+/** HTTP 429 means that the month's quota is used up, and Pushover blocks an address that keeps trying. */
+const quotaPauseMs = 600_000;
+const serverErrorPauseMs = 5_000;
 
 /** Pushover's messages: https://pushover.net/api */
 export const pushover: IntegrationKind = {
@@ -31,9 +37,13 @@ export const pushover: IntegrationKind = {
     const [isHtml, isMonospace] = [section.boolean("html", false), section.boolean("monospace", false)];
     if (isHtml && isMonospace)
       throw section.error("monospace", "it cannot be combined with html; remove one");
-    const seconds = (name: string, defaultMs: number): string =>
-      String(Math.floor((section.durationMs(name) ?? defaultMs) / 1_000));
+    const seconds = (name: string, defaultMs: number): number =>
+      Math.floor((section.durationMs(name) ?? defaultMs) / 1_000);
     const [retry, expire, ttl] = [seconds("retry", 60_000), seconds("expire", 3_600_000), seconds("ttl", 0)];
+    if (retry < retrySecondsMin)
+      section.note("differs", "retry", "mon uses 30s, which is Pushover's minimum");
+    if (expire > expireSecondsMax)
+      section.note("differs", "expire", "mon uses 3h, which is Pushover's maximum");
     return async (attempt) => {
       const { render } = attempt;
       const text = render(message, isHtml ? html : undefined).trim();
@@ -51,15 +61,20 @@ export const pushover: IntegrationKind = {
         priority: render(priority).trim(),
         device: render(device),
         sound: render(sound),
-        retry,
-        expire,
-        ...(ttl !== "0" && { ttl }),
+        retry: String(Math.max(retry, retrySecondsMin)),
+        expire: String(Math.min(expire, expireSecondsMax)),
+        ...(ttl > 0 && { ttl: String(ttl) }),
         ...(isHtml && !isTooLong && { html: "1" }),
         ...(isMonospace && { monospace: "1" }),
       });
       const headers = { "content-type": "application/x-www-form-urlencoded" };
-      const response = await attempt.request(apiUrl, undefined, { body: String(form), headers });
-      return resultOf(response, { isAccepted: response.json.status !== 0 });
+      const response = await attempt.request(apiUrl, undefined, {
+        body: String(form),
+        headers,
+        pauseMs: quotaPauseMs,
+      });
+      if (response.status >= 500) throw new RefusalError(response.answer, { pauseMs: serverErrorPauseMs });
+      return resultOf(response, { isAccepted: response.json.status === 1 });
     };
   },
 };

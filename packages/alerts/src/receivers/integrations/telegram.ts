@@ -23,6 +23,8 @@ export const telegram: IntegrationKind = {
     if ("text" in chat && !/^-?0*[1-9]\d*$/.test(chat.text))
       throw section.error("chat_id", `expected an integer other than 0, got ${chat.text}`);
     const message = entry.template("message", "telegram.default.message");
+    // Telegram refuses an empty message.
+    const subject = entry.parse("message", '{{ template "__subject" . }}');
     const mode = section.names.includes("parse_mode")
       ? (section.choice("parse_mode", ["HTML", "Markdown", "MarkdownV2"]) ?? "")
       : "HTML";
@@ -39,7 +41,10 @@ export const telegram: IntegrationKind = {
         attempt.request(url, withoutEmpty({ chat_id: chatId, text, parse_mode: parseMode, ...options }));
       const formatted = attempt.render(message, telegramMarkups[mode]);
       const plain = mode === "HTML" ? textOfHtml(formatted) : attempt.render(message, telegramMarkups[""]);
-      const shortened = truncate(plain, lengthMax);
+      const shortened = truncate(
+        plain.trim() === "" ? attempt.render(subject, telegramMarkups[""]) : plain,
+        lengthMax,
+      );
       // Telegram refuses a message whose markup is invalid or cut off. Such a message is sent as text rather than lost.
       let response = shortened === plain ? await send(formatted, mode) : undefined;
       if (response === undefined || (response.status === 400 && /entities/i.test(response.text)))

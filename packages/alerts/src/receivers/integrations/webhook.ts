@@ -10,6 +10,7 @@ import type { HttpCredentials, IntegrationDeps } from "../transport.ts";
 /** Alertmanager's webhooks: https://prometheus.io/docs/alerting/latest/configuration/#webhook_config */
 export const webhook: IntegrationKind = {
   sendResolved: true,
+  concurrency: 16,
   read(entry) {
     const { section } = entry;
     const url = section.string("url").includes("{{") ? entry.secret("url") : entry.secretUrl("url");

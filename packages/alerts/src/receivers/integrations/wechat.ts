@@ -15,7 +15,10 @@ const invalidTokenCodes = [40_001, 40_014, 42_001];
 export const wechat: IntegrationKind = {
   sendResolved: false,
   // WeCom discards further messages to the same user.
-  rateLimits: [{ count: 30, windowMs: 60_000 }],
+  rateLimits: [
+    { count: 30, windowMs: 60_000 },
+    { count: 1_000, windowMs: 3_600_000 },
+  ],
   read(entry) {
     const { section, global } = entry;
     const apiUrl = entry.url("api_url", "wechat_api_url");
@@ -74,9 +77,11 @@ class TokenCache {
     if (this.#last?.href === url.href && nowMs < this.#last.expiresAtMs) return this.#last.token;
     const response = await attempt.request(url, undefined, { method: "GET" });
     const { access_token: token, expires_in: seconds = 7_200 } = response.json;
+    const code = resultCodeOf(response.json.errcode) ?? busyCode;
     if (typeof token !== "string" || token === "")
       throw new RefusalError(
         `${response.answer}; WeCom issued no access token: check corp_id and api_secret`,
+        retryOf(code),
       );
     this.#last = { href: url.href, token, expiresAtMs: nowMs + Number(seconds) * 1_000 };
     return token;
@@ -92,8 +97,10 @@ function checked(response: JsonResponse): SendResult {
   const { errcode, invaliduser, invalidparty, invalidtag } = response.json;
   const code = resultCodeOf(errcode) ?? busyCode;
   if (code === 0) return { answer, partial: Boolean(invaliduser || invalidparty || invalidtag) };
-  throw new RefusalError(
-    answer,
-    throttledCodes.includes(code) ? { pauseMs: 60_000 } : { isRetryable: code === busyCode },
-  );
+  throw new RefusalError(answer, retryOf(code));
+}
+
+/** WeCom blocks an address that repeatedly sends a wrong secret, so only temporary errors are retried early. */
+function retryOf(code: number): { pauseMs: number } | { isRetryable: boolean } {
+  return throttledCodes.includes(code) ? { pauseMs: 60_000 } : { isRetryable: code === busyCode };
 }

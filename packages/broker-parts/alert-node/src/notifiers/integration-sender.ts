@@ -41,7 +41,7 @@ const testWaitMsMax = 3_000;
 /** Messages that have waited this long behind others are planned again, because another broker may have sent them meanwhile. */
 const plannedMsMax = 5_000;
 
-/** Sends the notifications of all routes to one integration, one at a time and within its rate limits. */
+/** Sends the notifications of all routes to one integration, within its limits on rate and concurrency. */
 export class IntegrationSender implements Receiver {
   readonly #receiver: string;
   readonly #deps: IntegrationSenderDeps;
@@ -86,21 +86,15 @@ export class IntegrationSender implements Receiver {
     const plannedAtMs = monotonicNow(clock);
     this.#queue = new Set(due.map(({ id }) => id));
     const deliveries: Delivery[] = [];
-    for (const dispatch of due) {
-      // Unsent notifications stay due, and are planned again with the alerts that are current then.
-      if (this.#limiter.waitMs > 0 || monotonicNow(clock) - plannedAtMs > plannedMsMax) break;
-      const {
-        delivery,
-        retry,
-        isRetryable = true,
-      } = await this.#attempt(this.#integration.send, dispatch, signal);
-      if (delivery.delivered) dispatch.delivered();
-      else dispatch.failed(isRetryable);
-      this.#isFailing = !delivery.delivered;
-      this.#queue.delete(dispatch.id);
-      this.#defer(dispatch, retry, 0);
-      deliveries.push(delivery);
-    }
+    const remaining = due.values();
+    const sendRemaining = async (): Promise<void> => {
+      for (const dispatch of remaining) {
+        // Unsent notifications stay due, and are planned again with the alerts that are current then.
+        if (this.#limiter.waitMs > 0 || monotonicNow(clock) - plannedAtMs > plannedMsMax) return;
+        deliveries.push(await this.#send(dispatch, signal));
+      }
+    };
+    await Promise.all(Array.from({ length: this.#integration.concurrency ?? 1 }, sendRemaining));
     this.#waiting = this.#limiter.waitMs > 0 ? this.#queue.size : 0;
     return [...deliveries, ...(await this.#retryDeferred(snapshot))];
   }
@@ -121,6 +115,20 @@ export class IntegrationSender implements Receiver {
       return (await this.#attempt(this.#integration.send, message, signal)).delivery;
     const answer = `not sent because of the rate limit: try again in ${Math.ceil(waitMs / 1_000)} s`;
     return { ...this.#deliveryOf(message), answer };
+  }
+
+  async #send(dispatch: Dispatch, signal: AbortSignal): Promise<Delivery> {
+    const {
+      delivery,
+      retry,
+      isRetryable = true,
+    } = await this.#attempt(this.#integration.send, dispatch, signal);
+    if (delivery.delivered) dispatch.delivered();
+    else dispatch.failed(isRetryable);
+    this.#isFailing = !delivery.delivered;
+    this.#queue.delete(dispatch.id);
+    this.#defer(dispatch, retry, 0);
+    return delivery;
   }
 
   /** Puts the groups that have waited first, so that groups that change often cannot starve them. */

@@ -51,7 +51,7 @@ export class TestNode {
     this.#server = createServer(async (request, response) => {
       const body = Buffer.concat(await request.toArray()).toString();
       this.requests.push({ path: request.url!, headers: request.headers, body });
-      response.writeHead(request.url === "/wrong" ? 404 : 200).end();
+      if (request.url !== "/hanging") response.writeHead(request.url === "/wrong" ? 404 : 200).end();
     });
     this.node = new AlertNode({
       config: configOf(this.#settings),
@@ -83,7 +83,7 @@ export class TestNode {
     return test;
   }
 
-  /** The address of a path at the server. It refuses `/wrong`. */
+  /** The address of a path at the server. It refuses `/wrong`, and never responds to `/hanging`. */
   url(name: string): string {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/${name}`;
   }
