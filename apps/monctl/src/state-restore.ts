@@ -5,7 +5,7 @@ import { printable } from "./text.ts";
 /** The documents of a backup that are restored before its samples: the retention and the limits decide which samples are kept. */
 export const stateBeforeSamples: readonly string[] = ["settings"];
 /** The documents that are restored afterwards. Rules come last, so that they see the samples and the silences. */
-export const stateAfterSamples: readonly string[] = ["hosts", "silences", "rules"];
+export const stateAfterSamples: readonly string[] = ["hosts", "silences", "acknowledgements", "rules"];
 
 const chunkBytes = 131_072;
 /** The least time that a broker gets for one document. A cluster commits thousands of hosts or silences in many steps. */

@@ -48,6 +48,7 @@ async function fill({ admin, alerts, hosts, monitor, transport, address }: Broke
   });
   const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
   await alerts.createSilence({ silence: { matchers, endsAtMs: BigInt(Date.UTC(2100, 0)) } });
+  await vi.waitFor(() => alerts.acknowledgeAlerts({ matchers, createdBy: "ann" }), waiting);
   await hosts.registerHost({ hostId: "db-1", labels: { rack: "机架 7" } });
   return (await monctl({ MON_BROKER: address }, "token", "create", "admin", "--ttl", "1d")).trim();
 }
@@ -76,7 +77,7 @@ it.each([
 ])("a backup that %s makes at its start restores everything into a new one", { timeout }, async (_, mode) => {
   await using temp = await TempDirectory.create();
   const args = [...mode, "--node-id", "a", ...set(`store.backup.directory=${temp.path}`)];
-  await using first = await BrokerProcess.start({ args });
+  await using first = await BrokerProcess.start({ args: [...args, ...set("alerts.everyMs=1s")] });
   const token = await fill(first);
   await first.stop();
   await using lost = await BrokerProcess.start({
@@ -96,6 +97,7 @@ it.each([
     settings: result,
     hosts: result,
     silences: result,
+    acknowledgements: result,
     rules: result,
     tokens: result,
   });

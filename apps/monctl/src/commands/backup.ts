@@ -81,7 +81,7 @@ function addRestore(backup: Command, choose: Choose): void {
     )
     .argument("<file>", "the backup: a path or an S3 URL")
     .option("--dry-run", "say what would be restored, and write nothing")
-    .option("--state", "also add its settings, hosts, silences and rules")
+    .option("--state", "also add its settings, hosts, silences, acknowledgements and rules")
     .option("--tokens", "also add its tokens, even those revoked since; callers then need a token")
     .addHelpText(
       "after",

@@ -18,6 +18,8 @@ export type AcknowledgementChange =
   | {
       readonly type: "acknowledge";
       readonly alerts: readonly Occurrence[];
+      /** A restore sets the original time. Default: the command's timestamp. */
+      readonly createdAtMs?: number;
       readonly createdBy: string;
       readonly comment: string;
     }
@@ -80,9 +82,17 @@ export function decodeAlertsCommand(
 }
 
 function problemOf(change: unknown): string | undefined {
-  const { type, silence, id, name, text, alerts, createdBy, comment } = Object(change) as Readonly<
-    Record<string, unknown>
-  >;
+  const {
+    type,
+    silence,
+    id,
+    name,
+    text,
+    alerts,
+    createdAtMs = 0,
+    createdBy,
+    comment,
+  } = Object(change) as Readonly<Record<string, unknown>>;
   switch (type) {
     case "putSilence":
       return silenceProblem(silence);
@@ -95,6 +105,7 @@ function problemOf(change: unknown): string | undefined {
     case "removeRules":
       return isText(name, 1) ? undefined : "expected the name of rules";
     case "acknowledge":
+      if (!Number.isSafeInteger(createdAtMs)) return "expected the time of the acknowledgement";
       return isText(createdBy) && isText(comment)
         ? occurrencesProblem(alerts)
         : `expected author and comment of at most ${agreedLimits.textCharacters} characters`;

@@ -159,13 +159,13 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
     }
   }
 
-  #applyAcknowledgement(change: AcknowledgementChange, createdAtMs: number): void {
+  #applyAcknowledgement(change: AcknowledgementChange, atMs: number): void {
     const all = this.#acknowledgements;
     for (const { fingerprint, activeAtMs } of change.alerts) {
       if ((all.get(fingerprint)?.activeAtMs ?? activeAtMs) > activeAtMs) continue;
       all.delete(fingerprint);
       if (change.type === "unacknowledge") continue;
-      const { createdBy, comment } = change;
+      const { createdAtMs = atMs, createdBy, comment } = change;
       all.set(fingerprint, { fingerprint, activeAtMs, createdAtMs, createdBy, comment });
       if (all.size > agreedLimits.acknowledgements) all.delete(all.keys().next().value!);
     }

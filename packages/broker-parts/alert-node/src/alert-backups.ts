@@ -1,5 +1,5 @@
 import { Code } from "@connectrpc/connect";
-import type { AlertsChange, Silence } from "@mon/alerts/agreed";
+import type { Acknowledgement, AlertsChange, Silence } from "@mon/alerts/agreed";
 import type { AlertAgreement } from "./agreement.ts";
 import { refusing } from "./refusing.ts";
 
@@ -42,6 +42,31 @@ export function createSilencesBackup(agreement: AlertAgreement, now: () => numbe
         (silence) => isCurrent(silence) && !known.has(silence.id),
       );
       if (!dryRun) for (const silence of missing) await propose(agreement, { type: "putSilence", silence });
+      return missing.length;
+    },
+  };
+}
+
+/** Saves and restores acknowledgements. A restored one has no effect unless the same occurrence of its alert is still firing. */
+export function createAcknowledgementsBackup(agreement: AlertAgreement): AlertBackup {
+  return {
+    name: "acknowledgements",
+    save: () => encode([...(agreement.machine.acknowledgements?.values() ?? [])]),
+    async restore(saved, { dryRun }) {
+      const missing = decode<Acknowledgement>(saved).filter(
+        ({ fingerprint }) => agreement.machine.acknowledgements?.has(fingerprint) === false,
+      );
+      if (dryRun) return missing.length;
+      // One request may have acknowledged thousands of alerts, and one command restores them.
+      const requests = Map.groupBy(missing, (each) =>
+        JSON.stringify([each.createdAtMs, each.createdBy, each.comment]),
+      );
+      for (const all of requests.values()) {
+        const { createdAtMs, createdBy, comment } = all[0]!;
+        const alerts = all.map(({ fingerprint, activeAtMs }) => ({ fingerprint, activeAtMs }));
+        const change = { type: "acknowledge", alerts, createdAtMs, createdBy, comment } as const;
+        await refusing(Code.InvalidArgument, async () => await agreement.proposeAcknowledgement?.(change));
+      }
       return missing.length;
     },
   };

@@ -9,7 +9,12 @@ import type { Route, Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { OwnAgreement } from "./agreement.ts";
-import { type AlertBackup, createRulesBackup, createSilencesBackup } from "./alert-backups.ts";
+import {
+  type AlertBackup,
+  createAcknowledgementsBackup,
+  createRulesBackup,
+  createSilencesBackup,
+} from "./alert-backups.ts";
 import type { AlertCluster } from "./alert-cluster.ts";
 import {
   type AlertsRequest,
@@ -90,7 +95,7 @@ export class AlertNode {
   readonly service: ServiceImpl<typeof AlertService>;
   /** The Prometheus-compatible endpoints `/api/v1/rules` and `/api/v1/alerts`. */
   readonly routes: Routes;
-  /** The silences and the applied rules, for backups. */
+  /** The silences, the applied rules and the acknowledgements, for backups. */
   readonly backups: readonly AlertBackup[];
   readonly #deps: AlertNodeDeps;
   readonly #own: OwnAgreement;
@@ -114,7 +119,11 @@ export class AlertNode {
     const now = (): number => deps.clock.now();
     this.#own = new OwnAgreement(deps.file, now);
     const agreement = deps.cluster?.alerts ?? this.#own;
-    this.backups = [createSilencesBackup(agreement, now), createRulesBackup(agreement)];
+    this.backups = [
+      createSilencesBackup(agreement, now),
+      createRulesBackup(agreement),
+      createAcknowledgementsBackup(agreement),
+    ];
     this.service = createAlertService({
       all: (request) => this.#all(request),
       agreement,
