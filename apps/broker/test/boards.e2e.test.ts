@@ -2,7 +2,10 @@ import { Code, createClient } from "@connectrpc/connect";
 import { BoardService } from "@mon/proto";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
+import { extractRelease, hasCommit } from "./support/release-sources.ts";
 
 const timeout = 300_000;
 const charts = [{ title: "负载", query: 'load1{region="eu"}' }];
@@ -59,3 +62,65 @@ it("restores missing boards from a backup, and leaves the others as they are", {
   expect([await stored("Lost"), await stored("Edited")]).toMatchObject([{ charts }, { charts: [] }]);
   expect((await restore(pieces)).added).toEqual({ boards: 0 });
 });
+
+it("keeps a layout through an update of its charts, a restart and a restore", { timeout }, async () => {
+  const name = "Panels";
+  const panels = [
+    { type: "gauge", min: 0, thresholds: [{ tone: "good" }], queries: [{ expr: "up", legend: "{{job}}" }] },
+  ];
+  const layout = { rows: [{ title: "Row", panels }], variables: [{ name: "job", label: "job" }] };
+  await client().createBoard({ name, layout });
+  const listed = (await stored(name))!;
+  const { revision } = (
+    await client().updateBoard({ name, revision: listed.revision, charts: listed.charts })
+  ).board!;
+  broker = await broker.restart();
+  const pieces = await Array.fromAsync(broker.admin.backup({}), ({ chunk }) => chunk);
+  await client().deleteBoard({ name, revision });
+  await broker.admin.restore(messagesOf(pieces, false));
+  expect((await client().getBoard({ name })).board).toMatchObject({ layout });
+});
+
+it("converts a dashboard that is larger than other HTTP bodies may be", { timeout }, async () => {
+  const response = await fetch(`${broker.httpUrl}/mon.v1.BoardService/ConvertGrafanaDashboard`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ json: '{"title":"Large","panels":[]}'.padEnd(2_000_000) }),
+  });
+  expect(await response.json()).toMatchObject({ name: "Large" });
+});
+
+it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
+  "shares plain boards with a member of d5b237d, and stores layouts after its upgrade",
+  { timeout },
+  async () => {
+    await using old = await TempDirectory.create();
+    await extractRelease("d5b237d", old.path);
+    await using cluster = await BrokerCluster.start([]);
+    cluster.sources.set("a", old.path);
+    for (const nodeId of ["a", "b"]) await cluster.add(nodeId);
+    await cluster.settled(["a", "b"]);
+    const on = (nodeId: string) => createClient(BoardService, cluster.broker(nodeId).transport);
+    const name = "Shop";
+    const update = (revision: number, type: string) =>
+      on("b").updateBoard({
+        name,
+        revision,
+        layout: { rows: [{ panels: [{ type, queries: [{ expr: "up" }] }] }] },
+      });
+    await vi.waitFor(() => on("a").createBoard({ name, charts }), waiting);
+    await update(1, "timeseries");
+    await expect(update(2, "gauge")).rejects.toThrow("upgrade a");
+    await vi.waitFor(
+      async () =>
+        expect((await on("a").listBoards({})).boards).toMatchObject([{ charts: [{ query: "up" }] }]),
+      waiting,
+    );
+
+    cluster.sources.delete("a");
+    await cluster.broker("a").stop();
+    await cluster.restart("a");
+    const { board } = await vi.waitFor(() => update(2, "gauge"), waiting);
+    await vi.waitFor(async () => expect((await on("a").getBoard({ name })).board).toEqual(board), waiting);
+  },
+);

@@ -1,5 +1,7 @@
 import { Buffer } from "node:buffer";
 import { z } from "zod";
+import type { BoardLayout } from "./layout.ts";
+import { layoutSchema, parseLayout } from "./layout-schema.ts";
 
 /** A chart on a board. */
 export interface BoardChart {
@@ -15,6 +17,8 @@ export interface BoardContent {
   readonly name: string;
   /** In the order in which they are shown. */
   readonly charts: readonly BoardChart[];
+  /** Replaces the charts of a board that needs more than a list of them. */
+  readonly layout?: BoardLayout | undefined;
 }
 
 /** A stored board. */
@@ -40,15 +44,18 @@ export const boardLimits = {
 export const contentSchema: z.ZodType<BoardContent> = z.object({
   name: z.string(),
   charts: z.array(z.object({ title: z.string(), query: z.string() })),
+  layout: layoutSchema.optional(),
 });
 
 /** Returns why a board cannot be stored, or undefined if it can. */
-export function contentProblem({ name, charts }: BoardContent): string | undefined {
+export function contentProblem({ name, charts, layout }: BoardContent): string | undefined {
   const { nameCharacters, titleCharacters, queryCharacters, chartsBytes } = boardLimits;
   if (name.length === 0 || name.length > nameCharacters)
     return `expected name to have 1 to ${nameCharacters} characters, got ${name.length}`;
   if (name !== name.trim() || /[\p{Cc}\p{Cs}]/u.test(name))
     return `expected name without control characters and surrounding spaces, got ${JSON.stringify(name)}`;
+  const parsed = layout && parseLayout(layout);
+  if (typeof parsed === "string") return parsed;
   if (charts.length > boardLimits.charts)
     return `a board holds at most ${boardLimits.charts} charts, and this one would have ${charts.length}: use another board`;
   for (const [index, { title, query }] of charts.entries()) {

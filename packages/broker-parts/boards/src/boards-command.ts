@@ -5,7 +5,7 @@ import { type BoardContent, contentSchema } from "./board.ts";
 /** A change of one board. `name` and `revision` identify the version that the author has seen. */
 export type BoardsChange =
   | { readonly type: "create"; readonly content: BoardContent }
-  /** Replaces the charts, and renames the board if the content has another name. */
+  /** Replaces the content, and renames the board if the content has another name. */
   | {
       readonly type: "update";
       readonly name: string;
@@ -21,7 +21,12 @@ export interface BoardsCommand {
   readonly change: BoardsChange;
 }
 
-const commandVersion = 1;
+const commandVersion = 2;
+
+/** Whether a change needs version 2 of the commands, which earlier releases cannot apply. */
+export function hasLayout(change: BoardsChange): boolean {
+  return change.type !== "delete" && change.content.layout !== undefined;
+}
 
 const base = { name: z.string(), revision: z.int() };
 const commandSchema = z.object({
@@ -35,7 +40,7 @@ const commandSchema = z.object({
 
 /** Returns the bytes of a command in the Raft log. */
 export function encodeBoardsCommand({ atMs, change }: BoardsCommand): Uint8Array {
-  return Buffer.from(JSON.stringify({ version: commandVersion, atMs, change }));
+  return Buffer.from(JSON.stringify({ version: hasLayout(change) ? commandVersion : 1, atMs, change }));
 }
 
 /**

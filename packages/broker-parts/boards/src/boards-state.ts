@@ -1,6 +1,8 @@
 import { z } from "zod";
 import { type Board, type BoardContent, boardLimits, contentProblem, contentSchema } from "./board.ts";
 import type { BoardsCommand } from "./boards-command.ts";
+import { layoutLimits } from "./layout.ts";
+import { layoutBytes } from "./layout-schema.ts";
 
 /** All boards. */
 export interface BoardsState {
@@ -37,7 +39,7 @@ export function applyBoardsCommand(
 }
 
 function add(state: BoardsState, content: BoardContent, atMs: number): BoardsState | BoardsRefusal {
-  const { name, charts } = content;
+  const { name, charts, layout } = content;
   const problem = contentProblem(content);
   if (problem !== undefined) return { code: "BOARD_INVALID", reason: problem };
   if (state.boards.some((board) => board.name === name))
@@ -47,22 +49,30 @@ function add(state: BoardsState, content: BoardContent, atMs: number): BoardsSta
       code: "BOARDS_FULL",
       reason: `there are already ${boardLimits.boards} boards: delete one first`,
     };
+  const bytes = [...state.boards, content].reduce((sum, board) => sum + layoutBytes(board.layout), 0);
+  if (bytes > layoutLimits.totalBytes)
+    return {
+      code: "BOARDS_FULL",
+      reason: `all boards may take ${layoutLimits.totalBytes} bytes, and would take ${bytes}: delete one first`,
+    };
   const revision = state.revision + 1;
-  const boards = [...state.boards, { name, charts, revision, updatedAtMs: atMs }];
+  const boards = [...state.boards, { name, charts, ...(layout && { layout }), revision, updatedAtMs: atMs }];
   return { revision, boards: boards.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
-const formatVersion = 1;
+const formatVersion = 2;
 
 const stateSchema = z.object({
-  version: z.literal(formatVersion),
+  version: z.literal([1, formatVersion]),
   revision: z.int().min(0),
   boards: z.array(contentSchema.and(z.object({ revision: z.int().min(1), updatedAtMs: z.int() }))),
 });
 
 /** Returns the JSON that snapshots, backups and a standalone broker's file contain. Equal states give equal strings. */
 export function encodeBoards({ revision, boards }: BoardsState): string {
-  return JSON.stringify({ version: formatVersion, revision, boards });
+  // Without layouts, the string and its hash are those of earlier releases, which may be members of the same cluster.
+  const version = boards.some(({ layout }) => layout !== undefined) ? formatVersion : 1;
+  return JSON.stringify({ version, revision, boards });
 }
 
 /** Reads the result of {@link encodeBoards}. @throws {RangeError} if it is malformed or of a newer version */

@@ -14,3 +14,14 @@ export {
   encodeBoards,
   noBoards,
 } from "./boards-state.ts";
+export {
+  type BoardLayout,
+  type BoardPanel,
+  type BoardQuery,
+  type BoardRow,
+  type BoardThreshold,
+  type BoardUnit,
+  type BoardVariable,
+  boardUnits,
+  layoutLimits,
+} from "./layout.ts";

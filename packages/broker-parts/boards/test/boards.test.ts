@@ -97,8 +97,8 @@ describe("the stored form", () => {
   it("is refused if it is malformed or of a newer version", () => {
     expect(() => decodeBoards("{")).toThrow("not valid JSON");
     expect(() => decodeBoards('{"version":1,"revision":1,"boards":[{}]}')).toThrow("at boards.0.name");
-    expect(() => decodeBoards('{"version":2}')).toThrow("upgrade this broker");
-    expect(() => new BoardsFsm().apply([{ data: Buffer.from('{"version":2}') }])).toThrow(
+    expect(() => decodeBoards('{"version":3}')).toThrow("upgrade this broker");
+    expect(() => new BoardsFsm().apply([{ data: Buffer.from('{"version":3}') }])).toThrow(
       "upgrade this broker",
     );
   });

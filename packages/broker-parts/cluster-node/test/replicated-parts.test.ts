@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { boardLayoutsSince, ClusterFsm } from "@mon/cluster";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { describe, expect, it, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
@@ -151,6 +152,18 @@ describe("boards", { timeout: 300_000 }, () => {
     ).toEqual([expect.stringContaining('[aborted] the board "Shop" has revision 2, not 1')]);
     await Promise.all([a.boards.catchUp(), b.boards.catchUp()]);
     expect(b.boards.state).toEqual(a.boards.state);
+
+    const content = { name: "Panels", charts: [], layout: { rows: [], variables: [] } };
+    const withLayout = { atMs: 3, change: { type: "create", content } } as const;
+    // The member sees the state of a cluster that has agreed on boards, but not on layouts.
+    const mixed = { ...b.state, commandVersion: boardLayoutsSince - 1 };
+    const state = vi.spyOn(ClusterFsm.prototype, "state", "get").mockReturnValue(mixed);
+    const refused = b.boards.propose(withLayout);
+    state.mockRestore();
+    await expect(refused).rejects.toThrow("[aborted]");
+    await b.boards.propose(withLayout);
+    await a.boards.catchUp();
+    expect(a.boards.state.boards[0]).toMatchObject(content);
     expect(cluster.failures).toEqual([]);
   });
 });

@@ -1,7 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
 import type { BoardsCommand, BoardsState } from "@mon/boards";
-import { alertRoutingSince, assertAgreedVersion } from "@mon/cluster";
+import { hasLayout } from "@mon/boards/internal";
+import { alertRoutingSince, assertAgreedVersion, boardLayoutsSince } from "@mon/cluster";
 import type { ElectionLog } from "@mon/cluster/internal-ha";
 import type { VersionsCommand, VersionsState } from "@mon/config/versions";
 import type { AgreedLog } from "./agreed-log.ts";
@@ -77,12 +78,13 @@ export function agreedBoards(log: AgreedLog, signal: AbortSignal): AgreedBoards 
     },
     catchUp: () => answered(async () => void (await log.read({ signal }))),
     propose: (command) =>
-      answered(() =>
-        part.propose(command, { signal }).catch((error: unknown) => {
+      answered(async () => {
+        if (hasLayout(command.change)) assertAgreedVersion(log.known.cluster.state, boardLayoutsSince);
+        await part.propose(command, { signal }).catch((error: unknown) => {
           // Callers check a command before they propose it, so a refusal means that a concurrent change came first.
           throw error instanceof RangeError ? new ConnectError(error.message, Code.Aborted) : error;
-        }),
-      ),
+        });
+      }),
   };
 }
 

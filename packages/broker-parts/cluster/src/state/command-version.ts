@@ -27,6 +27,9 @@ export const operatorsSince = 11;
 /** The version that introduced the elections of HA pairs. */
 export const haElectionsSince = 11;
 
+/** The version from which boards can have layouts. */
+export const boardLayoutsSince = 11;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

@@ -43,8 +43,11 @@ export class BoardBackup {
       const isMissing = ({ name }: Board): boolean => store.state.boards.every((own) => own.name !== name);
       const missing = boards.filter(isMissing);
       let { state } = store;
-      for (const { name, charts, updatedAtMs } of missing) {
-        const command = { atMs: updatedAtMs, change: { type: "create", content: { name, charts } } } as const;
+      for (const { name, charts, layout, updatedAtMs } of missing) {
+        const command = {
+          atMs: updatedAtMs,
+          change: { type: "create", content: { name, charts, layout } },
+        } as const;
         state = stateAfter(state, command);
         if (!dryRun) await store.propose(command);
       }

@@ -1,57 +1,114 @@
-import type { HandlerContext, ServiceImpl } from "@connectrpc/connect";
-import type { Board, BoardChart, BoardContent, BoardsChange } from "@mon/boards";
+import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { type Board, type BoardChart, type BoardContent, type BoardsChange, layoutLimits } from "@mon/boards";
+import {
+  chartsOf,
+  contentFromLayout,
+  convertGrafanaDashboard,
+  layoutOf,
+  layoutWithCharts,
+  parseLayout,
+} from "@mon/boards/internal";
+import { parse } from "@mon/promql";
 import type { BoardService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
 import { type BoardStore, stateAfter } from "./board-store.ts";
 
 /** Creates the handlers of `mon.v1.BoardService`. */
 export function createBoardService(store: BoardStore, now: () => number): ServiceImpl<typeof BoardService> {
-  const commit = async (change: BoardsChange, context: HandlerContext): Promise<void> => {
-    context.values.get(connectionKey).caller?.describe(auditedOf(change));
+  /** @param audited - what the audit log records; it has no queries, because they can be long */
+  const commit = async (
+    context: HandlerContext,
+    audited: object,
+    changeOf: () => BoardsChange,
+  ): Promise<void> => {
+    context.values.get(connectionKey).caller?.describe(audited);
     await store.catchUp();
-    const command = { atMs: now(), change };
+    const command = { atMs: now(), change: changeOf() };
     // Checking first keeps invalid commands out of the Raft log, and gives each refusal its own status code.
     stateAfter(store.state, command);
     await store.propose(command);
   };
-  const stored = (name: string) => {
-    const board = store.state.boards.find((each) => each.name === name);
-    return board === undefined ? {} : { board: messageOf(board) };
+  const find = (name: string): Board | undefined => store.state.boards.find((each) => each.name === name);
+  const stored = (name: string, withLayout: boolean) => {
+    const board = find(name);
+    return board === undefined
+      ? {}
+      : { board: { ...messageOf(board, false), ...(withLayout && { layout: layoutOf(board) }) } };
   };
   return {
-    listBoards: () => ({ boards: store.state.boards.map(messageOf) }),
+    listBoards: ({ omitQueries }) => ({
+      boards: store.state.boards.map((board) => messageOf(board, omitQueries)),
+    }),
 
-    async createBoard({ name, charts }, context) {
-      await commit({ type: "create", content: contentOf(name, charts) }, context);
-      return stored(name);
+    getBoard: ({ name }) => stored(name, true),
+
+    async createBoard(request, context) {
+      const { name, layout } = request;
+      await commit(context, { name, charts: panelCount(request) }, () => ({
+        type: "create",
+        content: contentOf(name, request),
+      }));
+      return stored(name, layout !== undefined);
     },
 
-    async updateBoard({ name, revision, newName, charts }, context) {
-      const content = contentOf(newName || name, charts);
-      await commit({ type: "update", name, revision, content }, context);
-      return stored(content.name);
+    async updateBoard(request, context) {
+      const { name, revision, layout } = request;
+      const newName = request.newName || name;
+      await commit(context, { name, revision, newName, charts: panelCount(request) }, () => ({
+        type: "update",
+        name,
+        revision,
+        content: contentOf(newName, request, find(name)),
+      }));
+      return stored(newName, layout !== undefined);
     },
 
     async deleteBoard({ name, revision }, context) {
-      await commit({ type: "delete", name, revision }, context);
+      await commit(context, { name, revision }, () => ({ type: "delete", name, revision }));
       return {};
+    },
+
+    convertGrafanaDashboard({ json }, context) {
+      context.values.get(connectionKey).caller?.describe({ characters: json.length });
+      try {
+        return convertGrafanaDashboard(json, syntaxProblem);
+      } catch (error) {
+        throw error instanceof RangeError ? ConnectError.from(error, Code.InvalidArgument) : error;
+      }
     },
   };
 }
 
-function contentOf(name: string, charts: readonly BoardChart[]): BoardContent {
-  return { name, charts: charts.map(({ title, query }) => ({ title, query })) };
+interface ContentRequest {
+  readonly charts: readonly BoardChart[];
+  readonly layout?: { readonly rows: readonly { readonly panels: readonly unknown[] }[] } | undefined;
 }
 
-function messageOf({ name, charts, revision, updatedAtMs }: Board) {
-  return { name, charts: [...charts], revision, updatedAtMs: BigInt(updatedAtMs) };
+function panelCount({ charts, layout }: ContentRequest): number {
+  return (layout?.rows.flatMap(({ panels }) => panels) ?? charts).length;
 }
 
-/** Returns what the audit log records of a change. Queries are left out, because they can be long. */
-function auditedOf(change: BoardsChange): object {
-  if (change.type === "delete") return { name: change.name, revision: change.revision };
-  const { name, charts } = change.content;
-  return change.type === "create"
-    ? { name, charts: charts.length }
-    : { name: change.name, revision: change.revision, newName: name, charts: charts.length };
+function contentOf(name: string, { charts, layout }: ContentRequest, previous?: Board): BoardContent {
+  // A client that only knows charts must not erase the settings that it cannot see.
+  const keepsLayout = previous?.layout !== undefined && charts.length <= layoutLimits.panels;
+  const wanted = layout ?? (keepsLayout ? layoutWithCharts(layoutOf(previous), charts) : undefined);
+  if (wanted === undefined) return { name, charts: charts.map(({ title, query }) => ({ title, query })) };
+  const parsed = parseLayout(wanted);
+  if (typeof parsed === "string") throw new ConnectError(parsed, Code.InvalidArgument);
+  return contentFromLayout(name, parsed);
+}
+
+function messageOf(board: Board, omitsQueries: boolean) {
+  const { name, revision, updatedAtMs } = board;
+  const charts = chartsOf(layoutOf(board)).map((chart) => (omitsQueries ? { title: chart.title } : chart));
+  return { name, charts, revision, updatedAtMs: BigInt(updatedAtMs) };
+}
+
+function syntaxProblem(promql: string): string | undefined {
+  try {
+    parse(promql);
+    return undefined;
+  } catch (error) {
+    return Object(error).message;
+  }
 }

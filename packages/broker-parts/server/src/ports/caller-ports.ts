@@ -157,7 +157,6 @@ const smallServices = [
   FleetService,
   ScalingService,
   AlertService,
-  BoardService,
   AdminService,
 ];
 /** Disables response compression, for example for backups, which are compressed already. */

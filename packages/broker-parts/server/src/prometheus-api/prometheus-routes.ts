@@ -9,7 +9,7 @@ const routes: readonly (readonly [path: string, Endpoint, methods: readonly ("GE
   ["query_exemplars", "queryExemplars", ["GET", "POST"]],
   ["series", "series", ["GET", "POST"]],
   ["labels", "labels", ["GET", "POST"]],
-  ["label/{key}/values", "labelValues", ["GET"]],
+  ["label/{key}/values", "labelValues", ["GET", "POST"]],
   ["metadata", "metadata", ["GET"]],
   ["format_query", "formatQuery", ["GET", "POST"]],
   ["parse_query", "parseQuery", ["GET", "POST"]],

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/board.proto.
  */
 export const file_mon_v1_board: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvYm9hcmQucHJvdG8SBm1vbi52MSIqCgpCb2FyZENoYXJ0Eg0KBXRpdGxlGAEgASgJEg0KBXF1ZXJ5GAIgASgJImIKBUJvYXJkEgwKBG5hbWUYASABKAkSIgoGY2hhcnRzGAIgAygLMhIubW9uLnYxLkJvYXJkQ2hhcnQSEAoIcmV2aXNpb24YAyABKA0SFQoNdXBkYXRlZF9hdF9tcxgEIAEoAyITChFMaXN0Qm9hcmRzUmVxdWVzdCIzChJMaXN0Qm9hcmRzUmVzcG9uc2USHQoGYm9hcmRzGAEgAygLMg0ubW9uLnYxLkJvYXJkIkYKEkNyZWF0ZUJvYXJkUmVxdWVzdBIMCgRuYW1lGAEgASgJEiIKBmNoYXJ0cxgCIAMoCzISLm1vbi52MS5Cb2FyZENoYXJ0IjMKE0NyZWF0ZUJvYXJkUmVzcG9uc2USHAoFYm9hcmQYASABKAsyDS5tb24udjEuQm9hcmQiagoSVXBkYXRlQm9hcmRSZXF1ZXN0EgwKBG5hbWUYASABKAkSEAoIcmV2aXNpb24YAiABKA0SEAoIbmV3X25hbWUYAyABKAkSIgoGY2hhcnRzGAQgAygLMhIubW9uLnYxLkJvYXJkQ2hhcnQiMwoTVXBkYXRlQm9hcmRSZXNwb25zZRIcCgVib2FyZBgBIAEoCzINLm1vbi52MS5Cb2FyZCI0ChJEZWxldGVCb2FyZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoDSIVChNEZWxldGVCb2FyZFJlc3BvbnNlMqsCCgxCb2FyZFNlcnZpY2USQwoKTGlzdEJvYXJkcxIZLm1vbi52MS5MaXN0Qm9hcmRzUmVxdWVzdBoaLm1vbi52MS5MaXN0Qm9hcmRzUmVzcG9uc2USRgoLQ3JlYXRlQm9hcmQSGi5tb24udjEuQ3JlYXRlQm9hcmRSZXF1ZXN0GhsubW9uLnYxLkNyZWF0ZUJvYXJkUmVzcG9uc2USRgoLVXBkYXRlQm9hcmQSGi5tb24udjEuVXBkYXRlQm9hcmRSZXF1ZXN0GhsubW9uLnYxLlVwZGF0ZUJvYXJkUmVzcG9uc2USRgoLRGVsZXRlQm9hcmQSGi5tb24udjEuRGVsZXRlQm9hcmRSZXF1ZXN0GhsubW9uLnYxLkRlbGV0ZUJvYXJkUmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("ChJtb24vdjEvYm9hcmQucHJvdG8SBm1vbi52MSIqCgpCb2FyZENoYXJ0Eg0KBXRpdGxlGAEgASgJEg0KBXF1ZXJ5GAIgASgJIocBCgVCb2FyZBIMCgRuYW1lGAEgASgJEiIKBmNoYXJ0cxgCIAMoCzISLm1vbi52MS5Cb2FyZENoYXJ0EhAKCHJldmlzaW9uGAMgASgNEhUKDXVwZGF0ZWRfYXRfbXMYBCABKAMSIwoGbGF5b3V0GAUgASgLMhMubW9uLnYxLkJvYXJkTGF5b3V0IikKEUxpc3RCb2FyZHNSZXF1ZXN0EhQKDG9taXRfcXVlcmllcxgBIAEoCCIzChJMaXN0Qm9hcmRzUmVzcG9uc2USHQoGYm9hcmRzGAEgAygLMg0ubW9uLnYxLkJvYXJkImsKEkNyZWF0ZUJvYXJkUmVxdWVzdBIMCgRuYW1lGAEgASgJEiIKBmNoYXJ0cxgCIAMoCzISLm1vbi52MS5Cb2FyZENoYXJ0EiMKBmxheW91dBgDIAEoCzITLm1vbi52MS5Cb2FyZExheW91dCIzChNDcmVhdGVCb2FyZFJlc3BvbnNlEhwKBWJvYXJkGAEgASgLMg0ubW9uLnYxLkJvYXJkIo8BChJVcGRhdGVCb2FyZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoDRIQCghuZXdfbmFtZRgDIAEoCRIiCgZjaGFydHMYBCADKAsyEi5tb24udjEuQm9hcmRDaGFydBIjCgZsYXlvdXQYBSABKAsyEy5tb24udjEuQm9hcmRMYXlvdXQiMwoTVXBkYXRlQm9hcmRSZXNwb25zZRIcCgVib2FyZBgBIAEoCzINLm1vbi52MS5Cb2FyZCI0ChJEZWxldGVCb2FyZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoDSIVChNEZWxldGVCb2FyZFJlc3BvbnNlIh8KD0dldEJvYXJkUmVxdWVzdBIMCgRuYW1lGAEgASgJIjAKEEdldEJvYXJkUmVzcG9uc2USHAoFYm9hcmQYASABKAsyDS5tb24udjEuQm9hcmQiVwoLQm9hcmRMYXlvdXQSHgoEcm93cxgBIAMoCzIQLm1vbi52MS5Cb2FyZFJvdxIoCgl2YXJpYWJsZXMYAiADKAsyFS5tb24udjEuQm9hcmRWYXJpYWJsZSJQCghCb2FyZFJvdxINCgV0aXRsZRgBIAEoCRIRCgljb2xsYXBzZWQYAiABKAgSIgoGcGFuZWxzGAMgAygLMhIubW9uLnYxLkJvYXJkUGFuZWwivgIKCkJvYXJkUGFuZWwSDAoEdHlwZRgBIAEoCRINCgV0aXRsZRgCIAEoCRITCgtkZXNjcmlwdGlvbhgDIAEoCRINCgV3aWR0aBgEIAEoDRIOCgZoZWlnaHQYBSABKA0SIwoHcXVlcmllcxgGIAMoCzISLm1vbi52MS5Cb2FyZFF1ZXJ5EgwKBHVuaXQYByABKAkSEAoDbWluGAggASgBSACIAQESEAoDbWF4GAkgASgBSAGIAQESKgoKdGhyZXNob2xkcxgKIAMoCzIWLm1vbi52MS5Cb2FyZFRocmVzaG9sZBIPCgdyZWR1Y2VyGAsgASgJEisKC3ZhbHVlX3RleHRzGAwgAygLMhYubW9uLnYxLkJvYXJkVmFsdWVUZXh0Eg4KBmxhYmVscxgNIAMoCUIGCgRfbWluQgYKBF9tYXgiSAoKQm9hcmRRdWVyeRIMCgRleHByGAEgASgJEg4KBmxlZ2VuZBgCIAEoCRIOCgZmaWx0ZXIYAyABKAkSDAoEdW5pdBgEIAEoCSI8Cg5Cb2FyZFRocmVzaG9sZBISCgV2YWx1ZRgBIAEoAUgAiAEBEgwKBHRvbmUYAiABKAlCCAoGX3ZhbHVlIi0KDkJvYXJkVmFsdWVUZXh0Eg0KBXZhbHVlGAEgASgBEgwKBHRleHQYAiABKAki2AEKDUJvYXJkVmFyaWFibGUSDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzb3VyY2UYAyABKAkSDQoFbGFiZWwYBCABKAkSDQoFcXVlcnkYBSABKAkSDgoGdmFsdWVzGAYgAygJEg8KB3BhdHRlcm4YByABKAkSEAoIbXVsdGlwbGUYCCABKAgSEgoKb2ZmZXJzX2FsbBgJIAEoCBITCgthbGxfcGF0dGVybhgKIAEoCRIQCghkZWZhdWx0cxgLIAMoCRIOCgZoaWRkZW4YDCABKAgiLgoeQ29udmVydEdyYWZhbmFEYXNoYm9hcmRSZXF1ZXN0EgwKBGpzb24YASABKAkirgEKH0NvbnZlcnRHcmFmYW5hRGFzaGJvYXJkUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIjCgZsYXlvdXQYAiABKAsyEy5tb24udjEuQm9hcmRMYXlvdXQSKAoJb21pc3Npb25zGAMgAygLMhUubW9uLnYxLkJvYXJkT21pc3Npb24SFAoMcGFuZWxzX2ZvdW5kGAQgASgNEhgKEHBhbmVsc19jb252ZXJ0ZWQYBSABKA0iPQoNQm9hcmRPbWlzc2lvbhIMCgRraW5kGAEgASgJEg4KBmRldGFpbBgCIAEoCRIOCgZwbGFjZXMYAyADKAky1gMKDEJvYXJkU2VydmljZRJDCgpMaXN0Qm9hcmRzEhkubW9uLnYxLkxpc3RCb2FyZHNSZXF1ZXN0GhoubW9uLnYxLkxpc3RCb2FyZHNSZXNwb25zZRI9CghHZXRCb2FyZBIXLm1vbi52MS5HZXRCb2FyZFJlcXVlc3QaGC5tb24udjEuR2V0Qm9hcmRSZXNwb25zZRJqChdDb252ZXJ0R3JhZmFuYURhc2hib2FyZBImLm1vbi52MS5Db252ZXJ0R3JhZmFuYURhc2hib2FyZFJlcXVlc3QaJy5tb24udjEuQ29udmVydEdyYWZhbmFEYXNoYm9hcmRSZXNwb25zZRJGCgtDcmVhdGVCb2FyZBIaLm1vbi52MS5DcmVhdGVCb2FyZFJlcXVlc3QaGy5tb24udjEuQ3JlYXRlQm9hcmRSZXNwb25zZRJGCgtVcGRhdGVCb2FyZBIaLm1vbi52MS5VcGRhdGVCb2FyZFJlcXVlc3QaGy5tb24udjEuVXBkYXRlQm9hcmRSZXNwb25zZRJGCgtEZWxldGVCb2FyZBIaLm1vbi52MS5EZWxldGVCb2FyZFJlcXVlc3QaGy5tb24udjEuRGVsZXRlQm9hcmRSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * A chart on a board.
@@ -41,7 +41,7 @@ export const BoardChartSchema: GenMessage<BoardChart> = /*@__PURE__*/
   messageDesc(file_mon_v1_board, 0);
 
 /**
- * A named list of charts.
+ * A named set of panels.
  *
  * @generated from message mon.v1.Board
  */
@@ -54,7 +54,7 @@ export type Board = Message<"mon.v1.Board"> & {
   name: string;
 
   /**
-   * In the order in which they are shown; at most 24, and 32 KiB in all.
+   * The title and the first query of each panel, in the order in which they are shown.
    *
    * @generated from field: repeated mon.v1.BoardChart charts = 2;
    */
@@ -73,6 +73,13 @@ export type Board = Message<"mon.v1.Board"> & {
    * @generated from field: int64 updated_at_ms = 4;
    */
   updatedAtMs: bigint;
+
+  /**
+   * Set by `GetBoard`, and in the response to a request that has a layout.
+   *
+   * @generated from field: mon.v1.BoardLayout layout = 5;
+   */
+  layout?: BoardLayout | undefined;
 };
 
 /**
@@ -88,6 +95,12 @@ export const BoardSchema: GenMessage<Board> = /*@__PURE__*/
  * @generated from message mon.v1.ListBoardsRequest
  */
 export type ListBoardsRequest = Message<"mon.v1.ListBoardsRequest"> & {
+  /**
+   * Whether the charts have only their titles, which makes the response much smaller.
+   *
+   * @generated from field: bool omit_queries = 1;
+   */
+  omitQueries: boolean;
 };
 
 /**
@@ -132,11 +145,18 @@ export type CreateBoardRequest = Message<"mon.v1.CreateBoardRequest"> & {
   name: string;
 
   /**
-   * Its charts.
+   * Its charts: at most 24, and 32 KiB in all. They are ignored if there is a layout.
    *
    * @generated from field: repeated mon.v1.BoardChart charts = 2;
    */
   charts: BoardChart[];
+
+  /**
+   * Its rows, panels and variables.
+   *
+   * @generated from field: mon.v1.BoardLayout layout = 3;
+   */
+  layout?: BoardLayout | undefined;
 };
 
 /**
@@ -195,11 +215,18 @@ export type UpdateBoardRequest = Message<"mon.v1.UpdateBoardRequest"> & {
   newName: string;
 
   /**
-   * All of its charts.
+   * All of its charts, unless there is a layout. A chart with the title or the query of a panel keeps that panel's other settings.
    *
    * @generated from field: repeated mon.v1.BoardChart charts = 4;
    */
   charts: BoardChart[];
+
+  /**
+   * All of its rows, panels and variables.
+   *
+   * @generated from field: mon.v1.BoardLayout layout = 5;
+   */
+  layout?: BoardLayout | undefined;
 };
 
 /**
@@ -274,8 +301,519 @@ export const DeleteBoardResponseSchema: GenMessage<DeleteBoardResponse> = /*@__P
   messageDesc(file_mon_v1_board, 9);
 
 /**
+ * The board to read.
+ *
+ * @generated from message mon.v1.GetBoardRequest
+ */
+export type GetBoardRequest = Message<"mon.v1.GetBoardRequest"> & {
+  /**
+   * Its name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+};
+
+/**
+ * Describes the message mon.v1.GetBoardRequest.
+ * Use `create(GetBoardRequestSchema)` to create a new message.
+ */
+export const GetBoardRequestSchema: GenMessage<GetBoardRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 10);
+
+/**
+ * One board.
+ *
+ * @generated from message mon.v1.GetBoardResponse
+ */
+export type GetBoardResponse = Message<"mon.v1.GetBoardResponse"> & {
+  /**
+   * The board with its layout; absent if there is none of that name.
+   *
+   * @generated from field: mon.v1.Board board = 1;
+   */
+  board?: Board | undefined;
+};
+
+/**
+ * Describes the message mon.v1.GetBoardResponse.
+ * Use `create(GetBoardResponseSchema)` to create a new message.
+ */
+export const GetBoardResponseSchema: GenMessage<GetBoardResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 11);
+
+/**
+ * What a board shows: at most 400 panels, and 512 KiB as JSON.
+ *
+ * @generated from message mon.v1.BoardLayout
+ */
+export type BoardLayout = Message<"mon.v1.BoardLayout"> & {
+  /**
+   * From top to bottom.
+   *
+   * @generated from field: repeated mon.v1.BoardRow rows = 1;
+   */
+  rows: BoardRow[];
+
+  /**
+   * Queries, titles and other variables refer to them as `$name` or `${name}`.
+   *
+   * @generated from field: repeated mon.v1.BoardVariable variables = 2;
+   */
+  variables: BoardVariable[];
+};
+
+/**
+ * Describes the message mon.v1.BoardLayout.
+ * Use `create(BoardLayoutSchema)` to create a new message.
+ */
+export const BoardLayoutSchema: GenMessage<BoardLayout> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 12);
+
+/**
+ * A group of panels.
+ *
+ * @generated from message mon.v1.BoardRow
+ */
+export type BoardRow = Message<"mon.v1.BoardRow"> & {
+  /**
+   * A row without a title has no heading, and cannot be collapsed.
+   *
+   * @generated from field: string title = 1;
+   */
+  title: string;
+
+  /**
+   * Whether it is collapsed when the board is opened.
+   *
+   * @generated from field: bool collapsed = 2;
+   */
+  collapsed: boolean;
+
+  /**
+   * They fill a grid of 24 columns in this order.
+   *
+   * @generated from field: repeated mon.v1.BoardPanel panels = 3;
+   */
+  panels: BoardPanel[];
+};
+
+/**
+ * Describes the message mon.v1.BoardRow.
+ * Use `create(BoardRowSchema)` to create a new message.
+ */
+export const BoardRowSchema: GenMessage<BoardRow> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 13);
+
+/**
+ * The results of some queries, and how they are shown. All strings are shown as plain text.
+ *
+ * @generated from message mon.v1.BoardPanel
+ */
+export type BoardPanel = Message<"mon.v1.BoardPanel"> & {
+  /**
+   * `timeseries` (the default), `stat`, `gauge` or `table`.
+   *
+   * @generated from field: string type = 1;
+   */
+  type: string;
+
+  /**
+   * At most 200 characters.
+   *
+   * @generated from field: string title = 2;
+   */
+  title: string;
+
+  /**
+   * At most 4,000 characters.
+   *
+   * @generated from field: string description = 3;
+   */
+  description: string;
+
+  /**
+   * In columns, from 1 to 24. The default is 12.
+   *
+   * @generated from field: uint32 width = 4;
+   */
+  width: number;
+
+  /**
+   * In lines of about 40 pixels, from 2 to 24. The default is 7.
+   *
+   * @generated from field: uint32 height = 5;
+   */
+  height: number;
+
+  /**
+   * From 1 to 40 queries.
+   *
+   * @generated from field: repeated mon.v1.BoardQuery queries = 6;
+   */
+  queries: BoardQuery[];
+
+  /**
+   * Such as `bytes`, `ratio` or `none`. If it is empty, the names of the metrics decide.
+   *
+   * @generated from field: string unit = 7;
+   */
+  unit: string;
+
+  /**
+   * The start of a gauge. The axis of a time series starts at zero if this is 0.
+   *
+   * @generated from field: optional double min = 8;
+   */
+  min?: number | undefined;
+
+  /**
+   * The end of a gauge. The axis of a time series reaches at least this far.
+   *
+   * @generated from field: optional double max = 9;
+   */
+  max?: number | undefined;
+
+  /**
+   * A value has the tone of the highest threshold that it reaches.
+   *
+   * @generated from field: repeated mon.v1.BoardThreshold thresholds = 10;
+   */
+  thresholds: BoardThreshold[];
+
+  /**
+   * How a series becomes one value: `last` (the default, an instant query), `first`, `mean`, `min`, `max` or `sum`.
+   *
+   * @generated from field: string reducer = 11;
+   */
+  reducer: string;
+
+  /**
+   * Texts that replace values, except in a time series.
+   *
+   * @generated from field: repeated mon.v1.BoardValueText value_texts = 12;
+   */
+  valueTexts: BoardValueText[];
+
+  /**
+   * The labels that a table has columns for. The default is all.
+   *
+   * @generated from field: repeated string labels = 13;
+   */
+  labels: string[];
+};
+
+/**
+ * Describes the message mon.v1.BoardPanel.
+ * Use `create(BoardPanelSchema)` to create a new message.
+ */
+export const BoardPanelSchema: GenMessage<BoardPanel> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 14);
+
+/**
+ * A query of a panel.
+ *
+ * @generated from message mon.v1.BoardQuery
+ */
+export type BoardQuery = Message<"mon.v1.BoardQuery"> & {
+  /**
+   * PromQL with variables, at most 8,000 characters.
+   *
+   * @generated from field: string expr = 1;
+   */
+  expr: string;
+
+  /**
+   * The name of each series, in which `{{label}}` stands for a label's value.
+   *
+   * @generated from field: string legend = 2;
+   */
+  legend: string;
+
+  /**
+   * Words that a series must have in its labels to be shown.
+   *
+   * @generated from field: string filter = 3;
+   */
+  filter: string;
+
+  /**
+   * Overrides the panel's unit.
+   *
+   * @generated from field: string unit = 4;
+   */
+  unit: string;
+};
+
+/**
+ * Describes the message mon.v1.BoardQuery.
+ * Use `create(BoardQuerySchema)` to create a new message.
+ */
+export const BoardQuerySchema: GenMessage<BoardQuery> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 15);
+
+/**
+ * The start of a range of values.
+ *
+ * @generated from message mon.v1.BoardThreshold
+ */
+export type BoardThreshold = Message<"mon.v1.BoardThreshold"> & {
+  /**
+   * Absent for the range below all other thresholds.
+   *
+   * @generated from field: optional double value = 1;
+   */
+  value?: number | undefined;
+
+  /**
+   * `neutral` (the default), `good`, `warning` or `bad`.
+   *
+   * @generated from field: string tone = 2;
+   */
+  tone: string;
+};
+
+/**
+ * Describes the message mon.v1.BoardThreshold.
+ * Use `create(BoardThresholdSchema)` to create a new message.
+ */
+export const BoardThresholdSchema: GenMessage<BoardThreshold> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 16);
+
+/**
+ * A text that is shown instead of a value, such as "Up" for 1.
+ *
+ * @generated from message mon.v1.BoardValueText
+ */
+export type BoardValueText = Message<"mon.v1.BoardValueText"> & {
+  /**
+   * The value.
+   *
+   * @generated from field: double value = 1;
+   */
+  value: number;
+
+  /**
+   * Its text.
+   *
+   * @generated from field: string text = 2;
+   */
+  text: string;
+};
+
+/**
+ * Describes the message mon.v1.BoardValueText.
+ * Use `create(BoardValueTextSchema)` to create a new message.
+ */
+export const BoardValueTextSchema: GenMessage<BoardValueText> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 17);
+
+/**
+ * A value that the viewer of a board chooses.
+ *
+ * @generated from message mon.v1.BoardVariable
+ */
+export type BoardVariable = Message<"mon.v1.BoardVariable"> & {
+  /**
+   * Letters, digits and underscores.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Shown instead of the name.
+   *
+   * @generated from field: string title = 2;
+   */
+  title: string;
+
+  /**
+   * Where the options come from: `label` (the default), `query` or `list`.
+   *
+   * @generated from field: string source = 3;
+   */
+  source: string;
+
+  /**
+   * For `label`: the label whose values are the options.
+   *
+   * @generated from field: string label = 4;
+   */
+  label: string;
+
+  /**
+   * For `label`: an optional series selector. For `query`: PromQL, whose results are options of the form `name{labels} value time`.
+   *
+   * @generated from field: string query = 5;
+   */
+  query: string;
+
+  /**
+   * For `list`: the options.
+   *
+   * @generated from field: repeated string values = 6;
+   */
+  values: string[];
+
+  /**
+   * A regular expression that options must match. Its first group, if any, replaces the option.
+   *
+   * @generated from field: string pattern = 7;
+   */
+  pattern: string;
+
+  /**
+   * Whether several options can be chosen.
+   *
+   * @generated from field: bool multiple = 8;
+   */
+  multiple: boolean;
+
+  /**
+   * Whether "All" can be chosen.
+   *
+   * @generated from field: bool offers_all = 9;
+   */
+  offersAll: boolean;
+
+  /**
+   * The regular expression for "All". The default lists all options.
+   *
+   * @generated from field: string all_pattern = 10;
+   */
+  allPattern: string;
+
+  /**
+   * The initial choice. The default is "All" if it is offered, and otherwise the first option.
+   *
+   * @generated from field: repeated string defaults = 11;
+   */
+  defaults: string[];
+
+  /**
+   * Whether the board has no control for it.
+   *
+   * @generated from field: bool hidden = 12;
+   */
+  hidden: boolean;
+};
+
+/**
+ * Describes the message mon.v1.BoardVariable.
+ * Use `create(BoardVariableSchema)` to create a new message.
+ */
+export const BoardVariableSchema: GenMessage<BoardVariable> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 18);
+
+/**
+ * A dashboard to convert.
+ *
+ * @generated from message mon.v1.ConvertGrafanaDashboardRequest
+ */
+export type ConvertGrafanaDashboardRequest = Message<"mon.v1.ConvertGrafanaDashboardRequest"> & {
+  /**
+   * Its JSON, as Grafana exports it.
+   *
+   * @generated from field: string json = 1;
+   */
+  json: string;
+};
+
+/**
+ * Describes the message mon.v1.ConvertGrafanaDashboardRequest.
+ * Use `create(ConvertGrafanaDashboardRequestSchema)` to create a new message.
+ */
+export const ConvertGrafanaDashboardRequestSchema: GenMessage<ConvertGrafanaDashboardRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 19);
+
+/**
+ * A board that can be passed to `CreateBoard`.
+ *
+ * @generated from message mon.v1.ConvertGrafanaDashboardResponse
+ */
+export type ConvertGrafanaDashboardResponse = Message<"mon.v1.ConvertGrafanaDashboardResponse"> & {
+  /**
+   * The dashboard's title.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * What was converted.
+   *
+   * @generated from field: mon.v1.BoardLayout layout = 2;
+   */
+  layout?: BoardLayout | undefined;
+
+  /**
+   * What was left out.
+   *
+   * @generated from field: repeated mon.v1.BoardOmission omissions = 3;
+   */
+  omissions: BoardOmission[];
+
+  /**
+   * The number of panels in the dashboard, without rows.
+   *
+   * @generated from field: uint32 panels_found = 4;
+   */
+  panelsFound: number;
+
+  /**
+   * The number of panels in the layout.
+   *
+   * @generated from field: uint32 panels_converted = 5;
+   */
+  panelsConverted: number;
+};
+
+/**
+ * Describes the message mon.v1.ConvertGrafanaDashboardResponse.
+ * Use `create(ConvertGrafanaDashboardResponseSchema)` to create a new message.
+ */
+export const ConvertGrafanaDashboardResponseSchema: GenMessage<ConvertGrafanaDashboardResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 20);
+
+/**
+ * A part of a Grafana dashboard that a board does not have.
+ *
+ * @generated from message mon.v1.BoardOmission
+ */
+export type BoardOmission = Message<"mon.v1.BoardOmission"> & {
+  /**
+   * `panel`, `query`, `variable`, `option`, or `style` for an option that only affects the appearance.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * The name of the option in Grafana's JSON, or the reason.
+   *
+   * @generated from field: string detail = 2;
+   */
+  detail: string;
+
+  /**
+   * The titles of the panels, rows or dashboard, or the names of the variables, that it concerns.
+   *
+   * @generated from field: repeated string places = 3;
+   */
+  places: string[];
+};
+
+/**
+ * Describes the message mon.v1.BoardOmission.
+ * Use `create(BoardOmissionSchema)` to create a new message.
+ */
+export const BoardOmissionSchema: GenMessage<BoardOmission> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 21);
+
+/**
  * Stores named boards of charts for all users of the console. In a cluster, a change needs a majority (`UNAVAILABLE` otherwise), and
- * gets `ABORTED` until all brokers support boards.
+ * gets `ABORTED` until all brokers support boards, or layouts if the board needs one.
  *
  * @generated from service mon.v1.BoardService
  */
@@ -291,6 +829,26 @@ export const BoardService: GenService<{
     output: typeof ListBoardsResponseSchema;
   },
   /**
+   * One board with its layout, as this broker knows it.
+   *
+   * @generated from rpc mon.v1.BoardService.GetBoard
+   */
+  getBoard: {
+    methodKind: "unary";
+    input: typeof GetBoardRequestSchema;
+    output: typeof GetBoardResponseSchema;
+  },
+  /**
+   * Converts a Grafana dashboard, and stores nothing.
+   *
+   * @generated from rpc mon.v1.BoardService.ConvertGrafanaDashboard
+   */
+  convertGrafanaDashboard: {
+    methodKind: "unary";
+    input: typeof ConvertGrafanaDashboardRequestSchema;
+    output: typeof ConvertGrafanaDashboardResponseSchema;
+  },
+  /**
    * Creates a board. `ALREADY_EXISTS` if the name is in use, `RESOURCE_EXHAUSTED` if there are 100 boards.
    *
    * @generated from rpc mon.v1.BoardService.CreateBoard
@@ -301,7 +859,7 @@ export const BoardService: GenService<{
     output: typeof CreateBoardResponseSchema;
   },
   /**
-   * Replaces the name and the charts of a board. `ABORTED` if it has changed since the given revision.
+   * Replaces the name and the content of a board. `ABORTED` if it has changed since the given revision.
    *
    * @generated from rpc mon.v1.BoardService.UpdateBoard
    */

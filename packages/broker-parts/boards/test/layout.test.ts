@@ -1,0 +1,105 @@
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import {
+  applyBoardsCommand,
+  type BoardContent,
+  type BoardLayout,
+  BoardsFsm,
+  decodeBoards,
+  encodeBoards,
+  encodeBoardsCommand,
+} from "../src/index.ts";
+import { chartsOf, contentFromLayout, layoutOf, layoutWithCharts, parseLayout } from "../src/internal.ts";
+
+const panel = { title: "Up", queries: [{ expr: "up" }] };
+const wordy = { ...panel, description: "d".repeat(4_000) };
+const create = (content: BoardContent) => ({ atMs: 1, change: { type: "create", content } }) as const;
+
+function layoutWith(panels: object[], variables: object[] = []): BoardLayout {
+  const layout = parseLayout({ rows: [{ panels }], variables });
+  if (typeof layout === "string") throw new Error(layout);
+  return layout;
+}
+
+it.each([
+  [panel, 1],
+  [{ ...panel, unit: "bytes" }, 2],
+  [{ queries: [{ expr: "rate(a[$__rate_interval])" }] }, 2],
+])("stores %j with version %i, and loses nothing", (each, version) => {
+  const layout = layoutWith([each]);
+  const data = encodeBoardsCommand(create(contentFromLayout("a", layout)));
+  const fsm = new BoardsFsm();
+  fsm.apply([{ data }]);
+  const stored = encodeBoards(fsm.state);
+  expect([JSON.parse(Buffer.from(data).toString()).version, JSON.parse(stored).version]).toEqual([
+    version,
+    version,
+  ]);
+  expect(layoutOf(decodeBoards(stored).boards[0]!)).toEqual(layout);
+});
+
+it("reads the commands and the file of version 2 as they were first written", () => {
+  const fixture = (name: string): string =>
+    readFileSync(new URL(`fixtures/released/${name}`, import.meta.url), "utf8");
+  const fsm = new BoardsFsm();
+  fsm.apply(
+    fixture("commands-2.log")
+      .trimEnd()
+      .split("\n")
+      .map((line) => ({ data: Buffer.from(line) })),
+  );
+  const file = fixture("boards-2.txt");
+  expect([encodeBoards(fsm.state), encodeBoards(decodeBoards(file))]).toEqual([file, file]);
+});
+
+it("keeps the settings of panels that a client retitles, reorders or changes as charts", () => {
+  const layout = layoutWith(
+    ["a", "b", "c"].map((expr, max) => ({
+      title: expr,
+      type: "gauge",
+      max,
+      queries: [{ expr }, { expr: "second" }],
+    })),
+  );
+  expect(layoutWithCharts(layout, chartsOf(layout))).toEqual(layout);
+  const charts = [
+    { title: "c", query: "c + 1" },
+    { title: "A", query: "a" },
+    { title: "new", query: "d" },
+  ];
+  const edited = layoutWithCharts(layout, charts);
+  expect(chartsOf(edited)).toEqual(charts);
+  expect(edited.rows[0]!.panels.map(({ max, queries }) => [max, queries.length])).toEqual([
+    [2, 2],
+    [0, 2],
+    [undefined, 1],
+  ]);
+});
+
+it("names the field or the limit of a layout that it refuses", () => {
+  expect(() => layoutWith([{ ...panel, type: "pie" }])).toThrow(
+    /^layout.rows\[0\].panels\[0\].type: .*, got "pie"/,
+  );
+  expect(() => layoutWith([{ ...panel, max: Number.NaN }])).toThrow(".max");
+  expect(() => layoutWith([{ queries: [{}] }])).toThrow("expected a query");
+  expect(() => layoutWith([], Array(2).fill({ name: "a", label: "job" }))).toThrow(
+    "two variables are named a",
+  );
+  expect(() => layoutWith(Array(140).fill(wordy))).toThrow("at most 524288 bytes");
+});
+
+it("limits the size of all boards together", () => {
+  const content = contentFromLayout("large", layoutWith(Array(122).fill(wordy)));
+  const boards = Array.from({ length: 16 }, (_, index) => ({
+    ...content,
+    name: `${index}`,
+    revision: index + 1,
+    updatedAtMs: 0,
+  }));
+  expect(applyBoardsCommand({ revision: 16, boards: boards.slice(1) }, create(content))).toMatchObject({
+    revision: 17,
+  });
+  expect(applyBoardsCommand({ revision: 16, boards }, create(content))).toMatchObject({
+    code: "BOARDS_FULL",
+  });
+});
