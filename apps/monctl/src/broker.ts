@@ -5,6 +5,7 @@ import {
   AccessService,
   AdminService,
   AlertService,
+  BoardService,
   ChangeService,
   EnrollService,
   ExportService,
@@ -41,6 +42,7 @@ export interface Broker {
   readonly imports: Client<typeof ImportService>;
   readonly scaling: Client<typeof ScalingService>;
   readonly alerts: Client<typeof AlertService>;
+  readonly boards: Client<typeof BoardService>;
   /** The options for a unary call: its timeout, and the signal that aborts it when the program stops. */
   readonly call: CallOptions;
   /** Closes the connection and all its streams. */
@@ -106,6 +108,7 @@ export async function connectBroker(
     hosts: createClient(HostService, transport),
     imports: createClient(ImportService, transport),
     scaling: createClient(ScalingService, transport),
+    boards: createClient(BoardService, transport),
     alerts: createClient(AlertService, transport),
     call: { timeoutMs: settings.timeoutMs, signal: deps.stop },
     close: () => session.close(),

@@ -1,6 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { addAlert } from "./commands/alert.ts";
 import { addBackup } from "./commands/backup.ts";
+import { addBoard } from "./commands/board.ts";
 import { addChanges } from "./commands/changes.ts";
 import { addCheck } from "./commands/check.ts";
 import { addCluster } from "./commands/cluster.ts";
@@ -88,6 +89,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addDelete,
     addWatch,
     addAlert,
+    addBoard,
     addConfig,
     addCluster,
     addScale,

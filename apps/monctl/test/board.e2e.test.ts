@@ -1,0 +1,51 @@
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { runToEnd } from "./support/run.ts";
+
+/** Public dashboards, which are not part of the repository. */
+const dashboards = resolve(import.meta.dirname, "../../../../shared/configs/grafana");
+
+let broker: BrokerProcess;
+const board = (...args: string[]) => runToEnd(["board", ...args, "--broker", broker.address]);
+
+beforeAll(async () => {
+  broker = await BrokerProcess.start();
+}, 120_000);
+afterAll(() => broker[Symbol.asyncDispose]());
+
+describe("monctl board", { timeout: 120_000 }, () => {
+  it("imports a dashboard, says what it left out, and replaces a board only on request", async () => {
+    const file = join(broker.dataDir, "shop.json");
+    const panels = [
+      { type: "stat", title: "Up", targets: [{ expr: "up" }, { refId: "B", expr: "sum(" }] },
+      { type: "text", title: "Notes" },
+    ];
+    writeFileSync(file, JSON.stringify({ title: "Shop", panels }));
+    expect((await board("import", file, "--dry-run")).stdout).toMatch(
+      /panel +type text +Notes\nquery .* Up \(B\)\n\nShop: would import 1 of 2 panels/,
+    );
+    expect((await board("list", "-q")).stdout).toBe("");
+    expect((await board("import", file)).stdout).toContain("imported 1 of 2");
+    expect((await board("import", file)).stderr).toContain("--replace");
+    await board("import", file, "--replace");
+    expect(JSON.parse((await board("list", "--json")).stdout).boards).toMatchObject([
+      { name: "Shop", panels: 1, revision: 2 },
+    ]);
+    expect((await board("delete", "Shop")).stdout).toBe("Shop: deleted\n");
+    expect((await board("delete", "Shop")).stderr).toContain('there is no board "Shop"');
+  });
+
+  it.runIf(existsSync(dashboards))(
+    "imports at least 90 % of the panels of each public dashboard",
+    async () => {
+      for (const file of readdirSync(dashboards)) {
+        const { panelsConverted, panelsFound } = JSON.parse(
+          (await board("import", join(dashboards, file), "--json")).stdout,
+        );
+        expect(panelsConverted / panelsFound, file).toBeGreaterThanOrEqual(0.9);
+      }
+    },
+  );
+});
