@@ -1,7 +1,6 @@
 import { readFile } from "node:fs/promises";
-import { createClient } from "@connectrpc/connect";
 import { hostResourceQueries } from "@mon/promql/host-resources";
-import { BoardService, Kind } from "@mon/proto";
+import { Kind } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { encodeWrite, snappyLiteral } from "../../../tools/harness/encode-write.ts";
@@ -184,45 +183,6 @@ it("compares with yesterday", async () => {
   const lines = await chartValues(page, "time()");
   const [atMs, today] = [...lines.get("time()")!][0]!;
   expect(today - lines.get("time() (yesterday)")!.get(atMs)!).toBe(86_400);
-});
-
-it("pins, reorders, unpins, renames and deletes, and does not overwrite another user's change", async () => {
-  const client = createClient(BoardService, site.broker.transport);
-  const stored = async () => (await client.listBoards({})).boards;
-  const page = await explore({ metric: "node_load1" });
-  const press = (name: string) => page.getByRole("button", { name, exact: true }).last().click();
-  await press("Pin to board");
-  await page.getByLabel("Chart title").fill("Load");
-  await page.getByLabel("Name of the new board").fill("eu/db 值班");
-  await press("Pin chart");
-  await page.getByRole("link", { name: "Open board" }).click();
-  await page.getByRole("figure", { name: "Load" }).locator("canvas").waitFor();
-
-  await press("Edit");
-  const { name, revision, charts } = (await stored())[0]!;
-  const added = ["Two", "Three"].map((title) => ({ title, query: "vector(1)" }));
-  await client.updateBoard({ name, revision, charts: [...charts, ...added] });
-  await press("Save");
-  await page.getByText("Another user has changed this board").waitFor();
-  site.visitor.excuse(/409/);
-  await press("Cancel");
-  await page.getByRole("figure", { name: "Three" }).waitFor();
-
-  await press("Edit");
-  await page.getByLabel("Name", { exact: true }).fill("On call");
-  await page.getByRole("button", { name: "Move up" }).last().press("Enter");
-  await page.keyboard.press("Enter");
-  await press("Unpin");
-  expect(await accessibilityProblems(page)).toEqual([]);
-  await press("Save");
-  await page.getByRole("heading", { name: "On call" }).waitFor();
-  expect(await stored()).toMatchObject([
-    { name: "On call", charts: [{ title: "Three" }, { title: "Load" }] },
-  ]);
-
-  await press("Delete");
-  await press("Delete board");
-  await page.getByText("No boards yet").waitFor();
 });
 
 it("zooms into a selection that is made with the keyboard", async () => {

@@ -40,10 +40,10 @@ async function signIn(token: string): Promise<Page> {
   return page;
 }
 
-/** Returns the names of the buttons in the view, except those that sort a table or toggle a filter or a line of a chart. */
+/** Returns the names of the buttons in the view, except those that sort a table, describe a panel, or toggle a filter or a line of a chart. */
 function buttonsOf(page: Page): Promise<string[]> {
   return page
-    .locator("main button:not(thead *, [aria-pressed])")
+    .locator("main button:not(thead *, h3 *, [aria-pressed])")
     .evaluateAll((buttons) => buttons.map((each) => each.ariaLabel ?? each.textContent.trim()));
 }
 
@@ -61,8 +61,8 @@ it("shows a reader no control that they cannot use, in any view", { timeout: 300
     ["/hosts", "db-us-01"],
     ["/hosts/db-eu-01", "Hot", /maintenance/i],
     ["/explore?expr=node_load1", "db-us-01", /^Pin to board/],
-    ["/explore/boards", "Shop"],
-    ["/explore/boards/Shop", "db-us-01", /^Delete/],
+    ["/boards", "Shop", /^Import/],
+    ["/boards/Shop", "db-us-01", /^Delete/],
     ["/changes", "series"],
     ["/alerts", "Hot", /^Silence/],
     [`/alerts/${fingerprint}`, "vector(1)", /^Silence/],

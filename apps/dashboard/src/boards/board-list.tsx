@@ -1,22 +1,31 @@
 import { type Board, BoardService } from "@mon/proto";
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
 import { useRpc } from "../api/use-rpc.ts";
 import { useMessages } from "../i18n/language.ts";
 import { usePermissions } from "../shell/permissions.ts";
 import { Age } from "../time/time.tsx";
-import { ButtonLink } from "../ui/button.tsx";
+import { Button } from "../ui/button.tsx";
 import { Card } from "../ui/card.tsx";
 import { Link } from "../ui/link.tsx";
+import { PageHeader } from "../ui/page-header.tsx";
 import { EmptyState, Loaded } from "../ui/states.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { boardPath } from "./board.ts";
+import { ImportDialog } from "./import-dialog.tsx";
 import { messages } from "./messages.ts";
+import { NewBoardDialog } from "./new-board-dialog.tsx";
+
+const TITLES_MAX = 12;
 
 /** All boards, with what they contain. */
 export function BoardList(): VNode {
   const t = useMessages(messages);
-  const { mayAdminister } = usePermissions();
-  const list = useRpc(BoardService.method.listBoards, {});
+  const { mayOperate } = usePermissions();
+  const list = useRpc(BoardService.method.listBoards, { omitQueries: true });
+  const boards = list.data?.boards ?? [];
+  const [dialog, setDialog] = useState<"new" | "import">();
+  const close = (): void => setDialog(undefined);
   const columns: Column<Board>[] = [
     {
       id: "name",
@@ -34,11 +43,14 @@ export function BoardList(): VNode {
       shownFrom: "tablet",
       cell: ({ charts }) => (
         <span class="board-content muted">
-          {charts.map(({ title, query }) => title || query).join(" · ")}
+          {charts
+            .flatMap(({ title }) => title || [])
+            .slice(0, TITLES_MAX)
+            .join(" · ")}
         </span>
       ),
     },
-    { id: "charts", title: t.charts, isNumeric: true, cell: ({ charts }) => charts.length },
+    { id: "panels", title: t.panels, isNumeric: true, cell: ({ charts }) => charts.length },
     {
       id: "updated",
       title: t.updated,
@@ -47,21 +59,38 @@ export function BoardList(): VNode {
     },
   ];
   const empty = (
-    <EmptyState
-      icon="pin"
-      title={t.noBoards}
-      action={mayAdminister && <ButtonLink to="/explore">{t.findChart}</ButtonLink>}
-    >
-      {mayAdminister ? t.howToPin : t.adminsPin}
+    <EmptyState icon="boards" title={t.noBoards}>
+      {mayOperate ? t.howToStart : t.whoEdits}
     </EmptyState>
   );
+  const actions = mayOperate && (
+    <>
+      <Button icon="download" onClick={() => setDialog("import")}>
+        {t.importGrafana}
+      </Button>
+      <Button variant="primary" icon="add" onClick={() => setDialog("new")}>
+        {t.createBoard}
+      </Button>
+    </>
+  );
   return (
-    <Loaded query={list}>
-      {({ boards }) => (
-        <Card isFlush>
-          <Table label={t.boards} columns={columns} rows={boards} rowKey={({ name }) => name} empty={empty} />
-        </Card>
-      )}
-    </Loaded>
+    <>
+      <PageHeader title={t.boards} actions={actions} />
+      <Loaded query={list}>
+        {() => (
+          <Card isFlush>
+            <Table
+              label={t.boards}
+              columns={columns}
+              rows={boards}
+              rowKey={({ name }) => name}
+              empty={empty}
+            />
+          </Card>
+        )}
+      </Loaded>
+      {dialog === "new" && <NewBoardDialog names={boards.map(({ name }) => name)} onClose={close} />}
+      {dialog === "import" && <ImportDialog boards={boards} onClose={close} />}
+    </>
   );
 }

@@ -1,10 +1,7 @@
-import { type Board, BoardService } from "@mon/proto";
+import { type Board, type BoardLayout, BoardService } from "@mon/proto";
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { useClient, useRpc } from "../api/use-rpc.ts";
-import { PromqlChart } from "../charts/promql-chart.tsx";
-import { unitOfResult } from "../explore/query-outline.ts";
-import { DAY_MS } from "../explore/result-rows.ts";
 import { useMessages } from "../i18n/language.ts";
 import { usePermissions } from "../shell/permissions.ts";
 import { useRoute } from "../shell/router.ts";
@@ -12,112 +9,117 @@ import { Button, ButtonLink } from "../ui/button.tsx";
 import { ConfirmDialog } from "../ui/dialog.tsx";
 import { Checkbox } from "../ui/fields.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
-import { EmptyState, Loaded } from "../ui/states.tsx";
+import { EmptyState, Loaded, Loading } from "../ui/states.tsx";
 import { useToast } from "../ui/toast.tsx";
 import { boardPath } from "./board.ts";
-import { EditBoardDialog } from "./edit-board-dialog.tsx";
+import { Row } from "./board-row.tsx";
+import { BoardEditor } from "./editor/board-editor.tsx";
+import { draftOf, useDraft } from "./editor/use-draft.ts";
 import { messages } from "./messages.ts";
-import "./boards.css";
+import { useVariables } from "./variables/use-variables.ts";
+import { VariableBar } from "./variables/variable-bar.tsx";
 
-/** The charts of one board, over the page's time range. */
+const REFRESH_MS = 30_000;
+
+/** One board over the page's time range, or its editor. */
 export function BoardPage({ name }: { name: string }): VNode {
   const t = useMessages(messages);
   const toast = useToast();
   const { params, setParams, navigate } = useRoute();
-  const { mayAdminister } = usePermissions();
+  const { mayOperate } = usePermissions();
   const client = useClient(BoardService);
-  const list = useRpc(BoardService.method.listBoards, {});
-  // A dialog keeps the revision that the user saw when it opened, so that a later change by another user is not overwritten.
-  const [dialog, setDialog] = useState<{ kind: "edit" | "delete"; board: Board } | null>(null);
-  const board = list.data?.boards.find((each) => each.name === name);
-  const isCompared = params.get("compare") === "1d";
+  const query = useRpc(BoardService.method.getBoard, { name }, { intervalMs: REFRESH_MS });
+  const [draft, setDraft] = useDraft(name);
+  const [saved, setSaved] = useState<Board>();
+  // The dialog keeps the revision that the user saw when it opened, so that another user's later change is not deleted unseen.
+  const [deleting, setDeleting] = useState<Board | null>(null);
+  const loaded = query.data?.board;
+  const newest =
+    loaded !== undefined && saved !== undefined && saved.revision > loaded.revision ? saved : loaded;
+  // A refresh that finds the same revision must not redraw the charts.
+  const board = useMemo(() => newest, [newest?.revision]);
 
-  const close = (): void => {
-    setDialog(null);
-    list.reload();
+  const finishEditing = (stored?: Board): void => {
+    setDraft(undefined);
+    query.reload();
+    if (stored === undefined || stored.name === name) setSaved(stored);
+    else
+      navigate(
+        boardPath(stored.name),
+        Object.fromEntries([...params.keys()].map((key) => [key, params.getAll(key)])),
+        { replace: true },
+      );
   };
+  if (draft !== undefined && mayOperate)
+    return <BoardEditor draft={draft} onChange={setDraft} onFinish={finishEditing} />;
+
   const remove = async ({ revision }: Board): Promise<void> => {
-    await client.deleteBoard({ name, revision });
+    await client.deleteBoard({ name, revision }).finally(query.reload);
     toast(t.deleted(name));
-    navigate("/explore/boards", {}, { replace: true });
+    navigate("/boards", {}, { replace: true });
   };
-  const parents = [
-    { label: t.explore, to: "/explore" },
-    { label: t.boards, to: "/explore/boards" },
-  ];
   const actions = board && (
     <>
       <Checkbox
         label={t.compare}
-        checked={isCompared}
+        checked={params.get("compare") === "1d"}
         onChecked={(on) => setParams({ compare: on ? "1d" : null })}
       />
-      {mayAdminister && (
+      {mayOperate && (
         <>
-          <Button icon="edit" onClick={() => setDialog({ kind: "edit", board })}>
+          <Button icon="edit" onClick={() => setDraft(draftOf(board))}>
             {t.edit}
           </Button>
-          <Button icon="remove" onClick={() => setDialog({ kind: "delete", board })}>
+          <Button icon="remove" onClick={() => setDeleting(board)}>
             {t.delete}
           </Button>
         </>
       )}
     </>
   );
+  const content = (): VNode => {
+    if (board?.layout === undefined)
+      return (
+        <EmptyState title={t.notFound} action={<ButtonLink to="/boards">{t.allBoards}</ButtonLink>}>
+          {t.notFoundHint}
+        </EmptyState>
+      );
+    if (board.charts.length === 0)
+      return (
+        <EmptyState icon="boards" title={t.noPanels}>
+          {mayOperate ? t.howToFill : t.whoEdits}
+        </EmptyState>
+      );
+    return <BoardContent layout={board.layout} />;
+  };
   return (
     <>
-      <PageHeader title={name} parents={parents} actions={actions} />
-      <Loaded query={list}>
-        {() =>
-          board === undefined ? (
-            <EmptyState
-              title={t.notFound}
-              action={<ButtonLink to="/explore/boards">{t.allBoards}</ButtonLink>}
-            >
-              {t.notFoundHint}
-            </EmptyState>
-          ) : board.charts.length === 0 ? (
-            <EmptyState
-              icon="pin"
-              title={t.noCharts}
-              action={mayAdminister && <ButtonLink to="/explore">{t.findChart}</ButtonLink>}
-            >
-              {mayAdminister ? t.howToPin : t.adminsPin}
-            </EmptyState>
-          ) : (
-            <div class="ui-grid board-charts">
-              {board.charts.map(({ title, query }, index) => (
-                <PromqlChart
-                  key={`${index} ${query}`}
-                  title={title || query}
-                  query={query}
-                  unitOf={(series) => unitOfResult(query, series)}
-                  heightPx={200}
-                  compareOffsetMs={isCompared ? DAY_MS : undefined}
-                />
-              ))}
-            </div>
-          )
-        }
-      </Loaded>
-      {dialog?.kind === "edit" && (
-        <EditBoardDialog
-          board={dialog.board}
-          onRenamed={(newName) => navigate(boardPath(newName), {}, { replace: true })}
-          onClose={close}
-        />
-      )}
-      {dialog?.kind === "delete" && (
+      <PageHeader title={name} parents={[{ label: t.boards, to: "/boards" }]} actions={actions} />
+      <Loaded query={query}>{content}</Loaded>
+      {deleting !== null && (
         <ConfirmDialog
           title={t.deleteBoard}
           confirmLabel={t.deleteBoard}
           isDangerous
-          onConfirm={() => remove(dialog.board)}
-          onClose={close}
+          onConfirm={() => remove(deleting)}
+          onClose={() => setDeleting(null)}
         >
-          <p>{t.deleteEffect(name, dialog.board.charts.length)}</p>
+          <p>{t.deleteEffect(name, deleting.charts.length)}</p>
         </ConfirmDialog>
       )}
+    </>
+  );
+}
+
+function BoardContent({ layout: { rows, variables } }: { layout: BoardLayout }): VNode {
+  const resolved = useVariables(variables);
+  if (resolved === undefined) return <Loading />;
+  return (
+    <>
+      <VariableBar variables={variables} resolved={resolved} />
+      {rows.map((row, index) => (
+        <Row key={`${index} ${row.title}`} row={row} bindings={resolved} />
+      ))}
     </>
   );
 }

@@ -1,14 +1,20 @@
+import type { Unit } from "../i18n/unit.ts";
 import { pathOf } from "../shell/route.ts";
 
 export interface PinnedChart {
   readonly title: string;
   readonly query: string;
+  readonly unit?: Unit | undefined;
+  /** The text of "Filter series". */
+  readonly filter?: string | undefined;
 }
 
 /** The broker's limits, which the fields apply as the user types. */
 export const NAME_LENGTH_MAX = 80;
 export const TITLE_LENGTH_MAX = 200;
+export const DESCRIPTION_LENGTH_MAX = 4_000;
+export const PANEL_ITEMS_MAX = 40;
 
 export function boardPath(name: string): string {
-  return pathOf("explore", "boards", name);
+  return pathOf("boards", name);
 }

@@ -1,8 +1,10 @@
+import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { BoardService } from "@mon/proto";
+import { BoardPanelSchema, BoardService } from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useClient, useRpc } from "../api/use-rpc.ts";
+import { unitOfQuery } from "../explore/query-outline.ts";
 import { useMessages } from "../i18n/language.ts";
 import { usePermissions } from "../shell/permissions.ts";
 import { Button, ButtonLink } from "../ui/button.tsx";
@@ -11,6 +13,7 @@ import { SelectField, TextField } from "../ui/fields.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { useToast } from "../ui/toast.tsx";
 import { boardPath, NAME_LENGTH_MAX, type PinnedChart, TITLE_LENGTH_MAX } from "./board.ts";
+import { withAppended } from "./editor/layout-edits.ts";
 import { messages } from "./messages.ts";
 
 /** Pins a chart to a board, and then links to that board. Readers do not see it. */
@@ -18,7 +21,7 @@ export function PinButton({ chart, disabled }: { chart: PinnedChart; disabled: b
   const t = useMessages(messages);
   const [isOpen, setOpen] = useState(false);
   const [pinned, setPinned] = useState<{ board: string; query: string } | null>(null);
-  if (!usePermissions().mayAdminister) return null;
+  if (!usePermissions().mayOperate) return null;
   return (
     <>
       <Button icon="pin" disabled={disabled} onClick={() => setOpen(true)}>
@@ -50,7 +53,7 @@ function PinDialog({ chart, onPinned, onClose }: PinDialogProps): VNode {
   const t = useMessages(messages);
   const toast = useToast();
   const client = useClient(BoardService);
-  const list = useRpc(BoardService.method.listBoards, {}, { intervalMs: null });
+  const list = useRpc(BoardService.method.listBoards, { omitQueries: true }, { intervalMs: null });
   const [title, setTitle] = useState(chart.title.replace(/\s+/g, " ").slice(0, TITLE_LENGTH_MAX));
   const [chosen, setChosen] = useState<string | null>(null);
   const [newName, setNewName] = useState("");
@@ -61,10 +64,21 @@ function PinDialog({ chart, onPinned, onClose }: PinDialogProps): VNode {
   const name = existing || newName.trim();
 
   const append = async (): Promise<void> => {
-    const added = { title: title.trim(), query: chart.query };
-    const board = (await client.listBoards({})).boards.find((each) => each.name === name);
-    if (board === undefined) await client.createBoard({ name, charts: [added] });
-    else await client.updateBoard({ name, revision: board.revision, charts: [...board.charts, added] });
+    const { query, filter = "", unit = "" } = chart;
+    // A unit that the query implies is not stored, so that it follows later edits of the query.
+    const panel = create(BoardPanelSchema, {
+      title: title.trim(),
+      queries: [{ expr: query, filter }],
+      unit: unit === unitOfQuery(query) ? "" : unit,
+    });
+    const { board } = await client.getBoard({ name });
+    if (board === undefined) await client.createBoard({ name, layout: { rows: [{ panels: [panel] }] } });
+    else
+      await client.updateBoard({
+        name,
+        revision: board.revision,
+        layout: withAppended(board.layout!, panel),
+      });
   };
   const pin = async (): Promise<void> => {
     // Appending overwrites nothing, so it is repeated once if another user's change came first.

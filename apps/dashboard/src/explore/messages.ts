@@ -2,8 +2,6 @@ import type { Catalogue } from "../i18n/language.ts";
 
 const en = {
   explore: "Explore",
-  queryTab: "Query",
-  boards: "Boards",
   whatChanged: "What changed?",
   query: "PromQL query",
   queryPlaceholder: "Type PromQL, or pick a metric below",
@@ -86,8 +84,6 @@ export const messages: Catalogue<typeof en> = {
   en,
   zh: {
     explore: "探索",
-    queryTab: "查询",
-    boards: "看板",
     whatChanged: "有何变化？",
     query: "PromQL 查询",
     queryPlaceholder: "输入 PromQL，或在下方选择指标",

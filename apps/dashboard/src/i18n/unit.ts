@@ -14,9 +14,53 @@ export const UNITS = [
   "bytes/s",
   "seconds/s",
   "per second",
+  "kibibytes",
+  "mebibytes",
+  "gibibytes",
+  "kilobytes",
+  "megabytes",
+  "gigabytes",
+  "bits",
+  "kilobytes/s",
+  "megabytes/s",
+  "bits/s",
+  "megabits/s",
+  "per minute",
+  "packets/s",
+  "operations/s",
+  "requests/s",
+  "nanoseconds",
+  "microseconds",
+  "minutes",
+  "hours",
+  "days",
+  "rpm",
 ] as const;
 /** The unit of a value. */
 export type Unit = (typeof UNITS)[number];
+
+/** Units that are shown in another one, with their size in that unit. */
+const MULTIPLES = {
+  nanoseconds: [1e-9, "seconds"],
+  microseconds: [1e-6, "seconds"],
+  milliseconds: [1e-3, "seconds"],
+  minutes: [60, "seconds"],
+  hours: [3_600, "seconds"],
+  days: [86_400, "seconds"],
+  kilobytes: [1e3, "bytes"],
+  megabytes: [1e6, "bytes"],
+  gigabytes: [1e9, "bytes"],
+  "kilobytes/s": [1e3, "bytes/s"],
+  "megabytes/s": [1e6, "bytes/s"],
+  "megabits/s": [1e6, "bits/s"],
+  kibibytes: [1_024, "bytes"],
+  mebibytes: [1_048_576, "bytes"],
+  gibibytes: [1_073_741_824, "bytes"],
+} as const;
+
+function isMultiple(unit: Unit): unit is keyof typeof MULTIPLES {
+  return unit in MULTIPLES;
+}
 
 const SUFFIXES: readonly (readonly [suffix: string, unit: Unit])[] = [
   ["_ratio", "ratio"],
@@ -61,6 +105,12 @@ const SYMBOLS: Partial<Record<Unit, string>> = {
   amperes: "A",
   watts: "W",
   joules: "J",
+  "per minute": "/min",
+  bits: "bit",
+  "bits/s": "bit/s",
+  "packets/s": "p/s",
+  "operations/s": "ops/s",
+  "requests/s": "req/s",
 };
 
 function stepped(magnitude: number, base: number, symbols: readonly string[]): Scale {
@@ -72,6 +122,12 @@ function stepped(magnitude: number, base: number, symbols: readonly string[]): S
 
 /** Returns the divisor and the symbol for values of about `magnitude`. */
 function scaleOf(magnitude: number, unit: Unit): Scale {
+  if (isMultiple(unit)) {
+    const [size, base] = MULTIPLES[unit];
+    const { factor, symbol } = scaleOf(magnitude * size, base);
+    // Rounding removes the error of the division, which would give whole values decimals.
+    return { factor: Number((factor / size).toPrecision(15)), symbol };
+  }
   switch (unit) {
     case "ratio":
       return { factor: 0.01, symbol: "%" };
@@ -85,10 +141,6 @@ function scaleOf(magnitude: number, unit: Unit): Scale {
     }
     case "seconds":
       return secondsScale(magnitude);
-    case "milliseconds": {
-      const scale = secondsScale(magnitude / 1000);
-      return { factor: scale.factor * 1000, symbol: scale.symbol };
-    }
     case "seconds/s":
       return { factor: 1, symbol: "s/s" };
     case "per second": {
@@ -97,6 +149,8 @@ function scaleOf(magnitude: number, unit: Unit): Scale {
     }
     case "none":
       return stepped(magnitude, 1000, THOUSANDS);
+    case "rpm":
+      return { factor: 1, symbol: "rpm" };
     case "celsius":
       return { factor: 1, symbol: "°C" };
     default: {
@@ -154,8 +208,13 @@ export function formatTicks(ticks: readonly number[], unit: Unit): string[] {
   const largest = ticks.reduce((max, tick) => Math.max(max, Math.abs(tick)), 0);
   const { factor, symbol } = scaleOf(largest, unit);
   const distance = ticks.length > 1 ? Math.abs(ticks[1]! - ticks[0]!) / factor : 1;
+  // Ticks that are round in the value's unit may not be in the one that is shown, as 500 s in minutes.
+  const decimalsMax = Math.min(6, 2 - Math.floor(Math.log10(distance)));
   let decimals = 0;
-  while (decimals < 6 && Math.abs(distance * 10 ** decimals - Math.round(distance * 10 ** decimals)) > 1e-6)
+  while (
+    decimals < decimalsMax &&
+    Math.abs(distance * 10 ** decimals - Math.round(distance * 10 ** decimals)) > 1e-6
+  )
     decimals++;
   return ticks.map((tick) =>
     joined(
@@ -170,7 +229,7 @@ export function formatTicks(ticks: readonly number[], unit: Unit): string[] {
 
 /** Whether a unit counts in powers of 1,024, so that an axis should be divided by those. */
 export function isBinary(unit: Unit): boolean {
-  return unit === "bytes" || unit === "bytes/s";
+  return unit.includes("bytes");
 }
 
 /** Formats an integer, abbreviated from 10,000 on: 9,999, 12.3 k, 4.56 M. */

@@ -14,7 +14,7 @@ const HOST_FILTERS = ["q", "state", "source", "maintenance", "sort"];
 /** Translates a link to the page of version 0.2, such as `#hosts=web-1&range=1h`, to a route. Other hashes are returned as they are. */
 export function upgradedHash(hash: string): string {
   const text = hash.replace(/^#/, "");
-  if (text === "" || text.startsWith("/")) return hash;
+  if (text === "" || text.startsWith("/")) return hash.replace(/^#\/explore\/boards(?=[/?]|$)/, "#/boards");
   const section = SECTIONS.get(text);
   if (section !== undefined) return `#${section}`;
 

@@ -1,8 +1,8 @@
 import { DEFAULT_RANGE, resolveRange } from "../time/time-range.ts";
 import { isZone } from "../time/zone.ts";
 
-/** Query parameters to set. An empty string, null or undefined removes a parameter. */
-export type Params = Readonly<Record<string, string | null | undefined>>;
+/** Query parameters to set. An empty string, null or undefined removes a parameter, and a list repeats it. */
+export type Params = Readonly<Record<string, string | readonly string[] | null | undefined>>;
 
 /** A location within the page: `#/hosts/web-1?from=now-1h`. */
 export interface Route {
@@ -44,8 +44,9 @@ export function routeFromHash(hash: string): Route {
 export function hashOf(path: string, base: URLSearchParams, changes: Params = {}): string {
   const params = new URLSearchParams(base);
   for (const [name, value] of Object.entries(changes)) {
-    if (value) params.set(name, value);
+    if (typeof value === "string" && value !== "") params.set(name, value);
     else params.delete(name);
+    if (Array.isArray(value)) for (const each of value) params.append(name, each);
   }
   for (const name of ["from", "to", "tz"]) {
     const value = params.get(name);

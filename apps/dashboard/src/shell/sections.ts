@@ -1,5 +1,5 @@
 /** The entries of the navigation, in order. Each has an icon and a message of the same name. */
-export const SECTIONS = ["overview", "hosts", "explore", "alerts", "cluster", "settings"] as const;
+export const SECTIONS = ["overview", "hosts", "explore", "boards", "alerts", "cluster", "settings"] as const;
 
 export type Section = (typeof SECTIONS)[number];
 

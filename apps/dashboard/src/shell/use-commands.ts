@@ -1,6 +1,7 @@
-import { HostService, QueryService } from "@mon/proto";
+import { BoardService, HostService, QueryService } from "@mon/proto";
 import type { Query } from "../api/use-query.ts";
 import { useRpc } from "../api/use-rpc.ts";
+import { boardPath } from "../boards/board.ts";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { messages as timeMessages } from "../time/messages.ts";
@@ -19,7 +20,7 @@ import { pathOfSection, SECTIONS } from "./sections.ts";
 
 /** An entry of the command palette. */
 export interface Command {
-  readonly kind: "view" | "action" | "host" | "alert" | "metric";
+  readonly kind: "view" | "action" | "board" | "host" | "alert" | "metric";
   readonly icon: IconName;
   readonly label: string;
   readonly detail?: string;
@@ -38,6 +39,9 @@ export function useCommands(
   const hostRequest = text === "" ? null : { text, pageSize: MATCHES_MAX };
   const hosts = useRpc(HostService.method.findHosts, hostRequest, { intervalMs: null, debounceMs: 200 });
   const metrics = useRpc(QueryService.method.listMetrics, text === "" ? null : {}, { intervalMs: null });
+  const boards = useRpc(BoardService.method.listBoards, text === "" ? null : { omitQueries: true }, {
+    intervalMs: null,
+  });
   const rules = useRuleGroups().data;
   const go = (path: string, params?: Params) => () => navigate(path, params);
 
@@ -69,6 +73,9 @@ export function useCommands(
         run: go(pathOf("hosts", key)),
       }),
     ),
+    ...bestMatches(boards.data?.boards ?? [], text, ({ name }) => name, MATCHES_MAX).map(
+      ({ name }): Command => ({ kind: "board", icon: "boards", label: name, run: go(boardPath(name)) }),
+    ),
     ...bestMatches(alerts, text, ({ label, detail }) => `${label} ${detail}`, MATCHES_MAX),
     ...bestMatches(metrics.data?.metrics ?? [], text, ({ name }) => name, MATCHES_MAX).map(
       ({ name }): Command => ({
@@ -79,7 +86,11 @@ export function useCommands(
       }),
     ),
   ];
-  return { commands, isLoading: hosts.isLoading || metrics.isLoading, error: hosts.error ?? metrics.error };
+  return {
+    commands,
+    isLoading: hosts.isLoading || boards.isLoading || metrics.isLoading,
+    error: hosts.error ?? metrics.error,
+  };
 }
 
 /** Returns the pages below the main views that the user may use. */

@@ -1,6 +1,7 @@
 import type { FunctionComponent, VNode } from "preact";
 import { useErrorBoundary } from "preact/hooks";
 import { AlertsView } from "../alerts/alerts-view.tsx";
+import { BoardsView } from "../boards/boards-view.tsx";
 import { ChangesView } from "../changes/changes-view.tsx";
 import { ClusterView } from "../cluster/cluster-view.tsx";
 import { ExploreView } from "../explore/explore-view.tsx";
@@ -21,6 +22,7 @@ const VIEWS = new Map<string, FunctionComponent>([
   ["hosts", HostsView],
   ["targets", TargetsView],
   ["explore", ExploreView],
+  ["boards", BoardsView],
   ["changes", ChangesView],
   ["alerts", AlertsView],
   ["cluster", ClusterView],

@@ -99,7 +99,10 @@ export function TextField(
 
 export function TextArea(
   props: TextProps &
-    Pick<ComponentProps<"textarea">, "placeholder" | "required" | "rows" | "maxLength" | "autofocus">,
+    Pick<
+      ComponentProps<"textarea">,
+      "placeholder" | "required" | "rows" | "spellcheck" | "maxLength" | "autofocus"
+    >,
 ): VNode {
   const { label, isLabelHidden = false, hint, error, onValue, ...rest } = props;
   const control = (own: ControlProps): VNode => (

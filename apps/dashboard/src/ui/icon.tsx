@@ -38,6 +38,8 @@ const PATHS = {
   overview: "M2.5 2.5h4.2v4.2H2.5zM9.3 2.5h4.2v4.2H9.3zM2.5 9.3h4.2v4.2H2.5zM9.3 9.3h4.2v4.2H9.3z",
   hosts: "M2 2.5h12V7H2zM2 9h12v4.5H2zM4.5 4.75h.3M4.5 11.25h.3",
   explore: "M2 2.5v11h12M4.8 10l2.7-3.7 2.3 2.2L13.5 4",
+  critical: "M5.5 2h5L14 5.5v5L10.5 14h-5L2 10.5v-5zM8 5v3.5M8 10.7v.4",
+  boards: "M2 2.5h12v11H2zM2 6.5h12M7 6.5v7",
   alerts: "M2.8 11.5h10.4L12 9.5v-3a4 4 0 00-8 0v3zM6.8 14h2.4",
   silenced: "M2.8 11.5h10.4L12 9.5v-3a4 4 0 00-8 0v3zM6.8 14h2.4M2 2l12 12",
   cluster: "M6.3 2h3.4v3.4H6.3zM1.8 10.6h3.4V14H1.8zM10.8 10.6h3.4V14h-3.4zM8 5.4V8M3.5 10.6V8h9v2.6",

@@ -1,4 +1,4 @@
 import { bundled, type SetUp } from "../../../../tools/harness/bundled-apps.ts";
 
-const setUp: SetUp = bundled({ broker: [] });
+const setUp: SetUp = bundled({ broker: [], agent: [] });
 export default setUp;

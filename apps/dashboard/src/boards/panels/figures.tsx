@@ -1,0 +1,101 @@
+import type { BoardPanel } from "@mon/proto";
+import type { VNode } from "preact";
+import { useMessages } from "../../i18n/language.ts";
+import { useFormat } from "../../i18n/use-format.ts";
+import { Icon } from "../../ui/icon.tsx";
+import { messages } from "../messages.ts";
+import { type PanelSeries, reduce, textOf, toneOf } from "./panel-series.ts";
+
+export interface FiguresProps {
+  readonly panel: BoardPanel;
+  readonly series: readonly PanelSeries[];
+}
+
+const FIGURES_MAX = 48;
+const ARC = "M8 50a42 42 0 0184 0";
+
+/** The value of a series with its unit. A symbol goes with the colour of a warning or a critical value. */
+export function Figure({ panel, series }: { panel: BoardPanel; series: PanelSeries }): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const value = reduce(series, panel.reducer);
+  const tone = toneOf(value, panel.thresholds);
+  return (
+    <span class={`board-figure is-${tone}`} title={value === undefined ? t.notANumber : `${value}`}>
+      {(tone === "warning" || tone === "bad") && (
+        <>
+          {/* Before a number, the usual cross would read as a multiplication. */}
+          <Icon name={tone === "bad" ? "critical" : tone} />
+          <span class="hidden">{t.tones[tone]}</span>
+        </>
+      )}
+      <data value={value}>{textOf(value, series.unit, panel, format)}</data>
+    </span>
+  );
+}
+
+export function Stats({ panel, series }: FiguresProps): VNode {
+  if (series.length === 1 && panel.queries.length === 1)
+    return (
+      <p class="board-stat">
+        <Figure panel={panel} series={series[0]!} />
+      </p>
+    );
+  return <FigureList panel={panel} series={series} />;
+}
+
+/** An arc for a single series, and bars for several. */
+export function Gauges({ panel, series }: FiguresProps): VNode {
+  const highest = series.reduce(
+    (max, each) => Math.max(max, reduce(each, panel.reducer) ?? 0),
+    Math.max(0, ...panel.thresholds.map(({ value = 0 }) => value)),
+  );
+  const fillOf = (each: PanelSeries): { percent: number; tone: string } => {
+    const { min = 0, max = each.unit === "ratio" ? 1 : each.unit === "percent" ? 100 : highest } = panel;
+    const value = reduce(each, panel.reducer);
+    return {
+      percent: 100 * Math.min(1, Math.max(0, ((value ?? min) - min) / (max - min) || 0)),
+      tone: toneOf(value, panel.thresholds),
+    };
+  };
+  if (series.length > 1 || panel.queries.length > 1) {
+    const bar = (each: PanelSeries): VNode => {
+      const { percent, tone } = fillOf(each);
+      return (
+        <span class={`board-bar is-${tone}`}>
+          <span style={{ width: `${percent}%` }} />
+        </span>
+      );
+    };
+    return <FigureList panel={panel} series={series} bar={bar} />;
+  }
+  const { percent, tone } = fillOf(series[0]!);
+  return (
+    <div class={`board-gauge is-${tone}`}>
+      <svg viewBox="0 0 100 54" aria-hidden="true">
+        <path d={ARC} />
+        <path d={ARC} pathLength={100} stroke-dasharray={`${percent} 100`} />
+      </svg>
+      <Figure panel={panel} series={series[0]!} />
+    </div>
+  );
+}
+
+function FigureList({ panel, series, bar }: FiguresProps & { bar?: (series: PanelSeries) => VNode }): VNode {
+  const t = useMessages(messages);
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+    <ul class={bar === undefined ? "board-stats" : "board-bars"} tabIndex={0} aria-label={panel.title}>
+      {series.slice(0, FIGURES_MAX).map((each, index) => (
+        <li key={index}>
+          <span class="muted" title={each.name}>
+            {each.name}
+          </span>
+          <Figure panel={panel} series={each} />
+          {bar?.(each)}
+        </li>
+      ))}
+      {series.length > FIGURES_MAX && <li class="muted">{t.shown(FIGURES_MAX, series.length)}</li>}
+    </ul>
+  );
+}

@@ -1,0 +1,81 @@
+import type { BoardPanel } from "@mon/proto";
+import type { VNode } from "preact";
+import { useMemo } from "preact/hooks";
+import { Chart } from "../../charts/chart.tsx";
+import { emptyReasonOf, lineOf, timesOf } from "../../charts/chart-data.ts";
+import { messages } from "../../charts/messages.ts";
+import type { Threshold } from "../../charts/plot-options.ts";
+import { DAY_MS } from "../../explore/result-rows.ts";
+import { useMessages } from "../../i18n/language.ts";
+import { useFormat } from "../../i18n/use-format.ts";
+import { type PanelSeries, unitOf } from "./panel-series.ts";
+import type { PanelData } from "./use-panel-data.ts";
+
+interface PanelChartProps {
+  readonly panel: BoardPanel;
+  readonly data: PanelData;
+  readonly series: readonly PanelSeries[];
+  readonly earlier: readonly PanelSeries[];
+}
+
+/** The height of a line of the grid with its gap, as in `boards.css`. */
+const LINE_PX = 40;
+const TITLE_PX = 52;
+const LEGEND_PX = 48;
+const PLOT_PX_MIN = 100;
+
+/** The lines of a time series panel. Series with different units never share an axis, so each unit has its own chart. */
+export function PanelChart({ panel, data, series, earlier }: PanelChartProps): VNode {
+  const t = useMessages(messages);
+  const format = useFormat();
+  const mainUnit = series.some(({ unit }) => unit === panel.unit)
+    ? panel.unit
+    : unitOf(panel, 0, data.results[0]?.series);
+  const charts = useMemo(() => {
+    const { grid, interval } = data;
+    const units = new Set([...series, ...earlier].map(({ unit }) => unit));
+    return (units.size > 0 ? [...units] : [unitOf(panel, 0)]).map((unit) => {
+      // Colours follow the order of the lines, which must not change between refreshes.
+      const linesOf = (all: readonly PanelSeries[]) =>
+        all
+          .filter((each) => each.unit === unit)
+          .sort(
+            (a, b) => a.queryIndex - b.queryIndex || a.name.localeCompare(b.name, "en", { numeric: true }),
+          )
+          .map((each) => lineOf(each.name, grid, each));
+      const compared = linesOf(earlier).map(({ name, ...line }) => ({
+        name: t.earlier(name, format.duration(DAY_MS)),
+        ...line,
+        comparedWith: name,
+      }));
+      return { unit, data: { timesMs: timesOf(grid), lines: [...linesOf(series), ...compared], interval } };
+    });
+  }, [series, earlier, format]);
+  const thresholds = panel.thresholds.flatMap(({ value, tone }): Threshold | [] =>
+    value === undefined ? [] : { value, tone: tone === "bad" || tone === "warning" ? tone : "neutral" },
+  );
+  const heightPx = Math.max(
+    PLOT_PX_MIN,
+    Math.floor((panel.height * LINE_PX - TITLE_PX) / charts.length) - LEGEND_PX,
+  );
+  return (
+    <>
+      {charts.map((chart) => (
+        <Chart
+          key={chart.unit}
+          title={panel.title}
+          isBare
+          data={chart.data}
+          unit={chart.unit === "timestamp" ? "none" : chart.unit}
+          heightPx={heightPx}
+          emptyReason={emptyReasonOf({ ...data.results[0]!, interval: data.interval })}
+          {...(chart.unit === mainUnit && {
+            thresholds,
+            axisMax: panel.max ?? null,
+            fromZero: panel.min === 0,
+          })}
+        />
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,171 @@
+import { createClient } from "@connectrpc/connect";
+import { BoardService } from "@mon/proto";
+import type { Page } from "playwright-core";
+import { expect, it } from "vitest";
+import { waiting } from "../../../tools/harness/waiting.ts";
+import { accessibilityProblems, chartValues, overflowPx, routeOf } from "./support/inspection.ts";
+import { setUpSite } from "./support/site.ts";
+
+const site = setUpSite({ args: ["--set", "alerts.starterRules=false"] });
+const client = () => createClient(BoardService, site.broker.transport);
+const stored = async (name: string) => (await client().getBoard({ name })).board!;
+const panel = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
+
+async function press(page: Page, ...names: string[]): Promise<void> {
+  for (const name of names) await page.getByRole("button", { name, exact: true }).last().click();
+}
+
+it("pins a chart with its filter, finds the board by search, and deletes it", async () => {
+  const page = await site.open("#/explore?expr=node_load1&series=db-eu-01");
+  await press(page, "Pin to board");
+  await page.getByLabel("Chart title").fill("Load");
+  await page.getByLabel("Name of the new board").fill("eu/db 值班");
+  await press(page, "Pin chart");
+  await page.getByRole("link", { name: "Open board" }).waitFor();
+  await page.keyboard.press("Control+k");
+  await page.getByRole("dialog").getByRole("combobox").fill("值班");
+  await page.getByRole("option", { name: /值班/ }).click();
+  expect((await chartValues(page, "Load")).size).toBe(1);
+  await press(page, "Delete", "Delete board");
+  await page.getByText("No boards yet").waitFor();
+});
+
+it("builds a board whose variable is kept in the URL and escaped", async () => {
+  const odd = 'z"} \\.(';
+  const samples = ["a", odd].map((value, index) => ({
+    name: "queued",
+    value: 1024 * (index + 1),
+    labels: [{ name: "queue", value }],
+  }));
+  await site.broker.monitor.push({
+    reports: [{ hostId: "mq", timestampMs: BigInt(Date.now() - 5_000), samples }],
+  });
+  const page = await site.open("#/boards");
+  const field = (name: string) => page.getByRole("dialog").getByLabel(name, { exact: true });
+  await press(page, "New board");
+  await field("Name").fill("Queues");
+  await press(page, "Create", "Variables", "Add variable");
+  await field("Name").fill("queue");
+  await field("Label").fill("queue");
+  await field("Allow several values").check();
+  await press(page, "Apply", "Add panel", "Add threshold");
+  await field("Title").fill("Backlog");
+  await field("Type").selectOption("Stat");
+  await field("Unit").selectOption("Bytes");
+  await field("From").pressSequentially("2000.5");
+  await field("PromQL").fill('sum(queued{queue="$queue"})');
+  await panel(page, "Backlog").getByText("1 KiB").waitFor();
+  expect(await accessibilityProblems(page)).toEqual([]);
+  await press(page, "Apply", "Save", "Save board");
+  await page.getByText("Board saved").waitFor();
+  await press(page, "queue a");
+  await field(odd).check();
+  await panel(page, "Backlog").getByText("3 KiB").waitFor();
+  await page.reload();
+  await expect.poll(() => panel(page, "Backlog").textContent(), waiting).toMatch(/Critical3\sKiB/);
+  expect(await accessibilityProblems(page)).toEqual([]);
+});
+
+it("opens an old link, reorders and renames, and does not overwrite another user's change unasked", async () => {
+  const charts = ["One", "Two", "Three"].map((title) => ({ title, query: "vector(1)" }));
+  const { name, revision } = (await client().createBoard({ name: "Shared", charts })).board!;
+  const titles = async (board: string) => (await stored(board)).charts.map(({ title }) => title);
+  const page = await site.open("#/explore/boards/Shared");
+  await press(page, "Edit", "Move up");
+  expect(routeOf(page)).toBe("#/boards/Shared");
+  await page.keyboard.press("Enter");
+  await press(page, "Remove");
+  await page.getByRole("link", { name: "Explore" }).click();
+  await page.goBack();
+  await client().updateBoard({ name, revision, charts: charts.slice(1) });
+  await press(page, "Save", "Save board");
+  await page.getByText("Another user has changed this board").waitFor();
+  site.visitor.excuse(/409/);
+  await press(page, "Save copy", "Edit", "Save");
+  await page.getByLabel("Name", { exact: true }).fill("On call");
+  await press(page, "Save board");
+  await page.getByRole("heading", { name: "On call" }).waitFor();
+  expect([await titles("Shared"), await titles("On call")]).toEqual([
+    ["Two", "Three"],
+    ["Three", "One"],
+  ]);
+});
+
+it("sends queries only for the panels on the screen", async () => {
+  const tall = (title: string) => ({
+    title,
+    type: "stat",
+    width: 24,
+    height: 24,
+    queries: [{ expr: `absent(panel_${title})` }],
+  });
+  const rows = [
+    { title: "More", collapsed: true, panels: [tall("collapsed")] },
+    { panels: [tall("top"), tall("bottom")] },
+  ];
+  await client().createBoard({ name: "Long", layout: { rows } });
+  const page = await site.open("#/boards");
+  const queried = new Set<string>();
+  page.on("request", (request) => {
+    for (const [, title] of request.postData()?.matchAll(/panel_(\w+)/g) ?? []) queried.add(title!);
+  });
+  const shown = (title: string) => panel(page, title).locator("data").waitFor();
+  await page.getByRole("link", { name: "Long" }).click();
+  await shown("top");
+  expect([...queried]).toEqual(["top"]);
+  await panel(page, "bottom").scrollIntoViewIfNeeded();
+  await shown("bottom");
+  await press(page, "More 1 panel");
+  await shown("collapsed");
+  expect([...queried]).toEqual(["top", "bottom", "collapsed"]);
+});
+
+it("imports a dashboard on a phone, lists what is left out, and keeps titles and links as text", async () => {
+  const title = '<img src=x onerror="alert(1)">';
+  const table = {
+    type: "table",
+    title,
+    description: title,
+    links: [{ title, url: "javascript:alert(1)" }],
+    targets: [{ expr: "node_load1", legendFormat: title }],
+  };
+  const buffer = Buffer.from(
+    JSON.stringify({ title, panels: [{ type: "row", title }, table, { type: "text", title }] }),
+  );
+  const page = await site.open("#/boards", { viewport: { width: 390, height: 800 } });
+  await press(page, "Import from Grafana");
+  await page.locator("[type=file]").setInputFiles({ name: "a.json", mimeType: "application/json", buffer });
+  expect(await page.getByRole("list", { name: "Panels left out" }).textContent()).toBe(`type text${title}`);
+  await press(page, "Import");
+  await page.getByRole("columnheader", { name: title }).waitFor();
+  expect([await overflowPx(page), await accessibilityProblems(page)]).toEqual([0, []]);
+  await panel(page, title).getByRole("heading").getByRole("button").click();
+  await page.getByRole("dialog").getByText(`${title} javascript:alert(1)`).waitFor();
+  expect(await page.locator('main :is(img, a:not([href^="#/"]))').count()).toBe(0);
+});
+
+it("shows a short peak in a week, and the rate of a rarely reported counter in 20 minutes", async () => {
+  const nowMs = Date.now();
+  const reports = Array.from({ length: 36 }, (_, index) => ({
+    hostId: "rare",
+    timestampMs: BigInt(nowMs - (36 - index) * 300_000 + 200_000),
+    samples: [
+      { name: "jobs_total", value: index * 600 },
+      { name: "lag", value: index === 9 ? 50 : 1 },
+    ],
+  }));
+  await site.broker.monitor.push({ reports });
+  const panels = [
+    { title: "Peak", type: "stat", reducer: "max", queries: [{ expr: "max_over_time(lag[$__interval])" }] },
+    { title: "Jobs", queries: [{ expr: "rate(jobs_total[$__rate_interval])" }] },
+  ];
+  await client().createBoard({ name: "Rare", layout: { rows: [{ panels }] } });
+  expect(
+    await panel(await site.open("#/boards/Rare?from=now-7d"), "Peak")
+      .locator("data")
+      .textContent(),
+  ).toBe("50");
+  const rates = (await chartValues(await site.open("#/boards/Rare?from=now-20m"), "Jobs")).get("Jobs")!;
+  expect(rates.size).toBeGreaterThan(15);
+  for (const rate of rates.values()) expect(rate).toBeCloseTo(2);
+});
