@@ -15,6 +15,8 @@ const readyTimeoutMs = 120_000;
 const quietBrokerMs = 5000;
 /** npm forwards a Ctrl-C that the terminal has already delivered; a repeat this soon is the same one. */
 const repeatedSignalMs = 300;
+/** The delay before a restart of the agent doubles while the agent keeps failing. */
+const restartDelayMs = { min: 1000, max: 30_000 } as const;
 
 /** The folder for data and logs: `.mon` in a checkout, otherwise `mon` in the user's XDG data directory. */
 const homeFolder: string = isCheckout
@@ -54,7 +56,7 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
   const token = `mon_${randomBytes(8).toString("hex")}_${randomBytes(32).toString("base64url")}`;
   const broker = startLogged("broker", args, { ...env, MON_AGENT_OWN_TOKEN: token });
   const running = [broker];
-  let isStopping = false;
+  const stopping = new AbortController();
   const prometheusConfig =
     flagValue(brokerArgs, "--prometheus-config") ?? (process.env.MON_ALERTS_PROMETHEUS_CONFIG || undefined);
   // Prometheus and Alertmanager reload on SIGHUP. Without their files, it means that the terminal has closed.
@@ -65,29 +67,31 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
       for (const { child } of running) child.kill("SIGKILL");
       return;
     }
-    isStopping = true;
+    stopping.abort();
     void stop(running);
   });
 
   const addresses = await addressesOnceReady(broker, brokerArgs);
-  if (addresses === undefined || isStopping) {
+  if (addresses === undefined || stopping.signal.aborted) {
     const code = await broker.exited;
-    if (!isStopping) process.stderr.write(tailOf(broker.log));
+    if (!stopping.signal.aborted) process.stderr.write(tailOf(broker.log));
     return code;
   }
 
   const scraping = prometheusConfig === undefined ? [] : ["--prometheus-config", prometheusConfig];
-  const agent = startLogged("agent", ["--interval", "1s", "--broker", addresses.grpc, ...scraping], {
+  const agentArgs = ["--interval", "1s", "--broker", addresses.grpc, ...scraping];
+  const agentEnv = {
     MON_AGENT_DATA_DIR: join(addresses.dataDir ?? dataDir, "agent"),
     ...process.env,
     MON_AGENT_TOKEN: process.env.MON_AGENT_TOKEN || token,
-  });
-  running.push(agent);
-  relay?.addAgent(agent.child);
-  void agent.exited.then((code) => {
-    if (!isStopping)
-      console.error(`the agent stopped with code ${code}; the broker is still running\n${tailOf(agent.log)}`);
-  });
+  };
+  const startAgent = (isRestart: boolean): LoggedProgram => {
+    const agent = startLogged("agent", agentArgs, agentEnv, isRestart ? "a" : "w");
+    running[1] = agent;
+    relay?.addAgent(agent.child);
+    return agent;
+  };
+  const agentEnded = superviseAgent(startAgent, { restarts: scraping.length > 0, signal: stopping.signal });
   printFindings(broker.log);
   printWelcome(addresses, reloads ? undefined : configFile);
   if (prometheusConfig !== undefined)
@@ -95,13 +99,37 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
   if (reloads) console.log(`To reload the configuration, run: kill -HUP ${process.pid}`);
 
   const code = await broker.exited;
-  if (!isStopping) {
-    isStopping = true;
+  if (!stopping.signal.aborted) {
+    stopping.abort();
     console.error(`the broker stopped with code ${code}\n${tailOf(broker.log)}`);
-    agent.child.kill("SIGTERM");
+    running[1]?.child.kill("SIGTERM");
   }
-  await agent.exited;
+  await agentEnded;
   return code;
+}
+
+/**
+ * Runs the agent, and reports each exit before the signal fires. An agent that scrapes must be restarted here, because a service
+ * manager sees only this process.
+ */
+async function superviseAgent(
+  startAgent: (isRestart: boolean) => LoggedProgram,
+  { restarts, signal }: { readonly restarts: boolean; readonly signal: AbortSignal },
+): Promise<void> {
+  let delayMs = 0;
+  while (!signal.aborted) {
+    const startedMs = performance.now();
+    const { exited, log } = startAgent(delayMs > 0);
+    const code = await exited;
+    if (signal.aborted) return;
+    const wasStable = performance.now() - startedMs > restartDelayMs.max;
+    delayMs = wasStable || delayMs === 0 ? restartDelayMs.min : Math.min(2 * delayMs, restartDelayMs.max);
+    const outlook = restarts ? `it restarts in ${delayMs / 1000} s` : "the broker is still running";
+    console.error(`the agent stopped with code ${code}; ${outlook}\n${tailOf(log)}`);
+    if (!restarts) return;
+    // The wait rejects only when the signal fires, which also ends the loop.
+    await sleep(delayMs, undefined, { signal }).catch(() => {});
+  }
 }
 
 /** Stops the agent first, so that the broker still accepts its last batch. */
@@ -133,10 +161,11 @@ function startLogged(
   name: "broker" | "agent",
   args: readonly string[],
   env: NodeJS.ProcessEnv,
+  logMode: "w" | "a" = "w",
 ): LoggedProgram {
   mkdirSync(logFolder, { recursive: true });
   const log = join(logFolder, `${name}.log`);
-  const file = openSync(log, "w");
+  const file = openSync(log, logMode);
   try {
     return { log, ...startProgram(name, args, file, env) };
   } finally {
