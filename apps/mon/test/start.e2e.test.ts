@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { rename, writeFile } from "node:fs/promises";
+import { readFile, rename, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { appCommand } from "../../../tools/harness/app-command.ts";
@@ -25,7 +25,7 @@ function writePrometheusFile(furtherJobs = ""): Promise<void> {
     "prometheus.yml",
     `
 global: { scrape_interval: 1s, evaluation_interval: 1s, external_labels: { region: eu, replica: a } }
-rule_files: ['*.rules']
+rule_files: ['*.rules', 'later/*.yml']
 alerting:
   alert_relabel_configs: [{ action: labeldrop, regex: replica }, { action: drop, source_labels: [job], regex: nodes }]
   alertmanagers: [{ static_configs: [{ targets: ['127.0.0.1:${server.port}'] }] }]
@@ -159,6 +159,31 @@ describe("mon start with a prometheus.yml and an alertmanager.yml", { timeout: 1
     mon.kill("SIGHUP");
     await expect.poll(() => get("scrape_pools"), waiting).toEqual({ scrapePools: ["app", "new", "nodes"] });
     expect(await status()).not.toContain("typo");
+  });
+
+  it("fails a reload for an invalid rule file, but accepts a pattern without files", async () => {
+    const reload = () => fetch(`${url}/-/reload`, { method: "POST" });
+    await write("new.rules", "groups: [{");
+    const response = await reload();
+    expect([response.status, await response.text()]).toEqual([500, expect.stringContaining("new.rules")]);
+    await write("new.rules", "groups: []");
+    expect((await reload()).status).toBe(200);
+    expect(await status()).not.toContain("later/");
+  });
+
+  it.runIf(process.platform === "linux")("restarts an agent that has died, until it can start", async () => {
+    const children = await readFile(`/proc/${mon.pid}/task/${mon.pid}/children`, "utf8");
+    const [_broker, agent] = children.trim().split(" ");
+    await writePrometheusFile("- { typo: 1 }");
+    process.kill(Number(agent), "SIGKILL");
+    await expect.poll(() => output, waiting).toContain("the agent stopped with code 2; it restarts in 2 s");
+    await writePrometheusFile("- { job_name: restarted }");
+    await expect
+      .poll(() => get("scrape_pools"), waiting)
+      .toEqual({ scrapePools: ["app", "nodes", "restarted"] });
+    await writePrometheusFile();
+    mon.kill("SIGHUP");
+    await expect.poll(() => get("scrape_pools"), waiting).toEqual({ scrapePools: ["app", "nodes"] });
   });
 
   it("ends the host of a target that was removed while it was stopped", async () => {

@@ -4,7 +4,7 @@ import type { Route, Routes } from "@mon/rpc";
 import type { PrometheusFile } from "../prometheus-file.ts";
 import type { Context } from "./context.ts";
 
-/** Reloads the broker's own file, `prometheus.yml` and `alertmanager.yml`. */
+/** Reloads the broker's own file, `prometheus.yml`, the rule files and `alertmanager.yml`. */
 export interface Reloading {
   /** Returns why files were rejected. Their previous content then stays in force. */
   reload(): Promise<string[]>;
@@ -19,15 +19,15 @@ interface ReloadingDeps {
 }
 
 export function composeReloading(
-  { inForce, onReloaded }: Context,
+  { onReloaded }: Context,
   { configuration, prometheusFile, alerts }: ReloadingDeps,
 ): Reloading {
   async function reload(): Promise<string[]> {
     configuration.reload();
     prometheusFile.reload();
     onReloaded?.();
-    const ofRouting = inForce.config.alerts.alertmanagerConfig === undefined ? [] : await alerts.reload();
-    return [...configuration.facts.problems, ...prometheusFile.reloadProblems, ...ofRouting];
+    const ofAlerts = await alerts.reload();
+    return [...configuration.facts.problems, ...prometheusFile.reloadProblems, ...ofAlerts];
   }
   const route: Route = async (_request, response) => {
     const problems = await reload();

@@ -80,7 +80,11 @@ export class AlertEngine {
 
   /** Human-readable problems with the rule files. Empty if there are none. */
   get problems(): readonly string[] {
-    return [...this.#files.problems, ...this.#agreedProblems];
+    // Prometheus allows a pattern without files, and many configurations have one for rules that may be added later.
+    const unmatched = this.#files.unmatched
+      .filter((pattern) => !this.#config.prometheus?.ruleFiles.includes(pattern))
+      .map((pattern) => `no rule file matches ${pattern}`);
+    return [...this.#files.problems, ...unmatched, ...this.#agreedProblems];
   }
 
   /** Whether an alert is firing that some receiver has not accepted yet. */
@@ -148,6 +152,11 @@ export class AlertEngine {
     this.#files.setPatterns(config.ruleFiles);
     this.#follow();
     this.#notifySoon();
+  }
+
+  /** Reads the rule files now, and returns why some were rejected. */
+  reloadRules(): Promise<string[]> {
+    return this.#files.reload();
   }
 
   /** Stops evaluating, and aborts notifications that are in flight. */

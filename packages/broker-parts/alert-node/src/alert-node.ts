@@ -205,9 +205,13 @@ export class AlertNode {
     this.#applySettings();
   }
 
-  /** Reads `alertmanager.yml` and its templates now. Returns why they were rejected, or nothing if they are in force. */
+  /** Reads the rule files, `alertmanager.yml` and its templates now. Returns why they were rejected, or nothing if they are in force. */
   async reload(): Promise<string[]> {
-    return this.#config.alertmanagerConfig === undefined ? [] : await (await this.#loadNotifier()).reload();
+    const { ruleFiles, alertmanagerConfig } = this.#effectiveConfig();
+    if (ruleFiles.length > 0) await this.#loaded();
+    const ofRules = (await this.#engine?.reloadRules()) ?? [];
+    const ofRouting = alertmanagerConfig === undefined ? [] : await (await this.#loadNotifier()).reload();
+    return [...ofRules, ...ofRouting];
   }
 
   async stop(): Promise<void> {

@@ -40,7 +40,12 @@ export class RuleFiles {
 
   /** Human-readable problems with the files. Empty if there are none. */
   get problems(): readonly string[] {
-    return [...[...this.#files.values()].flatMap(({ problems }) => problems), ...this.#unmatched];
+    return [...this.#files.values()].flatMap(({ problems }) => problems);
+  }
+
+  /** The patterns that match no file. */
+  get unmatched(): readonly string[] {
+    return this.#unmatched;
   }
 
   /** False while some file is invalid and has no earlier valid rules to fall back on. */
@@ -71,7 +76,7 @@ export class RuleFiles {
     const unmatched: string[] = [];
     for (const pattern of this.#patterns) {
       const found = await filesOfPattern(pattern);
-      if (found.length === 0) unmatched.push(`no rule file matches ${pattern}`);
+      if (found.length === 0) unmatched.push(pattern);
       for (const file of found) files.set(file, await this.#load(file));
     }
     const before = this.#files;
@@ -81,6 +86,12 @@ export class RuleFiles {
       files.size === before.size &&
       [...files].every(([file, { groups }]) => before.get(file)?.groups === groups);
     if (!isSame) this.#changed([...files.values()]);
+  }
+
+  /** Reads all files now, and returns the problems of those that exist. As in Prometheus, a missing file does not fail a reload. */
+  async reload(): Promise<string[]> {
+    await this.read();
+    return [...this.#files.values()].flatMap(({ file, problems }) => (existsSync(file) ? problems : []));
   }
 
   async #load(file: string): Promise<Known> {
