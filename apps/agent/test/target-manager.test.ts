@@ -1,12 +1,13 @@
 import { once } from "node:events";
-import { createServer } from "node:http";
+import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { ConfigSection } from "@mon/config-file/internal";
-import type { TargetSink } from "@mon/hostmgr/targets";
+import type { TargetGroup, TargetSink } from "@mon/hostmgr/targets";
 import { readPrometheusConfig } from "@mon/prometheus-config";
 import { expect, it, onTestFinished } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { until } from "../../../tools/harness/until.ts";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { KnownHosts } from "../src/scrape/known-hosts.ts";
 import { TargetManager } from "../src/scrape/target-manager.ts";
@@ -14,7 +15,7 @@ import { targetReport } from "../src/scrape/target-report.ts";
 
 /** Creates a manager with one job, whose source the test controls. */
 async function setUp() {
-  const server = createServer((_, response) => response.end("a 1\n"));
+  const server = createServer(({ url }, response) => response.end(url === "/b" ? "b 1\n" : "a 1\n"));
   await once(server.listen(0, "127.0.0.1"), "listening");
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const clock = new VirtualClock();
@@ -37,10 +38,16 @@ async function setUp() {
     await manager.stop();
     server.close();
   });
-  const configure = (fields = "", file = "a.json"): void => {
-    const text = `scrape_configs: [{ job_name: j, file_sd_configs: [{ files: [${file}] }], ${fields} }]`;
+  const configure = (fields = "", ...files: string[]): void => {
+    const sources = (files.length > 0 ? files : ["a.json"]).map((file) => `{ files: [${file}] }`);
+    const text = `scrape_configs: [{ job_name: j, file_sd_configs: [${sources}], ${fields} }]`;
     manager.configure({ named: [], jobs: readPrometheusConfig(ConfigSection.parse(text)).jobs });
   };
+  const group = (instance: string, path = "/metrics"): TargetGroup => ({
+    id: instance + path,
+    labels: {},
+    targets: [{ __address__: address, __metrics_path__: path, instance }],
+  });
   const discover = async (instances: string[]): Promise<void> => {
     sinks
       .at(-1)!
@@ -54,7 +61,7 @@ async function setUp() {
     return lines.splice(0).sort();
   };
   configure();
-  return { manager, sinks, configure, discover, scrape };
+  return { manager, server, clock, group, sinks, configure, discover, scrape };
 }
 
 it("scrapes each discovered target once, and ends the series of one that is removed", async () => {
@@ -80,6 +87,48 @@ it("keeps sources and series over a reload, also while a changed source fails", 
   ]);
   await discover([]);
   expect(await scrape()).toEqual(["x a stale", "x up stale"]);
+});
+
+it("keeps the targets of the part of a changed source that fails", async () => {
+  const { sinks, group, configure, scrape } = await setUp();
+  sinks[0]!.update([group("x"), group("y")]);
+  configure("", "a.json, b.json");
+  sinks[1]!.update([group("y")], "a.json is invalid");
+  expect(await scrape()).toEqual(["x a 1", "x up 1", "y a 1", "y up 1"]);
+  sinks[1]!.update([], "a.json is invalid");
+  expect(await scrape()).toEqual(["x a 1", "x up 1", "y a stale", "y up stale"]);
+});
+
+it("does not give an added source the targets of one that still runs", async () => {
+  const { sinks, configure, discover, scrape } = await setUp();
+  await discover(["x"]);
+  configure("", "b.json", "a.json");
+  sinks[1]!.fail("no access");
+  sinks[0]!.update([]);
+  expect(await scrape()).toEqual([]);
+});
+
+it("continues the series of a target when another with the same labels is removed", async () => {
+  const { sinks, group, scrape } = await setUp();
+  sinks[0]!.update([group("x"), group("x", "/b")]);
+  await scrape();
+  sinks[0]!.update([group("x", "/b")]);
+  expect((await scrape()).filter((line) => !line.includes("up"))).toEqual(["x a stale", "x b 1"]);
+});
+
+it("does not skip the scrape after one that takes the whole interval", async () => {
+  const { manager, server, clock, configure, discover } = await setUp();
+  const responses: ServerResponse[] = [];
+  server.removeAllListeners("request").on("request", (_, response) => responses.push(response));
+  configure("scrape_interval: 1m, scrape_timeout: 1m");
+  await discover(["x"]);
+  manager.start();
+  await clock.advance(60_001);
+  await until("the first request", () => responses.length === 1);
+  responses[0]!.end();
+  await until("its result", () => manager.snapshot.active[0]!.last !== undefined);
+  await clock.advance(1);
+  await expect.poll(() => responses.length).toBe(2);
 });
 
 it("fails all scrapes of a job while it exceeds target_limit", async () => {

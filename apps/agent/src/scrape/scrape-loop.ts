@@ -10,7 +10,7 @@ export interface ScrapeLoopDeps {
   readonly onResult: (target: Target, result: ScrapeResult, previous: ScrapeResult | undefined) => void;
 }
 
-/** Scrapes one target at its interval. The schedule does not drift. If a scrape overruns the interval, the missed ones are skipped. */
+/** Scrapes one target at its interval. The schedule does not drift. If a scrape overruns the interval, the next one follows at once. */
 export class ScrapeLoop {
   /** The result of the last scrape. */
   last: ScrapeResult | undefined;
@@ -74,10 +74,10 @@ export class ScrapeLoop {
   }
 
   async #scrapeAndReschedule(): Promise<void> {
+    const lateMs = Math.max(0, monotonicNow(this.#deps.clock) - this.#dueMs);
     await this.scrape();
     if (this.#stopped.signal.aborted) return;
     const { intervalMs } = this.#target;
-    const elapsedMs = Math.max(0, monotonicNow(this.#deps.clock) - this.#dueMs);
-    this.schedule(this.#dueMs + (Math.floor(elapsedMs / intervalMs) + 1) * intervalMs);
+    this.schedule(this.#dueMs + (Math.floor(lateMs / intervalMs) + 1) * intervalMs);
   }
 }

@@ -137,8 +137,12 @@ export class TargetManager {
     const added: ScrapeLoop[] = [];
     const loops = new Map<string, ScrapeLoop[]>();
     for (const [key, same] of Map.groupBy(targets, (target) => `${target.hostId} ${labelsKey(target)}`)) {
+      // Targets with the same labels can have different series, so each keeps the loop of its URL.
+      const byUrl = Map.groupBy(this.#loops.get(key) ?? [], ({ target }) => target.url);
+      const kept = same.map(({ url }) => byUrl.get(url)?.shift());
+      const spare = [...byUrl.values()].flat();
       const loopOf = (target: Target, i: number): ScrapeLoop => {
-        const loop = this.#loops.get(key)?.[i] ?? new ScrapeLoop(target, this.#deps);
+        const loop = kept[i] ?? spare.shift() ?? new ScrapeLoop(target, this.#deps);
         if (removed.delete(loop)) loop.update(target);
         else added.push(loop);
         return loop;

@@ -15,7 +15,7 @@ export interface SourceSetDeps {
 interface Subscription {
   readonly kind: string;
   readonly discovery: TargetDiscovery;
-  /** The groups of the source that this one has replaced. They apply until its first result. */
+  /** The groups of the source that this one has replaced. Each applies until this one reports it too, or first succeeds. */
   inherited: readonly TargetGroup[];
 }
 
@@ -42,22 +42,16 @@ export class SourceSet {
     const running = new Map<string, TargetDiscovery>();
     const subscriptions = new Map<string, Subscription[]>();
     for (const [owner, { sources }] of owners) {
-      const before = this.#subscriptions.get(owner) ?? [];
-      const subscribe = (config: TargetSourceConfig, i: number): Subscription => {
+      const current = sources.map((config) => {
         const key = JSON.stringify(config);
         const discovery =
           running.get(key) ??
           this.#running.get(key) ??
           new TargetDiscovery(createSource(config), { clock, onChange });
         running.set(key, discovery);
-        const previous = before.find((each) => each.discovery === discovery) ?? before[i];
-        return {
-          kind: config.kind,
-          discovery,
-          inherited: previous?.kind === config.kind ? currentGroups(previous) : [],
-        };
-      };
-      subscriptions.set(owner, sources.map(subscribe));
+        return { kind: config.kind, discovery };
+      });
+      subscriptions.set(owner, resubscribe(this.#subscriptions.get(owner) ?? [], current));
     }
     const stops = [...this.#running].flatMap(([key, discovery]) =>
       running.has(key) ? [] : discovery.stop(),
@@ -93,8 +87,29 @@ export class SourceSet {
   }
 }
 
+/** Keeps the subscriptions of unchanged sources. Each new source inherits from the next removed one of its kind. */
+function resubscribe(
+  before: readonly Subscription[],
+  sources: readonly Omit<Subscription, "inherited">[],
+): Subscription[] {
+  const removed = Map.groupBy(
+    before.filter((old) => !sources.some(({ discovery }) => discovery === old.discovery)),
+    ({ kind }) => kind,
+  );
+  return sources.map((source) => {
+    const unchanged = before.find(({ discovery }) => discovery === source.discovery);
+    if (unchanged !== undefined) return unchanged;
+    const replaced = removed.get(source.kind)?.shift();
+    return { ...source, inherited: replaced === undefined ? [] : currentGroups(replaced) };
+  });
+}
+
 function currentGroups(subscription: Subscription): readonly TargetGroup[] {
   const { groups, status } = subscription.discovery;
-  if (status.state === "up" || groups.length > 0) subscription.inherited = [];
-  return groups.length > 0 ? groups : subscription.inherited;
+  if (status.state === "up") subscription.inherited = [];
+  if (subscription.inherited.length === 0) return groups;
+  // A source can fail in part, for example for one of its files.
+  const reported = new Set(groups.map(({ id }) => id));
+  subscription.inherited = subscription.inherited.filter(({ id }) => !reported.has(id));
+  return [...groups, ...subscription.inherited];
 }
