@@ -4,6 +4,7 @@ import type {
   ConfigVersion,
   GetConfigResponse,
   GetConfigStatusResponse,
+  ListConfigVersionsResponse,
 } from "@mon/proto";
 import { jsonInteger } from "./json.ts";
 import { retentionDocument, retentionText } from "./retention-view.ts";
@@ -75,16 +76,37 @@ export function outcomeView(outcome: ConfigOutcome, nowMs: number): View {
 }
 
 /** Builds the view of `config history`. */
-export function historyView(versions: readonly ConfigVersion[], nowMs: number): View {
+export function historyView(
+  { versions, fileEdits, missingBrokerIds }: ListConfigVersionsResponse,
+  nowMs: number,
+): View {
+  const entries = [
+    ...versions,
+    ...fileEdits.map((edit) => ({
+      ...edit,
+      version: "-",
+      author: `file of ${edit.brokerId}`,
+      comment: edit.path,
+    })),
+  ].sort((a, b) => Number(b.atMs - a.atMs));
+  const edits = fileEdits.map(({ brokerId, atMs, path, changes }) => ({
+    brokerId,
+    atMs: jsonInteger(atMs),
+    path,
+    changes: changes.map(changeDocument),
+  }));
   const rows = versions.map(versionDocument);
   return {
-    document: { versions: rows },
+    document: { versions: rows, fileEdits: edits },
     rows,
     ids: versions.map(({ version }) => `${version}`),
-    notes: versions.length === 0 ? ["no versions yet: monctl config set makes the first"] : [],
+    notes: [
+      ...(versions.length === 0 ? ["no versions yet: monctl config set makes the first"] : []),
+      ...missingBrokerIds.map((id) => `broker ${id} does not answer: the edits of its file are missing`),
+    ],
     table: tableOf(
       ["VERSION", "WHEN", "AUTHOR", "CHANGES", "COMMENT"],
-      versions.map(({ version, atMs, author, changes, comment }) => [
+      entries.map(({ version, atMs, author, changes, comment }) => [
         `${version}`,
         formatAge(Number(atMs), nowMs),
         author,

@@ -1,21 +1,37 @@
-import type { ConfigVersion } from "@mon/proto";
+import type { ListConfigVersionsResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { Age } from "../time/time.tsx";
 import { Button } from "../ui/button.tsx";
 import { Card } from "../ui/card.tsx";
+import { PartialResult } from "../ui/states.tsx";
 import { changeText } from "./config-notice.ts";
 import { messages } from "./messages.ts";
 
 interface ConfigHistoryProps {
-  /** The newest first. */
-  readonly versions: readonly ConfigVersion[];
+  readonly history: ListConfigVersionsResponse;
   readonly onRollBack: (version: number) => void;
 }
 
-/** The versions of the configuration: who made each, when and why, and its difference from the one before. */
-export function ConfigHistory({ versions, onRollBack }: ConfigHistoryProps): VNode {
+/** The versions of the configuration and the edits of the brokers' files, each with its author, its time and what it changed. */
+export function ConfigHistory({ history, onRollBack }: ConfigHistoryProps): VNode {
+  const { versions, fileEdits, missingBrokerIds } = history;
   const t = useMessages(messages);
+  const entries = [
+    ...versions.map((each, index) => ({
+      ...each,
+      title: t.versionOf(each.version),
+      source: t.by(each.author),
+      rollsBackTo: index > 0 ? each.version : undefined,
+    })),
+    ...fileEdits.map((each) => ({
+      ...each,
+      title: t.fileEdited,
+      source: each.brokerId,
+      comment: each.path,
+      rollsBackTo: undefined,
+    })),
+  ].sort((a, b) => Number(b.atMs - a.atMs));
   const rollBack = (version: number): VNode => (
     <Button isSmall variant="quiet" aria-label={t.rollBackTo(version)} onClick={() => onRollBack(version)}>
       {t.rollBack}
@@ -23,15 +39,16 @@ export function ConfigHistory({ versions, onRollBack }: ConfigHistoryProps): VNo
   );
   return (
     <Card title={t.history} isFlush class="config-history">
+      <PartialResult warnings={missingBrokerIds.map(t.editsMissing)} />
       <ul>
-        {versions.map(({ version, atMs, author, comment, changes }, index) => (
-          <li key={version}>
+        {entries.map(({ title, atMs, source, comment, changes, rollsBackTo }) => (
+          <li key={`${title} ${source} ${atMs}`}>
             <div class="ui-row">
-              <strong>{t.versionOf(version)}</strong>
+              <strong>{title}</strong>
               <span class="muted">
-                <Age atMs={Number(atMs)} /> · {t.by(author)}
+                <Age atMs={Number(atMs)} /> · {source}
               </span>
-              {index > 0 && rollBack(version)}
+              {rollsBackTo !== undefined && rollBack(rollsBackTo)}
             </div>
             {comment !== "" && <p>{comment}</p>}
             {changes.map((change) => (

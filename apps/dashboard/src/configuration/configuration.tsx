@@ -1,8 +1,8 @@
 import {
   AdminService,
-  type ConfigVersion,
   type GetConfigResponse,
   type GetConfigStatusResponse,
+  type ListConfigVersionsResponse,
 } from "@mon/proto";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -30,26 +30,25 @@ const INTERVAL_MS = 5_000;
 interface ConfigState {
   readonly config: GetConfigResponse;
   readonly status: GetConfigStatusResponse;
-  /** The newest first. */
-  readonly versions: readonly ConfigVersion[];
+  readonly history: ListConfigVersionsResponse;
 }
 
 /** The keys of the configuration, its versions, and the form that changes it; for admins. */
 export function Configuration(): VNode {
   const admin = useClient(AdminService);
   const load = async (signal: AbortSignal): Promise<ConfigState> => {
-    const [config, status, { versions }] = await Promise.all([
+    const [config, status, history] = await Promise.all([
       admin.getConfig({}, { signal }),
       admin.getConfigStatus({}, { signal }),
-      admin.listConfigVersions({}, { signal }),
+      admin.listConfigVersions({ withFileEdits: true }, { signal }),
     ]);
-    return { config, status, versions };
+    return { config, status, history };
   };
   const query = useQuery("config", load, { intervalMs: INTERVAL_MS });
   return <Loaded query={query}>{(state) => <Editor {...state} onChange={query.reload} />}</Loaded>;
 }
 
-function Editor({ config, status, versions, onChange }: ConfigState & { onChange: () => void }): VNode {
+function Editor({ config, status, history, onChange }: ConfigState & { onChange: () => void }): VNode {
   const [draft, setDraft] = useState<ConfigDraft | null>(null);
   const [outcome, setOutcome] = useState<ConfigNotice | null>(null);
   const edit = (next: ConfigDraft | null): void => {
@@ -76,7 +75,7 @@ function Editor({ config, status, versions, onChange }: ConfigState & { onChange
           {outcome !== null && <NoticeLines {...outcome} />}
           <ConfigBrokers status={status} />
           <ConfigHistory
-            versions={versions}
+            history={history}
             onRollBack={(version) => edit({ kind: "rollback", version, baseVersion: config.version })}
           />
         </div>

@@ -65,6 +65,8 @@ const en = {
   history: "History",
   versionOf: (version: number): string => `Version ${version}`,
   by: (author: string): string => `by ${author}`,
+  fileEdited: "File edited",
+  editsMissing: (id: string): string => `broker ${id} does not respond, so the edits of its file are missing`,
   initial: "only flags, environment variables and files",
 };
 
@@ -140,6 +142,8 @@ export const messages: Catalogue<ConfigMessages> = {
     history: "历史记录",
     versionOf: (version) => `版本 ${version}`,
     by: (author) => `操作者 ${author}`,
+    fileEdited: "文件已修改",
+    editsMissing: (id) => `Broker ${id} 没有响应，缺少其配置文件的修改记录`,
     initial: "仅命令行参数、环境变量和文件",
   },
 };

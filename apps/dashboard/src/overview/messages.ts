@@ -72,7 +72,8 @@ const en = {
   quiet: "No alert fired, no host failed and the configuration did not change in this time range.",
   configuration: "Configuration",
   otherAlerts: "Other alerts",
-  configChanged: (version: number): string => `Configuration changed to version ${version}`,
+  configChanged: (version: number): string =>
+    version === 0 ? "Configuration file edited" : `Configuration changed to version ${version}`,
   hostsWere: (count: number, state: string): string => `${counted(count, "host")} ${state.toLowerCase()}`,
   event: "Event",
   ongoing: "Ongoing",
@@ -184,7 +185,7 @@ export const messages: Catalogue<OverviewMessages> = {
     quiet: "该时间范围内没有告警、主机故障或配置变更。",
     configuration: "配置",
     otherAlerts: "其他告警",
-    configChanged: (version) => `配置变更为版本 ${version}`,
+    configChanged: (version) => (version === 0 ? "配置文件已修改" : `配置变更为版本 ${version}`),
     hostsWere: (count, state) => `${n(count)} 台主机${state}`,
     event: "事件",
     ongoing: "持续中",

@@ -70,7 +70,12 @@ export function addConfig(program: Command, choose: Choose): void {
     .summary("the versions, with author, comment and changes")
     .description("Lists the last 100 versions, the newest first.")
     .addHelpText("after", examples("monctl config history", "monctl config history --json"))
-    .action(() => show(async (context) => historyView(await versionsOf(context), context.now())));
+    .action(() =>
+      show(async (context) => {
+        const { admin, call } = await context.broker();
+        return historyView(await admin.listConfigVersions({ withFileEdits: true }, call), context.now());
+      }),
+    );
   config
     .command("show")
     .summary("one version in full")

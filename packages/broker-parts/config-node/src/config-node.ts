@@ -1,12 +1,15 @@
 import { EventEmitter, once } from "node:events";
+import { create } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { type ConfigVersion, newestOf, type Settings } from "@mon/config/versions";
+import { type ConfigFileEdit, ConfigFileEditSchema } from "@mon/proto";
 import { addGauge, type Logger, Recurring } from "@mon/runtime";
 import { ConfigChanges, type PreviewRetention } from "./config-changes.ts";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { ConfigFileWatch } from "./config-file-watch.ts";
 import { type BrokerReport, ConfigPeers, type MemberGate } from "./config-peers.ts";
 import { type ConfigService, createConfigService } from "./config-service.ts";
+import { FileEditLog } from "./file-edit-log.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
 import { SettingsBackup } from "./settings-backup.ts";
 import { StandaloneLog, type VersionLog } from "./version-log.ts";
@@ -43,6 +46,8 @@ const periodMs = 1_000;
 const catchUpMs = 3_000;
 /** How long a call waits for a version to be applied, or rolled back. */
 const waitMs = 5_000;
+/** How long the edits of other brokers' files are cached. */
+const peerEditsTtlMs = 10_000;
 
 /** Manages the configuration of a running broker: it follows the file and the cluster's versions, and accepts changes. */
 export class ConfigNode {
@@ -57,6 +62,9 @@ export class ConfigNode {
   readonly #watching: Recurring = new Recurring(() => this.#pollFile(), periodMs);
   /** Emits `round` after each attempt to reconcile. */
   readonly #events = new EventEmitter().setMaxListeners(0);
+  readonly #editLog: FileEditLog;
+  #peerEdits: readonly ConfigFileEdit[] = [];
+  #peerEditsAtMs = 0;
   #fileProblems: readonly string[] = [];
 
   constructor(deps: ConfigNodeDeps) {
@@ -66,6 +74,7 @@ export class ConfigNode {
     const own = (): Settings => Object.fromEntries(local.ownValues.map(({ key, value }) => [key, value]));
     const log = cluster?.configVersions ?? new StandaloneLog(local.file, own);
     this.#log = log;
+    this.#editLog = new FileEditLog(local, deps.logger);
     this.#reconciler = new VersionReconciler({
       ...deps,
       nodeId,
@@ -103,11 +112,20 @@ export class ConfigNode {
     return this.#reconciler.isSettled;
   }
 
-  /** When each version was made and which keys it changed, the oldest first. */
+  /**
+   * When each version was made or a file was edited, and which keys changed, the oldest first. An edit has the version 0. The edits of
+   * other brokers are refreshed in the background, so that a slow broker does not delay the caller.
+   */
   get history(): { readonly version: number; readonly atMs: number; readonly keys: readonly string[] }[] {
-    return this.#log.state.versions
-      .filter(({ number }) => number > 0)
-      .map(({ number, atMs, changes }) => ({ version: number, atMs, keys: changes.map(({ key }) => key) }));
+    void this.#refreshPeerEdits();
+    const edits = [...this.#editLog.edits, ...this.#peerEdits].map((edit) => ({ ...edit, number: 0 }));
+    return [...this.#log.state.versions.filter(({ number }) => number > 0), ...edits]
+      .map(({ number, atMs, changes }) => ({
+        version: number,
+        atMs: Number(atMs),
+        keys: changes.map(({ key }) => key),
+      }))
+      .sort((a, b) => a.atMs - b.atMs);
   }
 
   get facts(): ConfigFacts {
@@ -148,6 +166,7 @@ export class ConfigNode {
 
   /** Catches up with the cluster, if a majority answers within seconds, and follows it and the file from then on. */
   async start(): Promise<void> {
+    this.#recordFileEdit();
     this.#logIdleKeys();
     this.#log.subscribe(() => this.#reconciling.wake());
     this.#reconciling.wake();
@@ -167,6 +186,7 @@ export class ConfigNode {
     try {
       logger.info({ changed: local.reload(configure) }, "configuration reloaded");
       this.#fileProblems = [];
+      this.#recordFileEdit();
       this.#logIdleKeys();
       this.#reconciling.wake();
     } catch (error) {
@@ -190,6 +210,22 @@ export class ConfigNode {
       // Either there is no majority, or another broker proposed first. The next round retries whatever is still needed.
       this.#deps.logger.debug({ err: error }, "could not reconcile the configuration");
     }
+  }
+
+  #recordFileEdit(): void {
+    const { local, cluster, now } = this.#deps;
+    // Once a standalone broker has versions, the reconciler creates one for each edit of these keys.
+    const versioned = cluster === undefined ? local.file.saved.own : undefined;
+    this.#editLog.record(Math.floor(now()), (key) => versioned?.[key] !== undefined);
+  }
+
+  async #refreshPeerEdits(): Promise<void> {
+    const { local, cluster, now } = this.#deps;
+    if (cluster === undefined || Math.abs(now() - this.#peerEditsAtMs) < peerEditsTtlMs) return;
+    this.#peerEditsAtMs = now();
+    this.#peerEdits = (await this.#peers.reports(0))
+      .flatMap(({ fileEdits = [] }) => fileEdits)
+      .filter(({ brokerId }) => brokerId !== local.started.config.nodeId);
   }
 
   async #pollFile(): Promise<void> {
@@ -222,6 +258,14 @@ export class ConfigNode {
         restartKeys: [...restartKeys],
       },
       values: local.ownValues,
+      fileEdits: this.#editLog.edits.map(({ atMs, path, changes }) =>
+        create(ConfigFileEditSchema, {
+          brokerId: local.started.config.nodeId,
+          atMs: BigInt(atMs),
+          path,
+          changes: [...changes],
+        }),
+      ),
     };
   }
 

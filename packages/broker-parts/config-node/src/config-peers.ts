@@ -1,7 +1,12 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Client, ConnectRouter, HandlerContext } from "@connectrpc/connect";
 import type { Settings } from "@mon/config/versions";
-import { type BrokerConfigStatus, ConfigPeerService, type GetOwnConfigResponseSchema } from "@mon/proto";
+import {
+  type BrokerConfigStatus,
+  type ConfigFileEdit,
+  ConfigPeerService,
+  type GetOwnConfigResponseSchema,
+} from "@mon/proto";
 import type { ConfigCluster } from "./config-cluster.ts";
 import type { OwnValue } from "./local-config.ts";
 
@@ -9,6 +14,7 @@ import type { OwnValue } from "./local-config.ts";
 export interface BrokerReport {
   readonly status: Omit<BrokerConfigStatus, "$typeName" | "$unknown">;
   readonly values: readonly OwnValue[];
+  readonly fileEdits?: readonly ConfigFileEdit[];
 }
 
 /** This broker's handlers for configuration requests, whether they come from itself or from peers. */
@@ -55,8 +61,11 @@ export class ConfigPeers {
     const reports = await this.#askAll<BrokerReport>(
       () => this.#own.report(version),
       async (peer) => {
-        const { status, values } = await peer.getOwnConfig({ nodeId: this.#nodeId, version }, { timeoutMs });
-        return { status: status!, values };
+        const { status, values, fileEdits } = await peer.getOwnConfig(
+          { nodeId: this.#nodeId, version },
+          { timeoutMs },
+        );
+        return { status: status!, values, fileEdits };
       },
     );
     return [...reports].map(
@@ -76,8 +85,8 @@ export class ConfigPeers {
         context,
       ): Promise<MessageInitShape<typeof GetOwnConfigResponseSchema>> => {
         gate.assertMember(context, nodeId);
-        const { status, values } = await this.#own.report(version);
-        return { status, values: [...values] };
+        const { status, values, fileEdits = [] } = await this.#own.report(version);
+        return { status, values: [...values], fileEdits: [...fileEdits] };
       },
     });
   }

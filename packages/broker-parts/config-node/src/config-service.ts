@@ -63,12 +63,19 @@ export function createConfigService({
       outcome: outcomeMessage(await changes.rollBack(version, optionsOf(options, context))),
     }),
     confirmConfig: async ({ version }) => ({ version: await changes.confirm(version) }),
-    listConfigVersions: () => ({
-      versions: log.state.versions
-        .filter(({ number }) => number > 0)
-        .map(versionMessage)
-        .reverse(),
-    }),
+    async listConfigVersions({ withFileEdits }) {
+      const reports = withFileEdits ? await peers.reports(0) : [];
+      return {
+        versions: log.state.versions
+          .filter(({ number }) => number > 0)
+          .map(versionMessage)
+          .reverse(),
+        fileEdits: reports
+          .flatMap(({ fileEdits = [] }) => fileEdits.toReversed())
+          .sort((a, b) => Number(b.atMs - a.atMs)),
+        missingBrokerIds: reports.flatMap(({ status }) => (status.hasResponded ? [] : status.brokerId)),
+      };
+    },
     async getConfigStatus() {
       const reports = await peers.reports(0);
       const { number, settings } = newestOf(log.state);

@@ -4,3 +4,4 @@
  * @packageDocumentation
  */
 export { unlimitedSamples } from "./broker/keys/limits.ts";
+export { valueAt } from "./changes.ts";

@@ -83,7 +83,7 @@ export function createFleetService(deps: FleetServiceDeps): FleetHandlers {
         configEvents: deps
           .configEvents()
           .filter(({ atMs }) => atMs >= startMs && atMs <= endMs)
-          .sort((a, b) => b.version - a.version)
+          .sort((a, b) => b.atMs - a.atMs || b.version - a.version)
           .map(({ version, atMs, keys }) => ({ version, atMs: BigInt(atMs), keys: [...keys] })),
         missing: [...view.missing],
       };

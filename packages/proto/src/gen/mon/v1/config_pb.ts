@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/config.proto.
  */
 export const file_mon_v1_config: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvY29uZmlnLnByb3RvEgZtb24udjEiEgoQR2V0Q29uZmlnUmVxdWVzdCJvChFHZXRDb25maWdSZXNwb25zZRIPCgd2ZXJzaW9uGAEgASgNEh8KBGtleXMYAiADKAsyES5tb24udjEuQ29uZmlnS2V5EhUKDWNvbmZpcm1fYnlfbXMYAyABKAMSEQoJYnJva2VyX2lkGAQgASgJIowBCglDb25maWdLZXkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEg4KBnNvdXJjZRgDIAEoCRIWCg5pc19jbHVzdGVyX2tleRgEIAEoCBIVCg1uZWVkc19yZXN0YXJ0GAUgASgIEhMKC2Rlc2NyaXB0aW9uGAYgASgJEg8KB2FsbG93ZWQYByABKAkiTAoMQ29uZmlnQ2hhbmdlEgsKA2tleRgBIAEoCRIOCgZiZWZvcmUYAiABKAkSDQoFYWZ0ZXIYAyABKAkSEAoIaXNfdW5zZXQYBCABKAgi3wEKDUNvbmZpZ1ZlcnNpb24SDwoHdmVyc2lvbhgBIAEoDRINCgVhdF9tcxgCIAEoAxIOCgZhdXRob3IYAyABKAkSDwoHY29tbWVudBgEIAEoCRIlCgdjaGFuZ2VzGAUgAygLMhQubW9uLnYxLkNvbmZpZ0NoYW5nZRI1CghzZXR0aW5ncxgGIAMoCzIjLm1vbi52MS5Db25maWdWZXJzaW9uLlNldHRpbmdzRW50cnkaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIn4KE0NvbmZpZ0NoYW5nZU9wdGlvbnMSGQoMYmFzZV92ZXJzaW9uGAEgASgNSACIAQESDwoHY29tbWVudBgCIAEoCRIZChFjb25maXJtX3dpdGhpbl9tcxgDIAEoBBIPCgdkcnlfcnVuGAQgASgIQg8KDV9iYXNlX3ZlcnNpb24i2gEKDUNvbmZpZ091dGNvbWUSJgoHdmVyc2lvbhgBIAEoCzIVLm1vbi52MS5Db25maWdWZXJzaW9uEisKB2Jyb2tlcnMYAiADKAsyGi5tb24udjEuQnJva2VyQ29uZmlnU3RhdHVzEicKCHJvbGxiYWNrGAMgASgLMhUubW9uLnYxLkNvbmZpZ1ZlcnNpb24SFQoNY29uZmlybV9ieV9tcxgEIAEoAxI0ChJwZW5kaW5nX3JldGVudGlvbnMYBSADKAsyGC5tb24udjEuUGVuZGluZ1JldGVudGlvbiKxAQoTQ2hhbmdlQ29uZmlnUmVxdWVzdBIxCgNzZXQYASADKAsyJC5tb24udjEuQ2hhbmdlQ29uZmlnUmVxdWVzdC5TZXRFbnRyeRINCgV1bnNldBgCIAMoCRIsCgdvcHRpb25zGAMgASgLMhsubW9uLnYxLkNvbmZpZ0NoYW5nZU9wdGlvbnMaKgoIU2V0RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI+ChRDaGFuZ2VDb25maWdSZXNwb25zZRImCgdvdXRjb21lGAEgASgLMhUubW9uLnYxLkNvbmZpZ091dGNvbWUiVgoVUm9sbEJhY2tDb25maWdSZXF1ZXN0Eg8KB3ZlcnNpb24YASABKA0SLAoHb3B0aW9ucxgCIAEoCzIbLm1vbi52MS5Db25maWdDaGFuZ2VPcHRpb25zIkAKFlJvbGxCYWNrQ29uZmlnUmVzcG9uc2USJgoHb3V0Y29tZRgBIAEoCzIVLm1vbi52MS5Db25maWdPdXRjb21lIicKFENvbmZpcm1Db25maWdSZXF1ZXN0Eg8KB3ZlcnNpb24YASABKA0iKAoVQ29uZmlybUNvbmZpZ1Jlc3BvbnNlEg8KB3ZlcnNpb24YASABKA0iGwoZTGlzdENvbmZpZ1ZlcnNpb25zUmVxdWVzdCJFChpMaXN0Q29uZmlnVmVyc2lvbnNSZXNwb25zZRInCgh2ZXJzaW9ucxgBIAMoCzIVLm1vbi52MS5Db25maWdWZXJzaW9uIhgKFkdldENvbmZpZ1N0YXR1c1JlcXVlc3QioQEKF0dldENvbmZpZ1N0YXR1c1Jlc3BvbnNlEg8KB3ZlcnNpb24YASABKA0SFQoNY29uZmlybV9ieV9tcxgCIAEoAxIrCgdicm9rZXJzGAMgAygLMhoubW9uLnYxLkJyb2tlckNvbmZpZ1N0YXR1cxIxCg1kaXNhZ3JlZW1lbnRzGAQgAygLMhoubW9uLnYxLkNvbmZpZ0Rpc2FncmVlbWVudCJ3ChJCcm9rZXJDb25maWdTdGF0dXMSEQoJYnJva2VyX2lkGAEgASgJEhUKDWhhc19yZXNwb25kZWQYAiABKAgSDwoHdmVyc2lvbhgDIAEoDRIQCghwcm9ibGVtcxgEIAMoCRIUCgxyZXN0YXJ0X2tleXMYBSADKAkiewoSQ29uZmlnRGlzYWdyZWVtZW50EgsKA2tleRgBIAEoCRIaCg1jbHVzdGVyX3ZhbHVlGAIgASgJSACIAQESKgoHYnJva2VycxgDIAMoCzIZLm1vbi52MS5Ccm9rZXJDb25maWdWYWx1ZUIQCg5fY2x1c3Rlcl92YWx1ZSJSChFCcm9rZXJDb25maWdWYWx1ZRIRCglicm9rZXJfaWQYASABKAkSCwoDa2V5GAIgASgJEg0KBXZhbHVlGAMgASgJEg4KBnNvdXJjZRgEIAEoCWIGcHJvdG8z", [file_mon_v1_retention]);
+  fileDesc("ChNtb24vdjEvY29uZmlnLnByb3RvEgZtb24udjEiEgoQR2V0Q29uZmlnUmVxdWVzdCJvChFHZXRDb25maWdSZXNwb25zZRIPCgd2ZXJzaW9uGAEgASgNEh8KBGtleXMYAiADKAsyES5tb24udjEuQ29uZmlnS2V5EhUKDWNvbmZpcm1fYnlfbXMYAyABKAMSEQoJYnJva2VyX2lkGAQgASgJIowBCglDb25maWdLZXkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJEg4KBnNvdXJjZRgDIAEoCRIWCg5pc19jbHVzdGVyX2tleRgEIAEoCBIVCg1uZWVkc19yZXN0YXJ0GAUgASgIEhMKC2Rlc2NyaXB0aW9uGAYgASgJEg8KB2FsbG93ZWQYByABKAkiTAoMQ29uZmlnQ2hhbmdlEgsKA2tleRgBIAEoCRIOCgZiZWZvcmUYAiABKAkSDQoFYWZ0ZXIYAyABKAkSEAoIaXNfdW5zZXQYBCABKAgi3wEKDUNvbmZpZ1ZlcnNpb24SDwoHdmVyc2lvbhgBIAEoDRINCgVhdF9tcxgCIAEoAxIOCgZhdXRob3IYAyABKAkSDwoHY29tbWVudBgEIAEoCRIlCgdjaGFuZ2VzGAUgAygLMhQubW9uLnYxLkNvbmZpZ0NoYW5nZRI1CghzZXR0aW5ncxgGIAMoCzIjLm1vbi52MS5Db25maWdWZXJzaW9uLlNldHRpbmdzRW50cnkaLwoNU2V0dGluZ3NFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIn4KE0NvbmZpZ0NoYW5nZU9wdGlvbnMSGQoMYmFzZV92ZXJzaW9uGAEgASgNSACIAQESDwoHY29tbWVudBgCIAEoCRIZChFjb25maXJtX3dpdGhpbl9tcxgDIAEoBBIPCgdkcnlfcnVuGAQgASgIQg8KDV9iYXNlX3ZlcnNpb24i2gEKDUNvbmZpZ091dGNvbWUSJgoHdmVyc2lvbhgBIAEoCzIVLm1vbi52MS5Db25maWdWZXJzaW9uEisKB2Jyb2tlcnMYAiADKAsyGi5tb24udjEuQnJva2VyQ29uZmlnU3RhdHVzEicKCHJvbGxiYWNrGAMgASgLMhUubW9uLnYxLkNvbmZpZ1ZlcnNpb24SFQoNY29uZmlybV9ieV9tcxgEIAEoAxI0ChJwZW5kaW5nX3JldGVudGlvbnMYBSADKAsyGC5tb24udjEuUGVuZGluZ1JldGVudGlvbiKxAQoTQ2hhbmdlQ29uZmlnUmVxdWVzdBIxCgNzZXQYASADKAsyJC5tb24udjEuQ2hhbmdlQ29uZmlnUmVxdWVzdC5TZXRFbnRyeRINCgV1bnNldBgCIAMoCRIsCgdvcHRpb25zGAMgASgLMhsubW9uLnYxLkNvbmZpZ0NoYW5nZU9wdGlvbnMaKgoIU2V0RW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASI+ChRDaGFuZ2VDb25maWdSZXNwb25zZRImCgdvdXRjb21lGAEgASgLMhUubW9uLnYxLkNvbmZpZ091dGNvbWUiVgoVUm9sbEJhY2tDb25maWdSZXF1ZXN0Eg8KB3ZlcnNpb24YASABKA0SLAoHb3B0aW9ucxgCIAEoCzIbLm1vbi52MS5Db25maWdDaGFuZ2VPcHRpb25zIkAKFlJvbGxCYWNrQ29uZmlnUmVzcG9uc2USJgoHb3V0Y29tZRgBIAEoCzIVLm1vbi52MS5Db25maWdPdXRjb21lIicKFENvbmZpcm1Db25maWdSZXF1ZXN0Eg8KB3ZlcnNpb24YASABKA0iKAoVQ29uZmlybUNvbmZpZ1Jlc3BvbnNlEg8KB3ZlcnNpb24YASABKA0iNAoZTGlzdENvbmZpZ1ZlcnNpb25zUmVxdWVzdBIXCg93aXRoX2ZpbGVfZWRpdHMYASABKAgiZwoOQ29uZmlnRmlsZUVkaXQSEQoJYnJva2VyX2lkGAEgASgJEg0KBWF0X21zGAIgASgDEgwKBHBhdGgYAyABKAkSJQoHY2hhbmdlcxgEIAMoCzIULm1vbi52MS5Db25maWdDaGFuZ2UijQEKGkxpc3RDb25maWdWZXJzaW9uc1Jlc3BvbnNlEicKCHZlcnNpb25zGAEgAygLMhUubW9uLnYxLkNvbmZpZ1ZlcnNpb24SKgoKZmlsZV9lZGl0cxgCIAMoCzIWLm1vbi52MS5Db25maWdGaWxlRWRpdBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAyADKAkiGAoWR2V0Q29uZmlnU3RhdHVzUmVxdWVzdCKhAQoXR2V0Q29uZmlnU3RhdHVzUmVzcG9uc2USDwoHdmVyc2lvbhgBIAEoDRIVCg1jb25maXJtX2J5X21zGAIgASgDEisKB2Jyb2tlcnMYAyADKAsyGi5tb24udjEuQnJva2VyQ29uZmlnU3RhdHVzEjEKDWRpc2FncmVlbWVudHMYBCADKAsyGi5tb24udjEuQ29uZmlnRGlzYWdyZWVtZW50IncKEkJyb2tlckNvbmZpZ1N0YXR1cxIRCglicm9rZXJfaWQYASABKAkSFQoNaGFzX3Jlc3BvbmRlZBgCIAEoCBIPCgd2ZXJzaW9uGAMgASgNEhAKCHByb2JsZW1zGAQgAygJEhQKDHJlc3RhcnRfa2V5cxgFIAMoCSJ7ChJDb25maWdEaXNhZ3JlZW1lbnQSCwoDa2V5GAEgASgJEhoKDWNsdXN0ZXJfdmFsdWUYAiABKAlIAIgBARIqCgdicm9rZXJzGAMgAygLMhkubW9uLnYxLkJyb2tlckNvbmZpZ1ZhbHVlQhAKDl9jbHVzdGVyX3ZhbHVlIlIKEUJyb2tlckNvbmZpZ1ZhbHVlEhEKCWJyb2tlcl9pZBgBIAEoCRILCgNrZXkYAiABKAkSDQoFdmFsdWUYAyABKAkSDgoGc291cmNlGAQgASgJYgZwcm90bzM", [file_mon_v1_retention]);
 
 /**
  * A request for the configuration.
@@ -477,6 +477,12 @@ export const ConfirmConfigResponseSchema: GenMessage<ConfirmConfigResponse> = /*
  * @generated from message mon.v1.ListConfigVersionsRequest
  */
 export type ListConfigVersionsRequest = Message<"mon.v1.ListConfigVersionsRequest"> & {
+  /**
+   * Whether to ask all brokers for the edits of their configuration files too.
+   *
+   * @generated from field: bool with_file_edits = 1;
+   */
+  withFileEdits: boolean;
 };
 
 /**
@@ -485,6 +491,48 @@ export type ListConfigVersionsRequest = Message<"mon.v1.ListConfigVersionsReques
  */
 export const ListConfigVersionsRequestSchema: GenMessage<ListConfigVersionsRequest> = /*@__PURE__*/
   messageDesc(file_mon_v1_config, 13);
+
+/**
+ * An edit of one broker's configuration file. It is not a version, so it cannot be rolled back.
+ *
+ * @generated from message mon.v1.ConfigFileEdit
+ */
+export type ConfigFileEdit = Message<"mon.v1.ConfigFileEdit"> & {
+  /**
+   * The broker.
+   *
+   * @generated from field: string broker_id = 1;
+   */
+  brokerId: string;
+
+  /**
+   * When the broker read the edited file, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 at_ms = 2;
+   */
+  atMs: bigint;
+
+  /**
+   * The file.
+   *
+   * @generated from field: string path = 3;
+   */
+  path: string;
+
+  /**
+   * The keys that changed. A value is empty where the file does not have the key. Secrets are redacted.
+   *
+   * @generated from field: repeated mon.v1.ConfigChange changes = 4;
+   */
+  changes: ConfigChange[];
+};
+
+/**
+ * Describes the message mon.v1.ConfigFileEdit.
+ * Use `create(ConfigFileEditSchema)` to create a new message.
+ */
+export const ConfigFileEditSchema: GenMessage<ConfigFileEdit> = /*@__PURE__*/
+  messageDesc(file_mon_v1_config, 14);
 
 /**
  * The history.
@@ -498,6 +546,20 @@ export type ListConfigVersionsResponse = Message<"mon.v1.ListConfigVersionsRespo
    * @generated from field: repeated mon.v1.ConfigVersion versions = 1;
    */
   versions: ConfigVersion[];
+
+  /**
+   * The last 50 edits of each broker's file, the newest first.
+   *
+   * @generated from field: repeated mon.v1.ConfigFileEdit file_edits = 2;
+   */
+  fileEdits: ConfigFileEdit[];
+
+  /**
+   * Brokers that did not answer; their edits are missing.
+   *
+   * @generated from field: repeated string missing_broker_ids = 3;
+   */
+  missingBrokerIds: string[];
 };
 
 /**
@@ -505,7 +567,7 @@ export type ListConfigVersionsResponse = Message<"mon.v1.ListConfigVersionsRespo
  * Use `create(ListConfigVersionsResponseSchema)` to create a new message.
  */
 export const ListConfigVersionsResponseSchema: GenMessage<ListConfigVersionsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_config, 14);
+  messageDesc(file_mon_v1_config, 15);
 
 /**
  * A request for the configuration of each broker.
@@ -520,7 +582,7 @@ export type GetConfigStatusRequest = Message<"mon.v1.GetConfigStatusRequest"> & 
  * Use `create(GetConfigStatusRequestSchema)` to create a new message.
  */
 export const GetConfigStatusRequestSchema: GenMessage<GetConfigStatusRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_config, 15);
+  messageDesc(file_mon_v1_config, 16);
 
 /**
  * The configuration of each broker.
@@ -562,7 +624,7 @@ export type GetConfigStatusResponse = Message<"mon.v1.GetConfigStatusResponse"> 
  * Use `create(GetConfigStatusResponseSchema)` to create a new message.
  */
 export const GetConfigStatusResponseSchema: GenMessage<GetConfigStatusResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_config, 16);
+  messageDesc(file_mon_v1_config, 17);
 
 /**
  * The configuration of one broker.
@@ -611,7 +673,7 @@ export type BrokerConfigStatus = Message<"mon.v1.BrokerConfigStatus"> & {
  * Use `create(BrokerConfigStatusSchema)` to create a new message.
  */
 export const BrokerConfigStatusSchema: GenMessage<BrokerConfigStatus> = /*@__PURE__*/
-  messageDesc(file_mon_v1_config, 17);
+  messageDesc(file_mon_v1_config, 18);
 
 /**
  * A key on which brokers disagree.
@@ -646,7 +708,7 @@ export type ConfigDisagreement = Message<"mon.v1.ConfigDisagreement"> & {
  * Use `create(ConfigDisagreementSchema)` to create a new message.
  */
 export const ConfigDisagreementSchema: GenMessage<ConfigDisagreement> = /*@__PURE__*/
-  messageDesc(file_mon_v1_config, 18);
+  messageDesc(file_mon_v1_config, 19);
 
 /**
  * What a broker's own flag, variable, file or default says of a key.
@@ -688,5 +750,5 @@ export type BrokerConfigValue = Message<"mon.v1.BrokerConfigValue"> & {
  * Use `create(BrokerConfigValueSchema)` to create a new message.
  */
 export const BrokerConfigValueSchema: GenMessage<BrokerConfigValue> = /*@__PURE__*/
-  messageDesc(file_mon_v1_config, 19);
+  messageDesc(file_mon_v1_config, 20);
 

@@ -4,7 +4,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { BrokerConfigStatus, BrokerConfigValue } from "./config_pb.ts";
+import type { BrokerConfigStatus, BrokerConfigValue, ConfigFileEdit } from "./config_pb.ts";
 import { file_mon_v1_config } from "./config_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/config_peer.proto.
  */
 export const file_mon_v1_config_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chhtb24vdjEvY29uZmlnX3BlZXIucHJvdG8SBm1vbi52MSKsAQoVVmFsaWRhdGVDb25maWdSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSEgoKdmVyc2lvbl9pZBgCIAEoCRI9CghzZXR0aW5ncxgDIAMoCzIrLm1vbi52MS5WYWxpZGF0ZUNvbmZpZ1JlcXVlc3QuU2V0dGluZ3NFbnRyeRovCg1TZXR0aW5nc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiKgoWVmFsaWRhdGVDb25maWdSZXNwb25zZRIQCghwcm9ibGVtcxgBIAMoCSI3ChNHZXRPd25Db25maWdSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoDSJtChRHZXRPd25Db25maWdSZXNwb25zZRIqCgZzdGF0dXMYASABKAsyGi5tb24udjEuQnJva2VyQ29uZmlnU3RhdHVzEikKBnZhbHVlcxgCIAMoCzIZLm1vbi52MS5Ccm9rZXJDb25maWdWYWx1ZTKvAQoRQ29uZmlnUGVlclNlcnZpY2USTwoOVmFsaWRhdGVDb25maWcSHS5tb24udjEuVmFsaWRhdGVDb25maWdSZXF1ZXN0Gh4ubW9uLnYxLlZhbGlkYXRlQ29uZmlnUmVzcG9uc2USSQoMR2V0T3duQ29uZmlnEhsubW9uLnYxLkdldE93bkNvbmZpZ1JlcXVlc3QaHC5tb24udjEuR2V0T3duQ29uZmlnUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_config]);
+  fileDesc("Chhtb24vdjEvY29uZmlnX3BlZXIucHJvdG8SBm1vbi52MSKsAQoVVmFsaWRhdGVDb25maWdSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSEgoKdmVyc2lvbl9pZBgCIAEoCRI9CghzZXR0aW5ncxgDIAMoCzIrLm1vbi52MS5WYWxpZGF0ZUNvbmZpZ1JlcXVlc3QuU2V0dGluZ3NFbnRyeRovCg1TZXR0aW5nc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiKgoWVmFsaWRhdGVDb25maWdSZXNwb25zZRIQCghwcm9ibGVtcxgBIAMoCSI3ChNHZXRPd25Db25maWdSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSDwoHdmVyc2lvbhgCIAEoDSKZAQoUR2V0T3duQ29uZmlnUmVzcG9uc2USKgoGc3RhdHVzGAEgASgLMhoubW9uLnYxLkJyb2tlckNvbmZpZ1N0YXR1cxIpCgZ2YWx1ZXMYAiADKAsyGS5tb24udjEuQnJva2VyQ29uZmlnVmFsdWUSKgoKZmlsZV9lZGl0cxgDIAMoCzIWLm1vbi52MS5Db25maWdGaWxlRWRpdDKvAQoRQ29uZmlnUGVlclNlcnZpY2USTwoOVmFsaWRhdGVDb25maWcSHS5tb24udjEuVmFsaWRhdGVDb25maWdSZXF1ZXN0Gh4ubW9uLnYxLlZhbGlkYXRlQ29uZmlnUmVzcG9uc2USSQoMR2V0T3duQ29uZmlnEhsubW9uLnYxLkdldE93bkNvbmZpZ1JlcXVlc3QaHC5tb24udjEuR2V0T3duQ29uZmlnUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_config]);
 
 /**
  * A version that is not committed yet.
@@ -117,6 +117,13 @@ export type GetOwnConfigResponse = Message<"mon.v1.GetOwnConfigResponse"> & {
    * @generated from field: repeated mon.v1.BrokerConfigValue values = 2;
    */
   values: BrokerConfigValue[];
+
+  /**
+   * The last edits of its configuration file.
+   *
+   * @generated from field: repeated mon.v1.ConfigFileEdit file_edits = 3;
+   */
+  fileEdits: ConfigFileEdit[];
 };
 
 /**

@@ -555,7 +555,7 @@ export const HostEpisodeSchema: GenMessage<HostEpisode> = /*@__PURE__*/
  */
 export type ConfigEvent = Message<"mon.v1.ConfigEvent"> & {
   /**
-   * The number of the version.
+   * The number of the version; 0 for an edit of a broker's file.
    *
    * @generated from field: uint32 version = 1;
    */
