@@ -1,4 +1,11 @@
-import { type Alert, AlertService, AlertState, type Delivery, type GetAlertResponse } from "@mon/proto";
+import {
+  type Alert,
+  AlertService,
+  AlertState,
+  type Delivery,
+  type ExplainRouteResponse,
+  type GetAlertResponse,
+} from "@mon/proto";
 import type { VNode } from "preact";
 import { useRpc } from "../api/use-rpc.ts";
 import { useMessages } from "../i18n/language.ts";
@@ -8,14 +15,25 @@ import { Loaded, Notice, PartialResult } from "../ui/states.tsx";
 import { DeliveryTable, OnlyLogNotice } from "./delivery-table.tsx";
 import { messages } from "./messages.ts";
 
+interface AlertDeliveriesProps {
+  readonly found: GetAlertResponse;
+  readonly alert: Alert;
+  /** Undefined while it is not known. */
+  readonly route: ExplainRouteResponse | undefined;
+}
+
 /** The notifications about one period of an alert, and why a receiver has none. */
-export function AlertDeliveries({ found, alert }: { found: GetAlertResponse; alert: Alert }): VNode {
+export function AlertDeliveries({ found, alert, route }: AlertDeliveriesProps): VNode {
   const t = useMessages(messages);
   const format = useFormat();
   const query = useRpc(AlertService.method.listDeliveries, { labels: alert.labels, exactLabels: true });
   const next = found.periods.find(({ activeAtMs }) => activeAtMs > alert.activeAtMs);
   const isOwn = ({ atMs }: Delivery): boolean =>
     atMs >= alert.activeAtMs && (next === undefined || atMs < (next.firedAtMs || next.endMs));
+  const routed = route && [
+    ...route.routes.flatMap(({ integrations }) => integrations.map(({ name }) => name)),
+    ...route.alertmanagers,
+  ];
   const reason = (hasAttempts: boolean): string => {
     const { why } = t.deliveries;
     const notifiedAtMs = found.periods.find(
@@ -26,9 +44,11 @@ export function AlertDeliveries({ found, alert }: { found: GetAlertResponse; ale
       ({ startsAtMs, endsAtMs }) => startsAtMs <= alert.resolvedAtMs && endsAtMs >= alert.resolvedAtMs,
     );
     if (alert.firedAtMs === 0n) return isActive ? why.pending : why.neverFired;
-    if (alert.labels.severity === "none") return why.forPrograms;
+    if (routed?.length === 0) return alert.labels.severity === "none" ? why.forPrograms : t.route.none;
     if (notifiedAtMs && !hasAttempts) return why.forgotten(format.dateTime(Number(notifiedAtMs), true));
     if (alert.silenced || wasSilenced) return why.silenced;
+    if (alert.inhibited) return t.route.inhibitedDetail;
+    if (isActive && route?.routes.some(({ muteReason }) => muteReason !== "")) return t.route.muted;
     return isActive ? why.waiting : why.unknown;
   };
   return (
@@ -36,7 +56,9 @@ export function AlertDeliveries({ found, alert }: { found: GetAlertResponse; ale
       <Loaded query={query}>
         {({ deliveries, receivers, missingBrokerIds }) => {
           const own = deliveries.filter(isOwn);
-          const untold = receivers.filter((name) => !own.some(({ receiver }) => receiver === name));
+          const untold = (routed?.length ? routed : receivers).filter(
+            (name) => !own.some(({ receiver }) => receiver === name),
+          );
           return (
             <>
               <PartialResult warnings={missingBrokerIds.map(t.brokerMissing)} />

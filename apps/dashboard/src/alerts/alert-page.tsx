@@ -3,7 +3,7 @@ import { type Alert, AlertService, AlertState, type GetAlertResponse } from "@mo
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect } from "preact/hooks";
 import { useRpc } from "../api/use-rpc.ts";
-import { useMessages } from "../i18n/language.ts";
+import { useLanguage, useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { usePermissions } from "../shell/permissions.ts";
 import { pathOf } from "../shell/route.ts";
@@ -19,17 +19,20 @@ import { CodeBlock } from "../ui/code-block.tsx";
 import { Link, SafeLink } from "../ui/link.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
 import { EmptyState, Loaded, Notice, PartialResult } from "../ui/states.tsx";
+import { AcknowledgeButton, AcknowledgementNotice } from "./acknowledgement.tsx";
 import { AlertChart } from "./alert-chart.tsx";
 import { AlertDeliveries } from "./alert-deliveries.tsx";
 import { AlertPeriods } from "./alert-periods.tsx";
+import { AlertRoute, InhibitionNotice } from "./alert-route.tsx";
 import { isAboutBrokers, ownLabels, stateOf, unitOfRule } from "./alert-row.ts";
-import { AlertStatus, SeverityBadge } from "./alert-status.tsx";
+import { AlertMarks, AlertStatus, SeverityBadge } from "./alert-status.tsx";
 import { roundedMs } from "./alert-table.tsx";
 import { messages } from "./messages.ts";
 import { onsetOf, surroundingsOf } from "./period.ts";
 import { RuleHealth, useRulePage } from "./rule-status.tsx";
 import { useSilenceDialog } from "./silence-dialog.tsx";
 import { CLOCK_SLACK_MS, EndSilenceButton } from "./silence-list.tsx";
+import { translatedAlert } from "./starter-summaries.ts";
 
 /** A longer expression is collapsed. The built-in rules for disks and CPUs would otherwise fill the page. */
 const EXPRESSION_LENGTH_MAX = 400;
@@ -77,7 +80,8 @@ function AlertDetails({ found, alert, onChange }: DetailsProps & { onChange: () 
   const nowMs = useNow(5_000);
   const { mayOperate } = usePermissions();
   const [onSilence, dialog] = useSilenceDialog(onChange);
-  const { labels, annotations, fingerprint } = alert;
+  const { labels, annotations, fingerprint } = translatedAlert(alert, found.group, useLanguage(), format);
+  const route = useRpc(AlertService.method.explainRoute, { labels });
   const state = stateOf(alert);
   const checkedAtMs = nowMs + CLOCK_SLACK_MS;
   const silences = found.silences.filter(
@@ -95,6 +99,7 @@ function AlertDetails({ found, alert, onChange }: DetailsProps & { onChange: () 
           <>
             <SeverityBadge labels={labels} />
             <AlertStatus state={state} labels={labels} />
+            <AlertMarks {...alert} />
           </>
         }
         description={annotations.summary}
@@ -116,6 +121,7 @@ function AlertDetails({ found, alert, onChange }: DetailsProps & { onChange: () 
                 {t.explore}
               </ButtonLink>
             )}
+            {alert.acknowledgement === undefined && <AcknowledgeButton alert={alert} onChange={onChange} />}
             {mayOperate && silences.length === 0 && (
               <Button
                 variant={state === "resolved" ? "default" : "primary"}
@@ -150,10 +156,13 @@ function AlertDetails({ found, alert, onChange }: DetailsProps & { onChange: () 
           {[silence.comment, silence.createdBy].filter(Boolean).join(" — ")}
         </Notice>
       ))}
+      <AcknowledgementNotice alert={alert} onChange={onChange} />
+      {alert.inhibited && <InhibitionNotice route={route.data} />}
       <Facts found={found} alert={alert} />
       {found.watchedQuery !== "" && <AlertChart found={found} alert={alert} />}
+      <AlertRoute query={route} />
       <div class="ui-grid alert-columns">
-        <AlertDeliveries found={found} alert={alert} />
+        <AlertDeliveries found={found} route={route.data} alert={alert} />
         {found.periods.length > 0 && <AlertPeriods alert={alert} periods={found.periods} />}
       </div>
       <RuleCard {...found} />

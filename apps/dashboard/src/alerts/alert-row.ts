@@ -1,4 +1,11 @@
-import { type AlertHistory, type AlertPeriod, type AlertRule, AlertState, type RuleGroup } from "@mon/proto";
+import {
+  type AlertAcknowledgement,
+  type AlertHistory,
+  type AlertPeriod,
+  type AlertRule,
+  AlertState,
+  type RuleGroup,
+} from "@mon/proto";
 import { type Unit, unitOfMetric } from "../i18n/unit.ts";
 import { pathOf } from "../shell/route.ts";
 import type { Destination } from "../ui/link.tsx";
@@ -30,6 +37,8 @@ export interface AlertRow {
   readonly endMs: number | undefined;
   /** How often it fired in the time range. */
   readonly times: number;
+  readonly acknowledgement?: AlertAcknowledgement | undefined;
+  readonly inhibited?: boolean;
 }
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "info"];
@@ -94,6 +103,8 @@ export function alertRows(groups: readonly RuleGroup[], history: readonly AlertH
         summary: annotations.summary || annotations.description || "",
         sinceMs: Number(alert.firedAtMs) || activeAtMs,
         endMs: Number(alert.resolvedAtMs) || undefined,
+        acknowledgement: alert.acknowledgement,
+        inhibited: alert.inhibited,
         times: known?.times ?? 0,
       });
     }

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { Badge, Status, type Tone } from "../ui/badge.tsx";
-import { type AlertLabels, type RowState, type Severity, severityOf } from "./alert-row.ts";
+import { type AlertLabels, type AlertRow, type RowState, type Severity, severityOf } from "./alert-row.ts";
 import { messages } from "./messages.ts";
 
 export const SEVERITY_TONES: Readonly<Record<Severity, Tone>> = {
@@ -28,5 +28,19 @@ export function SeverityBadge({ labels }: { labels: AlertLabels }): VNode | null
     <Badge tone={labels.severity === "none" ? "neutral" : SEVERITY_TONES[severity]}>
       {labels.severity === severity ? t.severities[severity] : labels.severity}
     </Badge>
+  );
+}
+
+/** Marks an alert that is acknowledged or inhibited. */
+export function AlertMarks({
+  acknowledgement,
+  inhibited,
+}: Pick<AlertRow, "acknowledgement" | "inhibited">): VNode {
+  const t = useMessages(messages);
+  return (
+    <>
+      {acknowledgement && <Badge icon="chosen">{t.acknowledgement.done}</Badge>}
+      {inhibited && <Badge icon="silenced">{t.route.inhibited}</Badge>}
+    </>
   );
 }

@@ -9,7 +9,7 @@ import { Button } from "../ui/button.tsx";
 import { Link } from "../ui/link.tsx";
 import { type Column, Table } from "../ui/table.tsx";
 import { type AlertLabels, type AlertRow, alertPage, ownLabels } from "./alert-row.ts";
-import { AlertStatus, SeverityBadge } from "./alert-status.tsx";
+import { AlertMarks, AlertStatus, SeverityBadge } from "./alert-status.tsx";
 import { messages } from "./messages.ts";
 import { useShowMore } from "./show-more.tsx";
 
@@ -128,6 +128,7 @@ function AlertCell({ row, hasName }: { row: AlertRow; hasName: boolean }): VNode
       <div class="ui-row">
         <Link {...alertPage(row)}>{title}</Link>
         {hasName && <SeverityBadge labels={labels} />}
+        <AlertMarks {...row} />
         {hasName && summary}
       </div>
       <div class="alert-line muted" title={pairs}>

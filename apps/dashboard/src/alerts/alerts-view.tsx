@@ -8,6 +8,7 @@ import { Tabs } from "../ui/tabs.tsx";
 import { AlertList } from "./alert-list.tsx";
 import { AlertPage } from "./alert-page.tsx";
 import { DeliveryList } from "./delivery-list.tsx";
+import { RuleEditor } from "./editor/rule-editor.tsx";
 import { messages } from "./messages.ts";
 import { RuleList } from "./rule-list.tsx";
 import { RulePage } from "./rule-page.tsx";
@@ -29,9 +30,10 @@ export function AlertsView(): VNode {
     const at = /^\d{1,15}$/.exec(params.get("at") ?? "")?.[0] ?? "0";
     return <AlertPage key={`${first} ${at}`} fingerprint={first} atMs={BigInt(at)} />;
   }
+  if (path === "/alerts/rules/new") return <RuleEditor key={params.get("expr")} />;
   if (first === "rules" && name !== undefined) {
     const place = { file, group, name, index: Number(params.get("index")) };
-    return <RulePage key={`${path} ${place.index}`} place={place} />;
+    return <RulePage key={`${path} ${place.index} ${params.get("action")}`} place={place} />;
   }
   const tab = TABS.find(({ to }) => to === path);
   if (tab === undefined) return <NotFound />;

@@ -9,6 +9,7 @@ import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { useRuleGroups } from "../shell/broker-state.tsx";
+import { usePermissions } from "../shell/permissions.ts";
 import { useRoute } from "../shell/router.ts";
 import { Age } from "../time/time.tsx";
 import { Badge } from "../ui/badge.tsx";
@@ -18,13 +19,16 @@ import { Checkbox, TextField } from "../ui/fields.tsx";
 import { Link } from "../ui/link.tsx";
 import { EmptyState, Loaded, Notice, PartialResult } from "../ui/states.tsx";
 import { Table } from "../ui/table.tsx";
+import { Segmented } from "../ui/tabs.tsx";
 import { alertPage, isAboutBrokers } from "./alert-row.ts";
 import { SeverityBadge } from "./alert-status.tsx";
+import { messages as editorMessages } from "./editor/messages.ts";
 import { messages } from "./messages.ts";
+import { RuleCosts } from "./rule-costs.tsx";
 import { RuleHealth, useRulePage } from "./rule-status.tsx";
 import { useShowMore } from "./show-more.tsx";
 
-/** All rules with their health, at `#/alerts/rules?q=&problems=`. */
+/** All rules with their health, at `#/alerts/rules?q=&problems=&sort=`. */
 export function RuleList(): VNode {
   return <Loaded query={useRuleGroups()}>{(rules) => <FilteredRules {...rules} />}</Loaded>;
 }
@@ -33,6 +37,9 @@ function FilteredRules({ groups, problems, missingBrokerIds }: ListRuleGroupsRes
   const t = useMessages(messages);
   const { params, setParams } = useRoute();
   const [search, problemsOnly] = [params.get("q") ?? "", params.has("problems")];
+  const { create } = useMessages(editorMessages);
+  const { mayOperate } = usePermissions();
+  const sort = params.get("sort") === "cost" ? "cost" : "";
   const hasProblem = ({ lastError }: AlertRule): boolean => lastError !== "";
   const isWanted = (group: RuleGroup, rule: AlertRule): boolean =>
     (!problemsOnly || hasProblem(rule)) &&
@@ -46,7 +53,7 @@ function FilteredRules({ groups, problems, missingBrokerIds }: ListRuleGroupsRes
     .map((group) => ({ ...group, rules: group.rules.filter((rule) => isWanted(group, rule)) }))
     .filter(({ rules }) => rules.length > 0)
     .sort((a, b) => rank(a) - rank(b));
-  const [shown, more] = useShowMore(found, 20);
+  const [shown, more] = useShowMore(sort === "cost" ? [] : found, 20);
   const problemCount = groups.flatMap(({ rules }) => rules.filter(hasProblem)).length;
   return (
     <>
@@ -59,11 +66,25 @@ function FilteredRules({ groups, problems, missingBrokerIds }: ListRuleGroupsRes
           value={search}
           onValue={(q) => setParams({ q })}
         />
+        <Segmented
+          label={t.rules.order}
+          value={sort}
+          options={[
+            { value: "", label: t.rules.byGroup },
+            { value: "cost", label: t.rules.byCost },
+          ]}
+          onValue={(value) => setParams({ sort: value })}
+        />
         <Checkbox
           label={t.rules.problemsOnly(problemCount)}
           checked={problemsOnly}
           onChecked={(on) => setParams({ problems: on ? "yes" : null })}
         />
+        {mayOperate && (
+          <ButtonLink variant="primary" icon="add" to="/alerts/rules/new">
+            {create}
+          </ButtonLink>
+        )}
       </div>
       <PartialResult warnings={missingBrokerIds.map(t.brokerMissing)} />
       {problems.map((problem) => (
@@ -71,6 +92,7 @@ function FilteredRules({ groups, problems, missingBrokerIds }: ListRuleGroupsRes
           {problem}
         </Notice>
       ))}
+      {sort === "cost" && found.length > 0 && <RuleCosts groups={found} />}
       {shown.map((group) => (
         <GroupCard key={`${group.file} ${group.name} ${group.brokerId}`} group={group} />
       ))}

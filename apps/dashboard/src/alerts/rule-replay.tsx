@@ -15,10 +15,10 @@ import { messages } from "./messages.ts";
 import { durationFromText, durationText } from "./period.ts";
 import { ReplayTimeline } from "./replay-timeline.tsx";
 import type { ReplaySpan } from "./rule-status.tsx";
-import { useReplay } from "./use-replay.ts";
+import { type Replay, useReplay } from "./use-replay.ts";
 
 const SPANS: readonly ReplaySpan[] = ["day", "week", "range"];
-const SPANS_MS = { day: 86_400_000, week: 604_800_000 } as const;
+export const SPANS_MS = { day: 86_400_000, week: 604_800_000 } as const;
 
 /** Shows what a rule would have raised, also with another expression or pending period. The parameter `replay` starts it. */
 export function RuleReplay({ rule }: { rule: AlertRule }): VNode {
@@ -69,20 +69,7 @@ export function RuleReplay({ rule }: { rule: AlertRule }): VNode {
               {t.replay.run}
             </Button>
           </div>
-          {state.phase === "running" && (
-            <div class="ui-row alert-progress">
-              <progress aria-label={t.replay.progress} value={state.share} />
-              <span class="muted">{Math.floor(100 * state.share)} %</span>
-              <Button isSmall onClick={cancel}>
-                {t.replay.cancel}
-              </Button>
-            </div>
-          )}
-          {state.phase === "failed" && (
-            <Notice tone="bad" title={t.replay.failed}>
-              {state.error.rawMessage}
-            </Notice>
-          )}
+          <ReplayProgress state={state} cancel={cancel} />
         </form>
       </Card>
       {state.phase === "done" && <ReplayResult {...state} />}
@@ -90,7 +77,37 @@ export function RuleReplay({ rule }: { rule: AlertRule }): VNode {
   );
 }
 
-function ReplayResult({ result, interval }: { result: ReplayRuleResponse; interval: Interval }): VNode {
+/** The progress of a running replay, or why it has failed. */
+export function ReplayProgress({ state, cancel }: Pick<Replay, "state" | "cancel">): VNode {
+  const t = useMessages(messages);
+  return (
+    <>
+      {state.phase === "running" && (
+        <div class="ui-row alert-progress">
+          <progress aria-label={t.replay.progress} value={state.share} />
+          <span class="muted">{Math.floor(100 * state.share)} %</span>
+          <Button isSmall onClick={cancel}>
+            {t.replay.cancel}
+          </Button>
+        </div>
+      )}
+      {state.phase === "failed" && (
+        <Notice tone="bad" title={t.replay.failed}>
+          {state.error.rawMessage}
+        </Notice>
+      )}
+    </>
+  );
+}
+
+/** The alerts that a replay has found. */
+export function ReplayResult({
+  result,
+  interval,
+}: {
+  result: ReplayRuleResponse;
+  interval: Interval;
+}): VNode {
   const t = useMessages(messages).replay;
   const format = useFormat();
   const { alerts, stopReason, missing, atMs, stepMs } = result;

@@ -1,8 +1,9 @@
-import { AlertService, type PreviewSilenceResponse } from "@mon/proto";
+import { type Alert, AlertService, type PreviewSilenceResponse } from "@mon/proto";
 import type { VNode } from "preact";
 import type { Query } from "../api/use-query.ts";
 import { useRpc } from "../api/use-rpc.ts";
 import { useMessages } from "../i18n/language.ts";
+import { useRuleGroups } from "../shell/broker-state.tsx";
 import { Loading, Notice, PartialResult } from "../ui/states.tsx";
 import { ownLabels, stateOf } from "./alert-row.ts";
 import { AlertStatus, SeverityBadge } from "./alert-status.tsx";
@@ -34,6 +35,10 @@ export function SilencePreview({
   effect: (count: number) => string;
 }): VNode {
   const t = useMessages(messages);
+  // The shared list has the translated summaries.
+  const listed = useRuleGroups().data?.groups.flatMap(({ rules }) => rules.flatMap(({ alerts }) => alerts));
+  const summaryOf = (alert: Alert): string | undefined =>
+    (listed?.find(({ fingerprint }) => fingerprint === alert.fingerprint) ?? alert).annotations.summary;
   const { data, error, isLoading } = query;
   if (error !== undefined) return <Notice tone="bad">{error.rawMessage}</Notice>;
   if (data === undefined) return isLoading ? <Loading /> : <Notice>{t.silence.needsMatcher}</Notice>;
@@ -47,7 +52,7 @@ export function SilencePreview({
             {alert.labels.alertname}
             <SeverityBadge labels={alert.labels} />
             <span class="muted">
-              {alert.annotations.summary || Object.values(ownLabels(alert.labels)).join(" · ")}
+              {summaryOf(alert) || Object.values(ownLabels(alert.labels)).join(" · ")}
             </span>
           </li>
         ))}

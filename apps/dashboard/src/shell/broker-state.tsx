@@ -7,9 +7,12 @@ import {
   type ListRuleGroupsResponse,
 } from "@mon/proto";
 import { type ComponentChildren, createContext, type VNode } from "preact";
-import { useContext } from "preact/hooks";
+import { useContext, useMemo } from "preact/hooks";
+import { translatedAlert } from "../alerts/starter-summaries.ts";
 import type { Query } from "../api/use-query.ts";
 import { useRpc } from "../api/use-rpc.ts";
+import { useLanguage } from "../i18n/language.ts";
+import { useFormat } from "../i18n/use-format.ts";
 import { type StatusView, useStatus } from "./use-status.ts";
 
 const INTERVAL_MS = 5_000;
@@ -28,7 +31,7 @@ export function BrokerStateProvider({ children }: { children: ComponentChildren 
   const caller = useRpc(AccessService.method.getCaller, isAdmitted ? {} : null, {
     intervalMs: CALLER_INTERVAL_MS,
   });
-  const rules = useRpc(AlertService.method.listRuleGroups, isAdmitted ? {} : null, options);
+  const rules = useTranslated(useRpc(AlertService.method.listRuleGroups, isAdmitted ? {} : null, options));
   const hosts = useRpc(
     HostService.method.findHosts,
     isAdmitted ? { isInMaintenance: false, pageSize: 1 } : null,
@@ -43,6 +46,24 @@ export function BrokerStateProvider({ children }: { children: ComponentChildren 
       </CallerContext.Provider>
     </StatusContext.Provider>
   );
+}
+
+/** Translates the alerts of the starter rules once for all views. */
+function useTranslated(query: Query<ListRuleGroupsResponse>): Query<ListRuleGroupsResponse> {
+  const language = useLanguage();
+  const format = useFormat();
+  const data = useMemo(() => {
+    if (query.data === undefined || language === "en") return query.data;
+    const groups = query.data.groups.map((group) => ({
+      ...group,
+      rules: group.rules.map((rule) => ({
+        ...rule,
+        alerts: rule.alerts.map((alert) => translatedAlert(alert, group, language, format)),
+      })),
+    }));
+    return { ...query.data, groups };
+  }, [query.data, language, format]);
+  return useMemo(() => ({ ...query, data }), [query, data]);
 }
 
 function provided<T>(value: T | null): T {

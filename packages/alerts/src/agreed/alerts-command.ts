@@ -7,8 +7,16 @@ export type AlertsChange =
   /** Ends a silence at the command's timestamp. */
   | { readonly type: "endSilence"; readonly id: string }
   /** Creates or replaces the rule file with this name. */
-  | { readonly type: "putRules"; readonly name: string; readonly text: string }
-  | { readonly type: "removeRules"; readonly name: string };
+  | ({ readonly type: "putRules"; readonly name: string; readonly text: string } & RulesCondition)
+  | ({ readonly type: "removeRules"; readonly name: string } & RulesCondition);
+
+interface RulesCondition {
+  /**
+   * The change is rejected unless the file has this SHA-256, in hexadecimal. A missing file counts as empty. Version 0.2 ignores the
+   * condition, so set it only when all members are newer.
+   */
+  readonly baseHash?: string;
+}
 
 /** One occurrence of an alert. */
 type Occurrence = Pick<Acknowledgement, "activeAtMs" | "fingerprint">;

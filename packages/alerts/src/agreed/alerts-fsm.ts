@@ -126,6 +126,8 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
 
   /** Applies a change. Returns the reason if it is rejected. */
   #apply(change: AlertsChange | AcknowledgementChange, atMs: number): string | undefined {
+    if ("baseHash" in change && change.baseHash !== hash("sha256", this.#rules.get(change.name) ?? ""))
+      return `the rules ${change.name} were changed at the same time: try again`;
     switch (change.type) {
       case "putSilence": {
         for (const { id, endsAtMs } of this.silences)

@@ -56,7 +56,10 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
       const { groups, missingBrokerIds } = await all({ loadRules: true });
       const { identifiedGroups } = await loadedLater();
       return {
-        groups: identifiedGroups(groups),
+        groups: identifiedGroups(groups).map((group) => ({
+          ...group,
+          editable: group.file !== "starter" && agreement.machine.rules.has(group.file),
+        })),
         missingBrokerIds: [...missingBrokerIds],
         problems: [...problems()],
       };
@@ -155,6 +158,13 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
         throw new ConnectError(lines.join("\n"), Code.InvalidArgument);
       }
       await refusing(Code.InvalidArgument, () => agreement.propose({ type: "putRules", name, text }));
+      return {};
+    },
+
+    async editRule(request, context) {
+      const { file, group, previous, rule } = request;
+      audit(context, { file, group, previous: previous?.name, rule: rule?.name, query: rule?.query });
+      await (await loadedLater()).editRule(agreement, request);
       return {};
     },
 

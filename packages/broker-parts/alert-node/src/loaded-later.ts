@@ -4,6 +4,7 @@ export { acknowledgeAlerts, unacknowledgeAlerts } from "./acknowledgements.ts";
 export { AlertEngine } from "./alert-engine.ts";
 export { answerAlerts } from "./alert-routes.ts";
 export { problemsOfAlertFiles, problemsOfRoutingFile } from "./check-alert-files.ts";
+export { editRule } from "./edit-rule.ts";
 export { withHostStates } from "./host-states.ts";
 export { explainAlertRoute } from "./inspect/explain-route.ts";
 export { getAlert } from "./inspect/get-alert.ts";

@@ -47,7 +47,10 @@ export function agreedAlerts(log: AgreedLog): AgreedAlerts {
     get machine() {
       return part.machine;
     },
-    propose,
+    async propose(change) {
+      if ("baseHash" in change) assertAgreedVersion(log.known.cluster.state, alertRoutingSince);
+      await propose(change);
+    },
     async proposeAcknowledgement(change) {
       assertAgreedVersion(log.known.cluster.state, alertRoutingSince);
       await propose(change);

@@ -15,7 +15,7 @@ export const evictionsRecordedSince = 9;
 /** The version from which brokers support long-term storage, such as retention by selector. It has no commands of its own. */
 export const longTermStorageSince = 10;
 
-/** The version from which alerts can be acknowledged. */
+/** The version from which alerts can be acknowledged, and changes of rule files can be conditional. */
 export const alertRoutingSince = 11;
 
 /** The version from which brokers store native histograms. It has no commands of its own. */

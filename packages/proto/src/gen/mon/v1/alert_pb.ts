@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert.proto.
  */
 export const file_mon_v1_alert: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSLfAwoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgSEwoLZmluZ2VycHJpbnQYCiABKAkSDwoHaG9zdF9pZBgLIAEoCRIRCglpbmhpYml0ZWQYDCABKAgSNQoPYWNrbm93bGVkZ2VtZW50GA0gASgLMhwubW9uLnYxLkFsZXJ0QWNrbm93bGVkZ2VtZW50Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrADCglBbGVydFJ1bGUSHgoEa2luZBgBIAEoDjIQLm1vbi52MS5SdWxlS2luZBIMCgRuYW1lGAIgASgJEg0KBXF1ZXJ5GAMgASgJEg4KBmZvcl9tcxgEIAEoAxIaChJrZWVwX2ZpcmluZ19mb3JfbXMYBSABKAMSLQoGbGFiZWxzGAYgAygLMh0ubW9uLnYxLkFsZXJ0UnVsZS5MYWJlbHNFbnRyeRI3Cgthbm5vdGF0aW9ucxgHIAMoCzIiLm1vbi52MS5BbGVydFJ1bGUuQW5ub3RhdGlvbnNFbnRyeRIOCgZoZWFsdGgYCCABKAkSEgoKbGFzdF9lcnJvchgJIAEoCRIXCg9ldmFsdWF0ZWRfYXRfbXMYCiABKAMSEwoLZHVyYXRpb25fbXMYCyABKAESHQoGYWxlcnRzGAwgAygLMg0ubW9uLnYxLkFsZXJ0Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIoABCglSdWxlR3JvdXASDAoEbmFtZRgBIAEoCRIMCgRmaWxlGAIgASgJEhMKC2ludGVydmFsX21zGAMgASgDEg0KBWxpbWl0GAQgASgNEiAKBXJ1bGVzGAUgAygLMhEubW9uLnYxLkFsZXJ0UnVsZRIRCglicm9rZXJfaWQYBiABKAkiFwoVTGlzdFJ1bGVHcm91cHNSZXF1ZXN0ImkKFkxpc3RSdWxlR3JvdXBzUmVzcG9uc2USIQoGZ3JvdXBzGAEgAygLMhEubW9uLnYxLlJ1bGVHcm91cBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEAoIcHJvYmxlbXMYAyADKAkiPAoOU2lsZW5jZU1hdGNoZXISDQoFbGFiZWwYASABKAkSDAoEdHlwZRgCIAEoCRINCgV2YWx1ZRgDIAEoCSKOAQoHU2lsZW5jZRIKCgJpZBgBIAEoCRIoCghtYXRjaGVycxgCIAMoCzIWLm1vbi52MS5TaWxlbmNlTWF0Y2hlchIUCgxzdGFydHNfYXRfbXMYAyABKAMSEgoKZW5kc19hdF9tcxgEIAEoAxISCgpjcmVhdGVkX2J5GAUgASgJEg8KB2NvbW1lbnQYBiABKAkiFQoTTGlzdFNpbGVuY2VzUmVxdWVzdCJLChRMaXN0U2lsZW5jZXNSZXNwb25zZRIhCghzaWxlbmNlcxgBIAMoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIjgKFENyZWF0ZVNpbGVuY2VSZXF1ZXN0EiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZSJLChVDcmVhdGVTaWxlbmNlUmVzcG9uc2USIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIh8KEUVuZFNpbGVuY2VSZXF1ZXN0EgoKAmlkGAEgASgJIkgKEkVuZFNpbGVuY2VSZXNwb25zZRIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiLwoRQXBwbHlSdWxlc1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgR0ZXh0GAIgASgJIhQKEkFwcGx5UnVsZXNSZXNwb25zZSIiChJSZW1vdmVSdWxlc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSIVChNSZW1vdmVSdWxlc1Jlc3BvbnNlItQBCghEZWxpdmVyeRINCgVhdF9tcxgBIAEoAxIQCghyZWNlaXZlchgCIAEoCRIPCgdzdW1tYXJ5GAMgASgJEhEKCWRlbGl2ZXJlZBgEIAEoCBIOCgZhbnN3ZXIYBSABKAkSEQoJYnJva2VyX2lkGAYgASgJEg8KB3BhcnRpYWwYByABKAgSDAoEdGVzdBgIIAEoCBITCgthbGVydF9uYW1lcxgJIAMoCRIUCgxmaXJpbmdfY291bnQYCiABKA0SFgoOcmVzb2x2ZWRfY291bnQYCyABKA0izQEKFUxpc3REZWxpdmVyaWVzUmVxdWVzdBI5CgZsYWJlbHMYASADKAsyKS5tb24udjEuTGlzdERlbGl2ZXJpZXNSZXF1ZXN0LkxhYmVsc0VudHJ5EhAKCHJlY2VpdmVyGAIgASgJEhMKC2ZhaWxlZF9vbmx5GAMgASgIEg0KBWxpbWl0GAQgASgNEhQKDGV4YWN0X2xhYmVscxgFIAEoCBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIm0KFkxpc3REZWxpdmVyaWVzUmVzcG9uc2USJAoKZGVsaXZlcmllcxgBIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEQoJcmVjZWl2ZXJzGAMgAygJIi8KG1NlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBIQCghyZWNlaXZlchgBIAEoCSJEChxTZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkibgoLQWxlcnRQZXJpb2QSFAoMYWN0aXZlX2F0X21zGAEgASgDEhMKC2ZpcmVkX2F0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAxIMCgRvcGVuGAQgASgIEhYKDm5vdGlmaWVkX2F0X21zGAUgASgDIrsBCgxBbGVydEhpc3RvcnkSEwoLZmluZ2VycHJpbnQYASABKAkSMAoGbGFiZWxzGAIgAygLMiAubW9uLnYxLkFsZXJ0SGlzdG9yeS5MYWJlbHNFbnRyeRIPCgdob3N0X2lkGAMgASgJEiQKB3BlcmlvZHMYBCADKAsyEy5tb24udjEuQWxlcnRQZXJpb2QaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJMChdMaXN0QWxlcnRIaXN0b3J5UmVxdWVzdBIQCghzdGFydF9tcxgBIAEoAxIOCgZlbmRfbXMYAiABKAMSDwoHaG9zdF9pZBgDIAEoCSJqChhMaXN0QWxlcnRIaXN0b3J5UmVzcG9uc2USJAoGYWxlcnRzGAEgAygLMhQubW9uLnYxLkFsZXJ0SGlzdG9yeRIXCg9vbWl0dGVkX3BlcmlvZHMYAiABKA0SDwoHbWlzc2luZxgDIAMoCSI1Cg9HZXRBbGVydFJlcXVlc3QSEwoLZmluZ2VycHJpbnQYASABKAkSDQoFYXRfbXMYAiABKAMiTwoOQWxlcnRUaHJlc2hvbGQSEAoIb3BlcmF0b3IYASABKAkSEgoFdmFsdWUYAiABKAFIAIgBARINCgVxdWVyeRgDIAEoCUIICgZfdmFsdWUi7wEKEEdldEFsZXJ0UmVzcG9uc2USHAoFYWxlcnQYASABKAsyDS5tb24udjEuQWxlcnQSIAoFZ3JvdXAYAiABKAsyES5tb24udjEuUnVsZUdyb3VwEiQKB3BlcmlvZHMYAyADKAsyEy5tb24udjEuQWxlcnRQZXJpb2QSFQoNd2F0Y2hlZF9xdWVyeRgEIAEoCRIqCgp0aHJlc2hvbGRzGAUgAygLMhYubW9uLnYxLkFsZXJ0VGhyZXNob2xkEiEKCHNpbGVuY2VzGAYgAygLMg8ubW9uLnYxLlNpbGVuY2USDwoHbWlzc2luZxgHIAMoCSJWChFSZXBsYXlSdWxlUmVxdWVzdBIfCgRydWxlGAEgASgLMhEubW9uLnYxLkFsZXJ0UnVsZRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMijgEKElJlcGxheVJ1bGVSZXNwb25zZRINCgVhdF9tcxgBIAEoAxIPCgdzdGVwX21zGAIgASgDEgwKBGRvbmUYAyABKAgSJAoGYWxlcnRzGAQgAygLMhQubW9uLnYxLkFsZXJ0SGlzdG9yeRITCgtzdG9wX3JlYXNvbhgFIAEoCRIPCgdtaXNzaW5nGAYgAygJIkEKFVByZXZpZXdTaWxlbmNlUmVxdWVzdBIoCghtYXRjaGVycxgBIAMoCzIWLm1vbi52MS5TaWxlbmNlTWF0Y2hlciJiChZQcmV2aWV3U2lsZW5jZVJlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBINCgVjb3VudBgCIAEoDRIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAyADKAkiUgoUQWxlcnRBY2tub3dsZWRnZW1lbnQSEgoKY3JlYXRlZF9ieRgBIAEoCRIVCg1jcmVhdGVkX2F0X21zGAIgASgDEg8KB2NvbW1lbnQYAyABKAkifgoYQWNrbm93bGVkZ2VBbGVydHNSZXF1ZXN0EhMKC2ZpbmdlcnByaW50GAEgASgJEigKCG1hdGNoZXJzGAIgAygLMhYubW9uLnYxLlNpbGVuY2VNYXRjaGVyEhIKCmNyZWF0ZWRfYnkYAyABKAkSDwoHY29tbWVudBgEIAEoCSJoChlBY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEAoIcHJvYmxlbXMYAyADKAkiWwoaVW5hY2tub3dsZWRnZUFsZXJ0c1JlcXVlc3QSEwoLZmluZ2VycHJpbnQYASABKAkSKAoIbWF0Y2hlcnMYAiADKAsyFi5tb24udjEuU2lsZW5jZU1hdGNoZXIiWAobVW5hY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkijAEKE0V4cGxhaW5Sb3V0ZVJlcXVlc3QSNwoGbGFiZWxzGAEgAygLMicubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlcXVlc3QuTGFiZWxzRW50cnkSDQoFYXRfbXMYAiABKAMaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJXCglSb3V0ZVN0ZXASDAoEcGF0aBgBIAEoCRIQCghtYXRjaGVycxgCIAMoCRIXCg9mYWlsZWRfbWF0Y2hlcnMYAyADKAkSEQoJY29udGludWVzGAQgASgIIjcKEFJvdXRlSW50ZWdyYXRpb24SDAoEbmFtZRgBIAEoCRIVCg1zZW5kX3Jlc29sdmVkGAIgASgIIvYCCgxNYXRjaGVkUm91dGUSDAoEcGF0aBgBIAEoCRIQCghyZWNlaXZlchgCIAEoCRIuCgxpbnRlZ3JhdGlvbnMYAyADKAsyGC5tb24udjEuUm91dGVJbnRlZ3JhdGlvbhIQCghncm91cF9ieRgEIAMoCRI7Cgxncm91cF9sYWJlbHMYBSADKAsyJS5tb24udjEuTWF0Y2hlZFJvdXRlLkdyb3VwTGFiZWxzRW50cnkSFQoNZ3JvdXBfd2FpdF9tcxgGIAEoARIZChFncm91cF9pbnRlcnZhbF9tcxgHIAEoARIaChJyZXBlYXRfaW50ZXJ2YWxfbXMYCCABKAESFgoObXV0ZV9pbnRlcnZhbHMYCSADKAkSGAoQYWN0aXZlX2ludGVydmFscxgKIAMoCRITCgttdXRlX3JlYXNvbhgLIAEoCRoyChBHcm91cExhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi0QEKD1JvdXRlSW5oaWJpdGlvbhIMCgRydWxlGAEgASgJEhcKD3NvdXJjZV9tYXRjaGVycxgCIAMoCRINCgVlcXVhbBgDIAMoCRIRCglpbmhpYml0ZWQYBCABKAgSQAoNc291cmNlX2xhYmVscxgFIAMoCzIpLm1vbi52MS5Sb3V0ZUluaGliaXRpb24uU291cmNlTGFiZWxzRW50cnkaMwoRU291cmNlTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLPAgoURXhwbGFpblJvdXRlUmVzcG9uc2USOAoGbGFiZWxzGAEgAygLMigubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlc3BvbnNlLkxhYmVsc0VudHJ5EiAKBXN0ZXBzGAIgAygLMhEubW9uLnYxLlJvdXRlU3RlcBIkCgZyb3V0ZXMYAyADKAsyFC5tb24udjEuTWF0Y2hlZFJvdXRlEiwKC2luaGliaXRpb25zGAQgAygLMhcubW9uLnYxLlJvdXRlSW5oaWJpdGlvbhITCgtzaWxlbmNlX2lkcxgFIAMoCRIVCg1hbGVydG1hbmFnZXJzGAYgAygJEhoKEm1pc3NpbmdfYnJva2VyX2lkcxgHIAMoCRIQCghwcm9ibGVtcxgIIAMoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBKnQKCkFsZXJ0U3RhdGUSGwoXQUxFUlRfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNBTEVSVF9TVEFURV9QRU5ESU5HEAESFgoSQUxFUlRfU1RBVEVfRklSSU5HEAISGAoUQUxFUlRfU1RBVEVfUkVTT0xWRUQQAypWCghSdWxlS2luZBIZChVSVUxFX0tJTkRfVU5TUEVDSUZJRUQQABIWChJSVUxFX0tJTkRfQUxFUlRJTkcQARIXChNSVUxFX0tJTkRfUkVDT1JESU5HEAIysQkKDEFsZXJ0U2VydmljZRJPCg5MaXN0UnVsZUdyb3VwcxIdLm1vbi52MS5MaXN0UnVsZUdyb3Vwc1JlcXVlc3QaHi5tb24udjEuTGlzdFJ1bGVHcm91cHNSZXNwb25zZRJVChBMaXN0QWxlcnRIaXN0b3J5Eh8ubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXF1ZXN0GiAubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXNwb25zZRI9CghHZXRBbGVydBIXLm1vbi52MS5HZXRBbGVydFJlcXVlc3QaGC5tb24udjEuR2V0QWxlcnRSZXNwb25zZRJFCgpSZXBsYXlSdWxlEhkubW9uLnYxLlJlcGxheVJ1bGVSZXF1ZXN0GhoubW9uLnYxLlJlcGxheVJ1bGVSZXNwb25zZTABEk8KDlByZXZpZXdTaWxlbmNlEh0ubW9uLnYxLlByZXZpZXdTaWxlbmNlUmVxdWVzdBoeLm1vbi52MS5QcmV2aWV3U2lsZW5jZVJlc3BvbnNlEkkKDExpc3RTaWxlbmNlcxIbLm1vbi52MS5MaXN0U2lsZW5jZXNSZXF1ZXN0GhwubW9uLnYxLkxpc3RTaWxlbmNlc1Jlc3BvbnNlEkwKDUNyZWF0ZVNpbGVuY2USHC5tb24udjEuQ3JlYXRlU2lsZW5jZVJlcXVlc3QaHS5tb24udjEuQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEkMKCkVuZFNpbGVuY2USGS5tb24udjEuRW5kU2lsZW5jZVJlcXVlc3QaGi5tb24udjEuRW5kU2lsZW5jZVJlc3BvbnNlEkMKCkFwcGx5UnVsZXMSGS5tb24udjEuQXBwbHlSdWxlc1JlcXVlc3QaGi5tb24udjEuQXBwbHlSdWxlc1Jlc3BvbnNlEkYKC1JlbW92ZVJ1bGVzEhoubW9uLnYxLlJlbW92ZVJ1bGVzUmVxdWVzdBobLm1vbi52MS5SZW1vdmVSdWxlc1Jlc3BvbnNlEk8KDkxpc3REZWxpdmVyaWVzEh0ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBoeLm1vbi52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlEmEKFFNlbmRUZXN0Tm90aWZpY2F0aW9uEiMubW9uLnYxLlNlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBokLm1vbi52MS5TZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEkkKDEV4cGxhaW5Sb3V0ZRIbLm1vbi52MS5FeHBsYWluUm91dGVSZXF1ZXN0GhwubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlc3BvbnNlElgKEUFja25vd2xlZGdlQWxlcnRzEiAubW9uLnYxLkFja25vd2xlZGdlQWxlcnRzUmVxdWVzdBohLm1vbi52MS5BY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEl4KE1VuYWNrbm93bGVkZ2VBbGVydHMSIi5tb24udjEuVW5hY2tub3dsZWRnZUFsZXJ0c1JlcXVlc3QaIy5tb24udjEuVW5hY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChJtb24vdjEvYWxlcnQucHJvdG8SBm1vbi52MSLfAwoFQWxlcnQSKQoGbGFiZWxzGAEgAygLMhkubW9uLnYxLkFsZXJ0LkxhYmVsc0VudHJ5EjMKC2Fubm90YXRpb25zGAIgAygLMh4ubW9uLnYxLkFsZXJ0LkFubm90YXRpb25zRW50cnkSIQoFc3RhdGUYAyABKA4yEi5tb24udjEuQWxlcnRTdGF0ZRINCgV2YWx1ZRgEIAEoARIUCgxhY3RpdmVfYXRfbXMYBSABKAMSEwoLZmlyZWRfYXRfbXMYBiABKAMSHAoUa2VlcF9maXJpbmdfc2luY2VfbXMYByABKAMSFgoOcmVzb2x2ZWRfYXRfbXMYCCABKAMSEAoIc2lsZW5jZWQYCSABKAgSEwoLZmluZ2VycHJpbnQYCiABKAkSDwoHaG9zdF9pZBgLIAEoCRIRCglpbmhpYml0ZWQYDCABKAgSNQoPYWNrbm93bGVkZ2VtZW50GA0gASgLMhwubW9uLnYxLkFsZXJ0QWNrbm93bGVkZ2VtZW50Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIrADCglBbGVydFJ1bGUSHgoEa2luZBgBIAEoDjIQLm1vbi52MS5SdWxlS2luZBIMCgRuYW1lGAIgASgJEg0KBXF1ZXJ5GAMgASgJEg4KBmZvcl9tcxgEIAEoAxIaChJrZWVwX2ZpcmluZ19mb3JfbXMYBSABKAMSLQoGbGFiZWxzGAYgAygLMh0ubW9uLnYxLkFsZXJ0UnVsZS5MYWJlbHNFbnRyeRI3Cgthbm5vdGF0aW9ucxgHIAMoCzIiLm1vbi52MS5BbGVydFJ1bGUuQW5ub3RhdGlvbnNFbnRyeRIOCgZoZWFsdGgYCCABKAkSEgoKbGFzdF9lcnJvchgJIAEoCRIXCg9ldmFsdWF0ZWRfYXRfbXMYCiABKAMSEwoLZHVyYXRpb25fbXMYCyABKAESHQoGYWxlcnRzGAwgAygLMg0ubW9uLnYxLkFsZXJ0Gi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIpIBCglSdWxlR3JvdXASDAoEbmFtZRgBIAEoCRIMCgRmaWxlGAIgASgJEhMKC2ludGVydmFsX21zGAMgASgDEg0KBWxpbWl0GAQgASgNEiAKBXJ1bGVzGAUgAygLMhEubW9uLnYxLkFsZXJ0UnVsZRIRCglicm9rZXJfaWQYBiABKAkSEAoIZWRpdGFibGUYByABKAgiFwoVTGlzdFJ1bGVHcm91cHNSZXF1ZXN0ImkKFkxpc3RSdWxlR3JvdXBzUmVzcG9uc2USIQoGZ3JvdXBzGAEgAygLMhEubW9uLnYxLlJ1bGVHcm91cBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEAoIcHJvYmxlbXMYAyADKAkiPAoOU2lsZW5jZU1hdGNoZXISDQoFbGFiZWwYASABKAkSDAoEdHlwZRgCIAEoCRINCgV2YWx1ZRgDIAEoCSKOAQoHU2lsZW5jZRIKCgJpZBgBIAEoCRIoCghtYXRjaGVycxgCIAMoCzIWLm1vbi52MS5TaWxlbmNlTWF0Y2hlchIUCgxzdGFydHNfYXRfbXMYAyABKAMSEgoKZW5kc19hdF9tcxgEIAEoAxISCgpjcmVhdGVkX2J5GAUgASgJEg8KB2NvbW1lbnQYBiABKAkiFQoTTGlzdFNpbGVuY2VzUmVxdWVzdCJLChRMaXN0U2lsZW5jZXNSZXNwb25zZRIhCghzaWxlbmNlcxgBIAMoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIjgKFENyZWF0ZVNpbGVuY2VSZXF1ZXN0EiAKB3NpbGVuY2UYASABKAsyDy5tb24udjEuU2lsZW5jZSJLChVDcmVhdGVTaWxlbmNlUmVzcG9uc2USIAoHc2lsZW5jZRgBIAEoCzIPLm1vbi52MS5TaWxlbmNlEhAKCHByb2JsZW1zGAIgAygJIh8KEUVuZFNpbGVuY2VSZXF1ZXN0EgoKAmlkGAEgASgJIkgKEkVuZFNpbGVuY2VSZXNwb25zZRIgCgdzaWxlbmNlGAEgASgLMg8ubW9uLnYxLlNpbGVuY2USEAoIcHJvYmxlbXMYAiADKAkiLwoRQXBwbHlSdWxlc1JlcXVlc3QSDAoEbmFtZRgBIAEoCRIMCgR0ZXh0GAIgASgJIhQKEkFwcGx5UnVsZXNSZXNwb25zZSJ0Cg9FZGl0UnVsZVJlcXVlc3QSDAoEZmlsZRgBIAEoCRINCgVncm91cBgCIAEoCRIjCghwcmV2aW91cxgDIAEoCzIRLm1vbi52MS5BbGVydFJ1bGUSHwoEcnVsZRgEIAEoCzIRLm1vbi52MS5BbGVydFJ1bGUiEgoQRWRpdFJ1bGVSZXNwb25zZSIiChJSZW1vdmVSdWxlc1JlcXVlc3QSDAoEbmFtZRgBIAEoCSIVChNSZW1vdmVSdWxlc1Jlc3BvbnNlItQBCghEZWxpdmVyeRINCgVhdF9tcxgBIAEoAxIQCghyZWNlaXZlchgCIAEoCRIPCgdzdW1tYXJ5GAMgASgJEhEKCWRlbGl2ZXJlZBgEIAEoCBIOCgZhbnN3ZXIYBSABKAkSEQoJYnJva2VyX2lkGAYgASgJEg8KB3BhcnRpYWwYByABKAgSDAoEdGVzdBgIIAEoCBITCgthbGVydF9uYW1lcxgJIAMoCRIUCgxmaXJpbmdfY291bnQYCiABKA0SFgoOcmVzb2x2ZWRfY291bnQYCyABKA0izQEKFUxpc3REZWxpdmVyaWVzUmVxdWVzdBI5CgZsYWJlbHMYASADKAsyKS5tb24udjEuTGlzdERlbGl2ZXJpZXNSZXF1ZXN0LkxhYmVsc0VudHJ5EhAKCHJlY2VpdmVyGAIgASgJEhMKC2ZhaWxlZF9vbmx5GAMgASgIEg0KBWxpbWl0GAQgASgNEhQKDGV4YWN0X2xhYmVscxgFIAEoCBotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIm0KFkxpc3REZWxpdmVyaWVzUmVzcG9uc2USJAoKZGVsaXZlcmllcxgBIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEQoJcmVjZWl2ZXJzGAMgAygJIi8KG1NlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBIQCghyZWNlaXZlchgBIAEoCSJEChxTZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEiQKCmRlbGl2ZXJpZXMYASADKAsyEC5tb24udjEuRGVsaXZlcnkibgoLQWxlcnRQZXJpb2QSFAoMYWN0aXZlX2F0X21zGAEgASgDEhMKC2ZpcmVkX2F0X21zGAIgASgDEg4KBmVuZF9tcxgDIAEoAxIMCgRvcGVuGAQgASgIEhYKDm5vdGlmaWVkX2F0X21zGAUgASgDIrsBCgxBbGVydEhpc3RvcnkSEwoLZmluZ2VycHJpbnQYASABKAkSMAoGbGFiZWxzGAIgAygLMiAubW9uLnYxLkFsZXJ0SGlzdG9yeS5MYWJlbHNFbnRyeRIPCgdob3N0X2lkGAMgASgJEiQKB3BlcmlvZHMYBCADKAsyEy5tb24udjEuQWxlcnRQZXJpb2QaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJMChdMaXN0QWxlcnRIaXN0b3J5UmVxdWVzdBIQCghzdGFydF9tcxgBIAEoAxIOCgZlbmRfbXMYAiABKAMSDwoHaG9zdF9pZBgDIAEoCSJqChhMaXN0QWxlcnRIaXN0b3J5UmVzcG9uc2USJAoGYWxlcnRzGAEgAygLMhQubW9uLnYxLkFsZXJ0SGlzdG9yeRIXCg9vbWl0dGVkX3BlcmlvZHMYAiABKA0SDwoHbWlzc2luZxgDIAMoCSI1Cg9HZXRBbGVydFJlcXVlc3QSEwoLZmluZ2VycHJpbnQYASABKAkSDQoFYXRfbXMYAiABKAMiTwoOQWxlcnRUaHJlc2hvbGQSEAoIb3BlcmF0b3IYASABKAkSEgoFdmFsdWUYAiABKAFIAIgBARINCgVxdWVyeRgDIAEoCUIICgZfdmFsdWUi7wEKEEdldEFsZXJ0UmVzcG9uc2USHAoFYWxlcnQYASABKAsyDS5tb24udjEuQWxlcnQSIAoFZ3JvdXAYAiABKAsyES5tb24udjEuUnVsZUdyb3VwEiQKB3BlcmlvZHMYAyADKAsyEy5tb24udjEuQWxlcnRQZXJpb2QSFQoNd2F0Y2hlZF9xdWVyeRgEIAEoCRIqCgp0aHJlc2hvbGRzGAUgAygLMhYubW9uLnYxLkFsZXJ0VGhyZXNob2xkEiEKCHNpbGVuY2VzGAYgAygLMg8ubW9uLnYxLlNpbGVuY2USDwoHbWlzc2luZxgHIAMoCSJWChFSZXBsYXlSdWxlUmVxdWVzdBIfCgRydWxlGAEgASgLMhEubW9uLnYxLkFsZXJ0UnVsZRIQCghzdGFydF9tcxgCIAEoAxIOCgZlbmRfbXMYAyABKAMijgEKElJlcGxheVJ1bGVSZXNwb25zZRINCgVhdF9tcxgBIAEoAxIPCgdzdGVwX21zGAIgASgDEgwKBGRvbmUYAyABKAgSJAoGYWxlcnRzGAQgAygLMhQubW9uLnYxLkFsZXJ0SGlzdG9yeRITCgtzdG9wX3JlYXNvbhgFIAEoCRIPCgdtaXNzaW5nGAYgAygJIkEKFVByZXZpZXdTaWxlbmNlUmVxdWVzdBIoCghtYXRjaGVycxgBIAMoCzIWLm1vbi52MS5TaWxlbmNlTWF0Y2hlciJiChZQcmV2aWV3U2lsZW5jZVJlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBINCgVjb3VudBgCIAEoDRIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAyADKAkiUgoUQWxlcnRBY2tub3dsZWRnZW1lbnQSEgoKY3JlYXRlZF9ieRgBIAEoCRIVCg1jcmVhdGVkX2F0X21zGAIgASgDEg8KB2NvbW1lbnQYAyABKAkifgoYQWNrbm93bGVkZ2VBbGVydHNSZXF1ZXN0EhMKC2ZpbmdlcnByaW50GAEgASgJEigKCG1hdGNoZXJzGAIgAygLMhYubW9uLnYxLlNpbGVuY2VNYXRjaGVyEhIKCmNyZWF0ZWRfYnkYAyABKAkSDwoHY29tbWVudBgEIAEoCSJoChlBY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkSEAoIcHJvYmxlbXMYAyADKAkiWwoaVW5hY2tub3dsZWRnZUFsZXJ0c1JlcXVlc3QSEwoLZmluZ2VycHJpbnQYASABKAkSKAoIbWF0Y2hlcnMYAiADKAsyFi5tb24udjEuU2lsZW5jZU1hdGNoZXIiWAobVW5hY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEh0KBmFsZXJ0cxgBIAMoCzINLm1vbi52MS5BbGVydBIaChJtaXNzaW5nX2Jyb2tlcl9pZHMYAiADKAkijAEKE0V4cGxhaW5Sb3V0ZVJlcXVlc3QSNwoGbGFiZWxzGAEgAygLMicubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlcXVlc3QuTGFiZWxzRW50cnkSDQoFYXRfbXMYAiABKAMaLQoLTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJXCglSb3V0ZVN0ZXASDAoEcGF0aBgBIAEoCRIQCghtYXRjaGVycxgCIAMoCRIXCg9mYWlsZWRfbWF0Y2hlcnMYAyADKAkSEQoJY29udGludWVzGAQgASgIIjcKEFJvdXRlSW50ZWdyYXRpb24SDAoEbmFtZRgBIAEoCRIVCg1zZW5kX3Jlc29sdmVkGAIgASgIIvYCCgxNYXRjaGVkUm91dGUSDAoEcGF0aBgBIAEoCRIQCghyZWNlaXZlchgCIAEoCRIuCgxpbnRlZ3JhdGlvbnMYAyADKAsyGC5tb24udjEuUm91dGVJbnRlZ3JhdGlvbhIQCghncm91cF9ieRgEIAMoCRI7Cgxncm91cF9sYWJlbHMYBSADKAsyJS5tb24udjEuTWF0Y2hlZFJvdXRlLkdyb3VwTGFiZWxzRW50cnkSFQoNZ3JvdXBfd2FpdF9tcxgGIAEoARIZChFncm91cF9pbnRlcnZhbF9tcxgHIAEoARIaChJyZXBlYXRfaW50ZXJ2YWxfbXMYCCABKAESFgoObXV0ZV9pbnRlcnZhbHMYCSADKAkSGAoQYWN0aXZlX2ludGVydmFscxgKIAMoCRITCgttdXRlX3JlYXNvbhgLIAEoCRoyChBHcm91cExhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEi0QEKD1JvdXRlSW5oaWJpdGlvbhIMCgRydWxlGAEgASgJEhcKD3NvdXJjZV9tYXRjaGVycxgCIAMoCRINCgVlcXVhbBgDIAMoCRIRCglpbmhpYml0ZWQYBCABKAgSQAoNc291cmNlX2xhYmVscxgFIAMoCzIpLm1vbi52MS5Sb3V0ZUluaGliaXRpb24uU291cmNlTGFiZWxzRW50cnkaMwoRU291cmNlTGFiZWxzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLPAgoURXhwbGFpblJvdXRlUmVzcG9uc2USOAoGbGFiZWxzGAEgAygLMigubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlc3BvbnNlLkxhYmVsc0VudHJ5EiAKBXN0ZXBzGAIgAygLMhEubW9uLnYxLlJvdXRlU3RlcBIkCgZyb3V0ZXMYAyADKAsyFC5tb24udjEuTWF0Y2hlZFJvdXRlEiwKC2luaGliaXRpb25zGAQgAygLMhcubW9uLnYxLlJvdXRlSW5oaWJpdGlvbhITCgtzaWxlbmNlX2lkcxgFIAMoCRIVCg1hbGVydG1hbmFnZXJzGAYgAygJEhoKEm1pc3NpbmdfYnJva2VyX2lkcxgHIAMoCRIQCghwcm9ibGVtcxgIIAMoCRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBKnQKCkFsZXJ0U3RhdGUSGwoXQUxFUlRfU1RBVEVfVU5TUEVDSUZJRUQQABIXChNBTEVSVF9TVEFURV9QRU5ESU5HEAESFgoSQUxFUlRfU1RBVEVfRklSSU5HEAISGAoUQUxFUlRfU1RBVEVfUkVTT0xWRUQQAypWCghSdWxlS2luZBIZChVSVUxFX0tJTkRfVU5TUEVDSUZJRUQQABIWChJSVUxFX0tJTkRfQUxFUlRJTkcQARIXChNSVUxFX0tJTkRfUkVDT1JESU5HEAIy8AkKDEFsZXJ0U2VydmljZRJPCg5MaXN0UnVsZUdyb3VwcxIdLm1vbi52MS5MaXN0UnVsZUdyb3Vwc1JlcXVlc3QaHi5tb24udjEuTGlzdFJ1bGVHcm91cHNSZXNwb25zZRJVChBMaXN0QWxlcnRIaXN0b3J5Eh8ubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXF1ZXN0GiAubW9uLnYxLkxpc3RBbGVydEhpc3RvcnlSZXNwb25zZRI9CghHZXRBbGVydBIXLm1vbi52MS5HZXRBbGVydFJlcXVlc3QaGC5tb24udjEuR2V0QWxlcnRSZXNwb25zZRJFCgpSZXBsYXlSdWxlEhkubW9uLnYxLlJlcGxheVJ1bGVSZXF1ZXN0GhoubW9uLnYxLlJlcGxheVJ1bGVSZXNwb25zZTABEk8KDlByZXZpZXdTaWxlbmNlEh0ubW9uLnYxLlByZXZpZXdTaWxlbmNlUmVxdWVzdBoeLm1vbi52MS5QcmV2aWV3U2lsZW5jZVJlc3BvbnNlEkkKDExpc3RTaWxlbmNlcxIbLm1vbi52MS5MaXN0U2lsZW5jZXNSZXF1ZXN0GhwubW9uLnYxLkxpc3RTaWxlbmNlc1Jlc3BvbnNlEkwKDUNyZWF0ZVNpbGVuY2USHC5tb24udjEuQ3JlYXRlU2lsZW5jZVJlcXVlc3QaHS5tb24udjEuQ3JlYXRlU2lsZW5jZVJlc3BvbnNlEkMKCkVuZFNpbGVuY2USGS5tb24udjEuRW5kU2lsZW5jZVJlcXVlc3QaGi5tb24udjEuRW5kU2lsZW5jZVJlc3BvbnNlEkMKCkFwcGx5UnVsZXMSGS5tb24udjEuQXBwbHlSdWxlc1JlcXVlc3QaGi5tb24udjEuQXBwbHlSdWxlc1Jlc3BvbnNlEj0KCEVkaXRSdWxlEhcubW9uLnYxLkVkaXRSdWxlUmVxdWVzdBoYLm1vbi52MS5FZGl0UnVsZVJlc3BvbnNlEkYKC1JlbW92ZVJ1bGVzEhoubW9uLnYxLlJlbW92ZVJ1bGVzUmVxdWVzdBobLm1vbi52MS5SZW1vdmVSdWxlc1Jlc3BvbnNlEk8KDkxpc3REZWxpdmVyaWVzEh0ubW9uLnYxLkxpc3REZWxpdmVyaWVzUmVxdWVzdBoeLm1vbi52MS5MaXN0RGVsaXZlcmllc1Jlc3BvbnNlEmEKFFNlbmRUZXN0Tm90aWZpY2F0aW9uEiMubW9uLnYxLlNlbmRUZXN0Tm90aWZpY2F0aW9uUmVxdWVzdBokLm1vbi52MS5TZW5kVGVzdE5vdGlmaWNhdGlvblJlc3BvbnNlEkkKDEV4cGxhaW5Sb3V0ZRIbLm1vbi52MS5FeHBsYWluUm91dGVSZXF1ZXN0GhwubW9uLnYxLkV4cGxhaW5Sb3V0ZVJlc3BvbnNlElgKEUFja25vd2xlZGdlQWxlcnRzEiAubW9uLnYxLkFja25vd2xlZGdlQWxlcnRzUmVxdWVzdBohLm1vbi52MS5BY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlEl4KE1VuYWNrbm93bGVkZ2VBbGVydHMSIi5tb24udjEuVW5hY2tub3dsZWRnZUFsZXJ0c1JlcXVlc3QaIy5tb24udjEuVW5hY2tub3dsZWRnZUFsZXJ0c1Jlc3BvbnNlYgZwcm90bzM");
 
 /**
  * An alert.
@@ -262,6 +262,13 @@ export type RuleGroup = Message<"mon.v1.RuleGroup"> & {
    * @generated from field: string broker_id = 6;
    */
   brokerId: string;
+
+  /**
+   * Whether its file was applied through the API, so that `EditRule` can change it. Only `ListRuleGroups` sets this.
+   *
+   * @generated from field: bool editable = 7;
+   */
+  editable: boolean;
 };
 
 /**
@@ -597,6 +604,63 @@ export const ApplyRulesResponseSchema: GenMessage<ApplyRulesResponse> = /*@__PUR
   messageDesc(file_mon_v1_alert, 14);
 
 /**
+ * A request to change one rule. A file or a group is created with its first rule, and removed with its last.
+ *
+ * @generated from message mon.v1.EditRuleRequest
+ */
+export type EditRuleRequest = Message<"mon.v1.EditRuleRequest"> & {
+  /**
+   * The name of the applied file.
+   *
+   * @generated from field: string file = 1;
+   */
+  file: string;
+
+  /**
+   * The name of the group.
+   *
+   * @generated from field: string group = 2;
+   */
+  group: string;
+
+  /**
+   * The rule as `ListRuleGroups` has returned it; absent to add a rule.
+   *
+   * @generated from field: mon.v1.AlertRule previous = 3;
+   */
+  previous?: AlertRule | undefined;
+
+  /**
+   * The new rule; absent to remove the previous one.
+   *
+   * @generated from field: mon.v1.AlertRule rule = 4;
+   */
+  rule?: AlertRule | undefined;
+};
+
+/**
+ * Describes the message mon.v1.EditRuleRequest.
+ * Use `create(EditRuleRequestSchema)` to create a new message.
+ */
+export const EditRuleRequestSchema: GenMessage<EditRuleRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 15);
+
+/**
+ * The change is in force within seconds.
+ *
+ * @generated from message mon.v1.EditRuleResponse
+ */
+export type EditRuleResponse = Message<"mon.v1.EditRuleResponse"> & {
+};
+
+/**
+ * Describes the message mon.v1.EditRuleResponse.
+ * Use `create(EditRuleResponseSchema)` to create a new message.
+ */
+export const EditRuleResponseSchema: GenMessage<EditRuleResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert, 16);
+
+/**
  * A request to remove a rule file.
  *
  * @generated from message mon.v1.RemoveRulesRequest
@@ -615,7 +679,7 @@ export type RemoveRulesRequest = Message<"mon.v1.RemoveRulesRequest"> & {
  * Use `create(RemoveRulesRequestSchema)` to create a new message.
  */
 export const RemoveRulesRequestSchema: GenMessage<RemoveRulesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 15);
+  messageDesc(file_mon_v1_alert, 17);
 
 /**
  * The rules are no longer evaluated.
@@ -630,7 +694,7 @@ export type RemoveRulesResponse = Message<"mon.v1.RemoveRulesResponse"> & {
  * Use `create(RemoveRulesResponseSchema)` to create a new message.
  */
 export const RemoveRulesResponseSchema: GenMessage<RemoveRulesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 16);
+  messageDesc(file_mon_v1_alert, 18);
 
 /**
  * A notification that was sent, or not.
@@ -721,7 +785,7 @@ export type Delivery = Message<"mon.v1.Delivery"> & {
  * Use `create(DeliverySchema)` to create a new message.
  */
 export const DeliverySchema: GenMessage<Delivery> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 17);
+  messageDesc(file_mon_v1_alert, 19);
 
 /**
  * A request for the last notifications. All conditions must hold.
@@ -770,7 +834,7 @@ export type ListDeliveriesRequest = Message<"mon.v1.ListDeliveriesRequest"> & {
  * Use `create(ListDeliveriesRequestSchema)` to create a new message.
  */
 export const ListDeliveriesRequestSchema: GenMessage<ListDeliveriesRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 18);
+  messageDesc(file_mon_v1_alert, 20);
 
 /**
  * The last notifications.
@@ -805,7 +869,7 @@ export type ListDeliveriesResponse = Message<"mon.v1.ListDeliveriesResponse"> & 
  * Use `create(ListDeliveriesResponseSchema)` to create a new message.
  */
 export const ListDeliveriesResponseSchema: GenMessage<ListDeliveriesResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 19);
+  messageDesc(file_mon_v1_alert, 21);
 
 /**
  * A request to send a test alert.
@@ -826,7 +890,7 @@ export type SendTestNotificationRequest = Message<"mon.v1.SendTestNotificationRe
  * Use `create(SendTestNotificationRequestSchema)` to create a new message.
  */
 export const SendTestNotificationRequestSchema: GenMessage<SendTestNotificationRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 20);
+  messageDesc(file_mon_v1_alert, 22);
 
 /**
  * The results of a test.
@@ -847,7 +911,7 @@ export type SendTestNotificationResponse = Message<"mon.v1.SendTestNotificationR
  * Use `create(SendTestNotificationResponseSchema)` to create a new message.
  */
 export const SendTestNotificationResponseSchema: GenMessage<SendTestNotificationResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 21);
+  messageDesc(file_mon_v1_alert, 23);
 
 /**
  * A time in which an alert was pending or firing without interruption. All times are in milliseconds since the Unix epoch.
@@ -896,7 +960,7 @@ export type AlertPeriod = Message<"mon.v1.AlertPeriod"> & {
  * Use `create(AlertPeriodSchema)` to create a new message.
  */
 export const AlertPeriodSchema: GenMessage<AlertPeriod> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 22);
+  messageDesc(file_mon_v1_alert, 24);
 
 /**
  * The periods of one alert.
@@ -938,7 +1002,7 @@ export type AlertHistory = Message<"mon.v1.AlertHistory"> & {
  * Use `create(AlertHistorySchema)` to create a new message.
  */
 export const AlertHistorySchema: GenMessage<AlertHistory> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 23);
+  messageDesc(file_mon_v1_alert, 25);
 
 /**
  * A request for the alerts of a range of time.
@@ -973,7 +1037,7 @@ export type ListAlertHistoryRequest = Message<"mon.v1.ListAlertHistoryRequest"> 
  * Use `create(ListAlertHistoryRequestSchema)` to create a new message.
  */
 export const ListAlertHistoryRequestSchema: GenMessage<ListAlertHistoryRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 24);
+  messageDesc(file_mon_v1_alert, 26);
 
 /**
  * The alerts of a range of time.
@@ -1008,7 +1072,7 @@ export type ListAlertHistoryResponse = Message<"mon.v1.ListAlertHistoryResponse"
  * Use `create(ListAlertHistoryResponseSchema)` to create a new message.
  */
 export const ListAlertHistoryResponseSchema: GenMessage<ListAlertHistoryResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 25);
+  messageDesc(file_mon_v1_alert, 27);
 
 /**
  * A request for one alert.
@@ -1036,7 +1100,7 @@ export type GetAlertRequest = Message<"mon.v1.GetAlertRequest"> & {
  * Use `create(GetAlertRequestSchema)` to create a new message.
  */
 export const GetAlertRequestSchema: GenMessage<GetAlertRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 26);
+  messageDesc(file_mon_v1_alert, 28);
 
 /**
  * What a rule compares the value of an alert with.
@@ -1071,7 +1135,7 @@ export type AlertThreshold = Message<"mon.v1.AlertThreshold"> & {
  * Use `create(AlertThresholdSchema)` to create a new message.
  */
 export const AlertThresholdSchema: GenMessage<AlertThreshold> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 27);
+  messageDesc(file_mon_v1_alert, 29);
 
 /**
  * One alert.
@@ -1135,7 +1199,7 @@ export type GetAlertResponse = Message<"mon.v1.GetAlertResponse"> & {
  * Use `create(GetAlertResponseSchema)` to create a new message.
  */
 export const GetAlertResponseSchema: GenMessage<GetAlertResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 28);
+  messageDesc(file_mon_v1_alert, 30);
 
 /**
  * A request to evaluate a rule on stored data.
@@ -1170,7 +1234,7 @@ export type ReplayRuleRequest = Message<"mon.v1.ReplayRuleRequest"> & {
  * Use `create(ReplayRuleRequestSchema)` to create a new message.
  */
 export const ReplayRuleRequestSchema: GenMessage<ReplayRuleRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 29);
+  messageDesc(file_mon_v1_alert, 31);
 
 /**
  * The progress of a replay. The last message has the result.
@@ -1226,7 +1290,7 @@ export type ReplayRuleResponse = Message<"mon.v1.ReplayRuleResponse"> & {
  * Use `create(ReplayRuleResponseSchema)` to create a new message.
  */
 export const ReplayRuleResponseSchema: GenMessage<ReplayRuleResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 30);
+  messageDesc(file_mon_v1_alert, 32);
 
 /**
  * A request for the alerts that a silence would match.
@@ -1247,7 +1311,7 @@ export type PreviewSilenceRequest = Message<"mon.v1.PreviewSilenceRequest"> & {
  * Use `create(PreviewSilenceRequestSchema)` to create a new message.
  */
 export const PreviewSilenceRequestSchema: GenMessage<PreviewSilenceRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 31);
+  messageDesc(file_mon_v1_alert, 33);
 
 /**
  * The alerts that a silence would match.
@@ -1282,7 +1346,7 @@ export type PreviewSilenceResponse = Message<"mon.v1.PreviewSilenceResponse"> & 
  * Use `create(PreviewSilenceResponseSchema)` to create a new message.
  */
 export const PreviewSilenceResponseSchema: GenMessage<PreviewSilenceResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 32);
+  messageDesc(file_mon_v1_alert, 34);
 
 /**
  * Says that a person is handling an alert.
@@ -1317,7 +1381,7 @@ export type AlertAcknowledgement = Message<"mon.v1.AlertAcknowledgement"> & {
  * Use `create(AlertAcknowledgementSchema)` to create a new message.
  */
 export const AlertAcknowledgementSchema: GenMessage<AlertAcknowledgement> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 33);
+  messageDesc(file_mon_v1_alert, 35);
 
 /**
  * A request to acknowledge firing alerts. It needs a fingerprint or matchers.
@@ -1359,7 +1423,7 @@ export type AcknowledgeAlertsRequest = Message<"mon.v1.AcknowledgeAlertsRequest"
  * Use `create(AcknowledgeAlertsRequestSchema)` to create a new message.
  */
 export const AcknowledgeAlertsRequestSchema: GenMessage<AcknowledgeAlertsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 34);
+  messageDesc(file_mon_v1_alert, 36);
 
 /**
  * The acknowledged alerts.
@@ -1394,7 +1458,7 @@ export type AcknowledgeAlertsResponse = Message<"mon.v1.AcknowledgeAlertsRespons
  * Use `create(AcknowledgeAlertsResponseSchema)` to create a new message.
  */
 export const AcknowledgeAlertsResponseSchema: GenMessage<AcknowledgeAlertsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 35);
+  messageDesc(file_mon_v1_alert, 37);
 
 /**
  * A request to remove acknowledgements. It needs a fingerprint or matchers.
@@ -1422,7 +1486,7 @@ export type UnacknowledgeAlertsRequest = Message<"mon.v1.UnacknowledgeAlertsRequ
  * Use `create(UnacknowledgeAlertsRequestSchema)` to create a new message.
  */
 export const UnacknowledgeAlertsRequestSchema: GenMessage<UnacknowledgeAlertsRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 36);
+  messageDesc(file_mon_v1_alert, 38);
 
 /**
  * The alerts whose notifications are repeated again.
@@ -1450,7 +1514,7 @@ export type UnacknowledgeAlertsResponse = Message<"mon.v1.UnacknowledgeAlertsRes
  * Use `create(UnacknowledgeAlertsResponseSchema)` to create a new message.
  */
 export const UnacknowledgeAlertsResponseSchema: GenMessage<UnacknowledgeAlertsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 37);
+  messageDesc(file_mon_v1_alert, 39);
 
 /**
  * A request to route an alert without sending anything.
@@ -1478,7 +1542,7 @@ export type ExplainRouteRequest = Message<"mon.v1.ExplainRouteRequest"> & {
  * Use `create(ExplainRouteRequestSchema)` to create a new message.
  */
 export const ExplainRouteRequestSchema: GenMessage<ExplainRouteRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 38);
+  messageDesc(file_mon_v1_alert, 40);
 
 /**
  * A route of `alertmanager.yml` that an alert was tested against.
@@ -1520,7 +1584,7 @@ export type RouteStep = Message<"mon.v1.RouteStep"> & {
  * Use `create(RouteStepSchema)` to create a new message.
  */
 export const RouteStepSchema: GenMessage<RouteStep> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 39);
+  messageDesc(file_mon_v1_alert, 41);
 
 /**
  * One destination of a receiver.
@@ -1548,7 +1612,7 @@ export type RouteIntegration = Message<"mon.v1.RouteIntegration"> & {
  * Use `create(RouteIntegrationSchema)` to create a new message.
  */
 export const RouteIntegrationSchema: GenMessage<RouteIntegration> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 40);
+  messageDesc(file_mon_v1_alert, 42);
 
 /**
  * A route that notifies about an alert. Its durations are whole numbers.
@@ -1639,7 +1703,7 @@ export type MatchedRoute = Message<"mon.v1.MatchedRoute"> & {
  * Use `create(MatchedRouteSchema)` to create a new message.
  */
 export const MatchedRouteSchema: GenMessage<MatchedRoute> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 41);
+  messageDesc(file_mon_v1_alert, 43);
 
 /**
  * An inhibition rule whose target matches an alert.
@@ -1688,7 +1752,7 @@ export type RouteInhibition = Message<"mon.v1.RouteInhibition"> & {
  * Use `create(RouteInhibitionSchema)` to create a new message.
  */
 export const RouteInhibitionSchema: GenMessage<RouteInhibition> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 42);
+  messageDesc(file_mon_v1_alert, 44);
 
 /**
  * Who would be notified, and why.
@@ -1758,7 +1822,7 @@ export type ExplainRouteResponse = Message<"mon.v1.ExplainRouteResponse"> & {
  * Use `create(ExplainRouteResponseSchema)` to create a new message.
  */
 export const ExplainRouteResponseSchema: GenMessage<ExplainRouteResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert, 43);
+  messageDesc(file_mon_v1_alert, 45);
 
 /**
  * The state of an alert.
@@ -1946,6 +2010,17 @@ export const AlertService: GenService<{
     methodKind: "unary";
     input: typeof ApplyRulesRequestSchema;
     output: typeof ApplyRulesResponseSchema;
+  },
+  /**
+   * Adds, replaces or removes one rule of an applied rule file, and keeps the file's other rules and comments. `ABORTED` when the rule
+   * has changed since it was read; `INVALID_ARGUMENT` for an invalid rule; `UNAVAILABLE` as for `AcknowledgeAlerts`.
+   *
+   * @generated from rpc mon.v1.AlertService.EditRule
+   */
+  editRule: {
+    methodKind: "unary";
+    input: typeof EditRuleRequestSchema;
+    output: typeof EditRuleResponseSchema;
   },
   /**
    * Removes a rule file that was given to the cluster. `NOT_FOUND` when there is none of this name.

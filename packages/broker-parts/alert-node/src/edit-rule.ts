@@ -1,0 +1,67 @@
+import { hash } from "node:crypto";
+import { Code, ConnectError } from "@connectrpc/connect";
+import type { Rule } from "@mon/alerts";
+import { editRuleFile } from "@mon/alerts/internal/rule-edit";
+import { type AlertRule, type EditRuleRequest, RuleKind } from "@mon/proto";
+import type { AlertAgreement } from "./agreement.ts";
+import { refusing } from "./refusing.ts";
+
+/** How often an edit is tried while other edits of the same file are committed first. */
+const attemptsMax = 5;
+
+/** Answers `AlertService.EditRule`. */
+export async function editRule(agreement: AlertAgreement, request: EditRuleRequest): Promise<void> {
+  const { file: name } = request;
+  if (name === "starter")
+    throw new ConnectError(
+      "the starter rules cannot be edited: add a copy to another file",
+      Code.InvalidArgument,
+    );
+  const current = (): string => agreement.machine.rules.get(name) ?? "";
+  for (let attempt = 1; ; attempt++) {
+    const base = current();
+    const text = editedText(base, request);
+    const file = { name, baseHash: hash("sha256", base) };
+    try {
+      return await refusing(Code.InvalidArgument, () =>
+        agreement.propose(
+          text === "" ? { type: "removeRules", ...file } : { type: "putRules", ...file, text },
+        ),
+      );
+    } catch (error) {
+      const isConflict = ConnectError.from(error).code === Code.InvalidArgument && current() !== base;
+      if (!isConflict || attempt === attemptsMax) throw error;
+    }
+  }
+}
+
+function editedText(base: string, { file, group, previous, rule }: EditRuleRequest): string {
+  if (previous === undefined && rule === undefined)
+    throw new ConnectError("the request changes nothing: set rule, previous or both", Code.InvalidArgument);
+  try {
+    const text = editRuleFile(base, {
+      group,
+      previous: previous && ruleOf(previous),
+      rule: rule && ruleOf(rule),
+    });
+    if (text !== undefined) return text;
+  } catch (error) {
+    throw error instanceof RangeError ? new ConnectError(error.message, Code.InvalidArgument) : error;
+  }
+  const reason = `the rule ${previous?.name} in ${file} was changed or removed after you opened it: open it again`;
+  throw new ConnectError(reason, Code.Aborted);
+}
+
+function ruleOf({ kind, name, query, forMs, keepFiringForMs, labels, annotations }: AlertRule): Rule {
+  const common = { name, query, labels: Object.entries(labels) };
+  if (kind === RuleKind.RECORDING) return { kind: "recording", ...common };
+  for (const durationMs of [forMs, keepFiringForMs])
+    if (durationMs < 0n) throw new RangeError(`expected a duration of at least 0 ms, got ${durationMs}`);
+  return {
+    kind: "alerting",
+    ...common,
+    forMs: Number(forMs),
+    keepFiringForMs: Number(keepFiringForMs),
+    annotations: Object.entries(annotations),
+  };
+}
