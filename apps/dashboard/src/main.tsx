@@ -6,16 +6,20 @@ import "./charts/chart.css";
 import "./time/time.css";
 import "./shell/shell.css";
 import { render } from "preact";
-import { AccessToken } from "./api/access-token.ts";
 import { BrokerClock } from "./api/broker-clock.ts";
 import { createConnection } from "./api/connection.ts";
+import { Session } from "./api/session.ts";
+import { restoreRoute } from "./api/sign-in-proxy.ts";
 import { App } from "./shell/app.tsx";
 
-const token = new AccessToken(() => sessionStorage);
 // Behind a proxy the broker's root is the directory of the page.
-const connection = createConnection(new URL(".", location.href).href.replace(/\/$/, ""), token);
+const baseUrl = new URL(".", location.href).href.replace(/\/$/, "");
+const session = new Session(baseUrl);
+const connection = createConnection(baseUrl, session);
+session.followOtherTabs();
+restoreRoute();
 
 render(
-  <App services={{ connection, token, clock: new BrokerClock(Date.now) }} />,
+  <App services={{ connection, session, clock: new BrokerClock(Date.now) }} />,
   document.getElementById("page")!,
 );

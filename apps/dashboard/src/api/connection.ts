@@ -1,13 +1,14 @@
 import type { Transport } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-web";
-import type { AccessToken } from "./access-token.ts";
 import { RequestScheduler } from "./request-scheduler.ts";
-import { tokenInterceptor } from "./token-interceptor.ts";
+import type { Session } from "./session.ts";
+import { sessionInterceptor } from "./session-interceptor.ts";
+import { fetchThroughProxy } from "./sign-in-proxy.ts";
 
 /** The default deadline of a call. */
 const CALL_TIMEOUT_MS = 10_000;
 
-/** The page's connection to its broker. Every request carries the token and passes the scheduler. */
+/** The page's connection to its broker. Every request carries the session and passes the scheduler. */
 export interface Connection {
   /** The broker's address as the browser sees it, with a proxy's path prefix and without a trailing slash. */
   readonly baseUrl: string;
@@ -18,7 +19,7 @@ export interface Connection {
 }
 
 /** Connects to the broker at `baseUrl` by Connect over HTTP. */
-export function createConnection(baseUrl: string, token: AccessToken): Connection {
+export function createConnection(baseUrl: string, session: Session): Connection {
   const scheduler = new RequestScheduler({
     now: () => performance.now(),
     setTimeout: (task, delayMs) => setTimeout(task, delayMs),
@@ -27,7 +28,8 @@ export function createConnection(baseUrl: string, token: AccessToken): Connectio
     baseUrl,
     useBinaryFormat: true,
     defaultTimeoutMs: CALL_TIMEOUT_MS,
-    interceptors: [tokenInterceptor(token)],
+    interceptors: [sessionInterceptor(session)],
+    fetch: fetchThroughProxy,
   });
   return {
     baseUrl,
@@ -46,7 +48,8 @@ export function createConnection(baseUrl: string, token: AccessToken): Connectio
     async fetch(path, init = {}) {
       await scheduler.admit(init.signal ?? undefined);
       const headers = new Headers(init.headers);
-      if (token.text !== null) headers.set("authorization", `Bearer ${token.text}`);
+      const { header } = session;
+      if (header !== undefined) headers.set(...header);
       return fetch(baseUrl + path, { ...init, headers });
     },
   };

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { useFormat } from "../i18n/use-format.ts";
+import { Button } from "../ui/button.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { useBrokerStatus } from "./broker-state.tsx";
 import { messages } from "./messages.ts";
@@ -9,7 +10,18 @@ import { messages } from "./messages.ts";
 export function OutdatedBanner(): VNode | null {
   const t = useMessages(messages);
   const format = useFormat();
-  const { answeredAtMs, silenceMs, isOutdated, failing, refusal } = useBrokerStatus();
+  const { answeredAtMs, silenceMs, isOutdated, failing, refusal, isRefusedByProxy } = useBrokerStatus();
+  if (isRefusedByProxy) {
+    return (
+      <div class="shell-banner">
+        <Icon name="warning" />
+        <strong role="alert">{t.proxyRefuses}</strong>
+        <Button isSmall onClick={() => location.reload()}>
+          {t.reload}
+        </Button>
+      </div>
+    );
+  }
   if (refusal !== null || !(answeredAtMs === null ? failing : isOutdated)) return null;
   return (
     <div class="shell-banner">

@@ -1,14 +1,14 @@
 import { type Context, createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { AccessToken } from "../api/access-token.ts";
 import type { BrokerClock } from "../api/broker-clock.ts";
 import type { Connection } from "../api/connection.ts";
+import type { Session } from "../api/session.ts";
 import type { Theme } from "./theme.ts";
 
 /** What every part of the page may use. */
 export interface PageTools {
   readonly connection: Connection;
-  readonly token: AccessToken;
+  readonly session: Session;
   readonly clock: BrokerClock;
   /** The theme that is shown; charts take their colours from it. */
   readonly theme: Theme;

@@ -1,5 +1,7 @@
+import { Code } from "@connectrpc/connect";
 import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
+import { useAction } from "../api/use-action.ts";
 import { useMessages } from "../i18n/language.ts";
 import { Button } from "../ui/button.tsx";
 import { TextField } from "../ui/fields.tsx";
@@ -13,26 +15,26 @@ interface TokenFormProps {
   readonly needed?: "reader" | "admin";
 }
 
-/** Asks for a token, and reloads the page with it. */
+/** Asks for a token, signs in with it, and reloads the page. */
 export function TokenForm({ reason, needed = "reader" }: TokenFormProps): VNode {
   const t = useMessages(messages);
-  const { token } = usePageTools();
+  const { session } = usePageTools();
   const titleId = useId();
   const [text, setText] = useState("");
-  const [isKept, setKept] = useState(true);
-  const submit = (event: Event): void => {
+  const { run, isRunning, error } = useAction(() => session.signIn(text));
+  const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
-    if (token.keep(text)) location.reload();
-    else setKept(false);
+    if (session.canKeep && (await run())) location.reload();
   };
+  const title =
+    needed === "admin" ? t.adminNeeded : session.header === undefined ? t.tokenAsked : t.sessionEnded;
+  const refusal = error?.rawMessage ?? reason;
   return (
     <form class="ui-card ui-stack token-form" aria-labelledby={titleId} onSubmit={submit}>
-      <h2 id={titleId}>
-        {needed === "admin" ? t.adminNeeded : token.text === null ? t.tokenAsked : t.tokenRefused}
-      </h2>
-      {reason !== undefined && (
+      <h2 id={titleId}>{error === undefined ? title : t.tokenRefused}</h2>
+      {refusal !== undefined && (
         <p class="muted" role="status">
-          {t.tokenReason(reason)}
+          {t.tokenReason(refusal)} {error?.code === Code.PermissionDenied && t.rolesNeeded}
         </p>
       )}
       <TextField
@@ -41,10 +43,10 @@ export function TokenForm({ reason, needed = "reader" }: TokenFormProps): VNode 
         placeholder="mon_…"
         required
         value={text}
-        error={isKept ? undefined : t.tokenNotKept}
+        error={session.canKeep ? undefined : t.tokenNotKept}
         onValue={setText}
       />
-      <Button type="submit" variant="primary">
+      <Button type="submit" variant="primary" aria-busy={isRunning}>
         {t.signIn}
       </Button>
       <p class="muted">

@@ -2,6 +2,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { AdminService, type StatusResponse } from "@mon/proto";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { browserDeps, Poller } from "../api/poller.ts";
+import { isProxyRefusal, reloadForSignIn } from "../api/sign-in-proxy.ts";
 import { useClient } from "../api/use-rpc.ts";
 import { type IntakePoint, pointFromStatus, withPoint } from "../intake/intake-history.ts";
 import { usePageTools } from "./page-context.ts";
@@ -27,6 +28,8 @@ interface Responses {
   readonly failing: boolean;
   /** Why the broker refuses the page; null while it does not. */
   readonly refusal: string | null;
+  /** Whether a sign-in proxy has refused the last request. */
+  readonly isRefusedByProxy?: boolean;
   readonly history: readonly IntakePoint[];
 }
 
@@ -49,9 +52,11 @@ export function useStatus(): StatusView {
     history: [],
   });
   useEffect(() => {
+    let hasReachedBroker = false;
     const task = async (signal: AbortSignal): Promise<void> => {
       try {
         const status = await admin.status({}, { signal });
+        hasReachedBroker = true;
         clock.set(Number(status.timeMs));
         setView((before) => ({
           status,
@@ -63,7 +68,14 @@ export function useStatus(): StatusView {
       } catch (error) {
         if (signal.aborted) return;
         const { code, rawMessage } = ConnectError.from(error);
-        setView((before) => ({ ...before, failing: true, refusal: refusals.has(code) ? rawMessage : null }));
+        const isRefusedByProxy = isProxyRefusal(error);
+        if (isRefusedByProxy) reloadForSignIn(hasReachedBroker);
+        setView((before) => ({
+          ...before,
+          failing: true,
+          isRefusedByProxy,
+          refusal: refusals.has(code) ? rawMessage : null,
+        }));
       }
     };
     const poller = new Poller({ task, intervalMs: () => STATUS_INTERVAL_MS }, browserDeps);

@@ -1,6 +1,7 @@
 import type { ServerResponse } from "node:http";
 import type { Route, Routes } from "@mon/rpc";
 import type { Registry } from "prom-client";
+import { sessionRoutes } from "./access/session.ts";
 import { findingText } from "./health/finding.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 
@@ -10,7 +11,7 @@ export interface HttpRouteDeps {
   readonly metrics: Registry;
 }
 
-/** Creates the routes for liveness, readiness and metrics. */
+/** Creates the routes for liveness, readiness, metrics and the console's sign-in. */
 export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
   /** Reports whether the process is alive. */
   const healthy: Route = async (_request, response) => sendText(response, 200, "ok\n");
@@ -20,6 +21,7 @@ export function httpRoutes({ lifecycle, metrics }: HttpRouteDeps): Routes {
     sendText(response, isReady ? 200 : 503, `${[state, ...findings.map(findingText)].join("\n")}\n`);
   };
   return {
+    ...sessionRoutes,
     "GET /healthz": healthy,
     "GET /readyz": ready,
     // These are Prometheus's paths for the same checks.

@@ -44,7 +44,7 @@ interface CreateTokenDialogProps {
 export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: CreateTokenDialogProps): VNode {
   const t = useMessages(messages);
   const format = useFormat();
-  const { token } = usePageTools();
+  const { session } = usePageTools();
   const admin = useClient(AdminService);
   const caller = useCaller();
   const [isFirst] = useState(caller.data?.isOpen ?? false);
@@ -66,7 +66,7 @@ export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: Cr
       hostPattern: role === AccessRole.AGENT ? hostPattern.trim() : "",
     });
     if (isFirst) {
-      token.keep(created.token);
+      await session.adopt(created.token);
       caller.reload();
     }
     setSecret(created.token);
@@ -92,7 +92,7 @@ export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: Cr
     value: `${count}`,
     label: t.after(format.duration(count * DAY_MS)),
   }));
-  const canSignIn = !isFirst || token.canKeep;
+  const canSignIn = !isFirst || session.canKeep;
   return (
     <ConfirmDialog
       title={isFirst ? t.createFirst : t.create}

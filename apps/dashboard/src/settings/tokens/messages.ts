@@ -50,7 +50,7 @@ const en = {
   after: (duration: string): string => `After ${duration}`,
   longest: "Never, or as late as the broker allows",
   firstEffect:
-    "The first token is an admin's. From then on, every agent, Prometheus, Grafana and monctl needs a token, even if all tokens are revoked. This tab signs in with the new token.",
+    "The first token is an admin's. From then on, every agent, Prometheus, Grafana and monctl needs a token, even if all tokens are revoked. This browser signs in with the new token.",
   cutOff: (count: number, isLowerBound: boolean): string =>
     `${isLowerBound ? "At least " : ""}${count === 1 ? "1 host is" : `${count} hosts are`} sending and will be refused`,
   cutOffDetail: (names: string): string =>
@@ -60,7 +60,7 @@ const en = {
   createdTitle: "Token created",
   shownOnce: "Copy the token now. It is not shown again.",
   signedInWithIt:
-    "This tab is signed in with it until you close the tab. You need the token to sign in again.",
+    "You are signed in with it until you close the browser. You need the token to sign in again.",
   notKept:
     "The browser does not let this page store the token, so you would be locked out. Allow site data for this page, or use monctl.",
   done: "Done",
@@ -128,7 +128,7 @@ export const messages: Catalogue<typeof en> = {
     after: (duration) => `${duration}后`,
     longest: "永不过期（或 Broker 允许的最长期限）",
     firstEffect:
-      "第一个令牌必须是管理员令牌。此后所有 Agent、Prometheus、Grafana 和 monctl 都需要令牌，即使吊销全部令牌也是如此。此标签页会自动使用新令牌登录。",
+      "第一个令牌必须是管理员令牌。此后所有 Agent、Prometheus、Grafana 和 monctl 都需要令牌，即使吊销全部令牌也是如此。此浏览器会自动使用新令牌登录。",
     cutOff: (count, isLowerBound) => `${isLowerBound ? "至少 " : ""}${count} 台正在上报的主机将被拒绝`,
     cutOffDetail: (names) =>
       `请随后创建采集端令牌并配置到各发送端，在此期间发送的数据可能丢失。受影响的主机：${names}`,
@@ -136,7 +136,7 @@ export const messages: Catalogue<typeof en> = {
     sendersUnknown: "无法列出正在上报的主机，它们都将被拒绝。",
     createdTitle: "令牌已创建",
     shownOnce: "请立即复制令牌，关闭后将无法再次查看。",
-    signedInWithIt: "此标签页已使用该令牌登录。关闭标签页后，需要该令牌才能再次登录。",
+    signedInWithIt: "已使用该令牌登录。关闭浏览器后，需要该令牌才能再次登录。",
     notKept: "浏览器不允许此页面保存令牌，创建后你将无法登录。请允许此页面使用网站数据，或改用 monctl。",
     done: "完成",
     revoke: "吊销",

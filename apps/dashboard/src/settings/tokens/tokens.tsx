@@ -148,8 +148,7 @@ function RevokeDialog({ token, all, onRevoked, onClose }: RevokeDialogProps): VN
   const revoke = async (): Promise<void> => {
     await admin.revokeToken({ id: token.id });
     if (isOwn) {
-      tools.token.forget();
-      location.reload();
+      await tools.session.signOut();
       return;
     }
     toast(t.revoked);

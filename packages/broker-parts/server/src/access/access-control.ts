@@ -13,6 +13,8 @@ import {
   type TokenState,
 } from "@mon/cluster";
 import { type AuditLog, Caller, type CallerDeps, socketOf } from "@mon/rpc";
+import { tokenOf } from "./bearer-token.ts";
+import { sessionTokenOf } from "./session.ts";
 
 /** Dependencies of {@link AccessControl}. */
 export interface AccessControlDeps {
@@ -106,7 +108,10 @@ export class AccessControl {
   admit(operation: string, request: IncomingMessage | Http2ServerRequest): Caller {
     const nowMs = this.#deps.now();
     const connection = this.#connection(request);
-    const { authorization } = request.headers;
+    // A session has precedence, because a proxy in front of the console may use `Authorization` for itself.
+    const sessionToken = sessionTokenOf(request.headers);
+    const authorization =
+      sessionToken === undefined ? request.headers.authorization : `Bearer ${sessionToken}`;
     const { address, certified, principal } = connection;
     if (principal !== undefined && connection.authorization === authorization) {
       const answer = this.#access.readmit(operation, principal, nowMs);
@@ -151,16 +156,6 @@ export class AccessControl {
     }
     return known;
   }
-}
-
-const bearer = /^Bearer +(\S{1,200})$/i;
-const basic = /^Basic +(\S{1,600})$/i;
-
-/** The token in a header; empty if it has none. Programs that know only basic authentication, such as `vmctl`, send it as the password. */
-function tokenOf(authorization: string): string {
-  const pair = basic.exec(authorization)?.[1];
-  if (pair === undefined) return bearer.exec(authorization)?.[1] ?? "";
-  return /^[^:]*:(\S{1,200})$/.exec(Buffer.from(pair, "base64").toString())?.[1] ?? "";
 }
 
 /** Converts a token that the broker was started with to a record, so that it is checked like all others. */
