@@ -20,10 +20,11 @@ const args = [
   ...["--set", 'hosts.ranges=["127.0.0.0/8"]'],
 ];
 
-type Shown = "none" | "agent" | "reader" | "admin" | "metrics";
+type Shown = "none" | "agent" | "reader" | "operator" | "admin" | "metrics";
 const roles = {
   agent: AccessRole.AGENT,
   reader: AccessRole.READER,
+  operator: AccessRole.OPERATOR,
   metrics: AccessRole.METRICS,
 } as const;
 
@@ -61,14 +62,19 @@ function headersOf(shown: Shown): Record<string, string> {
   return token === undefined ? {} : { authorization: `Bearer ${token}` };
 }
 
-function isIn(audience: Audience, shown: Shown): boolean {
+/** What an operator may do in addition to what a reader may. */
+const operatorActions =
+  /^PATCH \/api\/v1\/hosts\/|\/(UpdateHost|(Create|End)Silence|(Una|A)cknowledgeAlerts|(Apply|Remove)Rules|EditRule|(Create|Update|Delete)Board)$/;
+
+function isIn(audience: Audience, shown: Shown, operation: string): boolean {
+  if (shown === "operator") return operatorActions.test(operation) || isIn(audience, "reader", operation);
   return audience === "anyone" || (shown !== "none" && audience.includes(shown));
 }
 
 /** Matches the code of a refused call. It is Unavailable while the broker is still replaying its log. */
 const shut = expect.toSatisfy((code: Code) => [Code.Unauthenticated, Code.Unavailable].includes(code));
 
-const callers: readonly Shown[] = ["none", "agent", "reader", "admin", "metrics"];
+const callers: readonly Shown[] = ["none", "agent", "reader", "operator", "admin", "metrics"];
 const operations = [...audiences].filter(
   ([, audience]) => audience === "anyone" || !audience.includes("peer"),
 );
@@ -90,7 +96,7 @@ describe("at port 7400", { timeout }, () => {
       const refusal = shown === "none" ? Code.Unauthenticated : Code.PermissionDenied;
       // Enroll does its own authentication, with a join token.
       const isLetIn = method === "mon.v1.EnrollService/Enroll" || (code !== refusal && code !== undefined);
-      expect([shown, isLetIn]).toEqual([shown, isIn(audience, shown)]);
+      expect([shown, isLetIn]).toEqual([shown, isIn(audience, shown, method)]);
     }
   });
 
@@ -114,7 +120,7 @@ describe("at port 7480", { timeout }, () => {
       const [method = "", path = ""] = operation.replace("{key}", "web-1").split(" ");
       const { status } = await fetch(`${broker.httpUrl}${path}`, { method, headers: headersOf(shown) });
       const refusal = shown === "none" ? 401 : 403;
-      expect([shown, status !== refusal]).toEqual([shown, isIn(audience, shown)]);
+      expect([shown, status !== refusal]).toEqual([shown, isIn(audience, shown, operation)]);
       // An authorised caller gets a response, even if it only says that the host, the body or the query is missing.
       if (status !== refusal) expect([200, 204, 400, 404, 415]).toContain(status);
     }
@@ -144,6 +150,46 @@ describe("at port 7480", { timeout }, () => {
     await clients("admin").admin.revokeToken({ id: info!.id });
   });
 
+  it("an operator sets a host's maintenance, but not its labels", async () => {
+    const send = async (shown: Shown, method: string, path: string, body: object): Promise<number> => {
+      const headers = { ...headersOf(shown), "content-type": "application/json" };
+      return (
+        await fetch(`${broker.httpUrl}/api/v1/hosts${path}`, { method, headers, body: JSON.stringify(body) })
+      ).status;
+    };
+    await send("admin", "POST", "", { hostId: "serviced" });
+    expect(await send("operator", "PATCH", "/serviced", { maintenance: {} })).toBe(204);
+    expect(await send("operator", "PATCH", "/serviced", { labels: {} })).toBe(403);
+  });
+
+  it("a session needs both its cookie and its key, and the broker's own origin", async () => {
+    const signIn = async () => {
+      const origin = broker.httpUrl.replace("http:", "https:");
+      const response = await fetch(`${broker.httpUrl}/session`, {
+        method: "POST",
+        headers: { ...headersOf("reader"), origin },
+      });
+      const [cookie = "", ...attributes] = response.headers.get("set-cookie")!.split("; ");
+      expect(attributes).toEqual(["HttpOnly", "SameSite=Strict", "Secure"]);
+      return { cookie, "mon-session": String(Object(await response.json()).key) };
+    };
+    const [own, other] = [await signIn(), await signIn()];
+    const cases: [Record<string, string>, number][] = [
+      [own, 200],
+      [{ ...own, cookie: `${other.cookie}; mon_session_1=x; ${own.cookie}` }, 200],
+      [{ ...own, authorization: "Basic YTpi" }, 200],
+      [{ cookie: own.cookie }, 401],
+      [{ ...own, cookie: other.cookie }, 401],
+      [{ ...own, "mon-session": "x" }, 401],
+      [{ ...own, origin: "http://127.0.0.1:1" }, 403],
+    ];
+    for (const [headers, status] of cases)
+      expect(
+        (await fetch(`${broker.httpUrl}/api/v1/labels`, { headers })).status,
+        JSON.stringify(headers),
+      ).toBe(status);
+  });
+
   it("calls ask for a token as at 7400", async () => {
     const call = (shown: Shown) =>
       fetch(`${broker.httpUrl}/mon.v1.AdminService/ListTokens`, {
@@ -154,7 +200,7 @@ describe("at port 7480", { timeout }, () => {
     expect([(await call("none")).status, (await call("reader")).status]).toEqual([401, 403]);
     const listed = await call("admin");
     const text = await listed.text();
-    expect(JSON.parse(text).tokens).toHaveLength(4);
+    expect(JSON.parse(text).tokens).toHaveLength(5);
     for (const token of tokens.values())
       expect(text).not.toContain(token.slice("mon_0123456789abcdef_".length));
   });
@@ -166,6 +212,7 @@ describe("a caller", { timeout }, () => {
     ["metrics", [false, false, false]],
     ["agent", [false, true, false]],
     ["reader", [true, false, false]],
+    ["operator", [true, false, false]],
     ["admin", [true, true, true]],
   ] as const)("learns whether it may read, write and administer: %s", async (shown, expected) => {
     const { isOpen, mayRead, mayWrite, mayAdminister } = await clients(shown).access.getCaller({});
@@ -355,6 +402,7 @@ describe("a broker on loopback", { timeout }, () => {
     const made = await first.admin.createToken({ role: AccessRole.ADMIN });
     const { admin } = clients(made, first);
     const reader = await admin.createToken({ role: AccessRole.READER, note: "Grafana", ttlMs: 86_400_000n });
+    const operator = await admin.createToken({ role: AccessRole.OPERATOR, note: "Ann" });
     const revoked = await admin.createToken({ role: AccessRole.READER });
     await expect(admin.revokeToken({ id: revoked.token })).rejects.toMatchObject({
       code: Code.InvalidArgument,
@@ -371,7 +419,12 @@ describe("a broker on loopback", { timeout }, () => {
     for (const args of [[], ["--bootstrap", "--peer-port", "0"]]) {
       await using next = await BrokerProcess.start({ dataDir, args });
       const { tokens: kept } = await vi.waitFor(() => clients(made, next).admin.listTokens({}), waiting);
-      expect(kept).toHaveLength(2);
+      expect(kept).toHaveLength(3);
+      expect(await clients(operator, next).access.getCaller({})).toMatchObject({
+        role: AccessRole.OPERATOR,
+        mayOperate: true,
+        displayName: "Ann",
+      });
       expect(kept).toContainEqual(reader.info);
       await clients(reader, next).query.listHosts({});
       await expect(next.query.listHosts({})).rejects.toMatchObject(unauthenticated);

@@ -67,6 +67,7 @@ it("shows a reader no control that they cannot use, in any view", { timeout: 300
     ["/alerts", "Hot", /^Silence/],
     [`/alerts/${fingerprint}`, "vector(1)", /^Silence/],
     ["/alerts/rules", "Quiet"],
+    ["/alerts/rules/new", "Only operators and admins", /^Save rule/],
     ["/alerts/rules/shop/shop/Hot", "Pending period"],
     ["/alerts/silences", "planned work", /^End/],
     ["/alerts/deliveries", "Receiver", /test/i],

@@ -162,7 +162,11 @@ describe("a broker that requires a token", () => {
     await show(`${token.slice(0, -1)}y`);
     await page.getByText("The broker refuses this token").waitFor();
     await page.getByText("the token is not one of this cluster").waitFor();
-    await page.getByText("too many wrong tokens came from this address").waitFor();
+    const throttled = page.getByText("too many wrong tokens came from this address");
+    for (let attempt = 0; attempt < 50 && !(await throttled.isVisible()); attempt++)
+      await show(`${token.slice(0, -1)}y`);
+    await throttled.waitFor();
+    await page.locator("[type=submit][aria-busy=false]").waitFor();
     expect(await page.title()).toBe("Token needed · mon");
     await show(token);
     await page.getByRole("heading", { level: 1 }).waitFor();

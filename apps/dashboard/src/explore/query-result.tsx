@@ -1,6 +1,7 @@
 import { Code } from "@connectrpc/connect";
 import type { ComponentChildren, VNode } from "preact";
 import { useMemo } from "preact/hooks";
+import { CreateRuleButton } from "../alerts/editor/create-rule-button.tsx";
 import { useInstantPromql, useRangePromql } from "../api/use-promql.ts";
 import { PinButton } from "../boards/pin-button.tsx";
 import { Chart } from "../charts/chart.tsx";
@@ -116,6 +117,7 @@ export function QueryResult({ query, title, emptyHint }: QueryResultProps): VNod
             onValue={(series) => setParams({ series })}
           />
           <div class="ui-row">
+            <CreateRuleButton query={query} unit={unit} filter={filter} />
             <Button icon="download" disabled={range.length === 0} onClick={download}>
               {t.csv}
             </Button>

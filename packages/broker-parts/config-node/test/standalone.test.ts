@@ -228,3 +228,48 @@ it("does not start with a damaged file of versions, and changes nothing when it 
   writeFileSync(file, '{"format":1,');
   await expect(start(temp.path)).rejects.toThrow(`cannot read ${file}`);
 });
+
+const editsOf = async ({ admin }: Awaited<ReturnType<typeof start>>) =>
+  (await admin.listConfigVersions({ withFileEdits: true })).fileEdits.map(({ changes }) =>
+    changes.map(({ key, before, after }) => [key, before, after]),
+  );
+
+it("lists edits of its file, also those made while it was stopped, without secrets", async () => {
+  await using temp = await TempDirectory.create();
+  const file = (labelsMax: number, secret: string): string =>
+    JSON.stringify({
+      limits: { labelsMax },
+      access: { adminToken: `mon_0123456789abcdef_${secret.repeat(43)}` },
+    });
+  {
+    using broker = await start(temp.path, file(20, "x"));
+    broker.edit(file(21, "x"));
+    broker.edit(`# A comment changes no key.\n${file(21, "x")}`);
+    broker.edit(file(13, "x"));
+  }
+  using broker = await start(temp.path, file(21, "y"));
+  expect(await editsOf(broker)).toEqual([
+    [["access.adminToken", "<redacted>", "<redacted>"]],
+    [["limits.labelsMax", "20", "21"]],
+  ]);
+  expect(readFileSync(join(temp.path, "data/config-edits.json"), "utf8")).not.toMatch(/x{43}|y{43}/);
+
+  // From now on an edit of this key becomes a version, and is not listed twice.
+  await broker.set({ "limits.labelsMax": "30" });
+  broker.edit(file(22, "y"));
+  expect(await editsOf(broker)).toHaveLength(2);
+});
+
+const storedEdits = readFileSync(new URL("fixtures/formats/config-edits-1.json", import.meta.url), "utf8");
+
+it.each([
+  ["reads its edits in format 1", storedEdits, [[["limits.labelsMax", "20", "21"]]]],
+  ["starts without edits that are truncated", storedEdits.slice(0, 50), []],
+  ["starts without edits that are malformed", storedEdits.replace('"20"', "null"), []],
+])("%s", async (_name, content, expected) => {
+  await using temp = await TempDirectory.create();
+  mkdirSync(join(temp.path, "data"));
+  writeFileSync(join(temp.path, "data/config-edits.json"), content);
+  using broker = await start(temp.path, "limits: { labelsMax: 21 }");
+  expect(await editsOf(broker)).toEqual(expected);
+});

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { useAction } from "../../api/use-action.ts";
 import { useClient } from "../../api/use-rpc.ts";
 import { useMessages } from "../../i18n/language.ts";
-import { unitFromText } from "../../i18n/unit.ts";
+import { UNITS } from "../../i18n/unit.ts";
 import { useCaller, useRuleGroups } from "../../shell/broker-state.tsx";
 import { useRoute } from "../../shell/router.ts";
 import { Button, ButtonLink } from "../../ui/button.tsx";
@@ -76,7 +76,8 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
   const [isDeleting, setDeleting] = useState(false);
   const kind = source?.kind ?? RuleKind.ALERTING;
   const rule = ruleOf(draft, kind);
-  const chartUnit = draft.expression === initial.expression ? unitFromText(params.get("unit")) : undefined;
+  const chartUnit =
+    draft.expression === initial.expression ? UNITS.find((each) => each === params.get("unit")) : undefined;
   const unit = chartUnit ?? (rule ? unitOfRule(rule) : "none");
   const place =
     group && source

@@ -311,3 +311,14 @@ describe("wrong tokens", () => {
     expect(guesses.waitMs("::1", 0)).toBe(0);
   });
 });
+
+it("admits an operator by a certificate", () => {
+  const certified = certifiedNameOf("URI:spiffe://mon/operator/ann")!;
+  const admit = (method: string) =>
+    new GuardedPort().access.admit(`mon.v1.${method}`, { address: "::1", certified }, 0);
+  expect(uriOf(certified)).toBe("spiffe://mon/operator/ann");
+  expect(admit("AlertService/CreateSilence")).toMatchObject({ name: "certificate:ann" });
+  expect(admit("AdminService/DeleteSeries")).toMatchObject({
+    reason: expect.stringContaining("the role operator may not"),
+  });
+});

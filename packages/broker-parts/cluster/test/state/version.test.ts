@@ -14,6 +14,7 @@ import {
   encodeState,
   evictionsRecordedSince,
   nextMembershipChange,
+  operatorsSince,
   softwareVersion,
 } from "../../src/index.ts";
 
@@ -114,6 +115,24 @@ describe("the version of commands", () => {
       if (knownVersion === 3) expect(apply()).toMatchObject([{ ok: true }, { ok: true }]);
       else expect(apply).toThrow("use commands of version 3, which this one does not know: upgrade it");
     }
+  });
+
+  it("allows an operator's token only when all members know the role, and keeps it in images", () => {
+    const grant = { role: "reader", isOperator: true, hostPattern: "*", note: "Ann" } as const;
+    const add = {
+      kind: "addToken",
+      id: "0".repeat(16),
+      secretHash: "0".repeat(64),
+      ...grant,
+      atMs: 2,
+    } as const;
+    const [old, current] = [announcedVersion("0.1.0", 10), announcedVersion("0.1.0", operatorsSince)];
+    const mixed = applyCommand(cluster({ a: current, b: old }), { ...raise, version: 10 });
+    expect(() => assertAgreed(mixed, add)).toThrow(/upgrade/);
+    const upgraded = applyCommand(cluster({ a: current }), { ...raise, version: operatorsSince });
+    expect(
+      decodeState(encodeState(applyCommand(upgraded, add)), operatorsSince).tokens.get(add.id),
+    ).toMatchObject(grant);
   });
 
   it("allows commands of the first version in a mixed cluster", () => {
