@@ -29,8 +29,9 @@ export function QueryField({ query, onRun }: QueryFieldProps): VNode {
     let created: PromqlEditor | undefined;
     import("./promql-editor.ts").then(
       ({ createEditor }) => {
-        if (!isMounted) return;
-        created = createEditor(host.current!, {
+        // The element is removed before the effect's cleanup runs.
+        if (!isMounted || host.current === null) return;
+        created = createEditor(host.current, {
           fetch: (path, init) => connection.fetch(path, init),
           onChange(text, found) {
             setDraft(text);
