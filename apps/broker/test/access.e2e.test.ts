@@ -35,8 +35,12 @@ beforeAll(async () => {
   broker = await BrokerProcess.start({ args });
   const { token } = await broker.admin.createToken({ role: AccessRole.ADMIN });
   tokens.set("admin", token);
+  // A new cluster needs a moment to agree on the command version that has operators.
   for (const [name, role] of Object.entries(roles))
-    tokens.set(name as Shown, (await clients("admin").admin.createToken({ role })).token);
+    tokens.set(
+      name as Shown,
+      (await vi.waitFor(() => clients("admin").admin.createToken({ role }), waiting)).token,
+    );
 }, timeout);
 afterAll(() => broker[Symbol.asyncDispose]());
 
