@@ -46,7 +46,7 @@ export function ConfigKeys({ config, edits, onEdit }: ConfigKeysProps): VNode {
       cell: ({ value, source }) => (
         <>
           {value === "" ? <span class="muted">{t.none}</span> : <code class="settings-name">{value}</code>}
-          <small class="settings-note">{t.source(source)}</small>
+          <small class="settings-note settings-name">{t.source(source)}</small>
         </>
       ),
     },

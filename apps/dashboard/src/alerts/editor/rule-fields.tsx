@@ -42,7 +42,7 @@ export function RuleFields({ draft, isRecording, unit, onChange }: RuleFieldsPro
   const labels = <PairFields title={t.labels} {...bound("labels")} />;
   return (
     <>
-      <TextField required label={t.name} placeholder="LatencyHigh" maxLength={200} {...bound("name")} />
+      <TextField required label={t.name} maxLength={200} {...bound("name")} />
       <div class="alert-replay">
         <TextArea
           required

@@ -32,7 +32,7 @@ export function RulePreview({ draft, kind, unit }: { draft: RuleDraft; kind: Rul
   const rule = ruleOf(
     {
       ...draft,
-      name: "Preview",
+      name: common.alert,
       summary: "",
       annotations: draft.annotations.filter(([name]) => name === "no_data"),
     },
