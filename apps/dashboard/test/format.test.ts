@@ -7,3 +7,10 @@ it("shows the timestamps in a text of the broker in the page's zone", () => {
     "no report since Dec 28 03:25:03, usually every 15 s",
   );
 });
+
+it("keeps the labels of a time axis short in another year", () => {
+  const format = new Format("zh", "UTC", () => Date.parse("2027-01-02"));
+  const atMs = Date.parse("2026-12-01");
+  expect([7, 30].map((days) => format.tick(atMs, days * 86_400_000))).toEqual(["12月1日", "2026-12"]);
+  expect(format.date(atMs)).toBe("2026年12月1日");
+});

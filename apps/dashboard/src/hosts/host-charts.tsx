@@ -4,16 +4,18 @@ import { evaluate } from "../api/promql.ts";
 import { useRangeQuery } from "../api/use-promql.ts";
 import { Chart } from "../charts/chart.tsx";
 import { emptyReasonOf, lineOf, timesOf } from "../charts/chart-data.ts";
-import { gridOver } from "../charts/step.ts";
+import { gridOver, refreshMs } from "../charts/step.ts";
 import { useMessages } from "../i18n/language.ts";
 import type { Unit } from "../i18n/unit.ts";
 import { usePageTools } from "../shell/page-context.ts";
+import { useTimeRange } from "../time/use-time-range.ts";
 import { ButtonLink } from "../ui/button.tsx";
 import { Loaded, PartialResult } from "../ui/states.tsx";
 import { CHARTS, type ChartName, chartQueries, combinedQuery } from "./chart-queries.ts";
 import { messages } from "./messages.ts";
 
 const POINTS_MAX = 300;
+const REFRESH_MS_MIN = 10_000;
 const UNITS: Readonly<Record<ChartName, Unit>> = {
   cpu: "ratio",
   memory: "ratio",
@@ -27,6 +29,7 @@ const UNITS: Readonly<Record<ChartName, Unit>> = {
 export function HostCharts({ hostIds }: { hostIds: readonly string[] }): VNode {
   const t = useMessages(messages);
   const { connection, clock } = usePageTools();
+  const { stepMs } = gridOver(useTimeRange().interval(), POINTS_MAX, clock.now());
   const query = useRangeQuery(
     hostIds.join(),
     async (interval, signal) => {
@@ -38,7 +41,7 @@ export function HostCharts({ hostIds }: { hostIds: readonly string[] }): VNode {
       );
       return { hostIds, interval, grid, results };
     },
-    { keepsPrevious: true },
+    { keepsPrevious: true, intervalMs: Math.max(REFRESH_MS_MIN, refreshMs(stepMs)) },
   );
   const charts = useMemo(() => {
     if (query.data === undefined) return [];

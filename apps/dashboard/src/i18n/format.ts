@@ -64,10 +64,9 @@ export class Format {
 
   /** `Dec 27`, `12月27日`; with the year unless it is the current one. */
   date(atMs: number): string {
-    const { year, month, day } = this.#wall(atMs);
-    const isThisYear = year === this.#wall(this.#now()).year;
-    if (this.#language === "zh") return `${isThisYear ? "" : `${year}年`}${month}月${day}日`;
-    return `${MONTHS[month - 1]} ${day}${isThisYear ? "" : `, ${year}`}`;
+    const { year } = this.#wall(atMs);
+    if (year === this.#wall(this.#now()).year) return this.#day(atMs);
+    return this.#language === "zh" ? `${year}年${this.#day(atMs)}` : `${this.#day(atMs)}, ${year}`;
   }
 
   /** `Dec 27 03:00`. */
@@ -99,9 +98,16 @@ export class Format {
 
   /** The label of a tick on a time axis, as precise as the distance between two ticks requires. Midnight shows the date. */
   tick(atMs: number, distanceMs: number): string {
+    // A day with its year would overlap the next label.
+    if (distanceMs >= 28 * 86_400_000) return this.timestamp(atMs).slice(0, "2026-12".length);
     const isMidnight = this.time(atMs, true) === "00:00:00";
-    if (distanceMs >= 86_400_000 || (isMidnight && distanceMs >= 60_000)) return this.date(atMs);
+    if (distanceMs >= 86_400_000 || (isMidnight && distanceMs >= 60_000)) return this.#day(atMs);
     return this.time(atMs, distanceMs < 60_000);
+  }
+
+  #day(atMs: number): string {
+    const { month, day } = this.#wall(atMs);
+    return this.#language === "zh" ? `${month}月${day}日` : `${MONTHS[month - 1]} ${day}`;
   }
 
   #wall(atMs: number): WallClock {

@@ -1,4 +1,5 @@
 import { BrokerState } from "@mon/proto";
+import { conditionOf } from "../hosts/fleet.ts";
 import { meanSampleRate } from "../intake/intake-history.ts";
 import type { StatusView } from "../shell/use-status.ts";
 import type { HealthLevel } from "../ui/health-level.ts";
@@ -47,7 +48,7 @@ function figures({ status, history, fleet, alerts }: VerdictInputs, { t, format 
   const ackLatency = status?.intake?.ackLatency;
   const rate = meanSampleRate(history);
   return [
-    fleet && t.healthy(fleet.hosts.filter(({ state }) => state === "healthy").length, fleet.total),
+    fleet && t.healthy(fleet.hosts.filter((host) => conditionOf(host) === "healthy").length, fleet.total),
     t.firing(alerts.length),
     rate > 0 && t.stored(format.value(rate)),
     ackLatency !== undefined &&
