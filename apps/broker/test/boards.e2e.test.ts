@@ -2,6 +2,7 @@ import { Code, createClient } from "@connectrpc/connect";
 import { BoardService } from "@mon/proto";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { collect } from "../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
@@ -75,7 +76,7 @@ it("keeps a layout through an update of its charts, a restart and a restore", { 
     await client().updateBoard({ name, revision: listed.revision, charts: listed.charts })
   ).board!;
   broker = await broker.restart();
-  const pieces = await Array.fromAsync(broker.admin.backup({}), ({ chunk }) => chunk);
+  const pieces = (await collect(broker.admin.backup({}))).map(({ chunk }) => chunk);
   await client().deleteBoard({ name, revision });
   await broker.admin.restore(messagesOf(pieces, false));
   expect((await client().getBoard({ name })).board).toMatchObject({ layout });
