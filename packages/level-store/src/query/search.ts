@@ -54,6 +54,8 @@ export class Search {
   readonly #signal: AbortSignal | undefined;
   readonly #shapes = new PartNumbers();
   readonly #targets = new PartNumbers();
+  /** For each list of shapes in the head, their numbers in this search plus 1, or 0 if they have none yet. Hosts share these lists. */
+  readonly #headShapes = new Map<readonly SeriesPart[], Int32Array>();
   readonly #hosts = new Map<string, FoundHost>();
   /** Maps the number of each target that has matching series to its host. */
   readonly #foundTargets = new Map<number, FoundHost>();
@@ -138,9 +140,13 @@ export class Search {
     for (let head = 0; head < heads.length; head++) {
       const { series, shapes, targets } = heads[head]!;
       const kinds = heads[head]!.kinds(this.#range);
+      const numbers = this.#headShapes.get(shapes) ?? new Int32Array(shapes.length);
+      this.#headShapes.set(shapes, numbers);
       for (let i = 0; i < series.length; i++) {
         if (kinds[i] === undefined) continue;
-        const shape = this.#shapes.numberOf(shapes[series[i]!.shape]!);
+        const inHead = series[i]!.shape;
+        numbers[inHead] ||= this.#shapes.numberOf(shapes[inHead]!) + 1;
+        const shape = numbers[inHead] - 1;
         const one = seriesAt(shape, this.#targets.numberOf(targets[series[i]!.target]!), kinds[i]!);
         // The first `push` would reserve 17 elements, and most series are in one generation.
         if (one.heads.length === 0) one.heads = [head, i];

@@ -3,6 +3,7 @@
  * all other labels. A fleet has few shapes and few targets for its number of series, so matchers are evaluated on these.
  */
 import type { Kind, Label, Series } from "@mon/store";
+import { partLabel } from "@mon/store/internal";
 
 /** A shape or a target. */
 export interface SeriesPart {
@@ -22,11 +23,21 @@ export function partOf(name: string, labels: readonly Label[]): SeriesPart {
   return { key: JSON.stringify(texts), name, labels };
 }
 
+let lastParsed = partOf("", []);
+
+/** Keys are mostly parsed in order, so a part shares equal strings and labels with the previous one. Shared strings compare faster. */
 export function partFromKey(key: string): SeriesPart {
   const texts: string[] = JSON.parse(key);
+  const known = lastParsed.labels;
   const labels = new Array<Label>(texts.length >> 1);
-  for (let i = 0; i < labels.length; i++) labels[i] = { name: texts[2 * i + 1]!, value: texts[2 * i + 2]! };
-  return { key, name: texts[0]!, labels };
+  for (let i = 0; i < labels.length; i++) {
+    const name = texts[2 * i + 1]!;
+    const value = texts[2 * i + 2]!;
+    const isKnown = i < known.length && known[i]!.name === name && known[i]!.value === value;
+    labels[i] = isKnown ? known[i]! : { name: name === partLabel ? partLabel : name, value };
+  }
+  lastParsed = { key, name: texts[0] === lastParsed.name ? lastParsed.name : texts[0]!, labels };
+  return lastParsed;
 }
 
 /** A target of a segment's directory. Its labels take most of its memory, and few readers need them, so they are parsed on first use. */

@@ -17,6 +17,9 @@ export class HeadCopier {
   readonly #range: TimeRange;
   readonly #hold: (bytes: number) => void;
   readonly #copies: HeadCopy[] = [];
+  readonly #shapes = new PartNumbers();
+  /** The number of shapes whose keys are in closed copies. */
+  #shapesSent = 0;
   #open: OpenCopy | undefined;
 
   /** @param hold - called before memory is allocated */
@@ -35,7 +38,7 @@ export class HeadCopier {
       if (samples.starts[i] === samples.ends[i]) continue;
       const { shape, target, kind } = host.series[i]!;
       copy.series.push(
-        copy.shapes.numberOf(host.shapes[shape]!),
+        this.#shapes.numberOf(host.shapes[shape]!),
         copy.targets.numberOf(host.targets[target]!),
         kinds?.[i] ?? kind,
       );
@@ -57,7 +60,6 @@ export class HeadCopier {
     this.#hold(Float64Array.BYTES_PER_ELEMENT * grown);
     const memory = createSampleMemory(grown);
     this.#open = {
-      shapes: new PartNumbers(),
       targets: new PartNumbers(),
       series: [],
       layout: [],
@@ -69,19 +71,19 @@ export class HeadCopier {
 
   #close(): void {
     if (this.#open === undefined) return;
-    const { shapes, targets, series, layout, memory } = this.#open;
+    const { targets, series, layout, memory } = this.#open;
     this.#open = undefined;
     this.#copies.push({
-      shapes: shapes.parts.map(({ key }) => key),
+      newShapes: this.#shapes.parts.slice(this.#shapesSent).map(({ key }) => key),
       targets: targets.parts.map(({ key }) => key),
       series: new Uint32Array(series),
       runs: { numbers: memory.numbers, layout: new Int32Array(layout) },
     });
+    this.#shapesSent = this.#shapes.parts.length;
   }
 }
 
 interface OpenCopy {
-  readonly shapes: PartNumbers;
   readonly targets: PartNumbers;
   readonly series: number[];
   /** As in `PackedRuns`. */

@@ -7,47 +7,56 @@ import type { SeriesPart } from "../segments/series-parts.ts";
 
 /** The selected samples of some hosts in the head, for another thread. Flags are not copied. */
 export interface HeadCopy {
-  /** The keys of the parts. */
-  readonly shapes: readonly string[];
+  /** The keys of the shapes that no earlier copy has. Shapes are numbered across all copies of a snapshot. */
+  readonly newShapes: readonly string[];
+  /** The keys of this copy's targets. */
   readonly targets: readonly string[];
   /** The shape, the target and the kind of each run. The runs of a host follow each other. */
   readonly series: Uint32Array<ArrayBuffer>;
   readonly runs: PackedRuns;
 }
 
-/** Returns a part of the head that reads from a copy. It must be read with the range that was copied. */
-export function headPartOf(
-  { series, runs, ...keys }: HeadCopy,
-  partOf: (key: string) => SeriesPart,
-): HeadPart {
+/** Returns a part of the head that reads from all copies of a snapshot. It must be read with the range that was copied. */
+export function headPartOf(copies: readonly HeadCopy[], partOf: (key: string) => SeriesPart): HeadPart {
   return {
     update: () => [],
     *select(filter, found) {
-      const shapes = keys.shapes.map(partOf);
-      const targets = keys.targets.map(partOf);
-      const wantedShapes = shapes.map((shape) => filter.wantsShape(shape));
-      const wantedTargets = targets.map(
-        (target) => filter.wantsHost(target.name) && filter.wantsTarget(target),
-      );
-      const parts = { series, runs, shapes, targets };
-      let first = 0;
-      // Consecutive wanted runs with the same target are found together. Those are usually all runs of a host.
-      for (let run = 0; 3 * run < series.length; run++) {
-        const target = series[3 * run + 1]!;
-        if (wantedShapes[series[3 * run]!] && wantedTargets[target]) {
-          if (
-            3 * run + 3 < series.length &&
-            series[3 * run + 4] === target &&
-            wantedShapes[series[3 * run + 3]!]
-          )
-            continue;
-          found(new CopiedRuns(parts, first, run + 1));
+      const shapes: SeriesPart[] = [];
+      const wantedShapes: boolean[] = [];
+      for (const { series, runs, ...keys } of copies) {
+        for (const shape of keys.newShapes.map(partOf)) {
+          shapes.push(shape);
+          wantedShapes.push(filter.wantsShape(shape));
         }
-        first = run + 1;
+        const targets = keys.targets.map(partOf);
+        const wantedTargets = targets.map(
+          (target) => filter.wantsHost(target.name) && filter.wantsTarget(target),
+        );
+        findRuns({ series, runs, shapes, targets }, wantedShapes, wantedTargets, found);
+        yield series.length / 3;
       }
-      yield series.length / 3;
     },
   };
+}
+
+function findRuns(
+  copy: DecodedCopy,
+  wantedShapes: readonly boolean[],
+  wantedTargets: readonly boolean[],
+  found: (host: HostInHead) => void,
+): void {
+  const { series } = copy;
+  let first = 0;
+  // Consecutive wanted runs with the same target are found together. Those are usually all runs of a host.
+  for (let run = 0; 3 * run < series.length; run++) {
+    const target = series[3 * run + 1]!;
+    if (wantedShapes[series[3 * run]!] && wantedTargets[target]) {
+      if (3 * run + 3 < series.length && series[3 * run + 4] === target && wantedShapes[series[3 * run + 3]!])
+        continue;
+      found(new CopiedRuns(copy, first, run + 1));
+    }
+    first = run + 1;
+  }
 }
 
 type DecodedCopy = Pick<HeadCopy, "series" | "runs"> & Pick<HostInHead, "shapes" | "targets">;

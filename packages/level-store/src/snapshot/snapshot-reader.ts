@@ -45,7 +45,7 @@ export class SnapshotReader {
     // The store holds the pins.
     const pinned = {
       segments: states.map((state) => this.#segmentOf(list, state, expiry && this.#expiry)),
-      parts: head.map((copy) => headPartOf(copy, this.#partOf)),
+      parts: [headPartOf(head, this.#partOf)],
       [Symbol.dispose]() {},
     };
     const deps: SelectDeps = {

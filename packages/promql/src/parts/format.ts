@@ -17,10 +17,24 @@ export const partNames = {
 /** The first characters of the parts whose names end in an index. No other name begins with one of them. */
 export const partPrefixes = { positive: "p", negative: "n", bound: "b" } as const;
 
+/** Returns the index in which the name of a part ends. It is faster than `Number`, which needs a substring. */
+export function indexOfPart(name: string): number {
+  const isNegative = name[1] === "-";
+  let index = 0;
+  for (let i = isNegative ? 2 : 1; i < name.length; i++) index = 10 * index + name.charCodeAt(i) - 0x30;
+  return isNegative ? -index : index;
+}
+
 /** Returns the 24-bit checksum of each row. It does not depend on the order of the parts, and a value of 0 does not change it. */
 export function checksumsOf(parts: Parts, rows: number): Int32Array {
   const sums = new Int32Array(rows);
-  for (const [name, column] of parts) addColumn(sums, wordsOf(column), factorOf(name));
+  // Copying a short column costs less than creating a view of its words.
+  const copy = new Float64Array(rows);
+  const words = wordsOf(copy);
+  parts.forEach((column, name) => {
+    copy.set(column);
+    addColumn(sums, words, factorOf(name));
+  });
   for (let row = 0; row < rows; row++) sums[row]! >>>= 8;
   return sums;
 }

@@ -9,7 +9,7 @@ import {
 } from "@mon/store/internal";
 import type { HistogramRun } from "../histogram/run.ts";
 import { withoutTimestamps } from "../histogram/run.ts";
-import { checksumsOf, type Parts, partNames, partPrefixes } from "./format.ts";
+import { checksumsOf, indexOfPart, type Parts, partNames, partPrefixes } from "./format.ts";
 
 /** The floats and the histograms of one series. */
 export interface JoinedRun extends SeriesRun {
@@ -124,8 +124,7 @@ function runOf(parts: Parts, timestampsMs: Float64Array, from: number, to: numbe
       if (name[0] !== prefix) continue;
       const counts = cut(column);
       // A bucket that only other runs use may not exist in this layout.
-      if (counts.findLastIndex((count) => count !== 0) >= 0)
-        buckets.push({ index: Number(name.slice(1)), counts });
+      if (isPopulated(counts)) buckets.push({ index: indexOfPart(name), counts });
     }
     return buckets.sort((a, b) => a.index - b.index);
   };
@@ -149,6 +148,11 @@ function runOf(parts: Parts, timestampsMs: Float64Array, from: number, to: numbe
     zeroCounts: columnOf(partNames.zeroCount),
     buckets: [...positive, ...negative].map(({ counts }) => counts),
   };
+}
+
+function isPopulated(counts: Float64Array): boolean {
+  for (let row = counts.length - 1; row >= 0; row--) if (counts[row] !== 0) return true;
+  return false;
 }
 
 /** Counts the numbers that the samples of a series hold. A histogram has its buckets, a count, a sum and a zero count. */

@@ -57,24 +57,28 @@ export function isSameWholeSeries(
   }
 }
 
+/** A histogram lacks the buckets that only its neighbours have, so up to this many groups are tried. */
+const groupsTriedMax = 12;
+
 /**
  * Groups items by {@link wholeSeriesKey}. Parts come in order of their histogram or of their name, so the group of the previous item and
- * the next group are tried before a key is built.
+ * the following ones are tried before a key is built.
  */
 export function groupByWholeSeries<T>(items: readonly T[], seriesOf: (item: T) => Labelled): T[][] {
   const groups: T[][] = [];
+  const firsts: Labelled[] = [];
   const indexes = new Map<string, number>();
-  const isIn = (index: number, series: Labelled): boolean =>
-    index < groups.length && isSameWholeSeries(seriesOf(groups[index]![0]!), series);
   let index = 0;
   for (const item of items) {
     const series = seriesOf(item);
-    const next = index + 1 < groups.length ? index + 1 : 0;
-    if (isIn(next, series)) index = next;
-    else if (!isIn(index, series)) {
+    let tries = isHistogramPart(series) ? Math.min(groups.length, groupsTriedMax) : 0;
+    for (; tries > 0 && !isSameWholeSeries(firsts[index]!, series); tries--)
+      index = (index + 1) % groups.length;
+    if (tries === 0) {
       const key = wholeSeriesKey(series);
       index = indexes.get(key) ?? groups.push([]) - 1;
       indexes.set(key, index);
+      firsts[index] = series;
     }
     groups[index]!.push(item);
   }

@@ -1,0 +1,32 @@
+import { allTime } from "@mon/store";
+import { expect, it } from "vitest";
+import { SnapshotReader } from "../src/snapshot/snapshot-reader.ts";
+import type { SnapshotData } from "../src/snapshot/take-snapshot.ts";
+import { collect, report } from "./contents.ts";
+import { openStore, t0, temporaryDirectory } from "./directory.ts";
+
+it("sends each shape of the head to a worker once, however many copies use it", async () => {
+  const store = await openStore(await temporaryDirectory());
+  // Each host has 10 metrics that the previous one lacks.
+  const written = Array.from({ length: 40 }, (_, host) =>
+    Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`m${10 * host + i}`, 1_000 * host + i])),
+  );
+  await store.write(written.map((values, host) => report(`web-${10 + host}`, t0, values)));
+  const snapshot = (await store.snapshot({ selectors: [[]], range: allTime }))!;
+  const data = structuredClone(snapshot.data) as SnapshotData;
+  expect(data.head.length).toBeGreaterThan(2);
+  expect(data.head.flatMap(({ newShapes }) => newShapes)).toHaveLength(890);
+
+  const inWorker = new SnapshotReader().open(data);
+  const read = async (value: string) => {
+    const hosts = await collect(
+      inWorker.select({ range: allTime, matchers: [{ label: "__name__", type: "=~", value }] }),
+    );
+    return hosts.map(({ runs }) =>
+      Object.fromEntries(runs.map(({ series, values }) => [series.name, values[0]])),
+    );
+  };
+  expect(await read(".+")).toEqual(written);
+  expect(await read("m0|m889")).toEqual([{ m0: 0 }, { m889: 39_499 }]);
+  snapshot.release([]);
+});
