@@ -1,7 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type GetUsageResponseSchema, UsageOrder } from "@mon/proto";
 import { type HostUsage, noInstance, ruleHostPrefix, seriesKey } from "@mon/store";
-import { isListed, withoutPartLabel } from "@mon/store/internal";
+import {
+  checksumPart,
+  isHistogramPart,
+  isListed,
+  partNameOf,
+  wholeSeriesKey,
+  withoutPartLabel,
+} from "@mon/store/internal";
 import { largestOf } from "./largest.ts";
 import type { RetentionForecast, SeriesGrowth } from "./retention-forecast.ts";
 
@@ -53,16 +60,14 @@ export class UsageReport {
    */
   addHost(copies: readonly HostUsage[], copiesMax: number): void {
     const { hostId } = copies[0]!;
-    const isOfRules = hostId.startsWith(ruleHostPrefix);
-    for (const figures of joined(copies, Math.min(copiesMax, copies.length))) {
-      if (isOfRules) merge(this.#ofRules, figures);
-      else this.#add(hostId, figures);
-    }
+    const all = joined(copies, Math.min(copiesMax, copies.length));
+    if (hostId.startsWith(ruleHostPrefix)) for (const figures of all) merge(this.#ofRules, figures);
+    else for (const figures of withoutSharedFloats(all)) this.#add(hostId, figures);
   }
 
   /** Returns the rankings. Call it once, after all hosts are added. */
   finish(order: UsageOrder, limit: number): MessageInitShape<typeof GetUsageResponseSchema> {
-    for (const figures of this.#ofRules.values()) this.#add(rulesHost, figures);
+    for (const figures of withoutSharedFloats([...this.#ofRules.values()])) this.#add(rulesHost, figures);
     const sizeOf = (row: Row): number =>
       order === UsageOrder.BYTES
         ? row.bytes
@@ -125,7 +130,7 @@ export class UsageReport {
  * Combines the stores' figures for each series of a host. Different brokers own a host's different hours, so the rate is taken
  * from the broker that holds most of the recent time.
  */
-function joined(copies: readonly HostUsage[], divisor: number): Iterable<Figures> {
+function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
   const all = copies
     .toSorted((a, b) => b.recentMs - a.recentMs)
     .flatMap(({ series, recentMs }) =>
@@ -159,16 +164,32 @@ function joined(copies: readonly HostUsage[], divisor: number): Iterable<Figures
   // A store's time ranges include the hours between its partitions, which other brokers own.
   for (const one of byKey.values())
     if (one.lastMs > one.firstMs) one.packedMs = Math.min(one.packedMs, one.lastMs - one.firstMs);
-  return byKey.values();
+  return [...byKey.values()];
+}
+
+/** Adds the floats of a series that also has histograms, such as its stale markers, to the part that stands for that series. */
+function withoutSharedFloats(all: readonly Figures[]): readonly Figures[] {
+  const histograms = new Map<string, Figures>();
+  for (const one of all)
+    if (partNameOf(one.series) === checksumPart) histograms.set(wholeSeriesKey(one.series), one);
+  if (histograms.size === 0) return all;
+  const rest: Figures[] = [];
+  for (const one of all) {
+    const histogram = isHistogramPart(one.series) ? undefined : histograms.get(wholeSeriesKey(one.series));
+    if (histogram === undefined) rest.push(one);
+    else addFigures(histogram, one);
+  }
+  return rest;
 }
 
 function merge(byKey: Map<string, Figures>, figures: Figures): void {
   const key = seriesKey(figures.series);
   const known = byKey.get(key);
-  if (known === undefined) {
-    byKey.set(key, figures);
-    return;
-  }
+  if (known === undefined) byKey.set(key, figures);
+  else addFigures(known, figures);
+}
+
+function addFigures(known: Figures, figures: Figures): void {
   known.bytes += figures.bytes;
   known.packedBytes += figures.packedBytes;
   known.packedMs += figures.packedMs;
