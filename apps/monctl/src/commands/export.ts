@@ -37,6 +37,7 @@ interface Totals {
   /** The size before compression. */
   bytes: number;
   missing: readonly string[];
+  warnings: readonly string[];
 }
 
 /** Adds `export`: stored samples as JSON lines, CSV or OpenMetrics. */
@@ -82,7 +83,7 @@ async function runExport(context: Context, selectors: string[], options: ExportO
   const file = options.file === "-" ? undefined : options.file;
   const format = options.format ?? (settings.format === "csv" ? "csv" : formatOfFile(file ?? ""));
   assertNoFileNames(selectors);
-  const totals: Totals = { samples: 0, bytes: 0, missing: [] };
+  const totals: Totals = { samples: 0, bytes: 0, missing: [], warnings: [] };
   const chunks = fetchChunks(context, { ...options, selectors, file, format }, totals);
   try {
     if (file === undefined) for await (const chunk of chunks) await output.write(chunk);
@@ -91,7 +92,8 @@ async function runExport(context: Context, selectors: string[], options: ExportO
     output.endProgress();
   }
   for (const reason of totals.missing) output.note(`the export is incomplete: ${printable(reason)}`);
-  if (totals.samples === 0) {
+  for (const warning of totals.warnings) output.note(printable(warning));
+  if (totals.samples === 0 && totals.warnings.length === 0) {
     output.note("no sample matches");
     for (const note of await metricSuggestions(context, selectedMetrics(selectors))) output.note(note);
   }
@@ -161,6 +163,7 @@ async function* fetchChunks(
     totals.samples = Number(samples);
     totals.bytes += chunk.length;
     totals.missing = summary?.missing ?? [];
+    totals.warnings = summary?.warnings ?? [];
     isComplete = summary !== undefined;
     if (chunk.length > 0) yield chunk;
     // Show no progress while samples are printed to the terminal, because the two would be mixed.

@@ -1,6 +1,6 @@
 import { hostLabels, type Labels, mergeSeries } from "@mon/promql";
 import type { HistogramRun } from "@mon/promql/histograms";
-import { type JoinedRun, joinParts, valueCountOf } from "@mon/promql/internal-parts";
+import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
 import type { QueryView } from "@mon/query";
 import { type Series, selectSamples, seriesKey, type TimeRange } from "@mon/store";
 import { isHistogramPart } from "@mon/store/internal";
@@ -29,6 +29,8 @@ export interface ExportRead {
   readonly mergesHosts: boolean;
   /** Called once with each reason why samples are missing. It may throw, which ends the read. */
   readonly onMissing: (reason: string) => void;
+  /** Called once for each metric of which mixed histograms are omitted. */
+  readonly onWarning?: ((warning: string) => void) | undefined;
   readonly signal: AbortSignal;
   /** The number of samples at which a section ends; by default 500,000. A window reads twice as many. */
   readonly sectionSamples?: number | undefined;
@@ -38,7 +40,7 @@ export interface ExportRead {
 const assumedIntervalMs = 10_000;
 /** The fixed overhead of a series, expressed in samples. */
 const samplesPerSeries = 50;
-/** Maximum number of reasons for missing data that are reported. */
+/** Maximum number of reasons for missing data that are reported, and of warnings. */
 const reasonsMax = 100;
 
 /**
@@ -54,6 +56,7 @@ export class ExportReader {
   readonly #read: ExportRead;
   readonly #sectionSamples: number;
   readonly #reported = new Set<string>();
+  readonly #warnings = new Set<string>();
   /** The pieces of each series of the next section. */
   #pieces = new Map<string, ExportedSeries[]>();
   #size = 0;
@@ -145,6 +148,7 @@ export class ExportReader {
           : runs;
         for (const run of whole) {
           const { series, timestampsMs, values, histograms } = run;
+          if (run.mixed) this.#warn(mixedWarning(run));
           const count = valueCountOf(run);
           samples += count;
           if (count === 0 || skippedNames.has(series.name) || isRepeat?.(hostId, series)) continue;
@@ -178,6 +182,12 @@ export class ExportReader {
     this.#pieces = new Map();
     this.#size = 0;
     return section;
+  }
+
+  #warn(warning: string): void {
+    if (this.#warnings.has(warning) || this.#warnings.size === reasonsMax) return;
+    this.#warnings.add(warning);
+    this.#read.onWarning?.(warning);
   }
 
   #report(reasons: Iterable<string>): void {

@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/export.proto.
  */
 export const file_mon_v1_export: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvZXhwb3J0LnByb3RvEgZtb24udjEikQEKDUV4cG9ydFJlcXVlc3QSEQoJc2VsZWN0b3JzGAEgAygJEhAKCHN0YXJ0X21zGAIgASgDEhMKBmVuZF9tcxgDIAEoA0gAiAEBEiQKBmZvcm1hdBgEIAEoDjIULm1vbi52MS5FeHBvcnRGb3JtYXQSFQoNYWxsb3dfcGFydGlhbBgFIAEoCEIJCgdfZW5kX21zImoKDkV4cG9ydFJlc3BvbnNlEg0KBWNodW5rGAEgASgMEg8KB3NhbXBsZXMYAiABKAQSEAoIcHJvZ3Jlc3MYAyABKAESJgoHc3VtbWFyeRgEIAEoCzIVLm1vbi52MS5FeHBvcnRTdW1tYXJ5IiAKDUV4cG9ydFN1bW1hcnkSDwoHbWlzc2luZxgBIAMoCSqCAQoMRXhwb3J0Rm9ybWF0Eh0KGUVYUE9SVF9GT1JNQVRfVU5TUEVDSUZJRUQQABIcChhFWFBPUlRfRk9STUFUX0pTT05fTElORVMQARIVChFFWFBPUlRfRk9STUFUX0NTVhACEh4KGkVYUE9SVF9GT1JNQVRfT1BFTl9NRVRSSUNTEAMySgoNRXhwb3J0U2VydmljZRI5CgZFeHBvcnQSFS5tb24udjEuRXhwb3J0UmVxdWVzdBoWLm1vbi52MS5FeHBvcnRSZXNwb25zZTABYgZwcm90bzM");
+  fileDesc("ChNtb24vdjEvZXhwb3J0LnByb3RvEgZtb24udjEikQEKDUV4cG9ydFJlcXVlc3QSEQoJc2VsZWN0b3JzGAEgAygJEhAKCHN0YXJ0X21zGAIgASgDEhMKBmVuZF9tcxgDIAEoA0gAiAEBEiQKBmZvcm1hdBgEIAEoDjIULm1vbi52MS5FeHBvcnRGb3JtYXQSFQoNYWxsb3dfcGFydGlhbBgFIAEoCEIJCgdfZW5kX21zImoKDkV4cG9ydFJlc3BvbnNlEg0KBWNodW5rGAEgASgMEg8KB3NhbXBsZXMYAiABKAQSEAoIcHJvZ3Jlc3MYAyABKAESJgoHc3VtbWFyeRgEIAEoCzIVLm1vbi52MS5FeHBvcnRTdW1tYXJ5IjIKDUV4cG9ydFN1bW1hcnkSDwoHbWlzc2luZxgBIAMoCRIQCgh3YXJuaW5ncxgCIAMoCSqCAQoMRXhwb3J0Rm9ybWF0Eh0KGUVYUE9SVF9GT1JNQVRfVU5TUEVDSUZJRUQQABIcChhFWFBPUlRfRk9STUFUX0pTT05fTElORVMQARIVChFFWFBPUlRfRk9STUFUX0NTVhACEh4KGkVYUE9SVF9GT1JNQVRfT1BFTl9NRVRSSUNTEAMySgoNRXhwb3J0U2VydmljZRI5CgZFeHBvcnQSFS5tb24udjEuRXhwb3J0UmVxdWVzdBoWLm1vbi52MS5FeHBvcnRSZXNwb25zZTABYgZwcm90bzM");
 
 /**
  * What to export.
@@ -115,6 +115,13 @@ export type ExportSummary = Message<"mon.v1.ExportSummary"> & {
    * @generated from field: repeated string missing = 1;
    */
   missing: string[];
+
+  /**
+   * Describes stored samples that were left out because they are invalid, such as native histograms that have mixed.
+   *
+   * @generated from field: repeated string warnings = 2;
+   */
+  warnings: string[];
 };
 
 /**
