@@ -105,6 +105,7 @@ describe.each(["embedded", "packed", "plain", "cluster"])(
       const args = flagsOf(
         "limits.seriesPerSourceMax=50",
         "limits.histogramBucketsMax=60",
+        "store.retentionGraceMs=0",
         ...(redis ? [...redisSettings(redis), `store.redis.layout=${store}`] : []),
       );
       if (store === "cluster") {
@@ -161,8 +162,44 @@ describe.each(["embedded", "packed", "plain", "cluster"])(
         ),
       ).toEqual([]);
       expect(await (await fetch(`${httpUrl}/federate?match[]=latency`)).text()).toBe("");
-      const usage = await monctl(reader, "usage", "latency", "--json");
+      const usage = await monctl(reader, "usage", '{job="test"}', "--json");
       expect([usage.includes("latency"), usage.includes("__mon_part__")]).toEqual([true, false]);
+      expect(await monctl(reader, "usage", "changing")).toMatch(/^1 series /);
+    });
+
+    it("are left out of Watch and of the search for changes (R37)", async () => {
+      const labels = { instance: "web-2:80" };
+      const histograms = { ...latency, labels: { ...labels, __name__: "wait" } };
+      const floats = { labels: { ...labels, __name__: "load" } };
+      expect(await write(writer, histograms, { ...floats, samples: [[nowMs, 1]] })).toBe("204 1 360");
+      expect(JSON.parse(await monctl(reader, "changes", '{instance="web-2:80"}', "--json"))).toMatchObject({
+        seriesTotal: 1,
+        seriesExamined: 1,
+        seriesChanged: 0,
+      });
+
+      const names: string[] = [];
+      const stop = new AbortController();
+      const watch = async (): Promise<void> => {
+        for await (const { reports } of reader.query.watch({ hosts: ["web-2"] }, { signal: stop.signal }))
+          names.push(...reports.flatMap(({ samples }) => samples.map(({ name }) => name)));
+      };
+      const ended = expect(watch()).rejects.toThrow("canceled");
+      // A histogram is stored between any two floats that the stream shows.
+      await vi.waitFor(async () => {
+        const timestampMs = Date.now();
+        expect(
+          await write(writer, {
+            ...histograms,
+            histograms: [{ timestampMs, histogram: histogramOf({ 1: 1 }) }],
+          }),
+        ).toBe("204 0 1");
+        await write(writer, { ...floats, samples: [[timestampMs, 1]] });
+        expect(names.length).toBeGreaterThan(2);
+      }, waiting);
+      stop.abort();
+      await ended;
+      expect(new Set(names)).toEqual(new Set(["load"]));
     });
 
     it.runIf(store === "embedded")(
@@ -197,11 +234,21 @@ describe.each(["embedded", "packed", "plain", "cluster"])(
     it("are omitted with a warning where two have mixed (P13)", async () => {
       await write(writer, seriesOf("mixed", [histogramOf({ 1: 1 }), histogramOf({ 1: 2 })]));
       await write(writer, seriesOf("mixed", [histogramOf({ 2: 2 })]));
+      const warnings = [expect.stringContaining("some histograms of mixed were omitted")];
       for (const query of ["histogram_count(mixed)", "count_over_time(mixed[2d])"])
         expect(await get(reader.httpUrl, "query", { query, time: String(nowMs / 1_000) })).toMatchObject({
           data: { result: [{ value: [nowMs / 1_000, "1"] }] },
-          warnings: [expect.stringContaining("some histograms of mixed were omitted")],
+          warnings,
         });
+      await using temp = await TempDirectory.create();
+      expect(
+        JSON.parse(
+          await monctl(reader, "export", "mixed", "--file", join(temp.path, "mixed.jsonl"), "--json"),
+        ),
+      ).toMatchObject({ samples: 1, missing: [], warnings });
+      expect(JSON.parse(await monctl(reader, "delete", "mixed", "--dry-run", "--json")).missing).toEqual(
+        warnings,
+      );
     });
 
     it("are deleted whole, and come back from an export (P13)", async () => {
@@ -222,6 +269,23 @@ describe.each(["embedded", "packed", "plain", "cluster"])(
         expect(await read()).toEqual(before);
       }
     });
+
+    it.skipIf(store === "plain")(
+      "expire whole by a retention rule, which cannot select single parts (R37)",
+      async () => {
+        const rules = [
+          { match: '{__mon_part__="p1"}', retentionMs: "1h" },
+          { match: 'latency{__mon_part__!="p2"}', retentionMs: "3h" },
+        ];
+        await monctl(writer, "config", "set", `store.retentionRules=${JSON.stringify(rules)}`);
+        await expect.poll(() => ask(reader.httpUrl, "latency[1d] offset 250m"), waiting).toEqual([]);
+        expect(await valueOfQuery("count_over_time(latency[150m])")).toBe(150);
+        expect(await valueOfQuery("count_over_time(changing[2d])")).toBe(302);
+        expect(
+          await write(writer, seriesOf("latency", [histogramOf({ 1: 1, 2: 1 })], 300 * minuteMs)),
+        ).toMatch(/^400 0 0 1 native histogram rejected: .* expected a time from/);
+      },
+    );
   },
 );
 
