@@ -110,7 +110,7 @@ describe("native histograms", () => {
       runs.map((run) => Array.from(splitIntoParts(run), ([name, [value]]) => `${name}=${value}`).join(" ")),
     ).toMatchInlineSnapshot(`
       [
-        "count=7 sum=14 zero=2 hint=3 schema=3 threshold=0.001 p-2=4 n0=1 checksum=1121149",
+        "count=7 sum=14 zero=2 hint=3 schema=3 threshold=0.001 p-2=4 n0=1 checksum=12567605",
         "count=0.1 sum=0.2 schema=-53 length=2 b1=2.5 p2=0.1 checksum=9512342",
       ]
     `);
@@ -122,6 +122,14 @@ describe("native histograms", () => {
     await write(at(1, histogramOf({ 1: 1, 3: 2 })));
     expect(await read()).toEqual([{ floats: [], histograms: [at(0, small), at(2, small)] }]);
     expect(warnings).toEqual([expect.stringContaining("some histograms of latency were omitted")]);
+  });
+
+  it("are kept when they are written again without their reset hint", async () => {
+    const { write, read } = await open();
+    const afterReset = at(0, { ...small, resetHint: 1 });
+    await write(afterReset);
+    await write(at(0, small));
+    expect(await read()).toEqual([{ floats: [], histograms: [afterReset] }]);
   });
 
   it("keep the first of two that a request has for one timestamp", async () => {

@@ -32,6 +32,8 @@ export function checksumsOf(parts: Parts, rows: number): Int32Array {
   const copy = new Float64Array(rows);
   const words = wordsOf(copy);
   parts.forEach((column, name) => {
+    // The same histogram may arrive with and without its hint, such as by remote write and by an import.
+    if (name === partNames.resetHint) return;
     copy.set(column);
     addColumn(sums, words, factorOf(name));
   });
