@@ -177,6 +177,7 @@ describe("services", () => {
       "mon.v1.AlertService/AcknowledgeAlerts unary",
       "mon.v1.AlertService/ApplyRules unary",
       "mon.v1.AlertService/CreateSilence unary",
+      "mon.v1.AlertService/EditRule unary",
       "mon.v1.AlertService/EndSilence unary",
       "mon.v1.AlertService/ExplainRoute unary",
       "mon.v1.AlertService/GetAlert unary",
