@@ -12,3 +12,4 @@ export { explainRoute, type RouteExplanation } from "../routing/explain-route.ts
 export { MergedAlerts } from "../routing/merged-alerts.ts";
 export { type Relabel, Routing, type RoutingOptions } from "../routing/routing.ts";
 export { type Sender, standbyMsOf } from "../routing/senders.ts";
+export { isWatchdog } from "../routing/watchdog.ts";

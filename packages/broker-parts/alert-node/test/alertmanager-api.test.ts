@@ -1,5 +1,7 @@
 import { expect, it } from "vitest";
 import { AlertmanagerSilences } from "../src/alertmanager-silences.ts";
+import { withPrometheus } from "../src/prometheus-settings.ts";
+import { configOf } from "./support/test-node.ts";
 import { firing, startMockService, TestReceivers } from "./support/test-receivers.ts";
 
 const alerts = [firing({ instance: "db-7" })];
@@ -27,4 +29,22 @@ it.each([
   const test = new TestReceivers({ alertmanagers: [mock.origin] });
   expect(await test.notify(alerts)).toMatchObject([{ delivered: false, answer: `HTTP ${status}` }]);
   expect(mock.requests).toHaveLength(requests);
+});
+
+it("sends the watchdog only to Alertmanagers that do not come from a prometheus.yml", async () => {
+  using own = await startMockService("");
+  using adopted = await startMockService("");
+  const prometheus = {
+    ruleFiles: [],
+    groupDefaults: { intervalMs: 60_000, queryOffsetMs: 0 },
+    externalLabels: new Map(),
+    relabel: undefined,
+    alertmanagers: new Map([[adopted.origin, { http: {}, timeoutMs: 10_000, relabel: () => true }]]),
+  };
+  const test = new TestReceivers({});
+  test.receivers.configure(withPrometheus(configOf({ alertmanagers: [own.origin] }).alerts, prometheus));
+  await test.notify([...alerts, firing({ alertname: "MonWatchdog" })]);
+  expect(JSON.stringify(own.requests)).toContain("MonWatchdog");
+  expect(JSON.stringify(adopted.requests)).toContain("db-7");
+  expect(JSON.stringify(adopted.requests)).not.toContain("MonWatchdog");
 });

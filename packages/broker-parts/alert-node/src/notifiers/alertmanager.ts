@@ -1,5 +1,5 @@
 import { type Alert, AlertFeed, alertUrl } from "@mon/alerts";
-import type { Relabel } from "@mon/alerts/internal/routing";
+import { isWatchdog, type Relabel } from "@mon/alerts/internal/routing";
 import { Backoff } from "@mon/base";
 import { followedBy, relabeled } from "../outgoing-labels.ts";
 import type { AlertmanagerEndpoint, AlertSettings } from "../prometheus-settings.ts";
@@ -34,7 +34,9 @@ export class Alertmanager implements Receiver {
 
   configure({ externalUrl = "", alertmanagerAuth, prometheus }: AlertSettings, relabel: Relabel): void {
     this.#endpoint = prometheus?.alertmanagers.get(this.#url);
-    this.#relabel = followedBy(relabel, this.#endpoint?.relabel);
+    // The routes behind a prometheus.yml were not written for mon's watchdog, so their catch-all receiver would get it forever.
+    const withoutWatchdog: Relabel = (labels) => (isWatchdog(labels) ? undefined : relabel(labels));
+    this.#relabel = this.#endpoint ? followedBy(withoutWatchdog, this.#endpoint.relabel) : relabel;
     this.#auth = alertmanagerAuth;
     this.#externalUrl = externalUrl;
   }
