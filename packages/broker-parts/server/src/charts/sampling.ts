@@ -82,6 +82,8 @@ async function measure(
       }
       await breathe();
       signal.throwIfAborted();
+      // Each selector is read up to its first series, because it would otherwise count as empty.
+      if (read.series === seriesBefore) continue;
       if (read.series <= readMax.series && read.values <= readMax.values) continue;
       sampling.width = Number.POSITIVE_INFINITY;
       break;
