@@ -33,7 +33,10 @@ export function expandIntervals(query: string, { stepMs, rangeMs, sampleInterval
 
 /** Replaces each variable by a placeholder of the same length, so that a syntax check reports the original positions. */
 export function maskIntervals(query: string): string {
-  return replaceVariables(query, (text, _, unit) => (unit === undefined ? "1m" : "60").padEnd(text.length));
+  // A number is padded on the left, because a unit may follow it.
+  return replaceVariables(query, ({ length }, _, unit) =>
+    unit === undefined ? "1m".padEnd(length) : "60".padStart(length),
+  );
 }
 
 function replaceVariables(
