@@ -28,8 +28,11 @@ async function chartOf(
   samplesMax = 50_000_000,
 ) {
   const source: SeriesSource = {
-    async *select({ afterMs, untilMs }) {
+    async *select({ matchers, afterMs, untilMs }) {
+      // A store's batches may be empty.
+      yield [];
       yield all.flatMap(({ labels, timestampsMs, values }) => {
+        if (matchers.some(({ label, value }) => labels.get(label) !== value)) return [];
         const isRead = (_: number, i: number) => timestampsMs[i]! > afterMs && timestampsMs[i]! <= untilMs;
         const read = { labels, timestampsMs: timestampsMs.filter(isRead), values: values.filter(isRead) };
         return read.values.length > 0 ? read : [];
@@ -59,7 +62,12 @@ it.each([
   ["max by (instance) (x)", once(9), 9],
   ["min(x)", once(0), 0],
   ["max_over_time(x[30s])", once(9), 9],
+  ["x / (2 * 5)", once(90), 9],
+  ["max(100 - x)", once(0), 100],
+  ["min(-x)", once(9), -9],
+  ["min(-2 * x)", once(9), -18],
   ["irate(x[5m])", burst, 100],
+  ["irate(x[5m]) * 8", burst, 800],
   ["increase(x[1m])", burst, 2_000],
 ])("a long range of %s shows a single sample (%#)", async (query, stored, expected) => {
   const { series, values, warnings } = await chartOf(query, [stored]);
@@ -105,6 +113,16 @@ it("a series that reports rarely does not hide the outage of another", async () 
   const stopped = seriesOf((timeMs) => (timeMs < endMs - hourMs ? 1 : undefined));
   const { series } = await chartOf("x", [stopped, seriesOf(() => 1, hourMs, "b")], minuteMs);
   expect(series[0]!.timestampsMs.at(-1)).toBeLessThan(endMs - 50 * minuteMs);
+});
+
+it("reads a selector that follows one with too many series to examine", async () => {
+  const all = Array.from({ length: 5_001 }, (_, i) => seriesOf(() => 1, 12 * hourMs, `${i}`));
+  expect((await chartOf('count(x) + count(x{instance="7"})', all, 1_000)).values).toEqual([5_002]);
+});
+
+it("a unit may follow a numeric variable", async () => {
+  const { sampling } = await chartOf(`increase(x[\${__range_s}s])`, [burst], 15_000);
+  expect(sampling?.query).toBe("increase(x[3600s])");
 });
 
 it("warns if the limits allow only the plain query", async () => {

@@ -37,6 +37,7 @@ const keepsOrder = /^(?:label_(?:replace|join)|clamp\w*|sort\w*|ceil|floor|round
 /** Functions whose unit does not depend on the length of their range. */
 const takesAnyRange = /^(?:rate|deriv|(?:avg|min|max|present)_over_time)$/;
 const arithmetic = /^[-+*/]$/;
+const product = /^[*/]$/;
 
 /** Returns a query for the highest values of each step and one for the lowest, or only one if they are the same. */
 export function widen(query: string, widening: Widening): string[] {
@@ -50,8 +51,9 @@ function widened(node: Expression, summary: Summary, widening: Widening): Expres
     case "vectorSelector":
       return widenedSelector(node, summary, widening);
     case "parentheses":
-    case "unary":
       return { ...node, body: widened(node.body, summary, widening) };
+    case "unary":
+      return { ...node, body: widened(node.body, scaled(summary, node.operator === "-" ? -1 : 1), widening) };
     case "aggregation": {
       const inner = summary === "last" ? summary : (summaryWithin[node.operator] ?? "last");
       return { ...node, body: widened(node.body, inner, widening) };
@@ -72,16 +74,39 @@ function widened(node: Expression, summary: Summary, widening: Widening): Expres
 }
 
 /**
- * Operands are averaged, because their extremes may be at different times. Those of a comparison stay, because a mean would change its
- * outcome. So does the "one" side of a match, where a series and its successor would be duplicates.
+ * Two varying operands are averaged, because their extremes may be at different times. Those of a comparison stay, because a mean would
+ * change its outcome. So does the "one" side of a match, where a series and its successor would be duplicates.
  */
-function operandSummaries({ operator, matching }: Binary, summary: Summary): readonly [Summary, Summary] {
+function operandSummaries(
+  { operator, matching, left, right }: Binary,
+  summary: Summary,
+): readonly [Summary, Summary] {
   if (operator === "or" || summary === "last") return [summary, summary];
   if (operator === "and" || operator === "unless") return [summary, "last"];
   if (!arithmetic.test(operator)) return ["last", "last"];
+  const [leftSign, rightSign] = [constantSign(left), constantSign(right)];
+  if (!Number.isNaN(rightSign)) return [scaled(summary, product.test(operator) ? rightSign : 1), "last"];
+  if (!Number.isNaN(leftSign) && operator !== "/")
+    return ["last", scaled(summary, operator === "*" ? leftSign : operator === "-" ? -1 : 1)];
   const mean = summary === "term" ? summary : "avg";
   if (matching === undefined) return [mean, mean];
   return [matching.many === "left" ? mean : "last", matching.many === "right" ? mean : "last"];
+}
+
+/** Returns the sign of a number or of a product of numbers, and NaN for any other expression. */
+function constantSign(node: Expression): number {
+  if (node.kind === "number") return Math.sign(node.value);
+  if (node.kind === "parentheses") return constantSign(node.body);
+  if (node.kind === "unary") return (node.operator === "-" ? -1 : 1) * constantSign(node.body);
+  return node.kind === "binary" && product.test(node.operator)
+    ? constantSign(node.left) * constantSign(node.right)
+    : Number.NaN;
+}
+
+/** A negative factor turns the minimum of its operand into the maximum of the result, and vice versa. */
+function scaled(summary: Summary, factor: number): Summary {
+  if (factor >= 0) return summary;
+  return summary === "max" ? "min" : summary === "min" ? "max" : summary;
 }
 
 function widenedSelector(selector: VectorSelector, summary: Summary, widening: Widening): Expression {
