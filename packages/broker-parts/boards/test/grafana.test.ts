@@ -100,6 +100,37 @@ it("converts the rows, singlestats and graphs of old schema versions", () => {
   ]);
 });
 
+it.each([
+  ["byRegexp", "/.*B.*/", ["bytes", "", ""]],
+  ["byName", "/", ["", "", "bytes"]],
+  ["byFrameRefID", "B", ["", "bytes", ""]],
+])("applies an override %s %s only to its queries", (id, options, units) => {
+  const panel = {
+    type: "timeseries",
+    targets: ["Bytes", "Files", "/"].map((legendFormat, i) => ({
+      refId: "ABC"[i],
+      expr: "up",
+      legendFormat,
+    })),
+    fieldConfig: { overrides: [{ matcher: { id, options }, properties: [{ id: "unit", value: "bytes" }] }] },
+  };
+  expect(convert({ panels: [panel] }).panels[0]!.queries.map(({ unit }) => unit)).toEqual(units);
+});
+
+it.each([
+  [`on \${__field.labels.instance}`, "on {{instance}}", []],
+  [`\${__series.name}`, "", ["option Up: overrides: displayName"]],
+])("converts or reports the display name %s", (value, legend, expected) => {
+  const overrides = [
+    { matcher: { id: "byFrameRefID", options: "A" }, properties: [{ id: "displayName", value }] },
+  ];
+  const { panels, omitted } = convert({
+    panels: [{ type: "stat", title: "Up", targets, fieldConfig: { overrides } }],
+  });
+  expect(panels[0]!.queries).toMatchObject([{ legend }]);
+  expect(omitted).toEqual(expected);
+});
+
 it("takes the columns of a table, with their names and units, from its transformations", () => {
   const options = {
     indexByName: { Time: 0, job: 2, "instance 1": 1, env: 3 },

@@ -38,15 +38,22 @@ export function queriesOf(panel: Fields, place: string, conversion: Conversion):
 
     let legend = withPlainVariables(target.string("legendFormat")).replace(/^__auto$/, "");
     let unit: BoardQuery["unit"] = "";
-    const names = [legend, refId, `Value #${refId}`, targets.length === 1 ? "Value" : ""].filter(Boolean);
+    // A query's column is named `Value` only in a table, or if the query has no legend.
+    const isColumn =
+      legend === "" || target.string("format") === "table" || panel.string("type").startsWith("table");
+    const names = [
+      legend,
+      ...(isColumn ? [`Value #${refId}`, targets.length === 1 ? "Value" : ""] : []),
+    ].filter(Boolean);
     for (const override of overrides) {
       const { matcher, property, value } = override;
       const ownUnit = property === "unit" ? unitFromGrafana(value) : undefined;
-      if ((property !== "displayName" && ownUnit === undefined) || !matches(matcher, [legend, ...names]))
-        continue;
+      const ownLegend = property === "displayName" ? legendOf(value) : undefined;
+      const isMatch = (refId !== "" && matcher === refId) || matches(matcher, [legend, ...names]);
+      if (!isMatch || (ownUnit ?? ownLegend) === undefined) continue;
       applied.add(override);
-      if (ownUnit === undefined) legend = value;
-      else unit = ownUnit;
+      legend = ownLegend ?? legend;
+      unit = ownUnit ?? unit;
     }
     return { expr, legend: legend.slice(0, layoutLimits.titleCharacters), filter: "", unit };
   });
@@ -55,9 +62,15 @@ export function queriesOf(panel: Fields, place: string, conversion: Conversion):
   return queries;
 }
 
+/** Converts a display name. Returns undefined if it refers to a property of the series other than a label. */
+function legendOf(displayName: string): string | undefined {
+  const legend = withPlainVariables(displayName).replace(/\$\{__field\.labels\.(\w+)\}/g, "{{$1}}");
+  return /\$\{?__/.test(legend) ? undefined : legend;
+}
+
 /** Of regular expressions, only alternatives of literal text are supported, so that the broker never runs one from a file. */
 function matches(matcher: string, names: readonly string[]): boolean {
-  if (!/^\/|\.\*/.test(matcher)) return matcher !== "" && names.includes(matcher);
+  if (!/^\/.+\/$|\.\*/.test(matcher)) return matcher !== "" && names.includes(matcher);
   const literals = matcher.replace(/^\/|\/$|\.\*|[()\\]/g, "").split("|");
   return literals.some((literal) => names.some((name) => `^${name}$`.includes(literal)));
 }
