@@ -20,8 +20,11 @@ export interface ReadBounds {
 
 /** The number of samples encoded per turn of the event loop, which is one or two milliseconds of work. */
 const turnSamples = 5_000;
-/** A frame ends when its chunks have this size. This keeps it within the mebibyte that every client accepts. */
-const frameBytes = 524_288;
+/**
+ * A frame ends when its chunks have this size. Prometheus reads each frame as a separate series, so a series is divided only to stay
+ * below its default `chunked_read_limit` of 50 MB.
+ */
+const frameBytes = 33_554_432;
 
 const headers = {
   samples: {

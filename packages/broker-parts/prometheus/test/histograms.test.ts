@@ -80,15 +80,18 @@ describe("remote read", () => {
   const withoutReset = (histogram: Histogram): Histogram =>
     histogram.resetHint === ResetHint.reset ? { ...histogram, resetHint: ResetHint.unknown } : histogram;
 
+  async function responseOf(series: SeriesSamples, form: "samples" | "chunks"): Promise<Buffer> {
+    const request = { form, queries: [{ startMs: 0, endMs: 2 * t0, matchers: [] }] };
+    const bounds = { samplesMax: 1e6, bytesMax: 1e7, signal: new AbortController().signal };
+    const { pieces } = await readAnswer({ select: () => Readable.from([[series]]) }, request, bounds);
+    return Buffer.concat([...pieces]);
+  }
+
   it.each(["samples", "chunks"] as const)("returns histograms and floats as %s", (form) =>
     fc.assert(
       fc.asyncProperty(anySamples, async (samples) => {
         const series = seriesOf(samples, [t0 - 1, t0 + 90_000]);
-        const request = { form, queries: [{ startMs: 0, endMs: 2 * t0, matchers: [] }] };
-        const bounds = { samplesMax: 1e6, bytesMax: 1e6, signal: new AbortController().signal };
-        const body = Buffer.concat([
-          ...(await readAnswer({ select: () => Readable.from([[series]]) }, request, bounds)).pieces,
-        ]);
+        const body = await responseOf(series, form);
         const [read] =
           form === "samples"
             ? readSampledResponse(body, 1e6)
@@ -102,6 +105,17 @@ describe("remote read", () => {
       }),
     ),
   );
+
+  it("sends a series of more than a mebibyte in one frame, because Prometheus does not join frames", async () => {
+    const samples = Array.from({ length: 4_000 }, (_, i) => ({
+      timestampMs: t0 + 15_000 * i,
+      histogram: histogramOf(Array.from({ length: 50 }, (_, bucket) => Math.sqrt(i + bucket))),
+    }));
+    const body = await responseOf(seriesOf(samples, []), "chunks");
+    const frames = await collect(readChunkedResponse(Readable.from([body])));
+    expect(body.length).toBeGreaterThan(2 ** 20);
+    expect(frames.map(({ histograms }) => histograms?.length)).toEqual([samples.length]);
+  });
 
   it("begins a new chunk at a counter reset and after a float", () => {
     const samples = [1, 2, 1, 2, 3].map((count, i) => ({
