@@ -11,7 +11,7 @@ const busyCode = -1;
 const throttledCodes = [45_009, 45_033];
 const invalidTokenCodes = [40_001, 40_014, 42_001];
 
-/** Application messages of WeCom (WeChat Work): https://developer.work.weixin.qq.com/document/path/90236 */
+/** Application messages of WeCom (WeChat Work). The limits and error codes are not verified against its official documentation. */
 export const wechat: IntegrationKind = {
   sendResolved: false,
   // WeCom discards further messages to the same user.
