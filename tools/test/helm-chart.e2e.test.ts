@@ -59,6 +59,12 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
     });
   });
 
+  test("gives agents the default buffer with the values of an older release", async () => {
+    expect(objectOf(await renderChart("agent.buffer=null"), "DaemonSet", "mon-agent")).toEqual(
+      objectOf(await renderChart(), "DaemonSet", "mon-agent"),
+    );
+  });
+
   test("takes another cluster domain, and delays of 0", async () => {
     const manifests = await renderChart("clusterDomain=k8s.test", "minReadySeconds=0", "preStopSeconds=0");
     const { spec } = objectOf(manifests, "StatefulSet");

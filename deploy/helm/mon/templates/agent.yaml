@@ -1,4 +1,7 @@
 {{- if .Values.agent.enabled }}
+{{- /* These defaults repeat values.yaml, which `helm upgrade --reuse-values` takes from the previous chart. */}}
+{{- $bufferSize := dig "buffer" "size" "256Mi" .Values.agent }}
+{{- $bufferHostPath := dig "buffer" "hostPath" "" .Values.agent }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -56,7 +59,7 @@ spec:
             - { name: MON_AGENT_CERT, value: /etc/mon/agent/agent.pem }
             - { name: MON_AGENT_KEY, value: /etc/mon/agent/agent.key }
             - { name: MON_AGENT_DATA_DIR, value: /var/lib/mon-agent }
-            - { name: MON_AGENT_BUFFER_SIZE, value: {{ .Values.agent.buffer.size | quote }} }
+            - { name: MON_AGENT_BUFFER_SIZE, value: {{ quote $bufferSize }} }
             # This agent scrapes nothing, so these settings turn off the JIT compiler and reduce memory use.
             - { name: NODE_OPTIONS, value: --jitless --max-semi-space-size=1 --v8-pool-size=0 }
             - { name: MALLOC_ARENA_MAX, value: "1" }
@@ -75,7 +78,7 @@ spec:
             secretName: {{ .Values.agent.secretName }}
             defaultMode: 0440
         - name: buffer
-          {{- with .Values.agent.buffer.hostPath }}
+          {{- with $bufferHostPath }}
           hostPath: { path: {{ quote . }}, type: Directory }
           {{- else }}
           emptyDir: {}
