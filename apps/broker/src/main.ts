@@ -176,6 +176,8 @@ async function main(): Promise<void> {
     {
       ...addresses,
       dataDir: resolve(config.dataDir),
+      prometheusConfig: config.alerts.prometheusConfig,
+      alertmanagerConfig: config.alerts.alertmanagerConfig,
       grpc: urlOf(addresses.grpcPort),
       http: urlOf(addresses.httpPort),
     },

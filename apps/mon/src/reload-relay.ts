@@ -21,16 +21,20 @@ class Reloadable {
   }
 }
 
-/** Passes this process's SIGHUP on to the broker, and reloads the agent whenever the broker reloads, as it also does for `/-/reload`. */
+/** Passes reloads on to the broker, and reloads the agent whenever the broker reloads, as it also does for `/-/reload`. */
 export class ReloadRelay {
+  readonly #broker: Reloadable;
   #agent: Reloadable | undefined;
 
   constructor(child: ChildProcess) {
-    const broker = new Reloadable(child);
-    process.on("SIGHUP", () => broker.reload());
+    this.#broker = new Reloadable(child);
     child.on("message", (message) => {
       if (message === "reloaded") this.#agent?.reload();
     });
+  }
+
+  reload(): void {
+    this.#broker.reload();
   }
 
   addAgent(child: ChildProcess): void {

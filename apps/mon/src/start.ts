@@ -27,8 +27,15 @@ const logFolder = join(homeFolder, "logs");
 interface Addresses {
   readonly http: string;
   readonly grpc: string;
-  /** Unknown if the broker's log level hides it. */
+  /** These two are unknown if the broker's log level hides them. */
   readonly dataDir?: string | undefined;
+  readonly files?: PrometheusFiles;
+}
+
+/** The prometheus.yml and alertmanager.yml that the broker uses. */
+interface PrometheusFiles {
+  readonly prometheusConfig: string | undefined;
+  readonly alertmanagerConfig: string | undefined;
 }
 
 /** What the broker is started with. */
@@ -57,12 +64,10 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
   const broker = startLogged("broker", args, { ...env, MON_AGENT_OWN_TOKEN: token });
   const running = [broker];
   const stopping = new AbortController();
-  const prometheusConfig =
-    flagValue(brokerArgs, "--prometheus-config") ?? (process.env.MON_ALERTS_PROMETHEUS_CONFIG || undefined);
-  // Prometheus and Alertmanager reload on SIGHUP. Without their files, it means that the terminal has closed.
-  const reloads = (prometheusConfig ?? flagValue(brokerArgs, "--alertmanager-config")) !== undefined;
-  const relay = reloads ? new ReloadRelay(broker.child) : undefined;
-  onStopSignal(reloads ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"], (count) => {
+  let files = filesByFlags(brokerArgs);
+  const reloads = (): boolean => (files.prometheusConfig ?? files.alertmanagerConfig) !== undefined;
+  const relay = new ReloadRelay(broker.child);
+  const onStopSignal = countingListener((count) => {
     if (count > 1) {
       for (const { child } of running) child.kill("SIGKILL");
       return;
@@ -70,6 +75,9 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
     stopping.abort();
     void stop(running);
   });
+  process.on("SIGINT", onStopSignal).on("SIGTERM", onStopSignal);
+  // Prometheus and Alertmanager reload on SIGHUP. Without their files, it means that the terminal has closed.
+  process.on("SIGHUP", () => (reloads() ? relay.reload() : onStopSignal()));
 
   const addresses = await addressesOnceReady(broker, brokerArgs);
   if (addresses === undefined || stopping.signal.aborted) {
@@ -78,6 +86,8 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
     return code;
   }
 
+  files = addresses.files ?? files;
+  const { prometheusConfig } = files;
   const scraping = prometheusConfig === undefined ? [] : ["--prometheus-config", prometheusConfig];
   const agentArgs = ["--interval", "1s", "--broker", addresses.grpc, ...scraping];
   const agentEnv = {
@@ -88,15 +98,15 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
   const startAgent = (isRestart: boolean): LoggedProgram => {
     const agent = startLogged("agent", agentArgs, agentEnv, isRestart ? "a" : "w");
     running[1] = agent;
-    relay?.addAgent(agent.child);
+    relay.addAgent(agent.child);
     return agent;
   };
   const agentEnded = superviseAgent(startAgent, { restarts: scraping.length > 0, signal: stopping.signal });
   printFindings(broker.log);
-  printWelcome(addresses, reloads ? undefined : configFile);
+  printWelcome(addresses, reloads() ? undefined : configFile);
   if (prometheusConfig !== undefined)
     console.log(`The targets of ${prometheusConfig} are at ${addresses.http}/#/targets.`);
-  if (reloads) console.log(`To reload the configuration, run: kill -HUP ${process.pid}`);
+  if (reloads()) console.log(`To reload the configuration, run: kill -HUP ${process.pid}`);
 
   const code = await broker.exited;
   if (!stopping.signal.aborted) {
@@ -141,19 +151,17 @@ async function stop(running: readonly LoggedProgram[]): Promise<void> {
   }
 }
 
-/** Calls `handle` with 1 at the first stop signal, with 2 at the second, and so on. */
-function onStopSignal(signals: readonly NodeJS.Signals[], handle: (count: number) => void): void {
+/** Returns a signal listener that calls `handle` with 1 at the first signal, with 2 at the second, and so on. */
+function countingListener(handle: (count: number) => void): () => void {
   let count = 0;
   let lastMs = Number.NEGATIVE_INFINITY;
-  for (const signal of signals) {
-    process.on(signal, () => {
-      const nowMs = performance.now();
-      if (nowMs - lastMs < repeatedSignalMs) return;
-      lastMs = nowMs;
-      count += 1;
-      handle(count);
-    });
-  }
+  return () => {
+    const nowMs = performance.now();
+    if (nowMs - lastMs < repeatedSignalMs) return;
+    lastMs = nowMs;
+    count += 1;
+    handle(count);
+  };
 }
 
 /** Starts a program with its output in a log file, so that the terminal stays readable. */
@@ -236,10 +244,16 @@ function addressesInLog(log: string): Addresses | undefined {
     .split("\n")
     .find((candidate) => candidate.includes('"msg":"serving"'));
   if (line === undefined) return undefined;
-  const { http, grpc, dataDir } = JSON.parse(line) as Addresses;
+  const { http, grpc, dataDir, prometheusConfig, alertmanagerConfig }: Addresses & PrometheusFiles =
+    JSON.parse(line);
   // A browser cannot open a wildcard address.
   const toLoopback = (url: string): string => url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, "//127.0.0.1:");
-  return { http: toLoopback(http), grpc: toLoopback(grpc), dataDir };
+  return {
+    http: toLoopback(http),
+    grpc: toLoopback(grpc),
+    dataDir,
+    files: { prometheusConfig, alertmanagerConfig },
+  };
 }
 
 /** Derives the addresses from the flags, for a broker whose log level hides the `serving` line. */
@@ -247,6 +261,16 @@ function addressesByFlags(args: readonly string[]): Addresses {
   return {
     http: `http://127.0.0.1:${flagValue(args, "--http-port") ?? 7480}`,
     grpc: `http://127.0.0.1:${flagValue(args, "--grpc-port") ?? 7400}`,
+  };
+}
+
+/** Returns the files in the flags and the environment. Only the broker knows those in `--set` and its configuration file. */
+function filesByFlags(args: readonly string[]): PrometheusFiles {
+  const file = (flag: string, variable: string): string | undefined =>
+    flagValue(args, flag) ?? (process.env[variable] || undefined);
+  return {
+    prometheusConfig: file("--prometheus-config", "MON_ALERTS_PROMETHEUS_CONFIG"),
+    alertmanagerConfig: file("--alertmanager-config", "MON_ALERTS_ALERTMANAGER_CONFIG"),
   };
 }
 

@@ -45,8 +45,8 @@ function writeNodes(...names: string[]): Promise<void> {
   );
 }
 
-async function startMon(): Promise<void> {
-  const files = ["--prometheus-config", "prometheus.yml", "--alertmanager-config", "alertmanager.yml"];
+async function startMon(prometheusArgs = ["--prometheus-config", "prometheus.yml"]): Promise<void> {
+  const files = [...prometheusArgs, "--alertmanager-config", "alertmanager.yml"];
   const options = ["--data-dir=data", "--http-port=0", "--grpc-port=0", "--set=alerts.starterRules=false"];
   const main = resolve(import.meta.dirname, "../src/main.ts");
   mon = spawn(process.execPath, ["--conditions=@mon/source", main, "start", ...files, ...options], {
@@ -189,7 +189,8 @@ describe("mon start with a prometheus.yml and an alertmanager.yml", { timeout: 1
   it("ends the host of a target that was removed while it was stopped", async () => {
     await stopMon();
     await writeNodes("node-3");
-    await startMon();
+    // The key must have the same effect as the flag.
+    await startMon(["--set", "alerts.prometheusConfig=prometheus.yml"]);
     await expect.poll(() => seriesOf('up{job="nodes"}'), waiting).toMatchObject([{ instance: "node-3" }]);
     await expect.poll(() => Promise.all(["node-2", "node-3"].map(isWatched)), waiting).toEqual([false, true]);
   });
