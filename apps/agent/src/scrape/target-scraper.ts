@@ -1,6 +1,6 @@
 import type { MetricDescription } from "@mon/client";
-import type { Target } from "@mon/prometheus-config";
-import { isOpenMetrics } from "@mon/prometheus-config";
+import { failureText } from "@mon/http-client";
+import { isOpenMetrics, type Target } from "@mon/prometheus-config";
 import { freeBody } from "./body.ts";
 import { LineReader } from "./lines.ts";
 import { MetricsEndpoint } from "./request.ts";
@@ -79,7 +79,7 @@ export class TargetScraper {
       scrape.checkSampleLimit();
     } catch (error) {
       if (reader === undefined && signal.aborted) return undefined;
-      failure = reasonOf(error as Error);
+      failure = failureText(error);
     }
     const durationSeconds = (performance.now() - startMs) / 1_000;
     const writer = new ReportWriter(target.hostId, keepsNonFinite, this.#output.report);
@@ -110,10 +110,4 @@ export class TargetScraper {
     this.#described = { atMs: nowMs, connections };
     this.#output.describe?.(reader.families());
   }
-}
-
-function reasonOf(error: Error): string {
-  // A host with several addresses fails with an error for each.
-  if (error instanceof AggregateError) return error.errors.map(reasonOf).join("; ");
-  return error.message === "aborted" ? "the connection was closed before the response ended" : error.message;
 }
