@@ -160,3 +160,9 @@ test("a kind of log line passes once a minute, and at most 200 kinds are remembe
   for (let kind = 0; kind < 200; kind += 1) limiter.allows(`k${kind}`, 60_001);
   expect(limiter.allows("a", 60_002)).toBe(true);
 });
+
+test("a log limiter can remember a key for each of many targets", () => {
+  const limiter = new LogLimiter(1_000);
+  const keys = Array.from({ length: 1_000 }, (_, i) => `target ${i}`);
+  expect([0, 15_000].map((ms) => keys.filter((key) => limiter.allows(key, ms)).length)).toEqual([1_000, 0]);
+});

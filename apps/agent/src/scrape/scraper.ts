@@ -36,6 +36,8 @@ interface Running {
 
 /** How long `--once` and `--print` wait for the first results of discovery. */
 const discoveryTimeoutMs = 10_000;
+/** Each failing target has its own key. With more of them than this, every failed scrape is logged. */
+const logKeysMax = 20_000;
 
 /** Reads the configuration, so that an invalid one stops the agent before it starts. @throws {RangeError} that names the field */
 export function prepareScraper(settings: Settings, log: Logger): ScraperFactory {
@@ -50,7 +52,7 @@ export class Scraper {
   readonly #deps: ScraperDeps;
   readonly #manager: TargetManager;
   readonly #reporter: TargetReporter;
-  readonly #limiter = new LogLimiter();
+  readonly #limiter = new LogLimiter(logKeysMax);
   #plan: LoadedPlan;
   #reloadProblems: readonly string[] = [];
   #running: Running | undefined;
