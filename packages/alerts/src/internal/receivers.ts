@@ -7,6 +7,7 @@ export {
   type RateLimit,
   RefusalError,
   type SendMessage,
+  type SendResult,
 } from "../receivers/integration.ts";
 export { createWebhook } from "../receivers/integrations/webhook.ts";
 export { deliverMail, type TlsAdvice } from "../receivers/mail-delivery.ts";
@@ -20,6 +21,7 @@ export type {
   IntegrationDeps,
   Mail,
   MailResult,
+  SmtpError,
   SmtpServer,
   Transport,
 } from "../receivers/transport.ts";
