@@ -120,6 +120,13 @@ it("reads a selector that follows one with too many series to examine", async ()
   expect((await chartOf('count(x) + count(x{instance="7"})', all, 1_000)).values).toEqual([5_002]);
 });
 
+it("warns if there are too many series to cover each step with a short range", async () => {
+  const all = Array.from({ length: 5_001 }, (_, i) => seriesOf(() => 1, 12 * hourMs, `${i}`));
+  const warningsOf = async (query: string) => (await chartOf(query, all, hourMs)).warnings;
+  expect(await warningsOf("max(irate(x[5m]))")).toEqual([expect.stringContaining("may be missing")]);
+  expect(await warningsOf("max(rate(x[5m]))")).toEqual([]);
+});
+
 it("a unit may follow a numeric variable", async () => {
   const { sampling } = await chartOf(`increase(x[\${__range_s}s])`, [burst], 15_000);
   expect(sampling?.query).toBe("increase(x[3600s])");

@@ -96,7 +96,17 @@ async function evaluatePeaks(
   // The measurement can miss a short period of frequent samples, such as live data after an import.
   const coveredMs = Math.min(intervalMsMin, assumedIntervalMs);
   const subqueryStepMs = Math.max(coveredMs, (width * (rangeMs + stepMs)) / workMax.subqueryPoints);
-  const widening = { stepMs, rangeMs, sampleIntervalMs, lookBackMs, subqueryStepMs, hasHistograms };
+  const warnings = new Set<string>();
+  const onTooLarge = (): void => void warnings.add(tooLargeWarning);
+  const widening = {
+    stepMs,
+    rangeMs,
+    sampleIntervalMs,
+    lookBackMs,
+    subqueryStepMs,
+    hasHistograms,
+    onTooLarge,
+  };
   const queries = stepMs > coveredMs && width > 0 ? widen(query, widening) : [query];
   const isWidened = queries[0] !== query;
 
@@ -131,7 +141,7 @@ async function evaluatePeaks(
   lines.sort((a, b) => Labels.compare(a.series.labels, b.series.labels));
   return {
     value: {
-      warnings: notes!.warnings,
+      warnings: [...warnings, ...notes!.warnings],
       infos: notes!.infos,
       sampling: described(sampling, query, isWidened || stepMs < range.stepMs),
       statistics: lines.map(({ statistics }) => statistics),

@@ -19,6 +19,8 @@ export interface Widening extends QueryTimes {
   readonly subqueryStepMs: number;
   /** The minimum and the maximum over time ignore native histograms. */
   readonly hasHistograms: boolean;
+  /** Called for a function that still skips samples, because no subquery is affordable. */
+  readonly onTooLarge?: () => void;
 }
 
 /** How the values of a series within a step are combined. `term` is the mean of a term of a sum, and `last` leaves a selector as it is. */
@@ -141,6 +143,7 @@ function widenedCall(call: Call, summary: Summary, widening: Widening): Expressi
   }
   const coveredMs = /^(?:irate|idelta|last_over_time)$/.test(name) ? 0 : window.rangeMs;
   const innerStepMs = Math.ceil(Math.max(subqueryStepMs, coveredMs / 2));
+  if (subqueryStepMs >= stepMs && Math.max(coveredMs, sampleIntervalMs) < stepMs) widening.onTooLarge?.();
   if (summary === "last" || hasHistograms || Math.max(coveredMs, innerStepMs) >= stepMs) return call;
   if (name === "last_over_time")
     return parse(
