@@ -127,7 +127,7 @@ function rowsOf(dashboard: Fields): GrafanaRow[] {
 }
 
 const reference = /\$(?:\{(\w+)\}|([a-zA-Z_]\w*))/g;
-const builtIn = /^__(?:interval(?:_ms)?|rate_interval|range(?:_m?s)?)$/;
+const builtIn = /^__(?:interval|rate_interval|range)(?:_m?s)?$/;
 
 function queryProblem(
   expr: string,
