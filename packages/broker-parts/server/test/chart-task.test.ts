@@ -32,7 +32,12 @@ async function chartOf(
       // A store's batches may be empty.
       yield [];
       yield all.flatMap(({ labels, timestampsMs, values }) => {
-        if (matchers.some(({ label, value }) => labels.get(label) !== value)) return [];
+        const isSelected = matchers.every(({ label, type, value }) =>
+          type === "="
+            ? labels.get(label) === value
+            : new RegExp(`^(?:${value})$`).test(labels.get(label)) === (type === "=~"),
+        );
+        if (!isSelected) return [];
         const isRead = (_: number, i: number) => timestampsMs[i]! > afterMs && timestampsMs[i]! <= untilMs;
         const read = { labels, timestampsMs: timestampsMs.filter(isRead), values: values.filter(isRead) };
         return read.values.length > 0 ? read : [];
@@ -113,6 +118,30 @@ it("a series that reports rarely does not hide the outage of another", async () 
   const stopped = seriesOf((timeMs) => (timeMs < endMs - hourMs ? 1 : undefined));
   const { series } = await chartOf("x", [stopped, seriesOf(() => 1, hourMs, "b")], minuteMs);
   expect(series[0]!.timestampsMs.at(-1)).toBeLessThan(endMs - 50 * minuteMs);
+});
+
+it.each([
+  ["rate(x[$__rate_interval])", 0],
+  ["rate(x[1m])", 0],
+  ["sum(rate(x[$__rate_interval]))", 2],
+  ["2 * max(rate(x[$__rate_interval] offset 1m)) - max(rate(x[$__rate_interval] offset 1m))", 0],
+])("hosts that report rarely do not flatten the peak of another in %s", async (query, added) => {
+  const steady = (minutes: number, instance: string) =>
+    seriesOf((timeMs) => timeMs / 1_000, minutes * minuteMs, instance);
+  for (const stepMs of [5 * minuteMs, 6 * hourMs]) {
+    const alone = await chartOf(query, [burst], stepMs);
+    const mixed = await chartOf(query, [burst, steady(8, 'c++ ("\\'), steady(2, ".")], stepMs);
+    expect(mixed.warnings).toEqual([]);
+    expect(Math.max(...mixed.values)).toBeCloseTo(Math.max(...alone.values) + added);
+  }
+});
+
+it.each([250, 500])("counts each of %i hosts once if half of them report rarely", async (length) => {
+  const all = Array.from({ length }, (_, i) =>
+    seriesOf(() => 1, (i % 2 === 0 ? 2 : 10) * minuteMs, `host-${i}.example.org:9100`),
+  );
+  const { values, warnings } = await chartOf("count(rate(x[$__rate_interval]))", all, 5_000);
+  expect([new Set(values), warnings]).toEqual([new Set([length]), []]);
 });
 
 it("reads a selector that follows one with too many series to examine", async () => {

@@ -6,6 +6,7 @@ import { evaluateToSeries } from "../queries/promql-tasks.ts";
 import { splitRangeQuery } from "../queries/split-query.ts";
 import type { PromqlInput, TaskContext, TaskResult } from "../queries/task.ts";
 import { Peaks, type Statistics } from "./peaks.ts";
+import { withRangesByHost } from "./rate-ranges.ts";
 import { type Sampling, samplingOf, withoutEmptyReads } from "./sampling.ts";
 import { widen } from "./widen.ts";
 
@@ -65,8 +66,18 @@ export async function evaluateChart(
       );
     }
   }
-  const query = expanded(input, stepMs, sampling);
-  const { value, series } = await evaluateToSeries({ query, at, lookBackMs: lookBackOf(sampling) }, context);
+  const query = expanded(input, stepMs, sampling.intervalMsMax);
+  // The value of a table or a stat must agree with the end of the chart.
+  const evaluated = isInstant
+    ? withRangesByHost(query, (intervalMs) => expanded(input, stepMs, intervalMs), sampling, {
+        stepMs,
+        rangeMs: 0,
+      })
+    : query;
+  const { value, series } = await evaluateToSeries(
+    { query: evaluated, at, lookBackMs: lookBackOf(sampling) },
+    context,
+  );
   return {
     value: {
       ...value,
@@ -91,24 +102,24 @@ async function evaluatePeaks(
   // The result of these functions would change with the times of the evaluations.
   const isBoundToRange = /\b(?:start|end|range|step)\s*\(/.test(input.query);
   const stepMs = isBoundToRange ? range.stepMs : resolutionOf(range, sampling);
-  const query = expanded(input, stepMs, sampling);
+  const queryFor = (intervalMs: number): string => expanded(input, stepMs, intervalMs);
+  const query = queryFor(sampleIntervalMs);
   const lookBackMs = lookBackOf(sampling);
   // The measurement can miss a short period of frequent samples, such as live data after an import.
   const coveredMs = Math.min(intervalMsMin, assumedIntervalMs);
   const subqueryStepMs = Math.max(coveredMs, (width * (rangeMs + stepMs)) / workMax.subqueryPoints);
   const warnings = new Set<string>();
   const onTooLarge = (): void => void warnings.add(tooLargeWarning);
-  const widening = {
-    stepMs,
-    rangeMs,
-    sampleIntervalMs,
-    lookBackMs,
-    subqueryStepMs,
-    hasHistograms,
-    onTooLarge,
-  };
-  const queries = stepMs > coveredMs && width > 0 ? widen(query, widening) : [query];
-  const isWidened = queries[0] !== query;
+  const widening = { stepMs, rangeMs, lookBackMs, subqueryStepMs, hasHistograms, onTooLarge };
+  const widenedFor = (intervalMs: number): string[] =>
+    stepMs > coveredMs && width > 0
+      ? widen(queryFor(intervalMs), { ...widening, sampleIntervalMs: intervalMs })
+      : [queryFor(intervalMs)];
+  const unwidened = withRangesByHost(query, queryFor, sampling, widening);
+  const queries = widenedFor(sampleIntervalMs).map((text) =>
+    withRangesByHost(text, (intervalMs) => widenedFor(intervalMs)[0]!, sampling, widening),
+  );
+  const isWidened = queries[0] !== unwidened;
 
   const fine = { startMs: range.startMs - range.stepMs + stepMs, endMs, stepMs };
   const runs = queries.map((text) => ({ query: text, at: fine }));
@@ -116,7 +127,7 @@ async function evaluatePeaks(
     const at = { startMs: endMs, endMs, stepMs };
     if ((endMs - fine.startMs) % stepMs !== 0) runs.push(...queries.map((text) => ({ query: text, at })));
     // This gives each series its actual last value.
-    if (isWidened) runs.push({ query, at });
+    if (isWidened) runs.push({ query: unwidened, at });
   }
 
   const byKey = new Map<string, Peaks>();
@@ -160,8 +171,8 @@ function resolutionOf({ startMs, endMs, stepMs }: QueryRange, { width, intervalM
   return resolutionMs;
 }
 
-function expanded({ template, rangeMs }: ChartInput, stepMs: number, { intervalMsMax }: Sampling): string {
-  return expandIntervals(template, { stepMs, rangeMs, sampleIntervalMs: intervalMsMax || assumedIntervalMs });
+function expanded({ template, rangeMs }: ChartInput, stepMs: number, intervalMs: number): string {
+  return expandIntervals(template, { stepMs, rangeMs, sampleIntervalMs: intervalMs || assumedIntervalMs });
 }
 
 /** Series that all report rarely keep their values until the next sample is overdue. Beside frequent ones, that would hide outages. */

@@ -16,6 +16,8 @@ export interface Sampling {
   intervalMsMax: number;
   /** The longest regular interval that every series has at some time; infinite if it is unknown. */
   sharedIntervalMs: number;
+  /** The longest regular interval for each value of the label `instance`; 0 if it is unknown. */
+  readonly intervalMsByInstance: Map<string, number>;
   lastSampleMs: number;
   /** The reads that found nothing, by the JSON of their matchers. */
   readonly emptyReads: Map<string, SelectRequest>;
@@ -64,6 +66,7 @@ async function measure(
     intervalMsMin: Number.POSITIVE_INFINITY,
     intervalMsMax: 0,
     sharedIntervalMs: Number.POSITIVE_INFINITY,
+    intervalMsByInstance: new Map(),
     lastSampleMs: 0,
     emptyReads: new Map(),
   };
@@ -116,6 +119,11 @@ function addSeries(sampling: Sampling, series: SeriesSamples, startMs: number): 
     ownMs = Math.max(ownMs, wholeSeconds(shortest));
     sampling.intervalMsMin = Math.min(sampling.intervalMsMin, wholeSeconds(longest));
   }
+  const instance = series.labels.get("instance");
+  sampling.intervalMsByInstance.set(
+    instance,
+    Math.max(ownMs, sampling.intervalMsByInstance.get(instance) ?? 0),
+  );
   if (ownMs === 0) return;
   sampling.intervalMsMax = Math.max(sampling.intervalMsMax, ownMs);
   sampling.sharedIntervalMs = Math.min(sampling.sharedIntervalMs, ownMs);
