@@ -224,3 +224,11 @@ it("marks a host with a critical alert, whose chart shows the peak in a month", 
   await page.getByRole("heading", { name: "Slow", level: 1 }).waitFor();
   expect(await peakOf(page, /./)).toBe(1.85);
 });
+
+it.each(["2e-16", "1e-15", "1e-10"])("draws a line whose values differ by about %s", async (difference) => {
+  const expr = `2 - ${difference} * (floor(vector(time() / 60)) % 2)`;
+  const page = await site.open(`#/explore?expr=${encodeURIComponent(expr)}`);
+  await page.locator("canvas").waitFor();
+  await page.evaluate(() => new Promise(requestAnimationFrame));
+  expect(await site.visitor.leave()).toEqual([]);
+});

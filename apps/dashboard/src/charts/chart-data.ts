@@ -148,3 +148,8 @@ export function nearestIndex(timesMs: readonly number[], atMs: number): number {
   if (after === -1) return timesMs.length - 1;
   return after > 0 && atMs - timesMs[after - 1]! < timesMs[after]! - atMs ? after - 1 : after;
 }
+
+/** Whether two values differ by more than a rounding error. uPlot loops forever on an axis that spans only such an error. */
+export function varies(min: number, max: number): boolean {
+  return max - min > 1e-11 * Math.abs(max);
+}

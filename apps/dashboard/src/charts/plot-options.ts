@@ -2,7 +2,7 @@ import uPlot from "uplot";
 import type { Format } from "../i18n/format.ts";
 import { formatTicks, isBinary, type Unit } from "../i18n/unit.ts";
 import type { Interval } from "../time/time-range.ts";
-import type { StyledLine } from "./chart-data.ts";
+import { type StyledLine, varies } from "./chart-data.ts";
 
 type MarkTone = "neutral" | "warning" | "bad";
 
@@ -62,7 +62,7 @@ function valueSpan(dataMin: number | null, dataMax: number | null, style: PlotSt
   );
   if (values.length === 0) return [0, axisMax ?? 1];
   const [min, max] = [Math.min(...values), Math.max(...values)];
-  if (!fromZero && axisMax === null && max > min && min > max * 0.8) {
+  if (!fromZero && axisMax === null && varies(min, max) && min > max * 0.8) {
     const margin = (max - min) * 0.15;
     return [min - margin, max + margin];
   }
@@ -113,11 +113,18 @@ export function plotOptions(
     ctx.font = `${11 * px}px ${sheet.fontFamily}`;
     ctx.textAlign = "left";
     ctx.textBaseline = "middle";
+    // An outline in the card's colour keeps a label readable where a line crosses it.
+    ctx.strokeStyle = colour("--surface");
+    ctx.lineWidth = 4 * px;
+    ctx.lineJoin = "round";
+    ctx.setLineDash([]);
     for (const { value, label = format.value(value, unit), tone = "bad" } of model.current.thresholds ?? []) {
       const y = Math.round(plot.valToPos(value, "y", true));
       ctx.fillStyle = colour(TONE_COLOURS[tone]);
       for (let x = 0; x < bbox.width; x += 8 * px) ctx.fillRect(bbox.left + x, y, 5 * px, px);
-      ctx.fillText(label, bbox.left + 4 * px, y + (y - bbox.top < 16 * px ? 10 : -8) * px);
+      const position = [bbox.left + 4 * px, y + (y - bbox.top < 16 * px ? 10 : -8) * px] as const;
+      ctx.strokeText(label, ...position);
+      ctx.fillText(label, ...position);
     }
     ctx.restore();
   };

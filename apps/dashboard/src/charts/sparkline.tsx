@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { type ChartValue, statisticsOf } from "./chart-data.ts";
+import { type ChartValue, statisticsOf, varies } from "./chart-data.ts";
 
 interface SparklineProps {
   /** Evenly spaced values. */
@@ -23,7 +23,7 @@ export function Sparkline({ values, label, span, band, heightPx = 24 }: Sparklin
     if (value === undefined) continue;
     if (value !== null && Number.isFinite(value)) {
       const x = (100 * index) / Math.max(1, values.length - 1);
-      const y = max > min ? 95 - (90 * (value - min)) / (max - min) : 50;
+      const y = varies(min, max) ? 95 - (90 * (value - min)) / (max - min) : 50;
       // The empty segment after a move makes an isolated value visible as a dot.
       path += isDrawing ? `L${x.toFixed(1)} ${y.toFixed(1)}` : `M${x.toFixed(1)} ${y.toFixed(1)}h0`;
     }
