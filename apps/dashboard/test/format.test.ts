@@ -14,3 +14,10 @@ it("keeps the labels of a time axis short in another year", () => {
   expect([7, 30].map((days) => format.tick(atMs, days * 86_400_000))).toEqual(["12月1日", "2026-12"]);
   expect(format.date(atMs)).toBe("2026年12月1日");
 });
+
+it("adds the date to a time if its interval spans several days in the zone", () => {
+  const atMs = Date.UTC(2026, 5, 3, 15);
+  const interval = { startMs: atMs, endMs: atMs + 7_200_000 };
+  expect(new Format("en", "UTC", () => atMs).timeWithin(atMs, interval)).toBe("15:00");
+  expect(new Format("en", "Asia/Shanghai", () => atMs).timeWithin(atMs, interval)).toBe("Jun 3 23:00");
+});

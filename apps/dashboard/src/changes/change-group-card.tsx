@@ -100,7 +100,12 @@ function ChangeRow({
         <span>{words[kind]}</span>
         <span class="ui-row muted">
           {relative !== undefined && <Badge>{relative}</Badge>}
-          {t.since(format.time(Number(series.sinceMs)))}
+          {t.since(
+            format.timeWithin(Number(series.sinceMs), {
+              startMs: Number(report.startMs),
+              endMs: Number(report.endMs),
+            }),
+          )}
         </span>
       </div>
       <Sparkline values={series.points} band={windowShares(series, report)} heightPx={36} />

@@ -24,7 +24,11 @@ export function ChangeReport({
   const total = grouping === "host" ? report.hostsChanged : report.metricsChanged;
   return (
     <>
-      <PartialResult warnings={report.missing} />
+      <PartialResult
+        warnings={report.missing.map((reason) =>
+          reason.startsWith("there is too little data before the window") ? t.shortened : reason,
+        )}
+      />
       {report.sampled && (
         <Notice tone="warning" title={t.sampled(examined, count(report.seriesTotal))}>
           {t.sampledHint}

@@ -21,6 +21,8 @@ const en = {
   sampled: (examined: string, total: string): string =>
     `Only a sample was examined: ${examined} of about ${total} series`,
   sampledHint: "Changes may be missing. To examine every series, add a selector or choose a shorter window.",
+  shortened:
+    "There is too little data before the window, so the start of the data is the baseline, and was not examined.",
   little: "Little changed.",
   summary: (changed: string, examined: string, hosts: number, metrics: number): string =>
     `${changed} of ${examined} series changed, in ${counted(metrics, "metric")} on ${counted(hosts, "host")}.`,
@@ -71,6 +73,7 @@ export const messages: Catalogue<typeof en> = {
     comparing: "正在对比序列…",
     sampled: (examined, total) => `仅抽样分析：约 ${total} 条序列中的 ${examined} 条`,
     sampledHint: "结果可能有遗漏。要分析全部序列，请添加选择器或缩短时间窗口。",
+    shortened: "窗口之前的数据太少，因此以最早的一段数据作为基线，这段数据未参与分析。",
     little: "变化不大。",
     summary: (changed, examined, hosts, metrics) =>
       `${examined} 条序列中有 ${changed} 条发生变化，涉及 ${hosts} 台主机、${metrics} 个指标。`,

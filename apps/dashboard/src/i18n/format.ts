@@ -74,6 +74,11 @@ export class Format {
     return `${this.date(atMs)} ${this.time(atMs, hasSeconds)}`;
   }
 
+  /** `03:00`; with the date if the interval spans several days. */
+  timeWithin(atMs: number, { startMs, endMs }: Interval): string {
+    return this.date(startMs) === this.date(endMs) ? this.time(atMs) : this.dateTime(atMs);
+  }
+
   /** `2026-12-27 03:00:00`, which the time picker also reads. */
   timestamp(atMs: number): string {
     const { year, month, day } = this.#wall(atMs);
