@@ -1,7 +1,10 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { AccessRole } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { accessibilityProblems, routeOf } from "./support/inspection.ts";
 import { buildPage } from "./support/page-build.ts";
 import { Visitor } from "./support/visitor.ts";
@@ -115,4 +118,26 @@ it("asks a reader for an admin's token", { timeout: 120_000 }, async () => {
   await page.getByPlaceholder("mon_…").fill(admin.token);
   await click(page, "Sign in");
   await shows(page, ".config-keys tr", "store.retentionMs");
+});
+
+it("shows an edit of the configuration file in the timeline, which links to the history", async () => {
+  await using directory = await TempDirectory.create();
+  const path = join(directory.path, "broker.yaml");
+  await writeFile(path, "query.timeoutMs: 20s\n");
+  await using edited = await BrokerProcess.start({ args: ["--config", path, "--node-id", "one"] });
+  await writeFile(path, "query.timeoutMs: 40s\n");
+  edited.signal("SIGHUP");
+  await edited.logged("configuration reloaded");
+  // The Overview has a timeline once there is a host.
+  await edited.monitor.push({
+    reports: [
+      { hostId: "web-1", timestampMs: BigInt(Date.now()), samples: [{ name: "node_load1", value: 1 }] },
+    ],
+  });
+  const page = await visitor.open(edited.httpUrl);
+  const event = page.getByRole("row").filter({ hasText: "Configuration file edited" });
+  expect(await event.textContent()).toContain("query.timeoutMs");
+  await event.getByRole("link", { name: "Configuration file edited" }).click();
+  await shows(page, "li", /query.timeoutMs.*20s.*40s/);
+  await page.close();
 });

@@ -2,6 +2,8 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MemberState, PeerHealth } from "@mon/proto";
 import { expect, it } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { startBroker } from "./support/broker.ts";
 import { deployments, startDeployment } from "./support/deployments.ts";
 import { runToEnd } from "./support/run.ts";
@@ -147,4 +149,26 @@ it("names the next broker to restart when all are up, the leader last", async ()
   expect((await next()).stdout).toBe("a\n");
   waiting.clear();
   expect((await next()).code).toBe(3);
+});
+
+it("lists an edit of the configuration file among the versions", async () => {
+  await using directory = await TempDirectory.create();
+  const path = join(directory.path, "broker.yaml");
+  await writeFile(path, "query.timeoutMs: 20s\n");
+  await using edited = await BrokerProcess.start({ args: ["--config", path, "--node-id", "one"] });
+  await writeFile(path, "query.timeoutMs: 40s\n");
+  edited.signal("SIGHUP");
+  await edited.logged("configuration reloaded");
+  const config = (...args: string[]) =>
+    runToEnd(["config", ...args, "--broker", edited.address], { now: Date.now() });
+  await config("set", "limits.labelsMax=8");
+  expect((await config("history", "--no-headers")).stdout).toMatch(
+    /^1 .*limits.labelsMax.*\n- .*file of one +query.timeoutMs: 20s → 40s/,
+  );
+  expect(JSON.parse((await config("history", "--json")).stdout)).toMatchObject({
+    versions: [{ version: 1 }],
+    fileEdits: [
+      { brokerId: "one", path, changes: [{ key: "query.timeoutMs", before: "20s", after: "40s" }] },
+    ],
+  });
 });
