@@ -1,6 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { create } from "@bufbuild/protobuf";
-import { AccessRole, AlertSchema, type RuleGroup } from "@mon/proto";
+import { createClient } from "@connectrpc/connect";
+import { AccessRole, AlertSchema, BoardService, type RuleGroup } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { beforeAll, expect, it, vi } from "vitest";
 import { waiting } from "../../../tools/harness/waiting.ts";
@@ -27,10 +28,14 @@ const click = (page: Page, name: string) => page.getByRole("button", { name, exa
 const alertPath = (name: string) =>
   vi.waitFor(async () => `#/alerts/${(await ruleNamed(name))!.alerts[0]!.fingerprint}`, waiting);
 
-async function open(hash: string, locale = "en-US"): Promise<Page> {
-  const page = await site.open(hash, { locale });
+async function signIn(page: Page): Promise<void> {
   await page.getByPlaceholder("mon_…").fill(token);
   await page.keyboard.press("Enter");
+}
+
+async function open(hash: string, locale = "en-US"): Promise<Page> {
+  const page = await site.open(hash, { locale });
+  await signIn(page);
   await page.getByRole("heading", { level: 1 }).waitFor();
   // From here on, a request that the broker refuses fails the test.
   site.visitor.excuse(/401/);
@@ -117,6 +122,43 @@ it("edits and deletes a rule, but does not overwrite another user's change", asy
   await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
   await expect.poll(() => ruleNamed("LoadHigh"), waiting).toBeUndefined();
   site.visitor.excuse(/409/);
+});
+
+it("keeps an unsaved rule through a lost response and a new sign-in, until it is cancelled", async () => {
+  const page = await open("#/alerts/rules/new?expr=node_load1");
+  await page.getByLabel("Name", { exact: true }).fill("Unsaved");
+  await page.getByLabel("Threshold").fill("42");
+  await page.route("**/EditRule", (route) => route.abort());
+  await click(page, "Save rule");
+  await page.getByText("The broker did not confirm the change").waitFor();
+  await page.context().clearCookies();
+  await signIn(page);
+  await page.getByText("Your unsaved changes were restored.").waitFor();
+  expect(await page.getByLabel("Threshold").inputValue()).toBe("42");
+  await page.getByRole("link", { name: "Cancel" }).click();
+  await page.getByRole("link", { name: "New rule" }).waitFor();
+  await page.goBack();
+  expect(await page.getByLabel("Threshold").inputValue()).toBe("");
+  site.visitor.excuse(/401|ERR_FAILED/);
+});
+
+it("keeps an unsaved board through a reload, but not after signing out", async () => {
+  const boards = createClient(BoardService, site.broker.transport);
+  await boards.createBoard({ name: "Load", charts: [{ title: "Load", query: "node_load1" }] }, bearing());
+  const page = await open("#/boards/Load");
+  page.on("dialog", (dialog) => void dialog.accept());
+  await click(page, "Edit");
+  await click(page, "Duplicate");
+  await page.reload();
+  await click(page, "Save");
+  await click(page, "Save board");
+  await click(page, "Edit");
+  expect((await boards.getBoard({ name: "Load" }, bearing())).board?.charts).toHaveLength(2);
+  await click(page, "Duplicate");
+  await Promise.all([page.waitForEvent("load"), click(page, "Sign out")]);
+  await signIn(page);
+  await page.getByRole("button", { name: "Edit", exact: true }).waitFor();
+  site.visitor.excuse(/401/);
 });
 
 it("sorts the rules of all groups by cost", async () => {

@@ -1,4 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
+import { clearDrafts } from "../shell/draft-storage.ts";
 
 const TIMEOUT_MS = 10_000;
 
@@ -60,6 +61,7 @@ export class Session {
   /** Signs out in all tabs, and reloads the page so that none of its data stays in memory. */
   async signOut(): Promise<void> {
     localStorage.removeItem(this.#storageKey);
+    clearDrafts();
     // Without its key the cookie is useless, so signing out also works while the broker is down.
     await this.#send("DELETE").catch(() => {});
     location.reload();
@@ -67,8 +69,10 @@ export class Session {
 
   /** Reloads the page whenever another tab signs in or out. */
   followOtherTabs(): void {
-    addEventListener("storage", ({ key }) => {
-      if (key === this.#storageKey) location.reload();
+    addEventListener("storage", ({ key, newValue }) => {
+      if (key !== this.#storageKey) return;
+      if (newValue === null) clearDrafts();
+      location.reload();
     });
   }
 

@@ -4,7 +4,7 @@ import { useAction } from "../api/use-action.ts";
 import { useMessages } from "../i18n/language.ts";
 import { Button, IconButton } from "./button.tsx";
 import { messages } from "./messages.ts";
-import { Notice } from "./states.tsx";
+import { ActionError } from "./states.tsx";
 import { useModal } from "./use-modal.ts";
 
 interface DialogProps {
@@ -71,11 +71,7 @@ export function ConfirmDialog(props: ConfirmDialogProps): VNode {
     <Dialog {...dialog}>
       <form class="ui-stack" onSubmit={submit}>
         {children}
-        {error !== undefined && (
-          <Notice tone="bad" title={t.actionFailed}>
-            {error.rawMessage}
-          </Notice>
-        )}
+        {error !== undefined && <ActionError error={error} />}
         <div class="ui-dialog-actions">
           <Button onClick={dialog.onClose}>{t.cancel}</Button>
           <Button

@@ -10,6 +10,9 @@ const en = {
   failed: "Could not be loaded",
   refreshFailed: "Could not be refreshed",
   actionFailed: "The request failed",
+  unconfirmed: "The broker did not confirm the change",
+  unconfirmedHint: (reason: string): string =>
+    `It may still take effect. Check that the broker, or a majority of its cluster, is running, and try again. (${reason})`,
   retry: "Try again",
   partial: "The result may be incomplete",
   newTab: "(opens in a new tab)",
@@ -29,6 +32,9 @@ export const messages: Catalogue<typeof en> = {
     failed: "加载失败",
     refreshFailed: "刷新失败",
     actionFailed: "请求失败",
+    unconfirmed: "Broker 未确认此次修改",
+    unconfirmedHint: (reason) =>
+      `修改仍可能生效。请确认 Broker（或集群中的多数节点）正在运行，然后重试。（${reason}）`,
     retry: "重试",
     partial: "结果可能不完整",
     newTab: "（在新标签页中打开）",

@@ -1,4 +1,4 @@
-import type { ConnectError } from "@connectrpc/connect";
+import { Code, type ConnectError } from "@connectrpc/connect";
 import type { ComponentChildren, VNode } from "preact";
 import type { Query } from "../api/use-query.ts";
 import { useMessages } from "../i18n/language.ts";
@@ -69,6 +69,18 @@ export function ErrorState({
   return (
     <Notice tone="bad" title={t.failed} action={retry}>
       {error.rawMessage}
+    </Notice>
+  );
+}
+
+/** Says that a change failed, or that its outcome is unknown because no response arrived. */
+export function ActionError({ error }: { error: ConnectError }): VNode {
+  const t = useMessages(messages);
+  // Browsers report a network failure as a TypeError.
+  const isUnconfirmed = error.code === Code.DeadlineExceeded || error.cause instanceof TypeError;
+  return (
+    <Notice tone="bad" title={isUnconfirmed ? t.unconfirmed : t.actionFailed}>
+      {isUnconfirmed ? t.unconfirmedHint(error.rawMessage) : error.rawMessage}
     </Notice>
   );
 }

@@ -13,7 +13,7 @@ import { Card } from "../../ui/card.tsx";
 import { ConfirmDialog } from "../../ui/dialog.tsx";
 import { messages as uiMessages } from "../../ui/messages.ts";
 import { PageHeader } from "../../ui/page-header.tsx";
-import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
+import { ActionError, EmptyState, Loaded, Notice } from "../../ui/states.tsx";
 import { useToast } from "../../ui/toast.tsx";
 import { unitOfRule } from "../alert-row.ts";
 import { messages as alertMessages } from "../messages.ts";
@@ -21,6 +21,7 @@ import { messages } from "./messages.ts";
 import { draftOf, newDraft, ruleOf } from "./rule-draft.ts";
 import { RuleFields } from "./rule-fields.tsx";
 import { RulePreview } from "./rule-preview.tsx";
+import { useRuleDraft } from "./use-rule-draft.ts";
 
 /** Where the rules are stored that are created in the console. */
 const NEW_RULES = { file: "console", group: "console" };
@@ -72,7 +73,7 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
   const [initial] = useState(() =>
     source ? draftOf(source) : newDraft(expandIntervals(params.get("expr") ?? "", RULE_INTERVALS)),
   );
-  const [draft, setDraft] = useState(initial);
+  const { draft, isRestored, change, discard } = useRuleDraft(initial);
   const [isDeleting, setDeleting] = useState(false);
   const kind = source?.kind ?? RuleKind.ALERTING;
   const rule = ruleOf(draft, kind);
@@ -85,6 +86,7 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
       : NEW_RULES;
   const commit = async (next?: AlertRule): Promise<void> => {
     await client.editRule({ ...place, ...(next && { rule: next }) });
+    discard();
     toast(next ? t.saved : t.deleted);
     rules.reload();
     navigate("/alerts/rules", {}, { replace: true });
@@ -97,6 +99,17 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
   return (
     <>
       {params.has("filtered") && <Notice tone="warning">{t.unfiltered}</Notice>}
+      {isRestored && (
+        <Notice
+          action={
+            <Button isSmall onClick={discard}>
+              {t.discard}
+            </Button>
+          }
+        >
+          {t.restored}
+        </Notice>
+      )}
       <div class="rule-editor">
         <Card title={t.definition}>
           <form class="ui-stack" onSubmit={submit}>
@@ -104,13 +117,9 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
               draft={draft}
               unit={unit}
               isRecording={kind === RuleKind.RECORDING}
-              onChange={(part) => setDraft((before) => ({ ...before, ...part }))}
+              onChange={change}
             />
-            {saving.error !== undefined && (
-              <Notice tone="bad" title={ui.actionFailed}>
-                {saving.error.rawMessage}
-              </Notice>
-            )}
+            {saving.error !== undefined && <ActionError error={saving.error} />}
             <div class="ui-row rule-actions">
               <Button
                 type="submit"
@@ -120,7 +129,9 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
               >
                 {t.save}
               </Button>
-              <ButtonLink to="/alerts/rules">{ui.cancel}</ButtonLink>
+              <ButtonLink to="/alerts/rules" onClick={discard}>
+                {ui.cancel}
+              </ButtonLink>
               {group && (
                 <Button variant="quiet" icon="remove" onClick={() => setDeleting(true)}>
                   {t.delete}
