@@ -130,7 +130,7 @@ export class FileEditLog {
 /** @throws for text that is not the content of such a file */
 function decode(text: string): Stored {
   const { format: found, salt, values, edits }: Stored & { format: unknown } = JSON.parse(text);
-  if (found !== format) throw new RangeError(`expected format ${format}, got ${found}`);
+  if (found !== format) throw new RangeError(`expected format ${format}, got ${JSON.stringify(found)}`);
   const strings = [
     salt,
     ...Object.values(values).flatMap(({ shown, checksum }) => [shown, checksum]),
