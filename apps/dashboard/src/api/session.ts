@@ -8,6 +8,8 @@ const TIMEOUT_MS = 10_000;
  * the key in local storage, and sends it with each request.
  */
 export class Session {
+  /** Resolves when {@link header} has the token that is being adopted, or its creation has failed. */
+  adoption?: Promise<unknown>;
   readonly #url: string;
   readonly #storageKey: string;
   /** A token that is sent directly until it has been exchanged for a cookie. */
@@ -51,11 +53,15 @@ export class Session {
     this.#token = undefined;
   }
 
-  /** Signs in with a token that has just been created. Requests carry it at once, so that none is refused meanwhile. */
-  async adopt(token: string): Promise<void> {
-    this.#token = token;
+  /** Signs in with a token that is being created. Requests wait for it, because the first token closes the broker to anonymous ones. */
+  async adopt(creation: Promise<{ readonly token: string }>): Promise<void> {
+    const adoption = creation.then(({ token }) => {
+      this.#token = token;
+      return token;
+    });
+    this.adoption = Promise.allSettled([adoption]);
     // After a failure this tab keeps working with the token itself, so that the user can still copy it.
-    await this.signIn(token).catch(() => {});
+    await this.signIn(await adoption).catch(() => {});
   }
 
   /** Signs out in all tabs, and reloads the page so that none of its data stays in memory. */

@@ -59,16 +59,17 @@ export function CreateTokenDialog({ isForAgent = false, onCreated, onClose }: Cr
 
   const create = async (): Promise<void> => {
     const ttlMs = BigInt(Number(days) * DAY_MS);
-    const created = await admin.createToken({
+    const creation = admin.createToken({
       role,
       note,
       ttlMs,
       hostPattern: role === AccessRole.AGENT ? hostPattern.trim() : "",
     });
     if (isFirst) {
-      await session.adopt(created.token);
+      await session.adopt(creation);
       caller.reload();
     }
+    const created = await creation;
     setSecret(created.token);
     onCreated(created);
   };
