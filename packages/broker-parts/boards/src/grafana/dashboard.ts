@@ -79,7 +79,9 @@ function dashboardOf(json: string): Fields {
     // Trimming removes a byte order mark.
     root = new Fields(JSON.parse(json.trimStart()));
   } catch (cause) {
-    throw new RangeError(`the dashboard is not valid JSON: ${Object(cause).message}`, { cause });
+    // The message may quote half of a surrogate pair, which gRPC cannot encode.
+    const reason = String(Object(cause).message).toWellFormed();
+    throw new RangeError(`the dashboard is not valid JSON: ${reason}`, { cause });
   }
   // Grafana's HTTP API and its resource format wrap the dashboard.
   const dashboard = [root, ...root.objects("dashboard"), ...root.objects("spec")].find(
