@@ -138,6 +138,8 @@ describe("mon start with a prometheus.yml and an alertmanager.yml", { timeout: 1
 
   it("keeps the targets of a failing source, and ends the host of a target that is removed", async () => {
     await expect.poll(() => isWatched("node-1"), waiting).toBe(true);
+    // A host ends when its next report is overdue, which takes minutes until its interval is known.
+    await expect.poll(() => seriesOf('count_over_time(up{job="nodes"}[5m]) >= 10'), waiting).toHaveLength(3);
     await write("nodes.json", "[{");
     await expect.poll(status, waiting).toContain("job nodes: file discovery fails");
     expect(await seriesOf('up{job="nodes"}')).toHaveLength(3);
