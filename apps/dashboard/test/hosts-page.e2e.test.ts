@@ -4,8 +4,9 @@ import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { Kind, ScanState } from "@mon/proto";
 import type { Locator, Page } from "playwright-core";
-import { afterAll, expect, it } from "vitest";
+import { afterAll, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
 import { Format } from "../src/i18n/format.ts";
 import { FLEET_HOSTS, HOSTILE_TEXTS } from "./support/fleet.ts";
 import { accessibilityProblems, chartValues, overflowPx, routeOf } from "./support/inspection.ts";
@@ -117,12 +118,15 @@ it("shows a host's alerts, checks, state history and rejected samples", async ()
   await region("Checks")
     .getByRole("img", { name: /^0 of the last \d+ runs failed/ })
     .waitFor();
-  const { transitions } = await hosts.getHost({ key: "db-eu-02" });
   const format = new Format("en", "UTC", Date.now);
-  expect(await region("State history").locator("small").allTextContents()).toEqual(
-    transitions.toReversed().map(({ evidence }) => format.withLocalTimes(evidence)),
-  );
-  await region("State history").getByText("Healthy").waitFor();
+  // On a busy machine the host may be late once, which the page shows with its next refresh.
+  await vi.waitFor(async () => {
+    const { transitions } = await hosts.getHost({ key: "db-eu-02" });
+    expect(await region("State history").locator("small").allTextContents()).toEqual(
+      transitions.toReversed().map(({ evidence }) => format.withLocalTimes(evidence)),
+    );
+  }, waiting);
+  await region("State history").getByText("Healthy").first().waitFor();
   const rejected = region("Rejected samples").getByRole("row", { name: "Metric name invalid" });
   expect(await rejected.getByRole("rowheader").textContent()).toBe(HOSTILE_TEXTS[0]);
   expect(await accessibilityProblems(page)).toEqual([]);
