@@ -154,6 +154,9 @@ describe("a queue of reports", () => {
       for (const taken of await takeFrom(queue)) await queue.postpone(taken, taken.fragments);
     }
     expect(await queue.stats()).toMatchObject({ items: 0 });
+    // Redis runs on this machine's clock, and the last taking may be less than a millisecond old.
+    const dueMs = Date.now() + 1;
+    await until("the last taking to be due", () => Date.now() > dueMs);
     await reclaimed(queue);
     expect(await queue.stats()).toMatchObject({ takings: 0 });
     expect(await drained(queue)).toHaveLength(40 * 64);
