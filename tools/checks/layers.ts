@@ -45,6 +45,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/hostmgr-node": ["@kubernetes/client-node"],
   "@mon/level-directory": ["level"],
   "@mon/level-store": ["level"],
+  "@mon/query-node": ["@connectrpc/connect", "lru-cache", "prom-client"],
   "@mon/raft-connect": ["@connectrpc/connect", "@connectrpc/connect-node"],
   "@mon/raft-level": ["level"],
   "@mon/redis-store": ["ioredis"],

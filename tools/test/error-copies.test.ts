@@ -8,6 +8,7 @@ type ErrorClass = new (...args: unknown[]) => Error;
 
 /** Constructor arguments for each error class that the packages export. */
 const samples: Readonly<Record<string, readonly unknown[]>> = {
+  ApiError: ["timeout", "too slow"],
   BackupError: ["STORE_BACKUP_INVALID", 7, "cut short"],
   ClientError: ["CLIENT_STOPPED", "stopped"],
   ClusterRefusal: ["CLUSTER_FULL", "full"],

@@ -2,7 +2,7 @@
 import { getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { SnapshotReader } from "@mon/level-store/internal";
-import { TaskServer } from "@mon/server/internal-tasks";
+import { TaskServer } from "@mon/query-node/internal-engine";
 
 /** A thread with this much more niceness gets a third of the CPU time of one that it competes with. */
 const addedNiceness = 5;

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import path from "node:path";
 import { ChunkMaker, LevelStore } from "@mon/level-store";
 import { StoreSource } from "@mon/query";
-import { openSeries } from "@mon/server/prometheus-api";
+import { openSeries } from "@mon/query-node";
 import { type Fragment, fragmentFromSamples, newestChunkVersion, noInstance } from "@mon/store";
 import { describe, expect, it } from "vitest";
 import { partSamples } from "../../../tools/harness/histograms.ts";

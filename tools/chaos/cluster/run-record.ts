@@ -7,6 +7,7 @@ const sources = [
   "packages/broker-parts/cluster-node/src",
   "packages/broker-parts/store-node/src",
   "packages/broker-parts/server/src",
+  "packages/broker-parts/query-node/src",
   "packages/level-store/src",
   "packages/redis-store/src",
 ];

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
-import { evaluateRule } from "@mon/server/internal";
-import { openRuleSeries, openSeries } from "@mon/server/prometheus-api";
+import { openRuleSeries, openSeries } from "@mon/query-node";
+import { evaluateRule } from "@mon/query-node/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Metrics } from "./metrics.ts";

@@ -1,4 +1,5 @@
-import { Canary, evaluateRule, openHostSeries } from "@mon/server/internal";
+import { evaluateRule, openHostSeries } from "@mon/query-node/internal";
+import { Canary } from "@mon/server/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Deletes } from "./deletes.ts";

@@ -2,9 +2,11 @@ import type { SharedWatches } from "@mon/cluster-node/member";
 import type { BrokerConfig } from "@mon/config";
 import { unlimitedSamples } from "@mon/config/internal";
 import { createCountSamples, createRemoteRead } from "@mon/prometheus";
+import { ResultCache } from "@mon/query-node";
+import { QueryRunner } from "@mon/query-node/internal";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
-import { QueryActivityNode, QueryLog, QueryRunner } from "@mon/server/internal";
+import { QueryActivityNode, QueryLog } from "@mon/server/internal";
 import {
   createChangeService,
   createExportService,
@@ -12,7 +14,6 @@ import {
   type ExportDeps,
   exportRoutes,
   prometheusRoutes,
-  ResultCache,
   readAccess,
   UsageNode,
 } from "@mon/server/prometheus-api";

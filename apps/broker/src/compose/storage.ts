@@ -1,9 +1,9 @@
 import type { Replication, Router } from "@mon/cluster-node/member";
 import { ByteBudget, type Intake, storedOf } from "@mon/intake";
 import { type QuerySource, StoreSource } from "@mon/query";
+import { reportingLosses } from "@mon/query-node/internal";
 import { WatchHub } from "@mon/rpc";
 import { ReportAges } from "@mon/server";
-import { reportingLosses } from "@mon/server/internal";
 import type { Fragment } from "@mon/store";
 import { StoreNode } from "@mon/store-node";
 import { LossNode } from "@mon/store-node/internal";

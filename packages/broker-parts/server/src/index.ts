@@ -28,7 +28,7 @@ export { CallerPorts, type CallerServices } from "./ports/caller-ports.ts";
 export { Page } from "./ports/page.ts";
 export { RefusedNames } from "./ports/refused-names.ts";
 export type { TlsFiles } from "./ports/server-tls.ts";
-export { loadPromql } from "./queries/load-promql.ts";
+export { loadPromql } from "./prometheus-api/load-promql.ts";
 export { Readiness } from "./readiness.ts";
 export { createAdminService } from "./services/admin-service.ts";
 export { createFleetResources } from "./services/fleet-resources.ts";

@@ -4,16 +4,20 @@
  * @packageDocumentation
  */
 
+export {
+  type KnownResult,
+  openRuleSeries,
+  openSeries,
+  ResultCache,
+  type StoredSeries,
+} from "@mon/query-node";
 export { createChangeService } from "./changes/change-service.ts";
 export { createDeleteService, deleteRoutes } from "./delete/delete-api.ts";
 export type { DeleteDeps } from "./delete/delete-deps.ts";
 export { createExportService, exportRoutes } from "./export/export-api.ts";
 export type { ExportDeps } from "./export/export-deps.ts";
 export type { PrometheusRoutesDeps } from "./prometheus-api/endpoint.ts";
-export type { StoredSeries } from "./prometheus-api/host-series-source.ts";
 export { prometheusRoutes } from "./prometheus-api/prometheus-routes.ts";
 export { createPromqlService } from "./prometheus-api/promql-service.ts";
 export { readAccess } from "./prometheus-api/read-access.ts";
-export { type KnownResult, ResultCache } from "./prometheus-api/result-cache.ts";
-export { openRuleSeries, openSeries } from "./prometheus-api/stored-series.ts";
 export { UsageNode } from "./usage/usage-node.ts";

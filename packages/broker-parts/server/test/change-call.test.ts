@@ -3,13 +3,13 @@ import { Code } from "@connectrpc/connect";
 import { queryInstant } from "@mon/promql";
 import { ChangeKind, FindChangesRequestSchema, FindChangesResponseSchema } from "@mon/proto";
 import { type QueryView, StoreSource } from "@mon/query";
+import { openSeries } from "@mon/query-node";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { fragmentFromSamples, Kind, MemoryStore, type Sample, selectSamples } from "@mon/store";
 import { assert, beforeAll, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { type ChangeDeps, findChanges } from "../src/changes/change-call.ts";
 import { isCounter } from "../src/changes/counters.ts";
-import { openSeries } from "../src/prometheus-api/stored-series.ts";
 
 const minuteMs = 60_000;
 const startMs = Date.UTC(2026, 0, 6, 3);

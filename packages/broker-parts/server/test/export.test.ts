@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import { constants, gunzipSync } from "node:zlib";
 import { hostLabels } from "@mon/promql";
 import { type QueryView, StoreSource } from "@mon/query";
+import { parseSelectors, SeriesSelection } from "@mon/query-node/internal-engine";
 import { ConcurrencyLimiter } from "@mon/rpc";
 import { fragmentFromSamples, MemoryStore, type Sample, selectSamples, seriesKey } from "@mon/store";
 import fc from "fast-check";
@@ -13,7 +14,6 @@ import type { ExportDeps } from "../src/export/export-deps.ts";
 import { ExportReader } from "../src/export/export-reader.ts";
 import { streamExport } from "../src/export/export-stream.ts";
 import { JsonLinesFormat } from "../src/export/json-lines-format.ts";
-import { parseSelectors, SeriesSelection } from "../src/prometheus-api/series-selection.ts";
 
 const nowMs = 1_800_000_000_000;
 const dayMs = 86_400_000;

@@ -2,10 +2,10 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { queryInstant } from "@mon/promql";
 import { StoreSource } from "@mon/query";
+import { HostSeriesSource } from "@mon/query-node/internal-engine";
 import { ConcurrencyLimiter, type Route, routeOf } from "@mon/rpc";
 import { fragmentFromSamples, Kind, MemoryStore, noInstance, type Sample } from "@mon/store";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { HostSeriesSource } from "../src/prometheus-api/host-series-source.ts";
 import { prometheusRoutes } from "../src/prometheus-api/prometheus-routes.ts";
 
 const nowMs = 1_700_000_000_000;

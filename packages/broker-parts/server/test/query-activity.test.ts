@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { Code, ConnectError, createContextValues, type HandlerContext } from "@connectrpc/connect";
 import { ListQueriesRequestSchema, QueryState } from "@mon/proto";
+import { QueryRunner } from "@mon/query-node/internal";
 import { type Caller, ConcurrencyLimiter, connectionKey } from "@mon/rpc";
 import { expect, it, vi } from "vitest";
-import { QueryRunner } from "../src/queries/query-runner.ts";
 import { type QueryActivityDeps, QueryActivityNode } from "../src/query-activity/query-activity-node.ts";
 import { QueryLog } from "../src/query-activity/query-log.ts";
 import { guardedQuery } from "../src/services/guarded-query.ts";

@@ -8,6 +8,7 @@ import {
 } from "@mon/promql/histograms";
 import { splitIntoParts } from "@mon/promql/internal-parts";
 import { type QueryView, StoreSource } from "@mon/query";
+import { SeriesSelection, storedSeriesOf } from "@mon/query-node/internal-engine";
 import { systemClock } from "@mon/runtime";
 import { MemoryStore, selectSamples } from "@mon/store";
 import { isInSubset, SamplePicker } from "@mon/store/driver";
@@ -16,8 +17,6 @@ import { describe, expect, it } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { anyHistogramSamples, compacted, histogramOf } from "../../../../tools/harness/histograms.ts";
 import { ExportReader } from "../src/export/export-reader.ts";
-import { storedSeriesOf } from "../src/prometheus-api/host-series-source.ts";
-import { SeriesSelection } from "../src/prometheus-api/series-selection.ts";
 
 const t0 = Date.now() - 7_200_000;
 const series = { name: "latency", labels: { Zone: "a", instance: "web-1:80" } };

@@ -1,20 +1,23 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { SelectRequest } from "@mon/promql";
 import type { FindChangesRequest } from "@mon/proto";
+import { type Attempt, runnerOf, timedOut } from "@mon/query-node/internal";
+import {
+  affordableSeries,
+  type ChangesResponse,
+  evaluateTask,
+  type Periods,
+  parseSelectors,
+  SeriesSelection,
+  sampledView,
+  storedSeriesOf,
+  surveyOf,
+} from "@mon/query-node/internal-engine";
 import type { Caller } from "@mon/rpc";
-import { storedSeriesOf } from "../prometheus-api/host-series-source.ts";
 import { callError } from "../prometheus-api/long-call.ts";
-import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
-import { timedOut } from "../queries/abort.ts";
-import { evaluateTask } from "../queries/evaluate-task.ts";
-import { runnerOf } from "../queries/query-runner.ts";
-import type { Attempt } from "../queries/running-query.ts";
 import { completeness } from "../services/completeness.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
-import type { ChangesResponse } from "./change-response.ts";
 import { type Descriptions, isCounter } from "./counters.ts";
-import type { Periods } from "./profile.ts";
-import { affordableSeries, sampledView, surveyOf } from "./survey.ts";
 
 /** The dependencies of {@link findChanges}. */
 export interface ChangeDeps

@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
+import { ApiError } from "@mon/query-node/internal";
 import type { Caller } from "@mon/rpc";
 import { allTime } from "@mon/store";
 import { sendError } from "../prometheus-api/answer.ts";
-import { ApiError } from "../prometheus-api/api-error.ts";
 import { Parameters } from "../prometheus-api/parameters.ts";
 import type { DeleteDeps } from "./delete-deps.ts";
 import { carryOut, orderOf } from "./delete-order.ts";

@@ -1,6 +1,6 @@
+import { ApiError } from "@mon/query-node/internal";
+import { parseSelectors, SeriesSelection } from "@mon/query-node/internal-engine";
 import { allTime, compileMatchers, type Deletion, type Matcher, type TimeRange } from "@mon/store";
-import { ApiError } from "../prometheus-api/api-error.ts";
-import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
 import type { DeleteDeps } from "./delete-deps.ts";
 
 /** What a caller wants to delete, in the form that the audit log records. */

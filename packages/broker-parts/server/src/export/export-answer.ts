@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { parseDuration } from "@mon/promql";
+import { ApiError } from "@mon/query-node/internal";
 import type { Caller } from "@mon/rpc";
-import { ApiError } from "../prometheus-api/api-error.ts";
 import { Parameters, timeMsMax } from "../prometheus-api/parameters.ts";
 import { refuseAsText, StreamedBody } from "../prometheus-api/streamed-body.ts";
 import type { ExportDeps } from "./export-deps.ts";

@@ -1,10 +1,8 @@
 import { hostLabels, type Labels } from "@mon/promql";
 import type { QueryView } from "@mon/query";
+import { InstancePlaces, partitionByLabels, type SeriesSelection } from "@mon/query-node/internal-engine";
 import type { SeriesSelector } from "@mon/store";
 import { isHistogramPart, withoutPartLabel } from "@mon/store/internal";
-import { InstancePlaces } from "../prometheus-api/instance-places.ts";
-import { partitionByLabels } from "../prometheus-api/label-partition.ts";
-import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
 
 /** Some series of an export that are read together, one window of time after another. */
 export interface ExportPart {

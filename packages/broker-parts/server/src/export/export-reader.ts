@@ -2,9 +2,9 @@ import { hostLabels, type Labels, mergeSeries } from "@mon/promql";
 import type { HistogramRun } from "@mon/promql/histograms";
 import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
 import type { QueryView } from "@mon/query";
+import type { SeriesSelection } from "@mon/query-node/internal-engine";
 import { type Series, selectSamples, seriesKey, type TimeRange } from "@mon/store";
 import { isHistogramPart } from "@mon/store/internal";
-import type { SeriesSelection } from "../prometheus-api/series-selection.ts";
 import { type ExportPart, planExport } from "./export-plan.ts";
 
 /** Samples of one series. */

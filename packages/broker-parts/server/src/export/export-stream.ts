@@ -1,8 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { nextQueryTurn } from "@mon/base/internal";
+import { ApiError } from "@mon/query-node/internal";
+import { parseSelectors, SeriesSelection } from "@mon/query-node/internal-engine";
 import type { TimeRange } from "@mon/store";
-import { ApiError } from "../prometheus-api/api-error.ts";
-import { parseSelectors, SeriesSelection } from "../prometheus-api/series-selection.ts";
 import type { ExportDeps } from "./export-deps.ts";
 import { ExportReader } from "./export-reader.ts";
 import type { Descriptions, Format } from "./format.ts";

@@ -1,10 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { nextQueryTurn } from "@mon/base/internal";
+import { ApiError, ended, type RunningQuery } from "@mon/query-node/internal";
 import type { Caller } from "@mon/rpc";
-import { ended } from "../queries/abort.ts";
-import type { RunningQuery } from "../queries/running-query.ts";
 import { completeness } from "../services/completeness.ts";
-import { ApiError } from "./api-error.ts";
 import type { Answer, Endpoint, EndpointDeps } from "./endpoint.ts";
 import { endpoints } from "./endpoints.ts";
 import { Parameters } from "./parameters.ts";

@@ -1,8 +1,8 @@
+import type { ResultCache } from "@mon/query-node";
+import type { Attempt } from "@mon/query-node/internal";
 import type { MetricDescriptions } from "../metric-metadata/metric-descriptions.ts";
-import type { Attempt } from "../queries/running-query.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import type { Parameters } from "./parameters.ts";
-import type { ResultCache } from "./result-cache.ts";
 
 /** Dependencies of the routes of Prometheus's query API. */
 export interface PrometheusRoutesDeps

@@ -9,6 +9,8 @@ import {
   type QueryRange,
   typeOf,
 } from "@mon/promql";
+import { ApiError } from "@mon/query-node/internal";
+import { HostSeriesSource, parseSelectors } from "@mon/query-node/internal-engine";
 import {
   type HostSeries,
   type Label,
@@ -19,14 +21,11 @@ import {
 } from "@mon/store";
 import { partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
-import { ApiError } from "./api-error.ts";
 import { type Answer, type Call, type Endpoint, truncated } from "./endpoint.ts";
-import { HostSeriesSource } from "./host-series-source.ts";
 import { metadataText } from "./metadata-answer.ts";
 import type { Parameters } from "./parameters.ts";
 import { parseTree } from "./parse-tree.ts";
 import { answerQuery } from "./query-endpoint.ts";
-import { parseSelectors } from "./series-selection.ts";
 
 /** Maximum number of points per series in a range query, as in Prometheus. */
 const valuesPerSeriesMax = 11_000;

@@ -1,16 +1,14 @@
 /** Re-exports everything that needs the PromQL engine. It is loaded once a broker serves, so that the broker starts faster. */
+
+export { evaluateTask } from "@mon/query-node/internal-engine";
 export { findChanges } from "../changes/change-call.ts";
 export { answerClean, answerDelete } from "../delete/delete-answer.ts";
 export { deleteCall } from "../delete/delete-call.ts";
 export { answerExport } from "../export/export-answer.ts";
 export { exportCall } from "../export/export-call.ts";
-export { evaluateTask } from "../queries/evaluate-task.ts";
-export { instantSample } from "../queries/promql-tasks.ts";
 export { queryHostDetails } from "../services/host-details.ts";
 export { queryHostResources } from "../services/host-resources.ts";
 export { getUsage } from "../usage/usage-call.ts";
 export { answer } from "./answer.ts";
 export { evaluate } from "./evaluate-call.ts";
 export { answerFederation } from "./federation.ts";
-export { HostSeriesSource, storedSeriesOf } from "./host-series-source.ts";
-export { RuleSeriesSource } from "./rule-series-source.ts";

@@ -3,19 +3,20 @@ import { nextQueryTurn } from "@mon/base/internal";
 import { parse, type SeriesValues, typeOf } from "@mon/promql";
 import { maskIntervals } from "@mon/promql/internal-intervals";
 import type { EvaluatedSeriesSchema, EvaluateRequest, EvaluateResponseSchema } from "@mon/proto";
+import { ApiError, runnerOf } from "@mon/query-node/internal";
+import {
+  type ChartSummary,
+  evaluateTask,
+  type PromqlInput,
+  storedSeriesOf,
+  type Task,
+  withPercentiles,
+} from "@mon/query-node/internal-engine";
 import type { Caller } from "@mon/rpc";
-import type { ChartSummary } from "../charts/chart-task.ts";
-import { evaluateTask } from "../queries/evaluate-task.ts";
-import { runnerOf } from "../queries/query-runner.ts";
-import type { PromqlInput } from "../queries/task.ts";
-import type { Task } from "../queries/tasks.ts";
 import { completeness } from "../services/completeness.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
-import { ApiError } from "./api-error.ts";
 import { assertRange } from "./endpoints.ts";
-import { storedSeriesOf } from "./host-series-source.ts";
 import { callError, progressMs, settlesWithin } from "./long-call.ts";
-import { withPercentiles } from "./percentile-series.ts";
 
 type Response = MessageInitShape<typeof EvaluateResponseSchema>;
 

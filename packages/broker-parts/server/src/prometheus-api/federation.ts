@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { nextQueryTurn } from "@mon/base/internal";
 import { formatNumber, isLabelName, Labels } from "@mon/promql";
+import { ApiError, runnerOf } from "@mon/query-node/internal";
+import { HostSeriesSource, parseSelectors } from "@mon/query-node/internal-engine";
 import type { Caller } from "@mon/rpc";
 import { bitsAt, staleBits } from "../export/format.ts";
-import { runnerOf } from "../queries/query-runner.ts";
-import { ApiError } from "./api-error.ts";
 import type { PrometheusRoutesDeps } from "./endpoint.ts";
 import {
   classicNames,
@@ -13,9 +13,7 @@ import {
   metricNameText,
   seriesText,
 } from "./exposition.ts";
-import { HostSeriesSource } from "./host-series-source.ts";
 import { Parameters } from "./parameters.ts";
-import { parseSelectors } from "./series-selection.ts";
 import { refuseAsText, StreamedBody } from "./streamed-body.ts";
 
 interface LastValue {

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { parseDuration } from "@mon/promql";
+import { ApiError } from "@mon/query-node/internal";
 import { mediaTypeOf, readBody } from "@mon/rpc";
-import { ApiError } from "./api-error.ts";
 
 /** Maximum size of a form body. Real queries are far smaller. */
 const bodyBytesMax = 262_144;

@@ -1,7 +1,7 @@
+import { ResultCache } from "@mon/query-node";
+import { runnerOf } from "@mon/query-node/internal";
 import type { Route, Routes } from "@mon/rpc";
-import { runnerOf } from "../queries/query-runner.ts";
 import type { Endpoint, PrometheusRoutesDeps } from "./endpoint.ts";
-import { ResultCache } from "./result-cache.ts";
 
 const routes: readonly (readonly [path: string, Endpoint, methods: readonly ("GET" | "POST")[]])[] = [
   ["query", "query", ["GET", "POST"]],

@@ -1,8 +1,6 @@
 import type { QueryRange } from "@mon/promql";
-import { evaluateTask } from "../queries/evaluate-task.ts";
+import { evaluateTask, lookUpRange, storedSeriesOf } from "@mon/query-node/internal-engine";
 import { type Answer, type Call, truncated } from "./endpoint.ts";
-import { storedSeriesOf } from "./host-series-source.ts";
-import { lookUpRange } from "./known-range.ts";
 
 /** Answers `query` for a timestamp, and `query_range` for a range. */
 export async function answerQuery(call: Call, at: number | QueryRange): Promise<Answer> {

@@ -1,7 +1,6 @@
+import { openSeries, type StoredSeries } from "@mon/query-node";
+import { ApiError } from "@mon/query-node/internal";
 import type { QueryDeps } from "../services/query-deps.ts";
-import { ApiError } from "./api-error.ts";
-import type { StoredSeries } from "./host-series-source.ts";
-import { openSeries } from "./stored-series.ts";
 
 /** What a route of another package needs to read series as this API does. */
 export interface ReadAccess extends Pick<QueryDeps, "limiter" | "samplesMax" | "timeoutMs" | "draining"> {

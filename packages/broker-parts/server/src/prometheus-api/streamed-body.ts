@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { constants, createGzip, type Gzip } from "node:zlib";
-import type { ApiError } from "./api-error.ts";
+import type { ApiError } from "@mon/query-node/internal";
 
 /** How long a client may take to read the final error message of a failed response. */
 const abortMsMax = 5_000;

@@ -1,10 +1,8 @@
 import { Code, ConnectError, type HandlerContext } from "@connectrpc/connect";
 import { QueryError } from "@mon/query";
+import { ApiError, type QueryCall, type RunningQuery, runnerOf } from "@mon/query-node/internal";
 import { connectionKey } from "@mon/rpc";
 import { StoreError } from "@mon/store";
-import { ApiError } from "../prometheus-api/api-error.ts";
-import { runnerOf } from "../queries/query-runner.ts";
-import type { QueryCall, RunningQuery } from "../queries/running-query.ts";
 import type { QueryDeps } from "./query-deps.ts";
 
 type Deps = Pick<QueryDeps, "limiter" | "timeoutMs" | "samplesMax" | "draining" | "runner">;

@@ -1,7 +1,7 @@
 import type { Clock } from "@mon/base";
 import type { QuerySource } from "@mon/query";
+import type { QueryRunner } from "@mon/query-node/internal";
 import type { ConcurrencyLimiter, WatchHub } from "@mon/rpc";
-import type { QueryRunner } from "../queries/query-runner.ts";
 import type { Liveness } from "./liveness.ts";
 
 /** Dependencies shared by all kinds of queries. */

@@ -10,11 +10,10 @@ import {
   SeriesValuesSchema,
 } from "@mon/proto";
 import { type Aggregation, listMetrics, queryLatest, queryRange, type SeriesSlice } from "@mon/query";
+import { type RunningQuery, runnerOf } from "@mon/query-node/internal";
 import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
 import { type HostLatest, hostsWithoutRuleIds, type Matcher } from "@mon/store";
 import { isHistogramPart } from "@mon/store/internal";
-import { runnerOf } from "../queries/query-runner.ts";
-import type { RunningQuery } from "../queries/running-query.ts";
 import { completeness } from "./completeness.ts";
 import { beginQuery, callError, callOf, runQuery } from "./guarded-query.ts";
 import { latestAnswer } from "./latest-answer.ts";

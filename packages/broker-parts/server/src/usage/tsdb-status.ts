@@ -1,5 +1,6 @@
 import { hostLabels, type Labels } from "@mon/promql";
 import type { QueryView } from "@mon/query";
+import { InstancePlaces, matchersForValues, SeriesSelection } from "@mon/query-node/internal-engine";
 import {
   baseRuleHostId,
   hourlyRuleHostId,
@@ -9,9 +10,6 @@ import {
   type TimeRange,
 } from "@mon/store";
 import { partLabel, wholeSeriesOf } from "@mon/store/internal";
-import { InstancePlaces } from "../prometheus-api/instance-places.ts";
-import { matchersForValues } from "../prometheus-api/label-partition.ts";
-import { SeriesSelection } from "../prometheus-api/series-selection.ts";
 import { largestOf } from "./largest.ts";
 
 /** Which series to count. */

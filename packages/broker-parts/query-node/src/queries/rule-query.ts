@@ -1,0 +1,31 @@
+import type { VectorSample } from "@mon/promql";
+import type { StoredSeries } from "../series/host-series-source.ts";
+import type { QueryRunner } from "./query-runner.ts";
+
+export interface RuleResult {
+  readonly samples: readonly VectorSample[];
+  readonly missing: readonly string[];
+  /** Whether the query read any sample. */
+  readonly hasData: boolean;
+}
+
+/** Evaluates the expression of a rule, ahead of all other queries. A scalar becomes one sample without labels. */
+export async function evaluateRule(
+  { runner, timeoutMs }: { readonly runner: QueryRunner; readonly timeoutMs: number },
+  stored: StoredSeries,
+  text: string,
+  atMs: number,
+): Promise<RuleResult> {
+  const { evaluateTask, instantSample } = await import("../engine.ts");
+  using query = runner.begin({ api: "rule", text, isRule: true, timeoutMs });
+  const task = { name: "series", input: { query: text, at: atMs } } as const;
+  const {
+    value,
+    series = [],
+    missing,
+  } = await query.run((attempt) => evaluateTask(runner, attempt, task, stored));
+  if (value.type !== "vector" && value.type !== "scalar")
+    throw new Error("rule result is not a vector or scalar");
+  const samples = series.map(instantSample);
+  return { samples, missing, hasData: query.meter!.samplesRead > 0 };
+}
