@@ -11,11 +11,11 @@ import {
 import type { BrokerConfig } from "@mon/config";
 import { HaPeerService } from "@mon/proto";
 import type { Routes } from "@mon/rpc";
+import { callPeers, type PeerCluster } from "@mon/rpc/internal";
 import { addCounter, addGauges, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { HaFacts } from "../health/facts.ts";
 import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
-import { callPeers, type PeerCluster } from "../peer-calls.ts";
 import { ElectionFile } from "./election-file.ts";
 
 type HaSettings = NonNullable<BrokerConfig["ha"]>;

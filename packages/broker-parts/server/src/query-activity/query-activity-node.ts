@@ -2,10 +2,10 @@ import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@conne
 import { type QueryActivity, QueryActivityPeerService, type QueryActivityService } from "@mon/proto";
 import type { QueryRunner } from "@mon/query-node/internal";
 import { connectionKey } from "@mon/rpc";
+import { callPeers, type PeerCluster } from "@mon/rpc/internal";
 import { addGauges } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
-import { callPeers, type PeerCluster } from "../peer-calls.ts";
 import type { QueryList, QueryLog } from "./query-log.ts";
 
 export interface QueryActivityDeps {

@@ -2,8 +2,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
 import { type ScrapeAgent, TargetPeerService, type TargetService, TargetState } from "@mon/proto";
 import { connectionKey, type Routes } from "@mon/rpc";
+import { callPeers, type PeerCluster } from "@mon/rpc/internal";
 import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
-import { callPeers, type PeerCluster } from "../peer-calls.ts";
 import { type TargetList, targetRoutes } from "./target-routes.ts";
 import { agentKey, type TargetFilter, TargetTable } from "./target-table.ts";
 
