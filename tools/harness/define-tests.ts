@@ -4,6 +4,7 @@ import { defaultExclude, defineConfig, type ViteUserConfig } from "vitest/config
 import { shareProcessorByWorkers } from "./processor-share.ts";
 import { progressTo } from "./test-progress.ts";
 import { reportsTo } from "./test-report.ts";
+import { testScale } from "./test-scale.mjs";
 
 /** Where each package's test run leaves its report, below the package's folder; `npm test` adds them up. */
 const reportFile = ".reports/tests.json";
@@ -12,8 +13,7 @@ const endToEndFiles = "test/**/*.e2e.test.ts";
 /** `npm test` sets it to `unit`, and `npm run test:e2e` to `e2e`. Otherwise Vitest finds the files of both. */
 const suite = process.env.TEST_SUITE;
 
-/** The long property runs of `test:full` take up to an hour. */
-const testTimeout = process.env.MON_TEST === "full" ? 3_600_000 : 300_000;
+const testTimeout = process.env.MON_TEST === "full" ? 1_200_000 * testScale() : 300_000;
 
 /**
  * Sources that Node loads natively, bypassing Vite. Its compile cache strips their types once for all projects, and calls

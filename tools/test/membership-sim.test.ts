@@ -1,8 +1,9 @@
 import { expect, it } from "vitest";
 import { simulateMembership } from "../chaos/membership-sim/simulation.ts";
+import { seededCount } from "../harness/seeded-count.ts";
 
 const { SEED, MON_TEST } = process.env;
-const seedCount = MON_TEST === "full" ? 1_500 : 20;
+const seedCount = seededCount(20, 300);
 const seeds =
   SEED === undefined ? Array.from({ length: seedCount }, (_, index) => index + 1) : [Number(SEED)];
 const actions = new Set<string>();

@@ -17,10 +17,11 @@ import {
 } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
 import { createRandom } from "../bench/random.ts";
+import { seededCount } from "../harness/seeded-count.ts";
 import { TempDirectory } from "../harness/temp-directory.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = Array.from({ length: process.env.MON_TEST === "full" ? 30 : 2 }, (_, i) => firstSeed + i);
+const seeds = Array.from({ length: seededCount(2, 10) }, (_, i) => firstSeed + i);
 const t0 = 1_767_225_600_000 + 10 * hourMs;
 const hours = 30;
 const minuteMs = 60_000;

@@ -6,13 +6,14 @@ import * as grpc from "@mon/proto/grpc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { envelope, RawConnection } from "../../../tools/harness/raw-call.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { anyBytes, floodsOf, randomFrom } from "./support/any-message.ts";
 
 const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? (isFull ? Date.now() % 2 ** 32 : 20261224));
 const below = randomFrom(seed);
 /** Messages to each method of each port, in each format. */
-const messagesPerMethod = isFull ? 100 : 5;
+const messagesPerMethod = seededCount(5, 50);
 /** Close to the largest message that a caller may send. */
 const floodBytes = 2_000_000;
 const workMsMax = 1_000;

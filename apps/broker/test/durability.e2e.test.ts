@@ -1,18 +1,21 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { BrokerProcess, type BrokerProcessOptions } from "../../../tools/harness/broker-process.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { Ledger } from "./support/ledger.ts";
 import { readLedger } from "./support/reports.ts";
 import { type Round, Writer } from "./support/writer.ts";
 
-const rounds = process.env.MON_TEST === "full" ? 25 : process.env.MON_CHAOS === "1" ? 10 : 3;
+const rounds = seededCount(process.env.MON_CHAOS === "1" ? 10 : 3, 10);
 const forgetfulStore = new URL("./support/forgetful-store.ts", import.meta.url).href;
 /** Acknowledgements that a round must reach before the broker dies; with fewer the round proves little. */
 const ackedMin = 3_000;
 
 describe("every acknowledged report is there after kill -9 under load", () => {
-  it(`in ${rounds} rounds: nothing lost, wrong, doubled or made up (P1)`, { timeout: 600_000 }, async () => {
+  it(`in ${rounds} rounds: nothing lost, wrong, doubled or made up (P1)`, {
+    timeout: rounds * 120_000,
+  }, async () => {
     const { check, rounds: ran } = await killUnderLoad({}, rounds);
     expect(check).toEqual({ lost: 0, wrong: 0, duplicates: 0, phantoms: 0 });
     // A run proves nothing if little was acknowledged, or if no batch was in flight when the broker died.

@@ -13,6 +13,7 @@ import { fragmentFromSamples, Kind, MemoryStore, type MetricStore, StoreError } 
 import fc from "fast-check";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { histogramOf, partSamples } from "../../../tools/harness/histograms.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { startQueryWorker } from "../src/query-workers.ts";
@@ -122,9 +123,7 @@ beforeAll(inWorker.startWorker, 60_000);
 afterAll(() => Promise.all(started.map((worker) => worker.terminate())));
 afterEach(() => expect([pins, inWorker.runner.heldBytes, onMain.runner.heldBytes]).toEqual([0, 0, 0]));
 
-it("gives equal results with and without workers while flushes, merges and deletes run (P5)", {
-  timeout: 300_000,
-}, async () => {
+it("gives equal results with and without workers while flushes, merges and deletes run (P5)", async () => {
   const report = fc.record({
     hostId: fc.constantFrom("a", "b", "c"),
     atMinutes: fc.nat(180),
@@ -193,7 +192,7 @@ it("gives equal results with and without workers while flushes, merges and delet
     }
     await store.close();
   });
-  await fc.assert(property, { numRuns: process.env.MON_TEST === "full" ? 30 : 2, endOnFailure: true });
+  await fc.assert(property, { numRuns: seededCount(2, 10), endOnFailure: true });
 });
 
 describe("a query in a worker", { timeout: 60_000 }, () => {

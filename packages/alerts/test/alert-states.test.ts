@@ -1,6 +1,7 @@
 import { Labels } from "@mon/promql";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { GroupEvaluator, MemoryRuleStore, parseRuleFile, type RuleStore } from "../src/index.ts";
 
 const stepMs = 15_000;
@@ -72,7 +73,7 @@ const runs = fc.record({
   restarts: fc.subarray(Array.from({ length: 40 }, (_, i) => i)),
 });
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
-const options = { numRuns: process.env.MON_TEST === "full" ? 5_000 : 40, ...seed };
+const options = { numRuns: seededCount(40, 1_000), ...seed };
 
 it("fires after `for` and until `keep_firing_for`, to the evaluation", async () => {
   await fc.assert(

@@ -12,6 +12,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { startAlertmanager } from "../../../tools/harness/alertmanager.ts";
 import { programFolder } from "../../../tools/harness/programs.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { alertmanagerMessage, type WebhookMessage } from "../src/notify/webhook-message.ts";
@@ -46,7 +47,7 @@ function routes(depth: number): fc.Arbitrary<object[]> {
   );
 }
 
-it("random trees give the same receivers as amtool config routes test", { timeout: 300_000 }, async () => {
+it("random trees give the same receivers as amtool config routes test", async () => {
   await using temp = await TempDirectory.create();
   const file = join(temp.path, "alertmanager.yml");
   const amtool = join(programFolder("alertmanager"), "bin/amtool");
@@ -69,7 +70,7 @@ it("random trees give the same receivers as amtool config routes test", { timeou
       const matched = routingOf(config).match({ labels: Labels.from(pairs), annotations: new Map() });
       expect(matched.map(({ receiver }) => receiver).join()).toBe(stdout.trim());
     }),
-    { numRuns: isFull ? 500 : 100 },
+    { numRuns: seededCount(100, 300) },
   );
 });
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { parseRuleFile, parseRuleTestFile, runRuleTest } from "../src/index.ts";
 import { formatTests, templateTest } from "./support/format-tests.ts";
 import { promtool, runPromtool } from "./support/promtool.ts";
 import { randomRuleTests } from "./support/random-rule-tests.ts";
 import { ruleSnippets } from "./support/rule-snippets.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const seed = process.env.SEED === undefined ? undefined : Number(process.env.SEED);
 
 if (promtool === undefined) console.log("Rules are not compared with promtool: it is not installed");
@@ -38,7 +38,7 @@ describe.runIf(promtool !== undefined)("beside promtool", () => {
   });
 
   it("has the same result for random tests of rules, with their series ALERTS and ALERTS_FOR_STATE", async () => {
-    const drawn = await randomRuleTests(isFull ? 1_000 : 12, seed);
+    const drawn = await randomRuleTests(seededCount(12, 150), seed);
     const ruleFiles = drawn.map(({ rules }, i) => [`rules-${i}.yml`, rules] as const);
     const files = drawn.map(({ test }, i) => test(ruleFiles[i]![0]));
     for (const [i, file] of files.entries()) {

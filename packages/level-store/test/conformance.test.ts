@@ -2,6 +2,7 @@ import { join } from "node:path";
 import type { LevelStoreDeps } from "@mon/level-store";
 import type { MetricStore } from "@mon/store";
 import { storeConformance } from "@mon/store/conformance";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { openStore, temporaryDirectory } from "./directory.ts";
 
 /** Where a store is, and how it was set up. */
@@ -42,6 +43,6 @@ for (const [name, deps] of variants) {
     now: Date.now,
     reduces: deps.directoryFormat === undefined,
     seed: Number(process.env.SEED ?? 1),
-    histories: process.env.MON_TEST === "full" ? 200 : 4,
+    histories: seededCount(4, 30),
   });
 }

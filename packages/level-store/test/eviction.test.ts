@@ -2,10 +2,9 @@ import type { LevelStore } from "@mon/level-store";
 import { compileMatchers, type Fragment, fragmentFromSamples } from "@mon/store";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { collect, contentsOf, report } from "./contents.ts";
 import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
-
-const isFull = process.env.MON_TEST === "full";
 
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
 const hostIds = ["a", "a.b", "b", "c"];
@@ -113,7 +112,7 @@ it("answers the same whether hosts are in memory or not", async () => {
       }
       for (const { store } of stores) await store.close();
     }),
-    { seed, numRuns: isFull ? 200 : 15 },
+    { seed, numRuns: seededCount(15, 100) },
   );
 });
 

@@ -3,11 +3,12 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { MemoryStore } from "@mon/store";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { readAll, report } from "./contents.ts";
 import { openStore, temporaryDirectory } from "./directory.ts";
 
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
-const kills = process.env.MON_TEST === "full" ? 30 : 3;
+const kills = seededCount(3, 15);
 
 /** Lets a process write until it has acknowledged enough reports, kills it, and returns what it acknowledged. */
 async function writeAndKill(

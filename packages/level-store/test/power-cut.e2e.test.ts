@@ -7,15 +7,15 @@ import { setImmediate } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterEach, describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { readAll } from "./contents.ts";
 import { openStore, temporaryDirectory } from "./directory.ts";
 
 const run = promisify(execFile);
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
 const canMount = process.getuid?.() === 0 && existsSync("/dev/loop-control");
-const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? 20261123);
-const cuts = isFull ? 100 : 2;
+const cuts = seededCount(2, 15);
 const mounts = new Set<string>();
 
 afterEach(async () => {

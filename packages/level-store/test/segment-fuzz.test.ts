@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { blockMs, fragmentFromSamples, type Reduction, reductionKinds, seriesKey } from "@mon/store";
 import { expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { Head } from "../src/head/head.ts";
 import { selectSeries } from "../src/query/select.ts";
 import {
@@ -18,7 +19,7 @@ import { Segment, type SegmentList } from "../src/segments/segment-list.ts";
 import { collect } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
-const rounds = process.env.MON_TEST === "full" ? 10_000 : 150;
+const rounds = seededCount(150, 2_000);
 const seed = Number(process.env.SEED ?? 1);
 
 /** A sound segment, and a way to read other bytes in its place. */

@@ -14,12 +14,12 @@ import {
 import { Level } from "level";
 import { describe, expect, it } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import type { LevelStore } from "../src/index.ts";
 import { backlogOf, levelMax, nextMerge } from "../src/merge/merge-plan.ts";
 import { collect, contentsOf, readAll, report } from "./contents.ts";
 import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? 1);
 const hostIds = ["a", "a.b", "b"];
 const always = { startMs: 0, endMs: 2 * t0 };
@@ -95,7 +95,7 @@ async function withOneSegment(reports = 400) {
   return { directory, file: file!, runs };
 }
 
-it.each(Array.from({ length: isFull ? 40 : 2 }, (_, i) => seed + i))(
+it.each(Array.from({ length: seededCount(2, 15) }, (_, i) => seed + i))(
   "equals a store in memory after late and conflicting writes, flushes, merges, hand-overs, trims and restarts (seed %i)",
   async (own) => {
     const random = createRandom(own);
@@ -256,7 +256,9 @@ describe("a damaged segment", () => {
     const sound = await readFile(file);
     const random = createRandom(seed);
     const served = new Set<number>();
-    const positions = Array.from({ length: isFull ? 1_000 : 12 }, () => Math.floor(random() * sound.length));
+    const positions = Array.from({ length: seededCount(12, 1_000) }, () =>
+      Math.floor(random() * sound.length),
+    );
     for (const at of [...positions, sound.length - 1, sound.length - 20]) {
       await writeFile(file, sound.with(at, sound[at]! ^ (1 << (at % 8))));
       const store = await openStore(directory, { wait: async () => {} });

@@ -1,11 +1,11 @@
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { format, PromqlError, parse, queryRange, type SeriesValues } from "../src/index.ts";
 import { MemorySource } from "./support/memory-source.ts";
 import { type AnsweredSeries, PrometheusServer, prometheusFolder } from "./support/prometheus.ts";
 import { dataStartMs, randomQuery, sampleSeries } from "./support/random-queries.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const folder = prometheusFolder();
 
 if (folder === undefined) console.log("Queries are not compared with Prometheus: it is not installed");
@@ -38,12 +38,12 @@ describe.runIf(folder !== undefined)("beside Prometheus", () => {
         });
         expect(difference(theirs, ours?.series)).toBeUndefined();
       }),
-      { numRuns: isFull ? 2_000 : 60, ...seed },
+      { numRuns: seededCount(60, 600), ...seed },
     );
   });
 
   it("writes random queries in the same way, but for the indentation of subqueries", async () => {
-    for (const query of fc.sample(randomQuery, isFull ? 500 : 60)) {
+    for (const query of fc.sample(randomQuery, seededCount(60, 300))) {
       const lines = (text: string | undefined): string[] | undefined =>
         text?.split("\n").map((line) => line.trim());
       expect(lines(format(parse(query)))).toEqual(lines(await prometheus.format(query)));

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { parse, queryInstant, queryRange } from "../src/index.ts";
 import { MemorySource } from "./support/memory-source.ts";
 import { valuesAt } from "./support/oracle.ts";
@@ -55,6 +56,6 @@ it("a range query and an instant query have the values that follow from the defi
         valuesAt(series, expression, range.endMs - 600_000).size,
       );
     }),
-    { numRuns: process.env.MON_TEST === "full" ? 5_000 : 100, ...seed },
+    { numRuns: seededCount(100, 2_000), ...seed },
   );
 });

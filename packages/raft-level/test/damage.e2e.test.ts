@@ -2,6 +2,7 @@ import { readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { RaftError } from "@mon/raft";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { append, conf, contentsOf, entries, entry, hardState } from "./contents.ts";
 import { copyOf, filesOf, flip, storageAt, temporaryDirectory } from "./directory.ts";
 
@@ -82,7 +83,7 @@ it.each(kinds)(
     expect(files).not.toEqual([]);
     const found = new Set<string>();
     for (const path of files) {
-      for (const at of sample((await stat(path)).size, isFull ? count * 20 : count)) {
+      for (const at of sample((await stat(path)).size, seededCount(count, 5 * count))) {
         found.add(await outcomeOf(directory, path, at, whole));
       }
     }

@@ -2,11 +2,12 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { contentsOf, entry } from "./contents.ts";
 import { copyOf, storageAt, temporaryDirectory } from "./directory.ts";
 
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
-const kills = process.env.MON_TEST === "full" ? 30 : 3;
+const kills = seededCount(3, 15);
 
 /** One line of the child's output. */
 interface Acknowledged {

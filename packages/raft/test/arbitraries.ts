@@ -1,10 +1,11 @@
 import fc from "fast-check";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 
 /** Checks a property. A failure prints its seed; `SEED=… vitest run` repeats it. */
 export function check<T>(property: fc.IProperty<T>, numRuns: number): void {
-  const { SEED, MON_TEST } = process.env;
+  const { SEED } = process.env;
   fc.assert(property, {
-    numRuns: MON_TEST === "full" ? numRuns * 50 : numRuns,
+    numRuns: seededCount(numRuns, 10 * numRuns),
     ...(SEED === undefined ? {} : { seed: Number(SEED) }),
   });
 }

@@ -1,5 +1,6 @@
 import { blockMs, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { RedisStore } from "../src/index.ts";
 import { HostBuckets } from "../src/keys/host-buckets.ts";
 import { FickleLink } from "./support/fickle-link.ts";
@@ -9,7 +10,7 @@ import { useStandalone } from "./support/standalone.ts";
 const hostId = "h";
 const openMs = new HostBuckets(hostId, blockMs).startOf(Date.now());
 const seed = Number(process.env.SEED ?? 1);
-const runs = process.env.MON_TEST === "full" ? 500 : 10;
+const runs = seededCount(10, 80);
 const steps = 40;
 
 /** Values in the order of the fold (R4): of any two, the later one wins. */

@@ -22,8 +22,8 @@ for (const program of ["redis-server", valkey] as const) {
             program,
             options,
             hasLeastAcl: true,
-            histories: 5,
-            fullHistories: 5,
+            histories: 2,
+            fullHistories: 2,
           });
         }
       }

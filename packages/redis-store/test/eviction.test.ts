@@ -2,12 +2,13 @@ import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@
 import fc from "fast-check";
 import { expect, it, onTestFinished } from "vitest";
 import { collect } from "../../../tools/harness/collect.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { useStandalone } from "./support/standalone.ts";
 
 const server = useStandalone();
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));
-const numRuns = process.env.MON_TEST === "full" ? 200 : 6;
+const numRuns = seededCount(6, 50);
 const hostIds = ["a", "a.b", "b", "c"];
 const t0 = blockStart("a", Date.now()) - 10 * blockMs;
 let prefixes = 0;

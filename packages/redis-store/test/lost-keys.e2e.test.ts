@@ -9,6 +9,7 @@ import {
 } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { RedisStore, type RedisStoreOptions } from "../src/index.ts";
 import { createRandom } from "./support/random.ts";
 import { admin, optionsOf, textOf } from "./support/servers.ts";
@@ -16,7 +17,7 @@ import { useStandalone } from "./support/standalone.ts";
 
 const server = useStandalone();
 const seed = Number(process.env.SEED ?? 1);
-const rounds = process.env.MON_TEST === "full" ? 200 : 3;
+const rounds = seededCount(3, 25);
 /** Lost keys are looked for once a second. */
 const patience = { timeout: 60_000, interval: 100 };
 let prefixes = 0;

@@ -1,5 +1,6 @@
 import { blockMs, type Fragment, fragmentFromSamples, Kind, type WriteFate } from "@mon/store";
 import { expect, it, onTestFinished } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { RedisStore } from "../src/index.ts";
 import { HostBuckets } from "../src/keys/host-buckets.ts";
 import { KeySpace } from "../src/keys/key-space.ts";
@@ -14,7 +15,7 @@ import { useStandalone } from "./support/standalone.ts";
 
 const hostId = "h";
 const seed = Number(process.env.SEED ?? 1);
-const runs = process.env.MON_TEST === "full" ? 2_000 : 6;
+const runs = seededCount(6, 60);
 const steps = 60;
 const openMs = new HostBuckets(hostId, blockMs).startOf(Date.now());
 

@@ -1,5 +1,6 @@
 import { blockMs, blockStart, type Fragment, fragmentFromSamples, Kind } from "@mon/store";
 import { afterAll, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { EncoderThread } from "../src/encoder-thread.ts";
 import { RedisStore, type RedisStoreDeps } from "../src/index.ts";
 import { HostBuckets } from "../src/keys/host-buckets.ts";
@@ -19,7 +20,7 @@ const start = blockStart(hostId, 1_767_225_600_000);
 const closedMs = start + 2 * blockMs;
 const everything = { hostId, startMs: 0, endMs: closedMs };
 const seed = Number(process.env.SEED ?? 1);
-const runs = process.env.MON_TEST === "full" ? 5_000 : 20;
+const runs = seededCount(20, 200);
 
 const server = useStandalone();
 let prefixes = 0;

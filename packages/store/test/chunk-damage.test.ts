@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import {
   Chunk,
   type EncodedChunk,
@@ -89,7 +90,7 @@ describe("a damaged chunk is named and never read as data", () => {
         if (hasVersion && bytes.length > 0) bytes[0] = 1;
         expect(codeOf(() => readAll(Chunk.parse(bytes)))).toBe("STORE_CHUNK_INVALID");
       }),
-      isFull ? 100_000 : 500,
+      seededCount(500, 10_000),
     );
   });
 
@@ -100,7 +101,7 @@ describe("a damaged chunk is named and never read as data", () => {
         if (Buffer.compare(edited, bytes) === 0) return;
         expect(codeOf(() => readAll(Chunk.parse(edited)))).toBe("STORE_CHUNK_INVALID");
       }),
-      isFull ? 20_000 : 125,
+      seededCount(125, 2_500),
     );
   });
 
@@ -169,7 +170,7 @@ describe("a forged chunk, whose checksums are right", () => {
         });
         expect([undefined, "STORE_CHUNK_INVALID", "STORE_VERSION_UNKNOWN"]).toContain(code);
       }),
-      isFull ? 60_000 : 750,
+      seededCount(750, 15_000),
     );
   });
 
@@ -197,7 +198,7 @@ describe("a forged chunk, whose checksums are right", () => {
         });
         expect([undefined, "STORE_CHUNK_INVALID"]).toContain(code);
       }),
-      isFull ? 100_000 : 500,
+      seededCount(500, 10_000),
     );
     // Some inputs are valid columns, which shows that the test reaches the decoders.
     expect(outcomes.read).toBeGreaterThan(0);
@@ -280,7 +281,7 @@ describe("a forged chunk, whose checksums are right", () => {
         });
         expect([undefined, "STORE_CHUNK_INVALID", "STORE_VERSION_UNKNOWN"]).toContain(code);
       }),
-      isFull ? 20_000 : 125,
+      seededCount(125, 2_500),
     );
   });
 });

@@ -1,12 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { compareBits, type Kind, mergeColumns, type SeriesColumn } from "../src/index.ts";
 import { bitsOfValues, valuesOfBits } from "./support/arbitrary-columns.ts";
 import { arbitraryBits, arbitraryFlags, arbitraryKind } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
 import { naiveColumn } from "./support/naive-chunk.ts";
-
-const isFull = process.env.MON_TEST === "full";
 
 type Part = readonly (readonly [timestampMs: number, bits: bigint, flags: number])[];
 
@@ -78,7 +77,7 @@ describe("merging columns of one series", () => {
         expect(naiveColumn(column)).toBe(naiveColumn(naive.column));
         expect(conflicts).toBe(naive.conflicts);
       }),
-      isFull ? 20_000 : 125,
+      seededCount(125, 2_500),
     );
   });
 
@@ -94,7 +93,7 @@ describe("merging columns of one series", () => {
         expect(mergeColumns(shuffled).conflicts).toBe(merged.conflicts);
         expect(naiveColumn(mergeColumns([...parts, ...shuffled]).column)).toBe(naiveColumn(merged.column));
       }),
-      isFull ? 10_000 : 50,
+      seededCount(50, 1_000),
     );
   });
 
@@ -104,7 +103,7 @@ describe("merging columns of one series", () => {
         const stepwise = parts.slice(1).reduce((sum, part) => mergeColumns([sum, part]).column, parts[0]!);
         expect(naiveColumn(stepwise)).toBe(naiveColumn(mergeColumns(parts).column));
       }),
-      isFull ? 10_000 : 50,
+      seededCount(50, 1_000),
     );
   });
 

@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { Chunk, encodeChunk, joinChunk, Kind, type Series, type SeriesColumn } from "../src/index.ts";
 import { arbitraryColumns, bitsOfValues, Random, shapes, valuesOfBits } from "./support/arbitrary-columns.ts";
 import { edgeBits } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
 import { naiveColumn, naiveRange } from "./support/naive-chunk.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const efforts = ["fast", "small"] as const;
 const startMs = 1_767_225_600_000;
 
@@ -37,7 +37,7 @@ describe("a chunk", () => {
           expect(chunk.startMs).toBe(Math.min(...columns.map(({ timestampsMs }) => timestampsMs[0]!)));
           expect(chunk.endMs).toBe(Math.max(...columns.map(({ timestampsMs }) => timestampsMs.at(-1)!)));
         }),
-        isFull ? 5_000 : 37,
+        seededCount(37, 750),
       );
     });
 
@@ -54,7 +54,7 @@ describe("a chunk", () => {
             expect(naiveColumn(chunk.column(index, range))).toBe(naiveRange(naiveColumn(column), range));
           }
         }),
-        isFull ? 5_000 : 25,
+        seededCount(25, 500),
       );
     });
 

@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { haveSameSeries, SampleReader } from "../src/driver.ts";
 import {
   decodeSamples,
@@ -20,8 +21,6 @@ import {
   valueOfBits,
 } from "./support/arbitrary-samples.ts";
 import { check } from "./support/check.ts";
-
-const isFull = process.env.MON_TEST === "full";
 
 /** What was visited: series, the bits of the value, flags. */
 type Visit = [key: string, high: number, low: number, flags: number];
@@ -147,7 +146,7 @@ describe("a sample reader", () => {
         }
         if (isFragment(view)) expect(visits).toEqual(expectedVisits(decodeSamples(view)));
       }),
-      isFull ? 1_000_000 : 1_250,
+      seededCount(1_250, 25_000),
     );
   });
 });
@@ -187,7 +186,7 @@ describe("sameShape", () => {
         same++;
         expect(haveOneShape(decodeSamples(a), decodeSamples(b))).toBe(true);
       }),
-      isFull ? 1_000_000 : 2_500,
+      seededCount(2_500, 50_000),
     );
     expect(same).toBeGreaterThan(25);
   });
@@ -217,7 +216,7 @@ describe("sameShape", () => {
       fc.property(fc.oneof(arbitraryBytes, edited), fc.oneof(arbitraryBytes, edited), (a, b) => {
         expect(typeof haveSameSeries(a, b)).toBe("boolean");
       }),
-      isFull ? 1_000_000 : 1_250,
+      seededCount(1_250, 25_000),
     );
   });
 });

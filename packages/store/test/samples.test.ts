@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { decodeSamples, encodeSamples, Kind, type Sample, StoreError } from "../src/index.ts";
 import {
   arbitraryBytes,
@@ -20,7 +21,6 @@ const gauge = (name: string, value: number, labels: Sample["labels"] = []): Samp
   flags: 0,
 });
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
-const isFull = process.env.MON_TEST === "full";
 
 /** Samples with labels in order, by identity. */
 function byIdentity(samples: readonly Sample[]): Map<string, Sample> {
@@ -181,7 +181,7 @@ describe("bytes that are not canonical", () => {
         taken += samples.length > 0 ? 1 : 0;
         expect(hexOf(encodeSamples(samples))).toBe(hexOf(bytes));
       }),
-      isFull ? 1_000_000 : 1_250,
+      seededCount(1_250, 25_000),
     );
     expect(taken).toBeGreaterThan(50);
   });

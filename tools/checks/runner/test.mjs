@@ -5,6 +5,7 @@
  *     npm test -- hashring            the same for one project
  *     npm run test:e2e                the files `*.e2e.test.ts`
  *     npm run test:full               all test files, with long runs and random seeds
+ *     TEST_SCALE=10 npm run test:full the same with ten times as many random cases
  *
  * A failed test file runs once more, alone. If it passes then, it counts as passed and is listed under `flaky:`, to be fixed.
  * The same applies to a task that hangs once. The full suite repeats nothing, because other seeds could hide the failure.
@@ -15,6 +16,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { workspaceFolders } from "../../build/workspaces.mjs";
 import { onStopSignal, startChild } from "../../harness/children.mjs";
+import { testScale } from "../../harness/test-scale.mjs";
 import {
   ensureDependencies,
   ensureTestPrograms,
@@ -32,10 +34,10 @@ import { readProgress, stoppedTasks, supervise } from "./watchdog.mjs";
 const [suite, ...names] = process.argv.slice(2);
 const isFull = suite === "full";
 
-/** A run counts as hung if no test ends for this long. A test that merely waits times out after 5 minutes, or 3 hours in the full suite. */
-const stallMs = (isFull ? 190 : 7) * 60_000;
+/** A run counts as hung if no test ends for this long. A test that merely waits times out after 5 minutes, or 20 in the full suite. */
+const stallMs = (isFull ? 25 * testScale() : 7) * 60_000;
 /** The limit of all tasks and repeats together. It leaves room for a machine that is several times slower than usual. */
-const testsTimeoutMs = (isFull ? 24 * 60 : 80) * 60_000;
+const testsTimeoutMs = (isFull ? 170 * testScale() : 80) * 60_000;
 /** Prometheus's PromQL test scripts are not part of this repository. They run if this folder exists. */
 const promqlScripts = path.resolve(root, "../shared/promqltest");
 const runFile = path.join(root, ".nx", "cache", "run.json");
@@ -138,16 +140,14 @@ async function runNx(projects, limits) {
     fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
   fs.rmSync(runFile, { force: true });
   const chosen = ["-p", [...projects.keys()].join(",")];
-  // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. The full suite runs one project at a
-  // time, because its fuzzers would starve the clusters of other projects.
-  const options = isFull
-    ? ["--parallel=1", "--outputStyle=stream", "--skipNxCache"]
-    : ["--parallel=3", "--outputStyle=static-failures-only"];
+  const options = isFull ? ["--outputStyle=stream", "--skipNxCache"] : ["--outputStyle=static-failures-only"];
+  // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. CPU-bound suites run beside them at a
+  // lower priority: see `harness/processor-share.ts`.
   // nx starts with tasks that have dependants, so an empty task `test-first` depends on the long suites. Short suites fill the
   // cores at the end.
   const { stop } = await runTool(
     "nx",
-    ["run-many", "-t", "test,test-first", ...options, ...chosen],
+    ["run-many", "-t", "test,test-first", "--parallel=3", ...options, ...chosen],
     root,
     limits,
   );

@@ -1,6 +1,7 @@
 import { decodeSamples, type Fragment, fragmentFromSamples, MemoryStore, type WriteFate } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import {
   Batcher,
@@ -578,7 +579,7 @@ describe("natural batching, in virtual time", () => {
 
 describe("a byte budget", () => {
   it("never leaks, never exceeds its bound but for a single larger batch, and admits in order", async () => {
-    const steps = process.env.MON_TEST === "full" ? 1_000_000 : 25_000;
+    const steps = seededCount(25_000, 250_000);
     let state = seed;
     const random = (below: number): number => {
       state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;

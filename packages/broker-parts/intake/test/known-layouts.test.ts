@@ -1,6 +1,7 @@
 import { decodeSamples, encodeSamples, type Layout, murmur3 } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { BatchReader, defaultRules, type ReadBatch } from "../src/index.ts";
 import { resolveRules } from "../src/rules.ts";
 import { mutate, mutations } from "./support/mutations.ts";
@@ -13,7 +14,6 @@ import {
 } from "./support/reports.ts";
 
 const now = 1_767_225_600_000;
-const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? 20261123);
 
 const allRules = [
@@ -86,7 +86,7 @@ const history = fc
 
 describe("a reader that knows layouts", () => {
   it("reads every report as a new reader does, and gives fragments the layout of their bytes", () => {
-    const runs = isFull ? 150_000 : 500;
+    const runs = seededCount(500, 5_000);
     const old = allRules.map((rules) => new BatchReader(rules));
     const forgetful = allRules.map((rules) => new BatchReader(rules, 0));
     let messages = 0;
@@ -115,7 +115,7 @@ describe("a reader that knows layouts", () => {
       }),
       { numRuns: runs, seed },
     );
-    expect(messages).toBeGreaterThan(isFull ? 1_000_000 : 5_000);
+    expect(messages).toBeGreaterThan(10 * runs);
     expect(recognised).toBeGreaterThan(messages);
   });
 

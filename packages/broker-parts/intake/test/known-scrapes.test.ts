@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { BatchReader } from "../src/index.ts";
 import { mutate, mutations } from "./support/mutations.ts";
 import { encodeReport } from "./support/reports.ts";
@@ -55,7 +56,7 @@ describe("scrapes that repeat the series of earlier batches", () => {
         expect(admitted(fragments)).toEqual(admitted(anonymous));
         recognised += fragments.filter(({ seriesIdentity }) => seriesIdentity !== undefined).length;
       }),
-      { numRuns: process.env.MON_TEST === "full" ? 1_000 : 30, seed },
+      { numRuns: seededCount(30, 300), seed },
     );
     expect(recognised).toBeGreaterThan(30);
   });

@@ -1,6 +1,7 @@
 import { decodeSamples } from "@mon/store";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { BatchReader } from "../src/index.ts";
 import { mutate, mutations } from "./support/mutations.ts";
 import { encodeReport } from "./support/reports.ts";
@@ -53,7 +54,7 @@ describe("scrapes of a batch that repeat their series", () => {
         expect(admitted(batch.fragments)).toEqual(admitted(anonymous));
         repeats += batch.fragments.filter(({ seriesIdentity }) => seriesIdentity !== undefined).length;
       }),
-      { numRuns: process.env.MON_TEST === "full" ? 20_000 : 300, seed },
+      { numRuns: seededCount(300, 5_000), seed },
     );
     expect(repeats).toBeGreaterThan(100);
   });

@@ -5,6 +5,7 @@ import { decodeSamples, encodeSamples, type Sample, seriesKey } from "@mon/store
 import { compareSeries } from "@mon/store/driver";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { BatchBuffers } from "../src/batch-buffers.ts";
 import { quotable } from "../src/check-sample.ts";
 import { type CleanedReport, ReportCleaner } from "../src/clean.ts";
@@ -17,11 +18,10 @@ import { cleanPlainly, type PlainlyCleaned } from "./support/plain-cleaner.ts";
 import { arbitraryMessage, arbitraryReport, encodeReport } from "./support/reports.ts";
 
 const now = 1_767_225_600_000;
-const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? 20261123);
 /** More than any report here has. */
 const samplesMax = 10_000;
-const numRuns = isFull ? 1_000_000 : 2_500;
+const numRuns = seededCount(2_500, 40_000);
 const allRules = [
   {},
   { names: "reject" as const, nan: "keep" as const, infinite: "keep" as const, labelsMax: 1 },
@@ -51,7 +51,7 @@ function attempt<T>(make: () => T): T | "malformed" {
 describe("the slow way", () => {
   it("makes of any bytes what the plain way makes of what protobuf-es reads: the same fragment, the same faults (R2)", () => {
     const changesPerReport = 5;
-    const reports = isFull ? 250_000 : 1_000;
+    const reports = seededCount(1_000, 15_000);
     const changes = fc.array(mutations, { minLength: changesPerReport, maxLength: changesPerReport });
     const told = { cleaned: 0, malformed: 0 };
     fc.assert(

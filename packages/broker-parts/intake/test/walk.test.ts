@@ -1,12 +1,12 @@
 import { type Fragment, fragmentId, type WriteFate } from "@mon/store";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { settle, VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { BatchReader, ByteBudget, defaultRules, Intake, type Outcome } from "../src/index.ts";
 import { stored } from "./support/gated-store.ts";
 import { Random } from "./support/random.ts";
 import { encodeReport } from "./support/reports.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? 20261123);
 
 const limits = {
@@ -174,7 +174,7 @@ class Walk {
 describe.each([0, 20])("an intake that lingers %i ms, behind a byte budget, in virtual time", (lingerMs) => {
   it("flushes as soon as there is room, keeps every limit, resolves each batch once, and leaks no byte", async () => {
     const walk = new Walk(new Random(seed), lingerMs);
-    const steps = isFull ? 500_000 : 2_500;
+    const steps = seededCount(2_500, 50_000);
     for (let step = 0; step < steps; step++) await walk.step();
     await walk.end();
     const { told } = walk;

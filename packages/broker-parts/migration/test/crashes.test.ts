@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { contentsOf, Process, randomOf, SimulatedMigration } from "./support/simulated-migration.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const seedFirst = Number(process.env.SEED ?? 1);
 const seeds = Array.from(
-  { length: process.env.SEED === undefined ? (isFull ? 5_000 : 20) : 1 },
+  { length: process.env.SEED === undefined ? seededCount(20, 300) : 1 },
   (_, i) => seedFirst + i,
 );
 

@@ -1,7 +1,7 @@
-import process from "node:process";
 import { Labels } from "@mon/promql";
 import fc from "fast-check";
 import { assert, describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { Comparison } from "../src/changes/comparison.ts";
 import { valueAtRank } from "../src/changes/quantile.ts";
 import {
@@ -205,8 +205,7 @@ describe("the ranking", () => {
   });
 });
 
-describe("a fleet", { timeout: 300_000 }, () => {
-  const isFull = process.env.MON_TEST === "full";
+describe("a fleet", () => {
   const calm = { intervalMs: 4 * minuteMs, noise: 0.03, memory: 0, cycle: 0.4, restarts: 0 };
   /** With each, the most hosts of 120 that a quiet window may list. */
   const disturbances: [string, Omit<Disturbance, "seed">, number][] = [
@@ -237,7 +236,7 @@ describe("a fleet", { timeout: 300_000 }, () => {
   }
 
   describe.each(disturbances)("with %s", (_, disturbance, quietHostsMax) => {
-    const seeds = Array.from({ length: isFull ? 10 : 1 }, (_, seed) => 100 * seed + 1);
+    const seeds = Array.from({ length: seededCount(1, 5) }, (_, seed) => 100 * seed + 1);
 
     it("has the causes among the top ten hosts, and only planted hosts there, however the window is drawn", () => {
       for (const seed of seeds) {

@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { Registry } from "prom-client";
 import { expect, it } from "vitest";
 import { histogramOf, partSamples } from "../../../../tools/harness/histograms.ts";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { continueRange, lookUpRange } from "../src/results/known-range.ts";
 import { ResultCache } from "../src/results/result-cache.ts";
 
@@ -93,7 +94,7 @@ it("gives what a query without known results does, whatever is written, late or 
         }
       },
     ),
-    { seed, numRuns: process.env.MON_TEST === "full" ? 2_000 : 60 },
+    { seed, numRuns: seededCount(60, 600) },
   );
 });
 

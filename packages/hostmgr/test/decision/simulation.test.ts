@@ -1,8 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { type FleetScenario, FleetSimulation } from "../support/fleet-simulation.ts";
-
-const isFull = process.env.MON_TEST === "full";
 
 const seconds = (min: number, max: number): fc.Arbitrary<number> =>
   fc.integer({ min, max }).map((count) => count * 1_000);
@@ -24,12 +23,11 @@ function scenarios(min: number, max: number): fc.Arbitrary<FleetScenario> {
 }
 
 it.each([
-  { min: 1, max: 10, runs: isFull ? 1_000 : 40 },
-  { min: 11, max: 200, runs: isFull ? 300 : 15 },
-  { min: 5_000, max: 5_000, runs: isFull ? 6 : 1 },
+  { min: 1, max: 10, runs: seededCount(40, 400) },
+  { min: 11, max: 200, runs: seededCount(15, 80) },
+  { min: 5_000, max: 5_000, runs: seededCount(1, 2) },
 ])(
   "of $min to $max hosts, no overdue one is healthy, each dead one is down in time, and no live one is (P10, P11)",
-  { timeout: 400_000 },
   async ({ min, max, runs }) => {
     const property = fc.asyncProperty(scenarios(min, max), async (scenario) => {
       const { down, dead } = await new FleetSimulation(scenario).run();

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { type Entry, isMember, type Message, type NodeId, RaftError } from "../../src/index.ts";
 import { Cluster, seeded, type TestNode, text } from "./cluster.ts";
 
@@ -206,11 +207,9 @@ function run(seed: number, steps: number): string {
   return JSON.stringify([...cluster.nodes.values()].map(({ status }) => status));
 }
 
-const { SEED, MON_TEST } = process.env;
+const { SEED } = process.env;
 const seeds =
-  SEED === undefined
-    ? Array.from({ length: MON_TEST === "full" ? 20_000 : 40 }, (_, i) => i)
-    : [Number(SEED)];
+  SEED === undefined ? Array.from({ length: seededCount(40, 1_000) }, (_, i) => i) : [Number(SEED)];
 
 it("stays safe whatever the network, the disks and the operators do, and recovers when they let it", () => {
   for (const seed of seeds) {

@@ -1,9 +1,8 @@
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import type { RaftNode, RaftNodeConfig, SnapshotMeta } from "../../src/index.ts";
 import { seeded } from "../core/cluster.ts";
 import { bytes, Trio } from "./trio.ts";
-
-const isFull = process.env.MON_TEST === "full";
 
 const coded = (code: string) => expect.objectContaining({ code });
 
@@ -155,7 +154,7 @@ describe("a state machine that differs from a quorum", () => {
 
   it("ends as equal as all others, from many seeds of losses, restarts and changes of leader", async () => {
     let fenced = 0;
-    for (let seed = 1; seed <= (isFull ? 8 : 3); seed++) {
+    for (let seed = 1; seed <= seededCount(3, 8); seed++) {
       const random = seeded(seed);
       const below = (n: number): number => Math.floor(random.next() * n);
       await using trio = comparing(

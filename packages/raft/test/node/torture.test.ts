@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { MemoryLogStore, MemoryStableStore, RaftError } from "../../src/index.ts";
 import { seeded } from "../core/cluster.ts";
 import { bytes, Trio } from "./trio.ts";
@@ -168,9 +169,8 @@ async function run(seed: number): Promise<void> {
   await trio.stop();
 }
 
-const { SEED, MON_TEST } = process.env;
-const seeds =
-  SEED === undefined ? Array.from({ length: MON_TEST === "full" ? 1000 : 5 }, (_, i) => i) : [Number(SEED)];
+const { SEED } = process.env;
+const seeds = SEED === undefined ? Array.from({ length: seededCount(5, 100) }, (_, i) => i) : [Number(SEED)];
 
 it("tells programs the truth about every proposal and read, whatever breaks meanwhile", async () => {
   for (const seed of seeds) {

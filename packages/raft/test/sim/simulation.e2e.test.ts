@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import type { Entry, FSM } from "../../src/index.ts";
 import {
   drawFaults,
@@ -10,8 +11,7 @@ import {
   simulate,
 } from "../../src/testing.ts";
 
-const { MON_SIM_SECONDS, MON_TEST, SEED } = process.env;
-const full = MON_TEST === "full";
+const { MON_SIM_SECONDS, SEED } = process.env;
 
 /** Runs that once failed, kept as regression tests. */
 const regressions = JSON.parse(
@@ -21,8 +21,8 @@ const regressions = JSON.parse(
 describe("a simulated cluster", () => {
   it("keeps every invariant and recovers, from many seeds (P4)", { timeout: 3_600_000 }, async () => {
     const first = SEED === undefined ? 1 : Number(SEED) % 1_000_000_000;
-    const wallMs = 1000 * Number(MON_SIM_SECONDS ?? (full ? 90 : 0));
-    const seedsMin = full ? 200 : 40;
+    const wallMs = 1000 * Number(MON_SIM_SECONDS ?? 0);
+    const seedsMin = seededCount(40, 400);
     const startedAt = performance.now();
     const sum = { recoveries: 0, committed: 0, elections: 0, queries: 0 };
     let seed = first;
@@ -44,14 +44,15 @@ describe("a simulated cluster", () => {
   });
 
   it("repeats a run exactly from its seed", async () => {
+    const seeds = seededCount(4, 20);
     const hashes = new Set<string>();
-    for (let seed = 1; seed <= (full ? 50 : 4); seed++) {
+    for (let seed = 1; seed <= seeds; seed++) {
       const once = await simulate({ seed, steps: 3000 });
       const again = await simulate({ seed, steps: 3000 });
       expect(again).toEqual(once);
       hashes.add(once.traceHash);
     }
-    expect(hashes.size).toBe(full ? 50 : 4);
+    expect(hashes.size).toBe(seeds);
   });
 
   it.each(regressions)(

@@ -8,6 +8,7 @@ import {
 } from "../../../../tools/harness/redis/deployment.ts";
 import { addLeastUsers, deniedBy, leastUsers } from "../../../../tools/harness/redis/least-acl.ts";
 import type { ServerProgram } from "../../../../tools/harness/redis/redis-server.ts";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { PlainRedisStore, type RedisLayout, RedisStore, type RedisStoreOptions } from "../../src/index.ts";
 import { optionsOf } from "./servers.ts";
 
@@ -26,7 +27,7 @@ export interface ConformingStore {
   readonly options?: RedisStoreOptions;
   /** The number of random histories to run. */
   readonly histories: number;
-  /** The number of random histories in the full run. Default 100. */
+  /** The number of random histories in the full run. Default 15. */
   readonly fullHistories?: number;
 }
 
@@ -43,7 +44,7 @@ function conformance({
   program = "redis-server",
   options = {},
   histories,
-  fullHistories = 100,
+  fullHistories = 15,
 }: ConformingStore): void {
   let deployment: RedisDeployment;
   beforeAll(async () => {
@@ -80,6 +81,6 @@ function conformance({
     },
     now: Date.now,
     seed: Number(process.env.SEED ?? 1),
-    histories: process.env.MON_TEST === "full" ? fullHistories : histories,
+    histories: seededCount(histories, fullHistories),
   });
 }

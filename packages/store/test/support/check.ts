@@ -1,8 +1,9 @@
 import fc from "fast-check";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 
 /** Returns the number of runs for a slow property: all of them in the full mode, and otherwise a quarter. */
 export function nightly(numRuns: number): number {
-  return process.env.MON_TEST === "full" ? numRuns : Math.ceil(numRuns / 4);
+  return seededCount(Math.ceil(numRuns / 4), numRuns);
 }
 
 /** Checks a property. A failure prints its seed; `SEED=… vitest run` repeats it. */

@@ -1,11 +1,12 @@
 import fc from "fast-check";
 import { RE2JS } from "re2js";
 import { describe, expect, it } from "vitest";
+import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { compileExpression, findsExpression } from "../src/expression.ts";
 import { expressionSize } from "../src/expression-size.ts";
 
 /** The full suite runs four times as many cases. */
-const scale = process.env.MON_TEST === "full" ? 4 : 1;
+const scale = seededCount(1, 4);
 
 const pieces = [
   "a",

@@ -21,7 +21,6 @@ it.each(pairs.map((pair, index) => [...pair, index] as const))(
       if (lost > 0) expect(recorded).not.toEqual([]);
     }
   },
-  120_000,
 );
 
 const lastCopy: PairOptions = {

@@ -1,10 +1,11 @@
 import { expect, it } from "vitest";
+import { seededCount } from "../../../../../tools/harness/seeded-count.ts";
 import { type Simulation, type SimulationOptions, simulate } from "./simulation.ts";
 
 const isFull = process.env.MON_TEST === "full";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = range(firstSeed, firstSeed + (isFull ? 11 : 4));
+const seeds = range(firstSeed, firstSeed + seededCount(5, 12) - 1);
 /** Full runs use `count` seeds, and default runs use half of them. */
 const firstSeeds = (count: number) => range(1, isFull ? count : count / 2);
 
@@ -17,7 +18,7 @@ it.each(seeds)("keeps its promises under faults drawn by seed %i (P3)", async (s
   expect(result.changes).toBeGreaterThan(2);
 });
 
-it.each(isFull ? seeds : seeds.slice(0, 3))(
+it.each(seeds.slice(0, seededCount(3, 12)))(
   "nothing deleted returns, and nothing else is lost, under faults drawn by seed %i (P9, R36)",
   async (seed) => {
     const result = await simulate({ seed, drawsDeletes: true });
