@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { ChunkMaker, LevelStore, type LevelStoreOptions } from "@mon/level-store";
 import { readAll } from "./contents.ts";
+import { flipPositions } from "./flip-positions.ts";
 
 // Flips the bytes of a store's files one at a time, and reports each outcome. It is a separate process because LevelDB may
 // abort. Its argument is a `Work` as JSON. It prints a line of JSON before each flip (`at`) and one after it.
@@ -14,8 +15,10 @@ interface Work {
   readonly hostIds: readonly string[];
   /** A pattern for the relative paths of the files to damage. */
   readonly pattern: string;
-  /** The number of flips in each file, spread evenly. Its last bytes are always included. */
+  /** The number of flips at the structural boundaries of each file, and of those at random positions. */
   readonly flips: number;
+  /** Whether the store keeps directory format 2, which has chunks in LevelDB instead of segments. */
+  readonly hasChunks: boolean;
   readonly seed: number;
   readonly options: LevelStoreOptions;
   readonly nowMs: number;
@@ -45,7 +48,7 @@ async function outcomeOf(
   directory: string,
   truth: Awaited<ReturnType<typeof pointsOf>> | undefined,
 ): Promise<{ outcome: Outcome; found?: Awaited<ReturnType<typeof pointsOf>>; damage?: readonly string[] }> {
-  const store = new LevelStore({ ...deps, directory, directoryFormat: () => 2 });
+  const store = new LevelStore({ ...deps, directory, ...(work.hasChunks && { directoryFormat: () => 2 }) });
   try {
     await store.open();
   } catch (error) {
@@ -76,17 +79,6 @@ async function outcomeOf(
   }
 }
 
-/** Positions of a file, spread evenly from a beginning that the seed gives. */
-function positionsOf(size: number): number[] {
-  const step = Math.max(1, Math.floor(size / work.flips));
-  const positions = new Set<number>();
-  for (let at = work.seed % step; at < size; at += step) positions.add(at);
-  // The footer of a table, and what is before it.
-  const tail = Math.min(size, work.flips);
-  for (let i = 1; i <= tail; i += work.flips >= size ? 1 : 4) positions.add(size - i);
-  return [...positions];
-}
-
 const pristine = join(work.scratch, "pristine");
 await cp(work.directory, pristine, { recursive: true });
 const { found: truth } = await outcomeOf(pristine, undefined);
@@ -97,7 +89,7 @@ const names = entries
   .filter((name) => new RegExp(work.pattern).test(name));
 for (const name of names) {
   const bytes = await readFile(join(work.directory, name));
-  for (const at of positionsOf(bytes.length)) {
+  for (const at of await flipPositions(join(work.directory, name), work.flips, work.seed)) {
     process.stdout.write(`${JSON.stringify({ name, at })}\n`);
     const copy = await mkdtemp(join(work.scratch, "flip-"));
     await cp(work.directory, copy, { recursive: true });

@@ -3,17 +3,18 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { report } from "./contents.ts";
-import { flushAll, openChunkStore, t0, temporaryDirectory } from "./directory.ts";
+import { flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const hostIds = ["host-0", "host-1", "host-2"];
 
-/** Everything in tables: two blocks of each host in chunks, some of them in several, and a little in the journal. */
-async function written(compression: boolean): Promise<string> {
+/** Writes two blocks of each host into chunks or segments, and a little into the journal. */
+async function written(compression: boolean, hasChunks: boolean): Promise<string> {
   const directory = await temporaryDirectory();
   const options = { writeBufferBytes: 65_536, compression };
-  const store = await openChunkStore(directory, { options });
+  const open = hasChunks ? openChunkStore : openStore;
+  const store = await open(directory, { options });
   for (let i = 0; i < 320; i++) {
     const values = { a: i, b: Math.sin(i), c: 1, [`d${i % 7}`]: i };
     await store.write(hostIds.map((hostId) => report(hostId, t0 + i * 15_000, values)));
@@ -21,13 +22,15 @@ async function written(compression: boolean): Promise<string> {
   }
   await store.close();
   // Moves LevelDB's log to a table.
-  await (await openChunkStore(directory, { options })).close();
+  await (await open(directory, { options })).close();
   return directory;
 }
 
 interface Flips {
   readonly pattern: string;
   readonly flips: number;
+  /** Selects directory format 2, which has chunks in LevelDB instead of segments. Default true. */
+  readonly hasChunks?: boolean;
   readonly compression?: boolean;
   /** The store's option of the same name; 0 leaves chunks to `verify`. */
   readonly openCheckBytes?: number;
@@ -37,15 +40,17 @@ interface Flips {
 async function outcomesOf({
   pattern,
   flips,
+  hasChunks = true,
   compression = true,
   openCheckBytes = 64 * 1024 * 1024,
 }: Flips): Promise<Record<string, number>> {
   const work = {
-    directory: await written(compression),
+    directory: await written(compression, hasChunks),
     scratch: await temporaryDirectory(),
     hostIds,
     pattern,
-    flips: isFull ? 1e9 : flips,
+    flips: seededCount(flips, 8 * flips),
+    hasChunks,
     seed: Number(process.env.SEED ?? 5),
     options: { writeBufferBytes: 65_536, compression, openCheckBytes },
     nowMs: t0,
@@ -76,23 +81,33 @@ async function outcomesOf({
 const kinds: readonly (readonly [string, Flips, readonly string[]])[] = [
   [
     "a table that opening verifies",
-    { pattern: "^\\d+\\.ldb$", flips: 25 },
+    { pattern: "^\\d+\\.ldb$", flips: 14 },
     ["named", "whole, named", "whole"],
   ],
   [
     "a table without compression",
-    { pattern: "^\\d+\\.ldb$", flips: 25, compression: false },
+    { pattern: "^\\d+\\.ldb$", flips: 14, compression: false },
     ["named", "whole, named", "whole"],
   ],
   [
     "a table whose chunks are left to a verification",
-    { pattern: "^\\d+\\.ldb$", flips: 25, compression: false, openCheckBytes: 0 },
+    { pattern: "^\\d+\\.ldb$", flips: 14, compression: false, openCheckBytes: 0 },
     ["named", "whole, named", "whole"],
   ],
-  ["MANIFEST", { pattern: "^MANIFEST", flips: 15 }, ["whole, named"]],
+  ["MANIFEST", { pattern: "^MANIFEST", flips: 9 }, ["whole, named"]],
   ["CURRENT", { pattern: "^CURRENT$", flips: 8 }, ["whole, named"]],
-  ["LevelDB's log", { pattern: "^\\d+\\.log$", flips: 10 }, ["named", "whole, named", "whole"]],
-  ["the journal", { pattern: "^journal", flips: 15 }, ["named", "whole, named", "whole"]],
+  ["LevelDB's log", { pattern: "^\\d+\\.log$", flips: 6 }, ["named", "whole, named", "whole"]],
+  ["the journal", { pattern: "^journal", flips: 9 }, ["named", "whole, named", "whole"]],
+  [
+    "the journal of a store with segments",
+    { pattern: "^journal", flips: 9, hasChunks: false },
+    ["named", "whole, named", "whole"],
+  ],
+  [
+    "a table that lists segments",
+    { pattern: "^\\d+\\.ldb$", flips: 6, hasChunks: false },
+    ["named", "whole, named", "whole"],
+  ],
   ["HIGHWATER and the lock", { pattern: "^(HIGHWATER|lock.*)$", flips: 4 }, ["whole, named", "whole"]],
 ];
 
@@ -103,6 +118,4 @@ it.each(kinds)(
     expect(Object.keys(outcomes).filter((outcome) => !expected.includes(outcome))).toEqual([]);
     expect(Object.keys(outcomes)).not.toEqual([]);
   },
-  // The full mode opens the store once for each byte, which is 100,000 times for the journal.
-  isFull ? 3 * 3_600_000 : 120_000,
 );

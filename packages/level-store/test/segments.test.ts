@@ -19,6 +19,7 @@ import type { LevelStore } from "../src/index.ts";
 import { backlogOf, levelMax, nextMerge } from "../src/merge/merge-plan.ts";
 import { collect, contentsOf, readAll, report } from "./contents.ts";
 import { openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { flipPositions } from "./flip-positions.ts";
 
 const seed = Number(process.env.SEED ?? 1);
 const hostIds = ["a", "a.b", "b"];
@@ -254,12 +255,8 @@ describe("a damaged segment", () => {
   it("is never returned as data, wherever a bit is flipped, and a verification finds it (P7)", async () => {
     const { directory, file, runs } = await withOneSegment();
     const sound = await readFile(file);
-    const random = createRandom(seed);
     const served = new Set<number>();
-    const positions = Array.from({ length: seededCount(12, 1_000) }, () =>
-      Math.floor(random() * sound.length),
-    );
-    for (const at of [...positions, sound.length - 1, sound.length - 20]) {
+    for (const at of await flipPositions(file, seededCount(8, 1_000), seed)) {
       await writeFile(file, sound.with(at, sound[at]! ^ (1 << (at % 8))));
       const store = await openStore(directory, { wait: async () => {} });
       served.add(await damagedAnswer(store, runs));
