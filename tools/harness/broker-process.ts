@@ -14,6 +14,7 @@ import {
 import { Health } from "@mon/proto/grpc";
 import { BrokerChild, type BrokerChildOptions, type Exit, type ServingLine } from "./broker-child.ts";
 import type { TestAuthority, TestCertificate } from "./certificate.ts";
+import { freePort } from "./free-port.ts";
 import { TempDirectory } from "./temp-directory.ts";
 import { until } from "./until.ts";
 
@@ -21,7 +22,7 @@ import { until } from "./until.ts";
 export interface BrokerProcessOptions extends BrokerChildOptions {
   /** A data directory that outlives the broker. By default, a temporary one is removed on disposal. */
   readonly dataDir?: string;
-  /** Arguments besides the data directory. Without `--grpc-port` and `--http-port` the system picks the ports. */
+  /** Arguments besides the data directory. The gRPC and HTTP ports default to 0, which selects a free port. */
   readonly args?: readonly string[];
   /** The CA that signs the broker's certificate. Without it, the ports do not use TLS. */
   readonly authority?: TestAuthority;
@@ -92,11 +93,11 @@ export class BrokerProcess implements AsyncDisposable {
   static async #startIn(temp: TempDirectory, options: BrokerProcessOptions): Promise<BrokerProcess> {
     const { authority, args = [] } = options;
     const child = new BrokerChild(
-      [
+      await withReservedPorts([
         ...["--data-dir", dataDirOf(temp, options), "--grpc-port", "0", "--http-port", "0"],
         ...(authority === undefined ? [] : await certificateArgs(temp.path, authority.issue())),
         ...args,
-      ],
+      ]),
       options,
     );
     try {
@@ -214,6 +215,12 @@ export class BrokerProcess implements AsyncDisposable {
   get #scheme(): string {
     return this.#options.authority === undefined ? "http" : "https";
   }
+}
+
+/** Replaces each port 0. The system would pick an ephemeral port, which any other socket may take while the broker restarts. */
+function withReservedPorts(args: readonly string[]): Promise<string[]> {
+  const isAnyPort = (i: number): boolean => args[i] === "0" && /^--\w+-port$/.test(args[i - 1] ?? "");
+  return Promise.all(args.map(async (arg, i) => (isAnyPort(i) ? `${await freePort()}` : arg)));
 }
 
 function dataDirOf(temp: TempDirectory, { dataDir }: BrokerProcessOptions): string {

@@ -1,11 +1,10 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import path from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { freePort } from "../harness/free-port.ts";
+import { isFreePort, reservePorts } from "../harness/free-port.ts";
 import { root } from "../setup.mjs";
 
 const waiting = { timeout: 120_000, interval: 200 };
@@ -13,13 +12,8 @@ const waiting = { timeout: 120_000, interval: 200 };
 /** Returns a `--port` value for which all ports of a two-broker cluster are free. */
 async function firstPort(): Promise<number> {
   while (true) {
-    const first = await freePort();
-    const servers = [1, 10, 11, 80, 81].map((offset) => createServer().listen(first + offset, "127.0.0.1"));
-    const listening = await Promise.allSettled(servers.map((server) => once(server, "listening")));
-    await Promise.all(
-      servers.filter((server) => server.listening).map((server) => once(server.close(), "close")),
-    );
-    if (listening.every(({ status }) => status === "fulfilled")) return first;
+    const ports = await reservePorts();
+    if ((await Promise.all(ports.map(isFreePort))).every(Boolean)) return ports[0]!;
   }
 }
 
