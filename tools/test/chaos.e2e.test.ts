@@ -1,12 +1,15 @@
+import { execFile } from "node:child_process";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Disk } from "../chaos/faults/disk.ts";
 import { Namespaces } from "../chaos/faults/namespaces.ts";
 import { cutsOf, drawSchedule, type Fault, type FaultKind, faultKinds } from "../chaos/raft/fault.ts";
 import { History } from "../chaos/raft/history.ts";
-import { failureOf, type RoundOptions, runRound } from "../chaos/raft/round.ts";
+import { failureOf, type RoundOptions, type RoundResult } from "../chaos/raft/round.ts";
 import type { Network } from "../harness/network.ts";
 
 const isFull = process.env.MON_TEST === "full";
@@ -103,10 +106,27 @@ describe("real processes", () => {
     ...more,
   });
   const round = async (seed: number, schedule: readonly Fault[], more: Partial<RoundOptions> = {}) => {
-    const said: string[] = [];
-    const options = { seed, schedule, nodes: 3, durationMs: 4_000, directory, network, kinds: faultKinds };
-    const result = await runRound({ ...options, log: (line) => said.push(line), ...more });
-    return { result, said: said.join("\n") };
+    const options = {
+      seed,
+      schedule,
+      nodes: 3,
+      durationMs: 4_000,
+      directory,
+      network,
+      kinds: faultKinds,
+      ...more,
+    };
+    // The bridge gets a network namespace of its own. When the machine's addresses change, the Chromium of the console's tests
+    // fails its requests with ERR_NETWORK_CHANGED.
+    const [command, ...args] = [
+      ...(options.network === "namespaces" ? ["unshare", "--net"] : []),
+      process.execPath,
+      "--conditions=@mon/source",
+      fileURLToPath(new URL("raft-round-process.ts", import.meta.url)),
+      JSON.stringify(options),
+    ];
+    const { stdout, stderr } = await promisify(execFile)(command!, args, { timeout: 170_000 });
+    return { result: JSON.parse(stdout) as RoundResult, said: stderr };
   };
 
   it("that are cut off, killed, paused, moved and filled up while clients use them: nothing but what is right (P4)", async () => {
