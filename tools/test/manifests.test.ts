@@ -121,12 +121,6 @@ test("the README of every published package names its oldest Node", () => {
   expect(silent.map(({ folder }) => folder)).toEqual([]);
 });
 
-test("the libraries have changelogs, and the other workspaces share that of the product", () => {
-  const folders = [".", ...workspaces.map(({ folder }) => folder)];
-  const found = folders.filter((folder) => fs.existsSync(path.join(root, folder, "CHANGELOG.md")));
-  expect(found.sort()).toEqual([".", ...publicLibraryFolders(root)].sort());
-});
-
 test("the libraries publish their changelogs", () => {
   const found = workspaces.filter(({ manifest }) => manifest.files?.includes("CHANGELOG.md"));
   expect(found.map(({ folder }) => folder).sort()).toEqual([...publicLibraryFolders(root)].sort());

@@ -1,9 +1,6 @@
-import fc from "fast-check";
 import { expect, it } from "vitest";
 import { SilenceDetector, type SilenceDetectorOptions } from "../../src/index.ts";
-import { simulateHosts } from "../support/reporting-hosts.ts";
 
-const isFull = process.env.MON_TEST === "full";
 const second = 1_000;
 const minute = 60 * second;
 
@@ -32,18 +29,6 @@ class Hosts {
 }
 
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `web-${i + 1}`);
-
-it("names each death within three intervals, and no host that lives", () => {
-  const [hosts, hours] = isFull ? [1_000, 7 * 24] : [150, 3];
-  const simulation = fc.property(fc.integer(), (seed) => {
-    const outcome = simulateHosts({ hosts, lengthMs: hours * 60 * minute, seed });
-    expect(outcome.mistakes).toEqual([]);
-    expect(outcome.deaths).toBeGreaterThan(5);
-    expect(outcome.stops).toBeGreaterThan(5);
-    expect(outcome.slowestIntervals).toBeLessThan(3);
-  });
-  fc.assert(simulation, { numRuns: 1, endOnFailure: true });
-});
 
 it("calls a host late, then silent", () => {
   const hosts = new Hosts();

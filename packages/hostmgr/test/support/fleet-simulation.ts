@@ -1,6 +1,6 @@
+import { createRandom } from "../../../../tools/bench/random.ts";
 import { settle } from "../../../../tools/harness/virtual-clock.ts";
 import { type CheckSpec, type HostsCommand, type Probes, resolveCheck } from "../../src/index.ts";
-import { randomOf } from "./reporting-hosts.ts";
 import { type Fault, SimulatedBroker } from "./simulated-broker.ts";
 
 export interface FleetScenario {
@@ -70,7 +70,7 @@ export class FleetSimulation {
   constructor(scenario: FleetScenario) {
     const { seed, hosts, brokers, dyingShare, isSudden, faults } = scenario;
     this.#scenario = scenario;
-    this.#random = randomOf(seed);
+    this.#random = createRandom(seed);
     const faultsMs = faults.reduce((sum, { afterMs, lengthMs }) => sum + afterMs + lengthMs, 0);
     const deathMs = (): number => warmUpMs + this.#random() * (faultsMs + minute);
     const suddenMs = deathMs();
