@@ -128,11 +128,12 @@ export class UsageReport {
 
 /**
  * Combines the stores' figures for each series of a host. Different brokers own a host's different hours, so the rate is taken
- * from the broker that holds most of the recent time.
+ * from the broker that holds most of the recent samples. `recentMs` cannot decide this, because a single report counts as the
+ * whole period.
  */
 function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
   const all = copies
-    .toSorted((a, b) => b.recentMs - a.recentMs)
+    .toSorted((a, b) => recentSamplesOf(b) - recentSamplesOf(a))
     .flatMap(({ series, recentMs }) =>
       series.map(
         ({
@@ -165,6 +166,10 @@ function joined(copies: readonly HostUsage[], divisor: number): Figures[] {
   for (const one of byKey.values())
     if (one.lastMs > one.firstMs) one.packedMs = Math.min(one.packedMs, one.lastMs - one.firstMs);
   return [...byKey.values()];
+}
+
+function recentSamplesOf({ series }: HostUsage): number {
+  return series.reduce((sum, { recentSamples }) => sum + recentSamples, 0);
 }
 
 /** Adds the floats of a series that also has histograms, such as its stale markers, to the part that stands for that series. */
