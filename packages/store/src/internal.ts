@@ -8,6 +8,7 @@ export { refusedSamplesOf } from "./catalogue/series-limits.ts";
 export { stretchesMax, stretchMs } from "./change-log.ts";
 export { Decimals, powerOfTen } from "./chunk/decimals.ts";
 export { summarize } from "./chunk/summary.ts";
+export { ForwardingStore } from "./forwarding-store.ts";
 export {
   ascendingEnd,
   type ColumnFragment,

@@ -1,41 +1,17 @@
 import type { Clock } from "@mon/base";
-import {
-  type ChangeLog,
-  type ColumnSlice,
-  type CompiledMatchers,
-  type Deletion,
-  type Durability,
-  type Fragment,
-  type HostEntry,
-  type HostLatest,
-  type HostRuns,
-  type HostSeries,
-  type HostsRequest,
-  type HostUsage,
-  type ImportReceipt,
-  type LabelCounts,
-  type Loss,
-  type MetricEntry,
-  type MetricStore,
-  type PackResult,
-  type Partition,
-  type ReadRequest,
-  type SampleSelector,
-  type SeriesSelector,
-  type SeriesTarget,
-  type SnapshotRequest,
-  type StoreLimits,
-  type StoreSnapshot,
-  type StoreStats,
-  selectSamples,
-  selectUsage,
-  type TrimResult,
-  type UsageSelector,
-  type VerifyOptions,
-  type VerifyResult,
-  type WriteFate,
+import type {
+  Deletion,
+  Durability,
+  Fragment,
+  ImportReceipt,
+  MetricStore,
+  Partition,
+  StoreLimits,
+  VerifyOptions,
+  VerifyResult,
+  WriteFate,
 } from "@mon/store";
-import { writeFragments } from "@mon/store/internal";
+import { ForwardingStore, writeFragments } from "@mon/store/internal";
 import { MigrationError } from "./errors.ts";
 import { HeldStore } from "./held-store.ts";
 import { Mirror, type MirrorOptions } from "./mirror.ts";
@@ -56,7 +32,7 @@ export interface SwitchableStoreOptions {
  * after the switch only to the target. A write is always acknowledged by the current store alone. Failed writes to the target are
  * noted for a later copy.
  */
-export class SwitchableStore implements MetricStore {
+export class SwitchableStore extends ForwardingStore implements MetricStore {
   #held: HeldStore;
   readonly #clock: Clock;
   readonly #mirrorOptions: MirrorOptions;
@@ -72,6 +48,7 @@ export class SwitchableStore implements MetricStore {
   readonly #retired = new Set<HeldStore>();
 
   constructor(store: MetricStore, clock: Clock, options: SwitchableStoreOptions = {}) {
+    super();
     const { mirrorBytesMax = 33_554_432, notedMax = 100_000, holdMsMax = 2_000 } = options;
     this.#held = new HeldStore(store);
     this.#clock = clock;
@@ -92,23 +69,6 @@ export class SwitchableStore implements MetricStore {
     return this.current.durability;
   }
 
-  get changes(): ChangeLog | undefined {
-    return this.current.changes;
-  }
-
-  askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
-    return this.#held.use(async (store) => store.askChanges?.(signal));
-  }
-
-  get isLatestCostly(): boolean | undefined {
-    return this.current.isLatestCostly;
-  }
-
-  /** Columns are accepted in any case, because the store may be switched while they are on their way. */
-  get writesColumns(): boolean | undefined {
-    return this.current.writesColumns;
-  }
-
   open(): Promise<void> {
     return this.current.open();
   }
@@ -121,12 +81,9 @@ export class SwitchableStore implements MetricStore {
     await Promise.allSettled(Array.from(this.#retired, (left) => left.close()));
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
   // A write that is acknowledged after the mirror was set goes to the mirror. The copy finds earlier writes in the store.
 
+  /** Columns are accepted in any case, because the store may be switched while they are on their way. */
   write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     return this.#change(async (store) => {
       let fates: readonly WriteFate[] = [];
@@ -157,71 +114,12 @@ export class SwitchableStore implements MetricStore {
     );
   }
 
-  series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    return this.#stream((store) => store.series(selector));
-  }
-
-  read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    return this.#stream((store) => store.read(request));
-  }
-
-  get selectsFlags(): boolean {
-    return true;
-  }
-
-  select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    return this.#stream((store) => selectSamples(store, selector));
-  }
-
-  usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
-    return this.#stream((store) => selectUsage(store, selector));
-  }
-
-  targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
-    return this.#held.use(async (store) => store.targets?.(selector));
-  }
-
-  nextSampleMs(selector: SampleSelector): Promise<number | undefined> {
-    return this.#held.use(async (store) => store.nextSampleMs?.(selector));
-  }
-
-  /** A snapshot stays readable after a switch, because closing a store leaves its files. */
-  snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
-    return this.#held.use(async (store) => store.snapshot?.(request));
-  }
-
-  labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {
-    return this.#held.use(async (store) => store.labelCounts?.(signal));
-  }
-
-  latest(
-    hostIds: readonly string[],
-    matchers?: CompiledMatchers,
-    sinceMs?: number,
-  ): Promise<readonly HostLatest[]> {
-    return this.#held.use((store) => store.latest(hostIds, matchers, sinceMs));
-  }
-
-  hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
-    return this.#held.use((store) => store.hosts(request));
-  }
-
-  metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
-    return this.#held.use((store) => store.metrics(selector));
-  }
-
-  trim(beforeMs: number): Promise<TrimResult> {
-    return this.#held.use((store) => store.trim(beforeMs));
-  }
-
   /** @throws {MigrationError} MIGRATION_UNDER_WAY while there is a second store, which would keep the samples */
-  deleteSamples(deletion: Deletion): Promise<void> {
-    const done = this.#change(async (store) => {
+  override deleteSamples(deletion: Deletion): Promise<void> {
+    const done = this.#change(async () => {
       if (this.#mirror !== undefined)
         throw new MigrationError("MIGRATION_UNDER_WAY", "samples cannot be deleted during a migration");
-      if (store.deleteSamples === undefined)
-        throw new TypeError(`a store of the kind ${store.kind} cannot delete samples`);
-      await store.deleteSamples(deletion);
+      await super.deleteSamples(deletion);
     });
     this.#deletes = Promise.allSettled([this.#deletes, done]).then(() => {});
     return done;
@@ -232,36 +130,12 @@ export class SwitchableStore implements MetricStore {
     return this.#deletes;
   }
 
-  forgetSeries(): void {
-    this.current.forgetSeries?.();
+  protected use<T>(work: (store: MetricStore) => Promise<T>): Promise<T> {
+    return this.#held.use(work);
   }
 
-  pack(closedBeforeMs: number): Promise<PackResult> {
-    return this.#held.use((store) => store.pack(closedBeforeMs));
-  }
-
-  partitions(): AsyncGenerator<Partition> {
-    return this.#stream((store) => store.partitions());
-  }
-
-  exportPartition(partition: Partition): AsyncGenerator<Fragment> {
-    return this.#stream((store) => store.exportPartition(partition));
-  }
-
-  #stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
+  protected stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
     return HeldStore.stream(() => this.#held, work);
-  }
-
-  async lossRecords(): Promise<readonly Loss[]> {
-    return (await this.#held.use(async (store) => store.lossRecords?.())) ?? [];
-  }
-
-  async endLoss(id: string): Promise<void> {
-    await this.#held.use(async (store) => store.endLoss?.(id));
-  }
-
-  stats(): Promise<StoreStats> {
-    return this.#held.use((store) => store.stats());
   }
 
   configure(limits: StoreLimits): void {
@@ -270,14 +144,12 @@ export class SwitchableStore implements MetricStore {
   }
 
   /** Verifies the current store, if it supports that. This may take hours, so a switch aborts it and starts over on the new store. */
-  async verify(options: VerifyOptions = {}): Promise<VerifyResult> {
+  override async verify(options: VerifyOptions = {}): Promise<VerifyResult> {
     const held = this.#held;
     const { retired } = held;
     const signal = options.signal === undefined ? retired : AbortSignal.any([retired, options.signal]);
     try {
-      return await held.use(
-        async (store) => (await store.verify?.({ ...options, signal })) ?? { bytes: 0, damage: [] },
-      );
+      return await super.verify({ ...options, signal });
     } catch (error) {
       if (held === this.#held) throw error;
       return this.verify(options);

@@ -2,36 +2,19 @@ import { backoffMs } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import {
   type ChangeLog,
-  type ColumnSlice,
-  type CompiledMatchers,
-  type Deletion,
   type Durability,
   type Fragment,
-  type HostEntry,
-  type HostLatest,
-  type HostRuns,
-  type HostSeries,
-  type HostsRequest,
-  type HostUsage,
   type ImportReceipt,
-  type LabelCounts,
   type Loss,
-  type MetricEntry,
   type MetricStore,
   type PackResult,
   type Partition,
-  type ReadRequest,
-  type SampleSelector,
-  type SeriesSelector,
   StoreError,
   type StoreLimits,
   type StoreStats,
-  selectSamples,
-  selectUsage,
-  type TrimResult,
-  type UsageSelector,
   type WriteFate,
 } from "@mon/store";
+import { ForwardingStore } from "@mon/store/internal";
 
 /** The dependencies of a {@link ReconnectingStore}. */
 export interface LateStoreDeps<S extends MetricStore> {
@@ -63,7 +46,7 @@ const retryDelayMsMax = 10_000;
  * Wraps a remote store that may be unreachable when the broker starts, and keeps trying to open it. Until then, writes get a
  * retryable refusal, and reads fail with `STORE_UNAVAILABLE`.
  */
-export class ReconnectingStore<S extends MetricStore> implements MetricStore {
+export class ReconnectingStore<S extends MetricStore> extends ForwardingStore implements MetricStore {
   readonly kind: string;
   readonly durability: Durability;
   readonly #deps: LateStoreDeps<S>;
@@ -75,6 +58,7 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
   #opening: Promise<void> = Promise.resolve();
 
   constructor(deps: LateStoreDeps<S>) {
+    super();
     this.#deps = deps;
     this.kind = deps.kind;
     this.durability = deps.durability;
@@ -119,10 +103,6 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     await this.#opening;
     await this.#deps.closing();
     await this.#store?.close();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
   }
 
   /** Tries to open a store. @returns false if it is temporarily unavailable @throws any other failure */
@@ -174,16 +154,16 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     return this.#store;
   }
 
-  async askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
+  protected async use<T>(work: (store: MetricStore) => Promise<T>): Promise<T> {
+    return work(this.#opened());
+  }
+
+  protected async *stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T> {
+    yield* work(this.#opened());
+  }
+
+  override async askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
     return this.#store?.askChanges?.(signal);
-  }
-
-  get isLatestCostly(): boolean | undefined {
-    return this.#store?.isLatestCostly;
-  }
-
-  get writesColumns(): boolean | undefined {
-    return this.#store?.writesColumns;
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
@@ -192,95 +172,24 @@ export class ReconnectingStore<S extends MetricStore> implements MetricStore {
     return fragments.map(() => fate);
   }
 
-  async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    yield* this.#opened().series(selector);
-  }
-
-  async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
-    yield* this.#opened().read(request);
-  }
-
-  get selectsFlags(): boolean {
-    return true;
-  }
-
-  async *select(selector: SampleSelector): AsyncGenerator<HostRuns> {
-    yield* selectSamples(this.#opened(), selector);
-  }
-
-  async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
-    yield* selectUsage(this.#opened(), selector);
-  }
-
-  async nextSampleMs(selector: SampleSelector): Promise<number | undefined> {
-    return this.#opened().nextSampleMs?.(selector);
-  }
-
-  async labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {
-    return this.#opened().labelCounts?.(signal);
-  }
-
-  async latest(
-    hostIds: readonly string[],
-    matchers?: CompiledMatchers,
-    sinceMs?: number,
-  ): Promise<readonly HostLatest[]> {
-    return this.#opened().latest(hostIds, matchers, sinceMs);
-  }
-
-  async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
-    return this.#opened().hosts(request);
-  }
-
-  async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
-    return this.#opened().metrics(selector);
-  }
-
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
     return this.#opened().setMetadata(hostId, metadata);
   }
 
-  async trim(beforeMs: number): Promise<TrimResult> {
-    return this.#opened().trim(beforeMs);
-  }
-
-  async deleteSamples(deletion: Deletion): Promise<void> {
-    const store = this.#opened();
-    if (store.deleteSamples === undefined)
-      throw new TypeError(`a store of the kind ${this.kind} cannot delete samples`);
-    await store.deleteSamples(deletion);
-  }
-
-  forgetSeries(): void {
-    this.#store?.forgetSeries?.();
-  }
-
   /** A store that is not open yet has nothing to pack. */
-  async pack(closedBeforeMs: number): Promise<PackResult> {
+  override async pack(closedBeforeMs: number): Promise<PackResult> {
     return (await this.#store?.pack(closedBeforeMs)) ?? { blocks: 0, bytesBefore: 0, bytesAfter: 0 };
-  }
-
-  async *partitions(): AsyncGenerator<Partition> {
-    yield* this.#opened().partitions();
-  }
-
-  async *exportPartition(partition: Partition): AsyncGenerator<Fragment> {
-    yield* this.#opened().exportPartition(partition);
   }
 
   async importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {
     return this.#opened().importPartition(partition, fragments);
   }
 
-  async lossRecords(): Promise<readonly Loss[]> {
+  override async lossRecords(): Promise<readonly Loss[]> {
     return (await this.#store?.lossRecords?.()) ?? [];
   }
 
-  async endLoss(id: string): Promise<void> {
-    await this.#opened().endLoss?.(id);
-  }
-
-  async stats(): Promise<StoreStats> {
+  override async stats(): Promise<StoreStats> {
     if (this.#store !== undefined) return this.#store.stats();
     const none = { hosts: 0, series: 0, seriesOverLimit: 0, bytes: 0, conflicts: 0, damage: [] };
     return { ...none, unavailable: this.#unavailableReason };

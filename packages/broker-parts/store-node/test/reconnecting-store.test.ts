@@ -145,3 +145,16 @@ test("a selection is read by the store's own way for many hosts", async () => {
   expect(select).toHaveBeenCalledWith(selector);
   await store.close();
 });
+
+test("optional members have defaults, and reach a wrapped store that has them", async () => {
+  const { store, made } = late(away);
+  await store.open();
+  expect(await store.verify()).toEqual({ bytes: 0, damage: [] });
+  await vi.advanceTimersByTimeAsync(250);
+  expect(await store.targets({})).toBeUndefined();
+  const targets = [{ hostId: "web-1", labels: [] }];
+  Object.assign(made[1]!, { targets: async () => targets, verify: async () => ({ bytes: 7, damage: [] }) });
+  expect(await store.targets({})).toBe(targets);
+  expect(await store.verify()).toMatchObject({ bytes: 7 });
+  await store.close();
+});

@@ -1,0 +1,162 @@
+import type { ChangeLog } from "./change-log.ts";
+import type { Fragment } from "./fragment/fragment.ts";
+import type { Loss } from "./loss/loss.ts";
+import type { CompiledMatchers } from "./matcher/matcher.ts";
+import { selectSamples } from "./read/select-by-host.ts";
+import type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
+import { selectUsage } from "./read/usage.ts";
+import type {
+  ColumnSlice,
+  Deletion,
+  HostEntry,
+  HostLatest,
+  HostRuns,
+  HostSeries,
+  HostsRequest,
+  HostUsage,
+  LabelCounts,
+  MetricEntry,
+  MetricStore,
+  PackResult,
+  Partition,
+  ReadRequest,
+  SampleSelector,
+  SeriesSelector,
+  SeriesTarget,
+  StoreStats,
+  TrimResult,
+  UsageSelector,
+  VerifyOptions,
+  VerifyResult,
+} from "./store.ts";
+
+/** The members that each wrapper implements itself. */
+type Own = "kind" | "durability" | "open" | "configure" | "write" | "setMetadata" | "importPartition";
+
+/** The base of stores that wrap another. It must have every optional member, with a default for a wrapped store that lacks it. */
+export abstract class ForwardingStore implements Required<Omit<MetricStore, Own>> {
+  /** The wrapped store, if there is one now. */
+  abstract get current(): MetricStore | undefined;
+  abstract close(): Promise<void>;
+  /** Runs work on the wrapped store. */
+  protected abstract use<T>(work: (store: MetricStore) => Promise<T>): Promise<T>;
+  /** Like {@link use}, for a stream. The store is chosen when the first item is requested. */
+  protected abstract stream<T>(work: (store: MetricStore) => AsyncIterable<T>): AsyncGenerator<T>;
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
+    return this.stream((store) => store.series(selector));
+  }
+
+  read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
+    return this.stream((store) => store.read(request));
+  }
+
+  latest(
+    hostIds: readonly string[],
+    matchers?: CompiledMatchers,
+    sinceMs?: number,
+  ): Promise<readonly HostLatest[]> {
+    return this.use((store) => store.latest(hostIds, matchers, sinceMs));
+  }
+
+  hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
+    return this.use((store) => store.hosts(request));
+  }
+
+  metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
+    return this.use((store) => store.metrics(selector));
+  }
+
+  trim(beforeMs: number): Promise<TrimResult> {
+    return this.use((store) => store.trim(beforeMs));
+  }
+
+  pack(closedBeforeMs: number): Promise<PackResult> {
+    return this.use((store) => store.pack(closedBeforeMs));
+  }
+
+  partitions(): AsyncGenerator<Partition> {
+    return this.stream((store) => store.partitions());
+  }
+
+  exportPartition(partition: Partition): AsyncGenerator<Fragment> {
+    return this.stream((store) => store.exportPartition(partition));
+  }
+
+  stats(): Promise<StoreStats> {
+    return this.use((store) => store.stats());
+  }
+
+  get changes(): ChangeLog | undefined {
+    return this.current?.changes;
+  }
+
+  askChanges(signal?: AbortSignal): Promise<ChangeLog | undefined> {
+    return this.use(async (store) => store.askChanges?.(signal));
+  }
+
+  get isLatestCostly(): boolean | undefined {
+    return this.current?.isLatestCostly;
+  }
+
+  get writesColumns(): boolean | undefined {
+    return this.current?.writesColumns;
+  }
+
+  get selectsFlags(): boolean {
+    return true;
+  }
+
+  select(selector: SampleSelector): AsyncGenerator<HostRuns> {
+    return this.stream((store) => selectSamples(store, selector));
+  }
+
+  usage(selector: UsageSelector): AsyncGenerator<HostUsage> {
+    return this.stream((store) => selectUsage(store, selector));
+  }
+
+  targets(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+    return this.use(async (store) => store.targets?.(selector));
+  }
+
+  nextSampleMs(selector: SampleSelector): Promise<number | undefined> {
+    return this.use(async (store) => store.nextSampleMs?.(selector));
+  }
+
+  snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
+    return this.use(async (store) => store.snapshot?.(request));
+  }
+
+  labelCounts(signal?: AbortSignal): Promise<LabelCounts | undefined> {
+    return this.use(async (store) => store.labelCounts?.(signal));
+  }
+
+  forgetSeries(): void {
+    this.current?.forgetSeries?.();
+  }
+
+  async lossRecords(): Promise<readonly Loss[]> {
+    return (await this.use(async (store) => store.lossRecords?.())) ?? [];
+  }
+
+  async endLoss(id: string): Promise<void> {
+    await this.use(async (store) => store.endLoss?.(id));
+  }
+
+  deleteSamples(deletion: Deletion): Promise<void> {
+    return this.use(async (store) => {
+      if (store.deleteSamples === undefined)
+        throw new TypeError(`a store of the kind ${store.kind} cannot delete samples`);
+      await store.deleteSamples(deletion);
+    });
+  }
+
+  async verify(options?: VerifyOptions): Promise<VerifyResult> {
+    if (this.current?.verify === undefined) return { bytes: 0, damage: [] };
+    return this.use((store) => store.verify!(options));
+  }
+}
