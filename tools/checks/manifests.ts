@@ -111,6 +111,10 @@ function packageViolations(folder: string, manifest: Manifest): string[] {
     manifest.sideEffects === false ? [] : ['expected "sideEffects": false'],
     manifest.engines?.node === node ? [] : [`expected engines.node ${node}`],
     manifest.repository?.directory === folder ? [] : [`expected repository.directory ${folder}`],
+    // npm refuses to install beside a version outside the range, even if the peer is optional and never imported.
+    Object.entries(manifest.peerDependencies ?? {})
+      .filter(([, range]) => range !== "*")
+      .map(([name, range]) => `expected the range * for the peer ${name}, got ${range}`),
     ["dist", "src"]
       .filter((name) => !manifest.files?.includes(name))
       .map((name) => `expected ${name} in files`),
