@@ -44,5 +44,7 @@ jobs:
           node tools/run.mjs tools/release/release.ts
           ${{ inputs.publish && '--publish' || '' }}
           ${{ inputs.first-release && '--first-release' || '' }}
+        env:
+          NPM_CONFIG_PROVENANCE: "true"
       - if: inputs.publish
         run: git push --follow-tags

@@ -183,7 +183,7 @@ function manifestFor(app: string, bin: Readonly<Record<string, string>>): object
     bin,
     repository: { type: "git", url: "git+https://github.com/mon-broker/mon.git", directory: app },
     engines: { node: ">=22.15" },
-    publishConfig: { access: "public", provenance: true },
+    publishConfig: { access: "public" },
   };
 }
 

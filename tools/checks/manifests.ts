@@ -108,6 +108,9 @@ function packageViolations(folder: string, manifest: Manifest): string[] {
   return [
     manifest.private === true ? ["a package is published: expected no private"] : [],
     manifest.scripts?.prepack === prepack ? [] : [`expected the script prepack to be ${prepack}`],
+    manifest.publishConfig?.provenance
+      ? ["expected no publishConfig.provenance, which fails outside CI"]
+      : [],
     manifest.sideEffects === false ? [] : ['expected "sideEffects": false'],
     manifest.engines?.node === node ? [] : [`expected engines.node ${node}`],
     manifest.repository?.directory === folder ? [] : [`expected repository.directory ${folder}`],

@@ -1,8 +1,8 @@
 /**
- * Releases what changed since each package's last tag: versions from conventional commits, tags, npm.
+ * Releases what changed since each package's last tag: versions from conventional commits, npm, tags.
  *
  *     npm run release                         shows what would happen, changes nothing
- *     npm run release -- --publish            does it; meant for the release workflow, which can prove provenance
+ *     npm run release -- --publish            does it; after a failure, run it again
  *     npm run release -- --first-release      takes the versions that are there already
  *     npm run release -- --prepare 0.4.0      only writes this version of all packages into the files
  *
@@ -22,6 +22,7 @@ import { publicLibraryFolders, workspaceFolders } from "../build/workspaces.mjs"
 import { withSiblingRanges } from "../checks/manifests.ts";
 import { readManifest, readWorkspaces } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
+import { publishAndTag } from "./publish-and-tag.ts";
 
 const { values } = parseArgs({
   options: {
@@ -47,8 +48,7 @@ if (values.prepare !== undefined) {
   writeVersions();
   writeChangelogHeadings();
 } else if (values["first-release"]) {
-  tag(readWorkspaces(root).map(({ manifest }) => `${manifest.name}@${manifest.version}`));
-  await publish();
+  await release(readWorkspaces(root).map(({ manifest }) => `${manifest.name}@${manifest.version}`));
 } else {
   const { projectsVersionData, releaseGraph } = await releaseVersion({ ...withoutGit, dryRun });
   const tags = Object.entries(projectsVersionData).flatMap(([name, { newVersion }]) =>
@@ -59,17 +59,11 @@ if (values.prepare !== undefined) {
   } else {
     if (!dryRun) {
       const files = [...writeVersions(), ...writeChangelogHeadings()];
-      execFileSync("git", ["commit", "--message", "chore(release): publish", "--", ...files]);
+      // The retry of a failed release finds these changes committed.
+      if (execFileSync("git", ["status", "--porcelain", "--", ...files]).length > 0)
+        execFileSync("git", ["commit", "--message", "chore(release): publish", "--", ...files]);
     }
-    tag(tags);
-    await publish({ versionData: projectsVersionData, releaseGraph });
-  }
-}
-
-function tag(names: readonly string[]): void {
-  for (const name of names) {
-    if (dryRun) console.log(`would tag ${name}`);
-    else execFileSync("git", ["tag", "--annotate", name, "--message", name]);
+    await release(tags, { versionData: projectsVersionData, releaseGraph });
   }
 }
 
@@ -126,7 +120,17 @@ function rewrite(file: string, change: (text: string) => string): void {
   writeFileSync(file, change(readFileSync(file, "utf8")));
 }
 
-async function publish(released: Partial<Parameters<typeof releasePublish>[0]> = {}): Promise<void> {
-  const results = await releasePublish({ dryRun, firstRelease: values["first-release"], ...released });
-  if (Object.values(results).some(({ code }) => code !== 0)) process.exitCode = 1;
+async function release(
+  tags: readonly string[],
+  versions: Partial<Parameters<typeof releasePublish>[0]> = {},
+): Promise<void> {
+  if (dryRun) for (const tag of tags) console.log(`would tag ${tag}`);
+  const isPublished = await publishAndTag(root, dryRun ? [] : tags, async () => {
+    // Without `firstRelease`, nx asks the registry for each version, and skips those that an earlier attempt published.
+    const results = await releasePublish({ dryRun, ...versions });
+    return Object.values(results).every(({ code }) => code === 0);
+  });
+  if (isPublished) return;
+  console.error("publishing failed, and nothing was tagged: fix the error above, then repeat the command");
+  process.exitCode = 1;
 }

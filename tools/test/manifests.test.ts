@@ -43,6 +43,7 @@ test.each<[string, Partial<Manifest>, string]>([
   ["a range for a dependency", { dependencies: { yaml: "^2.0.0" } }, "exact version of yaml"],
   ["no sources in the tarball", { files: ["dist"] }, "expected src in files"],
   ["a peer that can block an install", { peerDependencies: { vitest: ">=4" } }, "* for the peer vitest"],
+  ["a package that only CI can publish", { publishConfig: { provenance: true } }, "provenance"],
   ["no script", { scripts: {} }, "expected a script test"],
   ["a tarball without its build", { scripts: {} }, "expected the script prepack"],
   ["a script that nx does not run", { nx: {} }, "expected nx.targets.test.command"],
