@@ -6,8 +6,12 @@ export const node20Packages: readonly string[] = [
   "@mon/base",
   "@mon/hashring",
   "@mon/hostmgr",
+  "@mon/level-directory",
+  "@mon/leveldb-check",
   "@mon/proto",
   "@mon/raft",
+  "@mon/raft-connect",
+  "@mon/raft-level",
   "@mon/regex",
 ];
 

@@ -25,8 +25,10 @@ export async function checkOnNode20(
       // Conformance suites run in Vitest, which has its own requirements.
       .filter((subpath) => subpath !== "./conformance")
       .map((subpath) => `import ${JSON.stringify(path.posix.join(name, subpath))};`);
-    // A snippet with a URL would send data to whatever listens there on this machine.
-    const snippets = (await readmeSnippets(folder)).filter(({ code }) => !code.includes("://"));
+    // A snippet with a fixed URL would send data to whatever listens there on this machine.
+    const snippets = (await readmeSnippets(folder)).filter(
+      ({ code }) => !/:\/\/(?!127\.0\.0\.1:\$\{)/.test(code),
+    );
     const complaints: string[] = [];
     for (const { code, prints } of [{ code: imports.join("\n"), prints: [] }, ...snippets])
       complaints.push(

@@ -2,6 +2,7 @@ import type { ClientHttp2Stream, IncomingHttpHeaders, IncomingHttpStatusHeader }
 import { Code, ConnectError } from "@connectrpc/connect";
 import { codeTrailer } from "./failure.ts";
 import { framesOfPeer } from "./peer-frames.ts";
+import { withResolvers } from "./with-resolvers.ts";
 
 /** The headers that open a gRPC call. */
 export const callHeaders: Readonly<Record<string, string>> = Object.freeze({
@@ -23,7 +24,7 @@ export class GrpcCall {
     { onMessage, onDrain }: { onMessage: (message: Uint8Array) => void; onDrain: () => void },
   ) {
     this.#stream = stream;
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const { promise, resolve, reject } = withResolvers<void>();
     this.ended = promise;
     const frames = framesOfPeer(answerBytesMax);
     let failure: unknown;

@@ -1,5 +1,6 @@
 import { type Clock, type NodeId, RaftError } from "@mon/raft";
 import type { OpenCall } from "./plain-exchange.ts";
+import { withResolvers } from "./with-resolvers.ts";
 
 /** Reads the requests of a streaming call that arrived through Connect, with timeouts and local cancellation. */
 export class IncomingCall<Request> implements OpenCall {
@@ -23,7 +24,7 @@ export class IncomingCall<Request> implements OpenCall {
    */
   next(limitMs?: number): Promise<Request | undefined> {
     if (this.#ended !== undefined) return Promise.reject(this.#ended);
-    const { promise, resolve, reject } = Promise.withResolvers<Request | undefined>();
+    const { promise, resolve, reject } = withResolvers<Request | undefined>();
     this.#reject = reject;
     const timer =
       limitMs === undefined

@@ -13,6 +13,7 @@ import { callHeaders } from "./grpc-call.ts";
 import type { ConnectTransportOptions } from "./options.ts";
 import { assertCertificate, certificateOf, type PeerVerifier } from "./peer-certificate.ts";
 import { keepPinging } from "./ping.ts";
+import { withResolvers } from "./with-resolvers.ts";
 
 /** Limit on the size of a response, which holds at most an identity. */
 export const answerBytesMax = 65_536;
@@ -68,8 +69,8 @@ export class PeerConnection {
    */
   static async open(deps: PeerConnectionDeps): Promise<PeerConnection> {
     const { peer, url, options, tls, verifyPeer, clock, signal } = deps;
-    const ready = Promise.withResolvers<void>();
-    const closed = Promise.withResolvers<void>();
+    const ready = withResolvers<void>();
+    const closed = withResolvers<void>();
     const fail = (why: string, cause?: unknown): void =>
       ready.reject(
         new RaftError("RAFT_UNREACHABLE", `${peer} cannot be reached at ${url}: ${why}`, { cause }),
