@@ -3,6 +3,7 @@ import { cp, glob, mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { readManifest } from "../checks/workspace.ts";
+import { withAbsoluteLinks } from "./absolute-links.ts";
 import { billOfMaterials } from "./bill-of-materials.ts";
 import { commonJsNames, requiredBuiltins } from "./bundling.ts";
 import { stampedVersion } from "./stamped-version.ts";
@@ -103,8 +104,11 @@ export async function buildProgramPackage(folder: string, parts: ProgramPackage)
     path.join(out, "package.json"),
     `${JSON.stringify(manifestFor(parts.app, files), null, 2)}\n`,
   );
-  await cp(path.join(folder, "README.md"), path.join(out, "README.md"));
-  for (const name of ["CHANGELOG.md", "LICENSE"]) await cp(path.join(root, name), path.join(out, name));
+  for (const file of [path.resolve(folder, "README.md"), path.join(root, "CHANGELOG.md")]) {
+    const page = withAbsoluteLinks(await readFile(file, "utf8"), path.relative(root, path.dirname(file)));
+    await writeFile(path.join(out, path.basename(file)), page);
+  }
+  await cp(path.join(root, "LICENSE"), path.join(out, "LICENSE"));
   await writeFile(path.join(out, "THIRD-PARTY-LICENSES"), await licencesOf(used));
   const bill = billOfMaterials(
     readManifest(path.join(root, parts.app)),

@@ -1,10 +1,11 @@
 import path from "node:path";
+import { repositoryUrl } from "../build/absolute-links.ts";
 
-/** Returns the targets of a page's relative links. */
+/** Returns the targets of a page's links into the repository. */
 function linksOf(page: string): string[] {
   return [...withoutCode(page).matchAll(/\]\(([^)\s]+)\)/g)]
     .map(([, target]) => target!)
-    .filter((target) => !/^[a-z]+:/.test(target));
+    .filter((target) => target.startsWith(repositoryUrl) || !/^[a-z]+:/.test(target));
 }
 
 /** Returns the anchors of a page's headings, as GitHub generates them. */
@@ -32,7 +33,7 @@ export function brokenLinks(pages: ReadonlyMap<string, string>, exists: (file: s
     linksOf(page)
       .filter((link) => {
         const [target = "", anchor] = link.split("#");
-        const linked = target === "" ? file : path.posix.join(path.posix.dirname(file), target);
+        const linked = linkedFile(file, target);
         const linkedPage = pages.get(linked);
         return (
           !exists(linked) ||
@@ -41,6 +42,11 @@ export function brokenLinks(pages: ReadonlyMap<string, string>, exists: (file: s
       })
       .map((link) => `${file}: ${link}`),
   );
+}
+
+function linkedFile(from: string, target: string): string {
+  if (target.startsWith(repositoryUrl)) return target.slice(repositoryUrl.length);
+  return target === "" ? from : path.posix.join(path.posix.dirname(from), target);
 }
 
 function withoutCode(page: string): string {

@@ -1,6 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
+import { repositoryUrl, withAbsoluteLinks } from "../build/absolute-links.ts";
 import { brokenLinks } from "../checks/page-links.ts";
 import { root } from "../setup.mjs";
 
@@ -24,5 +25,22 @@ test("a link to a missing file or heading is found", () => {
     "a.md: docs/c.md",
     "a.md: docs/b.md#c",
     "docs/b.md: ../a.md#none",
+  ]);
+});
+
+test("the pages that libraries publish have no links that work only in the repository", () => {
+  const pattern = "{packages,packages/broker-parts,packages/support}/*/{README,CHANGELOG}.md";
+  for (const file of fs.globSync(pattern, { cwd: root })) {
+    const page = fs.readFileSync(path.join(root, file), "utf8");
+    expect(page, file).toBe(withAbsoluteLinks(page, path.dirname(file)));
+  }
+});
+
+test("a relative link becomes absolute, and is still checked", () => {
+  const kept = "# A\n[here](#a) [web](https://a.example)\n```ts\ncalls[0](x)\n```\n";
+  const page = withAbsoluteLinks(`${kept}[ok](a.md#a) [gone](../b.md)`, "docs");
+  expect(page).toBe(`${kept}[ok](${repositoryUrl}docs/a.md#a) [gone](${repositoryUrl}b.md)`);
+  expect(brokenLinks(new Map([["docs/a.md", page]]), (file) => file === "docs/a.md")).toEqual([
+    `docs/a.md: ${repositoryUrl}b.md`,
   ]);
 });
