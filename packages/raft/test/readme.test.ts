@@ -9,7 +9,7 @@ const snippets = [...readme.matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => ma
 
 describe("the README", () => {
   it("has a cluster in under 60 lines", () => {
-    expect(snippets.length).toBe(1);
+    expect(snippets.length).toBe(2);
     expect(snippets[0]!.trimEnd().split("\n").length).toBeLessThan(60);
   });
 

@@ -11,6 +11,7 @@ import { LogImage } from "../memory/log-image.ts";
 import type { SnapshotMeta } from "../snapshot.ts";
 import type { StableState } from "../stable-store.ts";
 import type { Timer } from "./clock.ts";
+import { commandAttempts } from "./command-attempts.ts";
 import { checkConstructorArguments, warn } from "./constructor-check.ts";
 import { Emitter, type RaftNodeEvents } from "./events.ts";
 import { createMetrics, type RaftMetrics } from "./metrics.ts";
@@ -177,7 +178,14 @@ export class RaftNode<Result = unknown> {
    */
   async propose(data: Uint8Array, options: CallOptions = {}): Promise<Applied<Result>> {
     assertCommand(data);
-    return await this.#assertRunning().propose(data, this.#signalOf(options));
+    const attempts = commandAttempts.get(data);
+    attempts?.started();
+    try {
+      return await this.#assertRunning().propose(data, this.#signalOf(options));
+    } catch (error) {
+      attempts?.failed(error);
+      throw error;
+    }
   }
 
   /**

@@ -2,6 +2,8 @@ import { assertCommand, describeValue } from "../arguments.ts";
 import type { Entry } from "../entry.ts";
 import { RaftError } from "../errors.ts";
 import type { FSM, FsmSnapshot } from "../fsm.ts";
+import { CommandAttempts, commandAttempts } from "./command-attempts.ts";
+import { parseResult, stringifyResult } from "./json-result.ts";
 
 /** Encodes results of a state machine, which are stored for repeated commands and in snapshots. */
 export interface ResultCodec<Result> {
@@ -16,7 +18,7 @@ export interface SessionOptions<Result> {
    * further commands get `expired`.
    */
   readonly maxSessions?: number;
-  /** Default: JSON. */
+  /** Default: JSON with support for bigints. Other values that JSON cannot represent, such as a `Map`, need a codec. */
   readonly codec?: ResultCodec<Result>;
 }
 
@@ -28,7 +30,7 @@ export type SessionResult<Result> =
       /** Whether the command had been applied before; then this is its first result. */
       readonly repeated: boolean;
     }
-  /** Not applied: the client was forgotten, or a later command of it has been applied. */
+  /** Not applied: the client was forgotten, it skipped a command, or a later command of it has been applied. */
   | { readonly kind: "expired" }
   /** Not applied: the bytes are not a session command. This is a result rather than an error, which would stop every member. */
   | { readonly kind: "malformed" };
@@ -36,22 +38,33 @@ export type SessionResult<Result> =
 /** Numbers the commands of a client, so that each is applied once even if it is proposed several times. Propose one at a time. */
 export class ClientSession {
   readonly clientId: string;
+  /** The id under which the state machine knows the current session. */
+  #id: Uint8Array;
+  #restarts = 0;
   #serial = 0;
+  #lastAttempts: CommandAttempts | undefined;
 
   /** @param clientId - never reused: take a random one for each run of a client. 1 to 255 bytes of UTF-8 */
   constructor(clientId: string) {
-    const { length } = encoder.encode(clientId);
+    this.#id = encoder.encode(clientId);
+    const { length } = this.#id;
     if (length === 0 || length > 255) {
       throw new RangeError(`expected a client id of 1 to 255 bytes, got ${length}`);
     }
     this.clientId = clientId;
   }
 
-  /** Encodes the next command. Propose the same bytes until the outcome is known. */
+  /**
+   * Encodes the next command. Propose the same bytes until the outcome is known.
+   *
+   * If `RaftNode.propose` refuses the returned array, you may repeat it or continue with the next command. The session cannot
+   * see the refusal of a copy, such as one sent to another process: repeat that command, or create a new session.
+   */
   command(data: Uint8Array): Uint8Array {
     assertCommand(data);
+    if (this.#lastAttempts?.isRefused) this.#restart();
     this.#serial++;
-    const id = encoder.encode(this.clientId);
+    const id = this.#id;
     const bytes = new Uint8Array(1 + 1 + id.length + 8 + data.length);
     const view = new DataView(bytes.buffer);
     view.setUint8(0, FORMAT);
@@ -59,7 +72,22 @@ export class ClientSession {
     bytes.set(id, 2);
     view.setBigUint64(2 + id.length, BigInt(this.#serial));
     bytes.set(data, 2 + id.length + 8);
+    this.#lastAttempts = new CommandAttempts();
+    commandAttempts.set(bytes, this.#lastAttempts);
     return bytes;
+  }
+
+  /**
+   * Continues under a new id, because state machines accept no gap in the serial numbers. Reusing the refused command's number
+   * would be unsafe: if the caller proposed that command again, one of the two would get the other's result.
+   */
+  #restart(): void {
+    const id = encoder.encode(`${this.clientId}\0${++this.#restarts}`);
+    if (id.length > 255) {
+      throw new RangeError("the client id is too long to continue after a refusal: create a new session");
+    }
+    this.#id = id;
+    this.#serial = 0;
   }
 }
 
@@ -215,8 +243,8 @@ function decode({ data }: Entry): { clientId: string; serial: number; data: Uint
 
 function json<Result>(): ResultCodec<Result> {
   return {
-    encode: (result) => encoder.encode(JSON.stringify(result ?? null)),
-    decode: (bytes) => JSON.parse(decoder.decode(bytes)) as Result,
+    encode: (result) => encoder.encode(stringifyResult(result)),
+    decode: (bytes) => parseResult(decoder.decode(bytes)) as Result,
   };
 }
 

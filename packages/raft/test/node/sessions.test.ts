@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { ClientSession, type Entry, type FSM, type SessionResult, withSessions } from "../../src/index.ts";
-import { bytes, ListMachine } from "./trio.ts";
+import { bytes, ListMachine, Trio } from "./trio.ts";
 
 let index = 0;
 
@@ -86,5 +86,86 @@ describe("sessions (§8, thesis §6.3)", () => {
     await expect(machine.restore((async function* () {})())).rejects.toMatchObject({
       code: "RAFT_SNAPSHOT_CORRUPT",
     });
+  });
+});
+
+describe("a session whose command fails", () => {
+  const tooLarge = new Uint8Array(1_500_000);
+
+  /** Returns a cluster of one, whose state machine applies session commands to `list`. */
+  function cluster(list: ListMachine): Trio {
+    const trio = new Trio({}, ["a"]);
+    const sessions = withSessions(list);
+    trio.prepare = (machine) => Object.assign(machine, { apply: sessions.apply.bind(sessions) });
+    return trio;
+  }
+
+  it("continues after the refusal of its first command and of later ones", async () => {
+    const list = new ListMachine();
+    await using trio = cluster(list);
+    const node = await trio.start();
+    const session = new ClientSession("a");
+    for (const text of ["x", "y", "z"]) {
+      await expect(node.propose(session.command(tooLarge))).rejects.toMatchObject({
+        code: "RAFT_PROPOSAL_TOO_LARGE",
+      });
+      await trio.run(node.propose(session.command(bytes(text))));
+    }
+    expect(list.list).toEqual(["x", "y", "z"]);
+  });
+
+  it("applies a refused command once if it is repeated after the next one", async () => {
+    const list = new ListMachine();
+    await using trio = cluster(list);
+    const session = new ClientSession("a");
+    const x = session.command(bytes("x"));
+    await expect(trio.make("a").propose(x)).rejects.toMatchObject({ code: "RAFT_STOPPED" });
+    const node = await trio.start();
+    const y = session.command(bytes("y"));
+    for (const command of [y, x, y, x]) await trio.run(node.propose(command));
+    expect(list.list).toEqual(["y", "x"]);
+  });
+
+  it("keeps its id when a retry succeeds", async () => {
+    await using trio = cluster(new ListMachine());
+    const [session, undisturbed] = [new ClientSession("a"), new ClientSession("a")];
+    const x = session.command(bytes("x"));
+    undisturbed.command(bytes("x"));
+    await expect(trio.make("a").propose(x)).rejects.toMatchObject({ code: "RAFT_STOPPED" });
+    await trio.run((await trio.start()).propose(x));
+    expect(session.command(bytes("y"))).toEqual(undisturbed.command(bytes("y")));
+  });
+});
+
+describe("the default codec", () => {
+  const returning = (result: unknown) =>
+    withSessions({
+      apply: () => [result],
+      snapshot: () => ({ chunks: () => [] }),
+      async restore() {},
+      hash: () => "",
+    });
+  const command = entry(new ClientSession("a").command(bytes("x")));
+
+  it.each([2n ** 70n, { tokens: [-1n, 1], owner: "n1", note: "" }, "#n1"])(
+    "repeats the result %o",
+    async (result) => {
+      expect(await returning(result).apply([command, command])).toEqual([
+        { kind: "applied", result, repeated: false },
+        { kind: "applied", result, repeated: true },
+      ]);
+    },
+  );
+
+  it("hashes a result without bigints as plain JSON, as released versions do", async () => {
+    const machine = returning({ owner: "a" });
+    await machine.apply([command]);
+    expect(machine.hash!()).toBe(` [["a",1,"${btoa('{"owner":"a"}')}"]]`);
+  });
+
+  it("names the remedy for a circular result", async () => {
+    const circular: unknown[] = [];
+    circular.push(circular);
+    await expect(returning(circular).apply([command])).rejects.toThrow("pass a codec");
   });
 });
