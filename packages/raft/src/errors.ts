@@ -41,10 +41,20 @@ export type RaftErrorCode =
   // A bug of this library or of a store; the node stops.
   | "RAFT_INVARIANT";
 
+/**
+ * Why a change of membership was refused.
+ *
+ * - `unchanged`: the membership is already as requested, as after a repeated change.
+ * - `invalid`: the change does not fit the membership, names a node twice, or leaves no voter.
+ * - `unsafe`: the resulting voters would have no working majority.
+ */
+export type ChangeRefusalReason = "unchanged" | "invalid" | "unsafe";
+
 /** Details of some codes. */
 export interface RaftErrorOptions extends ErrorOptions {
   readonly leaderId?: NodeId | undefined;
   readonly index?: number | undefined;
+  readonly reason?: ChangeRefusalReason | undefined;
 }
 
 /**
@@ -58,12 +68,15 @@ export class RaftError extends Error {
   readonly leaderId: NodeId | undefined;
   /** The log index of the error, if any. */
   readonly index: number | undefined;
+  /** Set with RAFT_CHANGE_REFUSED, unless the node could not confirm the current membership. */
+  declare readonly reason?: ChangeRefusalReason;
 
   constructor(code: RaftErrorCode, message: string, options: RaftErrorOptions = {}) {
     super(message, "cause" in options ? { cause: options.cause } : {});
     this.code = code;
     this.leaderId = options.leaderId;
     this.index = options.index;
+    if (options.reason !== undefined) this.reason = options.reason;
   }
 
   /** Makes `instanceof` match by code, because npm may install several versions of this package side by side. */

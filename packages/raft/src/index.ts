@@ -69,7 +69,7 @@ export {
   type Proposal,
   type Term,
 } from "./entry.ts";
-export { RaftError, type RaftErrorCode, type RaftErrorOptions } from "./errors.ts";
+export { type ChangeRefusalReason, RaftError, type RaftErrorCode, type RaftErrorOptions } from "./errors.ts";
 export type { FSM, FsmSnapshot } from "./fsm.ts";
 export {
   /** @deprecated Import it from `@mon/raft/storage`. */

@@ -215,6 +215,7 @@ export class Leader {
       throw new RaftError(
         "RAFT_CHANGE_REFUSED",
         `the voters ${voters} would have no majority: only [${able}] are new or have caught up once`,
+        { reason: "unsafe" },
       );
     }
   }

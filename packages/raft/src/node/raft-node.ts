@@ -2,6 +2,7 @@ import { assertCommand, assertSteps, typeName } from "../arguments.ts";
 import type { ConfChangeStep } from "../conf-change.ts";
 import type { ConfState } from "../conf-state.ts";
 import { bootstrapBatch } from "../core/bootstrap.ts";
+import { refusalReason } from "../core/confchange/changer.ts";
 import type { Status } from "../core/status.ts";
 import type { NodeId } from "../entry.ts";
 import { RaftError } from "../errors.ts";
@@ -230,7 +231,19 @@ export class RaftNode<Result = unknown> {
    */
   async changeMembership(steps: readonly ConfChangeStep[], options: CallOptions = {}): Promise<ConfState> {
     assertSteps(steps);
-    return await this.#assertRunning().change(steps, this.#signalOf(options));
+    try {
+      return await this.#assertRunning().change(steps, this.#signalOf(options));
+    } catch (error) {
+      if (!(error instanceof RaftError) || error.code !== "RAFT_CHANGE_REFUSED" || error.reason) throw error;
+      // The leader's response to a forwarded change has only the code.
+      const conf = await this.#confirmedConf(options);
+      throw new RaftError(error.code, error.message, { reason: conf && refusalReason(conf, steps) });
+    }
+  }
+
+  /** Reads the membership linearizably, because this node's copy may be outdated. Returns undefined if the read fails. */
+  #confirmedConf(options: CallOptions | undefined): Promise<ConfState | undefined> {
+    return this.read(() => this.status().committedConf, options).catch(() => undefined);
   }
 
   /**
@@ -253,8 +266,15 @@ export class RaftNode<Result = unknown> {
    *   the majority would need it and it does not respond
    */
   async promote(id: NodeId, options?: CallOptions): Promise<ConfState> {
-    if (!this.status().conf.learners.includes(id)) {
-      throw new RaftError("RAFT_CHANGE_REFUSED", `${id} is not a learner: add it as one first`);
+    const { learners, voters } = this.status().conf;
+    if (voters.includes(id)) {
+      const reason = (await this.#confirmedConf(options))?.voters.includes(id) ? "unchanged" : undefined;
+      throw new RaftError("RAFT_CHANGE_REFUSED", `${id} is not a learner: it is already a voter`, { reason });
+    }
+    if (!learners.includes(id)) {
+      throw new RaftError("RAFT_CHANGE_REFUSED", `${id} is not a learner: add it as one first`, {
+        reason: "invalid",
+      });
     }
     return await this.changeMembership([{ kind: "addVoter", id }], options);
   }

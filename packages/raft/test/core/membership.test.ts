@@ -396,7 +396,7 @@ it("a change after which most voters may not have joined is refused: they could 
   const leader = cluster.leader!.id;
   const other = leader === "a" ? "b" : "a";
   const shrink = (): void => cluster.change(leader, ["remove", other]);
-  expect(shrink).toThrow(expect.objectContaining({ code: "RAFT_CHANGE_REFUSED" }));
+  expect(shrink).toThrow(expect.objectContaining({ code: "RAFT_CHANGE_REFUSED", reason: "unsafe" }));
   expect(a.status.conf).toEqual(conf(three));
   cluster.heal();
   cluster.tick(3);

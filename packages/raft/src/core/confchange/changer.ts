@@ -1,7 +1,7 @@
 import { assertSteps } from "../../arguments.ts";
-import type { ConfChange } from "../../conf-change.ts";
+import type { ConfChange, ConfChangeStep } from "../../conf-change.ts";
 import { type ConfState, isJoint, isMember, sameConf } from "../../conf-state.ts";
-import { RaftError } from "../../errors.ts";
+import { type ChangeRefusalReason, RaftError } from "../../errors.ts";
 
 /**
  * Applies a change to a membership, and returns the result, which may be a joint membership.
@@ -23,11 +23,13 @@ export function applyChange(conf: ConfState, change: ConfChange): ConfState {
   const named = new Set<string>();
   for (const { kind, id } of change.steps) {
     if (named.has(id)) {
-      throw new RaftError("RAFT_CHANGE_REFUSED", `the change names ${id} twice`);
+      throw new RaftError("RAFT_CHANGE_REFUSED", `the change names ${id} twice`, { reason: "invalid" });
     }
     named.add(id);
     if (kind === "remove" && !isMember(target, id)) {
-      throw new RaftError("RAFT_CHANGE_REFUSED", `cannot remove ${id}: it is not a member`);
+      throw new RaftError("RAFT_CHANGE_REFUSED", `cannot remove ${id}: it is not a member`, {
+        reason: change.steps.every((step) => isFulfilled(target, step)) ? "unchanged" : "invalid",
+      });
     }
     voters.delete(id);
     learners.delete(id);
@@ -40,7 +42,7 @@ export function applyChange(conf: ConfState, change: ConfChange): ConfState {
     }
   }
   if (voters.size === 0) {
-    throw new RaftError("RAFT_CHANGE_REFUSED", "the change would leave no voter");
+    throw new RaftError("RAFT_CHANGE_REFUSED", "the change would leave no voter", { reason: "invalid" });
   }
   const next: ConfState = {
     voters: sorted(voters),
@@ -49,7 +51,7 @@ export function applyChange(conf: ConfState, change: ConfChange): ConfState {
     learnersNext: [],
   };
   if (sameConf(next, target)) {
-    throw new RaftError("RAFT_CHANGE_REFUSED", "the change would change nothing");
+    throw new RaftError("RAFT_CHANGE_REFUSED", "the change would change nothing", { reason: "unchanged" });
   }
   if (next.voters.length === outgoing.length && outgoing.every((id) => voters.has(id))) {
     return next;
@@ -67,6 +69,24 @@ export function leaveJoint(conf: ConfState): ConfState {
     votersOutgoing: [],
     learnersNext: [],
   };
+}
+
+/** Returns why a leader with this membership refused a change. It refuses a valid change only if that is unsafe. */
+export function refusalReason(
+  conf: ConfState,
+  steps: readonly ConfChangeStep[],
+): ChangeRefusalReason | undefined {
+  try {
+    applyChange(conf, { steps, timestampMs: 0 });
+    return "unsafe";
+  } catch (error) {
+    return RaftError.from(error).reason;
+  }
+}
+
+function isFulfilled(conf: ConfState, { kind, id }: ConfChangeStep): boolean {
+  if (kind === "remove") return !isMember(conf, id);
+  return (kind === "addVoter" ? conf.voters : conf.learners).includes(id);
 }
 
 function sorted(ids: Iterable<string>): string[] {

@@ -40,6 +40,7 @@ export class VoterCheck {
       "RAFT_CHANGE_REFUSED",
       `the voters [${this.#voters}] would have no majority, because [${[...this.#silent]}] did not respond: ` +
         "start those nodes, or remove them first",
+      { reason: "unsafe" },
     );
   }
 
