@@ -19,6 +19,7 @@ import {
   type Transport,
   type TransportHandler,
 } from "@mon/raft";
+import { defaultOnError } from "./default-on-error.ts";
 import { exchangePath } from "./exchange-frames.ts";
 import { type ConnectTransportOptions, resolveOptions } from "./options.ts";
 import type { PeerDeps } from "./outgoing-exchange.ts";
@@ -77,6 +78,7 @@ export class ConnectTransport implements Transport {
   /** Shutdowns in progress of links whose peer has changed its address. */
   readonly #closingLinks = new Set<Promise<void>>();
   readonly #snapshots = new AbortController();
+  readonly #defaultOnError = defaultOnError();
   #handler: TransportHandler | undefined;
   #stopped: Promise<void> | undefined;
 
@@ -88,7 +90,7 @@ export class ConnectTransport implements Transport {
       options: this.#options,
       clock: deps.clock,
       verifyPeer: deps.verifyPeer,
-      onError: (error, peer) => deps.onError?.(error, peer),
+      onError: (error, peer) => this.#report(error, peer),
     });
     this.#sessions = new ServerSessions(this.#options, deps.clock, deps.random);
   }
@@ -196,7 +198,7 @@ export class ConnectTransport implements Transport {
     if (url === undefined) return undefined;
     const link = new PeerLink(this.#peerDeps(to, url, handler), this.#deps.random, {
       lost: () => this.#lost(to),
-      failed: (error) => this.#deps.onError?.(error, to),
+      failed: (error) => this.#report(error, to),
     });
     this.#links.set(to, link);
     return link;
@@ -214,6 +216,11 @@ export class ConnectTransport implements Transport {
   #peerDeps(peer: NodeId, url: string, { identity }: TransportHandler): PeerDeps {
     const { clock, tls, verifyPeer } = this.#deps;
     return { peer, url, identity, options: this.#options, tls, verifyPeer, clock };
+  }
+
+  #report(error: RaftError, peer: NodeId | undefined): void {
+    if (this.#deps.onError) this.#deps.onError(error, peer);
+    else this.#defaultOnError(error);
   }
 
   /** Tells the node that a peer is unreachable. The call is deferred, because the node may be inside `send` right now. */
