@@ -37,7 +37,7 @@ async function findingsOf({ admin }: BrokerProcess): Promise<string[]> {
   return (await admin.status({})).findings.map(({ kind }) => kind);
 }
 
-it("ManyHostsSilent, HostDown and ManyHostsDown fire with one message when all hosts stop, and end when they return (P10, P12)", {
+it("ManyHostsSilent, HostDown and ManyHostsDown fire when all hosts stop, cause one early message and one with the names, and end when they return (P10, P12)", {
   timeout,
 }, async () => {
   await using inbox = await AlertInbox.start();
@@ -50,6 +50,7 @@ it("ManyHostsSilent, HostDown and ManyHostsDown fire with one message when all h
   await allAre(broker, HostState.SUSPECT);
   await firing("ManyHostsSilent").toEqual(["12 hosts of broker a stopped reporting"]);
   await expect.poll(() => findingsOf(broker), waiting).toContain("hosts_suspect");
+  await inbox.fires("ManyHostsSilent");
 
   await broker.hosts.forceDown({});
   await firing("ManyHostsDown").toEqual(["12 hosts are down"]);
@@ -58,15 +59,39 @@ it("ManyHostsSilent, HostDown and ManyHostsDown fire with one message when all h
   await vi.waitFor(async () => {
     const { deliveries } = await createClient(AlertService, broker.transport).listDeliveries({});
     const sent = deliveries.filter(
-      ({ receiver, summary }) => receiver === "webhook" && summary.includes("Host"),
+      ({ receiver, summary }) => receiver === "webhook" && /Host.*firing/.test(summary),
     );
-    expect(sent.map(({ summary }) => summary)).toEqual(["HostDown: 12 firing"]);
+    expect(sent.map(({ summary }) => summary).sort()).toEqual([
+      "HostDown: 12 firing",
+      "ManyHostsSilent: 1 firing",
+    ]);
   }, waiting);
 
   using _reports = startReports(broker);
   await inbox.ends("HostDown");
   await firing("ManyHostsDown").toEqual([]);
 });
+
+it.runIf(isFull)(
+  "a cluster whose hosts all stop notifies without waiting for a doubt to end (P12)",
+  { timeout },
+  async () => {
+    await using inbox = await AlertInbox.start();
+    // One of two members watches at least the five hosts that make a mass failure.
+    const ids = ["a", "b"];
+    await using cluster = await BrokerCluster.start(ids, [...inbox.args, "--set", "hosts.doubtTimeoutMs=1h"]);
+    await cluster.settled(ids);
+    {
+      using _reports = startReports(cluster.broker("b"));
+      await allAre(cluster.broker("a"), HostState.HEALTHY);
+    }
+    // A member doubts the failure only if it was stalled, which happens on a busy machine.
+    await expect.poll(() => inbox.firing.join(), waiting).toMatch(/HostDown|ManyHostsSilent/);
+    await cluster.broker("a").hosts.forceDown({});
+    await inbox.fires("HostDown");
+    expect(inbox.firing).not.toContain("ManyHostsDown");
+  },
+);
 
 it.runIf(isFull)(
   "MonBrokerIsolated fires when a member loses its peers and hosts, and ends when they return (P10, P11)",

@@ -72,10 +72,14 @@ export class Routing<D extends Destination = Destination> {
   ): Route[] {
     const matched = this.#tree === undefined ? [] : matchRoutes(this.#tree, labels, tested);
     const routes = isWatchdog(labels) ? matched.filter(isForWatchdog) : matched;
-    // The default route's message about a rule already has the count that a summarizing alert reports.
-    const isForPeople = labels.get("severity") !== "none" && !annotations.has("summarizes");
+    const isForPeople = labels.get("severity") !== "none" && !repeatsHostDown({ labels, annotations });
     return this.#default !== undefined && isForPeople ? [...routes, this.#default] : routes;
   }
+}
+
+/** Whether an alert is the starter rules' count of the hosts that are down. The default route's `HostDown` message has that count. */
+function repeatsHostDown({ labels, annotations }: Pick<Alert, "annotations" | "labels">): boolean {
+  return labels.get("alertname") === "ManyHostsDown" && annotations.get("summarizes") === "HostDown";
 }
 
 function defaultRoute({ groupBy, groupWaitMs, groupIntervalMs, repeatIntervalMs }: GroupingOptions): Route {

@@ -6,7 +6,7 @@ export interface StarterRule {
   readonly severity: "critical" | "warning" | "info" | "none";
   /** A template that says what is wrong. It formats the value with the helpers of `value-text.ts`. */
   readonly summary: string;
-  /** The rule whose alerts this one counts. Only Alertmanagers get such an alert, so that an outage causes one message. */
+  /** The rule whose alerts this one counts. It becomes an annotation. */
   readonly summarizes?: string;
 }
 

@@ -53,3 +53,37 @@ it("an isolated broker sends only the alert about its isolation, and the others 
   isolated.set(0);
   await test.until(() => expect(messagesOf(test)).toContain("MonNoLeader: 1 firing"));
 });
+
+it("a silent fleet causes one early message for each receiver, although its count grows (P12)", async () => {
+  await using test = await startWith(Array(10).fill("suspect"));
+  const routes = {
+    route: { receiver: "team", group_wait: "0s", group_interval: "1s" },
+    receivers: [{ name: "team", webhook_configs: [{ url: test.url("team") }] }],
+  };
+  test.set({
+    slack: { url: test.url("slack") },
+    alertmanagerConfig: await test.file("alertmanager.yml", JSON.stringify(routes)),
+  });
+  const notified = (): string[] =>
+    test.requests
+      .filter(({ body }) => body.includes("ManyHostsSilent"))
+      .map(({ path }) => path)
+      .sort();
+  const alarm = new Gauge({ name: "mon_hosts_alarm", help: "alarm", registers: [test.metrics] });
+  alarm.set(6);
+  await test.until(() => expect(notified()).toHaveLength(3));
+  await test.until(async () => expect((await test.client.listDeliveries({})).deliveries).toHaveLength(3), 0);
+  alarm.set(10);
+  await test.pass(60_000);
+  await test.pass(60_000);
+  expect(notified()).toEqual(["/hook", "/slack", "/team"]);
+});
+
+it("a user's rule is delivered even if it has the annotation summarizes", async () => {
+  await using test = await startWith([]);
+  const rules = [{ alert: "RackDown", expr: "vector(1)", annotations: { summarizes: "HostDown" } }];
+  test.set({
+    ruleFiles: [await test.file("rules.yaml", JSON.stringify({ groups: [{ name: "racks", rules }] }))],
+  });
+  await test.until(() => expect(messagesOf(test)).toEqual(["RackDown: 1 firing"]));
+});
