@@ -6,7 +6,7 @@ import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { AlertInbox } from "./support/alert-inbox.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
+import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
@@ -147,12 +147,12 @@ it.runIf(isFull)(
   },
 );
 
-it.runIf(isFull && hasCommit("d5b237d"))(
-  "a rolling upgrade from d5b237d loses no notification, and repeats none (P14)",
+it.runIf(isFull && hasCommit(lastRelease))(
+  "a rolling upgrade from the last release loses no notification, and repeats none (P14)",
   { timeout: 600_000 },
   async () => {
     await using old = await TempDirectory.create();
-    await extractRelease("d5b237d", old.path);
+    await extractRelease(lastRelease, old.path);
     await using inbox = await AlertInbox.start();
     await using cluster = await BrokerCluster.start(
       [],
@@ -180,8 +180,6 @@ it.runIf(isFull && hasCommit("d5b237d"))(
     const lasting = messagesOf(inbox, "lasting");
     for (const id of ids) {
       const other = cluster.broker(id === "a" ? "b" : "a");
-      if (id === "c")
-        await expect(other.alerts.acknowledgeAlerts(byCase("lasting"))).rejects.toThrow("upgrade c");
       await cluster.broker(id).kill();
       await report(other, `begins-${id}`, ruleNames, 1);
       await report(other, `ends-${id}`, ruleNames, 0);

@@ -3,10 +3,7 @@ import { BoardService } from "@mon/proto";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { collect } from "../../../tools/harness/collect.ts";
-import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
 
 const timeout = 300_000;
 const charts = [{ title: "负载", query: 'load1{region="eu"}' }];
@@ -90,38 +87,3 @@ it("converts a dashboard that is larger than other HTTP bodies may be", { timeou
   });
   expect(await response.json()).toMatchObject({ name: "Large" });
 });
-
-it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
-  "shares plain boards with a member of d5b237d, and stores layouts after its upgrade",
-  { timeout },
-  async () => {
-    await using old = await TempDirectory.create();
-    await extractRelease("d5b237d", old.path);
-    await using cluster = await BrokerCluster.start([]);
-    cluster.sources.set("a", old.path);
-    for (const nodeId of ["a", "b"]) await cluster.add(nodeId);
-    await cluster.settled(["a", "b"]);
-    const on = (nodeId: string) => createClient(BoardService, cluster.broker(nodeId).transport);
-    const name = "Shop";
-    const update = (revision: number, type: string) =>
-      on("b").updateBoard({
-        name,
-        revision,
-        layout: { rows: [{ panels: [{ type, queries: [{ expr: "up" }] }] }] },
-      });
-    await vi.waitFor(() => on("a").createBoard({ name, charts }), waiting);
-    await update(1, "timeseries");
-    await expect(update(2, "gauge")).rejects.toThrow("upgrade a");
-    await vi.waitFor(
-      async () =>
-        expect((await on("a").listBoards({})).boards).toMatchObject([{ charts: [{ query: "up" }] }]),
-      waiting,
-    );
-
-    cluster.sources.delete("a");
-    await cluster.broker("a").stop();
-    await cluster.restart("a");
-    const { board } = await vi.waitFor(() => update(2, "gauge"), waiting);
-    await vi.waitFor(async () => expect((await on("a").getBoard({ name })).board).toEqual(board), waiting);
-  },
-);

@@ -16,12 +16,10 @@ import { Program } from "../../../tools/harness/program.ts";
 import { programFolder } from "../../../tools/harness/programs.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
-import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { monctl } from "./support/monctl.ts";
 import { samplesOf } from "./support/prometheus.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
@@ -405,35 +403,3 @@ describe("other programs", { timeout }, () => {
     }, waiting);
   });
 });
-
-const release = "92889b4";
-
-it.runIf(isFull && hasCommit(release))(
-  "in the middle of an upgrade, an export is complete and usage names the older brokers",
-  { timeout },
-  async () => {
-    await using old = await TempDirectory.create();
-    await extractRelease(release, old.path);
-    await using cluster = await BrokerCluster.start([], []);
-    for (const nodeId of ["a", "b"]) cluster.sources.set(nodeId, old.path);
-    for (const nodeId of ["a", "b", "c"]) await cluster.add(nodeId);
-    await cluster.settled(["a", "b", "c"]);
-    const reports = Array.from({ length: 100 }, (_, i) =>
-      reportOf(`web-${i % 10}`, nowMs - i * hourMs, [{ name: "load", value: i, labels: { job: "test" } }]),
-    );
-    expect((await cluster.broker("a").monitor.push({ reports })).outcome).toMatchObject({
-      reportsStored: 100,
-    });
-    const upgraded = cluster.broker("c");
-    expect(bitsOf(await exported(upgraded.httpUrl))).toHaveLength(100);
-    expect((await tsdbStatus(upgraded, `match[]=${selector}`)).data).toMatchObject({ totalSeries: 10 });
-    expect(JSON.parse(await monctl(upgraded, "usage", "--json")).missing).toEqual(
-      ["a", "b"].map(
-        (id) => `the store of ${id} is not counted: it runs an older release: finish the upgrade`,
-      ),
-    );
-    await expect(monctl(cluster.broker("a"), "export")).rejects.toThrow(
-      "the broker is older than this monctl",
-    );
-  },
-);

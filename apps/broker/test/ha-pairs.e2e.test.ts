@@ -4,13 +4,11 @@ import { encodeWrite2, snappyLiteral } from "../../../tools/harness/encode-write
 import { histogramOf } from "../../../tools/harness/histograms.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
-import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { electedAt } from "./support/elected.ts";
 import { monctl } from "./support/monctl.ts";
 import { ask } from "./support/prometheus.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
 
 const target = { cluster: "eu", instance: "web-1:80" };
 const flagsOf = (...settings: string[]): string[] => settings.flatMap((setting) => ["--set", setting]);
@@ -107,26 +105,4 @@ describe("an HA pair (P16)", { timeout: 300_000 }, () => {
     const restarted = await cluster.restart("a");
     await expect.poll(() => electedAt(restarted), waiting).toEqual(["2"]);
   });
-
-  it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
-    "is elected by each broker until all are upgraded",
-    async () => {
-      await using old = await TempDirectory.create();
-      await extractRelease("d5b237d", old.path);
-      await using cluster = await BrokerCluster.start([]);
-      cluster.sources.set("a", old.path);
-      const a = await cluster.add("a");
-      const b = await cluster.add("b", flagsOf("ha.replicaLabel=replica"));
-      await cluster.settled(["a", "b"]);
-      await expect(monctl(b, "config", "set", "ha.replicaLabel=other")).rejects.toThrow();
-      // Histograms are rejected until the upgrade is complete.
-      await expect.poll(() => write(b, 1), slowly).toBe("400 1 0");
-      await write(b, 2);
-      expect([await stored(a), await a.isReady()]).toEqual(["1", true]);
-      await a.stop();
-      cluster.sources.delete("a");
-      const upgraded = await cluster.restart("a");
-      await expect.poll(() => electedAt(upgraded), waiting).toEqual(["1"]);
-    },
-  );
 });

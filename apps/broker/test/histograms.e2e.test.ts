@@ -21,7 +21,6 @@ import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { monctl } from "./support/monctl.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
 
 const timeout = 300_000;
 const minuteMs = 60_000;
@@ -410,24 +409,3 @@ remote_write: [{ url: '${broker.httpUrl}/api/v1/write', send_native_histograms: 
   );
   expect(await read(other.httpUrl)).toEqual(expected);
 });
-
-it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
-  "a cluster accepts native histograms once all brokers are upgraded",
-  { timeout },
-  async () => {
-    await using old = await TempDirectory.create();
-    await extractRelease("d5b237d", old.path);
-    await using cluster = await BrokerCluster.start([], flagsOf());
-    cluster.sources.set("a", old.path);
-    for (const nodeId of ["a", "b"]) await cluster.add(nodeId);
-    await cluster.settled(["a", "b"]);
-    const send = () => write(cluster.broker("b"), latency);
-    expect(await send()).toMatch(
-      /^400 0 0 360 native histograms rejected: .* once all of its brokers are upgraded/,
-    );
-    await cluster.broker("a").stop();
-    cluster.sources.delete("a");
-    await cluster.restart("a");
-    await expect.poll(send, waiting).toBe("204 0 360");
-  },
-);

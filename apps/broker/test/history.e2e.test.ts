@@ -7,7 +7,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import { writeBody } from "../../../tools/harness/write-body.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { samplesOf } from "./support/prometheus.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
+import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 
 const ids = ["a", "b"];
 const nowMs = Math.floor(Date.now() / 60_000) * 60_000;
@@ -72,9 +72,9 @@ it("a member of the previous release gets all samples of a history (P3)", { time
   skip,
 }) => {
   skip(process.env.MON_TEST !== "full", "runs in test:full");
-  skip(!hasCommit("d5b237d"), "the clone lacks this commit: run git fetch --unshallow");
+  skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
   await using old = await TempDirectory.create();
-  await extractRelease("d5b237d", old.path);
+  await extractRelease(lastRelease, old.path);
   await using cluster = await BrokerCluster.start([]);
   cluster.sources.set("a", old.path);
   for (const nodeId of ids) await cluster.add(nodeId);

@@ -10,7 +10,7 @@ import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
+import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
@@ -261,17 +261,23 @@ describe.runIf(isFull)("a cluster with a dead broker and a lost segment", { time
     }, waiting);
   });
 
-  it.runIf(hasCommit("d5b237d")).each([
+  it.runIf(hasCommit(lastRelease)).each([
     ["a", "b"],
     ["b", "a"],
-  ])("warns on both brokers while %s runs d5b237d, until %s accepts the loss", async (oldId, newId) => {
-    await using old = await TempDirectory.create();
-    await extractRelease("d5b237d", old.path);
-    await using cluster = await BrokerCluster.start([]);
-    cluster.sources.set(oldId, old.path);
-    // A cluster that a new broker forms alone agrees on commands that the release does not know.
-    await loseBothCopies(cluster, rm, [oldId, newId, "c"]);
-    expect((await monctl(cluster.broker(newId), "store", "accept-loss", "--yes")).code).toBe(0);
-    await vi.waitFor(async () => expect((await query(cluster.broker(oldId))).warnings).toEqual([]), waiting);
-  });
+  ])(
+    "warns on both brokers while %s runs the last release, until %s accepts the loss",
+    async (oldId, newId) => {
+      await using old = await TempDirectory.create();
+      await extractRelease(lastRelease, old.path);
+      await using cluster = await BrokerCluster.start([]);
+      cluster.sources.set(oldId, old.path);
+      // A cluster that a new broker forms alone may agree on commands that the release does not know.
+      await loseBothCopies(cluster, rm, [oldId, newId, "c"]);
+      expect((await monctl(cluster.broker(newId), "store", "accept-loss", "--yes")).code).toBe(0);
+      await vi.waitFor(
+        async () => expect((await query(cluster.broker(oldId))).warnings).toEqual([]),
+        waiting,
+      );
+    },
+  );
 });

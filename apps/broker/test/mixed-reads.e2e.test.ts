@@ -3,18 +3,17 @@ import { collect } from "../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
+import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
-const releases = ["92889b4", "d5b237d"];
 const ids = ["a", "b", "c"];
 const startMs = Date.now() - 6 * 3_600_000;
 
-it.runIf(process.env.MON_TEST === "full" && releases.every(hasCommit)).each(releases)(
-  "brokers of this release and of %s read each other's samples and flags (P5)",
-  async (release) => {
+it.runIf(process.env.MON_TEST === "full" && hasCommit(lastRelease))(
+  "brokers of this release and of the last one read each other's samples and flags (P5)",
+  async () => {
     await using old = await TempDirectory.create();
-    await extractRelease(release, old.path);
+    await extractRelease(lastRelease, old.path);
     await using cluster = await BrokerCluster.start([]);
     cluster.sources.set("a", old.path);
     for (const nodeId of ids) await cluster.add(nodeId);

@@ -6,10 +6,8 @@ import { BrokerProcess, runBroker } from "../../../tools/harness/broker-process.
 import { collect } from "../../../tools/harness/collect.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
-import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
 
 const dayMs = 86_400_000;
 const nowMs = Date.now();
@@ -103,30 +101,6 @@ describe("retention by selector", { timeout: 180_000 }, () => {
       );
       await a.kill();
       await expect.poll(() => daysOf(b), waiting).toEqual(kept);
-    },
-  );
-
-  it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
-    "is refused until every broker is upgraded",
-    async () => {
-      await using release = await TempDirectory.create();
-      await extractRelease("d5b237d", release.path);
-      await using cluster = await BrokerCluster.start([]);
-      cluster.sources.set("old", release.path);
-      const old = await cluster.add("old");
-      const upgraded = await cluster.add("new", ["--set", `store.retentionRules=[${dropTests}]`]);
-      await cluster.settled(["old", "new"]);
-      await expect(setRules(upgraded, keepUp)).rejects.toThrow(
-        /store.retentionRules: .*upgrade old .* first/,
-      );
-      expect((await push(upgraded, 5, 0)).outcome!.rejections).toEqual([]);
-      expect(await daysOf(upgraded)).toEqual({ up: 2, load: 2, debug: 2 });
-      const { findings } = await upgraded.admin.status({});
-      expect(JSON.stringify(findings)).toContain("not in force until every broker is upgraded");
-      await old.stop();
-      cluster.sources.delete("old");
-      await cluster.restart("old");
-      await vi.waitFor(() => setRules(upgraded, keepUp), waiting);
     },
   );
 

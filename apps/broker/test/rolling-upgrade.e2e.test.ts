@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import type { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { type BrokerProcess, runBroker } from "../../../tools/harness/broker-process.ts";
 import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
@@ -7,14 +7,9 @@ import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { version } from "../src/version.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
+import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { queryRange, reportOf } from "./support/reports.ts";
 
-/** Both builds call themselves 0.2.0. The first keeps samples in chunks, and the wait for their conversion takes minutes. */
-const releases = [
-  { commit: "d5b237d", directoryFormat: 3, isSlow: false },
-  { commit: "92889b4", directoryFormat: 2, isSlow: true },
-];
 const ids = ["a", "b", "c"];
 const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
 const hourMs = 3_600_000;
@@ -92,58 +87,80 @@ function stepsOf(cluster: BrokerCluster, writer: Writer) {
   return { expectAll, restart };
 }
 
-it.for(releases)(
-  "a rolling upgrade from $commit under writes loses nothing, can be rolled back, and keeps the format until the last broker (P3)",
+it("a rolling upgrade from the last release under writes loses nothing, and can be rolled back (P3)", {
+  timeout: 400_000,
+}, async ({ skip }) => {
+  skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
+  await using old = await TempDirectory.create();
+  await extractRelease(lastRelease, old.path);
+  await using cluster = await BrokerCluster.start([], ["--set", "store.level.generationAgeMs=5s"]);
+  for (const nodeId of ["a", "b"]) {
+    cluster.sources.set(nodeId, old.path);
+    await cluster.add(nodeId);
+  }
+  await cluster.settled(["a", "b"]);
+  await using writer = new Writer(cluster);
+  // A broker begins to write segments once it knows that all members read them.
+  for (const nodeId of ["a", "b"]) await expectSegments(nodeId);
+  await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
+  writer.start();
+
+  const { expectAll, restart } = stepsOf(cluster, writer);
+  async function storeOf(nodeId: string) {
+    return (await cluster.broker(nodeId).admin.status({})).store!;
+  }
+  async function expectSegments(nodeId: string): Promise<void> {
+    const segments = { directoryFormat: 3, isConverting: false };
+    await expect.poll(() => storeOf(nodeId), waitingLong).toMatchObject({ damage: [], segments });
+  }
+  async function versionFindings(): Promise<string[]> {
+    const { findings } = await cluster.broker("a").admin.status({});
+    return findings.filter(({ kind }) => kind === "versions_differ").map(({ summary }) => summary);
+  }
+
+  // The new broker gets its share of the data from old ones.
+  await cluster.add("c");
+  await cluster.settled(ids);
+  await cluster.cleared("a");
+  await expectAll();
+  await restart("c", old.path);
+  expect((await storeOf("c")).damage).toEqual([]);
+  await restart("c");
+  await restart("a");
+  await expect.poll(versionFindings, waiting).toEqual([`broker b is older than version ${version}`]);
+
+  await restart("b");
+  await expect.poll(versionFindings, waiting).toEqual([]);
+  for (const nodeId of ids) await expectSegments(nodeId);
+  await expectAll();
+});
+
+it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
+  "a member of a 0.2.0 cluster that skips a minor version exits, and can still be upgraded through the last release (P3)",
   { timeout: 400_000 },
-  async ({ commit, directoryFormat, isSlow }, { skip }) => {
-    skip(isSlow && process.env.MON_TEST !== "full", "runs in test:full");
-    skip(!hasCommit(commit), "the clone lacks this commit: run git fetch --unshallow");
-    await using old = await TempDirectory.create();
-    await extractRelease(commit, old.path);
-    await using cluster = await BrokerCluster.start([], ["--set", "store.level.generationAgeMs=5s"]);
-    for (const nodeId of ["a", "b"]) {
-      cluster.sources.set(nodeId, old.path);
+  async () => {
+    await using older = await TempDirectory.create();
+    await using last = await TempDirectory.create();
+    await extractRelease("d5b237d", older.path);
+    await extractRelease(lastRelease, last.path);
+    await using cluster = await BrokerCluster.start([]);
+    for (const nodeId of ids) {
+      cluster.sources.set(nodeId, older.path);
       await cluster.add(nodeId);
     }
-    await cluster.settled(["a", "b"]);
-    await using writer = new Writer(cluster);
-    // A release that has segments begins to write them once it knows that all members do.
-    for (const nodeId of directoryFormat === 3 ? ["a", "b"] : []) await expectSegments(nodeId);
-    await writer.write(Array.from({ length: 72 }, (_, i) => startMs + i * 300_000));
-    writer.start();
-
-    const { expectAll, restart } = stepsOf(cluster, writer);
-    async function storeOf(nodeId: string) {
-      return (await cluster.broker(nodeId).admin.status({})).store!;
-    }
-    async function expectSegments(nodeId: string): Promise<void> {
-      const segments = { directoryFormat: 3, isConverting: false };
-      await expect.poll(() => storeOf(nodeId), waitingLong).toMatchObject({ damage: [], segments });
-    }
-    async function versionFindings(): Promise<string[]> {
-      const { findings } = await cluster.broker("a").admin.status({});
-      return findings.filter(({ kind }) => kind === "versions_differ").map(({ summary }) => summary);
-    }
-
-    // The new broker gets its share of the data from old ones.
-    await cluster.add("c");
     await cluster.settled(ids);
-    await cluster.cleared("a");
-    await expectAll();
-    await restart("c", old.path);
-    expect((await storeOf("c")).damage).toEqual([]);
-    await restart("c");
-    await restart("a");
-    await expect.poll(versionFindings, waiting).toEqual([`broker b is older than version ${version}`]);
-    for (const nodeId of ["a", "c"]) {
-      if (directoryFormat === 3) await expectSegments(nodeId);
-      else expect((await storeOf(nodeId)).segments).toMatchObject({ directoryFormat, count: 0 });
-    }
+    await using writer = new Writer(cluster);
+    await writer.write([startMs, startMs + hourMs]);
 
-    await restart("b");
-    await expect.poll(versionFindings, waiting).toEqual([]);
-    for (const nodeId of ids) await expectSegments(nodeId);
-    await expectAll();
+    const a = cluster.broker("a");
+    await a.stop();
+    const ports = ["--grpc-port", "0", "--http-port", "0", "--peer-port", `${a.peerPort}`];
+    const { code, stdout, stderr } = await runBroker(["--node-id", "a", "--data-dir", a.dataDir, ...ports]);
+    expect([code, stdout + stderr]).toEqual([78, expect.stringContaining("one minor version at a time")]);
+
+    const { restart } = stepsOf(cluster, writer);
+    for (const nodeId of ids) await restart(nodeId, last.path);
+    await restart("a");
   },
 );
 
@@ -162,13 +179,13 @@ async function countEarlier({ httpUrl }: BrokerProcess): Promise<number> {
 }
 
 it.for(["packed", "plain"])(
-  "a rolling upgrade from d5b237d of brokers that share a %s Redis loses nothing, and no cached result is stale (P3, P5, P9)",
+  "a rolling upgrade from the last release of brokers that share a %s Redis loses nothing, and no cached result is stale (P3, P5, P9)",
   { timeout: 400_000 },
   async (layout, { skip }) => {
     skip(layout === "plain" && process.env.MON_TEST !== "full", "runs in test:full");
-    skip(!hasCommit("d5b237d"), "the clone lacks this commit: run git fetch --unshallow");
+    skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
     await using old = await TempDirectory.create();
-    await extractRelease("d5b237d", old.path);
+    await extractRelease(lastRelease, old.path);
     await using redis = await startDeployment("standalone");
     const settings = [...redisSettings(redis), `store.redis.layout=${layout}`];
     await using cluster = await BrokerCluster.start(

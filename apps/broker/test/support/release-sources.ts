@@ -7,6 +7,9 @@ import { workspaceFolders } from "../../../../tools/build/workspaces.mjs";
 const run = promisify(execFile);
 const root = resolve(import.meta.dirname, "../../../..");
 
+/** The commit of 0.3.0. Earlier releases are two or more minor versions away, and cannot share a cluster with this one. */
+export const lastRelease = "ee8a622";
+
 /** Whether git has a commit. A shallow clone lacks the releases. */
 export function hasCommit(commit: string): boolean {
   return spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: root }).status === 0;
@@ -19,7 +22,11 @@ export async function extractRelease(commit: string, directory: string): Promise
   await run("tar", ["-xf", archive, "-C", directory]);
   await mkdir(join(directory, "node_modules/@mon"), { recursive: true });
   const names = (await readdir(join(root, "node_modules"))).filter((name) => name !== "@mon");
-  for (const path of [...names.map((name) => `node_modules/${name}`), "apps/broker/node_modules"])
+  for (const path of [
+    ...names.map((name) => `node_modules/${name}`),
+    "apps/broker/node_modules",
+    "apps/monctl/node_modules",
+  ])
     await symlink(join(root, path), join(directory, path));
   for (const folder of workspaceFolders(directory))
     await symlink(join(directory, folder), join(directory, "node_modules/@mon", basename(folder)));
