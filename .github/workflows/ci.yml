@@ -28,6 +28,7 @@ jobs:
         with:
           node-version: 20
           cache: npm
+      - uses: ./.github/actions/promql-scripts
       - run: bash .ci/run
 
   # Builds the packages once, on Node 24. The next job tests the sources and these builds on every supported Node version.
@@ -76,6 +77,7 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           name: dist
+      - uses: ./.github/actions/promql-scripts
       # Each suite installs the programs that its tests need, such as Redis and Chromium.
       - run: npm test
       - run: npm run test:e2e

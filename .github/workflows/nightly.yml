@@ -22,4 +22,5 @@ jobs:
         with:
           node-version: 24
           cache: npm
+      - uses: ./.github/actions/promql-scripts
       - run: npm run test:full
