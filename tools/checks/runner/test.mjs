@@ -119,7 +119,7 @@ async function runTasks(projects) {
   if (last.run === undefined && last.stop === undefined)
     return { passed: 0, failed: 1, skipped: 0, failures: ["nx did not run"], flaky: [] };
 
-  const tasks = (last.run?.tasks ?? []).filter(({ target }) => target !== "test-first");
+  const tasks = (last.run?.tasks ?? []).filter(({ target }) => !target.startsWith("test-first"));
   const reports = new Map([...projects.keys()].map((name) => [name, readReport(projects, name)]));
   const reportOf = (name) => reports.get(name);
   if (names.length === 0) console.log(`slowest files:\n${slowestFiles([...reports.values()]).join("\n")}`);
@@ -143,11 +143,11 @@ async function runNx(projects, limits) {
   const options = isFull ? ["--outputStyle=stream", "--skipNxCache"] : ["--outputStyle=static-failures-only"];
   // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. CPU-bound suites run beside them at a
   // lower priority: see `harness/processor-share.ts`.
-  // nx starts with tasks that have dependants, so an empty task `test-first` depends on the long suites. Short suites fill the
-  // cores at the end.
+  // nx starts with the tasks that have most dependants, so an empty task `test-first` depends on each long suite, and a second
+  // one on the longest. Short suites fill the cores at the end.
   const { stop } = await runTool(
     "nx",
-    ["run-many", "-t", "test,test-first", "--parallel=3", ...options, ...chosen],
+    ["run-many", "-t", "test,test-first,test-first-of-all", "--parallel=3", ...options, ...chosen],
     root,
     limits,
   );
