@@ -13,19 +13,16 @@ import { AgentProcess } from "./agent-process.ts";
 import { TestBroker } from "./broker.ts";
 import { reportBytesOf } from "./report-bytes-of.ts";
 
-/** Starting Node and collecting metrics is slow on a busy machine. */
-const timeout = 20_000;
-
-test("--once sends this machine's samples, waits for the outcome, and says what became of them", {
-  timeout,
-}, async () => {
+test("--once sends this machine's samples, waits for the outcome, and says what became of them", async () => {
   await using broker = await TestBroker.start();
+  const startedMs = Date.now();
   await using agent = new AgentProcess(["--once", "--broker", broker.url, "--host-id", "web-1"]);
   expect(await agent.exit()).toBe(0);
   const [report] = broker.reports;
   expect(broker.reports.length).toBe(1);
   expect(report?.hostId).toBe("web-1");
-  expect(Math.abs(Number(report?.timestampMs) - Date.now())).toBeLessThan(timeout);
+  expect(report?.timestampMs).toBeGreaterThanOrEqual(startedMs);
+  expect(report?.timestampMs).toBeLessThanOrEqual(Date.now());
   const names = new Set(report?.samples.map(({ name }) => name));
   for (const name of [
     "system_cpu_utilization_ratio",
@@ -47,7 +44,7 @@ test("--once sends this machine's samples, waits for the outcome, and says what 
   expect(agent.stdout).toBe(`web-1: ${count} samples sent, ${count} stored, 0 rejected\n`);
 });
 
-test("--durability queued asks for no more than a queue, and claims no more", { timeout }, async () => {
+test("--durability queued asks for no more than a queue, and claims no more", async () => {
   const asked: Durability[] = [];
   await using broker = await TestBroker.start(({ durability }) => {
     asked.push(durability);
@@ -60,7 +57,7 @@ test("--durability queued asks for no more than a queue, and claims no more", { 
   expect(asked).toEqual([Durability.QUEUED]);
 });
 
-test("a scraped infinity becomes a stale marker once a broker has rejected one", { timeout }, async () => {
+test("a scraped infinity becomes a stale marker once a broker has rejected one", async () => {
   await using exporter = createServer((_, response) => response.end("lag +Inf\n"));
   await once(exporter.listen(0, "127.0.0.1"), "listening");
   const isInfinite = ({ value }: { value: number }): boolean => value === Number.POSITIVE_INFINITY;
@@ -87,7 +84,7 @@ test("a scraped infinity becomes a stale marker once a broker has rejected one",
   expect(values().at(-1)).toBeNaN();
 });
 
-test("--once exits with 1 when a broker did not store everything, and says why", { timeout }, async () => {
+test("--once exits with 1 when a broker did not store everything, and says why", async () => {
   await using broker = await TestBroker.start(() => ({
     rejections: [
       {
@@ -105,9 +102,7 @@ test("--once exits with 1 when a broker did not store everything, and says why",
   );
 });
 
-test("over TLS it reports to a broker whose authority it is told of, and to no other", {
-  timeout,
-}, async () => {
+test("over TLS it reports to a broker whose authority it is told of, and to no other", async () => {
   const authority = new TestAuthority();
   const directory = await mkdtemp(join(tmpdir(), "mon-agent-test-"));
   const ca = join(directory, "ca.pem");
@@ -129,7 +124,7 @@ test("over TLS it reports to a broker whose authority it is told of, and to no o
   await rm(directory, { recursive: true });
 });
 
-test("shows its token, from a file or the environment, and never says it", { timeout }, async () => {
+test("shows its token, from a file or the environment, and never says it", async () => {
   const directory = await mkdtemp(join(tmpdir(), "mon-agent-test-"));
   const file = join(directory, "agent.token");
   await writeFile(file, "mon_of_the_file\n");
@@ -150,7 +145,7 @@ test("shows its token, from a file or the environment, and never says it", { tim
   await rm(directory, { recursive: true });
 });
 
-test("--once exits with 5 when no broker answers, and names each", { timeout }, async () => {
+test("--once exits with 5 when no broker answers, and names each", async () => {
   const args = ["--once", "--broker", "http://127.0.0.1:1,http://127.0.0.1:2", "--include", "load", "--json"];
   await using agent = new AgentProcess(args);
   expect(await agent.exit()).toBe(5);
@@ -161,9 +156,7 @@ test("--once exits with 5 when no broker answers, and names each", { timeout }, 
   expect(summary).toMatch(/127.0.0.1:2: .*ECONNREFUSED/);
 });
 
-test("it registers, reports at its interval, and at SIGTERM sends what is left and exits with 0", {
-  timeout,
-}, async () => {
+test("it registers, reports at its interval, and at SIGTERM sends what is left and exits with 0", async () => {
   await using broker = await TestBroker.start();
   const args = ["--interval", "100ms", "--host-id", "web-1", "--exclude", "process"];
   await using agent = new AgentProcess(args, { MON_AGENT_BROKER: broker.url });
@@ -189,7 +182,7 @@ test("it registers, reports at its interval, and at SIGTERM sends what is left a
   expect(rest).toEqual({ rejected: 0, dropped: 0, buffered: 0 });
 });
 
-test("a second signal ends it at once, with work under way", { timeout }, async () => {
+test("a second signal ends it at once, with work under way", async () => {
   await using broker = await TestBroker.start(() => undefined);
   await using agent = new AgentProcess(["--interval", "100ms", "--broker", broker.url]);
   await broker.until(() => broker.reports.length >= 1);
@@ -199,7 +192,7 @@ test("a second signal ends it at once, with work under way", { timeout }, async 
   expect(await agent.exit()).toBe(130);
 });
 
-test("--print shows samples and needs no broker", { timeout }, async () => {
+test("--print shows samples and needs no broker", async () => {
   await using text = new AgentProcess(["--print", "--interval", "100ms", "--include", "cpu,uptime"]);
   await using json = new AgentProcess(["--print", "--json", "--interval", "100ms", "--include", "uptime"]);
   expect([await text.exit(), await json.exit()]).toEqual([0, 0]);
@@ -208,7 +201,7 @@ test("--print shows samples and needs no broker", { timeout }, async () => {
   expect(JSON.parse(json.stdout).samples).toMatchObject([{ name: "system_uptime_seconds", kind: "gauge" }]);
 });
 
-test("a wrong flag exits with 2 and one line that names it", { timeout }, async () => {
+test("a wrong flag exits with 2 and one line that names it", async () => {
   await using agent = new AgentProcess(["--interval", "1x"]);
   expect(await agent.exit()).toBe(2);
   expect(agent.stderr).toMatch(/^error: option '--interval <duration>' argument '1x' is invalid\. .*\n$/);

@@ -133,7 +133,7 @@ it("says that its data is stale while the broker is gone, and recovers by itself
   expect(await page.getByText("web-eu-01").first().count(), "the last data stays").toBe(1);
   site.broker = await site.broker.restart();
   await page.getByText("Stale data.").waitFor({ state: "detached" });
-}, 40_000);
+});
 
 describe("a broker that requires a token", () => {
   it("makes the page ask for it, and then shows the data", async () => {

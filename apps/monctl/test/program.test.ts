@@ -56,10 +56,7 @@ const startSilent = (): Promise<TestBroker> =>
     },
   });
 
-/** Allows for starting Node on a busy machine. */
-const timeout = 30_000;
-
-describe.concurrent("the program", { timeout }, () => {
+describe.concurrent("the program", () => {
   for (const [command, args] of Object.entries(commands)) {
     it(`answers ${command} --json with JSON and nothing else, and exits 0`, async () => {
       const { code, stdout } = await connected([command, ...args, "--json"]);
