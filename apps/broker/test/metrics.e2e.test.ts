@@ -16,6 +16,7 @@ import { waiting } from "../../../tools/harness/waiting.ts";
 import secondRelease from "./fixtures/released/92889b4/metrics.json" with { type: "json" };
 import firstRelease from "./fixtures/released/ae59091/metrics.json" with { type: "json" };
 import thirdRelease from "./fixtures/released/d5b237d/metrics.json" with { type: "json" };
+import fourthRelease from "./fixtures/released/ee8a622/metrics.json" with { type: "json" };
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { promtoolWarnings } from "./support/promtool.ts";
 import { reportOf } from "./support/reports.ts";
@@ -89,7 +90,7 @@ describe.each(Object.keys(setUps) as SetUp[])("the metrics of a broker %s", (set
         return labelNames.length === 0 ? name : `${name}{${labelNames}}`;
       }),
     );
-    const released = [firstRelease, secondRelease, thirdRelease].flatMap((release) => [
+    const released = [firstRelease, secondRelease, thirdRelease, fourthRelease].flatMap((release) => [
       ...release.every,
       ...release[setUp],
     ]);

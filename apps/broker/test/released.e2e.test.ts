@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { Code, createClient } from "@connectrpc/connect";
-import { AccessRole, AlertService, BoardService } from "@mon/proto";
+import { AccessRole, BoardService } from "@mon/proto";
 import { describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
@@ -31,6 +31,8 @@ interface Contents {
   readonly boards: readonly string[];
   readonly hasChunks: boolean;
   readonly redisLayouts: readonly ("packed" | "plain")[];
+  /** Whether it has a standalone broker and a cluster of three. */
+  readonly hasDeployments?: boolean;
 }
 
 const contents: Readonly<Record<string, Contents>> = {
@@ -49,7 +51,41 @@ const contents: Readonly<Record<string, Contents>> = {
     hasChunks: false,
     redisLayouts: ["packed", "plain"],
   },
+  ee8a622: {
+    tokenId: "5d5014381b246f6c",
+    firingAtMs: Date.UTC(2027, 0, 1, 18, 5, 10),
+    boards: ["kept board"],
+    hasChunks: false,
+    redisLayouts: ["packed", "plain"],
+    hasDeployments: true,
+  },
 };
+
+async function expectRuleAndSilence(
+  { alerts }: BrokerProcess,
+  headers: Record<string, string> = {},
+): Promise<void> {
+  const { groups } = await alerts.listRuleGroups({}, { headers });
+  expect(groups.find(({ file }) => file === "kept")).toMatchObject({ rules: [{ name: "KeptRule" }] });
+  expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
+    { comment: "kept silence", matchers: [{ label: "alertname", value: "KeptRule" }] },
+  ]);
+}
+
+/** Expects what the standalone broker and the cluster of three hold in addition to the common samples. */
+async function expectDeploymentState(broker: BrokerProcess): Promise<void> {
+  await expectRuleAndSilence(broker);
+  const { board } = await createClient(BoardService, broker.transport).getBoard({ name: "kept board" });
+  expect(board!.layout).toMatchObject({ rows: [{ panels: [{ type: "stat", title: "温度" }] }] });
+  const { keys } = await broker.admin.getConfig({});
+  expect(Object.fromEntries(keys.map(({ key, value }) => [key, value]))).toMatchObject({
+    "limits.labelsMax": "47",
+    "store.retentionRules": expect.stringContaining("scratch"),
+  });
+  const query = "query=histogram_count(kept_histogram)&time=2026-12-23T00:00:00Z";
+  const response = await fetch(`${broker.httpUrl}/api/v1/query?${query}`);
+  expect(await response.json()).toMatchObject({ data: { result: [{ value: [expect.anything(), "7"] }] } });
+}
 
 /** Expects an applied rule file with its alert, a silence, and a version of the configuration. */
 async function expectReplicatedParts(
@@ -57,14 +93,9 @@ async function expectReplicatedParts(
   headers: Record<string, string>,
   firingAtMs: number,
 ): Promise<void> {
-  const alerts = createClient(AlertService, broker.transport);
   // The broker may still be applying its log.
   await vi.waitFor(async () => {
-    const { groups } = await alerts.listRuleGroups({}, { headers });
-    expect(groups.find(({ file }) => file === "kept")).toMatchObject({ rules: [{ name: "KeptRule" }] });
-    expect((await alerts.listSilences({}, { headers })).silences).toMatchObject([
-      { comment: "kept silence", matchers: [{ label: "alertname", value: "KeptRule" }] },
-    ]);
+    await expectRuleAndSilence(broker, headers);
     const { versions } = await broker.admin.listConfigVersions({}, { headers });
     expect(versions).toMatchObject([
       { comment: "kept version", changes: [{ key: "limits.labelsMax", after: "47" }] },
@@ -97,7 +128,7 @@ async function samplesOf(broker: BrokerProcess, headers: Record<string, string> 
 }
 
 describe.each(commits)("what a broker of %s left behind", (commit) => {
-  const { tokenId, firingAtMs, boards, hasChunks, redisLayouts } = contents[commit]!;
+  const { tokenId, firingAtMs, boards, hasChunks, redisLayouts, hasDeployments } = contents[commit]!;
   const fixture = (name: string): string => join(releases, commit, name);
 
   async function expectAll(samples: readonly string[]): Promise<void> {
@@ -214,6 +245,44 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     const saved = await createClient(BoardService, broker.transport).listBoards({}, { headers });
     expect(saved.boards.map(({ name }) => name)).toEqual(boards);
   });
+
+  it.runIf(hasDeployments)("a standalone broker keeps its samples and its state", async () => {
+    await using directory = await TempDirectory.create();
+    await promisify(execFile)("tar", ["-xzf", fixture("standalone.tar.gz"), "-C", directory.path]);
+    await using broker = await BrokerProcess.start({
+      dataDir: join(directory.path, "s"),
+      args: [...keepsAll, "--node-id", "s"],
+    });
+    await expectAll(await samplesOf(broker));
+    await vi.waitFor(() => expectDeploymentState(broker), waiting);
+  });
+
+  it.runIf(hasDeployments)(
+    "a cluster of three keeps its samples and its state, and accepts writes",
+    async () => {
+      await using directory = await TempDirectory.create();
+      await promisify(execFile)("tar", ["-xzf", fixture("cluster-of-three.tar.gz"), "-C", directory.path]);
+      await using running = new AsyncDisposableStack();
+      // The members connect to the peer addresses that they have stored.
+      const ports = [18641, 18642, 18643];
+      const brokers = await Promise.all(
+        ports.map(async (port, i) => {
+          const nodeId = `n${i + 1}`;
+          const args = [...keepsAll, "--node-id", nodeId, "--peer-port", `${port}`];
+          return running.use(await BrokerProcess.start({ dataDir: join(directory.path, nodeId), args }));
+        }),
+      );
+      const reports = [reportOf("later", Date.now(), [{ name: "up", value: 1 }])];
+      for (const broker of brokers) {
+        await expect.poll(() => broker.isReady(), waiting).toBe(true);
+        await expectAll(await vi.waitFor(() => samplesOf(broker), waiting));
+        await vi.waitFor(() => expectDeploymentState(broker), waiting);
+        await expect
+          .poll(() => broker.monitor.push({ reports }), waiting)
+          .toMatchObject({ outcome: { reportsStored: 1 } });
+      }
+    },
+  );
 
   it.each(redisLayouts)("a Redis server's snapshot in the %s layout has all", async (layout) => {
     const snapshot = fixture(layout === "plain" ? "plain.rdb.gz" : "redis.rdb.gz");
