@@ -4,7 +4,7 @@ import process from "node:process";
 const benchmarks: Readonly<Record<string, { readonly script: string; readonly about: string }>> = {
   alerts: { script: "./alerts/main.ts", about: "the same rules in mon and in vmalert" },
   changes: { script: "./changes/main.ts", about: '"What changed?" beside a read of the same samples' },
-  cluster: { script: "./cluster/main.ts", about: "forwarding, migration and slow peers in a cluster" },
+  cluster: { script: "./cluster/main.ts", about: "migration and slow peers in a cluster" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
   console: { script: "../../apps/dashboard/bench/main.ts", about: "the console with 10,000 hosts" },
   healing: {
@@ -23,6 +23,7 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
     script: "./refresh/main.ts",
     about: "dashboards that refresh on a shared Redis, with and without the cache",
   },
+  scale: { script: "./scale/main.ts", about: "what the same work costs 1, 3, 5 and 7 brokers" },
   scrape: { script: "./scrape/main.ts", about: "the same targets scraped by mon-agent and by vmagent" },
   soak: { script: "./soak/main.ts", about: "a broker's memory while hosts come and go" },
 };

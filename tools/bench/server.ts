@@ -31,6 +31,8 @@ export interface RunningBroker extends RunningServer {
 
 /** How a broker is started. */
 export interface BrokerStart {
+  /** The entry point of another build. By default the broker runs from this repository's sources. */
+  readonly script?: string | undefined;
   readonly nodeFlags?: readonly string[];
   readonly args?: readonly string[];
   /** The data directory of a broker that will be restarted. By default, a temporary one is removed on disposal. */
@@ -134,7 +136,7 @@ async function startBare(script: URL, args: readonly string[] = []): Promise<Run
 /** Starts the real broker on free ports. */
 export async function startBroker(start: BrokerStart = {}): Promise<RunningBroker> {
   const { args = [], nodeFlags = [], hasLoopDelay = false, logged = () => {} } = start;
-  const script = path.join(root, "apps", "broker", "src", "main.ts");
+  const script = start.script ?? path.join(root, "apps", "broker", "src", "main.ts");
   return await withDataDirectory(
     (dataDir) =>
       new Child("the broker", script, {

@@ -21,19 +21,20 @@ export class Client implements Disposable {
   }
 
   write(body: Buffer): Promise<Reply> {
-    return this.#send("/api/v1/write", body);
+    return this.send("/api/v1/write", body);
   }
 
   query({ text, hours, stepSeconds }: Query, endSeconds: number): Promise<Reply> {
     const range = `start=${endSeconds - hours * 3_600}&end=${endSeconds}&step=${stepSeconds}`;
-    return this.#send(`/api/v1/query_range?query=${encodeURIComponent(text)}&${range}`);
+    return this.send(`/api/v1/query_range?query=${encodeURIComponent(text)}&${range}`);
   }
 
   [Symbol.dispose](): void {
     this.#agent.destroy();
   }
 
-  #send(path: string, body?: Buffer): Promise<Reply> {
+  /** Sends a GET, or a POST if there is a body. */
+  send(path: string, body?: Buffer): Promise<Reply> {
     const startMs = performance.now();
     const options = {
       agent: this.#agent,

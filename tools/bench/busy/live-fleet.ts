@@ -33,9 +33,16 @@ export class LiveFleet {
     recordedMetrics.find((name) => name === labels.get("__name__")),
   );
   readonly #random = createRandom(1);
+  readonly #intervalMs: number;
+  readonly #scale: number;
   #samples = 0;
 
-  constructor(hosts: number) {
+  constructor(
+    hosts: number,
+    { intervalMs = scrapeIntervalMs, decimals = 0 }: { intervalMs?: number; decimals?: number } = {},
+  ) {
+    this.#intervalMs = intervalMs;
+    this.#scale = 10 ** decimals;
     this.instances = Array.from({ length: hosts }, (_, host) => instanceOf(host));
     // Labels that differ between hosts are represented by their names.
     const layouts = templates.map(({ labels }) =>
@@ -47,7 +54,7 @@ export class LiveFleet {
   }
 
   get writeIntervalMs(): number {
-    return (scrapeIntervalMs * samplesPerWrite) / (this.#hosts.length * seriesPerHost);
+    return (this.#intervalMs * samplesPerWrite) / (this.#hosts.length * seriesPerHost);
   }
 
   /**
@@ -55,13 +62,13 @@ export class LiveFleet {
    *
    * @param firstScrapeMs - the timestamp of the first host's first scrape
    */
-  nextWrite(firstScrapeMs: number): Buffer {
+  nextWrite(firstScrapeMs: number, samples: number = samplesPerWrite): Buffer {
     const parts: Buffer[] = [];
-    for (const end = this.#samples + samplesPerWrite; this.#samples < end; ) {
+    for (const end = this.#samples + samples; this.#samples < end; ) {
       const scrapes = Math.floor(this.#samples / seriesPerHost);
       const from = this.#samples % seriesPerHost;
       const to = Math.min(seriesPerHost, from + end - this.#samples);
-      const timeMs = firstScrapeMs + Math.floor((scrapes * scrapeIntervalMs) / this.#hosts.length);
+      const timeMs = firstScrapeMs + Math.floor((scrapes * this.#intervalMs) / this.#hosts.length);
       parts.push(this.#advance(this.#hosts[scrapes % this.#hosts.length]!, from, to, timeMs));
       this.#samples += to - from;
     }
@@ -82,7 +89,8 @@ export class LiveFleet {
       const { behaviour, changeIn15s } = templates[index]!;
       if (behaviour === "constant") continue;
       const change = changeIn15s * (this.#random() + (behaviour === "counter" ? 0.5 : -0.5));
-      const value = Math.abs(Math.round(scrape.readDoubleLE(end - fromEnd.value) + change));
+      const exact = scrape.readDoubleLE(end - fromEnd.value) + change;
+      const value = Math.abs(Math.round(exact * this.#scale) / this.#scale);
       scrape.writeDoubleLE(value, end - fromEnd.value);
       const metric = this.#recordedAs[index];
       if (metric !== undefined) recorded[metric].push(value);

@@ -79,8 +79,10 @@ async function startThreeBrokers(folder: string, settings: readonly string[]): P
   if (!fs.existsSync(portsFile)) fs.writeFileSync(portsFile, JSON.stringify(await freePorts(3)));
   const peerPorts: number[] = JSON.parse(fs.readFileSync(portsFile, "utf8"));
   const downHosts: string[] = [];
-  const cluster = await startCluster(path.join(folder, "brokers"), peerPorts, settings, ({ msg, hostId }) => {
-    if (msg === "a host is down") downHosts.push(String(hostId));
+  const cluster = await startCluster(path.join(folder, "brokers"), peerPorts, settings, {
+    logged({ msg, hostId }) {
+      if (msg === "a host is down") downHosts.push(String(hostId));
+    },
   });
   const term = async (): Promise<number> =>
     metricValue(await get(`${urlOf(cluster)}/metrics`), "mon_raft_term");

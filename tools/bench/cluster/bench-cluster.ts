@@ -4,8 +4,15 @@ import { createGrpcTransport } from "@connectrpc/connect-node";
 import { createRing, type HashRing } from "@mon/hashring";
 import { AdminService, type GetRingResponse } from "@mon/proto";
 import { hostDigits } from "../corpus.ts";
-import { cpuSeconds } from "../cpu-time.ts";
+import type { AckForm } from "../job.ts";
 import { type RunningBroker, startBroker } from "../server.ts";
+
+/** A store configuration, and the acknowledgement that it gives. */
+export interface Scope {
+  readonly name: string;
+  readonly args: readonly string[];
+  readonly ack: AckForm;
+}
 
 /** A broker of a cluster. */
 export interface Member extends RunningBroker {
@@ -97,11 +104,6 @@ export class BenchCluster implements AsyncDisposable {
     const hashRing = ringOf(ring);
     const copies = Math.min(this.members.length, hashRing.parameters.replicationFactor);
     return (host, atMs) => hashRing.ownersOf(`web-${String(host).padStart(hostDigits, "0")}`, atMs, copies);
-  }
-
-  /** Processor time of all brokers so far, in seconds. */
-  get cpuSeconds(): number {
-    return this.members.reduce((sum, { pid }) => sum + cpuSeconds(pid), 0);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

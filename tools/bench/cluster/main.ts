@@ -1,4 +1,4 @@
-/** `npm run bench:cluster` measures the overhead of running brokers as a cluster. `--help` shows the options. */
+/** `npm run bench:cluster` measures how a paused or joining broker affects reports. `--help` shows the options. */
 import { writeFileSync } from "node:fs";
 import path from "node:path";
 import process from "node:process";
@@ -9,17 +9,16 @@ import { ensureSystemPackages, root } from "../../setup.mjs";
 import { stopChildren } from "../child.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { readSections } from "../sections.ts";
-import { type ForwardingVisit, measureRouting, type Routing, routings, type Scope } from "./forwarding.ts";
+import type { Scope } from "./bench-cluster.ts";
 import { type MigrationVisit, watchMigration } from "./migration.ts";
-import { forwardingSection, migrationSection, slowPeerSection } from "./report.ts";
+import { migrationSection, slowPeerSection } from "./report.ts";
 import { type SlowPeerPair, watchSlowPeer } from "./slow-peer.ts";
 
-const sections = ["forwarding", "slow-peer", "migration"] as const;
+const sections = ["slow-peer", "migration"] as const;
 const resultFile = path.join(root, "docs", "benchmarks", "cluster.md");
 
 const help = `npm run bench:cluster -- [${sections.join("|")}]... [--quick] [--write]
 
-  forwarding  processor time of brokers, when agents report to owners, to any broker, and to a single one
   slow-peer   latency of reports that do not involve a paused broker
   migration   a broker joins under load: transfer rate, report latency and event loop delay
               (all of them, unless some are named)
@@ -28,11 +27,8 @@ const help = `npm run bench:cluster -- [${sections.join("|")}]... [--quick] [--w
   --write     writes docs/benchmarks/cluster.md, too`;
 
 /** The size of a full run. */
-const full = { rounds: 3, batches: 2_000, pairs: 5, reports: 96_000 };
-const quick: typeof full = { rounds: 1, batches: 200, pairs: 1, reports: 24_000 };
-
-/** Counts the clusters so far, to give each its own Redis key prefix. */
-let clusters = 0;
+const full = { rounds: 3, pairs: 5, reports: 96_000 };
+const quick: typeof full = { rounds: 1, pairs: 1, reports: 24_000 };
 
 onStopSignal(stopChildren);
 await main();
@@ -68,31 +64,13 @@ async function main(): Promise<void> {
 async function measure(
   section: (typeof sections)[number],
   scopes: readonly Scope[],
-  { rounds, batches, pairs, reports }: typeof full,
+  { rounds, pairs, reports }: typeof full,
 ): Promise<string> {
   switch (section) {
-    case "forwarding": {
-      const seen = new Map<string, Map<Routing, ForwardingVisit[]>>();
-      for (const scope of scopes) {
-        const visits = new Map<Routing, ForwardingVisit[]>(routings.map((routing) => [routing, []]));
-        seen.set(scope.name, visits);
-        for (let round = 1; round <= rounds; round++) {
-          for (const routing of routings) {
-            const visit = await measureRouting(routing, withOwnKeys(scope), batches);
-            visits.get(routing)!.push(visit);
-            const cost = visit.cpuSecondsPerMillionSamples.toFixed(2);
-            progress(
-              `round ${round} of ${rounds}, ${scope.name}, ${routing}: ${cost} CPU s per million samples`,
-            );
-          }
-        }
-      }
-      return forwardingSection(seen);
-    }
     case "slow-peer": {
       const seen = new Map<string, readonly SlowPeerPair[]>();
       for (const scope of scopes) {
-        seen.set(scope.name, await watchSlowPeer(withOwnKeys(scope), pairs));
+        seen.set(scope.name, await watchSlowPeer(scope, pairs));
         progress(`slow peer, ${scope.name}: done`);
       }
       return slowPeerSection(seen);
@@ -108,12 +86,6 @@ async function measure(
     default:
       return section satisfies never;
   }
-}
-
-/** Gives the scope a new Redis key prefix, because a store belongs to the first cluster that claims it. */
-function withOwnKeys(scope: Scope): Scope {
-  const prefix = ["--set", `store.redis.prefix=bench-${++clusters}`];
-  return scope.args.length === 0 ? scope : { ...scope, args: [...scope.args, ...prefix] };
 }
 
 function progress(text: string): void {

@@ -2,8 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LatencySummary, LoadJob } from "../job.ts";
 import { LoadProcess } from "../load-process.ts";
 import type { LoopDelayReading } from "../loop-delay.ts";
-import { BenchCluster } from "./bench-cluster.ts";
-import type { Scope } from "./forwarding.ts";
+import { BenchCluster, type Scope } from "./bench-cluster.ts";
 
 /** How much data a joining broker receives, and how the transfer affects live reports. */
 export interface MigrationVisit {

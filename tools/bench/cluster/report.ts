@@ -1,35 +1,11 @@
 import { ranged, twoDigits, whole } from "../figures.ts";
 import { spread } from "../results.ts";
 import { markdownTable } from "../table.ts";
-import { type ForwardingVisit, type Routing, routings } from "./forwarding.ts";
 import type { MigrationVisit } from "./migration.ts";
 import type { SlowPeerPair } from "./slow-peer.ts";
 
 /** Results of a scope, by its name. */
 export type ByScope<Result> = ReadonlyMap<string, Result>;
-
-export function forwardingSection(scopes: ByScope<ReadonlyMap<Routing, readonly ForwardingVisit[]>>): string {
-  const rows = [...scopes].flatMap(([scope, visits]) => {
-    const costOf = (routing: Routing): readonly number[] =>
-      visits.get(routing)!.map(({ cpuSecondsPerMillionSamples }) => cpuSecondsPerMillionSamples);
-    const single = costOf(routings[0]);
-    return routings.map((routing) => [
-      scope,
-      routing,
-      ranged(spread(costOf(routing)), twoDigits),
-      ranged(spread(costOf(routing).map((cost, round) => cost / single[round]!)), twoDigits),
-      whole(spread(visits.get(routing)!.map(({ samplesPerSecond }) => samplesPerSecond)).median),
-      whole(visits.get(routing)!.reduce((sum, { failed }) => sum + failed, 0)),
-    ]);
-  });
-  return `## What forwarding costs
-
-${markdownTable(["data", "agents report to", "CPU s per million samples", "× one broker", "samples/s", "failed"], rows)}
-
-The CPU time is that of all brokers, without Redis, for the same reports of 20 samples in batches of 100. Three brokers with embedded stores
-keep two copies, which costs more than forwarding.
-`;
-}
 
 export function slowPeerSection(scopes: ByScope<readonly SlowPeerPair[]>): string {
   const rows = [...scopes].map(([scope, pairs]) => [

@@ -2,8 +2,7 @@ import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LatencySummary, LoadJob } from "../job.ts";
 import { LoadProcess } from "../load-process.ts";
-import { BenchCluster } from "./bench-cluster.ts";
-import type { Scope } from "./forwarding.ts";
+import { BenchCluster, type Scope } from "./bench-cluster.ts";
 
 /** The latency of reports that do not involve one broker, while that broker runs and while it is paused. */
 export interface SlowPeerPair {

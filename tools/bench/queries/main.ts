@@ -10,7 +10,6 @@ import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
 import { runCardinality } from "./fleet/cardinality.ts";
-import { clusterContender } from "./fleet/cluster.ts";
 import { type GrowthRun, isGrowth, runGrowth } from "./fleet/growth.ts";
 import { renderFleet } from "./fleet/page.ts";
 import { redisContender, startRedisIn } from "./fleet/redis.ts";
@@ -33,7 +32,6 @@ usage: npm run bench -- queries [options]
   --hours <n>       how long they have been scraped, every 60 s (default 24)
   --unrelated <n>   copies of all series under names that no question selects (default 0)
   --peer <name>     the server that mon is compared with: victoria-metrics or prometheus (default victoria-metrics)
-  --brokers <n>     compares a cluster of n brokers with a single one, instead of mon with VictoriaMetrics
   --store <kind>    where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
   --set <key=value> a setting of the broker; may be repeated
@@ -61,7 +59,6 @@ const options = {
   hours: { type: "string", default: "24" },
   unrelated: { type: "string", default: "0" },
   peer: { type: "string", default: "victoria-metrics" },
-  brokers: { type: "string" },
   store: { type: "string", default: "level" },
   rounds: { type: "string" },
   set: { type: "string", multiple: true },
@@ -88,7 +85,7 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   const hasPrometheus = values.peer === "prometheus";
   if (!hasPrometheus && values.peer !== "victoria-metrics")
     throw new UsageError(`--peer: expected victoria-metrics or prometheus, got ${values.peer}`);
-  const hasPeer = (values.brokers ?? values.grow) === undefined;
+  const hasPeer = values.grow === undefined;
   if (
     hasPrometheus &&
     (isNarrow || !hasPeer || values.cardinality || values.unrelated !== "0" || values.store !== "level")
@@ -119,11 +116,10 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   progress(`written to ${file}`);
 }
 
-function fleetPageOf({ grow, cardinality, brokers, store, peer }: Values): [title: string, name: string] {
+function fleetPageOf({ grow, cardinality, store, peer }: Values): [title: string, name: string] {
   if (peer === "prometheus") return ["Queries of a fleet, compared with Prometheus", "fleet-prometheus"];
   if (grow !== undefined) return ["Queries of a growing fleet", "fleet-growth"];
   if (cardinality) return ["Cardinality", "cardinality"];
-  if (brokers !== undefined) return ["Queries of a fleet in a cluster", "fleet-cluster"];
   return store === "redis" ? ["Queries of a fleet in Redis", "fleet-redis"] : ["Queries of a fleet", "fleet"];
 }
 
@@ -185,12 +181,12 @@ async function contendersIn(
             startVictoriaMetrics(peerFolder, ["-search.disableCache", `-retentionPeriod=${days}d`]),
         },
   ];
-  if (values.store !== "level" && (values.store !== "redis" || values.brokers !== undefined))
-    throw new UsageError(`--store: expected level, or redis without --brokers, got ${values.store}`);
+  if (values.store !== "level" && values.store !== "redis")
+    throw new UsageError(`--store: expected level or redis, got ${values.store}`);
   const histories: Pick<Contender, "history">[] = [];
   if (values.keep !== undefined) {
-    if (values.brokers !== undefined || values.unrelated !== "0" || values.cardinality)
-      throw new UsageError("--keep: expected none of --brokers, --unrelated and --cardinality");
+    if (values.unrelated !== "0" || values.cardinality)
+      throw new UsageError("--keep: expected neither --unrelated nor --cardinality");
     const kept = {
       ...size,
       parent: path.resolve(values.keep),
@@ -204,13 +200,6 @@ async function contendersIn(
   }
   if (values.store === "redis")
     contenders[0] = redisContender(monFolder, stack.use(await startRedisIn(monFolder)), settings);
-  if (values.brokers !== undefined) {
-    const brokers = Number(values.brokers);
-    if (!(Number.isInteger(brokers) && brokers >= 2))
-      throw new UsageError(`--brokers: expected an integer of at least 2, got ${values.brokers}`);
-    const single = { ...contenders[0]!, name: "1 broker" };
-    contenders.splice(0, 2, clusterContender(path.join(parent, "cluster"), brokers, settings), single);
-  }
   return contenders.map((contender, i) => ({ ...contender, ...histories[i] }));
 }
 
@@ -227,13 +216,8 @@ async function growthCase(
   const growths = [...new Set(values.grow?.split(","))];
   if (!growths.every(isGrowth))
     throw new UsageError(`--grow: expected days, hosts or unrelated, got ${values.grow}`);
-  if (
-    values.brokers !== undefined ||
-    values.store !== "level" ||
-    values.unrelated !== "0" ||
-    values.cardinality
-  )
-    throw new UsageError("--grow: expected none of --brokers, --store, --unrelated and --cardinality");
+  if (values.store !== "level" || values.unrelated !== "0" || values.cardinality)
+    throw new UsageError("--grow: expected none of --store, --unrelated and --cardinality");
   // Data that is kept must not expire between runs.
   const settings = ["query.cacheBytesMax=0", "store.retentionMs=365d", ...(values.set ?? [])];
   return await runGrowth({ ...run, growths, settings, progress });

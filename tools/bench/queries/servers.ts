@@ -136,11 +136,12 @@ export interface MonServer extends QueryServer {
 export async function startMon(
   folder: string,
   settings: readonly string[],
-  { args = [], logged }: Pick<BrokerStart, "args" | "logged"> = {},
+  { args = [], logged, script }: Pick<BrokerStart, "args" | "logged" | "script"> = {},
 ): Promise<MonServer> {
   const { promise: port, resolve } = Promise.withResolvers<number>();
   const verification = Promise.withResolvers<string>();
   const broker = await startBroker({
+    script,
     dataDir: folder,
     args: [...args, ...settings.flatMap((setting) => ["--set", setting])],
     logged: (line) => {

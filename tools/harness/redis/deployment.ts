@@ -49,6 +49,8 @@ export interface DeploymentOptions {
   readonly directives?: RedisDirectives;
   /** How long a server may be unresponsive before sentinels and cluster nodes consider it down. */
   readonly downAfterMs?: number;
+  /** The number of replicas of each primary in a cluster. The default is 1. */
+  readonly clusterReplicas?: 0 | 1;
   /** The program that runs the servers and sentinels. The default is `redis-server`. */
   readonly program?: ServerProgram;
 }
@@ -60,7 +62,7 @@ const settleTimeoutMs = 30_000;
 /** Starts a deployment and waits until it is ready: replicas are in sync, sentinels agree, and all slots are covered. */
 export async function startDeployment(
   kind: DeploymentKind,
-  { directives = {}, downAfterMs = 2000, program }: DeploymentOptions = {},
+  { directives = {}, downAfterMs = 2000, clusterReplicas = 1, program }: DeploymentOptions = {},
 ): Promise<RedisDeployment> {
   const folder = mkdtempSync(path.join(tmpdir(), `mon-redis-${kind}-`));
   const all = { ...volatile, ...directives };
@@ -79,7 +81,7 @@ export async function startDeployment(
     return one;
   };
   try {
-    const parts = await starters[kind](start, all, downAfterMs);
+    const parts = await starters[kind](start, all, downAfterMs, clusterReplicas);
     return { kind, ...parts, stop, [Symbol.asyncDispose]: stop };
   } catch (error) {
     await stop();
@@ -95,7 +97,7 @@ type Parts = Pick<RedisDeployment, "addresses" | "masterName" | "servers" | "sen
 
 const starters: Record<
   DeploymentKind,
-  (start: Start, directives: RedisDirectives, downAfterMs: number) => Promise<Parts>
+  (start: Start, directives: RedisDirectives, downAfterMs: number, clusterReplicas: number) => Promise<Parts>
 > = {
   standalone: async (start, directives) => {
     const [port] = await freePorts(1);
@@ -139,10 +141,10 @@ const starters: Record<
     return { addresses: sentinels.map(addressOf), masterName, servers, sentinels };
   },
 
-  cluster: async (start, directives, downAfterMs) => {
+  cluster: async (start, directives, downAfterMs, replicas) => {
     const ports = await freePorts(12);
     const servers: RedisServer[] = [];
-    for (const [i, port] of ports.slice(0, 6).entries()) {
+    for (const [i, port] of ports.slice(0, 3 * (1 + replicas)).entries()) {
       const cluster = {
         "cluster-enabled": "yes",
         "cluster-config-file": "nodes.conf",
@@ -161,7 +163,7 @@ const starters: Record<
       "create",
       ...addresses,
       "--cluster-replicas",
-      "1",
+      `${replicas}`,
       "--cluster-yes",
     ]);
     for (const server of servers) {
@@ -173,7 +175,8 @@ const starters: Record<
           ? /connected_slaves:1[\s\S]*state=online/.test(replication)
           : /master_link_status:up/.test(replication);
         // Nodes learn the roles of the others by gossip, which takes a moment.
-        return /cluster_state:ok/.test(state) && nodes.match(/slave /g)?.length === 3 && isInSync;
+        const hasReplicas = nodes.match(/slave /g)?.length === 3 && isInSync;
+        return /cluster_state:ok/.test(state) && (replicas === 0 || hasReplicas);
       });
     }
     return { addresses, masterName: undefined, servers, sentinels: [] };

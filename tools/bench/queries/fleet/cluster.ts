@@ -4,36 +4,19 @@ import { setTimeout as delay } from "node:timers/promises";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { AdminService } from "@mon/proto";
-import { freePort } from "../../../harness/free-port.ts";
-import type { LogLine } from "../../server.ts";
+import type { BrokerStart } from "../../server.ts";
 import { type MonServer, type QueryServer, startMon } from "../servers.ts";
-import type { Contender } from "./run.ts";
 
 /** How long a cluster may take until all its brokers serve, and the polling interval. */
 const readiness = { timeoutMs: 120_000, pollMs: 200 } as const;
-
-/** A cluster of brokers with stores of their own. All writes and queries go to the first of them. */
-export function clusterContender(folder: string, brokers: number, settings: readonly string[]): Contender {
-  const peerPorts: number[] = [];
-  return {
-    name: `${brokers} brokers`,
-    folder,
-    tolerance: 1e-9,
-    async start() {
-      // The members know each other by these ports after a restart.
-      while (peerPorts.length < brokers) peerPorts.push(await freePort());
-      return await startCluster(folder, peerPorts, settings);
-    },
-  };
-}
 
 /** Starts a broker for each port, and waits until all of them serve their share. An empty folder gets a new cluster. */
 export async function startCluster(
   folder: string,
   peerPorts: readonly number[],
   settings: readonly string[],
-  logged: (line: LogLine) => void = () => {},
-): Promise<QueryServer> {
+  start: Pick<BrokerStart, "logged" | "script"> = {},
+): Promise<QueryServer & { readonly members: readonly MonServer[] }> {
   const isNew = fs.mkdirSync(folder, { recursive: true }) !== undefined;
   await using stack = new AsyncDisposableStack();
   const members: MonServer[] = [];
@@ -41,7 +24,7 @@ export async function startCluster(
     const nodeId = `broker-${index}`;
     const joining = index === 0 ? ["--bootstrap"] : ["--join", `127.0.0.1:${peerPorts[0]}`];
     const args = ["--node-id", nodeId, "--peer-port", `${peerPort}`, ...(isNew ? joining : [])];
-    members.push(stack.use(await startMon(path.join(folder, nodeId), settings, { args, logged })));
+    members.push(stack.use(await startMon(path.join(folder, nodeId), settings, { ...start, args })));
   }
   const untilMs = performance.now() + readiness.timeoutMs;
   while (!(await isReady(members))) {
@@ -52,6 +35,7 @@ export async function startCluster(
   const running = stack.move();
   const [first, ...others] = members;
   return {
+    members,
     pid: first!.pid,
     otherPids: others.map(({ pid }) => pid),
     port: first!.port,

@@ -89,8 +89,7 @@ export function renderFleet(run: FleetRun, results: readonly FleetResults[]): st
     ...(loaded === undefined ? [] : loadLines([mon, peer], loaded)),
     "The responses are compared with those of the PromQL engine on the generated samples, without a store. Relative to these,",
     `${agreement.join(", and ")}.`,
-    peerNotes[peer] ??
-      "The cluster keeps two copies. One of its brokers gets all requests, and the costs of loading are sums over all of them.",
+    peerNotes[peer],
   ].join("\n");
 }
 
@@ -127,7 +126,7 @@ function medianPair(pairs: readonly Pair[]): Pair {
   return pairs.toSorted((a, b) => ratioOf(a) - ratioOf(b))[pairs.length >> 1]!;
 }
 
-function geometricMean(ratios: readonly number[]): number {
+export function geometricMean(ratios: readonly number[]): number {
   return Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
 }
 

@@ -1,0 +1,78 @@
+import fs from "node:fs";
+import { cpuSeconds, memoryBytes, parseCpuSeconds } from "../cpu-time.ts";
+
+/** What a phase, or one round of a query, has cost. The cost of an idle broker is not subtracted. */
+export interface Cost {
+  /** CPU seconds of the busiest broker. */
+  readonly busiest: number;
+  /** CPU seconds of all brokers. */
+  readonly all: number;
+  /** CPU seconds of the busiest main thread, which more cores would not relieve. */
+  readonly main: number;
+  /** CPU seconds of each Redis primary. */
+  readonly redis: readonly number[];
+  /** All loopback traffic, without the bodies that the benchmark has sent and received. */
+  readonly innerKB: number;
+  readonly wallS: number;
+  /** The largest private memory of any broker. */
+  readonly peakMB: number;
+}
+
+export interface Measured {
+  readonly brokerPids: readonly number[];
+  readonly redisPids: readonly number[];
+  /** The bytes of all request and response bodies so far. */
+  readonly bodyBytes: number;
+}
+
+/** Runs work, and adds its cost to its result. @throws if one of the processes has ended */
+export async function measure<Result extends object>(
+  measured: Measured,
+  work: () => Promise<Result>,
+  rounds = 1,
+): Promise<Cost & Result> {
+  let peakMB = 0;
+  const sampleMemory = (): void => {
+    try {
+      peakMB = Math.max(peakMB, ...measured.brokerPids.map(privateMB));
+    } catch {
+      // A broker has ended. Reading its counters fails too, and that error reaches the caller.
+    }
+  };
+  const before = countersOf(measured);
+  const timer = setInterval(sampleMemory, 100);
+  const result = await work().finally(() => clearInterval(timer));
+  const after = countersOf(measured);
+  sampleMemory();
+  const used = (name: keyof typeof after): number[] =>
+    after[name].map((value, i) => (value - before[name][i]!) / rounds);
+  return {
+    busiest: Math.max(...used("cpu")),
+    all: used("cpu").reduce((sum, seconds) => sum + seconds),
+    main: Math.max(...used("main")),
+    redis: used("redis"),
+    innerKB: used("bytes")[0]! / 1_024,
+    wallS: used("ms")[0]! / 1_000,
+    peakMB,
+    ...result,
+  };
+}
+
+export function privateMB(pid: number): number {
+  return memoryBytes(pid, "RssAnon") / 2 ** 20;
+}
+
+function countersOf({
+  brokerPids,
+  redisPids,
+  bodyBytes,
+}: Measured): Record<"cpu" | "main" | "redis" | "bytes" | "ms", number[]> {
+  const read = (file: string): string => fs.readFileSync(`/proc/${file}`, "latin1");
+  return {
+    cpu: brokerPids.map(cpuSeconds),
+    main: brokerPids.map((pid) => parseCpuSeconds(read(`${pid}/task/${pid}/stat`))),
+    redis: redisPids.map(cpuSeconds),
+    bytes: [Number(/\blo:\s*(\d+)/.exec(read("net/dev"))![1]) - bodyBytes],
+    ms: [performance.now()],
+  };
+}

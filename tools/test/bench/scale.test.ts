@@ -1,0 +1,24 @@
+import { expect, test } from "vitest";
+import { checksumOf } from "../../bench/scale/checksum.ts";
+import { readOptions } from "../../bench/scale/options.ts";
+import { historyOf } from "../../bench/scale/workload.ts";
+
+test("the default history has two days of 13 series of each host, and half a day of the other 555", () => {
+  const parts = historyOf(readOptions([]).runs[0]!.sizes, 0);
+  expect(parts.map(({ samples }) => samples)).toEqual([120 * 13 * 5_760, 120 * 555 * 72]);
+});
+
+test("a checksum ignores the order of series, the time of the run and rounding errors, but nothing else", () => {
+  const of = (endS: number, ...series: [host: string, seconds: number, value: number][]): string => {
+    const result = series.map(([host, at, value]) => ({ metric: { host }, values: [[at, `${value}`]] }));
+    return checksumOf(JSON.stringify({ data: { result } }), endS * 1_000);
+  };
+  const expected = of(5, ["a", 5, 0.3], ["b", 5, 1]);
+  expect(of(9, ["b", 9, 1], ["a", 9, 0.1 + 0.2])).toBe(expected);
+  expect([
+    of(5, ["a", 5, 0.3]),
+    of(5, ["a", 5, 0.3], ["c", 5, 1]),
+    of(5, ["a", 5, 0.3], ["b", 4, 1]),
+    of(5, ["a", 5, 0.3], ["b", 5, 1.0001]),
+  ]).not.toContain(expected);
+});
