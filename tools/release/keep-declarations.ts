@@ -14,7 +14,7 @@ import { publicExports } from "../checks/manifests.ts";
 import { readManifest } from "../checks/workspace.ts";
 import { root } from "../setup.mjs";
 import { KeptDeclarations } from "./kept-declarations.ts";
-import { programThatUses } from "./program-that-uses.ts";
+import { loadDeclarations, programThatUses } from "./program-that-uses.ts";
 
 const [name, source = root] = process.argv.slice(2);
 if (name === undefined)
@@ -37,9 +37,11 @@ for (const { name, files } of packages) {
   fs.mkdirSync(folder, { recursive: true });
   for (const file of files) fs.writeFileSync(path.join(folder, file.fileName), declarations.of(name, file));
 }
+const program = loadDeclarations(fs.globSync(path.join(target, "*/*.d.ts")));
 for (const { name, subpaths } of packages) {
   for (const subpath of subpaths) {
     const stem = path.join(target, path.basename(name), subpath === "." ? "index" : subpath);
-    fs.writeFileSync(`${stem}.program.ts`, programThatUses(path.posix.join(name, subpath), `${stem}.d.ts`));
+    const text = programThatUses(path.posix.join(name, subpath), `${stem}.d.ts`, program);
+    fs.writeFileSync(`${stem}.program.ts`, text);
   }
 }

@@ -1,15 +1,9 @@
 import path from "node:path";
 import ts from "typescript";
 
-/**
- * Generates a program that checks every declaration in a kept file against the current module. It type-checks as long as
- * programs written for the released declarations still do.
- *
- * @param module - the import specifier of the current module
- * @param file - kept declarations, see {@link KeptDeclarations}
- */
-export function programThatUses(module: string, file: string): string {
-  const program = ts.createProgram([file], {
+/** Loads kept declarations. They share one compilation, because each of them imports most of the current sources. */
+export function loadDeclarations(files: readonly string[]): ts.Program {
+  return ts.createProgram(files, {
     module: ts.ModuleKind.NodeNext,
     target: ts.ScriptTarget.ES2024,
     types: ["node"],
@@ -17,6 +11,17 @@ export function programThatUses(module: string, file: string): string {
     allowImportingTsExtensions: true,
     noEmit: true,
   });
+}
+
+/**
+ * Generates a program that checks every declaration in a kept file against the current module. It type-checks as long as
+ * programs written for the released declarations still do.
+ *
+ * @param module - the import specifier of the current module
+ * @param file - kept declarations, see {@link KeptDeclarations}
+ * @param program - the result of {@link loadDeclarations}, which includes the file
+ */
+export function programThatUses(module: string, file: string, program: ts.Program): string {
   const checker = program.getTypeChecker();
   const exports = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!);
   const uses = exports.flatMap((exported) => {
