@@ -33,7 +33,7 @@ async function main({ runs, hold, json, write }: Options): Promise<void> {
     const progress = (text: string): void =>
       console.error(`${new Date().toISOString().slice(11, 19)} ${run.brokers} on ${run.store}: ${text}`);
     await using deployment = new Deployment(stopped.signal);
-    const reference = results.find(({ sizes }) => isDeepStrictEqual(sizes, run.sizes));
+    const reference = results.find(({ sizes, failures }) => !failures && isDeepStrictEqual(sizes, run.sizes));
     const result = await runScale(deployment, run, reference, progress);
     results.push(result);
     for (const error of result.errors) progress(error);

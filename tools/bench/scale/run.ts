@@ -60,7 +60,7 @@ export async function runScale(
   progress("queries");
   const questions = questionsOf(sizes, historyEndMs, endMs);
   const asked = await askAll(deployment, questions);
-  if (reference !== undefined) failures.push(...differences(asked, reference, "from that of the first run"));
+  if (reference !== undefined) failures.push(...differences(asked, reference, "from an earlier run"));
   const stored = {
     diskMB: deployment.diskMB("."),
     segmentsMB: deployment.diskMB("store/segments"),
