@@ -1,10 +1,11 @@
 import { fragmentFromSamples, Kind } from "@mon/store";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { type RedisDeployment, startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { type LastWrites, RedisStore } from "../src/index.ts";
 import { KeySpace } from "../src/keys/key-space.ts";
 import { commandsOf } from "../src/servers/server-commands.ts";
 import { ServerWatch } from "../src/servers/server-watch.ts";
+import { WriteMarks } from "../src/servers/write-marks.ts";
 import { admin, open as connect, optionsOf } from "./support/servers.ts";
 
 const directives = { save: "3600 1", appendonly: "no" };
@@ -105,4 +106,27 @@ it("a loss covers the timestamps of late samples that were written after the sna
   await server!.start();
   await expect.poll(() => store.lossRecords(), { timeout: 60_000 }).toHaveLength(1);
   expect(await store.lossRecords()).toMatchObject([{ range: { startMs: lostMs } }]);
+});
+
+it("reports no loss when a mark from a broken connection arrives after a newer one", async () => {
+  await using deployment = await startDeployment("standalone");
+  const servers = commandsOf((await open(deployment)).servers!);
+  const send = vi.spyOn(servers, "send");
+  const marks = new WriteMarks({
+    servers,
+    marksKey: () => "written",
+    gapsKey: () => "gaps",
+    now: Date.now,
+    isPacked: true,
+    last: undefined,
+    onMarked() {},
+    onGap() {},
+    onMarkMissing() {},
+  });
+  await marks.look();
+  await marks.look();
+  const [tag, firstCommands] = send.mock.calls[0]!;
+  await servers.send(tag, firstCommands);
+  await marks.look();
+  expect(marks.gaps).toEqual([]);
 });

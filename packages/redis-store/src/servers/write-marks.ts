@@ -59,6 +59,13 @@ const noticePeriodMs = 100;
 const endedMs = 600_000;
 /** A process whose mark is this old may have died between a change and its entry in the change log. */
 const silentMs = 2 * idleIntervalMs;
+/**
+ * Sets the fields of a mark, unless the stored mark is newer. A command from a broken connection may arrive after later ones, and
+ * an older mark would look like lost data.
+ */
+const advanceScript = `if (tonumber(redis.call('HGET', KEYS[1], ARGV[1])) or 0) <= tonumber(ARGV[2]) then
+  redis.call('HSET', KEYS[1], unpack(ARGV))
+end`;
 
 /**
  * Detects a server that fell back to an older copy of its data: a snapshot after a crash, or a replica that lagged.
@@ -229,7 +236,7 @@ export class WriteMarks {
           tag,
           [
             ["HGET", marksKey(tag), this.#writer],
-            ["HSET", marksKey(tag), ...this.#fieldsOf(marks[i]!)],
+            ["EVAL", advanceScript, 1, marksKey(tag), ...this.#fieldsOf(marks[i]!)],
             ["SMEMBERS", gapsKey(tag)],
             ["HGET", marksKey(tag), deletedField],
           ],
@@ -247,7 +254,8 @@ export class WriteMarks {
       if (deleted !== (this.#deleted.get(tag) ?? null)) this.#deps.onDeleted?.();
       this.#deleted.set(tag, deleted);
       const known = this.#marks.get(tag);
-      this.#marks.set(tag, marks[i]!);
+      // The stored mark may be ahead after a restart with a clock that was set back. The next one must exceed it.
+      this.#marks.set(tag, Math.max(marks[i]!, Number(before) || 0));
       this.#gaps.set(tag, (gaps as readonly string[]).flatMap(gapFrom));
       if (known === undefined) continue;
       if (before === null) {
