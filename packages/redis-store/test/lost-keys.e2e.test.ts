@@ -151,13 +151,16 @@ it("finds what is acknowledged after any keys were removed, or have expired, at 
 
 it("cleaning makes data findable again that nothing leads to any more, and forgets no host that has data", async () => {
   const prefix = `l${prefixes++}`;
-  const store = await open({ prefix });
+  const writer = await open({ prefix });
   const nowMs = Date.now();
   const old = blockStart("h", nowMs) - 5 * blockMs;
   // A block that is packed, one that is not, and the present one.
-  await stored(store, ...Array.from({ length: 70 }, (_, i) => report("h", old + i * 1_000, "packed")));
-  await store.pack(nowMs);
-  await stored(store, report("h", old + blockMs, "late"), report("h", nowMs), report("i", nowMs));
+  await stored(writer, ...Array.from({ length: 70 }, (_, i) => report("h", old + i * 1_000, "packed")));
+  await writer.pack(nowMs);
+  await stored(writer, report("h", old + blockMs, "late"), report("h", nowMs), report("i", nowMs));
+  // An open writer would restore the keys itself within a second.
+  await writer.close();
+  const store = await open({ prefix });
   const before = await found(store);
   expect(before).toHaveLength(73);
   const latest = await store.latest(["h"]);

@@ -79,9 +79,10 @@ it("removes values that came from a link that was cut, when nothing says any mor
   const store = await open(prefix);
   const servers = behind.servers!;
   const send = servers.send.bind(servers);
-  let late: readonly SlotBatch[] = [];
+  // The store's periodic checks also send commands.
+  const late: SlotBatch[] = [];
   servers.send = async (batches) => {
-    late = batches;
+    late.push(...batches);
     return batches.map(() => ({ error: cut() }));
   };
   expect(await behind.write([report(70, 70)])).toMatchObject([{ status: "retry" }]);

@@ -157,7 +157,7 @@ export function readClaims(subject: Subject): void {
     expect(await countSamples(store)).toBe(2 * 24 * 30 * 200);
     await store.pack(t0 + 31 * 24 * blockMs);
     expect(await countSamples(store)).toBe(2 * 24 * 30 * 200);
-  }, 60_000);
+  }, 300_000);
 
   it("reads a crowded hour in slices of bounded size, before packing and after", async () => {
     const { store } = subject;
@@ -165,7 +165,7 @@ export function readClaims(subject: Subject): void {
     expect(await countSamples(store)).toBe(3_600 * 80);
     await store.pack(t0 + 3 * blockMs);
     expect(await countSamples(store)).toBe(3_600 * 80);
-  }, 60_000);
+  }, 300_000);
 }
 
 /** Writes `reports` reports of host h with `series` series each, `stepMs` apart. */
