@@ -1,12 +1,14 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import type { Reporter, TestModule, Vitest } from "vitest/node";
+import type { Reporter, TestCase, TestModule, Vitest } from "vitest/node";
 
 const repository = path.resolve(import.meta.dirname, "../..");
 
 /**
  * A reporter of Vitest that keeps one line in `file`, below the project's folder, until Vitest exits: how many tests have ended,
  * and which files are running. `npm test` reads it to detect a hang and to say where it is.
+ *
+ * In the full suite it also prints errors at once, because Vitest holds them back until the end of a run that may take an hour.
  */
 export function progressTo(file: string): Reporter {
   const running = new Set<string>();
@@ -30,7 +32,12 @@ export function progressTo(file: string): Reporter {
       running.add(moduleId);
       write();
     },
-    onTestCaseResult(): void {
+    onTestCaseResult(test: TestCase): void {
+      if (process.env.MON_TEST === "full")
+        for (const { stack, message } of test.result().errors ?? [])
+          console.error(
+            `FAIL ${path.relative(project, test.module.moduleId)} > ${test.fullName}\n${stack ?? message}`,
+          );
       ended += 1;
       // Writes are throttled, because some files have thousands of tests.
       if (performance.now() - writtenMs > 1_000) write();
