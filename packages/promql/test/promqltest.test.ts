@@ -3,6 +3,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { type Failure, runScript, type ScriptSample } from "../../../tools/harness/promqltest/run-script.ts";
+import { divided } from "./support/divided-source.ts";
 import { MemorySource, stale } from "./support/memory-source.ts";
 
 const folder = process.env.PROMQLTEST_DIR;
@@ -34,6 +35,12 @@ async function sourceOf(samples: readonly ScriptSample[]): Promise<MemorySource>
 
 describe.runIf(folder !== undefined)("Prometheus's scripts", () => {
   const scripts = folder === undefined ? [] : readdirSync(folder).filter((name) => name.endsWith(".test"));
+
+  it.each(scripts)("%s passes when its queries are divided", async (script) => {
+    const text = await readFile(path.join(folder!, script), "utf8");
+    const { failures } = await runScript(text, async (samples) => divided(await sourceOf(samples), 3));
+    expect(failures.filter(({ needs }) => needs === undefined)).toEqual([]);
+  });
 
   it.each(scripts)("%s passes, but for what is not supported", async (script) => {
     const { count, failures } = await runScript(await readFile(path.join(folder!, script), "utf8"), sourceOf);

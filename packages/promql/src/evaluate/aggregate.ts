@@ -29,12 +29,14 @@ export interface AggregationContext {
   /** The parameter of `count_values`. */
   readonly label: string;
   readonly notes: HistogramNotes;
+  /** For the partial results of `avg`, the number of terms in the value of each step. */
+  readonly weights: WeakMap<SteppedSeries, Float64Array>;
 }
 
 /** Aggregates the series of one group incrementally, without retaining them. */
 interface Accumulator {
   /** Adds the values of a series. */
-  addRow(values: Float64Array, present: Uint8Array, first: number): void;
+  addRow(values: Float64Array, present: Uint8Array, first: number, weights?: Float64Array): void;
   /** Returns the result at a step. Valid only if at least one series had a value there. */
   at(index: number): number;
 }
@@ -99,7 +101,7 @@ function variance(count: number, finish: (variance: number) => number): Accumula
 }
 
 /** Returns a function that maps a series' labels to the labels of its group. */
-function groupOf(grouping: Grouping | undefined): (labels: Labels) => Labels {
+export function groupOf(grouping: Grouping | undefined): (labels: Labels) => Labels {
   if (grouping === undefined) return () => Labels.empty;
   if (grouping.without) {
     const names = new Set(["__name__", ...grouping.labels]);
@@ -187,7 +189,8 @@ async function foldAll(
         groups.set(labels.key, group);
       }
       if (series.histograms !== undefined) foldHistograms(operator, group, series, context);
-      group.accumulator.addRow(series.values, series.present, series.firstStep);
+      const weights = operator === "avg" ? context.weights.get(series) : undefined;
+      group.accumulator.addRow(series.values, series.present, series.firstStep, weights);
       group.result.firstStep = Math.min(group.result.firstStep, series.firstStep);
       markPresent(group.result.present, series);
       if (budget.shouldYield(workOf(series))) await budget.yield();

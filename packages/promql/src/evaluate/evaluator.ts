@@ -16,6 +16,7 @@ import type {
 import { isComparison, isSetOperator, unwrapped } from "../syntax/expression-kind.ts";
 import { aggregate, sizeOf } from "./aggregate.ts";
 import type { Annotations } from "./annotations.ts";
+import { combinerOf, type PartResult, type QueryPart } from "./division.ts";
 import { endOf, type Grid, instantAt, shiftedGrid, subqueryGrid } from "./grid.ts";
 import {
   estimateAll,
@@ -31,6 +32,7 @@ import { labelJoin, labelReplace } from "./label-functions.ts";
 import { combineSets, matchVectors } from "./match-vectors.ts";
 import { functionsWithNames, staysApartWithoutName } from "./names.ts";
 import { valueOperator } from "./operators.ts";
+import { partialSums } from "./partial-sums.ts";
 import {
   applyToWindows,
   lastMixedValues,
@@ -58,7 +60,7 @@ import {
   valueAt,
   workOf,
 } from "./series.ts";
-import { sortByLabels, sortByValue } from "./sort.ts";
+import { sortByLabels, sortByValue, sorted } from "./sort.ts";
 import { calendarFunctions, scalarFunctions, valueFunctions } from "./value-functions.ts";
 import { type RangeFunction, windowFunctions } from "./window-functions.ts";
 
@@ -74,7 +76,13 @@ export interface EvaluationContext {
   readonly subqueryStepMs: number;
   /** See `QueryOptions.delegate`. */
   readonly delegate?: ((call: Call) => Promise<Delegated | undefined>) | undefined;
+  /** The expressions that the source may evaluate in parts, each with the function that asks it to. */
+  readonly divisions: ReadonlyMap<Expression, Division>;
+  /** The part that is evaluated, if this is not a whole query. */
+  readonly part: QueryPart | undefined;
 }
+
+export type Division = (part: Pick<QueryPart, "grid" | "totalsOnly">) => Promise<PartResult | undefined>;
 
 interface Delegated {
   readonly series: readonly SeriesSamples[];
@@ -105,16 +113,22 @@ const negation: Change = {
  */
 export class Evaluator {
   readonly #context: EvaluationContext;
-  /** The selectors of whose histograms the query needs only counts and sums. */
-  readonly #totalsOnly = new Set<VectorSelector>();
+  /** See `AggregationContext.weights`. */
+  readonly weights: WeakMap<SteppedSeries, Float64Array> = new WeakMap();
+  /** The start positions of the selectors of whose histograms the query needs only counts and sums. */
+  readonly #totalsOnly: Set<number>;
   readonly #warn = (message: string): void => this.#context.annotations.adopt([message]);
 
   constructor(context: EvaluationContext) {
     this.#context = context;
+    this.#totalsOnly = new Set(context.part?.totalsOnly);
   }
 
   /** Evaluates an instant vector and yields its series in batches. */
   async *vector(expression: Expression, grid: Grid): Batches {
+    const division = this.#context.divisions.get(expression);
+    const parts = division && (await division({ grid, totalsOnly: [...this.#totalsOnly] }));
+    if (parts !== undefined) return yield* this.#combined(expression, grid, parts);
     switch (expression.kind) {
       case "vectorSelector":
         yield* this.#select(expression, grid);
@@ -130,7 +144,9 @@ export class Evaluator {
         yield* this.#binary(expression, grid);
         return;
       case "aggregation":
-        yield await this.#buffering(() => this.#aggregation(expression, grid));
+        yield await this.#buffering(() =>
+          this.#aggregation(expression, grid, this.vector(expression.body, grid)),
+        );
         return;
       case "call":
         yield* this.#call(expression, grid);
@@ -143,6 +159,28 @@ export class Evaluator {
   /** Evaluates an instant vector and returns all its non-empty series. Their label sets are distinct. */
   collect(expression: Expression, grid: Grid): Promise<SteppedSeries[]> {
     return gather(this.vector(expression, grid), this.#context.budget);
+  }
+
+  /** Like {@link collect}, but returns the partial results of an aggregation. */
+  partial(expression: Expression, grid: Grid): Promise<SteppedSeries[]> {
+    const isSum = expression.kind === "aggregation" && ["avg", "sum"].includes(expression.operator);
+    return isSum && combinerOf(expression) !== undefined
+      ? this.#aggregation(expression, grid, this.vector(expression.body, grid), partialSums)
+      : this.collect(expression, grid);
+  }
+
+  /** Combines the results of {@link partial}. */
+  async *#combined(expression: Expression, grid: Grid, parts: PartResult): Batches {
+    const combiner = combinerOf(expression);
+    // The order decides ties and the rounding of later sums, so it must not depend on the number of parts.
+    const series = await sorted(
+      parts.series,
+      (a, b) => Labels.compare(a.labels, b.labels),
+      this.#context.budget,
+    );
+    const batches = this.#stepped({ ...parts, series }, grid);
+    if (combiner === undefined) yield* batches;
+    else yield await this.#buffering(() => this.#aggregation(combiner, grid, batches));
   }
 
   /** Runs an operator that buffers series, and then releases the memory of all but its result. */
@@ -227,7 +265,7 @@ export class Evaluator {
     const { source, budget, query, lookBackMs: backMs } = this.#context;
     const instants = shiftedGrid(grid, selector, query);
     const isInstant = instants.startMs === endOf(instants);
-    const isTotalsOnly = this.#totalsOnly.has(selector);
+    const isTotalsOnly = this.#totalsOnly.has(selector.start);
     // Queries of totals warn about counter resets, which only the sample before the last can show.
     const lastOnly = isInstant && !isTotalsOnly;
     // Only the last sample before each step is needed, so the windows are one step long. Its timestamp is checked against
@@ -298,7 +336,11 @@ export class Evaluator {
       return;
     }
     yield await this.#buffering(async () => {
-      const sides = { left: await this.collect(left, grid), right: await this.collect(right, grid) };
+      const sides = {
+        left: await this.collect(left, grid),
+        right: await this.collect(right, grid),
+        isPart: this.#context.part !== undefined,
+      };
       return isSetOperator(operator)
         ? await combineSets(operator, sides, matching, limits)
         : await matchVectors(binary, sides, limits, this.#notes(binary));
@@ -324,7 +366,8 @@ export class Evaluator {
       return isFilter && result !== undefined ? value : result;
     };
     if (!isFilter) return this.#changed(vector, grid, { ofFloat, ofAny });
-    if (vector.kind !== "vectorSelector") return this.#mapped(vector, grid, { ofFloat, ofAny });
+    if (vector.kind !== "vectorSelector" || this.#context.divisions.has(vector))
+      return this.#mapped(vector, grid, { ofFloat, ofAny });
     return this.#select(vector, grid, {
       passes: (value, i) => ofFloat(value, i) !== undefined,
       passesMixed: (value, i) => ofAny(value, i) !== undefined,
@@ -335,7 +378,12 @@ export class Evaluator {
     return new HistogramNotes(this.#context.annotations, about);
   }
 
-  async #aggregation(aggregation: Aggregation, grid: Grid): Promise<SteppedSeries[]> {
+  async #aggregation(
+    aggregation: Aggregation,
+    grid: Grid,
+    batches: Batches,
+    fold = aggregate,
+  ): Promise<SteppedSeries[]> {
     const { budget } = this.#context;
     const { operator, body, parameter } = aggregation;
     let label = "";
@@ -347,8 +395,8 @@ export class Evaluator {
       else numbers.forEach(sizeOf);
     }
     const notes = this.#notes(operator === "topk" || operator === "bottomk" ? aggregation : body);
-    const context = { count: grid.count, budget, parameter: numbers, label, notes };
-    return await aggregate(aggregation, this.vector(body, grid), context);
+    const context = { count: grid.count, budget, parameter: numbers, label, notes, weights: this.weights };
+    return await fold(aggregation, batches, context);
   }
 
   #checkQuantiles(shares: Float64Array, about: Expression): void {
@@ -382,7 +430,7 @@ export class Evaluator {
     const ofNative = nativeFunctions.get(name);
     if (ofNative !== undefined) {
       if (!ofNative.needsBuckets)
-        for (const selector of selectorsOfTotals(first!)) this.#totalsOnly.add(selector);
+        for (const selector of selectorsOfTotals(first!)) this.#totalsOnly.add(selector.start);
       yield* this.#changed(first!, grid, {
         ofAny: (value) => (typeof value === "number" ? undefined : ofNative.apply(value)),
       });
@@ -455,22 +503,32 @@ export class Evaluator {
     return all;
   }
 
-  /** Puts the samples of a delegated call on the steps of the query. */
-  async *#stepped({ series, samplesUsed, warnings, infos }: Delegated): Batches {
-    const { budget, query, annotations } = this.#context;
+  /** Puts values that were computed elsewhere on the steps of a grid. */
+  async *#stepped({ series, samplesUsed, warnings, infos }: Delegated, grid: Grid): Batches {
+    const { budget, annotations } = this.#context;
     const stepOf = (timestampMs: number): number =>
-      Math.round((timestampMs - query.startMs) / (query.stepMs || 1));
+      Math.round((timestampMs - grid.startMs) / (grid.stepMs || 1));
     annotations.adopt(warnings, infos);
     // `emptySeries` counts the values of the result again.
-    budget.takeSamples(samplesUsed - series.length * query.count);
-    for (const { labels, timestampsMs, values, histograms } of series) {
-      const result = emptySeries(labels, query.count, budget);
+    budget.takeSamples(samplesUsed - series.length * grid.count);
+    const batch: SteppedSeries[] = [];
+    for (const { labels, timestampsMs, values, skipped, histograms } of series) {
+      const result = emptySeries(labels, grid.count, budget);
       for (let i = 0; i < values.length; i++) put(result, stepOf(timestampsMs[i]!), values[i]!);
-      for (const { timestampMs, histogram } of histogramSamples(histograms))
-        putValue(result, stepOf(timestampMs), histogram, budget);
-      yield [result];
-      if (budget.shouldYield(workPerSeries)) await budget.yield();
+      if (histograms !== undefined)
+        for (const { timestampMs, histogram } of histogramSamples(histograms))
+          putValue(result, stepOf(timestampMs), histogram, budget);
+      if (skipped !== undefined) {
+        const weights = budget.arrays.floats(grid.count);
+        for (let i = 0; i < skipped.length; i++) weights[stepOf(timestampsMs[i]!)] = skipped[i]! + 1;
+        this.weights.set(result, weights);
+      }
+      batch.push(result);
+      if (!budget.shouldYield(workPerSeries + workOf(result))) continue;
+      yield batch.splice(0);
+      await budget.yield();
     }
+    yield batch;
   }
 
   async *#windowCall(call: Call, grid: Grid): Batches {
@@ -487,7 +545,7 @@ export class Evaluator {
       rangeMs: matrix.rangeMs,
       parameters,
       ofHistograms: histogramWindowFunctions.get(name),
-      isTotalsOnly: matrix.kind === "matrixSelector" && this.#totalsOnly.has(matrix.selector),
+      isTotalsOnly: matrix.kind === "matrixSelector" && this.#totalsOnly.has(matrix.selector.start),
       notes: this.#notes(all[0]!),
     };
     const ofWindow = windowFunctions.get(name)!;
@@ -496,7 +554,7 @@ export class Evaluator {
     const delegated =
       delegate !== undefined && grid === query && isWritten ? await delegate(call) : undefined;
     const results = delegated
-      ? this.#stepped(delegated)
+      ? this.#stepped(delegated, grid)
       : applyToWindows(ofWindow, this.samples(matrix, ends, ofWindow), windows, budget);
     yield* functionsWithNames.has(name) || !isWritten ? results : this.#nameless(matrix, results);
   }

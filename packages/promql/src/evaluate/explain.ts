@@ -1,11 +1,10 @@
 import type { SelectEstimate, SelectRequest, SeriesSource } from "../source.ts";
-import type { Expression } from "../syntax/expression.ts";
 import { format } from "../syntax/format.ts";
 import { parse } from "../syntax/parse.ts";
 import { lookBackMs as defaultLookBackMs } from "../windows.ts";
-import { type Grid, gridOf, type QueryRange, shiftedGrid, subqueryGrid, timesOf } from "./grid.ts";
+import { gridOf, type QueryRange, timesOf } from "./grid.ts";
 import { defaultSubqueryStepMs, type QueryOptions } from "./query.ts";
-import { requestFor } from "./read.ts";
+import { readsOf } from "./selector-reads.ts";
 
 /** What a selector of a query would read. */
 export interface ExplainedRead extends Partial<SelectEstimate> {
@@ -58,52 +57,4 @@ export function selectionsOf(query: string, range: QueryRange): Map<string, Sele
     if (!selections.has(text)) selections.set(text, request);
   }
   return selections;
-}
-
-interface ReadContext {
-  readonly query: Grid;
-  readonly lookBackMs: number;
-  readonly subqueryStepMs: number;
-}
-
-function* readsOf(
-  expression: Expression,
-  grid: Grid,
-  context: ReadContext,
-): Generator<{ readonly selector: Expression; readonly request: SelectRequest }> {
-  const { query, lookBackMs, subqueryStepMs } = context;
-  switch (expression.kind) {
-    case "vectorSelector": {
-      const instants = shiftedGrid(grid, expression, query);
-      yield { selector: expression, request: requestFor(expression.matchers, instants, lookBackMs) };
-      return;
-    }
-    case "matrixSelector": {
-      const { selector, rangeMs } = expression;
-      const request = requestFor(selector.matchers, shiftedGrid(grid, selector, query), rangeMs);
-      yield { selector: expression, request };
-      return;
-    }
-    case "subquery": {
-      const inner = subqueryGrid(expression, shiftedGrid(grid, expression, query), subqueryStepMs);
-      if (inner !== undefined) yield* readsOf(expression.body, inner, context);
-      return;
-    }
-    case "parentheses":
-    case "unary":
-      yield* readsOf(expression.body, grid, context);
-      return;
-    case "binary":
-      yield* readsOf(expression.left, grid, context);
-      yield* readsOf(expression.right, grid, context);
-      return;
-    case "aggregation":
-      if (expression.parameter !== undefined) yield* readsOf(expression.parameter, grid, context);
-      yield* readsOf(expression.body, grid, context);
-      return;
-    case "call":
-      for (const argument of expression.arguments) yield* readsOf(argument, grid, context);
-      return;
-    default:
-  }
 }

@@ -22,6 +22,8 @@ import {
 export interface Sides {
   readonly left: readonly SteppedSeries[];
   readonly right: readonly SteppedSeries[];
+  /** Whether the sides have further series in other parts of a divided query. Neither may then be taken to be empty. */
+  readonly isPart?: boolean;
 }
 
 /** Returns a function that reduces a series' labels to those compared by `on` or `ignoring`. */
@@ -96,6 +98,7 @@ class VectorMatch {
   readonly #one: readonly SteppedSeries[];
   /** Whether the left operand is the "many" side. It is also true for one-to-one matching. */
   readonly #isLeftMany: boolean;
+  readonly #isPart: boolean;
   readonly #count: number;
   readonly #budget: Budget;
   readonly #keyOf: (labels: Labels) => Labels;
@@ -104,13 +107,14 @@ class VectorMatch {
 
   constructor(
     binary: Binary,
-    { left, right }: Sides,
+    { left, right, isPart = false }: Sides,
     { count, budget }: { readonly count: number; readonly budget: Budget },
     notes: HistogramNotes,
   ) {
     this.#binary = binary;
     this.#isLeftMany = binary.matching?.many !== "right";
     [this.#many, this.#one] = this.#isLeftMany ? [left, right] : [right, left];
+    this.#isPart = isPart;
     this.#count = count;
     this.#budget = budget;
     this.#keyOf = matchKey(binary.matching);
@@ -143,7 +147,7 @@ class VectorMatch {
   #assertUnique(group: readonly SteppedSeries[], otherSide: Uint8Array): void {
     if (group.length === 1) return;
     for (let i = 0; i < this.#count; i++) {
-      if (otherSide[i] === 0) continue;
+      if (otherSide[i] === 0 && !this.#isPart) continue;
       const there = group.filter(({ present }) => present[i] === 1);
       if (there.length < 2) continue;
       const names = there

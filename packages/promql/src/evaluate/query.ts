@@ -3,15 +3,18 @@ import { invalidAt } from "../errors.ts";
 import type { Histogram } from "../histogram/histogram.ts";
 import { type HistogramRun, runBytes } from "../histogram/run.ts";
 import { Labels } from "../labels.ts";
-import type { SeriesSource } from "../source.ts";
+import type { SeriesSamples, SeriesSource } from "../source.ts";
 import { typeOf } from "../syntax/check-types.ts";
 import type { Call, Expression, MatrixSelector, Subquery } from "../syntax/expression.ts";
 import { unwrapped } from "../syntax/expression-kind.ts";
 import { parse } from "../syntax/parse.ts";
 import { lookBackMs, withoutStaleMarkers } from "../windows.ts";
 import { Annotations } from "./annotations.ts";
+import { type DividedSource, divisibleExpressions, type PartResult, type QueryPart } from "./division.ts";
+import type { Division } from "./evaluator.ts";
 import { Evaluator } from "./evaluator.ts";
 import { type Grid, gridOf, instantsOf, type QueryRange, timesOf } from "./grid.ts";
+import { readsOf } from "./selector-reads.ts";
 import { type SteppedSeries, seriesBytes, takeRuns, workOf } from "./series.ts";
 import { sorted } from "./sort.ts";
 import { withDerivedHints } from "./timeline.ts";
@@ -88,9 +91,9 @@ export async function queryInstant(
   timeMs: number,
   options: QueryOptions = {},
 ): Promise<QueryResult> {
-  const expression = parse(query, { stepMs: 0, rangeMs: 0 });
-  const grid: Grid = { startMs: timeMs, stepMs: 0, count: 1 };
-  return await evaluate({ source, query, grid, options }, async (evaluator, budget) => {
+  const parsed = parseAt(query, timeMs);
+  const { expression, grid } = parsed;
+  return await evaluate({ ...parsed, source, options }, async (evaluator, budget) => {
     const inner = unwrapped(expression);
     switch (typeOf(inner)) {
       case "scalar":
@@ -137,8 +140,8 @@ export async function queryRange(
   range: QueryRange,
   options: QueryOptions = {},
 ): Promise<Extract<QueryValue, { type: "matrix" }> & QueryNotes> {
-  const grid = gridOf(range);
-  const expression = parse(query, timesOf(range));
+  const parsed = parseAt(query, range);
+  const { expression, grid } = parsed;
   const type = typeOf(expression);
   if (type !== "scalar" && type !== "vector") {
     const got = type === "matrix" ? "range vector" : type;
@@ -148,48 +151,89 @@ export async function queryRange(
       `invalid expression type "${got}" for range query, must be Scalar or instant Vector`,
     );
   }
-  return await evaluate({ source, query, grid, options }, async (evaluator, budget) => {
+  return await evaluate({ ...parsed, source, options }, async (evaluator, budget) => {
     if (type === "scalar") {
       const timestampsMs = instantsOf(grid);
       const values = await evaluator.scalar(expression, grid);
       return { type: "matrix", series: [{ labels: Labels.empty, timestampsMs, values }] };
     }
     const series = await byLabels(await evaluator.collect(expression, grid), budget);
-    const withoutGaps = presentValues(instantsOf(grid), budget);
-    const copies: SeriesValues[] = [];
-    for (const one of series) {
-      const work = 2 * workOf(one);
-      const histograms = takeRuns(one, grid, budget);
-      copies.push(histograms === undefined ? withoutGaps(one) : { ...withoutGaps(one), histograms });
-      if (budget.shouldYield(work)) await budget.yield();
-    }
-    return { type: "matrix", series: copies };
+    return { type: "matrix", series: await resultSeries(series, grid, evaluator, budget) };
   });
 }
 
-interface Run {
-  readonly source: SeriesSource;
-  readonly query: string;
+/**
+ * Evaluates a part of a divided query for the series of a source. It may fail where the whole query would not, so the caller should
+ * then evaluate the expression undivided.
+ *
+ * @throws {PromqlError} as {@link queryInstant}
+ */
+export async function queryPart(
+  source: SeriesSource,
+  part: QueryPart,
+  limits: BudgetOptions = {},
+): Promise<PartResult> {
+  const { grid, lookBackMs, subqueryStepMs } = part;
+  const parsed = parseAt(part.query, part.at);
+  const expression = divisibleExpressions(parsed.expression).find(
+    ({ start, end }) => start === part.expression.start && end === part.expression.end,
+  );
+  if (expression === undefined) throw invalidAt(part.query, 0, "the query has no such part");
+  const options = { ...limits, lookBackMs, subqueryStepMs };
+  return await evaluate({ ...parsed, source, options, part }, async (evaluator, budget) => ({
+    type: "matrix",
+    series: await resultSeries(await evaluator.partial(expression, grid), grid, evaluator, budget),
+  }));
+}
+
+interface ParsedQuery extends Pick<QueryPart, "query" | "at"> {
+  readonly expression: Expression;
   readonly grid: Grid;
+}
+
+function parseAt(query: string, at: QueryPart["at"]): ParsedQuery {
+  const isInstant = typeof at === "number";
+  const grid = isInstant ? { startMs: at, stepMs: 0, count: 1 } : gridOf(at);
+  return { query, at, grid, expression: parse(query, isInstant ? { stepMs: 0, rangeMs: 0 } : timesOf(at)) };
+}
+
+interface Run extends ParsedQuery {
+  readonly source: DividedSource;
   readonly options: QueryOptions;
+  readonly part?: QueryPart;
 }
 
 async function evaluate<Value extends QueryValue>(
-  { source, query, grid, options }: Run,
+  { source, query, at, expression, grid, options, part }: Run,
   run: (evaluator: Evaluator, budget: Budget) => Promise<Value>,
 ): Promise<Value & QueryNotes> {
   const budget = new Budget(options);
   const annotations = new Annotations(query);
-  const { subqueryStepMs = defaultSubqueryStepMs } = options;
+  const settings = {
+    lookBackMs: options.lookBackMs ?? lookBackMs,
+    subqueryStepMs: options.subqueryStepMs ?? defaultSubqueryStepMs,
+  };
+  const divisions = new Map<Expression, Division>();
   const context = {
+    ...settings,
     source,
     budget,
     annotations,
     query: grid,
-    subqueryStepMs,
     delegate: options.delegate,
-    lookBackMs: options.lookBackMs ?? lookBackMs,
+    divisions,
+    part,
   };
+  const { divide } = source;
+  if (divide !== undefined && part === undefined) {
+    for (const divisible of divisibleExpressions(expression)) {
+      const { start, end } = divisible;
+      divisions.set(divisible, (rest) => {
+        const reads = Array.from(readsOf(divisible, rest.grid, context), ({ request }) => request);
+        return divide({ query, at, ...settings, expression: { start, end }, ...rest }, reads);
+      });
+    }
+  }
   try {
     budget.assertNotCancelled();
     const value = await run(new Evaluator(context), budget);
@@ -218,6 +262,28 @@ function byLabels<Series extends { readonly labels: Labels }>(
   budget: Budget,
 ): Promise<Series[]> {
   return sorted(series, (a, b) => Labels.compare(a.labels, b.labels), budget);
+}
+
+/** Copies series out of the query's pooled arrays. */
+async function resultSeries(
+  series: readonly SteppedSeries[],
+  grid: Grid,
+  evaluator: Evaluator,
+  budget: Budget,
+): Promise<SeriesSamples[]> {
+  const withoutGaps = presentValues(instantsOf(grid), budget);
+  const copies: SeriesSamples[] = [];
+  for (const one of series) {
+    const work = 2 * workOf(one);
+    const histograms = takeRuns(one, grid, budget);
+    const weights = evaluator.weights.get(one);
+    const copy = withoutGaps(one);
+    if (weights !== undefined)
+      copies.push({ ...copy, skipped: wherePresent(weights, one.present, 0).map((weight) => weight - 1) });
+    else copies.push(histograms === undefined ? copy : { ...copy, histograms });
+    if (budget.shouldYield(work)) await budget.yield();
+  }
+  return copies;
 }
 
 /** Returns a function that copies a series without its gaps. Consecutive series with equal gaps share one timestamp array. */

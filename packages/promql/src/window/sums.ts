@@ -162,26 +162,30 @@ export class Means {
     this.#isMean = pool.bytes(columns);
   }
 
-  add(column: number, value: number): void {
-    const count = ++this.#counts[column]!;
-    if (count > 1 && this.#isMean[column] === 0 && this.#sums.overflowsWith(column, value)) {
+  /** @param weight - the number of terms of which `value` is the sum; 0 for the rounding error of an earlier value */
+  add(column: number, value: number, weight = 1): void {
+    const before = this.#counts[column]!;
+    const count = before + weight;
+    this.#counts[column] = count;
+    if (before > 0 && this.#isMean[column] === 0 && this.#sums.overflowsWith(column, value)) {
       this.#isMean[column] = 1;
       this.#hasMeans = true;
-      this.#sums.scale(column, 1 / (count - 1));
+      this.#sums.scale(column, 1 / before);
     }
     if (this.#isMean[column] === 0) this.#sums.add(column, value);
     else {
-      this.#sums.scale(column, (count - 1) / count);
+      this.#sums.scale(column, before / count);
       this.#sums.add(column, value / count);
     }
   }
 
   /** Adds `values[i]` to column `i` wherever `present[i]` is 1, from column `first` on. */
-  addRow(values: Float64Array, present: Uint8Array, first = 0): void {
-    const added = this.#hasMeans ? first : this.#sums.addWhileFinite(values, present, first);
+  addRow(values: Float64Array, present: Uint8Array, first = 0, weights?: Float64Array): void {
+    const added =
+      this.#hasMeans || weights !== undefined ? first : this.#sums.addWhileFinite(values, present, first);
     const counts = this.#counts;
     for (let i = first; i < added; i++) counts[i]! += present[i]!;
-    for (let i = added; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!);
+    for (let i = added; i < present.length; i++) if (present[i] === 1) this.add(i, values[i]!, weights?.[i]);
   }
 
   at(column: number): number {
