@@ -175,6 +175,7 @@ export class Broker {
           ingestion.haPairs.peerRoutes(router, gate);
           queries.usage.routes(router, gate);
           queries.activity.routes(router, gate);
+          queries.parts?.routes(router, gate);
           this.#parts.hosts.targets.peerRoutes(router, gate);
         },
       },

@@ -47,6 +47,7 @@ import {
   type Piece,
   type PieceName,
 } from "@mon/store/driver";
+import type { ChecksumRequest } from "@mon/store/internal";
 import { writeFragments } from "@mon/store/internal";
 import type { Contents } from "./contents.ts";
 import { type DirectoryFormat, formatVersion } from "./database/version.ts";
@@ -341,6 +342,21 @@ export class LevelStore implements MetricStore {
 
   async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
     return await this.#reads().snapshot(request);
+  }
+
+  /**
+   * Returns, for each host, one checksum for each period, without decoding segments. Two stores with equal checksums have the same
+   * samples. A period with unconverted chunks, fresh deletes, damage, or segments of an earlier release has `unknownChecksum`. Such
+   * segments are then rewritten in the background.
+   */
+  async checksums(request: ChecksumRequest): Promise<BigUint64Array> {
+    const reads = this.#reads();
+    try {
+      return await reads.checksums(request);
+    } catch (error) {
+      request.signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
   }
 
   async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {

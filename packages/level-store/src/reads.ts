@@ -13,6 +13,8 @@ import type {
   UsageSelector,
 } from "@mon/store";
 import { type Catalogue, selectSeriesInTurns } from "@mon/store/driver";
+import type { ChecksumRequest } from "@mon/store/internal";
+import { periodChecksums } from "./checksums/period-checksums.ts";
 import type { ChunkFilter } from "./chunks/chunk-filter.ts";
 import { type ChunkSelectDeps, selectWithChunks, targetsInChunks } from "./chunks/chunk-select.ts";
 import { type ReadDeps, readColumns } from "./chunks/slice-reader.ts";
@@ -21,7 +23,7 @@ import type { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { Journal } from "./journal/journal.ts";
 import { listSeries, listTargets, type SelectDeps, selectSeries } from "./query/select.ts";
 import { listUsage } from "./query/usage.ts";
-import type { SegmentList } from "./segments/segment-list.ts";
+import type { Segment, SegmentList } from "./segments/segment-list.ts";
 import { takeSnapshot } from "./snapshot/take-snapshot.ts";
 
 const emptyHead: SelectDeps["head"] = { pin: () => ({ parts: [], [Symbol.dispose]() {} }) };
@@ -33,7 +35,11 @@ interface ReadContents extends Omit<SelectDeps, "head"> {
   readonly journal: Journal;
   readonly catalogue: Catalogue;
   readonly stored: StoredHosts;
-  readonly merger: { readonly hasChunks: boolean; readonly chunkFilter: ChunkFilter };
+  readonly merger: {
+    readonly hasChunks: boolean;
+    readonly chunkFilter: ChunkFilter;
+    addChecksums(segment: Segment): void;
+  };
 }
 
 /**
@@ -94,9 +100,23 @@ export class Reads {
 
   /** Only the main thread uses LevelDB, so there is no snapshot while it may have chunks of the selected samples. */
   async snapshot(request: SnapshotRequest): Promise<StoreSnapshot | undefined> {
-    const { selectors, range } = request;
-    if (selectors.some((matchers) => this.mayHaveChunks({ matchers, range }))) return undefined;
+    const { selectors, range, hostIds } = request;
+    if (selectors.some((matchers) => this.mayHaveChunks({ matchers, range, ...(hostIds && { hostIds }) })))
+      return undefined;
     return await takeSnapshot(this.#deps, request);
+  }
+
+  checksums(request: ChecksumRequest): Promise<BigUint64Array> {
+    const { journal, segments, merger } = this.#contents;
+    return periodChecksums(
+      {
+        head: journal.head,
+        segments,
+        chunkHostIds: (selector) => this.#chunkHostIds(selector),
+        onOutdated: (segment) => merger.addChecksums(segment),
+      },
+      request,
+    );
   }
 
   usage(selector: UsageSelector): AsyncIterable<HostUsage> {

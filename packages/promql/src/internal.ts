@@ -9,6 +9,7 @@ export {
   type DividedSource,
   divisibleExpressions,
   joinPartResults,
+  operandsOf,
   type PartResult,
   type QueryPart,
 } from "./evaluate/division.ts";

@@ -35,6 +35,7 @@ export * from "./gen/mon/v1/peer_pb.ts";
 export * from "./gen/mon/v1/promql_pb.ts";
 export * from "./gen/mon/v1/query_activity_pb.ts";
 export * from "./gen/mon/v1/query_activity_peer_pb.ts";
+export * from "./gen/mon/v1/query_part_peer_pb.ts";
 export * from "./gen/mon/v1/query_pb.ts";
 export * from "./gen/mon/v1/raft_pb.ts";
 export * from "./gen/mon/v1/replica_pb.ts";

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { nextQueryTurn } from "@mon/base/internal";
+import type { SeriesTarget } from "@mon/store";
 import {
   blockMs,
   type ChangeLog,
@@ -48,6 +49,7 @@ import * as queueScripts from "./queue/queue-scripts.ts";
 import type { ReportQueue } from "./queue/report-queue.ts";
 import { firstTimestamps } from "./read/host-index.ts";
 import { hostsWithoutMatch } from "./read/hosts-without-match.ts";
+import { targetsOf } from "./read/listed-ahead.ts";
 import type { CacheUse } from "./read/lru-cache.ts";
 import { newestScript } from "./read/newest-probe.ts";
 import { exportPartition } from "./read/partition-export.ts";
@@ -312,6 +314,16 @@ export class RedisStore implements MetricStore {
     const { range } = selector;
     const expiry = this.#deps.expiry?.();
     yield* unexpiredRuns(reader.select(unexpiredSeries(hosts, range, expiry), selector), range, expiry);
+  }
+
+  /** Lists the targets that {@link select} would search. It gives undefined unless the selector has a range and `isApproximate`. */
+  async targets({ range, ...selector }: SeriesSelector): Promise<readonly SeriesTarget[] | undefined> {
+    const { mirror, selections } = this.#usable();
+    if (range === undefined || !selector.isApproximate) return undefined;
+    const hosts = selections.list(await mirror.refreshForSamples({ ...selector, range }));
+    const targets: (readonly SeriesTarget[])[] = [];
+    for await (const host of hosts) targets.push(targetsOf(host));
+    return targets.flat();
   }
 
   async *usage(selector: UsageSelector): AsyncGenerator<HostUsage> {

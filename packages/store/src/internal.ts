@@ -38,6 +38,13 @@ export { LossLedger } from "./loss/loss-ledger.ts";
 export { type LossRecord, remainingLoss } from "./loss/loss-record.ts";
 export { CellReducer, isReducible, type Periods, type PeriodValues } from "./read/cell-reducer.ts";
 export { HeldMemory } from "./read/held-memory.ts";
+export {
+  type ChecksumRequest,
+  type HostShare,
+  type RangeSelection,
+  type ShareCopy,
+  unknownChecksum,
+} from "./read/host-share.ts";
 export { type PackedRuns, packRuns, type RunSamples, unpackRuns } from "./read/packed-runs.ts";
 export { selectByTime } from "./read/select-by-host.ts";
 export { instanceOf, listSubset } from "./read/series-subset.ts";

@@ -56,6 +56,8 @@ export interface SeriesSelector {
   readonly range?: TimeRange;
   /** Asks the store to spend further reads on omitting series outside the range, for a list that users see. A store may ignore it. */
   readonly checksRange?: boolean | undefined;
+  /** Lets {@link MetricStore.targets} include targets without samples in the range, if that is faster. */
+  readonly isApproximate?: boolean | undefined;
   /** Aborts the search with the signal's reason, even before the first result. */
   readonly signal?: AbortSignal;
 }

@@ -47,6 +47,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
   hosts.node.addMetrics(metrics);
   queries.results.addMetrics(metrics);
   queries.activity.addMetrics(metrics);
+  queries.parts?.addMetrics(metrics);
   if (cluster !== undefined && router !== undefined)
     member?.addClusterMetrics(metrics, cluster, router, replication);
   return metrics;

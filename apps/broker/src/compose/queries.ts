@@ -3,7 +3,7 @@ import type { BrokerConfig } from "@mon/config";
 import { unlimitedSamples } from "@mon/config/internal";
 import { createCountSamples, createRemoteRead } from "@mon/prometheus";
 import { ResultCache } from "@mon/query-node";
-import { QueryRunner } from "@mon/query-node/internal";
+import { PartNode, QueryRunner } from "@mon/query-node/internal";
 import { ConcurrencyLimiter, type Routes } from "@mon/rpc";
 import { type CallerServices, createQueryService, type QueryDeps } from "@mon/server";
 import { QueryActivityNode, QueryLog } from "@mon/server/internal";
@@ -27,6 +27,8 @@ export interface Queries {
   readonly results: ResultCache;
   readonly usage: UsageNode;
   readonly activity: QueryActivityNode;
+  /** Divides queries among the members. It is undefined for a standalone broker. */
+  readonly parts: PartNode | undefined;
   /** Gathers the reports that other members store, for watches. It is undefined unless the members share a store. */
   readonly sharedWatches: SharedWatches | undefined;
   readonly services: Pick<
@@ -92,8 +94,13 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     monotonicNow,
   });
   const activity = new QueryActivityNode({ runner: deps.runner, log, cluster });
+  const onDiscard = (err: unknown): void => context.logger.debug({ err }, "discarded the parts of a query");
+  const parts = cluster && new PartNode({ runner: deps.runner, source, cluster, onDiscard });
+  deps.runner.brokers = parts;
+
   return {
     deps,
+    parts,
     activity,
     usage,
     results,

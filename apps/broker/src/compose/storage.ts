@@ -118,6 +118,7 @@ export function composeStorage(
     retentionChanged: followRetention,
     cluster,
   });
-  const source = reportingLosses(replication ?? new StoreSource(store), losses.ledger);
+  const shared = router && new member.SharedSource({ nodeId: cluster.nodeId, store, router });
+  const source = reportingLosses(replication ?? shared ?? new StoreSource(store), losses.ledger);
   return { storeNode, replication, router, source, peerBudget, watchHub, ages, stored };
 }

@@ -3,6 +3,7 @@ import { registerQuery } from "@mon/base/internal";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import { runBytes } from "@mon/promql/internal";
 import type { StoreSnapshot } from "@mon/store";
+import type { HostShare } from "@mon/store/internal";
 
 /** Estimated memory of a series with its labels, and of each sample. */
 const seriesBytes = 600;
@@ -12,6 +13,8 @@ const reservedBytes = 192 * 1024 * 1024;
 const heapDivisor = 16;
 /** Reads of longer windows are not shared. Each query streams them itself. */
 const windowMsMax = 600_000;
+/** In a cluster, fetching the series of a selector once costs about as much as dividing this many rules among the brokers. */
+const divisionsMax = 8;
 
 /** The cached result of reading one selector. */
 interface Read {
@@ -30,6 +33,8 @@ interface SharedRead {
 interface Instant {
   readonly atMs: number;
   readonly reads: Map<string, SharedRead>;
+  /** How often each selector was part of an expression that could be divided. */
+  readonly divisions: Map<string, number>;
   bytes: number;
 }
 
@@ -61,7 +66,10 @@ export class SharedReads {
   async at(atMs: number): Promise<StoredSeries> {
     const [newest] = this.#instants;
     if (newest === undefined || atMs > newest.atMs)
-      this.#instants = [{ atMs, reads: new Map(), bytes: 0 }, ...this.#instants.slice(0, 1)];
+      this.#instants = [
+        { atMs, reads: new Map(), divisions: new Map(), bytes: 0 },
+        ...this.#instants.slice(0, 1),
+      ];
     const instant = this.#instants.find((kept) => kept.atMs === atMs);
     const stored = await this.#open();
     if (instant === undefined) return stored;
@@ -71,7 +79,9 @@ export class SharedReads {
       request.lastOnly || request.untilMs - request.afterMs <= windowMsMax
         ? this.#shared(instant, request, source, found)
         : source.select(request);
-    return { ...stored, source: { select }, missing: () => [...found, ...missing()] };
+    const shares: StoredSeries["shares"] = async (reads, signal) =>
+      countDivision(instant, reads) > divisionsMax ? undefined : await stored.shares?.(reads, signal);
+    return { ...stored, source: { select }, shares, missing: () => [...found, ...missing()] };
   }
 
   /** Invalidates the cached reads of metrics that were just written. */
@@ -126,6 +136,17 @@ export class SharedReads {
   }
 }
 
+/** Counts the reads of an expression. @returns the smallest of their counts, which is 0 if one cannot be shared */
+function countDivision({ divisions }: Instant, reads: readonly SelectRequest[]): number {
+  const counts = reads.map(({ matchers, afterMs, untilMs }) => {
+    if (untilMs - afterMs > windowMsMax) return 0;
+    const key = JSON.stringify([matchers, afterMs, untilMs]);
+    divisions.set(key, (divisions.get(key) ?? 0) + 1);
+    return divisions.get(key)!;
+  });
+  return Math.min(...counts);
+}
+
 /** One reader's view of the stored series. */
 export interface StoredSeries {
   readonly source: SeriesSource;
@@ -133,4 +154,8 @@ export interface StoredSeries {
   readonly missing: () => readonly string[];
   /** Lets a worker read the same series from the store's files. It gives undefined if they must be read from `source`. */
   readonly snapshot?: (request: SelectRequest) => Promise<StoreSnapshot | undefined>;
+  /** Assigns the hosts of some reads to the brokers that can evaluate them. It gives undefined if they must be read from `source`. */
+  readonly shares?:
+    | ((reads: readonly SelectRequest[], signal: AbortSignal) => Promise<readonly HostShare[] | undefined>)
+    | undefined;
 }

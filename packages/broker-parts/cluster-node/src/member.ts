@@ -13,4 +13,5 @@ export { recoverCluster } from "./recovery/recovery.ts";
 export { LocalBrokers } from "./scaling/local-brokers.ts";
 export { Scaling } from "./scaling/scaling.ts";
 export { Router } from "./shared-store/router.ts";
+export { SharedSource } from "./shared-store/shared-source.ts";
 export { SharedWatches } from "./watches/shared-watches.ts";

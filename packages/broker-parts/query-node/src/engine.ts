@@ -1,5 +1,9 @@
 /** The code that this package imports dynamically, because it needs the PromQL engine. */
+
+export { evaluateShare } from "./parts/evaluate-share.ts";
+export { callOf, requestOf, responsesOf, seriesOf } from "./parts/part-messages.ts";
 export { evaluateTask } from "./queries/evaluate-task.ts";
 export { instantSample } from "./queries/promql-tasks.ts";
-export { HostSeriesSource, storedSeriesOf } from "./series/host-series-source.ts";
+export { resultBytes } from "./queries/task.ts";
+export { storedSeriesOf } from "./series/host-series-source.ts";
 export { RuleSeriesSource } from "./series/rule-series-source.ts";

@@ -1,6 +1,7 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 
 export { ApiError, type ApiErrorType } from "./api-error.ts";
+export { PartNode } from "./parts/part-node.ts";
 export { ended, timedOut } from "./queries/abort.ts";
 export { reportingLosses } from "./queries/loss-reporting.ts";
 export { QueryRunner, runnerOf } from "./queries/query-runner.ts";

@@ -30,7 +30,13 @@ export {
   type MetricSource,
   metricsMax,
 } from "./metric-list.ts";
-export { type HostsPage, type QuerySource, type QueryView, StoreSource } from "./query-view.ts";
+export {
+  type HostsPage,
+  type OpenedShare,
+  type QuerySource,
+  type QueryView,
+  StoreSource,
+} from "./query-view.ts";
 export type { RangeRequest } from "./range-plan.ts";
 export type { SampleSource } from "./range-query.ts";
 export { type QuerySummary, queryRange, type RangeQueryOptions } from "./range-query.ts";

@@ -8,6 +8,7 @@ import type {
   MetricStore,
   TimeRange,
 } from "@mon/store";
+import type { HostShare, RangeSelection } from "@mon/store/internal";
 
 /** A page of hosts. */
 export interface HostsPage {
@@ -40,6 +41,11 @@ export interface QueryView
   hostsPage(request: Parameters<MetricStore["hosts"]>[0]): Promise<HostsPage>;
   /** Replaces `changes` where other members or a shared store must be asked. Returns undefined if one does not respond. */
   askChanges?(signal: AbortSignal): Promise<ChangeLog | undefined>;
+  /** Assigns the selected hosts to the brokers that can evaluate them. Returns undefined if they have to be read from this view. */
+  shares?(
+    selections: readonly RangeSelection[],
+    signal: AbortSignal,
+  ): Promise<readonly HostShare[] | undefined>;
   /** The ids of the recorded losses. A result that was cached with other losses may lack a warning. */
   readonly lossIds?: readonly string[];
   /** Adds the recorded losses of a range to `missing`, for a reader that takes its samples from `latest`. */
@@ -51,6 +57,16 @@ export interface QueryView
 /** Where queries are answered from. */
 export interface QuerySource {
   view(): QueryView;
+  /** Opens what {@link QueryView.shares} has assigned to this broker, here or on another broker. */
+  openShare?(share: HostShare): OpenedShare;
+}
+
+/** The data source of one broker's share of a query. */
+export interface OpenedShare {
+  /** It is complete only for the hosts of the share. */
+  readonly view: QueryView | Required<Pick<QueryView, "series" | "select" | "missing">>;
+  /** Throws if the view may have lost samples since the share was assigned. Call it after reading. */
+  readonly assertCurrent?: () => void;
 }
 
 /** Answers from one store, which has everything. */

@@ -1,3 +1,7 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 export { type ClusterLosses, LossAudit, lossOfMembers } from "./loss-audit.ts";
 export { lostCopyIn } from "./lost-data.ts";
+export { CopyShares } from "./shares/copy-shares.ts";
+export { HostInstances } from "./shares/host-instances.ts";
+export { selectCompleted } from "./shares/select-completed.ts";
+export type { Survey, SurveyRequest } from "./shares/survey.ts";

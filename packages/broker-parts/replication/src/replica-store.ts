@@ -1,5 +1,6 @@
 import { type MetricStore, type Partition, StoreError, type TimeRange } from "@mon/store";
 import type { DamagedPart, Piece, PieceName } from "@mon/store/driver";
+import type { ChecksumRequest } from "@mon/store/internal";
 
 /** The result of removing pieces. */
 export interface Removal {
@@ -30,6 +31,11 @@ export interface ReplicaStore
   flushPartitions?(partitions: readonly Partition[]): Promise<void>;
   /** Returns the result of `partitionChecksum`, if the store can provide it more cheaply. */
   cachedChecksum?(partition: Partition, breathe?: () => Promise<void>): Promise<string | undefined>;
+  /**
+   * Returns, for each host, one checksum for each period, without decoding samples. They cover every write that has finished before the
+   * call. Two stores with equal checksums have the same samples, unless both are `unknownChecksum`.
+   */
+  checksums?(request: ChecksumRequest): Promise<BigUint64Array>;
   /** The partitions that start in these ranges may lack samples, because of damage. */
   losses?(): readonly TimeRange[];
   /** Lists the damaged parts of the store that other copies can replace. */

@@ -1,5 +1,6 @@
 import { type RingState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
+import type { TimeRange } from "@mon/store";
 import { epochOf, type Rings } from "./rings.ts";
 
 /** Caches hash rings. Building one costs more than all lookups in it, and successive cluster states share their rings. */
@@ -27,6 +28,11 @@ export class Placement {
     this.copies = Math.min(ring.parameters.replicationFactor, ring.size);
     this.quorum = Math.floor(this.copies / 2) + 1;
     this.quorumMin = ring.size === 2 ? 1 : this.quorum;
+  }
+
+  /** How long a host stays with the same owners, in milliseconds. */
+  get bucketMs(): number {
+    return this.ring.parameters.shardBucketMs;
   }
 
   /** The owners of a bucket, in order of preference. */
@@ -123,6 +129,25 @@ export class Topology {
   /** Returns all members that may hold data of a bucket, under any ring in {@link placements}. */
   holders(hostId: string, timestampMs: number): Holders {
     return this.#union((placement) => placement.candidates(hostId, timestampMs, this.standInsMax));
+  }
+
+  /** Whether {@link lastingOwners} can be asked about a range. It then spans at most two buckets of each host. */
+  hasLastingOwners({ startMs, endMs }: TimeRange): boolean {
+    return endMs - startMs <= Math.min(this.inForce.bucketMs, this.forWrites.bucketMs);
+  }
+
+  /** Returns the members that own a host throughout a range, also after a pending change. None removes its copy during this epoch. */
+  lastingOwners(hostId: string, { startMs, endMs }: TimeRange): string[] {
+    const ownersIn = (placement: Placement): string[] => {
+      const first = placement.owners(hostId, startMs);
+      return Number.isFinite(placement.bucketMs)
+        ? placement.owners(hostId, endMs).filter((id) => first.includes(id))
+        : first;
+    };
+    const owners = ownersIn(this.inForce);
+    return this.forWrites === this.inForce
+      ? owners
+      : ownersIn(this.forWrites).filter((id) => owners.includes(id));
   }
 
   /** Returns all members that may hold any data. */

@@ -32,7 +32,7 @@ export interface GenerationEntries extends JournalMemory {
 }
 
 /** The values of consecutive series of a list at one timestamp or, with `columns`, from that timestamp on. */
-interface Row {
+export interface Row {
   readonly entry: number;
   readonly timestampMs: number;
   /** The index of the list among those of the host. */
@@ -290,6 +290,8 @@ export class HostIndex {
   listedSeries = 0;
   readonly #indexes = new Map<SeriesList, number>();
   readonly #rows: Row[] = [];
+  /** The rows in order of entry, once {@link takeUnhashed} has been called, and how many of them it has returned. */
+  #queue: { readonly rows: Row[]; taken: number } | undefined;
   #isSorted = true;
   #hasColumns = false;
 
@@ -311,6 +313,14 @@ export class HostIndex {
     if (row.timestampMs < (this.#rows.at(-1)?.timestampMs ?? row.timestampMs)) this.#isSorted = false;
     this.#hasColumns ||= row.columns !== undefined;
     this.#rows.push(row);
+    this.#queue?.rows.push(row);
+  }
+
+  /** Returns each row once. @param entries - only those below this count */
+  takeUnhashed(entries: number): Row | undefined {
+    this.#queue ??= { rows: this.#rows.toSorted((a, b) => a.entry - b.entry), taken: 0 };
+    const { rows, taken } = this.#queue;
+    return taken < rows.length && rows[taken]!.entry < entries ? rows[this.#queue.taken++] : undefined;
   }
 
   /** Counts the samples of each selected series in a range, repeats included. @param entries - only those below this count */

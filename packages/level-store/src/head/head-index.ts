@@ -1,4 +1,6 @@
 import type { Kind, TimeRange } from "@mon/store";
+import { HeadHasher } from "../checksums/head-hasher.ts";
+import type { SampleSum } from "../checksums/sample-sum.ts";
 import type { PartFilter } from "../query/part-filter.ts";
 import type { Samples } from "../segments/page.ts";
 import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
@@ -39,21 +41,30 @@ export interface HeadPart<Host extends HostInHead = HostInHead> {
   ): Iterable<number>;
 }
 
-export interface PinnedParts<Host extends HostInHead = HostInHead> extends Disposable {
-  readonly parts: readonly HeadPart<Host>[];
+/** The durable entries of a generation. */
+export interface DurablePart extends HeadPart<SelectedHost> {
+  /** Adds more of a host's indexed samples to its checksums. @returns their number, which is 0 once the checksums are complete */
+  hashNext(hostId: string): number;
+  checksums(hostId: string): Iterable<SampleSum>;
+}
+
+export interface PinnedParts<Part extends HeadPart = HeadPart> extends Disposable {
+  readonly parts: readonly Part[];
 }
 
 /** The index of each generation. All queries share it, and it is garbage collected with the generation. */
 const indexes = new WeakMap<Generation, HeadIndex>();
 
 /** Returns the entries of a generation that are durable now. The caller must pin the generation. */
-export function durablePartOf(generation: Generation): HeadPart<SelectedHost> {
+export function durablePartOf(generation: Generation): DurablePart {
   const index = indexes.get(generation) ?? new HeadIndex(generation);
   indexes.set(generation, index);
   const entries = generation.durableCount;
   return {
     update: (filter) => index.update(filter),
     select: (...wanted) => index.select(entries, ...wanted),
+    hashNext: (hostId) => index.hashNext(hostId, entries),
+    checksums: (hostId) => index.hasher.checksums(hostId),
   };
 }
 
@@ -65,6 +76,7 @@ const nameWork = 1 / 256;
 class HeadIndex {
   readonly #generation: Generation;
   readonly #index = new GenerationIndex(new PartNumbers(), new PartNumbers());
+  readonly hasher = new HeadHasher(this.#index);
   readonly #hosts = new Map<string, HostIndex>();
   /** By the number of a metric name, and by `label=value`. A host may be listed more than once. */
   readonly #hostsOfName: HostIndex[][] = [];
@@ -122,6 +134,11 @@ class HeadIndex {
       if (selection?.series.length) found(new SelectedHost(index, host, selection, entries));
       yield selection ? hostWork + nameWork * host.listedSeries + selection.series.length : 1;
     }
+  }
+
+  hashNext(hostId: string, entries: number): number {
+    const host = this.#hosts.get(hostId);
+    return host === undefined ? 0 : this.hasher.hashNext(host, entries);
   }
 
   /** Lists the hosts that may match, each once, from the most selective condition. */

@@ -4,7 +4,7 @@ import { generationSpan } from "../journal/referenced-samples.ts";
 import { fragmentAt, placeNumbers, putPlace } from "../journal/written-fragment.ts";
 import { FragmentList } from "./fragment-list.ts";
 import type { Generation } from "./generation.ts";
-import { durablePartOf, type PinnedParts, type SelectedHost } from "./head-index.ts";
+import { type DurablePart, durablePartOf, type PinnedParts } from "./head-index.ts";
 
 /** The fragments of one host in the head. Their bytes are valid until they are released. */
 export interface HeadFragments {
@@ -58,7 +58,7 @@ export class Head {
   }
 
   /** Pins the generations that may have samples in a range, and returns what is durable in them now. */
-  pin({ startMs, endMs }: TimeRange): PinnedParts<SelectedHost> {
+  pin({ startMs, endMs }: TimeRange): PinnedParts<DurablePart> {
     const generations = this.#generations.filter(
       ({ minMs, maxBlockEndMs }) => minMs <= endMs && maxBlockEndMs > startMs,
     );

@@ -89,6 +89,8 @@ export class Merger {
   /** A cancel flag for merges, which is set when the store closes and also while a delete is waiting. */
   readonly #interrupted = new Int32Array(new SharedArrayBuffer(4));
   #deletesWaiting = 0;
+  /** The segments whose checksums were wanted, and which have none. */
+  readonly #outdated = new WeakSet<Segment>();
   /** The tail of the queue that runs merges, conversions, trims and removals one at a time. Flushes do not wait for it. */
   #turn: Promise<unknown> = Promise.resolve();
   #background: Promise<void> | undefined;
@@ -316,6 +318,13 @@ export class Merger {
     });
   }
 
+  /** Rewrites a segment of an earlier release in the background, which gives it checksums. */
+  addChecksums(segment: Segment): void {
+    if (this.#outdated.has(segment)) return;
+    this.#outdated.add(segment);
+    this.#wake();
+  }
+
   /** Waits for running work, after the signal has aborted. */
   async idle(): Promise<void> {
     await this.#background;
@@ -372,7 +381,21 @@ export class Merger {
       .sort((a, b) => a.info.bytes - b.info.bytes);
     const rewritten =
       deletedFrom && (await this.#merge({ inputs: [deletedFrom], level: deletedFrom.info.level }, expiry));
-    return rewritten ?? (expiry && (await this.#expire(expiry)));
+    if (rewritten !== undefined) return rewritten;
+    // Rewriting a whole retention takes too long for a caller of `pack`.
+    return closedBeforeMs === Number.NEGATIVE_INFINITY
+      ? await this.#rewriteOutdated()
+      : expiry && (await this.#expire(expiry));
+  }
+
+  /** The newest segment comes first, because queries read it most. */
+  async #rewriteOutdated(): Promise<PackResult | undefined> {
+    const [segment] = this.#mergeable
+      .filter((one) => this.#outdated.has(one))
+      .sort((a, b) => b.info.startHour - a.info.startHour);
+    if (segment === undefined || !(await this.#hasRoom(segment.info.bytes, "adding checksums")))
+      return undefined;
+    return await this.#merge({ inputs: [segment], level: segment.info.level }, undefined);
   }
 
   /** Removes the expired series from the smallest segment that a cutoff has passed. A segment without any is only marked. */

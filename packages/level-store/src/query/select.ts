@@ -57,10 +57,11 @@ export async function listTargets(
   selector: RangeSelector,
 ): Promise<SeriesTarget[] | undefined> {
   using view = pinView(deps, selector.range);
-  if (view.segments.some(({ tombstones }) => tombstones.length > 0)) return undefined;
+  if (!selector.isApproximate && view.segments.some(({ tombstones }) => tombstones.length > 0))
+    return undefined;
   const search = await searchIn(view, selector, { isForTargets: true });
   for (const reason of search.missing) deps.noteUnreadable(reason);
-  return await search.targetsInRange();
+  return selector.isApproximate ? search.targets() : await search.targetsInRange();
 }
 
 export function mayBeDeleted({ extents, heads }: FoundSeries): boolean {

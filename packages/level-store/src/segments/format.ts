@@ -30,6 +30,8 @@ export interface SegmentInfo extends Window {
   readonly trailerBytes: number;
   /** It lets queries and the merge plan pass over the segment without reading its directory. A record may lack it. */
   readonly summary?: SegmentSummary;
+  /** Whether the directory has `checksums`. */
+  readonly hasChecksums?: boolean;
   /** No sample of the segment was written to the store after this wall-clock time. The list of segments adds it. */
   readonly lastWriteMs?: number;
 }
@@ -59,6 +61,8 @@ export interface DirectoryRecord extends Window {
   /** Where the time sets of the first host start. */
   readonly timesAt: number;
   readonly groups: readonly GroupRecord[];
+  /** The checksums of the partitions, in Base64. Releases up to 0.3.0 neither write nor read them. */
+  readonly checksums?: string;
 }
 
 /** `hours` has one bit for each hour of the window in which the host has samples. */

@@ -2,6 +2,7 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
+import { SegmentChecksums } from "../checksums/segment-checksums.ts";
 import { viewOf } from "../database/key.ts";
 import { DirectoryExcerpt, excerptMax, fewTargetsOf } from "./directory-excerpt.ts";
 import type { ExtentLayout } from "./extent-layout.ts";
@@ -69,6 +70,7 @@ export class SegmentFile {
    */
   readonly #excerpts = new Map<string, DirectoryExcerpt | undefined>();
   #directory: Promise<Directory> | undefined;
+  #checksums: Promise<SegmentChecksums> | undefined;
   /** The last directory that was loaded. While a query still holds it after its eviction, others must not load a second copy. */
   #loaded: WeakRef<Directory> | undefined;
   /** The hashes of the metric names, once the directory has been loaded. They stay when it is evicted. */
@@ -134,15 +136,30 @@ export class SegmentFile {
   async #loadDirectory(): Promise<Directory> {
     const known = this.#loaded?.deref();
     if (known !== undefined) return known;
+    const directory = await this.#readTrailer((json) => new Directory(json));
+    this.#nameHashes ??= this.#parsed(() =>
+      Uint32Array.from(directory.groupsOfName.keys(), (name) => crc32(name)),
+    );
+    this.#loaded = new WeakRef(directory);
+    return directory;
+  }
+
+  /** Loads the checksums of a file that has them. @throws {StoreError} STORE_CORRUPT */
+  checksums(): Promise<SegmentChecksums> {
+    if (this.#checksums !== undefined) return this.#checksums;
+    const loading = this.#readTrailer((json) => new SegmentChecksums(JSON.parse(json.toString())));
+    this.#checksums = loading;
+    const forget = (): void => {
+      this.#checksums = undefined;
+    };
+    loading.then(({ memoryBytes }) => this.#caches.indexes.add(entryBytes + memoryBytes, forget), forget);
+    return loading;
+  }
+
+  async #readTrailer<T>(parse: (json: Buffer) => T): Promise<T> {
     for (const span of this.trailers) {
       const trailer = bytesOf((await this.readSpans([span])).get(span.at));
-      if (trailer === undefined) continue;
-      const directory = this.#parsed(() => new Directory(decompressIndex(trailer.subarray(0, -4))));
-      this.#nameHashes ??= this.#parsed(() =>
-        Uint32Array.from(directory.groupsOfName.keys(), (name) => crc32(name)),
-      );
-      this.#loaded = new WeakRef(directory);
-      return directory;
+      if (trailer !== undefined) return this.#parsed(() => parse(decompressIndex(trailer.subarray(0, -4))));
     }
     throw unreadableFile(this.info.name);
   }
@@ -190,6 +207,7 @@ export class SegmentFile {
   /** Drops what is cached of the file, except for the excerpts. */
   evict(): void {
     this.#directory = undefined;
+    this.#checksums = undefined;
     this.#groups.clear();
     this.#pickedGroups.clear();
     this.#blocks.clear();

@@ -1,8 +1,12 @@
 import { closeSync, fdatasyncSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { blockMs } from "@mon/store";
+import type { Hash64 } from "@mon/store/driver";
 import { ByteWriter } from "@mon/store/driver";
 import { isHistogramPart } from "@mon/store/internal";
+import { PageHasher } from "../checksums/page-hasher.ts";
+import { hashOfPart, SampleSum } from "../checksums/sample-sum.ts";
+import { formatChecksums } from "../checksums/segment-checksums.ts";
 import {
   blockBytesMin,
   checksumOf,
@@ -40,6 +44,8 @@ interface WrittenHost {
   readonly hostId: string;
   /** For each hour of the window, the shared time sets, keyed by their encoded bytes. */
   readonly hours: (Map<string, TimeSet> | undefined)[];
+  /** For each hour of the window, the checksum of the partition. */
+  readonly sums: (SampleSum | undefined)[];
   timelines?: SharedTimelines;
   minMs: number;
   maxMs: number;
@@ -65,6 +71,9 @@ export class SegmentWriter implements Disposable {
   readonly #groups: GroupRecord[] = [];
   readonly #hostOfTarget: readonly WrittenHost[];
   readonly #summaries: SummaryWriter;
+  readonly #hasher = new PageHasher();
+  readonly #targetHashes: readonly Hash64[];
+  #shapeHash: Hash64 = { low: 0, high: 0 };
   #group = newGroup(0);
   #timestampsMs = new Float64Array(0);
   #isFinished = false;
@@ -72,10 +81,17 @@ export class SegmentWriter implements Disposable {
   constructor(segment: NewSegment) {
     this.#segment = segment;
     this.#summaries = new SummaryWriter(segment.startHour * blockMs);
+    this.#targetHashes = segment.targets.map(hashOfPart);
     let host: WrittenHost | undefined;
     this.#hostOfTarget = segment.targets.map(({ name }) => {
       if (host?.hostId !== name)
-        host = { hostId: name, hours: [], minMs: Number.POSITIVE_INFINITY, maxMs: Number.NEGATIVE_INFINITY };
+        host = {
+          hostId: name,
+          hours: [],
+          sums: [],
+          minMs: Number.POSITIVE_INFINITY,
+          maxMs: Number.NEGATIVE_INFINITY,
+        };
       return host;
     });
     this.#fd = openSync(join(segment.folder, segment.name), "wx");
@@ -104,6 +120,10 @@ export class SegmentWriter implements Disposable {
         out.varint(page.times.writtenAs! * hourRadix + hour);
         if (page.times.writtenAs === 0) page.times.write(out);
         putEncoded(out, page);
+        host.sums[hour] ??= new SampleSum(page.times.blockStartMs);
+        const sum = host.sums[hour]!;
+        sum.beginSeries(this.#shapeHash, this.#targetHashes[target]!);
+        this.#hasher.add(sum, page);
       }
       group.extents.varint(target - group.lastTarget);
       group.extents.varint(kind);
@@ -135,6 +155,7 @@ export class SegmentWriter implements Disposable {
       hosts,
       timesAt,
       groups: this.#groups,
+      checksums: formatChecksums(written.flatMap(({ sums }) => sums.filter((sum) => sum !== undefined))),
     };
     // Nothing can be found without the directory, so it is stored twice.
     const compressed = compressIndex(Buffer.from(JSON.stringify(directory)));
@@ -159,6 +180,7 @@ export class SegmentWriter implements Disposable {
       bytes,
       trailerBytes: (bytes - trailerAt) / 2,
       summary,
+      hasChecksums: true,
     };
   }
 
@@ -203,7 +225,9 @@ export class SegmentWriter implements Disposable {
     return sets.size === sharedSetsMax ? 0 : sets.set(key, times).size;
   }
 
-  #beginShape({ key, name }: SeriesPart): void {
+  #beginShape(shape: SeriesPart): void {
+    const { key, name } = shape;
+    this.#shapeHash = hashOfPart(shape);
     const { count, names, dataAt } = this.#group;
     const isFull = count >= (name === names.at(-1) ? groupExtents.max : groupExtents.min);
     if (isFull || this.#position - dataAt >= groupBytesMax) this.#endGroup();

@@ -27,7 +27,7 @@ export async function takeSnapshot(
   deps: Omit<SelectDeps, "head"> & { readonly segments: SegmentList; readonly head: Head },
   request: SnapshotRequest,
 ): Promise<StoreSnapshot> {
-  const { selectors, range, memory, signal } = request;
+  const { selectors, range, hostIds, memory, signal } = request;
   const pinned = deps.segments.pin(range);
   using pinnedHead = deps.head.pin(range);
   const segments = pinned.segments.map(stateOf);
@@ -41,7 +41,7 @@ export async function takeSnapshot(
   try {
     const copier = new HeadCopier(range, held.hold);
     for (const matchers of selectors)
-      await new Search({ matchers, range, ...(signal && { signal }) }).visitHead(
+      await new Search({ matchers, range, ...(hostIds && { hostIds }), ...(signal && { signal }) }).visitHead(
         pinnedHead.parts,
         copier.add,
       );

@@ -138,7 +138,8 @@ function hasSelector(expression: Expression): boolean {
   return isSelector(expression) || operandsOf(expression).some(hasSelector);
 }
 
-function operandsOf(expression: Expression): readonly Expression[] {
+/** Lists the direct subexpressions of an expression. */
+export function operandsOf(expression: Expression): readonly Expression[] {
   switch (expression.kind) {
     case "parentheses":
     case "subquery":

@@ -31,7 +31,7 @@ export async function listAhead(source: AsyncIterable<HostSeries>): Promise<List
         hosts: hosts(),
         listed,
         series,
-        targets: listed.flatMap((host) => knownTargets.get(host) ?? targetsOf(host)),
+        targets: listed.flatMap(targetsOf),
       };
     listed.push(value);
     series += value.series.length;
@@ -39,7 +39,9 @@ export async function listAhead(source: AsyncIterable<HostSeries>): Promise<List
   return { hosts: hosts(), listed, series: Number.POSITIVE_INFINITY, targets: undefined };
 }
 
-function targetsOf(host: HostSeries): readonly SeriesTarget[] {
+export function targetsOf(host: HostSeries): readonly SeriesTarget[] {
+  const known = knownTargets.get(host);
+  if (known !== undefined) return known;
   const instances = new Set(
     host.series.map(({ labels }) => labels.find(({ name }) => name === "instance")?.value),
   );

@@ -36,7 +36,7 @@ export async function* listSubset(
 }
 
 /** Returns the value of `instance` that PromQL shows for a series of a host. */
-export function instanceOf(hostId: string, { labels }: Series): string {
+export function instanceOf(hostId: string, { labels }: Pick<Series, "labels">): string {
   for (const { name, value } of labels) if (name === "instance") return value === noInstance ? "" : value;
   return hostId;
 }

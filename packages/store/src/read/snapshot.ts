@@ -7,6 +7,8 @@ export interface SnapshotRequest {
   /** A series is included if it meets all matchers of any of these. */
   readonly selectors: readonly (readonly Matcher[])[];
   readonly range: TimeRange;
+  /** The only hosts that will be read; by default all. */
+  readonly hostIds?: readonly string[] | undefined;
   /** Is charged for the samples that are copied, until the snapshot is released. */
   readonly memory?: MemoryAccount | undefined;
   readonly signal?: AbortSignal | undefined;

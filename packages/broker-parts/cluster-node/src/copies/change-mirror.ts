@@ -19,11 +19,17 @@ export interface Changes extends ChangeMark {
 const noMark: ChangeMark = { logId: "", change: 0 };
 const logIds = new WeakMap<ChangeLog, string>();
 
+/** Returns the {@link ChangeMark.logId} of a log. */
+export function logIdOf(log: ChangeLog): string {
+  const logId = logIds.get(log) ?? randomUUID();
+  logIds.set(log, logId);
+  return logId;
+}
+
 /** Returns a member's changes since a mark. @param log - undefined if its store keeps no change log */
 export function changesSince(log: ChangeLog | undefined, mark: ChangeMark): Changes {
   if (log === undefined) return { ...noMark, isAll: true, timestampsMs: [] };
-  const logId = logIds.get(log) ?? randomUUID();
-  logIds.set(log, logId);
+  const logId = logIdOf(log);
   const timestampsMs = mark.logId === logId ? log.changedAfter(mark.change) : undefined;
   return { logId, change: log.last, isAll: timestampsMs === undefined, timestampsMs: timestampsMs ?? [] };
 }

@@ -10,6 +10,7 @@ import type {
   WriteReplicasResponseSchema,
 } from "@mon/proto";
 import type { CatalogueServer, PartsRequest, Receipt, ReplicaServer } from "@mon/replication";
+import type { CopyShares } from "@mon/replication/internal";
 import { matchersOf } from "@mon/rpc";
 import type { MetricStore } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
@@ -30,10 +31,12 @@ import {
   statusMessage,
 } from "./replica-messages.ts";
 import { scanMessages, scanRequestOf } from "./scans.ts";
+import { surveyMessage, surveyRequestOf } from "./surveys.ts";
 
 export interface ReplicaServiceDeps extends WatchedDeps {
   readonly server: ReplicaServer;
   readonly catalogue: CatalogueServer;
+  readonly shares: Pick<CopyShares, "survey">;
   readonly store: Pick<MetricStore, "changes" | "setMetadata">;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
   readonly budget: ByteBudget;
@@ -56,6 +59,11 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
     scanReplicas(message, context) {
       const request = scanRequestOf(message, epochOf(message.caller, gate, context), context.signal);
       return scanMessages(server.scan(request), request.selector);
+    },
+
+    async *surveyReplicas(message, context) {
+      const request = surveyRequestOf(message, epochOf(message.caller, gate, context), context.signal);
+      yield surveyMessage(await deps.shares.survey(request));
     },
 
     async listLosses({ caller }, context) {

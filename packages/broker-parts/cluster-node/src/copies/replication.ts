@@ -5,7 +5,7 @@ import { nextQueryTurn } from "@mon/base/internal";
 import { type ClusterState, originOf } from "@mon/cluster";
 import { type ByteBudget, type IntakeRoutes, storedOf } from "@mon/intake";
 import { type CopyProgressSchema, ReplicaService } from "@mon/proto";
-import type { QuerySource, QueryView } from "@mon/query";
+import type { OpenedShare, QuerySource, QueryView } from "@mon/query";
 import {
   CatalogueServer,
   Coordinator,
@@ -19,10 +19,11 @@ import {
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
-import { type ClusterLosses, lostCopyIn } from "@mon/replication/internal";
+import { type ClusterLosses, CopyShares, lostCopyIn } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
+import type { HostShare } from "@mon/store/internal";
 import { copyColumns, rowCountOf } from "@mon/store/internal";
 import { isOverdue } from "../members/heartbeats.ts";
 import type { ReplicaServices } from "../peers/member-services.ts";
@@ -30,13 +31,15 @@ import type { PeerConnection } from "../peers/peer-clients.ts";
 import type { PeerGate } from "../peers/peer-gate.ts";
 import { watchPeer } from "../watches/peer-watch.ts";
 import { WatchUnion } from "../watches/watch-union.ts";
-import { type ChangeMark, ChangeMirror, type Changes, changesSince } from "./change-mirror.ts";
+import { type ChangeMark, ChangeMirror, type Changes, changesSince, logIdOf } from "./change-mirror.ts";
 import { ClusterRings, type RingSource } from "./cluster-rings.ts";
 import { CopyUpkeep } from "./copy-upkeep.ts";
 import { QueryReads } from "./query-reads.ts";
 import { RemotePeer } from "./remote-peer.ts";
 import { copyProgressMessage } from "./replica-messages.ts";
 import { type CopyReceiver, createReplicaService } from "./replica-service.ts";
+import { shareView } from "./share-view.ts";
+import { surveyOf } from "./surveys.ts";
 import { UnionView } from "./union-view.ts";
 
 /** What replication needs of the cluster. */
@@ -118,6 +121,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   readonly #coordinator: Coordinator;
   readonly #changes = new ChangeMirror();
   readonly #catalogue: UnionCatalogue;
+  readonly #shares: CopyShares;
   readonly #upkeep: CopyUpkeep;
   readonly #deletes: DeleteApplier;
   /** The tail of the chain that applies deletes one at a time. */
@@ -126,6 +130,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   #wasDeleting = false;
   readonly #checkingStore: Recurring = new Recurring(() => this.#checkStore(), storePeriodMs);
   readonly #lostData: LostData = () => this.#deps.losses?.ledger.ofData ?? [];
+  readonly #keptFromMs = (): number => this.#deps.knownNow() - this.#deps.retentionMs() - blockMs;
   #storeProblem: string | undefined;
   #starting: Promise<void> = Promise.resolve();
 
@@ -175,6 +180,19 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       book,
       clock,
       peers: (id) => (id === nodeId ? catalogueServer : this.#remote(id)),
+    });
+    this.#shares = new CopyShares({
+      nodeId,
+      store,
+      book,
+      server,
+      clock,
+      nextQueryTurn,
+      storeMark: () => (store.changes === undefined ? "" : logIdOf(store.changes)),
+      keptFromMs: this.#keptFromMs,
+      peers: (id) => ({
+        survey: (request) => surveyOf(cluster.peer(id).client(ReplicaService), nodeId, request),
+      }),
     });
     this.watches = new WatchUnion({
       own: watchHub,
@@ -232,6 +250,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const service = createReplicaService({
       ...this.receiver,
       catalogue: this.#catalogueServer,
+      shares: this.#shares,
       store,
       watchHub,
       draining,
@@ -254,7 +273,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   }
 
   view(): QueryView {
-    const { cluster, knownNow, retentionMs } = this.#deps;
+    const { cluster, knownNow } = this.#deps;
     const { view } = this.#rings;
     const reads = new QueryReads(cluster.nodeId, (id) => cluster.peer(id).client(ReplicaService));
     return new UnionView({
@@ -266,11 +285,12 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
         },
         {
-          keptFromMs: () => knownNow() - retentionMs() - blockMs,
+          keptFromMs: this.#keptFromMs,
           equalCopies: { nodeId: cluster.nodeId, beforeMs: () => knownNow() - writeLagMs },
         },
       ),
       catalogue: this.#catalogue,
+      shares: this.#shares,
       changes: (signal) =>
         this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>
           this.#changesOf(id, mark, signal),
@@ -282,6 +302,14 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         return this.#rings.isCurrent ? undefined : this.problem;
       },
     });
+  }
+
+  openShare({ copy }: HostShare): OpenedShare {
+    if (copy === undefined) throw new StoreError("STORE_UNAVAILABLE", "this broker does not share its store");
+    return {
+      view: shareView(this.#deps.store, () => this.view(), copy),
+      assertCurrent: () => this.#shares.assertCurrent(copy),
+    };
   }
 
   async #awaitDelete(): Promise<void> {

@@ -1,6 +1,7 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import type { HostsPage, QueryView } from "@mon/query";
 import type { UnionCatalogue, UnionReader } from "@mon/replication";
+import type { CopyShares } from "@mon/replication/internal";
 import type {
   ChangeLog,
   ColumnSlice,
@@ -17,11 +18,13 @@ import type {
   SeriesSelector,
   SeriesTarget,
 } from "@mon/store";
+import type { HostShare, RangeSelection } from "@mon/store/internal";
 
 /** What a view reads from. */
 export interface UnionViewDeps {
   readonly reader: UnionReader;
   readonly catalogue: UnionCatalogue;
+  readonly shares: Pick<CopyShares, "plan">;
   /** The changes of all members' stores; undefined when one does not answer. */
   readonly changes: (signal: AbortSignal) => Promise<ChangeLog | undefined>;
   /** Called when the query has finished reading the series that it listed. */
@@ -47,6 +50,14 @@ export class UnionView implements QueryView {
   async askChanges(signal: AbortSignal): Promise<ChangeLog | undefined> {
     await this.#begin();
     return this.missing.size > 0 ? undefined : await this.#deps.changes(signal);
+  }
+
+  async shares(
+    selections: readonly RangeSelection[],
+    signal: AbortSignal,
+  ): Promise<readonly HostShare[] | undefined> {
+    await this.#begin();
+    return this.missing.size > 0 ? undefined : await this.#deps.shares.plan(selections, signal);
   }
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {

@@ -3,11 +3,13 @@
  * (ADR 3). These methods therefore run directly on Node's HTTP/2 streams. They are ordinary gRPC, so either side may be Connect.
  */
 import type { DescMethodServerStreaming } from "@bufbuild/protobuf";
-import { ReplicaService } from "@mon/proto";
+import { QueryPartPeerService, ReplicaService } from "@mon/proto";
 
 export const plainMethods: readonly DescMethodServerStreaming[] = [
   ReplicaService.method.scanReplicas,
   ReplicaService.method.listSeries,
+  ReplicaService.method.surveyReplicas,
+  QueryPartPeerService.method.evaluatePart,
 ];
 
 export const plainContentType = "application/grpc+proto";

@@ -1,4 +1,5 @@
-import type { QueryRange, SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
+import type { QueryRange, SelectRequest, SeriesSamples } from "@mon/promql";
+import type { DividedSource } from "@mon/promql/internal";
 import { selectionsOf } from "@mon/promql/internal";
 import { valueCountOf } from "@mon/promql/internal-parts";
 import type { TaskContext } from "../queries/task.ts";
@@ -39,12 +40,13 @@ export async function samplingOf(query: string, range: QueryRange, context: Task
 }
 
 /** Returns a source that does not repeat reads that found nothing. Most selectors of a host's charts are for other programs. */
-export function withoutEmptyReads(source: SeriesSource, { emptyReads }: Sampling): SeriesSource {
+export function withoutEmptyReads(source: DividedSource, { emptyReads }: Sampling): DividedSource {
   const isEmpty = ({ matchers, afterMs, untilMs }: SelectRequest): boolean => {
     const known = emptyReads.get(JSON.stringify(matchers));
     return known !== undefined && known.afterMs <= afterMs && untilMs <= known.untilMs;
   };
   return {
+    divide: async (part, reads) => (reads.every(isEmpty) ? undefined : await source.divide?.(part, reads)),
     async *select(request) {
       if (!isEmpty(request)) yield* source.select(request);
     },

@@ -7,12 +7,17 @@ export function reportingLosses(
   source: QuerySource,
   ledger: Pick<LossLedger, "ofData" | "reasonsIn">,
 ): QuerySource {
-  return { view: () => (ledger.ofData.length === 0 ? source.view() : reportingView(source.view(), ledger)) };
+  return {
+    view: () => (ledger.ofData.length === 0 ? source.view() : reportingView(source.view(), ledger)),
+    ...(source.openShare && { openShare: source.openShare.bind(source) }),
+  };
 }
 
 function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "reasonsIn">): QueryView {
   const lost = new Set<string>();
-  const noted = <Read extends { readonly range?: TimeRange; readonly hostIds?: readonly string[] }>(
+  const noted = <
+    Read extends { readonly range?: TimeRange; readonly hostIds?: readonly string[] | undefined },
+  >(
     read: Read,
   ): Read => {
     const { range = allTime, hostIds } = read;
@@ -42,6 +47,7 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
     ...(view.select && { select: (selector) => view.select!(noted(selector)) }),
     ...(view.targets && { targets: (selector) => view.targets!(noted(selector)) }),
     ...(view.snapshot && { snapshot: (request) => view.snapshot!(noted(request)) }),
+    ...(view.shares && { shares: (selections, signal) => view.shares!(selections.map(noted), signal) }),
     ...(view.labelCounts && { labelCounts: view.labelCounts.bind(view) }),
     ...(view.nextSampleMs && { nextSampleMs: view.nextSampleMs.bind(view) }),
     ...(view.askChanges && { askChanges: view.askChanges.bind(view) }),

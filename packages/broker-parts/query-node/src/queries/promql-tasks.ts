@@ -4,7 +4,13 @@ import { runBytes } from "@mon/promql/internal";
 import { continueRange } from "../results/known-range.ts";
 import { resultText } from "../results/result-text.ts";
 import { splitInstantQuery, splitRangeQuery } from "./split-query.ts";
-import { type PartInput, type PromqlInput, resultBytes, type TaskContext, type TaskResult } from "./task.ts";
+import {
+  type PromqlInput,
+  resultBytes,
+  type SeriesInput,
+  type TaskContext,
+  type TaskResult,
+} from "./task.ts";
 
 export interface JsonInput extends PromqlInput {
   /** The maximum number of series in the response. */
@@ -43,7 +49,7 @@ export async function evaluateToJson(
 
 /** Evaluates a query. The result of an instant query has one sample for each series, and a scalar is a series without labels. */
 export async function evaluateToSeries(
-  input: PartInput,
+  input: SeriesInput,
   context: TaskContext,
 ): Promise<TaskResult<PromqlSummary>> {
   const { at } = input;

@@ -1,4 +1,5 @@
 import { ConcurrencyLimiter } from "@mon/rpc";
+import type { PartBrokers } from "../parts/part-call.ts";
 import { unitBytes } from "./query-meter.ts";
 import { type QueryCall, RunningQuery } from "./running-query.ts";
 import type { QueryWorkers, TaskDispatcher } from "./task-dispatcher.ts";
@@ -32,6 +33,8 @@ export class QueryRunner {
   readonly #total = new Int32Array(new SharedArrayBuffer(4));
   /** It is created by the first evaluation; see `evaluate-task.ts`. */
   dispatcher: TaskDispatcher | undefined;
+  /** The brokers among which queries are divided. A standalone broker has none. */
+  brokers: PartBrokers | undefined;
 
   constructor(deps: QueryRunnerDeps) {
     this.#deps = deps;
@@ -66,7 +69,7 @@ export class QueryRunner {
         if (this.running.delete(ended)) this.#deps.onEnd?.(ended);
       },
     });
-    this.running.add(query);
+    if (!call.isPart) this.running.add(query);
     return query;
   }
 

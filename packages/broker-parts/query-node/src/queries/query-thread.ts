@@ -4,7 +4,7 @@ import { ApiError } from "../api-error.ts";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import { type PackedSeries, packSeries, unpackSeries } from "./packed-series.ts";
 import { PortCalls, prefetched } from "./port-calls.ts";
-import type { PartInput } from "./task.ts";
+import type { WorkerInput } from "./task.ts";
 import { TaskReads } from "./task-reads.ts";
 import type { Evaluated, Task, TaskControl, TaskName, TaskValue } from "./tasks.ts";
 import type { BodyPart, MainCalls, WorkerCalls } from "./worker-protocol.ts";
@@ -19,7 +19,7 @@ type PackedResult<Name extends TaskName> = Omit<Evaluated<Name>, "series"> & {
 export interface ThreadControl extends TaskControl {
   readonly onLong: () => void;
   /** Each evaluates a part of the task on one worker. */
-  readonly workers?: readonly ((input: PartInput) => Promise<PackedResult<"series">>)[];
+  readonly workers?: readonly ((input: WorkerInput) => Promise<PackedResult<"series" | "part">>)[];
   /** The task is one of this many parts of a query. Default 1. */
   readonly parts?: number;
 }
@@ -47,6 +47,11 @@ export class QueryThread {
         const { value, series } = await this.#tasks.get(taskId)!.workers![index]!(input);
         transfer.push(series!.numbers.buffer, series!.layout.buffer);
         return { ...value, series: series! };
+      },
+      divide: async ({ taskId, part, reads }, transfer) => {
+        const { divide, meter } = this.#tasks.get(taskId)!;
+        const result = await divide?.(part, reads);
+        return result && { ...result, series: packSeries(result.series, transfer, meter) };
       },
       becameLong: (taskId) => this.#tasks.get(taskId)?.onLong(),
     });
@@ -122,6 +127,7 @@ export class QueryThread {
         meter: meter.state,
         samplesMax,
         workers: workers.length,
+        isDivisible: control.divide !== undefined,
         parts,
       };
       const response = await this.#calls.call("run", request, transfer);

@@ -1,19 +1,21 @@
 /** Decides how one query is divided among several workers. */
-import { type Call, type Expression, PromqlError, parse, type QueryRange, reachOf } from "@mon/promql";
+
+import { type Expression, PromqlError, parse, type QueryRange, reachOf } from "@mon/promql";
+import { operandsOf } from "@mon/promql/internal";
 import type { PromqlInput } from "./task.ts";
 
 /** A part covers at least this much time. Below it, finding the series, which each part repeats, is most of the work. */
 const partMsMin = 3 * 3_600_000;
 /** Each part may start a worker, which takes 30 to 50 MiB. The default number of concurrent queries can start as many. */
 const partsMax = 8;
-/** A split by series holds the values of all series at once, where one worker would stream them. */
+/** A split by instance may hold the values of all series at once, where one worker would stream them. */
 const shardedStepsMax = 256;
 
 export type SplitPlan =
   /** Each part evaluates the whole query for some consecutive steps. */
   | { readonly by: "time"; readonly parts: number; readonly ranges: readonly QueryRange[] }
-  /** Each part evaluates these calls for a shard of the series, and one worker evaluates the rest of the query. */
-  | { readonly by: "series"; readonly parts: number; readonly calls: readonly Call[] };
+  /** Each part evaluates the expressions with long ranges for a shard of the instances, and one worker evaluates the rest. */
+  | { readonly by: "instance"; readonly parts: number };
 
 /** Returns a plan for up to this many workers, or undefined if the query is invalid, or would not gain from a split. */
 export function planSplit({ query, at }: PromqlInput, workers: number = partsMax): SplitPlan | undefined {
@@ -23,8 +25,12 @@ export function planSplit({ query, at }: PromqlInput, workers: number = partsMax
   const ranges = splitRange(range, reachOf(expression), workers);
   if (ranges.length > 1) return { by: "time", parts: ranges.length, ranges };
   if (range.endMs - range.startMs > shardedStepsMax * range.stepMs) return undefined;
-  const calls = shardableCalls(expression);
-  return calls.length === 0 ? undefined : { by: "series", parts: workers, calls };
+  return hasLongRange(expression) ? { by: "instance", parts: workers } : undefined;
+}
+
+/** Whether a read of this many milliseconds is worth splitting by instance. */
+export function isLongRange(rangeMs: number): boolean {
+  return rangeMs >= 2 * partMsMin;
 }
 
 function tryParse(query: string, { startMs, endMs, stepMs }: QueryRange): Expression | undefined {
@@ -55,22 +61,8 @@ function splitRange(
   }));
 }
 
-/** Lists the calls outside subqueries that read a long range, and whose value for a series depends on no other series. */
-function shardableCalls(expression: Expression): Call[] {
-  switch (expression.kind) {
-    case "parentheses":
-    case "unary":
-    case "aggregation":
-      return shardableCalls(expression.body);
-    case "binary":
-      return [expression.left, expression.right].flatMap(shardableCalls);
-    case "call": {
-      const [only, ...others] = expression.arguments.filter(({ kind }) => kind !== "number");
-      const isLong = only?.kind === "matrixSelector" && only.rangeMs >= 2 * partMsMin;
-      const isShardable = isLong && others.length === 0 && expression.name !== "absent_over_time";
-      return isShardable ? [expression] : expression.arguments.flatMap(shardableCalls);
-    }
-    default:
-      return [];
-  }
+function hasLongRange(expression: Expression): boolean {
+  return expression.kind === "matrixSelector"
+    ? isLongRange(expression.rangeMs)
+    : operandsOf(expression).some(hasLongRange);
 }

@@ -3,7 +3,7 @@ import { setMaxListeners } from "node:events";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import { childOf, ended } from "./abort.ts";
 import type { QueryThread, ThreadControl } from "./query-thread.ts";
-import type { PartInput } from "./task.ts";
+import type { WorkerInput } from "./task.ts";
 import type { Evaluated, Task, TaskName } from "./tasks.ts";
 
 /** Whether workers read the store themselves. Otherwise the main thread reads for them, and a split would only add to its work. */
@@ -43,8 +43,8 @@ export async function runSplit<Name extends TaskName>(
   const noteMissing = (result: Pick<Evaluated<Name>, "missing">): void => {
     for (const reason of result.missing) missing.add(reason);
   };
-  const workers = threads.map((thread) => (input: PartInput) => {
-    const part = thread.runPacked({ name: "series", input }, stored, ofPart);
+  const workers = threads.map((thread) => (input: WorkerInput) => {
+    const part = thread.runPacked({ name: "part" in input ? "part" : "series", input }, stored, ofPart);
     running.push(part.then(noteMissing, () => abort.abort(ended)));
     return part;
   });

@@ -1,11 +1,13 @@
 import type { Worker } from "node:worker_threads";
 import { registerQuery } from "@mon/base/internal";
+import type { Divide } from "@mon/promql/internal";
 import { LRUCache } from "lru-cache";
 import type { StoredSeries } from "../series/host-series-source.ts";
 import { childOf } from "./abort.ts";
 import type { QueryThread } from "./query-thread.ts";
 import type { Attempt } from "./running-query.ts";
 import { hasSnapshots, runSplit } from "./split-task.ts";
+import type { TaskControl } from "./tasks.ts";
 import { type Evaluated, runTask, type Task, type TaskName, workersFor } from "./tasks.ts";
 import { WorkerPool, type WorkerPoolDeps } from "./worker-pool.ts";
 
@@ -39,7 +41,7 @@ export class TaskDispatcher {
   });
   /** The number of workers that the running queries could use. */
   #demand = 0;
-  #onMainThread = 0;
+  readonly #onMainThread = { queries: 0, parts: 0 };
 
   constructor(workers: QueryWorkers | undefined) {
     this.pools = workers && {
@@ -58,9 +60,10 @@ export class TaskDispatcher {
     task: Task<Name>,
     stored: StoredSeries,
     samplesMax: number,
+    divideFor?: (control: TaskControl) => Divide,
   ): Promise<Evaluated<Name>> {
     const { query } = attempt;
-    const { isRule = false, text } = query.call;
+    const { isRule = false, isPart = false, text } = query.call;
     // A rule without a range reads only the last values, which are in the main thread's memory.
     const pool = isRule ? (text.includes("[") ? this.pools?.rules : undefined) : this.pools?.queries;
     let share = 0;
@@ -90,7 +93,8 @@ export class TaskDispatcher {
     const runOn = async (thread: QueryThread | undefined): Promise<Evaluated<Name>> => {
       current = childOf(attempt.signal);
       query.isInWorker = thread !== undefined;
-      const control = { signal: current.signal, meter: query.newMeter(), samplesMax, onLong };
+      const limits = { signal: current.signal, meter: query.newMeter(), samplesMax };
+      const control = { ...limits, onLong, divide: divideFor?.(limits) };
       registerQuery(control.signal, { isRule, onLong });
       const idle = thread === undefined ? [] : pool!.idle().slice(0, parts ?? 1);
       if (idle.length > 1) {
@@ -103,20 +107,23 @@ export class TaskDispatcher {
         return await runOn(pool!.pick());
       }
       if (thread !== undefined) return await thread.run(task, stored, control);
-      this.#onMainThread++;
+      const kind = isPart ? "parts" : "queries";
+      this.#onMainThread[kind]++;
       try {
         return { ...(await runTask(task, stored.source, control)), missing: stored.missing() };
       } catch (error) {
         if (control.signal.reason !== moved) throw error;
       } finally {
-        this.#onMainThread--;
+        this.#onMainThread[kind]--;
       }
       return await runOn(pool?.pick());
     };
     void need(1 / shortTasksPerWorker);
     try {
       if (this.wasLong(text)) parts = await countParts();
-      const prefersWorker = this.wasLong(text) || (!isRule && this.#onMainThread > 0);
+      // A query that waits for its parts leaves the main thread free for them.
+      const others = this.#onMainThread.parts + (isPart ? 0 : this.#onMainThread.queries);
+      const prefersWorker = this.wasLong(text) || (!isRule && others > 0);
       const result = await runOn(prefersWorker ? pool?.pick() : undefined);
       if (!isLong) this.#longQueries.delete(text);
       return result;

@@ -41,7 +41,7 @@ export class TaskReads {
     if (snapshot !== undefined) {
       this.#snapshots.set(readId, snapshot);
       for (const buffer of snapshot.buffers) transfer.push(buffer);
-      return { snapshot: snapshot.data };
+      return { snapshot: snapshot.data, hostIds: this.#stored.hostIds };
     }
     const { source } = this.#stored;
     // Each batch is copied before the next one is read, so the source may reuse its memory.

@@ -1,14 +1,23 @@
 /** The worker's side of `worker-protocol.ts`. */
+
 import type { MessagePort } from "node:worker_threads";
 import { nextQueryTurn, registerQuery } from "@mon/base/internal";
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
+import type { Divide, PartResult } from "@mon/promql/internal";
 import { HostSeriesSource, type SnapshotView } from "../series/host-series-source.ts";
 import { packedBytes, packSeries, unpackSeries } from "./packed-series.ts";
 import { PortCalls, prefetched } from "./port-calls.ts";
 import { QueryMeter } from "./query-meter.ts";
-import type { PartInput, PartResult } from "./task.ts";
+import type { PartInput, WorkerInput } from "./task.ts";
 import { runTask } from "./tasks.ts";
-import type { BodyPart, MainCalls, TaskRequest, TaskResponse, WorkerCalls } from "./worker-protocol.ts";
+import type {
+  BodyPart,
+  MainCalls,
+  PackedPart,
+  TaskRequest,
+  TaskResponse,
+  WorkerCalls,
+} from "./worker-protocol.ts";
 
 /** Opens the `data` of a store's snapshot, or a shard of it. `damage` lists what the reads so far have found. */
 export type OpenSnapshot = (
@@ -66,24 +75,19 @@ export class TaskServer {
       lend: (wanted) => this.#read(task, wanted, "lend"),
     };
     const cached = request.cached && (await unpackSeries(request.cached, signal));
+    const unpacked = async (result: PackedPart): Promise<PartResult> => ({
+      ...result,
+      series: await unpackSeries(result.series, signal),
+    });
     const workers = Array.from(
       { length: request.workers },
-      (_, worker) =>
-        async (part: PartInput): Promise<PartResult> => {
-          const result = await this.#calls.call("runPart", { taskId, worker, input: part });
-          return { ...result, series: await unpackSeries(result.series, signal) };
-        },
+      (_, worker) => (part: WorkerInput) =>
+        this.#calls.call("runPart", { taskId, worker, input: part }).then(unpacked),
     );
-    const { value, series, body } = await runTask(
-      { name, input, cached },
-      source,
-      {
-        signal,
-        meter,
-        samplesMax,
-      },
-      workers,
-    );
+    const divide: Divide = (part, reads) =>
+      this.#calls.call("divide", { taskId, part, reads }).then((result) => result && unpacked(result));
+    const control = { signal, meter, samplesMax, divide: request.isDivisible ? divide : undefined };
+    const { value, series, body } = await runTask({ name, input, cached }, source, control, workers);
     task.body = body?.[Symbol.iterator]();
     return {
       value,
@@ -121,13 +125,15 @@ export class TaskServer {
   ): AsyncGenerator<readonly SeriesSamples[]> {
     const { signal: _signal, memory: _memory, warn, ...request } = wanted;
     const id = { taskId, readId: ++this.#lastReadId };
-    const opened = await this.#calls.call("openRead", { ...id, request });
+    // The index of last values cannot be read in shards.
+    const lastOnly = request.lastOnly && shard === undefined;
+    const opened = await this.#calls.call("openRead", { ...id, request: { ...request, lastOnly } });
     let damage: readonly string[] = [];
     try {
       if ("snapshot" in opened) {
         const store = this.#openSnapshot(opened.snapshot, shard);
         damage = store.damage;
-        yield* new HostSeriesSource(store, nextQueryTurn, missing)[method](wanted);
+        yield* new HostSeriesSource(store, nextQueryTurn, missing, opened.hostIds)[method](wanted);
         return;
       }
       if (shard !== undefined) throw new Error("only a snapshot can be read in shards");

@@ -1,4 +1,5 @@
-import type { QueryNotes, QueryOptions, QueryRange, SeriesSource, SeriesValues } from "@mon/promql";
+import type { QueryOptions, QueryRange, SeriesValues } from "@mon/promql";
+import type { DividedSource, PartResult, QueryPart } from "@mon/promql/internal";
 import { runBytes } from "@mon/promql/internal";
 import type { SeriesSubset } from "@mon/store";
 
@@ -8,25 +9,31 @@ export interface PromqlInput {
   readonly at: number | QueryRange;
 }
 
-/** The part of a split query that one worker evaluates. */
-export interface PartInput extends PromqlInput {
+export interface SeriesInput extends PromqlInput {
   readonly lookBackMs?: number | undefined;
-  /** The shard of the instances that the part reads; by default all. */
+}
+
+/** An expression of a query, for some of the instances. */
+export interface PartInput {
+  readonly part: QueryPart;
+  /** The instances of this broker's share, and the start of its samples; by default all. */
+  readonly instances?: readonly string[];
+  readonly keptFromMs?: number | undefined;
+  /** The shard of those instances that one worker reads; by default all. */
   readonly shard?: SeriesSubset["shard"];
 }
 
-export interface PartResult extends QueryNotes {
-  readonly series: readonly SeriesValues[];
-}
+/** What one worker of a split query evaluates: some of its steps, or some of its instances. */
+export type WorkerInput = SeriesInput | PartInput;
 
 /** What a task gets from the thread that runs it. */
 export interface TaskContext {
-  readonly source: SeriesSource;
+  readonly source: DividedSource;
   readonly options: Required<Pick<QueryOptions, "signal" | "breathe" | "memory" | "samplesMax">>;
   /** The series of a cached result, which the task continues. */
   readonly cached: readonly SeriesValues[];
   /** Each evaluates a part on another thread, or on this one. It is empty unless the task may be split. */
-  readonly workers: readonly ((part: PartInput) => Promise<PartResult>)[];
+  readonly workers: readonly ((input: WorkerInput) => Promise<PartResult>)[];
 }
 
 /** The result of a task. Each field crosses threads in the way that is cheapest for it. */

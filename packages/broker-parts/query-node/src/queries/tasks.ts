@@ -2,10 +2,12 @@
 
 import { nextQueryTurn } from "@mon/base/internal";
 import type { SeriesSamples, SeriesSource, SeriesValues } from "@mon/promql";
+import type { Divide } from "@mon/promql/internal";
 import { histogramsIn } from "@mon/promql/internal";
 import { samplesIn } from "@mon/store";
 import { compareSeries } from "../changes/compare-task.ts";
 import { evaluateChart } from "../charts/chart-task.ts";
+import { evaluatePart } from "../parts/part-task.ts";
 import { evaluateToJson, evaluateToSeries } from "./promql-tasks.ts";
 import type { QueryMeter } from "./query-meter.ts";
 import { planSplit } from "./split-plan.ts";
@@ -14,6 +16,7 @@ import type { TaskContext, TaskResult } from "./task.ts";
 interface Tasks {
   readonly json: typeof evaluateToJson;
   readonly series: typeof evaluateToSeries;
+  readonly part: typeof evaluatePart;
   readonly chart: typeof evaluateChart;
   readonly changes: typeof compareSeries;
 }
@@ -33,6 +36,8 @@ export interface TaskControl {
   readonly signal: AbortSignal;
   readonly meter: QueryMeter;
   readonly samplesMax: number;
+  /** Evaluates expressions on the brokers that have their series. */
+  readonly divide?: Divide | undefined;
 }
 
 /** The result of a task, on the main thread. */
@@ -52,12 +57,14 @@ const tasks: {
 } = {
   json: evaluateToJson,
   series: evaluateToSeries,
+  part: evaluatePart,
   chart: evaluateChart,
   changes: compareSeries,
 };
 
 /** Returns the number of workers that a task could keep busy. */
 export function workersFor({ input }: Task): number {
+  if ("part" in input) return planSplit(input.part)?.parts ?? 1;
   if (!("query" in input)) return 1;
   const { query, at } = input;
   const cachedSteps = "cachedSteps" in input ? input.cachedSteps : 0;
@@ -69,7 +76,7 @@ export function workersFor({ input }: Task): number {
 export async function runTask<Name extends TaskName>(
   { name, input, cached = [] }: Task<Name>,
   source: SeriesSource,
-  { signal, meter, samplesMax }: TaskControl,
+  { signal, meter, samplesMax, divide }: TaskControl,
   workers: TaskContext["workers"] = [],
 ): Promise<TaskResult<TaskValue<Name>>> {
   async function* counted(
@@ -87,6 +94,7 @@ export async function runTask<Name extends TaskName>(
       source: {
         select: (request) => counted(source.select(request)),
         lend: (request) => counted(source.lend?.(request) ?? source.select(request)),
+        divide,
       },
       options: { signal, samplesMax, memory: meter, breathe: () => nextQueryTurn(signal) },
       cached,

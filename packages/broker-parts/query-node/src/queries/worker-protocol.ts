@@ -1,8 +1,10 @@
 /** The calls between the main thread and a query worker. */
+
 import type { QueryNotes, SelectRequest } from "@mon/promql";
+import type { QueryPart } from "@mon/promql/internal";
 import type { PackedSeries } from "./packed-series.ts";
 import type { MeterState } from "./query-meter.ts";
-import type { PartInput } from "./task.ts";
+import type { WorkerInput } from "./task.ts";
 import type { Task } from "./tasks.ts";
 
 export interface TaskRequest extends Omit<Task, "cached"> {
@@ -14,6 +16,8 @@ export interface TaskRequest extends Omit<Task, "cached"> {
   readonly workers: number;
   /** The task is one of this many parts of a query. */
   readonly parts: number;
+  /** Whether the task may call `divide`. */
+  readonly isDivisible: boolean;
 }
 
 export interface TaskResponse {
@@ -56,17 +60,27 @@ export interface Batch {
   readonly hasMore: boolean;
 }
 
+export type PackedPart = QueryNotes & { readonly series: PackedSeries };
+
 /** The calls that the main thread serves. */
 export interface MainCalls {
   /** Returns a snapshot from which the worker reads the series itself, or else their first batch. */
-  openRead(read: OpenRead): { readonly snapshot: unknown } | Batch;
+  openRead(
+    read: OpenRead,
+  ): { readonly snapshot: unknown; readonly hostIds: readonly string[] | undefined } | Batch;
   continueRead(read: ReadId): Batch;
   closeRead(read: ReadId & { readonly damage: readonly string[] }): void;
   /** Evaluates a part of a task on one of its workers. */
   runPart(part: {
     readonly taskId: number;
     readonly worker: number;
-    readonly input: PartInput;
-  }): QueryNotes & { readonly series: PackedSeries };
+    readonly input: WorkerInput;
+  }): PackedPart;
+  /** Evaluates an expression on the brokers that have its series, if that is possible. */
+  divide(call: {
+    readonly taskId: number;
+    readonly part: QueryPart;
+    readonly reads: readonly SelectRequest[];
+  }): PackedPart | undefined;
   becameLong(taskId: number): void;
 }

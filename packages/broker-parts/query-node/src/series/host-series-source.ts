@@ -9,7 +9,7 @@ import {
   type SeriesSource,
 } from "@mon/promql";
 import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
-import { type LatestSource, type QueryView, queryLatest } from "@mon/query";
+import { hostIdsMax, type LatestSource, type OpenedShare, type QueryView, queryLatest } from "@mon/query";
 import {
   compileMatchers,
   type HostRuns,
@@ -24,6 +24,7 @@ import {
   type TimeRange,
 } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
+import type { HostShare, RangeSelection } from "@mon/store/internal";
 import {
   HeldMemory,
   isHistogramPart,
@@ -77,24 +78,45 @@ export interface StoredSeries {
   readonly missing: () => readonly string[];
   /** Lets another thread read the same series from the store's files. It gives undefined if they must be read from `source`. */
   readonly snapshot?: (request: SelectRequest) => Promise<StoreSnapshot | undefined>;
+  /** The hosts to which `source` is limited, and to which the reader of a snapshot must limit itself. */
+  readonly hostIds?: readonly string[] | undefined;
+  /** Assigns the hosts of some reads to the brokers that can evaluate them. It gives undefined if they must be read from `source`. */
+  readonly shares?:
+    | ((reads: readonly SelectRequest[], signal: AbortSignal) => Promise<readonly HostShare[] | undefined>)
+    | undefined;
 }
 
-export function storedSeriesOf(view: QueryView): StoredSeries & { readonly source: HostSeriesSource } {
+/** @param hostIds - the hosts to read, sorted; by default all */
+export function storedSeriesOf(
+  view: OpenedShare["view"],
+  hostIds?: readonly string[],
+): StoredSeries & { readonly source: HostSeriesSource } {
   const missing = new Set<string>();
+  const isDivisible = hostIds === undefined && "shares" in view;
   return {
-    source: new HostSeriesSource(view, nextQueryTurn, missing),
+    source: new HostSeriesSource(view, nextQueryTurn, missing, hostIds),
     missing: () => [...missing, ...view.missing],
+    hostIds,
+    shares: isDivisible
+      ? async (reads, signal) => view.shares?.(reads.flatMap(selectionsOf), signal)
+      : undefined,
     async snapshot(request) {
       const { afterMs, untilMs, lastOnly, memory, signal } = request;
-      if (lastOnly) return undefined;
+      if (lastOnly || !("snapshot" in view)) return undefined;
       return await view.snapshot?.({
         selectors: alternativesOf(request),
         range: rangeOf(afterMs, untilMs),
+        hostIds,
         memory,
         signal,
       });
     },
   };
+}
+
+function selectionsOf(request: SelectRequest): RangeSelection[] {
+  const range = rangeOf(request.afterMs, request.untilMs);
+  return alternativesOf(request).map((matchers) => ({ matchers, range }));
 }
 
 /**
@@ -278,10 +300,11 @@ export class HostSeriesSource implements SeriesSource {
     // The series of a report share one array for their timestamp.
     let timestampsMs = slabs.allocate(1);
     for (let after: string | undefined; ; ) {
-      const { hosts, next } = await queryLatest(
+      const left = this.#scope.hostIds?.filter((hostId) => hostId > (after ?? ""));
+      const { hosts, next = left?.[hostIdsMax - 1] } = await queryLatest(
         view,
         {
-          ...this.#scope,
+          ...(left && { hostIds: left.slice(0, hostIdsMax) }),
           matchers,
           seenSinceMs: startMs,
           valuesSinceMs: startMs,

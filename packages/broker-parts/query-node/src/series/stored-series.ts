@@ -11,13 +11,8 @@ export async function openSeries(from: QuerySource): Promise<StoredSeries> {
 
 /** Opens a view of the series of one host. */
 export async function openHostSeries(from: QuerySource, hostId: string): Promise<StoredSeries> {
-  const { HostSeriesSource } = await import("../engine.ts");
-  const view = from.view();
-  const missing = new Set<string>();
-  return {
-    source: new HostSeriesSource(view, nextQueryTurn, missing, [hostId]),
-    missing: () => [...missing, ...view.missing],
-  };
+  const { storedSeriesOf } = await import("../engine.ts");
+  return storedSeriesOf(from.view(), [hostId]);
 }
 
 /** Opens a view of the last samples that rules wrote, from which their state is restored. */

@@ -20,6 +20,7 @@ import { LossAudit } from "../../src/internal.ts";
 import { FaultyStore } from "./faulty-store.ts";
 import { SimLosses } from "./sim-losses.ts";
 import type { SimNetwork } from "./sim-network.ts";
+import { SimQueries } from "./sim-queries.ts";
 import type { SimRaft } from "./sim-raft.ts";
 import type { SimStore } from "./sim-store.ts";
 
@@ -43,6 +44,7 @@ export class SimBroker {
   readonly server: ReplicaServer;
   readonly coordinator: Coordinator;
   readonly reader: UnionReader;
+  readonly queries: SimQueries;
   readonly handOver: HandOver;
   readonly handoff: PartitionHandoff;
   readonly repair: Repair;
@@ -76,6 +78,25 @@ export class SimBroker {
     this.coordinator = new Coordinator({ book, peers, isLive, clock, underReplicated }, { timeoutMs: 500 });
     const equalCopies = { nodeId, beforeMs: clusterTimeMs };
     this.reader = new UnionReader({ book, peers, clock, lostData }, { timeoutMs: 500, equalCopies });
+    this.queries = new SimQueries({
+      nodeId,
+      store,
+      book,
+      server,
+      clock,
+      reader: this.reader,
+      storeMark: () => `${run}`,
+      peers: (to) => ({
+        survey: (request) => network.call(clock, to, ({ queries }) => queries.shares.survey(request)),
+      }),
+      async ask(request) {
+        // A long query reads its last hosts much later than the survey.
+        await new Promise<void>((resolve) =>
+          clock.setTimeout(resolve, world.random.pick([0, 0, 0, 300, 2_500])),
+        );
+        return await network.call(clock, request.share.nodeId, ({ queries }) => queries.evaluate(request));
+      },
+    });
     const throttle = new TokenBucket(100_000, clock.now());
     const copier = new Copier(
       { store, book, peers, clock, throttle },

@@ -1,11 +1,13 @@
 import type { SeededRandom, SimProcess, VirtualLoop } from "@mon/raft/testing";
 import { collect } from "../../../../../tools/harness/collect.ts";
 import type { Peer, ReadPeer } from "../../src/index.ts";
+import type { SimQueries } from "./sim-queries.ts";
 
 /** The receiver of simulated calls. */
 export interface Callee {
   readonly process: SimProcess;
   readonly server: Peer & ReadPeer;
+  readonly queries: SimQueries;
   readonly losses?: { receive(records: string): Promise<string> } | undefined;
 }
 
@@ -19,7 +21,7 @@ export interface NetworkWeather {
 }
 
 const calls = ["write", "read", "scan", "partitions", "pull", "receipts", "give", "losses"] as const;
-type CallName = (typeof calls)[number] | "exchangeLosses";
+type CallName = (typeof calls)[number] | "exchangeLosses" | "work";
 
 /** Carries calls between processes, late, out of order, or not at all. */
 export class SimNetwork {
@@ -61,6 +63,13 @@ export class SimNetwork {
     };
   }
 
+  /** Runs work on another process, or on the caller's own. */
+  call<Result>(from: SimProcess, to: string, work: (callee: Callee) => Promise<Result>): Promise<Result> {
+    const reply =
+      from.id === to ? this.#arrive(from, to, "work", work) : this.#travel(from, to, "work", work);
+    return reply as Promise<Result>;
+  }
+
   async exchangeLosses(from: SimProcess, to: string, records: string): Promise<string> {
     return String(await this.#travel(from, to, "exchangeLosses", records));
   }
@@ -88,6 +97,7 @@ export class SimNetwork {
     this.onCall(from.id, to, name);
     const callee = this.#find(to);
     if (callee === undefined || callee.process.state === "dead") throw new Error(`expected ${to} to listen`);
+    if (name === "work") return (request as (callee: Callee) => unknown)(callee);
     if (name === "exchangeLosses") return callee.losses!.receive(String(request));
     // The request is what the caller of this name gave.
     if (name === "scan") return collect(callee.server.scan!(request as never));

@@ -1,4 +1,5 @@
 import type { SimProcess } from "@mon/raft/testing";
+import type { SeriesTarget } from "@mon/store";
 import {
   blockStart,
   Chunk,
@@ -22,6 +23,7 @@ import {
   type Piece,
   type PieceName,
 } from "@mon/store/driver";
+import type { ChecksumRequest } from "@mon/store/internal";
 import { contentKey, type MarkedStore, type Removal, type ReplicaStore } from "../../src/index.ts";
 
 /** The pieces of a partition by name, each with the fragments that it holds. */
@@ -161,6 +163,23 @@ export class SimStore implements ReplicaStore, MarkedStore {
 
   select(selector: SampleSelector): AsyncIterable<HostRuns> {
     return selectByHost(this.#memory, selector);
+  }
+
+  async targets(): Promise<SeriesTarget[]> {
+    return this.held.map(({ hostId }) => ({ hostId, labels: [] }));
+  }
+
+  async checksums({ hostIds, boundsMs }: ChecksumRequest): Promise<BigUint64Array> {
+    const periods = boundsMs.length - 1;
+    const checksums = new BigUint64Array(hostIds.length * periods);
+    for (const partition of this.held) {
+      const host = hostIds.indexOf(partition.hostId);
+      const period = boundsMs.findIndex((boundMs) => boundMs > partition.blockStartMs) - 1;
+      if (host < 0 || period < 0) continue;
+      for (const { idHigh, idLow } of this.fragmentsIn(partition))
+        checksums[host * periods + period]! += (BigInt(idHigh) << 32n) + BigInt(idLow);
+    }
+    return checksums;
   }
 
   partitions(after?: Partition): AsyncIterable<Partition> {

@@ -1,7 +1,9 @@
 import assert from "node:assert";
 import { announcedVersion, type ClusterCommand, type ClusterState, deletesSince } from "@mon/cluster";
-import { plan } from "@mon/hashring";
+import { bucketStart, plan } from "@mon/hashring";
+import { queryInstant } from "@mon/promql";
 import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
+import type { SeriesRun } from "@mon/store";
 import { blockMs, blockStart, fragmentFromSamples, Kind } from "@mon/store";
 import type { PieceName } from "@mon/store/driver";
 import { Placement } from "../../src/index.ts";
@@ -9,6 +11,7 @@ import { FaultyStore } from "./faulty-store.ts";
 import { type Deleted, Ledger, type Sent } from "./ledger.ts";
 import { SimBroker, type SimWorld } from "./sim-broker.ts";
 import { SimNetwork } from "./sim-network.ts";
+import { sourceOf } from "./sim-queries.ts";
 import { SimRaft } from "./sim-raft.ts";
 import { nameOf, SimStore } from "./sim-store.ts";
 
@@ -34,6 +37,8 @@ export interface SimulationOptions {
   readonly drawsDeletes?: boolean;
   /** Whether brokers read with scans, as they do once all are upgraded. By default they read host by host. */
   readonly scans?: boolean;
+  /** Whether hosts stay with their owners, and brokers also run divided queries. Default false. */
+  readonly divides?: boolean;
   /** Whether stores can fill up and lose segments. Brokers then keep loss records. Default false. */
   readonly hasFaultyStores?: boolean;
   /** Whether the script may destroy every copy of a sample. Reads may then stay partial, but must still say so. Default false. */
@@ -54,6 +59,7 @@ export interface SimulationResult {
   readonly acked: number;
   readonly completeReads: number;
   readonly partialReads: number;
+  readonly dividedQueries: number;
   readonly changes: number;
   readonly removed: number;
   /** Reports that deletes have removed, and reports that were written again after a delete and kept. */
@@ -99,6 +105,7 @@ export class Simulation implements SimWorld {
   #isLoaded = true;
   #completeReads = 0;
   #partialReads = 0;
+  #dividedQueries = 0;
   #removed = 0;
   #changes = 0;
   readonly #rewritten = new Set<Sent>();
@@ -161,7 +168,11 @@ export class Simulation implements SimWorld {
     this.boot(nodeId);
     const member = facts(nodeId);
     if (this.raft.state.clusterId === "") {
-      const wanted = { ...parameters, replicationFactor: this.#copies };
+      const wanted = {
+        ...parameters,
+        replicationFactor: this.#copies,
+        ...(this.#options.divides && { shardBucketMs: 8_000 * blockMs }),
+      };
       this.order({ kind: "form", clusterId: "c", scope: "local", member, parameters: wanted });
       if (this.#upgradeAtMs === 0) this.upgrade();
     } else {
@@ -257,6 +268,7 @@ export class Simulation implements SimWorld {
       acked: [...this.ledger.acked()].length,
       completeReads: this.#completeReads,
       partialReads: this.#partialReads,
+      dividedQueries: this.#dividedQueries,
       changes: this.#changes,
       removed: this.#removed,
       deleted: [...this.ledger.all()].filter((sent) => this.ledger.isGone(sent, this.loop.now)).length,
@@ -365,6 +377,7 @@ export class Simulation implements SimWorld {
     if (!this.clients.read) return;
     const running = [...this.brokers].filter(([id, { server }]) => this.isUp(id) && server.isServing);
     if (running.length > 0) void this.check(this.random.pick(running)[1], this.random.pick(hostIds), false);
+    if (running.length > 0 && this.#options.divides) void this.#checkDivided(this.random.pick(running)[1]);
   }
 
   /** Each store packs at different times, so that holders of the same samples have different pieces. */
@@ -379,9 +392,8 @@ export class Simulation implements SimWorld {
 
   /** Reads a host, and compares with what was acknowledged before. */
   async check(broker: SimBroker, hostId: string, mustBeComplete: boolean): Promise<void> {
-    const beganMs = this.loop.now;
-    const before = [...this.ledger.of(hostId).values()].filter((sent) => this.ledger.isKept(sent));
-    const seen = new Map<number, number>();
+    const compare = this.#beginRead(broker, hostId, mustBeComplete);
+    const runs: SeriesRun[] = [];
     const missing: string[] = [];
     const endMs = blockStart(hostId, epochMs) - 1;
     const range = { startMs: endMs + 1 - hours * blockMs, endMs };
@@ -396,39 +408,82 @@ export class Simulation implements SimWorld {
       : broker.reader.read({ hostId, ...range });
     for await (const result of results) {
       missing.push(...result.missing);
-      for (const { timestampsMs, values } of "runs" in result ? result.runs : result.columns) {
+      runs.push(...("runs" in result ? result.runs : result.columns));
+    }
+    compare(runs, missing);
+  }
+
+  /** Checks that a divided query has read all acknowledged samples, and has the result of an undivided evaluation of what it read. */
+  async #checkDivided(broker: SimBroker): Promise<void> {
+    const comparisons = hostIds.map((hostId) => this.#beginRead(broker, hostId, false));
+    const query = `${this.random.pick(["sum", "count", "max", ""])}(sum_over_time(v[${hours + 2}h]))`;
+    const divided = await broker.queries.divide(query, {
+      startMs: epochMs - (hours + 2) * blockMs + 1,
+      endMs: epochMs,
+    });
+    if (divided === undefined) return;
+    this.#dividedQueries++;
+    for (const [i, compare] of comparisons.entries())
+      compare(
+        divided.hosts.flatMap(({ hostId, runs }) => (hostId === hostIds[i] ? runs : [])),
+        [],
+      );
+    const [actual, expected] = [
+      divided.result,
+      await queryInstant(sourceOf(divided.hosts), query, epochMs),
+    ].map((result) =>
+      result.type === "vector"
+        ? result.samples.map(({ labels, value }) => `${labels} ${value}`).join()
+        : result.type,
+    );
+    if (actual !== expected)
+      this.violations.push(`${query} is ${actual} when it is divided, and otherwise ${expected}`);
+  }
+
+  /** Notes what a host has acknowledged so far. @returns a function that compares the result of a read with that */
+  #beginRead(
+    broker: SimBroker,
+    hostId: string,
+    mustBeComplete: boolean,
+  ): (runs: readonly SeriesRun[], missing: readonly string[]) => void {
+    const beganMs = this.loop.now;
+    const before = [...this.ledger.of(hostId).values()].filter((sent) => this.ledger.isKept(sent));
+    return (runs, missing) => {
+      const seen = new Map<number, number>();
+      for (const { timestampsMs, values } of runs) {
         for (const [index, timestampMs] of timestampsMs.entries()) {
           if (seen.has(timestampMs)) this.violations.push(`${hostId} ${timestampMs} is doubled`);
           seen.set(timestampMs, values[index]!);
         }
       }
-    }
-    for (const [timestampMs, value] of seen) {
-      const sent = this.ledger.of(hostId).get(timestampMs);
-      if (sent?.value !== value) this.violations.push(`${hostId} ${timestampMs} was never sent`);
-      // A broker that is cut off from the cluster does not know of the delete, and says that its answer is partial.
-      else if (this.ledger.isGone(sent, beganMs) && missing.length === 0)
+      for (const [timestampMs, value] of seen) {
+        const sent = this.ledger.of(hostId).get(timestampMs);
+        if (sent?.value !== value) this.violations.push(`${hostId} ${timestampMs} was never sent`);
+        // A broker that is cut off from the cluster does not know of the delete, and says that its answer is partial.
+        else if (this.ledger.isGone(sent, beganMs) && missing.length === 0)
+          this.violations.push(
+            `${hostId} ${timestampMs} was deleted, and ${broker.process.name} has read it at ${Math.round(beganMs)}`,
+          );
+      }
+      if (missing.length > 0) {
+        this.#partialReads++;
+        if (mustBeComplete)
+          this.violations.push(`a calm read of ${hostId} is partial: ${missing.join("; ")}`);
+        return;
+      }
+      this.#completeReads++;
+      for (const sent of before) {
+        const { fragment, ackedAtMs } = sent;
+        // A delete may have come during the read.
+        if (seen.has(fragment.timestampMs) || !this.ledger.isKept(sent)) continue;
+        const holders = [...this.stores].filter(([, store]) => store.has(fragment)).map(([id]) => id);
         this.violations.push(
-          `${hostId} ${timestampMs} was deleted, and ${broker.process.name} has read it at ${Math.round(beganMs)}`,
+          `at ${Math.round(this.loop.now)} a complete read by ${broker.process.name} from ${Math.round(beganMs)} lacks ` +
+            `${hostId} ${fragment.timestampMs}, acknowledged at ${Math.round(ackedAtMs!)}, held by ${holders}`,
         );
-    }
-    if (missing.length > 0) {
-      this.#partialReads++;
-      if (mustBeComplete) this.violations.push(`a calm read of ${hostId} is partial: ${missing.join("; ")}`);
-      return;
-    }
-    this.#completeReads++;
-    for (const sent of before) {
-      const { fragment, ackedAtMs } = sent;
-      // A delete may have come during the read.
-      if (seen.has(fragment.timestampMs) || !this.ledger.isKept(sent)) continue;
-      const holders = [...this.stores].filter(([, store]) => store.has(fragment)).map(([id]) => id);
-      this.violations.push(
-        `at ${Math.round(this.loop.now)} a complete read by ${broker.process.name} from ${Math.round(beganMs)} lacks ` +
-          `${hostId} ${fragment.timestampMs}, acknowledged at ${Math.round(ackedAtMs!)}, held by ${holders}`,
-      );
-      return;
-    }
+        return;
+      }
+    };
   }
 
   /** Heals everything, and waits until nothing is left to be done. */
@@ -538,7 +593,7 @@ export class Simulation implements SimWorld {
       if (ackedAtMs! > sinceMs) continue;
       const { hostId, timestampMs } = fragment;
       const holds = (id: string): boolean => this.stores.get(id)!.has(fragment);
-      const position = old.ring.positionOfBucket(hostId, blockStart(hostId, timestampMs));
+      const position = old.ring.positionOfBucket(hostId, bucketStart(hostId, timestampMs, old.bucketMs));
       if (!moves.some(({ start, end }) => start <= position && position <= end)) continue;
       const holders = next.owners(hostId, timestampMs).filter(holds);
       if (holders.length >= next.quorum) continue;

@@ -1,0 +1,122 @@
+import type { Clock } from "@mon/base";
+import { blockMs } from "@mon/store";
+import type { HostShare, RangeSelection, ShareCopy } from "@mon/store/internal";
+import { callWithin, valueIn } from "../call.ts";
+import { ReplicationError } from "../errors.ts";
+import type { PeerReply } from "../peer.ts";
+import type { ReplicaServer } from "../replica-server.ts";
+import type { RingView } from "../ring-view.ts";
+import { hullOf, planShares } from "./share-plan.ts";
+import {
+  periodBounds,
+  type Survey,
+  type SurveyedStore,
+  type SurveyPeer,
+  type SurveyRequest,
+  surveyStore,
+} from "./survey.ts";
+
+export interface CopySharesDeps {
+  readonly nodeId: string;
+  readonly store: SurveyedStore;
+  /** See {@link Survey.storeMark}. */
+  readonly storeMark: () => string;
+  readonly book: RingView;
+  readonly server: ReplicaServer;
+  /** Returns another member. */
+  readonly peers: (nodeId: string) => SurveyPeer;
+  readonly clock: Clock;
+  /** Returns the start of the retention period. Members trim older partitions at different times. */
+  readonly keptFromMs: () => number;
+  /** Yields to the event loop for the query with this signal. */
+  readonly nextQueryTurn: (signal: AbortSignal) => Promise<void>;
+}
+
+/** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
+const instantMsMax = 8.64e15;
+
+/** Divides queries among brokers with stores of their own, so that each host is read from one complete copy. */
+export class CopyShares implements SurveyPeer {
+  readonly #deps: CopySharesDeps;
+  readonly #timeoutMs: number;
+
+  /** @param timeoutMs - how long to wait for a survey; it must be shorter than `PartitionHandoffOptions.graceMs` */
+  constructor(deps: CopySharesDeps, timeoutMs = 5_000) {
+    this.#deps = deps;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /**
+   * Surveys all members, and assigns the selected hosts to them. The shares have every sample that was acknowledged before the call.
+   *
+   * @returns undefined if the caller has to read the union of all copies, which also names what is missing
+   */
+  async plan(wanted: readonly RangeSelection[], signal: AbortSignal): Promise<HostShare[] | undefined> {
+    const { nodeId, book, clock, peers, keptFromMs, nextQueryTurn } = this.#deps;
+    const { epoch, topology } = book;
+    const firstMs = Math.ceil(Math.max(keptFromMs(), -instantMsMax));
+    const selections = wanted
+      .map(({ matchers, range: { startMs, endMs } }) => ({
+        matchers,
+        range: { startMs: Math.max(startMs, firstMs), endMs: Math.min(endMs, instantMsMax) },
+      }))
+      .filter(({ range }) => range.startMs <= range.endMs);
+    if (selections.length === 0) return undefined;
+    const range = selections.map((one) => one.range).reduce((a, b) => hullOf(a, b));
+    if (!topology.hasLastingOwners(range)) return undefined;
+
+    const boundsMs = periodBounds(range).map((boundMs) => Math.max(boundMs, firstMs));
+    const request = { epoch, selections, boundsMs, signal };
+    const { nodeIds, quorum } = topology.allHolders();
+    const surveys = new Map<string, Survey>();
+    const replies = await Promise.allSettled(
+      nodeIds.map(async (id) => {
+        const call = (): ReturnType<SurveyPeer["survey"]> =>
+          (id === nodeId ? this : peers(id)).survey(request);
+        const survey = valueIn(await callWithin(clock, this.#timeoutMs, call), book);
+        if (survey !== undefined) surveys.set(id, survey);
+      }),
+    );
+    signal.throwIfAborted();
+    const absent = replies.filter(({ status }) => status === "rejected").length;
+    if (book.epoch !== epoch || absent >= quorum || surveys.size + absent < nodeIds.length) return undefined;
+    return await planShares({
+      nodeId,
+      topology,
+      range,
+      boundsMs,
+      surveys,
+      breathe: () => nextQueryTurn(signal),
+    });
+  }
+
+  survey(request: SurveyRequest): Promise<PeerReply<Survey | undefined>> {
+    const { server, store, storeMark } = this.#deps;
+    const { epoch, boundsMs } = request;
+    return server.answer(epoch, async () => {
+      const mark = storeMark();
+      const survey = await surveyStore(store, request);
+      // This comes second, because the survey may have found damage, and the epoch may have changed meanwhile.
+      const losses = await server.losses({ epoch });
+      const isIntact =
+        losses.status === "ok" &&
+        losses.value.every(
+          ({ startMs, endMs }) => endMs < boundsMs[0]! - blockMs || startMs >= boundsMs.at(-1)!,
+        );
+      return isIntact && mark === storeMark() ? survey && { ...survey, storeMark: mark } : undefined;
+    });
+  }
+
+  /**
+   * Checks that the local store still has all that it had at the survey. Call it after a share has been read.
+   *
+   * @throws {ReplicationError} if the result has to be discarded
+   */
+  assertCurrent({ epoch, storeMark }: ShareCopy): void {
+    const { book } = this.#deps;
+    if (book.epoch !== epoch || !book.isInStep)
+      throw new ReplicationError("REPLICATION_WRONG_EPOCH", `epoch ${epoch} has ended during the query`);
+    if (storeMark !== "" && storeMark !== this.#deps.storeMark())
+      throw new ReplicationError("REPLICATION_PEER_UNAVAILABLE", "the store was reopened during the query");
+  }
+}

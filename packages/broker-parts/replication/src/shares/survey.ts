@@ -1,0 +1,60 @@
+/** Before a query is divided, each member reports which of the selected hosts it has, with checksums of its copies. */
+import { blockMs, type MetricStore, type TimeRange } from "@mon/store";
+import type { RangeSelection } from "@mon/store/internal";
+import type { OfEpoch, PeerReply } from "../peer.ts";
+import type { ReplicaStore } from "../replica-store.ts";
+import { HostInstances } from "./host-instances.ts";
+
+export interface SurveyRequest extends OfEpoch {
+  readonly selections: readonly RangeSelection[];
+  /** The bounds of the periods that get a checksum; see `ChecksumRequest`. */
+  readonly boundsMs: readonly number[];
+  readonly signal: AbortSignal;
+}
+
+export interface Survey {
+  /** Changes whenever the member's store is opened, because it may have fewer samples afterwards. */
+  readonly storeMark: string;
+  /** The hosts that may have selected samples, each with the values of `instance` of these. */
+  readonly hosts: readonly (readonly [hostId: string, instances: readonly string[]])[];
+  /** For each host, the checksum of each period. */
+  readonly checksums: BigUint64Array;
+}
+
+export interface SurveyPeer {
+  /** The value is undefined if the member cannot take part in a divided query, for example because it runs an earlier release. */
+  survey(request: SurveyRequest): Promise<PeerReply<Survey | undefined>>;
+}
+
+export type SurveyedStore = Pick<MetricStore, "targets"> & Pick<ReplicaStore, "checksums">;
+
+/** A survey has to fit into one message. */
+const hostsMax = 100_000;
+
+/**
+ * Returns the bounds of periods that cover the partitions of a range. Each is twice as long as the next, because copies mostly differ in
+ * their newest samples. A year thus needs 14 checksums for each host.
+ */
+export function periodBounds({ startMs, endMs }: TimeRange): number[] {
+  const firstMs = startMs - blockMs + 1;
+  const boundsMs = [endMs + 1];
+  for (let lengthMs = blockMs; boundsMs[0]! > firstMs; lengthMs *= 2)
+    boundsMs.unshift(Math.max(firstMs, boundsMs[0]! - lengthMs));
+  return boundsMs;
+}
+
+/** Surveys a store from its indexes. @returns undefined if it has none for these selections */
+export async function surveyStore(
+  store: SurveyedStore,
+  { selections, boundsMs, signal }: SurveyRequest,
+): Promise<Omit<Survey, "storeMark"> | undefined> {
+  const found = new HostInstances();
+  for (const selection of selections) {
+    const targets = await store.targets?.({ ...selection, signal, isApproximate: true });
+    if (targets === undefined) return undefined;
+    for (const target of targets) found.addTarget(target.hostId, target);
+  }
+  if (found.byHost.size > hostsMax) return undefined;
+  const checksums = await store.checksums?.({ hostIds: [...found.byHost.keys()], boundsMs, signal });
+  return checksums && { hosts: [...found.byHost], checksums };
+}

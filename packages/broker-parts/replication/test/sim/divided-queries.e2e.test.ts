@@ -1,0 +1,69 @@
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { seededCount } from "../../../../../tools/harness/seeded-count.ts";
+import { Topology } from "../../src/index.ts";
+import { CopyShares } from "../../src/internal.ts";
+import { SimStore } from "./sim-store.ts";
+import { type SimulationOptions, simulate } from "./simulation.ts";
+
+const firstSeed = Number(process.env.SEED ?? 1);
+const seeds = Array.from({ length: seededCount(2, 8) }, (_, i) => firstSeed + i);
+const divided = { divides: true, scans: true };
+
+async function expectCorrect(options: SimulationOptions): Promise<void> {
+  const { violations, dividedQueries } = await simulate({ ...divided, ...options });
+  expect(violations).toEqual([]);
+  expect(dividedQueries).toBeGreaterThan(5);
+}
+
+/** A broker loses samples without noticing while it is down, and nothing repairs them before the queries. */
+const olderDisk: Partial<SimulationOptions> = {
+  faultsMs: 9_000,
+  script: [3_000, 7_000].map((atMs) => ({
+    atMs,
+    run(simulation) {
+      simulation.restart("b", 100);
+      void simulation.stores.get("b")!.lose();
+    },
+  })),
+};
+
+describe.each([2, 3])(
+  "with %i copies, a divided query has every acknowledged sample once",
+  (replicationFactor) => {
+    it.each(seeds)("through deaths, substitutes, joins and deletes, by seed %i (P3, P5, P9, R23)", (seed) =>
+      expectCorrect({ seed, replicationFactor, drawsDeletes: seed % 2 === 0 }),
+    );
+
+    it("after a broker has returned with an older disk (P5)", () =>
+      expectCorrect({ seed: firstSeed, replicationFactor, ...olderDisk }));
+  },
+);
+
+it.each([
+  {
+    bug: "copies are assumed to be equal",
+    plant: () =>
+      vi
+        .spyOn(SimStore.prototype, "checksums")
+        .mockImplementation(async ({ hostIds, boundsMs }) =>
+          new BigUint64Array(hostIds.length * (boundsMs.length - 1)).fill(1n),
+        ),
+  },
+  {
+    bug: "a part outlives its epoch or its store",
+    options: olderDisk,
+    plant: () => vi.spyOn(CopyShares.prototype, "assertCurrent").mockReturnValue(),
+  },
+  {
+    bug: "a member evaluates a copy that it is about to hand off",
+    plant: () => vi.spyOn(Topology.prototype, "lastingOwners").mockReturnValue(["a", "b", "c", "d", "e"]),
+  },
+])("the simulation notices when $bug (R23)", async ({ plant, options }) => {
+  const planted = plant();
+  onTestFinished(() => planted.mockRestore());
+  let violations: readonly string[] = [];
+  for (let seed = 1; seed <= 40 && violations.length === 0; seed++) {
+    ({ violations } = await simulate({ seed, ...divided, ...options }));
+  }
+  expect(violations[0]).toMatch(/lacks/);
+});

@@ -1,0 +1,32 @@
+import type { DirectoryRecord } from "../segments/format.ts";
+import type { SampleSum } from "./sample-sum.ts";
+
+/** The checksums of a segment's partitions. Only brokers that compare copies load them. */
+export class SegmentChecksums {
+  /** The two halves of each checksum, by host and then by hour. Hours without samples have no entry. */
+  readonly words: Int32Array;
+  /** For each host of the directory, the index of its first word. */
+  readonly starts: Int32Array;
+
+  /** @throws {RangeError} unless the directory has one checksum for each partition */
+  constructor({ hosts, checksums = "" }: DirectoryRecord) {
+    this.words = new Int32Array(new Uint8Array(Buffer.from(checksums, "base64")).buffer);
+    this.starts = new Int32Array(hosts.length);
+    let length = 0;
+    for (const [index, [, hours]] of hosts.entries()) {
+      this.starts[index] = length;
+      for (let left = hours; left !== 0; left &= left - 1) length += 2;
+    }
+    if (length !== this.words.length)
+      throw new RangeError(`expected ${length / 2} checksums, got ${this.words.length / 2}`);
+  }
+
+  get memoryBytes(): number {
+    return this.words.byteLength + this.starts.byteLength;
+  }
+}
+
+/** Returns the field `checksums` of a directory. */
+export function formatChecksums(sums: readonly SampleSum[]): string {
+  return Buffer.from(new Int32Array(sums.flatMap(({ low, high }) => [low, high])).buffer).toString("base64");
+}
