@@ -62,10 +62,10 @@ async function write({ httpUrl }: BrokerProcess, series: SentSeries[]): Promise<
   const headers = { "content-type": "application/x-protobuf", "content-encoding": "snappy" };
   const request = { method: "POST", headers, body: new Uint8Array(writeBody(series)) };
   await vi.waitFor(async () => {
-const response = await fetch(`${httpUrl}/api/v1/write`, request);
-const text = await response.text(); if (text) console.log(text);
-expect([response.status, text]).toEqual([204, ""]);
-}, waiting);
+    const response = await fetch(`${httpUrl}/api/v1/write`, request);
+    const text = await response.text();
+    expect([response.status, text]).toEqual([204, ""]);
+  }, waiting);
 }
 
 /** Returns the responses to a query at one time and over a range, with values rounded to 12 digits. */
@@ -117,10 +117,7 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
 
   beforeAll(async () => {
     await using stack = new AsyncDisposableStack();
-    const own =
-      store === "redis"
-        ? [...redisSettings(stack.use(await startDeployment("standalone")))]
-        : ["cluster.shardBucketMs=366d"];
+    const own = store === "redis" ? [...redisSettings(stack.use(await startDeployment("standalone")))] : [];
     alone = stack.use(await BrokerProcess.start({ args: flagsOf(settings) }));
     cluster = stack.use(await BrokerCluster.start(ids, flagsOf([...settings, ...own])));
     await cluster.settled(ids);

@@ -37,7 +37,7 @@ export class Placement {
     this.#ringKey = key;
     this.#ring = undefined;
     if (parameters === undefined || members.length === 0) return;
-    const { vnodes, hash, seed, shardBucketMs, replicationFactor } = parameters;
+    const { vnodes, hash, seed, shardBucketMs, replicationFactor, shardByHost } = parameters;
     try {
       this.#ring = createRing({
         members: members.map(({ nodeId: id, weight, zone }) => ({
@@ -45,7 +45,14 @@ export class Placement {
           weight,
           ...(zone !== "" && { zone }),
         })),
-        parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor },
+        parameters: {
+          vnodes,
+          hash,
+          seed,
+          shardBucketMs: Number(shardBucketMs),
+          replicationFactor,
+          shardByHost,
+        },
       });
     } catch (error) {
       // A newer broker may use a placement that this client does not know. That is harmless, since any broker accepts reports.

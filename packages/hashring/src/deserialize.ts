@@ -18,8 +18,8 @@ export function deserializeRing(
 ): HashRing {
   const { version, fingerprint, parameters, members } = parseObject(text);
   if (typeof version !== "number") throw malformed(`expected a version number, got ${typeof version}`);
-  if (version !== FORMAT_VERSION) {
-    const message = `expected a ring of format version ${FORMAT_VERSION}, got ${version}`;
+  if (version !== 1 && version !== FORMAT_VERSION) {
+    const message = `expected a ring of format version 1 or ${FORMAT_VERSION}, got ${version}`;
     throw new RingError("RING_UNSUPPORTED_VERSION", message);
   }
   if (typeof fingerprint !== "string") throw malformed(`expected a fingerprint, got ${typeof fingerprint}`);

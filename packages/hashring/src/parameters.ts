@@ -24,6 +24,11 @@ export interface RingParameters {
 
   /** Number of owners of a key when the caller does not specify one. Default 1; 1 to 255. */
   readonly replicationFactor: number;
+  /**
+   * Keeps all reports of a host with the same owners: their key is `${hostId}:0`, and `shardBucketMs` has no effect. Default false. A
+   * ring's own parameters have this field only if it is true.
+   */
+  readonly shardByHost?: boolean | undefined;
 }
 
 /** The default ring parameters. */
@@ -60,14 +65,24 @@ export function resolveParameters(parameters: Partial<RingParameters> = {}): Rin
     seed = defaults.seed,
     shardBucketMs = defaults.shardBucketMs,
     replicationFactor = defaults.replicationFactor,
+    shardByHost = false,
   } = parameters;
   assertInteger("vnodes", vnodes, 1, 10_000);
   if (typeof hash !== "string") throw new TypeError(`expected hash to be a name, got ${typeof hash}`);
   assertInteger("seed", seed, 0, 0xffffffff);
   assertShardBucketMs(shardBucketMs);
   assertInteger("replicationFactor", replicationFactor, 1, 255);
+  if (typeof shardByHost !== "boolean")
+    throw new TypeError(`expected shardByHost to be a boolean, got ${typeof shardByHost}`);
   // `>>> 0` turns -0, which passes validation, into 0. Otherwise Object.is would see equal parameters as different.
-  return Object.freeze({ vnodes, hash, seed: seed >>> 0, shardBucketMs, replicationFactor });
+  return Object.freeze({
+    vnodes,
+    hash,
+    seed: seed >>> 0,
+    shardBucketMs,
+    replicationFactor,
+    ...(shardByHost && { shardByHost }),
+  });
 }
 
 /**

@@ -34,12 +34,12 @@ type Change = Omit<Movement, "start" | "end">;
  * O(points of both × replicas).
  *
  * @param replicas - number of owners of each key in both rings; defaults to each ring's `replicationFactor`
- * @throws {RingError} RING_INCOMPARABLE when hash, seed or `shardBucketMs` differ, because a key then has a different
+ * @throws {RingError} RING_INCOMPARABLE when hash, seed, `shardBucketMs` or `shardByHost` differ, because a key then has a different
  *   position in each ring
  * @throws {RangeError} when `replicas` is not an integer from 1 to 65,536
  */
 export function plan(before: HashRing, after: HashRing, replicas?: number): Movement[] {
-  for (const name of ["hash", "seed", "shardBucketMs"] as const) {
+  for (const name of ["hash", "seed", "shardBucketMs", "shardByHost"] as const) {
     const [left, right] = [before.parameters[name], after.parameters[name]];
     if (left === right) continue;
     throw new RingError("RING_INCOMPARABLE", `expected rings of equal ${name}, got ${left} and ${right}`);

@@ -297,6 +297,7 @@ export class HashRing {
   #positionOf(hostId: string, timestampMs: number): number {
     const hostCrc32 = signedCrc32(hostId);
     const bucketStart = bucketStartOfHash(hostCrc32, timestampMs, this.parameters.shardBucketMs);
+    if (this.parameters.shardByHost) return this.#positionOfParts(hostId, hostCrc32, 0, 0);
     const high = Math.trunc(bucketStart / 1e8) | 0;
     return this.#positionOfParts(hostId, hostCrc32, high, (bucketStart - high * 1e8) | 0);
   }

@@ -8,8 +8,8 @@ export interface RingRecord {
   readonly members: readonly Member[];
 }
 
-/** The format version that {@link encodeRing} writes. The reader must accept this and every earlier version. */
-export const FORMAT_VERSION = 1;
+/** The newest format version that {@link encodeRing} writes. The reader must accept this and every earlier version. */
+export const FORMAT_VERSION = 2;
 
 /** The record as canonical JSON: no spaces, fields in the order below, numbers as ECMAScript prints them. */
 export function encodeRecord(record: RingRecord): string {
@@ -18,13 +18,15 @@ export function encodeRecord(record: RingRecord): string {
 
 /** The record as canonical JSON, preceded by the format version and the fingerprint. */
 export function encodeRing(record: RingRecord, fingerprint: string): string {
-  return JSON.stringify({ version: FORMAT_VERSION, fingerprint, ...canonical(record) });
+  // Only `shardByHost` needs version 2, so earlier releases can read all other rings.
+  const version = record.parameters.shardByHost ? FORMAT_VERSION : 1;
+  return JSON.stringify({ version, fingerprint, ...canonical(record) });
 }
 
 function canonical({ parameters, members }: RingRecord): RingRecord {
-  const { vnodes, hash, seed, shardBucketMs, replicationFactor } = parameters;
+  const { vnodes, hash, seed, shardBucketMs, replicationFactor, shardByHost } = parameters;
   return {
-    parameters: { vnodes, hash, seed, shardBucketMs, replicationFactor },
+    parameters: { vnodes, hash, seed, shardBucketMs, replicationFactor, ...(shardByHost && { shardByHost }) },
     members: members.map(({ id, weight, zone }) =>
       zone === undefined ? { id, weight } : { id, weight, zone },
     ),

@@ -79,7 +79,7 @@ describe("a serialized ring", () => {
   });
 
   it("of a later version, or with a hash that is not there, is refused by name", () => {
-    expect(code(altered((record) => Object.assign(record, { version: 2 })))).toBe("RING_UNSUPPORTED_VERSION");
+    expect(code(altered((record) => Object.assign(record, { version: 3 })))).toBe("RING_UNSUPPORTED_VERSION");
     const text = altered((record) => Object.assign(record, { parameters: { hash: "md5" } }));
     expect(code(text)).toBe("RING_UNKNOWN_HASH");
   });

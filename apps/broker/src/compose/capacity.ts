@@ -1,11 +1,13 @@
 import { statfs } from "node:fs/promises";
 import { CopySize } from "@mon/cluster-node";
+import type { StoreSize } from "@mon/proto";
 import type { CallerServices } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
 
 /** Creates the RPCs for capacity planning: free disk space, and an estimate of the bytes that a ring change would move. */
-export function composeCapacity({ config, created, cluster }: Context, time: Time): CallerServices["admin"] {
+export function composeCapacity(context: Context, time: Time): CallerServices["admin"] {
+  const { config, created, cluster, member } = context;
   const copySize =
     created.ownStore &&
     new CopySize({
@@ -27,9 +29,27 @@ export function composeCapacity({ config, created, cluster }: Context, time: Tim
             usedBytes: (disk.blocks - disk.bfree) * disk.bsize,
           };
     },
+    listStoreSizes: () =>
+      (cluster && created.ownStore && member?.listStoreSizes(cluster, () => ownStoreSize(context))) ?? {},
     async estimateCopySize() {
       const bytes = await copySize?.estimate();
       return bytes === undefined ? {} : { bytes: BigInt(bytes) };
     },
+  };
+}
+
+export async function ownStoreSize({
+  config,
+  store,
+}: Context): Promise<Omit<StoreSize, "$typeName" | "$unknown">> {
+  const [{ series, bytes }, { bavail, bsize }] = await Promise.all([
+    store.stats(),
+    statfs(config.dataDir, { bigint: true }),
+  ]);
+  return {
+    nodeId: config.nodeId,
+    series: BigInt(series),
+    bytes: BigInt(Math.round(bytes)),
+    freeBytes: bavail * bsize,
   };
 }

@@ -9,6 +9,7 @@ import { StoreNode } from "@mon/store-node";
 import { LossNode } from "@mon/store-node/internal";
 import { budgetsOf, intakeRules } from "../intake-options.ts";
 import type { Backups } from "./backups.ts";
+import { ownStoreSize } from "./capacity.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Time } from "./time.ts";
@@ -64,6 +65,7 @@ export function composeStorage(
     new member.Replication({
       cluster,
       store: created.ownStore,
+      storeSize: () => ownStoreSize(context),
       losses,
       watchHub,
       stored,

@@ -58,12 +58,9 @@ export function KeyOwnerForm({ ring, colours, onPosition }: KeyOwnerFormProps): 
               ))}
             </strong>
             <p class="muted">
-              {t.ownerDetail(
-                format.dateTime(found.untilMs),
-                found.next.join(", "),
-                found.key,
-                found.position.toLocaleString("en"),
-              )}
+              {found.untilMs !== undefined &&
+                t.nextOwners(format.dateTime(found.untilMs), found.next.join(", "))}
+              {t.keyPosition(found.key, found.position.toLocaleString("en"))}
             </p>
           </div>
         )}

@@ -9,8 +9,8 @@ export interface KeyOwner {
   readonly position: number;
   /** The brokers that store the reports, the owner first; empty if the ring is empty. */
   readonly owners: readonly string[];
-  /** When the next bucket begins, in milliseconds since the Unix epoch. */
-  readonly untilMs: number;
+  /** When the next bucket begins, in milliseconds since the Unix epoch; undefined if the host stays with its owners. */
+  readonly untilMs: number | undefined;
   /** The brokers that store the next bucket. */
   readonly next: readonly string[];
 }
@@ -23,14 +23,14 @@ export interface KeyOwner {
  */
 export function keyOwner(ring: HashRing, hostId: string, timestampMs: number): KeyOwner | null {
   if (!isHostId(hostId)) return null;
-  const { shardBucketMs } = ring.parameters;
-  const startMs = bucketStart(hostId, timestampMs, shardBucketMs);
-  const untilMs = startMs + shardBucketMs;
+  const { shardBucketMs, shardByHost } = ring.parameters;
+  const startMs = shardByHost ? 0 : bucketStart(hostId, timestampMs, shardBucketMs);
+  const untilMs = shardByHost ? undefined : startMs + shardBucketMs;
   return {
     key: shardKey(hostId, startMs),
     position: ring.positionOfBucket(hostId, startMs),
     owners: ring.ownersOfBucket(hostId, startMs),
     untilMs,
-    next: ring.ownersOfBucket(hostId, untilMs),
+    next: ring.ownersOfBucket(hostId, untilMs ?? startMs),
   };
 }

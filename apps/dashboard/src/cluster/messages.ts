@@ -56,13 +56,15 @@ const en = {
   shares: "Shares of all keys",
   parameters: (points: string, hash: string, stay: string): string =>
     `A broker of weight 1 has ${points} points (${hash}). A host moves to other owners every ${stay}.`,
+  parametersByHost: (points: string, hash: string): string =>
+    `A broker of weight 1 has ${points} points (${hash}). A host stays with its owners.`,
   owner: "Who stores a host's reports?",
   hostId: "Host id",
   time: "Time",
   timeInvalid: "Enter a time such as now-1h or 2026-01-31 14:30.",
   hostIdInvalid: "No host can have this id.",
-  ownerDetail: (until: string, next: string, key: string, position: string): string =>
-    `Until ${until}, and after that ${next}. The key ${key} is at position ${position}.`,
+  nextOwners: (until: string, next: string): string => `Until ${until}, and after that ${next}. `,
+  keyPosition: (key: string, position: string): string => `The key ${key} is at position ${position}.`,
   raft: (nodeId: string): string => `Raft on ${nodeId}`,
   role: "Role",
   roles: { leader: "Leader", follower: "Follower", candidate: "Candidate", preCandidate: "Pre-candidate" },
@@ -204,13 +206,15 @@ export const messages: Catalogue<ClusterMessages> = {
     shares: "各 Broker 的份额",
     parameters: (points, hash, stay) =>
       `权重为 1 的 Broker 有 ${points} 个虚拟节点（${hash}），主机每 ${stay}更换一次归属。`,
+    parametersByHost: (points, hash) =>
+      `权重为 1 的 Broker 有 ${points} 个虚拟节点（${hash}），主机的归属固定不变。`,
     owner: "主机的数据存在哪里？",
     hostId: "主机 ID",
     time: "时间",
     timeInvalid: "请输入时间，例如 now-1h 或 2026-01-31 14:30。",
     hostIdInvalid: "主机 ID 无效。",
-    ownerDetail: (until, next, key, position) =>
-      `截至 ${until}，之后归属 ${next}。键 ${key} 位于 ${position}。`,
+    nextOwners: (until, next) => `截至 ${until}，之后归属 ${next}。`,
+    keyPosition: (key, position) => `键 ${key} 位于 ${position}。`,
     raft: (nodeId) => `${nodeId} 的 Raft 状态`,
     role: "角色",
     roles: { leader: "领导者", follower: "跟随者", candidate: "候选者", preCandidate: "预候选者" },

@@ -72,7 +72,9 @@ export function RingPicture({ state, ring, colours, position }: RingPictureProps
         ))}
       </ul>
       <p class="cluster-note">
-        {t.parameters(format.count(vnodes), hash, format.duration(Number(shardBucketMs)))}
+        {state.parameters?.shardByHost
+          ? t.parametersByHost(format.count(vnodes), hash)
+          : t.parameters(format.count(vnodes), hash, format.duration(Number(shardBucketMs)))}
       </p>
     </>
   );

@@ -10,11 +10,18 @@ const SHARE_TOLERANCE = 1e-12;
  */
 export function ringFromState({ members, parameters }: RingState): HashRing | null {
   if (parameters === undefined) return null;
-  const { vnodes, hash, seed, shardBucketMs, replicationFactor } = parameters;
+  const { vnodes, hash, seed, shardBucketMs, replicationFactor, shardByHost } = parameters;
   try {
     const ring = createRing({
       members: members.map(({ nodeId: id, weight, zone }) => ({ id, weight, ...(zone !== "" && { zone }) })),
-      parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor },
+      parameters: {
+        vnodes,
+        hash,
+        seed,
+        shardBucketMs: Number(shardBucketMs),
+        replicationFactor,
+        shardByHost,
+      },
     });
     const shares = ring.shares();
     const agrees = members.every(

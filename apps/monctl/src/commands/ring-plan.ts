@@ -73,11 +73,12 @@ export function clusterRing(ring: RingState | undefined): ClusterRing {
     seed = 0,
     shardBucketMs = 1n,
     replicationFactor = 1,
+    shardByHost = false,
   } = ring?.parameters ?? {};
   return {
     epoch: Number(ring?.epoch ?? 0n),
     members: (ring?.members ?? []).map(({ nodeId: id, weight, zone }) => ({ id, weight, zone })),
-    parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor },
+    parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor, shardByHost },
   };
 }
 

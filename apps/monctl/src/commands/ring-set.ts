@@ -4,14 +4,18 @@ import { confirmed } from "../confirm.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples, gather } from "../help.ts";
+import { printable } from "../text.ts";
 import { formatValue } from "../units.ts";
 import type { View } from "../view.ts";
 import { clusterRing, planView } from "./ring-plan.ts";
+import { spaceProblems } from "./ring-space.ts";
 
 interface SetOptions {
   copies?: string;
   weight?: string[];
   zone?: string[];
+  shardBy?: string;
+  ignoreSpace?: boolean;
   dryRun?: boolean;
   yes?: boolean;
 }
@@ -19,6 +23,7 @@ interface SetOptions {
 /** The requested changes to the ring. */
 interface Settings {
   readonly copies: number | undefined;
+  readonly shardByHost: boolean | undefined;
   readonly members: readonly { readonly nodeId: string; readonly weight?: number; readonly zone?: string }[];
 }
 
@@ -26,7 +31,7 @@ interface Settings {
 export function addRingSet(ring: Command, choose: Choose): void {
   ring
     .command("set")
-    .summary("change the number of copies, and weights and zones of brokers")
+    .summary("change the number of copies, the shard key, and weights and zones of brokers")
     .description(
       "Changes how many copies there are of each report, and weights and zones of brokers, all at once. Shows what moves, and asks " +
         "on a terminal before it does. If each broker has its own store, data is then handed over; monctl ring shows the progress.",
@@ -34,12 +39,18 @@ export function addRingSet(ring: Command, choose: Choose): void {
     .option("--copies <number>", "copies of each report, from 1 to 5")
     .option("--weight <broker=percent>", "a broker's relative share; the default is 100; repeatable", gather)
     .option("--zone <broker=name>", "a broker's failure domain; empty for none; repeatable", gather)
+    .option(
+      "--shard-by <key>",
+      "host: a host stays with its owners, so that brokers can divide all queries; time: it moves on",
+    )
+    .option("--ignore-space", "change the shard key even if a broker may lack disk space")
     .option("--dry-run", "show what would move, and change nothing")
     .option("--yes", "do not ask")
     .addHelpText(
       "after",
       examples(
         "monctl ring set --copies 3",
+        "monctl ring set --shard-by host --dry-run",
         "monctl ring set --weight mon-3=300 --zone mon-3=east --dry-run",
       ),
     )
@@ -56,12 +67,30 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
   const after = ringWith(before, settings, isStoreShared);
   const preview = previewRing(ringOf(before), ringOf(after));
   const view = planView(preview);
-  if (options.dryRun) return { ...view, notes: ["nothing was changed"] };
+  const problems =
+    after.parameters.shardByHost === before.parameters.shardByHost
+      ? []
+      : spaceProblems(await admin.listStoreSizes({}, call), preview, before.parameters.replicationFactor).map(
+          printable,
+        );
+  if (options.dryRun) return { ...view, notes: [...problems, "nothing was changed"] };
+  if (problems.length > 0 && !options.ignoreSpace)
+    throw new MonctlError(
+      "MONCTL_CONFLICT",
+      `cannot confirm that all brokers have room for their new copies: ${problems.join("; ")}`,
+      {
+        hint: "start and upgrade all brokers, and free space or shorten the retention; --ignore-space skips this check",
+      },
+    );
   const warning = `${formatValue(preview.moved, "ratio")} of the keys get another holder`;
   if (!options.yes && !(await confirmed(context, warning, "change the ring?")))
     throw new MonctlError("MONCTL_CONFLICT", "the ring was not changed");
   const { isPending } = await admin.setRing(
-    { ...(settings.copies !== undefined && { copies: settings.copies }), members: [...settings.members] },
+    {
+      ...(settings.copies !== undefined && { copies: settings.copies }),
+      ...(settings.shardByHost !== undefined && { shardByHost: settings.shardByHost }),
+      members: [...settings.members],
+    },
     call,
   );
   const outcome = isPending
@@ -71,9 +100,11 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
 }
 
 /** Parses the options of `ring set`. @throws {MonctlError} MONCTL_USAGE for an invalid value */
-function settingsFrom({ copies, weight = [], zone = [] }: SetOptions): Settings {
-  if (copies === undefined && weight.length + zone.length === 0)
-    throw new MonctlError("MONCTL_USAGE", "missing what to change: --copies, --weight or --zone");
+function settingsFrom({ copies, shardBy, weight = [], zone = [] }: SetOptions): Settings {
+  if (copies === undefined && shardBy === undefined && weight.length + zone.length === 0)
+    throw new MonctlError("MONCTL_USAGE", "missing what to change: --copies, --weight, --zone or --shard-by");
+  if (shardBy !== undefined && shardBy !== "host" && shardBy !== "time")
+    throw new MonctlError("MONCTL_USAGE", `expected --shard-by host or time, got "${shardBy}"`);
   if (copies !== undefined && !/^[1-5]$/.test(copies))
     throw new MonctlError("MONCTL_USAGE", `expected --copies from 1 to 5, got "${copies}"`);
   const members = new Map<string, { nodeId: string; weight?: number; zone?: string }>();
@@ -89,7 +120,11 @@ function settingsFrom({ copies, weight = [], zone = [] }: SetOptions): Settings 
     const [nodeId, value] = pairOf("--zone", text);
     members.set(nodeId, { ...memberOf(nodeId), zone: value });
   }
-  return { copies: copies === undefined ? undefined : Number(copies), members: [...members.values()] };
+  return {
+    copies: copies === undefined ? undefined : Number(copies),
+    shardByHost: shardBy && shardBy === "host",
+    members: [...members.values()],
+  };
 }
 
 function pairOf(option: string, text: string): [string, string] {
@@ -99,7 +134,16 @@ function pairOf(option: string, text: string): [string, string] {
 }
 
 /** Returns the ring with the changes applied. @throws {MonctlError} MONCTL_NOT_FOUND for a broker that is not in the ring */
-function ringWith(before: ClusterRing, { copies, members }: Settings, isStoreShared: boolean): ClusterRing {
+function ringWith(
+  before: ClusterRing,
+  { copies, members, shardByHost = before.parameters.shardByHost }: Settings,
+  isStoreShared: boolean,
+): ClusterRing {
+  if (isStoreShared && shardByHost)
+    throw new MonctlError(
+      "MONCTL_CONFLICT",
+      "--shard-by host is only for embedded stores: brokers that share a Redis already divide queries",
+    );
   const changed = new Map(before.members.map((member) => [member.id, member]));
   for (const { nodeId, ...settings } of members) {
     const member = changed.get(nodeId);
@@ -114,6 +158,6 @@ function ringWith(before: ClusterRing, { copies, members }: Settings, isStoreSha
   return {
     ...before,
     members: [...changed.values()],
-    parameters: { ...before.parameters, replicationFactor },
+    parameters: { ...before.parameters, replicationFactor, shardByHost },
   };
 }

@@ -1,4 +1,4 @@
-import type { CopyProgress, GetRingResponse, RingState } from "@mon/proto";
+import type { CopyProgress, GetRingResponse, RingState, StoreSize } from "@mon/proto";
 import type { Command } from "commander";
 import { type Choose, commonFormats, showOnce } from "../context.ts";
 import { examples } from "../help.ts";
@@ -35,7 +35,10 @@ export function addRing(program: Command, choose: Choose): void {
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
           const { admin, call } = await context.broker();
-          return ringView(await admin.getRing({ stale: options.stale ?? false }, call));
+          const response = await admin.getRing({ stale: options.stale ?? false }, call);
+          // Brokers before 0.4.0 do not have this call.
+          const sizes = await admin.listStoreSizes({}, call).catch(() => undefined);
+          return ringView(response, sizes?.stores ?? []);
         }),
       ),
     );
@@ -65,13 +68,36 @@ export function addRing(program: Command, choose: Choose): void {
     );
 }
 
-function ringView(response: GetRingResponse): View {
+function ringView(response: GetRingResponse, stores: readonly StoreSize[]): View {
   const { ring, pending, undrained, uncopied, waiting, uncleared } = response;
   const now = ringDocument(ring);
+  const sizes = stores.map(({ nodeId, series, bytes, freeBytes }) => ({
+    broker: nodeId,
+    series: Number(series),
+    bytes: Number(bytes),
+    freeBytes: Number(freeBytes),
+  }));
+  const sizeTitles = sizes.length === 0 ? [] : ["SERIES", "STORED", "FREE"];
+  const sizeCells = (broker: string): string[] => {
+    const size = sizes.find((one) => one.broker === broker);
+    return size
+      ? [formatNumber(size.series), formatBytes(size.bytes), formatBytes(size.freeBytes)]
+      : sizeTitles.map(() => "-");
+  };
+  const { shardByHost, shardBucketMs } = now.parameters;
+  const stay = shardByHost
+    ? "stays with its owners"
+    : `moves on every ${formatDuration(Number(shardBucketMs))}`;
   const copying = response.copying.map(progressDocument);
   const change = pending && { ...ringDocument(pending), undrained, uncopied, copying };
   return {
-    document: { ...now, pending: change ?? null, waiting, uncleared },
+    document: {
+      ...now,
+      pending: change ?? null,
+      waiting,
+      uncleared,
+      ...(sizes.length > 0 && { stores: sizes }),
+    },
     rows: now.members,
     ids: now.members.map(({ broker }) => printable(broker)),
     notes: [
@@ -82,20 +108,21 @@ function ringView(response: GetRingResponse): View {
         : [`may still hold data that they no longer own: ${printable(uncleared.join(", "))}`]),
     ],
     table: ({ headers, style }) =>
-      `epoch ${now.epoch}, ${now.parameters.replicationFactor} copies wanted, a host moves on every ` +
-      `${formatDuration(Number(now.parameters.shardBucketMs))}\n\n` +
+      `epoch ${now.epoch}, ${now.parameters.replicationFactor} copies wanted, a host ${stay}\n\n` +
       formatTable(
         [
           { title: "BROKER" },
           { title: "SHARE", align: "right" },
           { title: "WEIGHT", align: "right" },
           { title: "ZONE" },
+          ...sizeTitles.map((title) => ({ title, align: "right" as const })),
         ],
         now.members.map(({ broker, share, weight, zone }) => [
           printable(broker),
           formatValue(share, "ratio"),
           formatNumber(weight),
           printable(zone) || "-",
+          ...sizeCells(broker),
         ]),
         { headers, styleHeader: (line) => style("dim", line) },
       ),
@@ -140,10 +167,18 @@ function ringDocument(ring: RingState | undefined) {
     seed = 0,
     shardBucketMs = 0n,
     replicationFactor = 0,
+    shardByHost = false,
   } = ring?.parameters ?? {};
   return {
     epoch: jsonInteger(ring?.epoch ?? 0n),
-    parameters: { vnodes, hash, seed, shardBucketMs: jsonInteger(shardBucketMs), replicationFactor },
+    parameters: {
+      vnodes,
+      hash,
+      seed,
+      shardBucketMs: jsonInteger(shardBucketMs),
+      replicationFactor,
+      ...(shardByHost && { shardByHost }),
+    },
     members: (ring?.members ?? []).map(({ nodeId, share, weight, zone }) => ({
       broker: nodeId,
       share,

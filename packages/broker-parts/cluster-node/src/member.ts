@@ -7,6 +7,7 @@
 export { ClusterNode, type ClusterNodeDeps } from "./cluster-node.ts";
 export { OwnersTarget } from "./copies/owners-target.ts";
 export { Replication } from "./copies/replication.ts";
+export { listStoreSizes } from "./copies/store-sizes.ts";
 export { ClusterDeletes } from "./deletes/cluster-deletes.ts";
 export { addClusterMetrics } from "./members/cluster-metrics.ts";
 export { recoverCluster } from "./recovery/recovery.ts";

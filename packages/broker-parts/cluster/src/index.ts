@@ -108,6 +108,7 @@ export {
   longTermStorageSince,
   nativeHistogramsSince,
   operatorsSince,
+  shardByHostSince,
 } from "./state/command-version.ts";
 export type { Member, MemberFacts, MemberState } from "./state/member.ts";
 export { recoveredState, type Survivor } from "./state/recovery.ts";

@@ -27,7 +27,7 @@ export function ringOf({ members, parameters }: RingState): HashRing {
   });
 }
 
-/** Compares two rings. O(points × copies). @throws {RingError} RING_INCOMPARABLE when all keys would move */
+/** Compares two rings. O(points × copies). @throws {RingError} RING_INCOMPARABLE when their hashes or buckets differ */
 export function previewRing(before: HashRing, after: HashRing): RingPreview {
   const sharesBefore = before.shares();
   const sharesAfter = after.shares();
@@ -35,8 +35,7 @@ export function previewRing(before: HashRing, after: HashRing): RingPreview {
   const flows = new Map<string, { from: Set<string>; share: number }>();
   let moved = 0;
   let copies = 0;
-  for (const { start, end, from, gained } of plan(before, after)) {
-    const share = (end - start + 1) / keySpace;
+  for (const { share, from, gained } of movesOf(before, after)) {
     if (gained.length > 0) moved += share;
     copies += share * gained.length;
     for (const nodeId of gained) {
@@ -58,4 +57,37 @@ export function previewRing(before: HashRing, after: HashRing): RingPreview {
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([to, { from, share }]) => ({ to, from: [...from].sort(), share })),
   };
+}
+
+interface Move {
+  readonly share: number;
+  readonly from: readonly string[];
+  readonly gained: readonly string[];
+}
+
+function movesOf(before: HashRing, after: HashRing): Move[] {
+  if (before.parameters.shardByHost === after.parameters.shardByHost)
+    return plan(before, after).map(({ start, end, from, gained }) => ({
+      share: (end - start + 1) / keySpace,
+      from,
+      gained,
+    }));
+  // With another key, the new owners of a partition are independent of its old ones.
+  const targets = ownerSetsOf(after);
+  return ownerSetsOf(before).flatMap(({ owners: from, share }) =>
+    targets.map((to) => ({
+      share: share * to.share,
+      from,
+      gained: to.owners.filter((id) => !from.includes(id)),
+    })),
+  );
+}
+
+/** Lists each set of owners with its share of the key space. */
+function ownerSetsOf(ring: HashRing): { readonly owners: readonly string[]; readonly share: number }[] {
+  const sets = Map.groupBy(ring.arcs(), ({ owners }) => owners.toSorted().join(" "));
+  return Array.from(sets.values(), (arcs) => ({
+    owners: arcs[0]!.owners,
+    share: arcs.reduce((sum, { start, end }) => sum + (end - start + 1) / keySpace, 0),
+  }));
 }

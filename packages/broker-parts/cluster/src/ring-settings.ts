@@ -7,6 +7,8 @@ export interface ConfiguredRing {
   readonly copies?: number | undefined;
   /** `cluster.weightPercent`. */
   readonly weightPercent?: number | undefined;
+  /** `cluster.shardBucketMs`. */
+  readonly shardBucketMs?: number | undefined;
   /** `cluster.zone`. */
   readonly zone?: string | undefined;
 }

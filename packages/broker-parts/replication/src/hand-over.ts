@@ -1,6 +1,5 @@
 import type { Clock } from "@mon/base";
 import type { ClusterCommand, RingChange } from "@mon/cluster";
-import { bucketStart, movementAt, plan } from "@mon/hashring";
 import type { Partition } from "@mon/store";
 import { atOnce } from "./at-once.ts";
 import type { Copier } from "./copier.ts";
@@ -240,13 +239,13 @@ export class HandOver {
 
   /** Lists the partitions of a source that change owners and that this broker owns under the new ring. */
   async #moving(source: string, rings: Rings, change: RingChange): Promise<Partition[]> {
-    const before = new Placement(rings.ring).ring;
-    const moves = plan(before, new Placement(change.ring).ring);
+    const placements = [new Placement(rings.ring), new Placement(change.ring)];
     const moving: Partition[] = [];
     for await (const partition of this.#list(source, change.ring.epoch)) {
-      const { hostId, blockStartMs } = partition;
-      const bucketMs = bucketStart(hostId, blockStartMs, before.parameters.shardBucketMs);
-      if (movementAt(moves, before.positionOfBucket(hostId, bucketMs)) !== undefined) moving.push(partition);
+      const [before, after] = placements.map((one) =>
+        one.owners(partition.hostId, partition.blockStartMs).sort().join(),
+      );
+      if (before !== after) moving.push(partition);
     }
     return moving;
   }

@@ -32,7 +32,8 @@ export class Placement {
 
   /** How long a host stays with the same owners, in milliseconds. */
   get bucketMs(): number {
-    return this.ring.parameters.shardBucketMs;
+    const { shardByHost, shardBucketMs } = this.ring.parameters;
+    return shardByHost ? Number.POSITIVE_INFINITY : shardBucketMs;
   }
 
   /** The owners of a bucket, in order of preference. */

@@ -1,4 +1,10 @@
-import { agreedCommandVersion, ClusterFsm, type ClusterState, encodeState } from "@mon/cluster";
+import {
+  agreedCommandVersion,
+  ClusterFsm,
+  type ClusterState,
+  encodeState,
+  shardByHostSince,
+} from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
 import type { ChunkVersion } from "@mon/store";
 import { type AnyPart, everyPart, type PartOutcome, type ReplicatedPart } from "./replicated-parts.ts";
@@ -110,7 +116,7 @@ export class Agreement implements FSM<PartOutcome> {
 function knownVersionOf(parts: readonly AnyPart[]): number {
   const lacking = everyPart[parts.length];
   if (lacking !== undefined) return lacking.since - 1;
-  return Math.max(...parts.map(({ since }) => since));
+  return Math.max(shardByHostSince, ...parts.map(({ since }) => since));
 }
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void> {

@@ -40,7 +40,7 @@ export interface ReplicatedPart<Machine extends FSM<PartOutcome>, Command, Chang
 
 /**
  * The replicated parts. Number 0 is the cluster itself, whose state records the agreed command version. A new part gets a new
- * entry, with the next number and the next command version, which is 12. A part that is no longer used keeps its entry.
+ * entry, with the next number and the next command version, which is 13. A part that is no longer used keeps its entry.
  */
 export const replicatedParts: {
   readonly hosts: ReplicatedPart<HostsFsm, HostsCommand, readonly string[]>;

@@ -31,11 +31,13 @@ import {
   statusMessage,
 } from "./replica-messages.ts";
 import { scanMessages, scanRequestOf } from "./scans.ts";
+import type { OwnStoreSize } from "./store-sizes.ts";
 import { surveyMessage, surveyRequestOf } from "./surveys.ts";
 
 export interface ReplicaServiceDeps extends WatchedDeps {
   readonly server: ReplicaServer;
   readonly catalogue: CatalogueServer;
+  readonly storeSize: OwnStoreSize | undefined;
   readonly shares: Pick<CopyShares, "survey">;
   readonly store: Pick<MetricStore, "changes" | "setMetadata">;
   /** The memory budget for data from other brokers, which is separate from that for agents. */
@@ -64,6 +66,11 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
     async *surveyReplicas(message, context) {
       const request = surveyRequestOf(message, epochOf(message.caller, gate, context), context.signal);
       yield surveyMessage(await deps.shares.survey(request));
+    },
+
+    async getStoreSize({ caller }, context) {
+      epochOf(caller, gate, context);
+      return deps.storeSize === undefined ? {} : { size: await deps.storeSize() };
     },
 
     async listLosses({ caller }, context) {

@@ -39,6 +39,7 @@ import { RemotePeer } from "./remote-peer.ts";
 import { copyProgressMessage } from "./replica-messages.ts";
 import { type CopyReceiver, createReplicaService } from "./replica-service.ts";
 import { shareView } from "./share-view.ts";
+import type { OwnStoreSize } from "./store-sizes.ts";
 import { surveyOf } from "./surveys.ts";
 import { UnionView } from "./union-view.ts";
 
@@ -64,6 +65,8 @@ export interface ReplicationDeps {
   readonly store: OwnStore;
   /** Optional, because the released interface lacks it. */
   readonly losses?: ClusterLosses | undefined;
+  /** Optional, because the released interface lacks it. */
+  readonly storeSize?: OwnStoreSize | undefined;
   readonly watchHub: WatchHub;
   /** Called with the reports whose write this broker has coordinated successfully. */
   readonly stored: (fragments: readonly Fragment[]) => void;
@@ -250,6 +253,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     const service = createReplicaService({
       ...this.receiver,
       catalogue: this.#catalogueServer,
+      storeSize: this.#deps.storeSize,
       shares: this.#shares,
       store,
       watchHub,

@@ -3,11 +3,12 @@ import type { BrokerConfig, LoadedConfig } from "@mon/config";
 
 /** Returns the ring settings that a configuration sets explicitly. */
 export function configuredRing({ config, settings }: LoadedConfig<BrokerConfig>): ConfiguredRing {
-  const { copies, weightPercent, zone } = config.cluster;
+  const { copies, weightPercent, zone, shardBucketMs } = config.cluster;
   const isSet = (name: string): boolean => settings.get(`cluster.${name}`)?.origin !== "default";
   return {
     ...(isSet("copies") && { copies }),
     ...(isSet("weightPercent") && { weightPercent }),
+    ...(isSet("shardBucketMs") && { shardBucketMs }),
     ...(isSet("zone") && { zone }),
   };
 }

@@ -4,6 +4,7 @@ import {
   type ClusterCommand,
   ClusterRefusal,
   type ClusterState,
+  type ConfiguredRing,
   everyHost,
   type FormationStep,
   isLeftBehind,
@@ -14,6 +15,7 @@ import {
   originOf,
   readToken,
   type StoreScope,
+  shardByHostSince,
 } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import { defaults as ringDefaults } from "@mon/hashring";
@@ -30,6 +32,8 @@ export interface MembershipDeps {
   readonly config: Pick<BrokerConfig, "access" | "cluster" | "dataDir" | "store">;
   readonly identity: IdentityFile;
   readonly scope: StoreScope;
+  /** Without it, `cluster.shardBucketMs` counts as set. */
+  readonly configuredRing?: ConfiguredRing | undefined;
   /** What this broker reports of itself. */
   readonly facts: MemberFacts;
   readonly search: PeerSearch;
@@ -101,6 +105,9 @@ export class Membership {
     const { config, identity, scope, facts, log, propose, logger } = this.#deps;
     const { copies: replicationFactor, shardBucketMs } = config.cluster;
     const { clusterId } = identity.identity;
+    const { configuredRing = config.cluster } = this.#deps;
+    const shardByHost =
+      scope === "local" && configuredRing.shardBucketMs === undefined && log.knownVersion >= shardByHostSince;
     await log.leaderKnown;
     if (this.#state.clusterId === "") {
       await propose({
@@ -108,7 +115,12 @@ export class Membership {
         clusterId,
         scope,
         member: facts,
-        parameters: { ...ringDefaults, replicationFactor, shardBucketMs },
+        parameters: {
+          ...ringDefaults,
+          replicationFactor,
+          shardBucketMs,
+          ...(shardByHost && { shardByHost }),
+        },
         atMs: Date.now(),
       });
     }

@@ -132,9 +132,9 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
       return { state: memberStates[reportedState(member(), member().state, nodeId)] };
     },
 
-    async setRing({ copies, members }) {
+    async setRing({ copies, members, shardByHost }) {
       const settings = members.map(({ nodeId, weight, zone }) => ({ nodeId, weight, zone }));
-      const command = { kind: "setRing", copies, members: settings, atMs: Date.now() } as const;
+      const command = { kind: "setRing", copies, members: settings, shardByHost, atMs: Date.now() } as const;
       const { change } = await answered(() => member().propose(command));
       return { isPending: change !== undefined };
     },
@@ -185,6 +185,10 @@ function ringMessage(ring: RingState) {
       zone,
       share: shares.get(id) ?? 0,
     })),
-    parameters: { ...parameters, shardBucketMs: BigInt(parameters.shardBucketMs) },
+    parameters: {
+      ...parameters,
+      shardBucketMs: BigInt(parameters.shardBucketMs),
+      shardByHost: parameters.shardByHost ?? false,
+    },
   };
 }

@@ -1,4 +1,4 @@
-import type { ClusterCommand, ClusterState, StoreScope } from "@mon/cluster";
+import type { ClusterCommand, ClusterState, ConfiguredRing, StoreScope } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { CallOptions } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
@@ -22,6 +22,7 @@ export interface ParticipationDeps {
   readonly options: () => BrokerConfig["cluster"];
   readonly identity: IdentityFile;
   readonly scope: StoreScope;
+  readonly configuredRing?: ConfiguredRing | undefined;
   readonly version: string;
   readonly peerPort: number;
   readonly services: MemberServices;
@@ -79,6 +80,7 @@ export class Participation {
       identity,
       scope,
       facts,
+      configuredRing: deps.configuredRing,
       search: this.search,
       isExcluded: () => this.#heartbeats?.exclusion !== undefined,
       log,

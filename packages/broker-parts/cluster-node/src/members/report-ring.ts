@@ -4,12 +4,12 @@ import type { ReportRingSchema } from "@mon/proto";
 
 /** Returns the ring in the form that agents use to send each report to its owner. */
 export function reportRingOf({ members, ring }: ClusterState): MessageInitShape<typeof ReportRingSchema> {
-  const { shardBucketMs, ...parameters } = ring.parameters;
+  const { shardBucketMs, shardByHost = false, ...parameters } = ring.parameters;
   return {
     ring: {
       epoch: BigInt(ring.epoch),
       members: ring.members.map(({ id: nodeId, weight, zone }) => ({ nodeId, weight, zone })),
-      parameters: { ...parameters, shardBucketMs: BigInt(shardBucketMs) },
+      parameters: { ...parameters, shardByHost, shardBucketMs: BigInt(shardBucketMs) },
     },
     agentAddresses: ring.members.map(({ id }) => members.get(id)?.agentAddress ?? ""),
   };

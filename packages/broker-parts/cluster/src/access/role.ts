@@ -127,6 +127,7 @@ const allowedRoles = new Map<string, Allowed>([
   ["mon.v1.AccessService/GetEndpoints", readers],
   ["mon.v1.AdminService/Status", readers],
   ["mon.v1.AdminService/GetDiskSpace", readers],
+  ["mon.v1.AdminService/ListStoreSizes", readers],
   ["mon.v1.AdminService/EstimateCopySize", readers],
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],

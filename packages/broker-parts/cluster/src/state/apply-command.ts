@@ -1,6 +1,6 @@
 import type { ClusterState } from "./cluster-state.ts";
 import { type ClusterCommand, type CommandOf, versionOf } from "./command.ts";
-import { agreedCommandVersion } from "./command-version.ts";
+import { agreedCommandVersion, shardByHostSince } from "./command-version.ts";
 import * as deletes from "./deletes.ts";
 import * as membership from "./membership.ts";
 import { ClusterRefusal } from "./refusal.ts";
@@ -78,7 +78,8 @@ export function applyCommand(state: ClusterState, command: ClusterCommand): Clus
  * @throws {ClusterRefusal} naming the members that do not support it
  */
 export function assertAgreed(state: ClusterState, command: ClusterCommand): void {
-  if (command.kind !== "raiseCommandVersion") assertAgreedVersion(state, versionOf(command));
+  if (command.kind !== "raiseCommandVersion" && command.kind !== "form")
+    assertAgreedVersion(state, versionOf(command));
 }
 
 /** Like {@link assertAgreed}, for another state machine on the same log. @param version - the version that introduced the command */
@@ -107,17 +108,32 @@ function raiseCommandVersion(
 ): ClusterState {
   if (version <= agreedCommandVersion(state)) return state;
   assertKnownToAll(state, version);
+  // A queued change with today's parameters would undo a pending change of them. Released brokers queue it for every version.
+  if (version >= shardByHostSince && agreedCommandVersion(state) > 1)
+    return { ...state, commandVersion: version };
   // The ring may change with the version: from version 2 on, a cluster of two keeps two copies.
   const { parameters } = state;
   return ringChange.wish({ ...state, commandVersion: version }, { kind: "parameters", parameters }, atMs);
 }
 
-function setRing(state: ClusterState, { copies, members, atMs }: CommandOf<"setRing">): ClusterState {
+function setRing(
+  state: ClusterState,
+  { copies, members, shardByHost, atMs }: CommandOf<"setRing">,
+): ClusterState {
+  if (shardByHost && state.scope === "shared")
+    throw new ClusterRefusal(
+      "CLUSTER_MALFORMED",
+      "brokers that share a store need no sharding by host: each of them can read every host",
+    );
   for (const { nodeId } of members) {
     if (!state.members.has(nodeId))
       throw new ClusterRefusal("CLUSTER_UNKNOWN_MEMBER", `the cluster has no broker ${nodeId}`);
   }
-  return ringChange.wish(state, { kind: "set", copies, members }, atMs);
+  return ringChange.wish(
+    state,
+    { kind: "set", copies, members, ...(shardByHost !== undefined && { shardByHost }) },
+    atMs,
+  );
 }
 
 function setParameters(
@@ -125,7 +141,7 @@ function setParameters(
   parameters: ClusterState["parameters"],
   atMs: number,
 ): ClusterState {
-  const { shardBucketMs, hash, seed } = state.parameters;
+  const { shardBucketMs, hash, seed, shardByHost } = state.parameters;
   const isMoving =
     parameters.hash !== hash || parameters.seed !== seed || parameters.shardBucketMs !== shardBucketMs;
   if (state.scope === "local" && isMoving) {
@@ -133,5 +149,9 @@ function setParameters(
       "hash, seed and shardBucketMs cannot change where brokers have stores of their own: all data would have to move";
     throw new ClusterRefusal("CLUSTER_MALFORMED", reason);
   }
-  return ringChange.wish(state, { kind: "parameters", parameters }, atMs);
+  return ringChange.wish(
+    state,
+    { kind: "parameters", parameters: { ...parameters, ...(shardByHost && { shardByHost }) } },
+    atMs,
+  );
 }

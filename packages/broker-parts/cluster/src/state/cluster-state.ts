@@ -37,6 +37,8 @@ export type RingWish =
 export interface RingSettings {
   /** The replication factor. It is unchanged if absent. */
   readonly copies?: number | undefined;
+  /** Whether hosts stay with their owners. It is unchanged if absent. */
+  readonly shardByHost?: boolean | undefined;
   /** New weights and zones of members. Absent values are unchanged. */
   readonly members: readonly {
     readonly nodeId: string;

@@ -30,6 +30,9 @@ export const haElectionsSince = 11;
 /** The version from which boards can have layouts. */
 export const boardLayoutsSince = 11;
 
+/** The version from which a ring can keep hosts with their owners. */
+export const shardByHostSince = 12;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

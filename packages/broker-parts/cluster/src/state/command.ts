@@ -8,7 +8,7 @@ import type {
   SampleDeletion,
   StoreScope,
 } from "./cluster-state.ts";
-import { deletesSince, operatorsSince } from "./command-version.ts";
+import { deletesSince, operatorsSince, shardByHostSince } from "./command-version.ts";
 import type { MemberFacts } from "./member.ts";
 
 interface Commands {
@@ -66,7 +66,7 @@ interface OfEpoch {
  * - `expel` is the `remove` of an operator: it keeps the broker out, until `readmit`.
  * - `raiseCommandVersion` has the cluster agree that all members know the commands of a version.
  * - `evict` takes the share of a member that is down, so that the others copy its data again; it may join again by itself, and
- *   with an empty disk. `setRing` changes how many copies there are, and weights and zones of members, in one hand-over.
+ *   with an empty disk. `setRing` changes the copies, the shard key, and weights and zones of members, in one hand-over.
  * - `delete` deletes samples on all members; `deleted` reports that a member has applied the deletes up to an epoch.
  */
 export type ClusterCommand = {
@@ -110,6 +110,19 @@ const token = {
 const epoch = z.number().int().min(1);
 const count = z.number().int().min(0);
 
+const formation = {
+  clusterId: z.string().min(1).max(64),
+  scope: z.enum(["shared", "local"]),
+  member,
+  parameters,
+};
+const ringSettings = {
+  copies: parameters.shape.replicationFactor.optional(),
+  members: z
+    .array(z.object({ nodeId, weight: member.shape.weight.optional(), zone: member.shape.zone.optional() }))
+    .max(1_000),
+};
+
 function command<Kind extends string, Shape extends z.ZodRawShape>(kind: Kind, shape: Shape) {
   return z.object({ kind: z.literal(kind), atMs: instant, ...shape });
 }
@@ -117,12 +130,7 @@ function command<Kind extends string, Shape extends z.ZodRawShape>(kind: Kind, s
 /** The commands of version 1. They never change, because released brokers apply the same log. Lazy, as standalone brokers need none. */
 const version1: z.ZodType<ClusterCommand> = z.lazy(() =>
   z.discriminatedUnion("kind", [
-    command("form", {
-      clusterId: z.string().min(1).max(64),
-      scope: z.enum(["shared", "local"]),
-      member,
-      parameters,
-    }),
+    command("form", formation),
     command("join", { clusterId: z.string(), member }),
     command("update", { member }),
     command("activate", { nodeId }),
@@ -150,12 +158,7 @@ const version2 = z.discriminatedUnion("kind", [
   command("expel", { nodeId }),
   command("readmit", { nodeId }),
   command("evict", { nodeId }),
-  command("setRing", {
-    copies: parameters.shape.replicationFactor.optional(),
-    members: z
-      .array(z.object({ nodeId, weight: member.shape.weight.optional(), zone: member.shape.zone.optional() }))
-      .max(1_000),
-  }),
+  command("setRing", ringSettings),
 ]);
 
 /** The maximum length of a deletion as JSON. It is limited because the state keeps a hundred of them. */
@@ -184,12 +187,21 @@ const version7 = z.discriminatedUnion("kind", [
 /** What version 11 adds. An older member would drop the flag, and its state would differ from the others'. */
 const version11 = command("addToken", { ...token, role: z.literal("reader"), isOperator: z.literal(true) });
 
+/** What version 12 adds. An older member would drop the parameter, and place hosts elsewhere. */
+const version12: z.ZodType<ClusterCommand> = z.lazy(() =>
+  z.discriminatedUnion("kind", [
+    command("form", { ...formation, parameters: parameters.extend({ shardByHost: z.literal(true) }) }),
+    command("setRing", { ...ringSettings, shardByHost: z.boolean() }),
+  ]),
+);
+
 /** The commands that each version introduced. */
 const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [1, version1],
   [2, version2],
   [deletesSince, version7],
   [operatorsSince, version11],
+  [shardByHostSince, version12],
 ]);
 
 const versionsOfKinds = new Map<string, number>([
@@ -200,6 +212,8 @@ const versionsOfKinds = new Map<string, number>([
 /** Returns the version that introduced a command. */
 export function versionOf(command: ClusterCommand): number {
   if (command.kind === "addToken" && command.isOperator) return operatorsSince;
+  if (command.kind === "form" && command.parameters.shardByHost) return shardByHostSince;
+  if (command.kind === "setRing" && command.shardByHost !== undefined) return shardByHostSince;
   return versionsOfKinds.get(command.kind) ?? 1;
 }
 

@@ -1,6 +1,6 @@
 import { type ClusterState, membersMax, originOf } from "./cluster-state.ts";
 import { type CommandOf, isCompatible } from "./command.ts";
-import { agreedCommandVersion } from "./command-version.ts";
+import { agreedCommandVersion, shardByHostSince } from "./command-version.ts";
 import type { Member, MemberFacts, MemberState } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
 import { assertNotRemoved, keepOut } from "./removal.ts";
@@ -20,7 +20,18 @@ export function form(state: ClusterState, command: CommandOf<"form">): ClusterSt
     throw new ClusterRefusal("CLUSTER_MALFORMED", "expected a shardBucketMs above 1 in local scope, got 1");
   }
   const first: Member = { ...member, state: "active", sinceMs: atMs };
-  const formed = { ...state, clusterId, scope, parameters, members: new Map([[first.nodeId, first]]) };
+  // A cluster that begins with such a ring must never admit a member that does not know it.
+  const version = parameters.shardByHost && {
+    commandVersion: Math.max(agreedCommandVersion(state), shardByHostSince),
+  };
+  const formed = {
+    ...state,
+    ...version,
+    clusterId,
+    scope,
+    parameters,
+    members: new Map([[first.nodeId, first]]),
+  };
   return wish(formed, { kind: "add", nodeId: first.nodeId }, atMs);
 }
 

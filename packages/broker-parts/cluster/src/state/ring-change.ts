@@ -56,8 +56,10 @@ function isThere(member: Member | undefined): boolean {
 
 function parametersAfter({ parameters }: ClusterState, wanted: RingWish): RingParameters {
   if (wanted.kind === "parameters") return wanted.parameters;
-  const replicationFactor = wanted.kind === "set" ? wanted.copies : undefined;
-  return replicationFactor === undefined ? parameters : { ...parameters, replicationFactor };
+  if (wanted.kind !== "set") return parameters;
+  const { shardByHost: before, ...rest } = parameters;
+  const { copies: replicationFactor = rest.replicationFactor, shardByHost = before } = wanted;
+  return { ...rest, replicationFactor, ...(shardByHost && { shardByHost }) };
 }
 
 function ringAfter(state: ClusterState, wanted: RingWish, parameters: RingParameters): RingState {

@@ -7,7 +7,7 @@ import { type SimulationOptions, simulate } from "./simulation.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);
 const seeds = Array.from({ length: seededCount(2, 8) }, (_, i) => firstSeed + i);
-const divided = { divides: true, scans: true };
+const divided = { divides: true, scans: true, shardByHost: true };
 
 async function expectCorrect(options: SimulationOptions): Promise<void> {
   const { violations, dividedQueries } = await simulate({ ...divided, ...options });
@@ -32,6 +32,22 @@ describe.each([2, 3])(
   (replicationFactor) => {
     it.each(seeds)("through deaths, substitutes, joins and deletes, by seed %i (P3, P5, P9, R23)", (seed) =>
       expectCorrect({ seed, replicationFactor, drawsDeletes: seed % 2 === 0 }),
+    );
+
+    it.each(seeds)("while the cluster switches to sharding by host, by seed %i (P3, P5, P9, R24)", (seed) =>
+      expectCorrect({
+        seed,
+        replicationFactor,
+        shardByHost: false,
+        drawsDeletes: seed % 2 === 1,
+        faultsMs: 20_000,
+        prepare(simulation) {
+          const switchKey = () => simulation.order({ kind: "setRing", members: [], shardByHost: true });
+          // The first switch is aborted in half of the runs.
+          for (const atMs of [1_400, 1_800]) simulation.loop.schedule(atMs, switchKey);
+          if (seed % 2 === 0) simulation.loop.schedule(1_600, () => simulation.abort());
+        },
+      }),
     );
 
     it("after a broker has returned with an older disk (P5)", () =>

@@ -1,6 +1,5 @@
 import assert from "node:assert";
-import { announcedVersion, type ClusterCommand, type ClusterState, deletesSince } from "@mon/cluster";
-import { bucketStart, plan } from "@mon/hashring";
+import { announcedVersion, type ClusterCommand, type ClusterState, shardByHostSince } from "@mon/cluster";
 import { queryInstant } from "@mon/promql";
 import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
 import type { SeriesRun } from "@mon/store";
@@ -37,7 +36,9 @@ export interface SimulationOptions {
   readonly drawsDeletes?: boolean;
   /** Whether brokers read with scans, as they do once all are upgraded. By default they read host by host. */
   readonly scans?: boolean;
-  /** Whether hosts stay with their owners, and brokers also run divided queries. Default false. */
+  /** Whether the cluster is formed with a ring that keeps hosts with their owners. Default false. */
+  readonly shardByHost?: boolean;
+  /** Whether brokers also run divided queries. Default false. */
   readonly divides?: boolean;
   /** Whether stores can fill up and lose segments. Brokers then keep loss records. Default false. */
   readonly hasFaultyStores?: boolean;
@@ -171,7 +172,7 @@ export class Simulation implements SimWorld {
       const wanted = {
         ...parameters,
         replicationFactor: this.#copies,
-        ...(this.#options.divides && { shardBucketMs: 8_000 * blockMs }),
+        ...(this.#options.shardByHost && { shardByHost: true }),
       };
       this.order({ kind: "form", clusterId: "c", scope: "local", member, parameters: wanted });
       if (this.#upgradeAtMs === 0) this.upgrade();
@@ -182,7 +183,7 @@ export class Simulation implements SimWorld {
   }
 
   upgrade(): void {
-    this.order({ kind: "raiseCommandVersion", version: deletesSince });
+    this.order({ kind: "raiseCommandVersion", version: shardByHostSince });
   }
 
   boot(nodeId: string): void {
@@ -587,14 +588,14 @@ export class Simulation implements SimWorld {
   /** Checks that every acknowledged write has enough copies on its owners under the new ring (R24). */
   #checkCommit({ ring, change }: ClusterState): void {
     const [old, next] = [new Placement(ring), new Placement(change!.ring)];
-    const moves = plan(old.ring, next.ring);
+
     const sinceMs = change!.sinceMs - epochMs;
     for (const { fragment, ackedAtMs } of this.ledger.acked()) {
       if (ackedAtMs! > sinceMs) continue;
       const { hostId, timestampMs } = fragment;
       const holds = (id: string): boolean => this.stores.get(id)!.has(fragment);
-      const position = old.ring.positionOfBucket(hostId, bucketStart(hostId, timestampMs, old.bucketMs));
-      if (!moves.some(({ start, end }) => start <= position && position <= end)) continue;
+      if (old.owners(hostId, timestampMs).sort().join() === next.owners(hostId, timestampMs).sort().join())
+        continue;
       const holders = next.owners(hostId, timestampMs).filter(holds);
       if (holders.length >= next.quorum) continue;
       this.violations.push(
@@ -661,7 +662,7 @@ const parameters = {
   shardBucketMs: blockMs,
 };
 
-const version = announcedVersion("0.1.0", deletesSince);
+const version = announcedVersion("0.1.0", shardByHostSince);
 
 function facts(nodeId: string) {
   const address = `${nodeId}:1`;

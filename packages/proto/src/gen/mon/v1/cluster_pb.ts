@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/cluster.proto.
  */
 export const file_mon_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvY2x1c3Rlci5wcm90bxIGbW9uLnYxIo8BCgtNZW1iZXJGYWN0cxIPCgdub2RlX2lkGAEgASgJEhUKDWFnZW50X2FkZHJlc3MYAiABKAkSFAoMcGVlcl9hZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkSDgoGd2VpZ2h0GAUgASgBEg8KB3ZlcnNpb24YBiABKAkSEwoLaW5jYXJuYXRpb24YByABKAkiswEKDUNsdXN0ZXJNZW1iZXISIgoFZmFjdHMYASABKAsyEy5tb24udjEuTWVtYmVyRmFjdHMSIgoFc3RhdGUYAiABKA4yEy5tb24udjEuTWVtYmVyU3RhdGUSEAoIc2luY2VfbXMYAyABKAMSIgoGaGVhbHRoGAQgASgOMhIubW9uLnYxLlBlZXJIZWFsdGgSFgoJc2lsZW50X21zGAUgASgESACIAQFCDAoKX3NpbGVudF9tcyJrCglSaW5nU3RhdGUSDQoFZXBvY2gYASABKAQSIwoHbWVtYmVycxgCIAMoCzISLm1vbi52MS5SaW5nTWVtYmVyEioKCnBhcmFtZXRlcnMYAyABKAsyFi5tb24udjEuUmluZ1BhcmFtZXRlcnMiSgoKUmluZ01lbWJlchIPCgdub2RlX2lkGAEgASgJEg4KBndlaWdodBgCIAEoARIMCgR6b25lGAMgASgJEg0KBXNoYXJlGAQgASgBInEKDlJpbmdQYXJhbWV0ZXJzEg4KBnZub2RlcxgBIAEoDRIMCgRoYXNoGAIgASgJEgwKBHNlZWQYAyABKA0SFwoPc2hhcmRfYnVja2V0X21zGAQgASgEEhoKEnJlcGxpY2F0aW9uX2ZhY3RvchgFIAEoDSLIAQoMQ29weVByb2dyZXNzEg8KB25vZGVfaWQYASABKAkSDQoFZXBvY2gYAiABKAQSEgoKcGFydGl0aW9ucxgDIAEoBBIYChBwYXJ0aXRpb25zX3RvdGFsGAQgASgEEg0KBWJ5dGVzGAUgASgEEhgKEGJ5dGVzX3Blcl9zZWNvbmQYBiABKAESFAoHbGVmdF9tcxgHIAEoBEgAiAEBEg4KBmFic2VudBgIIAMoCRIPCgdpc19kb25lGAkgASgIQgoKCF9sZWZ0X21zKqYBCgtNZW1iZXJTdGF0ZRIcChhNRU1CRVJfU1RBVEVfVU5TUEVDSUZJRUQQABIYChRNRU1CRVJfU1RBVEVfSk9JTklORxABEhcKE01FTUJFUl9TVEFURV9BQ1RJVkUQAhIYChRNRU1CRVJfU1RBVEVfTEVBVklORxADEhUKEU1FTUJFUl9TVEFURV9MRUZUEAQSFQoRTUVNQkVSX1NUQVRFX0RPV04QBSpvCgpQZWVySGVhbHRoEhsKF1BFRVJfSEVBTFRIX1VOU1BFQ0lGSUVEEAASFQoRUEVFUl9IRUFMVEhfQUxJVkUQARIXChNQRUVSX0hFQUxUSF9TVVNQRUNUEAISFAoQUEVFUl9IRUFMVEhfRE9XThADYgZwcm90bzM");
+  fileDesc("ChRtb24vdjEvY2x1c3Rlci5wcm90bxIGbW9uLnYxIo8BCgtNZW1iZXJGYWN0cxIPCgdub2RlX2lkGAEgASgJEhUKDWFnZW50X2FkZHJlc3MYAiABKAkSFAoMcGVlcl9hZGRyZXNzGAMgASgJEgwKBHpvbmUYBCABKAkSDgoGd2VpZ2h0GAUgASgBEg8KB3ZlcnNpb24YBiABKAkSEwoLaW5jYXJuYXRpb24YByABKAkiswEKDUNsdXN0ZXJNZW1iZXISIgoFZmFjdHMYASABKAsyEy5tb24udjEuTWVtYmVyRmFjdHMSIgoFc3RhdGUYAiABKA4yEy5tb24udjEuTWVtYmVyU3RhdGUSEAoIc2luY2VfbXMYAyABKAMSIgoGaGVhbHRoGAQgASgOMhIubW9uLnYxLlBlZXJIZWFsdGgSFgoJc2lsZW50X21zGAUgASgESACIAQFCDAoKX3NpbGVudF9tcyJrCglSaW5nU3RhdGUSDQoFZXBvY2gYASABKAQSIwoHbWVtYmVycxgCIAMoCzISLm1vbi52MS5SaW5nTWVtYmVyEioKCnBhcmFtZXRlcnMYAyABKAsyFi5tb24udjEuUmluZ1BhcmFtZXRlcnMiSgoKUmluZ01lbWJlchIPCgdub2RlX2lkGAEgASgJEg4KBndlaWdodBgCIAEoARIMCgR6b25lGAMgASgJEg0KBXNoYXJlGAQgASgBIogBCg5SaW5nUGFyYW1ldGVycxIOCgZ2bm9kZXMYASABKA0SDAoEaGFzaBgCIAEoCRIMCgRzZWVkGAMgASgNEhcKD3NoYXJkX2J1Y2tldF9tcxgEIAEoBBIaChJyZXBsaWNhdGlvbl9mYWN0b3IYBSABKA0SFQoNc2hhcmRfYnlfaG9zdBgGIAEoCCLIAQoMQ29weVByb2dyZXNzEg8KB25vZGVfaWQYASABKAkSDQoFZXBvY2gYAiABKAQSEgoKcGFydGl0aW9ucxgDIAEoBBIYChBwYXJ0aXRpb25zX3RvdGFsGAQgASgEEg0KBWJ5dGVzGAUgASgEEhgKEGJ5dGVzX3Blcl9zZWNvbmQYBiABKAESFAoHbGVmdF9tcxgHIAEoBEgAiAEBEg4KBmFic2VudBgIIAMoCRIPCgdpc19kb25lGAkgASgIQgoKCF9sZWZ0X21zIk8KCVN0b3JlU2l6ZRIPCgdub2RlX2lkGAEgASgJEg4KBnNlcmllcxgCIAEoBBINCgVieXRlcxgDIAEoBBISCgpmcmVlX2J5dGVzGAQgASgEKqYBCgtNZW1iZXJTdGF0ZRIcChhNRU1CRVJfU1RBVEVfVU5TUEVDSUZJRUQQABIYChRNRU1CRVJfU1RBVEVfSk9JTklORxABEhcKE01FTUJFUl9TVEFURV9BQ1RJVkUQAhIYChRNRU1CRVJfU1RBVEVfTEVBVklORxADEhUKEU1FTUJFUl9TVEFURV9MRUZUEAQSFQoRTUVNQkVSX1NUQVRFX0RPV04QBSpvCgpQZWVySGVhbHRoEhsKF1BFRVJfSEVBTFRIX1VOU1BFQ0lGSUVEEAASFQoRUEVFUl9IRUFMVEhfQUxJVkUQARIXChNQRUVSX0hFQUxUSF9TVVNQRUNUEAISFAoQUEVFUl9IRUFMVEhfRE9XThADYgZwcm90bzM");
 
 /**
  * A broker's description of itself.
@@ -242,6 +242,13 @@ export type RingParameters = Message<"mon.v1.RingParameters"> & {
    * @generated from field: uint32 replication_factor = 5;
    */
   replicationFactor: number;
+
+  /**
+   * Whether a host stays with its owners. The key of all its reports is then `host:0`, and `shard_bucket_ms` has no effect.
+   *
+   * @generated from field: bool shard_by_host = 6;
+   */
+  shardByHost: boolean;
 };
 
 /**
@@ -327,6 +334,48 @@ export type CopyProgress = Message<"mon.v1.CopyProgress"> & {
  */
 export const CopyProgressSchema: GenMessage<CopyProgress> = /*@__PURE__*/
   messageDesc(file_mon_v1_cluster, 5);
+
+/**
+ * The size of a broker's embedded store.
+ *
+ * @generated from message mon.v1.StoreSize
+ */
+export type StoreSize = Message<"mon.v1.StoreSize"> & {
+  /**
+   * The broker.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * The number of its series.
+   *
+   * @generated from field: uint64 series = 2;
+   */
+  series: bigint;
+
+  /**
+   * Its size on disk, in bytes.
+   *
+   * @generated from field: uint64 bytes = 3;
+   */
+  bytes: bigint;
+
+  /**
+   * The free bytes of its disk.
+   *
+   * @generated from field: uint64 free_bytes = 4;
+   */
+  freeBytes: bigint;
+};
+
+/**
+ * Describes the message mon.v1.StoreSize.
+ * Use `create(StoreSizeSchema)` to create a new message.
+ */
+export const StoreSizeSchema: GenMessage<StoreSize> = /*@__PURE__*/
+  messageDesc(file_mon_v1_cluster, 6);
 
 /**
  * The state of a member.

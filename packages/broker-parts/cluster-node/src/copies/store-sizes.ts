@@ -1,0 +1,18 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type ListStoreSizesResponseSchema, ReplicaService, type StoreSizeSchema } from "@mon/proto";
+import { callPeers, type PeerCluster } from "@mon/rpc/internal";
+
+export type OwnStoreSize = () => Promise<MessageInitShape<typeof StoreSizeSchema>>;
+
+const timeoutMs = 3_000;
+
+/** Collects the sizes of all members' stores. Shares of the ring do not show them, because hosts differ in size. */
+export async function listStoreSizes(
+  cluster: PeerCluster<typeof ReplicaService>,
+  own: OwnStoreSize,
+): Promise<MessageInitShape<typeof ListStoreSizesResponseSchema>> {
+  const { responses, failures } = await callPeers(cluster, ReplicaService, (peer, nodeId) =>
+    peer.getStoreSize({ caller: { nodeId } }, { timeoutMs }),
+  );
+  return { stores: [await own(), ...responses.flatMap(({ size }) => size ?? [])], missing: failures };
+}
