@@ -1,8 +1,9 @@
 import { type Clock, sleep } from "@mon/base";
-import { blockMs, type Partition, StoreError } from "@mon/store";
+import { type Partition, StoreError } from "@mon/store";
 import { atOnce } from "./at-once.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
+import { ForeignPartitions } from "./foreign-partitions.ts";
 import type { Propose } from "./hand-over.ts";
 import { OwnPart } from "./own-part.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
@@ -18,6 +19,8 @@ export interface PartitionHandoffDeps {
   readonly store: ReplicaStore;
   readonly book: RingView;
   readonly server: ReplicaServer;
+  /** It must be told of every write. Without it, each sweep visits all partitions. */
+  readonly foreign?: ForeignPartitions | undefined;
   readonly copier: Copier;
   readonly propose: Propose;
   readonly clock: Clock;
@@ -82,7 +85,7 @@ export class PartitionHandoff {
   }
 
   /**
-   * Visits all partitions once. Does nothing while a ring change is pending. Call it about once a minute, and when a hand-over
+   * Hands off all foreign partitions. Does nothing while a ring change is pending. Call it about once a minute, and when a hand-over
    * has ended. Concurrent calls share one run.
    *
    * @throws {ReplicationError} REPLICATION_NOT_COMMITTED if `cleared` was not committed; the next sweep proposes it again
@@ -126,17 +129,10 @@ export class PartitionHandoff {
 
   /** Partitions that this broker holds and does not own. */
   async #foreign({ inForce }: Topology): Promise<Partition[]> {
-    const { nodeId, store, clusterTimeMs } = this.#deps;
+    const { nodeId, store, clusterTimeMs, foreign = new ForeignPartitions(nodeId, store) } = this.#deps;
     // Without owners nothing can be acknowledged.
     if (inForce.copies === 0) return [];
-    const keptFromMs = clusterTimeMs() - this.#retentionMs();
-    const foreign: Partition[] = [];
-    for await (const partition of store.partitions()) {
-      const { hostId, blockStartMs } = partition;
-      if (blockStartMs + blockMs <= keptFromMs) continue;
-      if (!inForce.owners(hostId, blockStartMs).includes(nodeId)) foreign.push(partition);
-    }
-    return inCopyOrder(foreign);
+    return inCopyOrder(await foreign.list(inForce, clusterTimeMs() - this.#retentionMs()));
   }
 
   async #sweep(signal: AbortSignal | undefined): Promise<SweepResult> {

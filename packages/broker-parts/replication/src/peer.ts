@@ -11,6 +11,7 @@ import type {
 } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
 import type { ContentId } from "./content.ts";
+import type { HourChecksum } from "./hour-checksums.ts";
 import type { Rings } from "./rings.ts";
 
 /** What every request carries (R22). */
@@ -65,6 +66,8 @@ export interface DigestRequest {
   readonly readerId: string;
   /** The member that is asked. */
   readonly nodeId: string;
+  /** Members that are not expected to respond. The next owner sends their blocks. */
+  readonly absentIds?: readonly string[] | undefined;
   /** Only blocks that end at or before this time get a digest. */
   readonly endMs: number;
   /** Lets the member reduce the samples of the blocks that get a digest. The digests still cover all samples. */
@@ -101,6 +104,11 @@ export interface PartitionsRequest extends OfEpoch {
   readonly after?: Partition;
   /** The page size. A shorter page is the last one. */
   readonly limit: number;
+}
+
+/** Requests the checksums of the partitions that start in a range, and that a member owns under the ring for writes. */
+export interface HourChecksumsRequest extends OfEpoch, TimeRange {
+  readonly owner: string;
 }
 
 /** A partition of which a member holds data. */
@@ -177,6 +185,8 @@ export interface Peer {
   write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>>;
   /** Lists partitions in the order of `comparePartitions`. */
   partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>>;
+  /** Lists the first hours of the range that have such partitions. The value is undefined if the broker does not support this call. */
+  hourChecksums?(request: HourChecksumsRequest): Promise<PeerReply<readonly HourChecksum[] | undefined>>;
   /** Returns the pieces that the caller lacks. The request lists those that it has. */
   pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>>;
   /** Returns which of the listed pieces are on disk. */

@@ -1,9 +1,12 @@
 import { blockMs, type Partition, type TimeRange } from "@mon/store";
 import type { DamagedPart } from "@mon/store/driver";
+import { unknownChecksum } from "@mon/store/internal";
 import { partitionChecksum } from "./checksum.ts";
 import type { Copier, CopyOptions } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import type { HandOverAudit } from "./hand-over.ts";
+import { hourChecksums } from "./hour-checksums.ts";
+import { cursorAt } from "./partition-cursor.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import { retentionOf } from "./retention.ts";
@@ -73,8 +76,8 @@ const pageMsMax = 1_000;
 
 /**
  * Anti-entropy repair (R26). It compares closed partitions with those of the other members, by checksums that do not depend on
- * packing, and fetches what this broker lacks. Each broker repairs only itself. Once all have run, the owners of a bucket hold
- * the same data.
+ * packing, and fetches what this broker lacks. It decodes only the hours whose stored checksums differ. Each broker repairs only
+ * itself. Once all have run, the owners of a bucket hold the same data.
  */
 export class Repair {
   readonly #deps: RepairDeps;
@@ -96,7 +99,15 @@ export class Repair {
     if (rings.change !== undefined) return emptyResult();
     const others = rings.ring.members.map(({ id }) => id).filter((id) => id !== nodeId);
     const endMs = clusterTimeMs() - this.#closedAfterMs - blockMs;
-    return await this.#compareAll(others, { epoch, startMs: Number.NEGATIVE_INFINITY, endMs, signal });
+    const scope = { epoch, startMs: clusterTimeMs() - this.#retentionMs() - blockMs + 1, endMs, signal };
+    const total = emptyResult();
+    for (const id of others) {
+      await noteFailure(id, total.absent, async () => {
+        for (const range of await this.#differingRanges(id, scope, total))
+          await this.#compare(id, { ...scope, ...range }, total);
+      });
+    }
+    return total;
   }
 
   /**
@@ -156,6 +167,49 @@ export class Repair {
     return reasons;
   }
 
+  /** Compares one stored checksum for each hour. @returns the ranges whose partitions have to be decoded and compared one by one */
+  async #differingRanges(
+    source: string,
+    { epoch, signal, ...whole }: Scope,
+    total: Totals,
+  ): Promise<TimeRange[]> {
+    const { nodeId, store, copier, book, breathe } = this.#deps;
+    const { forWrites } = book.topology;
+    const ranges: TimeRange[] = [];
+    for (let { startMs } = whole; ; ) {
+      const request = { epoch, owner: nodeId, startMs, endMs: whole.endMs };
+      const hours = await copier.ask(
+        source,
+        async (peer) => (await peer.hourChecksums?.(request)) ?? { status: "ok", epoch, value: undefined },
+      );
+      if (hours === undefined) return [whole];
+      if (hours.length === 0) return ranges;
+      const differing = new Map(hours.map(([hourMs, checksum]) => [hourMs, checksum]));
+      const endMs = Math.min(hours.at(-1)![0] + blockMs - 1, whole.endMs);
+      const isShared = ({ hostId, blockStartMs }: Partition): boolean => {
+        const owners = forWrites.owners(hostId, blockStartMs);
+        return owners.includes(nodeId) && owners.includes(source);
+      };
+      for await (const [hourMs, checksum, partitions = 0] of hourChecksums(
+        store,
+        { startMs, endMs },
+        isShared,
+      )) {
+        signal?.throwIfAborted();
+        if (checksum !== unknownChecksum && checksum === differing.get(hourMs)) {
+          differing.delete(hourMs);
+          total.compared += partitions;
+        }
+        await breathe?.();
+      }
+      for (const hourMs of differing.keys()) {
+        const firstMs = ranges.at(-1)?.endMs === hourMs - 1 ? ranges.pop()!.startMs : hourMs;
+        ranges.push({ startMs: firstMs, endMs: Math.min(hourMs + blockMs - 1, endMs) });
+      }
+      startMs = endMs + 1;
+    }
+  }
+
   async #compareAll(members: readonly string[], scope: Scope): Promise<Totals> {
     const total = emptyResult();
     for (const id of members) await noteFailure(id, total.absent, () => this.#compare(id, scope, total));
@@ -171,8 +225,7 @@ export class Repair {
       closedBeforeMs: scope.endMs + blockMs,
     };
     const differing: Partition[] = [];
-    // A made-up cursor just before the scope lets the source skip all earlier partitions.
-    let after = Number.isFinite(scope.startMs) ? { hostId: "0", blockStartMs: scope.startMs - 1 } : undefined;
+    let after = cursorAt(scope.startMs);
     for (let isLast = false, limit = 1; !isLast; ) {
       const from = after === undefined ? {} : { after };
       const askedMs = clusterTimeMs();

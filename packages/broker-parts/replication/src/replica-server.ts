@@ -5,11 +5,14 @@ import type { LossExtent } from "@mon/store/internal";
 import { writeFragments } from "@mon/store/internal";
 import { partitionChecksum } from "./checksum.ts";
 import { type ContentId, contentIdOf, contentKey, sumOf } from "./content.ts";
+import type { ForeignPartitions } from "./foreign-partitions.ts";
+import { type HourChecksum, hourChecksums } from "./hour-checksums.ts";
 import { readColumns, selectHosts } from "./legacy/peer-reads.ts";
 import { type LostData, reasonsIn } from "./lost-data.ts";
 import type {
   GiveRequest,
   HeldPartition,
+  HourChecksumsRequest,
   NamedPart,
   OfEpoch,
   PartitionsRequest,
@@ -35,6 +38,8 @@ export interface ReplicaServerDeps {
   readonly store: ReplicaStore;
   readonly book: RingView;
   readonly clock: Clock;
+  /** Is told of every write. */
+  readonly foreign?: ForeignPartitions | undefined;
   /** These losses are reported like those of the store, for callers that have not received the records or run an earlier release. */
   readonly lostData?: LostData | undefined;
   /** Yields to the event loop while checksums are computed. Without it, only microtasks run in between. */
@@ -55,6 +60,7 @@ export interface ReplicaServerOptions {
 
 /** A reply about partitions is cut off after this many milliseconds, because a caller that timed out would have to start over. */
 const partsMsMax = 2_000;
+const hoursPerReply = 24;
 /** A request for checksums yields to queries for at most this many milliseconds, which is a third of its caller's timeout. */
 const yieldMsMax = 10_000;
 
@@ -68,6 +74,7 @@ export class ReplicaServer implements Peer, ReadPeer {
   readonly #store: ReplicaStore;
   readonly #book: RingView;
   readonly #clock: Clock;
+  readonly #foreign: ForeignPartitions | undefined;
   readonly #lostData: LostData | undefined;
   readonly #breathe: (() => Promise<void>) | undefined;
   readonly #nextQueryTurn: (signal?: AbortSignal) => Promise<void>;
@@ -81,6 +88,7 @@ export class ReplicaServer implements Peer, ReadPeer {
     this.#store = deps.store;
     this.#book = deps.book;
     this.#clock = deps.clock;
+    this.#foreign = deps.foreign;
     this.#lostData = deps.lostData;
     this.#breathe = deps.breathe;
     this.#nextQueryTurn = deps.nextQueryTurn ?? (async () => deps.breathe?.());
@@ -111,18 +119,22 @@ export class ReplicaServer implements Peer, ReadPeer {
   async write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>> {
     return (
       (await this.#refusal(request.epoch, true)) ??
-      this.#runWrite(request.epoch, () => writeFragments(this.#store, request.fragments))
+      this.#runWrite(request.epoch, request.fragments, () => writeFragments(this.#store, request.fragments))
     );
   }
 
   async give({ epoch, partition, pieces }: GiveRequest): Promise<PeerReply<Receipt>> {
     const refusal = await this.#refusal(epoch, false);
     if (refusal !== undefined) return refusal;
-    return this.#runWrite(epoch, async () => {
-      await this.#store.addPieces(partition, pieces);
-      const { high, low } = sumOf(pieces.map(contentIdOf));
-      return { held: pieces.length, sumHigh: high, sumLow: low, lacking: [] };
-    });
+    return this.#runWrite(
+      epoch,
+      [{ hostId: partition.hostId, timestampMs: partition.blockStartMs }],
+      async () => {
+        await this.#store.addPieces(partition, pieces);
+        const { high, low } = sumOf(pieces.map(contentIdOf));
+        return { held: pieces.length, sumHigh: high, sumLow: low, lacking: [] };
+      },
+    );
   }
 
   async read(request: PeerReadRequest): Promise<PeerReply<PeerColumns>> {
@@ -181,6 +193,21 @@ export class ReplicaServer implements Peer, ReadPeer {
       if (page.length === limit) break;
     }
     return this.#ok(closedBeforeMs === undefined ? page : await this.#withChecksums(page));
+  }
+
+  async hourChecksums(
+    request: HourChecksumsRequest,
+  ): Promise<PeerReply<readonly HourChecksum[] | undefined>> {
+    const refusal = await this.#refusal(request.epoch, false);
+    if (refusal !== undefined || this.#store.checksums === undefined) return refusal ?? this.#ok(undefined);
+    const { forWrites } = this.#book.topology;
+    const isWanted = ({ hostId, blockStartMs }: Partition): boolean =>
+      forWrites.owners(hostId, blockStartMs).includes(request.owner);
+    const untilMs = this.#clock.now() + partsMsMax;
+    const hours: HourChecksum[] = [];
+    for await (const hour of hourChecksums(this.#store, request, isWanted))
+      if (hours.push(hour) === hoursPerReply || this.#clock.now() >= untilMs) break;
+    return this.#ok(hours);
   }
 
   async losses({ epoch }: OfEpoch): Promise<PeerReply<readonly TimeRange[]>> {
@@ -295,10 +322,15 @@ export class ReplicaServer implements Peer, ReadPeer {
     }
   }
 
-  async #runWrite<Value>(epoch: number, store: () => Promise<Value>): Promise<PeerReply<Value>> {
+  async #runWrite<Value>(
+    epoch: number,
+    written: Parameters<ForeignPartitions["noteWritten"]>[0],
+    store: () => Promise<Value>,
+  ): Promise<PeerReply<Value>> {
     // The epoch may have changed since it was checked. From here on, the write is tracked as in flight.
     if (epoch !== this.#book.epoch) return this.#wrongEpoch();
-    return this.#ok(await this.#book.underWay.run(epoch, store));
+    const write = (): Promise<Value> => store().finally(() => this.#foreign?.noteWritten(written));
+    return this.#ok(await this.#book.underWay.run(epoch, write));
   }
 
   #ok<Value>(value: Value): PeerReply<Value> {

@@ -1,7 +1,7 @@
 import { blockMs, blockStart } from "@mon/store";
 import { SamplePicker } from "@mon/store/driver";
 import { expect, it } from "vitest";
-import { areJoinable, BlockDigester } from "../src/read/block-digests.ts";
+import { BlockDigester, firstMismatch } from "../src/read/block-digests.ts";
 import { atMs } from "./support.ts";
 
 function run(labels: Record<string, string>, hours: number[], values = hours) {
@@ -26,9 +26,9 @@ const hours = [0, 0.5, 1, 2, 3, 3.25, 3.5];
 const early = run({ a: "x", b: "yz" }, hours);
 
 it("joins equal copies of which one was sent, whatever the order of their series", () => {
-  expect(areJoinable([copyOf(false, late, early), copyOf(true, early, late)])).toBe(true);
-  expect(areJoinable([copyOf(false, late, early), copyOf(false, early, late)])).toBe(false);
-  expect(areJoinable([copyOf(true, late, early), copyOf(true, early, late)])).toBe(false);
+  expect(firstMismatch([copyOf(false, late, early), copyOf(true, early, late)])).toBeUndefined();
+  expect(firstMismatch([copyOf(false, late, early), copyOf(false, early, late)])).toBeDefined();
+  expect(firstMismatch([copyOf(true, late, early), copyOf(true, early, late)])).toBeDefined();
 });
 
 it.each([
@@ -39,5 +39,5 @@ it.each([
   ["where a label's name ends", run({ a: "x", by: "z" }, hours)],
   ["which label has which value", run({ a: "yz", b: "x" }, hours)],
 ])("does not join copies that differ in %s", (_, other) => {
-  expect(areJoinable([copyOf(false, late, early), copyOf(true, late, other)])).toBe(false);
+  expect(firstMismatch([copyOf(false, late, early), copyOf(true, late, other)])).toBeDefined();
 });

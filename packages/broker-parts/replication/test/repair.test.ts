@@ -1,6 +1,6 @@
 import { sleep } from "@mon/base";
 import { blockMs, blockStart, fragmentFromSamples, Kind, MemoryStore } from "@mon/store";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { partitionChecksum, Repair } from "../src/index.ts";
 import { partitionOf } from "./sim/sim-store.ts";
@@ -30,6 +30,30 @@ it("R26: owners that differ copy from each other what they lack, and are equal t
   expect(again).toEqual({ compared: 5, differed: 0, pieces: 0, bytes: 0, absent: [] });
 });
 
+it.each([
+  { peer: "current", decoded: 1 },
+  { peer: "older", decoded: 60 },
+])(
+  "R26: with a peer that is $peer, $decoded of 60 hours are decoded if one differs",
+  async ({ peer, decoded }) => {
+    const bench = new Bench("ab", rings);
+    if (peer === "older")
+      bench.instead.set("b", {
+        hourChecksums: async ({ epoch }) => ({ status: "ok", epoch, value: undefined }),
+      });
+    const fragments = Array.from({ length: 60 }, (_, i) => report(hostId, startMs - i * blockMs));
+    await bench.settle(bench.broker("a").store.write(fragments.toSpliced(7, 1)));
+    await bench.settle(bench.broker("b").store.write(fragments));
+    const read = vi.spyOn(bench.broker("b").store, "read");
+    expect(await bench.settle(repairOf(bench, "a").round())).toMatchObject({
+      compared: 60,
+      differed: 1,
+      pieces: 1,
+    });
+    expect(read).toHaveBeenCalledTimes(decoded);
+  },
+);
+
 it("R26: what is still written to is not compared, and nothing past retention is copied", async () => {
   const bench = new Bench("ab", rings);
   const fragments = [report(hostId, startMs), report(hostId, startMs + 3 * blockMs), report(hostId, atMs)];
@@ -43,7 +67,7 @@ it("R26: what is still written to is not compared, and nothing past retention is
 it("R26: a member that does not answer is named, and the others are compared with", async () => {
   const bench = new Bench("abc", ringsOf("abc", 1, 3));
   await bench.settle(bench.broker("b").store.write([report(hostId, startMs)]));
-  bench.instead.set("a", { partitions: () => Promise.reject(new Error("no route")) });
+  bench.instead.set("a", { hourChecksums: () => Promise.reject(new Error("no route")) });
   const result = await bench.settle(repairOf(bench, "c").round());
   expect(result).toMatchObject({ pieces: 1, absent: ["a: no route"] });
 });

@@ -146,7 +146,16 @@ export class Bench {
   #peer(from: string, to: string): Peer & ReadPeer {
     const own = this.broker(to).server;
     const instead = this.instead.get(to) ?? {};
-    const names = ["write", "read", "partitions", "pull", "receipts", "give", "losses"] as const;
+    const names = [
+      "write",
+      "read",
+      "partitions",
+      "hourChecksums",
+      "pull",
+      "receipts",
+      "give",
+      "losses",
+    ] as const;
     const entries = names.map((name) => [
       name,
       (request: never) => {

@@ -1,3 +1,4 @@
+import assert from "node:assert";
 import {
   blockMs,
   fragmentFromSamples,
@@ -96,11 +97,12 @@ async function cluster(seed = 1, rings = ringsOf("abc", 1, 3), reportsOfHost = 1
     async scan(
       options: UnionReaderOptions = {},
       reduction?: Reduction,
+      range = selector.range,
     ): Promise<{ hosts: HostRuns[]; missing: string[] }> {
       const missing: string[] = [];
       const complain = (reasons: readonly string[]): void => void missing.push(...reasons);
       const hosts = new UnionReader({ book, peers, clock }, options).scan(
-        { ...selector, reduction },
+        { range, reduction },
         { series },
         complain,
         async () => {},
@@ -385,3 +387,29 @@ it("R23: a reduced block that two members send is read again whole, so that no s
   expect(calls).toHaveLength(6);
   expect(windowsOf(hosts)).toEqual(windowsOf(await byHost()));
 });
+
+it.each([{ known: ["c"] }, { known: [] }])(
+  "a scan stays reduced without a dead owner, if the absent members are known to be $known (R23)",
+  async ({ known }) => {
+    const { members, instead, book, scan } = await cluster(1, ringsOf("abc"), 0);
+    for (const hostId of hostIds) {
+      for (let i = 0; i < 180; i++) {
+        const one = report(hostId, atMs + i * 300_000);
+        const owners = book.topology.inForce.owners(hostId, one.timestampMs);
+        // A substitute has taken the last report.
+        const holders = i === 179 ? ["a", "b"] : owners;
+        for (const { nodeId, store } of members) if (holders.includes(nodeId)) await store.write([one]);
+      }
+    }
+    instead.set("c", { scan: () => assert.fail("c is dead") });
+    const equalCopies = { nodeId: "a", beforeMs: () => atMs + 99 * blockMs, absentIds: () => known };
+    const { hosts, missing } = await scan(
+      { equalCopies },
+      { keep: "ends", endMs: 0, stepMs: 0, rangeMs: 15 * blockMs },
+      { startMs: atMs, endMs: atMs + 15 * blockMs },
+    );
+    const runs = hosts.map((host) => host.runs[0]!);
+    expect([missing, runs.map((run) => samplesIn(run))]).toEqual([[], hostIds.map(() => 180)]);
+    for (const { values } of runs) expect(values.length).toBeLessThan(70);
+  },
+);

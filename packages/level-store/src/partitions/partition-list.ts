@@ -11,6 +11,8 @@ import { mergedPartitions, partitionsOfSegments } from "../segments/segment-part
 
 /** The scan of the head yields to the event loop after this many entries. */
 const entriesPerTurn = 50_000;
+/** The listing yields after this many partitions. With cached directories it does no I/O, and so would block the thread until its end. */
+const partitionsPerTurn = 1_000;
 
 /** A snapshot of all places that hold samples. */
 interface PartitionSources {
@@ -32,6 +34,7 @@ export async function* listPartitions(
   const memoryFromMs = Math.min(...generations.map(({ minMs }) => minMs)) - blockMs;
   let inMemory: Partition[] | undefined;
   let next = 0;
+  let listed = 0;
   const stored = mergedPartitions(partitionsOfChunks(sources, after), partitionsOfSegments(segments, after));
   for await (const partition of stored) {
     if (partition.blockStartMs > memoryFromMs) {
@@ -41,6 +44,7 @@ export async function* listPartitions(
       if (next < inMemory.length && comparePartitions(inMemory[next]!, partition) === 0) next++;
     }
     yield partition;
+    if (++listed % partitionsPerTurn === 0) await nextTurn();
   }
   inMemory ??= await partitionsInMemory(generations, after);
   yield* inMemory.slice(next);

@@ -12,7 +12,7 @@ import {
   TokenBucket,
   UnderReplicated,
 } from "@mon/replication";
-import { type ClusterLosses, LossAudit } from "@mon/replication/internal";
+import { type ClusterLosses, cursorAt, type ForeignPartitions, LossAudit } from "@mon/replication/internal";
 import { type Logger, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type Partition } from "@mon/store";
 import type { ClusterRings } from "./cluster-rings.ts";
@@ -23,6 +23,7 @@ export interface CopyUpkeepDeps {
   readonly rings: ClusterRings;
   readonly peers: PeersById;
   readonly server: ReplicaServer;
+  readonly foreign: ForeignPartitions;
   readonly losses?: ClusterLosses | undefined;
   /** Whether a member is expected to store what it is sent. */
   readonly takesReports: (nodeId: string) => boolean;
@@ -43,7 +44,7 @@ const repairPeriodMs = 21_600_000;
 const damagePeriodMs = 5_000;
 /** How long after its end a block counts as closed, and is compared with others'; milliseconds. */
 const repairClosedAfterMs = 600_000;
-/** Repair reads all stored data, so it alternates between working and resting for these times, in milliseconds. */
+/** Repair may read all stored data, so it alternates between working and resting for these times, in milliseconds. */
 const repairWorkMs = 10;
 const repairRestMs = 30;
 
@@ -83,7 +84,7 @@ export class CopyUpkeep {
       clusterTimeMs: knownNow,
       propose: rings.propose.bind(rings),
     };
-    this.#handoff = new PartitionHandoff(shared, { retentionMs });
+    this.#handoff = new PartitionHandoff({ ...shared, foreign: deps.foreign }, { retentionMs });
     const audit = deps.losses && new LossAudit({ ...shared, losses: deps.losses, handoff: this.#handoff });
     this.#audit = audit;
     this.#handOver = new HandOver({ ...shared, audit }, { retentionMs });
@@ -165,8 +166,8 @@ export class CopyUpkeep {
     const { copies, quorumMin } = rings.view.topology.inForce;
     if (quorumMin === copies) return;
     const openFromMs = knownNow() - blockMs - repairClosedAfterMs;
-    for await (const partition of store.partitions())
-      if (partition.blockStartMs > openFromMs) this.#underReplicated.add(partition);
+    for await (const partition of store.partitions(cursorAt(openFromMs)))
+      this.#underReplicated.add(partition);
   }
 
   /** Sends returning owners the data that was written while they were down. */

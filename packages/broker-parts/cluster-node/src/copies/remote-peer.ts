@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { type Client, ConnectError } from "@connectrpc/connect";
+import { type Client, Code, ConnectError } from "@connectrpc/connect";
 import {
   type ListSeriesResponse,
   type ReplicaReceipt,
@@ -24,6 +24,7 @@ import type {
   Receipt,
   WriteRequest,
 } from "@mon/replication";
+import type { HourChecksum, HourChecksumsRequest } from "@mon/replication/internal";
 import { matcherMessages } from "@mon/rpc";
 import type { HostLatest, HostSeries, TimeRange, WriteFate } from "@mon/store";
 import { refusalOf } from "../peers/flush-stream.ts";
@@ -82,6 +83,23 @@ export class RemotePeer implements Peer, CataloguePeer {
       { timeoutMs },
     );
     return replyOf(status, () => partitions.map(heldPartitionOf));
+  }
+
+  async hourChecksums({
+    epoch,
+    startMs,
+    endMs,
+  }: HourChecksumsRequest): Promise<PeerReply<readonly HourChecksum[] | undefined>> {
+    try {
+      const { status, startsMs, checksums } = await this.#client.listHourChecksums(
+        { caller: this.#caller(epoch), startMs, endMs },
+        { timeoutMs },
+      );
+      return replyOf(status, () => startsMs.map((hourMs, i): HourChecksum => [hourMs, checksums[i]!]));
+    } catch (error) {
+      if (!(error instanceof ConnectError && error.code === Code.Unimplemented)) throw error;
+      return { status: "ok", epoch, value: undefined };
+    }
   }
 
   async pull(request: PartsRequest): Promise<PeerReply<readonly PulledPart[]>> {

@@ -92,6 +92,18 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       return reply.status === "ok" ? { status, partitions: reply.value.map(partitionMessage) } : { status };
     },
 
+    async listHourChecksums({ caller, startMs, endMs }, context) {
+      const epoch = epochOf(caller, gate, context);
+      const reply = await server.hourChecksums({ epoch, owner: caller!.nodeId, startMs, endMs });
+      const hours = reply.status === "ok" ? reply.value : [];
+      if (hours === undefined) throw new ConnectError("this store has no checksums", Code.Unimplemented);
+      return {
+        status: statusMessage(reply),
+        startsMs: hours.map(([hourMs]) => hourMs),
+        checksums: hours.map(([, checksum]) => checksum),
+      };
+    },
+
     async pullParts(request, context) {
       const reply = await server.pull(partsRequestOf(request, epochOf(request.caller, gate, context)));
       const status = statusMessage(reply);

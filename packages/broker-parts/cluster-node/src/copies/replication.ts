@@ -19,7 +19,7 @@ import {
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
-import { type ClusterLosses, CopyShares, lostCopyIn } from "@mon/replication/internal";
+import { type ClusterLosses, CopyShares, ForeignPartitions, lostCopyIn } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
@@ -151,7 +151,9 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       store,
       book,
     });
+    const foreign = new ForeignPartitions(nodeId, store);
     const server = new ReplicaServer({
+      foreign,
       store,
       book,
       clock,
@@ -165,7 +167,15 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     this.#catalogueServer = catalogueServer;
     const peers = (id: string): RemotePeer | ReplicaServer => (id === nodeId ? server : this.#remote(id));
     const takesReports = (id: string): boolean => cluster.takesReports(id);
-    this.#upkeep = new CopyUpkeep({ ...deps, nodeId, rings: this.#rings, peers, server, takesReports });
+    this.#upkeep = new CopyUpkeep({
+      ...deps,
+      nodeId,
+      rings: this.#rings,
+      peers,
+      server,
+      foreign,
+      takesReports,
+    });
     this.#coordinator = new Coordinator(
       {
         book,
@@ -290,7 +300,11 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         },
         {
           keptFromMs: this.#keptFromMs,
-          equalCopies: { nodeId: cluster.nodeId, beforeMs: () => knownNow() - writeLagMs },
+          equalCopies: {
+            nodeId: cluster.nodeId,
+            beforeMs: () => knownNow() - writeLagMs,
+            absentIds: () => this.#others().filter((id) => cluster.isHeard?.(id) === false),
+          },
         },
       ),
       catalogue: this.#catalogue,

@@ -57,6 +57,7 @@ export async function* scanOf(
     ...(wanted && {
       digests: {
         nodeId: wanted.nodeId,
+        absentIds: [...(wanted.absentIds ?? [])],
         endMs: BigInt(wanted.endMs),
         ...(wanted.reduction && { reduction: reductionMessage(wanted.reduction) }),
       },
@@ -110,6 +111,7 @@ export function scanRequestOf(
     digests: digests && {
       readerId: caller!.nodeId,
       nodeId: digests.nodeId,
+      absentIds: digests.absentIds,
       endMs: Number(digests.endMs),
       reduction: reductionOf(digests.reduction),
     },

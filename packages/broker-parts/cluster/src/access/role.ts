@@ -216,6 +216,9 @@ const allowedRoles = new Map<string, Allowed>([
   ...[
     "ReadReplicas",
     "ScanReplicas",
+    "SurveyReplicas",
+    "ListHourChecksums",
+    "GetStoreSize",
     "ListLosses",
     "ListPartitions",
     "PullParts",
@@ -236,6 +239,7 @@ const allowedRoles = new Map<string, Allowed>([
   ["mon.v1.MetadataPeerService/PullMetadata", peers],
   ["mon.v1.UsagePeerService/ListUsage", peers],
   ["mon.v1.UsagePeerService/ListLimitedHosts", peers],
+  ["mon.v1.QueryPartPeerService/EvaluatePart", peers],
   ["mon.v1.QueryActivityPeerService/ListOwnQueries", peers],
   ["mon.v1.QueryActivityPeerService/CancelOwnQuery", peers],
   ["mon.v1.TargetPeerService/ListOwnTargets", peers],

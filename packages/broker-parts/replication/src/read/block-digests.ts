@@ -135,10 +135,12 @@ function firstFrom(timestampsMs: Float64Array, startMs: number, guess: number): 
 }
 
 /**
- * Whether the copies of a host can be joined: all members that have a block have the same digest for it, and exactly one has sent its
- * samples, since reduced samples cannot be merged.
+ * Finds the first block of a host whose copies cannot be joined. All members that have a block must have the same digest for it, and
+ * exactly one must have sent its samples, since reduced samples cannot be merged.
+ *
+ * @returns the hour since the Unix epoch in which that block starts, or undefined if there is none
  */
-export function areJoinable(copies: readonly MemberHost[]): boolean {
+export function firstMismatch(copies: readonly MemberHost[]): number | undefined {
   const cursors = copies.map(({ digests = [] }) => ({ digests, at: 0 }));
   for (;;) {
     let first: (typeof cursors)[number] | undefined;
@@ -147,7 +149,7 @@ export function areJoinable(copies: readonly MemberHost[]): boolean {
       if (at < digests.length && (first === undefined || digests[at]! < first.digests[first.at]!))
         first = cursors[i];
     }
-    if (first === undefined) return true;
+    if (first === undefined) return undefined;
     const hour = first.digests[first.at + field.hour];
     const high = first.digests[first.at + field.high];
     const low = first.digests[first.at + field.low];
@@ -155,11 +157,11 @@ export function areJoinable(copies: readonly MemberHost[]): boolean {
     for (let i = 0; i < cursors.length; i++) {
       const { digests, at } = cursors[i]!;
       if (at >= digests.length || digests[at + field.hour] !== hour) continue;
-      if (digests[at + field.high] !== high || digests[at + field.low] !== low) return false;
+      if (digests[at + field.high] !== high || digests[at + field.low] !== low) return hour;
       if (digests[at + field.isOmitted] === 0) senders++;
       cursors[i]!.at += fields;
     }
-    if (senders !== 1) return false;
+    if (senders !== 1) return hour;
   }
 }
 

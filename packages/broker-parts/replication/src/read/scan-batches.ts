@@ -45,11 +45,11 @@ export async function* scanBatches(
   yield batch.take();
 }
 
-/** The samples of a block come from the reader if it is an owner, and otherwise from the first owner. */
-function omitsFor({ nodeId, readerId }: DigestRequest, placement: Placement) {
+/** The samples of a block come from the reader if it is an owner, and otherwise from the first owner that responds. */
+function omitsFor({ nodeId, readerId, absentIds = [] }: DigestRequest, placement: Placement) {
   return (hostId: string, blockStartMs: number): boolean => {
     const owners = placement.owners(hostId, blockStartMs);
-    return nodeId !== (owners.includes(readerId) ? readerId : owners[0]);
+    return nodeId !== (owners.includes(readerId) ? readerId : owners.find((id) => !absentIds.includes(id)));
   };
 }
 

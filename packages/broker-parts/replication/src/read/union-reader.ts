@@ -9,7 +9,7 @@ import {
 } from "@mon/store";
 import { isInSubset } from "@mon/store/driver";
 import { HostReader, type HostReaderOptions, type UnionReadRequest } from "../legacy/host-reader.ts";
-import { areJoinable } from "./block-digests.ts";
+import { firstMismatch } from "./block-digests.ts";
 import { CopyJoiner } from "./copy-joiner.ts";
 import { type RoundOptions, ScanRound } from "./scan-round.ts";
 import type { Complain } from "./union-catalogue.ts";
@@ -39,11 +39,19 @@ export interface UnionReaderOptions {
    * the Unix time in milliseconds before which writes are unlikely to be in flight. By default every member sends all its
    * samples.
    */
-  readonly equalCopies?: { readonly nodeId: string; readonly beforeMs: () => number };
+  readonly equalCopies?: {
+    readonly nodeId: string;
+    readonly beforeMs: () => number;
+    /** Returns the members that are known not to respond, so that the first round does not rely on them. */
+    readonly absentIds?: () => readonly string[];
+  };
 }
 
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
 const instantMsMax = 8.64e15;
+
+/** After this many digest mismatches in a scan, the next one makes all members send everything. */
+const mismatchesMax = 2;
 
 /** What all rounds of one scan share. */
 interface ScanContext {
@@ -127,13 +135,14 @@ export class UnionReader {
   /**
    * Merges the members' streams by host id. At first, only one owner sends the samples of a block, and the others send a digest. If
    * the digests differ or the ring changes, a new round begins and skips the hosts that were already yielded. After a digest mismatch,
-   * all members send all their samples, without a reduction.
+   * the next owner replaces a member that has failed. If none has, all members send their samples from that block on, unreduced.
    */
   async *#merge(selector: SampleSelector, context: ScanContext): AsyncGenerator<HostRuns> {
     const { catalogue, complain, failures } = context;
     const joiner = new CopyJoiner(context.breathe);
     let options = this.#firstRound(selector);
     let roundsLeft = this.#options.roundsMax;
+    let mismatches = 0;
     let lastHostId = "";
     for (;;) {
       using round = new ScanRound(this.#deps, selector, options, failures);
@@ -157,8 +166,18 @@ export class UnionReader {
         const { hostId } = copies[0]!;
         if (hostId <= lastHostId) continue;
         const shards = copies.reduce((most, copy) => Math.max(most, copy.shards ?? 0), 0);
-        if (shards === 0 && options.digests !== undefined && !areJoinable(copies)) {
-          options = { ...options, digests: undefined };
+        const { digests } = options;
+        const hour = shards === 0 && digests !== undefined ? firstMismatch(copies) : undefined;
+        if (digests !== undefined && hour !== undefined) {
+          const absentIds = [...failures.keys()];
+          // The blocks of other hosts that overlap this one probably differ too.
+          const changed = absentIds.every((id) => digests.absentIds?.includes(id))
+            ? { endMs: hour * blockMs }
+            : { absentIds };
+          options = {
+            ...options,
+            digests: mismatches++ < mismatchesMax ? { ...digests, ...changed } : undefined,
+          };
           break;
         }
         const targets = lastHostId === "" ? round.targets() : undefined;
@@ -208,7 +227,15 @@ export class UnionReader {
     const beforeMs = Math.floor(this.#equalCopies.beforeMs());
     // If the whole range is older than `beforeMs`, its last, partial block gets a digest too.
     const endMs = range.endMs < beforeMs ? range.endMs + blockMs : beforeMs;
-    return { ...options, digests: { readerId: this.#equalCopies.nodeId, endMs, reduction } };
+    return {
+      ...options,
+      digests: {
+        readerId: this.#equalCopies.nodeId,
+        absentIds: this.#equalCopies.absentIds?.(),
+        endMs,
+        reduction,
+      },
+    };
   }
 
   #selectByHost(

@@ -16,7 +16,7 @@ import {
   UnderReplicated,
   UnionReader,
 } from "../../src/index.ts";
-import { LossAudit } from "../../src/internal.ts";
+import { ForeignPartitions, LossAudit } from "../../src/internal.ts";
 import { FaultyStore } from "./faulty-store.ts";
 import { SimLosses } from "./sim-losses.ts";
 import type { SimNetwork } from "./sim-network.ts";
@@ -71,7 +71,8 @@ export class SimBroker {
       store instanceof FaultyStore ? new SimLosses(clock, network, store, clusterTimeMs) : undefined;
     this.losses = losses;
     const lostData = () => losses?.ledger.ofData ?? [];
-    const server = new ReplicaServer({ store, book, clock, lostData }, { catchUpMs: 300 });
+    const foreign = new ForeignPartitions(nodeId, store);
+    const server = new ReplicaServer({ store, foreign, book, clock, lostData }, { catchUpMs: 300 });
     this.server = server;
     const isLive = (to: string): boolean => world.isLive(nodeId, to);
     const underReplicated = (fragment: Fragment): void => this.underReplicated.note(fragment);
@@ -102,7 +103,7 @@ export class SimBroker {
       { store, book, peers, clock, throttle },
       { timeoutMs: 500, batchBytesMax: 200 },
     );
-    const shared = { nodeId, book, server, copier, propose, clock, clusterTimeMs, store };
+    const shared = { nodeId, book, server, copier, propose, clock, clusterTimeMs, store, foreign };
     this.handoff = new PartitionHandoff(shared, { graceMs: world.graceMs, partitionsMax: 9 });
     const audit = losses && new LossAudit({ ...shared, losses, handoff: this.handoff });
     this.#audit = audit;
