@@ -3,6 +3,7 @@ import type { Fragment, WriteFate } from "@mon/store";
 import { payloadBytesOf } from "@mon/store/internal";
 import { callWithin } from "./call.ts";
 import { ReplicationError } from "./errors.ts";
+import { JoinedWrites } from "./joined-writes.ts";
 import type { PeersById } from "./peer.ts";
 import { PeerBudgets } from "./peer-budget.ts";
 import type { RingView } from "./ring-view.ts";
@@ -20,6 +21,8 @@ export interface CoordinatorDeps {
    */
   readonly isOverdue?: (nodeId: string) => boolean;
   readonly clock: Clock;
+  /** Waits for further writes to the same member, which then share one message. By default only for one microtask. */
+  readonly gather?: () => Promise<void>;
   /** Called for a fragment that is written with too few copies, because too few members are live. */
   readonly underReplicated?: (fragment: Fragment) => void;
 }
@@ -62,11 +65,16 @@ export class Coordinator {
   readonly #gatherMs: number;
   readonly #retryDelayMs: number;
   readonly #budgets: PeerBudgets;
+  readonly #writes: JoinedWrites;
   /** The time since which there have been fewer live members than copies, or undefined while there are enough. */
   #shortSinceMs: number | undefined;
 
   constructor(deps: CoordinatorDeps, options: CoordinatorOptions = {}) {
     this.#deps = deps;
+    this.#writes = new JoinedWrites(
+      (nodeId, request) => deps.peers(nodeId).write(request),
+      deps.gather ?? (async () => {}),
+    );
     this.#timeoutMs = options.timeoutMs ?? 5_000;
     this.#roundsMax = options.roundsMax ?? 3;
     this.#gatherMs = options.gatherMs ?? 600;
@@ -201,10 +209,10 @@ export class Coordinator {
         tally.add(target, this.#retry(`${target} is too slow: too many bytes are in flight to it`));
       return;
     }
-    const { book, peers } = this.#deps;
+    const { book } = this.#deps;
     try {
       const fragments = parts.map(({ fragment }) => fragment);
-      const write = () => peers(target).write({ epoch, fragments });
+      const write = () => this.#writes.write(target, { epoch, fragments });
       const reply = await this.#reply(target, write, parts, absent);
       if (reply.status === "ok") {
         const silent = this.#retry(`${target} did not answer for this report`);

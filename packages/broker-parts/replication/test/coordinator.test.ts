@@ -240,3 +240,16 @@ it("a slow peer fills its own budget, and delays no other", async () => {
   // Only a few reports fit into the budget of 100 bytes. The others were never sent to the slow member.
   expect(bench.calls.filter((call) => call === `a>${slow} write`).length).toBeLessThan(10);
 });
+
+it("sends simultaneous writes to a member in one message, and gives each its own results (R21)", async () => {
+  const bench = new Bench("ab", ringsOf("ab"));
+  const { coordinator } = bench.broker("a");
+  const invalid = { ...report("web-2", atMs), bytes: Uint8Array.of(1) };
+  const writes = [[report("web-1", atMs)], [invalid, report("web-3", atMs)]];
+  const results = await bench.settle(Promise.all(writes.map((fragments) => coordinator.write(fragments))));
+  expect(results.map((fates) => fates.map(({ status }) => status))).toEqual([
+    ["stored"],
+    ["rejected", "stored"],
+  ]);
+  expect(bench.calls.toSorted()).toEqual(["a>a write", "a>b write"]);
+});

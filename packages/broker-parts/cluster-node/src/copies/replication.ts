@@ -181,6 +181,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         book,
         peers,
         isLive: takesReports,
+        gather: nextTurn,
         clock,
         isOverdue: (id) => isOverdue(cluster.silentMsOf(id)),
         underReplicated: (fragment) => this.#upkeep.noteMissingCopies(fragment),

@@ -1,12 +1,12 @@
-import type { DescMessage, DescService, MessageInitShape } from "@bufbuild/protobuf";
-import { type CallOptions, type Client, createClient, type Transport } from "@connectrpc/connect";
+import type { DescService } from "@bufbuild/protobuf";
+import { type Client, createClient, type Transport } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { FlushService, PeerService } from "@mon/proto";
 import { peerMessageBytesMax } from "@mon/rpc";
 import { FlushStream } from "./flush-stream.ts";
 import { PeerSession } from "./peer-session.ts";
 import { checkAnyBroker, checkPeer, type PeerTls } from "./peer-tls.ts";
-import { callPlain } from "./plain-call.ts";
+import { plainClientMethod } from "./plain-call.ts";
 import { plainMethods } from "./plain-methods.ts";
 
 /** Maximum bytes of flushes in flight to one broker. The receiver also enforces its own budget. */
@@ -55,9 +55,7 @@ export class PeerConnection {
   #createClient(service: DescService): Client<DescService> {
     const client = createClient(service, this.#transport);
     for (const method of plainMethods.filter(({ parent }) => parent === service)) {
-      const call = (request: MessageInitShape<DescMessage>, options?: CallOptions): unknown =>
-        callPlain(this.#session, method, request, options);
-      Object.assign(client, { [method.localName]: call });
+      Object.assign(client, { [method.localName]: plainClientMethod(this.#session, method) });
     }
     return client;
   }

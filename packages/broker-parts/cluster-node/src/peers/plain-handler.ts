@@ -1,19 +1,10 @@
 /** The server side of the methods that bypass Connect. */
+
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
-import {
-  create,
-  type DescMethodServerStreaming,
-  fromBinary,
-  type Message,
-  toBinary,
-} from "@bufbuild/protobuf";
-import {
-  Code,
-  ConnectError,
-  type ContextValues,
-  createHandlerContext,
-  type MethodImpl,
-} from "@connectrpc/connect";
+import type { DescMessage, DescMethod, MessageInitShape } from "@bufbuild/protobuf";
+import { create, fromBinary, type Message, toBinary } from "@bufbuild/protobuf";
+import type { HandlerContext } from "@connectrpc/connect";
+import { Code, ConnectError, type ContextValues, createHandlerContext } from "@connectrpc/connect";
 import { checkBinary } from "@mon/proto/check";
 import { type MessageLimits, refusalOf } from "@mon/rpc";
 import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
@@ -21,8 +12,8 @@ import { plainContentType } from "./plain-methods.ts";
 
 /** A method and its implementation, which is the one that Connect would call. */
 export interface PlainHandler {
-  readonly method: DescMethodServerStreaming;
-  readonly respond: MethodImpl<DescMethodServerStreaming>;
+  readonly method: DescMethod;
+  readonly respond: (request: Message | AsyncIterable<Message>, context: HandlerContext) => unknown;
   readonly limits: MessageLimits;
 }
 
@@ -53,7 +44,16 @@ export async function answerPlain(
   });
   response.writeHead(200, { "content-type": plainContentType });
   try {
-    for await (const answer of handler.respond(await requestOf(request, handler), context)) {
+    const requests = requestsOf(request, handler);
+    const result = handler.respond(
+      method.methodKind === "bidi_streaming" ? requests : await onlyOf(requests, method),
+      context,
+    );
+    // The kind of a method decides whether its implementation returns one response or a stream.
+    const answers = (method.methodKind === "unary" ? [result] : result) as AsyncIterable<
+      MessageInitShape<DescMessage>
+    >;
+    for await (const answer of answers) {
       if (context.signal.aborted) return;
       if (!response.write(grpcFrame(toBinary(method.output, create(method.output, answer)))))
         await new Promise<void>((resolve) => (resume = resolve));
@@ -71,15 +71,29 @@ export async function answerPlain(
   response.end();
 }
 
-async function requestOf({ stream }: Http2ServerRequest, { method, limits }: PlainHandler): Promise<Message> {
+async function* requestsOf(
+  { stream }: Http2ServerRequest,
+  { method, limits }: PlainHandler,
+): AsyncGenerator<Message> {
   const frames = new GrpcFrames({ messageBytesMax: limits.bytesMax });
   const messages: Uint8Array[] = [];
   for await (const piece of stream.iterator({ destroyOnReturn: false })) {
-    frames.read(piece, (message) => messages.push(message));
-    if (messages.length > 1) break;
+    // Fields of bytes are views of their message, and those of a Buffer would not be copied by `slice`.
+    frames.read(piece, ({ buffer, byteOffset, length }) =>
+      messages.push(new Uint8Array(buffer, byteOffset, length)),
+    );
+    for (const message of messages.splice(0)) {
+      checkBinary(method.input, message, limits.elementsMax());
+      yield fromBinary(method.input, message);
+    }
   }
-  if (messages.length !== 1 || frames.isInMessage)
-    throw new ConnectError(`${method.name} takes exactly one request`, Code.InvalidArgument);
-  checkBinary(method.input, messages[0]!, limits.elementsMax());
-  return fromBinary(method.input, messages[0]!);
+  if (frames.isInMessage)
+    throw new ConnectError("the call ended in the middle of a message", Code.InvalidArgument);
+}
+
+async function onlyOf(requests: AsyncIterable<Message>, { name }: DescMethod): Promise<Message> {
+  const found: Message[] = [];
+  for await (const request of requests) if (found.push(request) > 1) break;
+  if (found.length !== 1) throw new ConnectError(`${name} takes exactly one request`, Code.InvalidArgument);
+  return found[0]!;
 }

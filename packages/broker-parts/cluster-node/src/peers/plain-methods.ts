@@ -1,19 +1,22 @@
-/**
- * A query calls each member once for each selector, and Connect takes longer to set up such a call than a member takes to answer it
- * (ADR 3). These methods therefore run directly on Node's HTTP/2 streams. They are ordinary gRPC, so either side may be Connect.
- */
-import type { DescMethodServerStreaming } from "@bufbuild/protobuf";
-import { QueryPartPeerService, ReplicaService } from "@mon/proto";
+import type { DescMethod } from "@bufbuild/protobuf";
+import { FlushService, PeerService, QueryPartPeerService, ReplicaService } from "@mon/proto";
 
-export const plainMethods: readonly DescMethodServerStreaming[] = [
-  ReplicaService.method.scanReplicas,
-  ReplicaService.method.listSeries,
-  ReplicaService.method.surveyReplicas,
+/**
+ * Queries, writes and heartbeats call these methods all the time, and Connect takes longer to handle such a message than a member takes to
+ * answer it (ADR 3). They therefore run directly on Node's HTTP/2 streams. They are ordinary gRPC, so either side may be Connect.
+ */
+export const plainMethods: readonly DescMethod[] = [
+  FlushService.method.carry,
+  PeerService.method.ping,
   QueryPartPeerService.method.evaluatePart,
+  ReplicaService.method.getChanges,
+  ReplicaService.method.listSeries,
+  ReplicaService.method.scanReplicas,
+  ReplicaService.method.surveyReplicas,
 ];
 
 export const plainContentType = "application/grpc+proto";
 
-export function pathOfMethod({ parent, name }: DescMethodServerStreaming): string {
+export function pathOfMethod({ parent, name }: DescMethod): string {
   return `/${parent.typeName}/${name}`;
 }
