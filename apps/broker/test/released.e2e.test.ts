@@ -258,7 +258,7 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
   });
 
   it.runIf(hasDeployments)(
-    "a cluster of three keeps its samples and its state, and accepts writes",
+    "a cluster of three keeps its samples and its state, accepts writes, and switches to sharding by host",
     async () => {
       await using directory = await TempDirectory.create();
       await promisify(execFile)("tar", ["-xzf", fixture("cluster-of-three.tar.gz"), "-C", directory.path]);
@@ -281,6 +281,12 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
           .poll(() => broker.monitor.push({ reports }), waiting)
           .toMatchObject({ outcome: { reportsStored: 1 } });
       }
+      const { admin } = brokers[0]!;
+      await vi.waitFor(() => admin.setRing({ shardByHost: true }), waiting);
+      await expect
+        .poll(() => admin.getRing({}), waiting)
+        .toMatchObject({ ring: { parameters: { shardByHost: true } } });
+      for (const broker of brokers) await expectAll(await vi.waitFor(() => samplesOf(broker), waiting));
     },
   );
 

@@ -53,3 +53,25 @@ it("cluster replace has a dead broker give its share up, and says how to go on",
   expect([code, stdout]).toEqual([0, "b3: left\n"]);
   expect(stderr).toContain("start it with an empty data directory");
 });
+
+it.each([
+  ["all have room", 700n, [], 0, "data is being handed over"],
+  ["one lacks space", 500n, [], 6, "b1 needs about"],
+  ["one does not respond", 700n, ["b4 is down"], 6, "b4 is down"],
+])("ring set --shard-by host checks the brokers' disks: %s", async (_, freeBytes, missing, code, text) => {
+  const stores = ring.members.map(({ nodeId }) => ({ nodeId, bytes: 900n, freeBytes }));
+  const changes: unknown[] = [];
+  await using broker = await startBroker({
+    admin: {
+      getRing: () => ({ ring }),
+      listMembers: () => ({}),
+      listStoreSizes: () => ({ stores, missing }),
+      setRing: ({ shardByHost }) => ({ isPending: changes.push(shardByHost) > 0 }),
+    },
+  });
+  const set = (...args: string[]) =>
+    runToEnd(["ring", "set", "--shard-by", "host", ...args, "--broker", broker.url]);
+  expect(await set()).toMatchObject({ code, stderr: expect.stringContaining(text) });
+  expect(changes).toEqual(code === 0 ? [true] : []);
+  expect([(await set("--ignore-space")).code, changes.at(-1)]).toEqual([0, true]);
+});

@@ -1,7 +1,7 @@
 import { defaults } from "./parameters.ts";
 
 const optionNames = ["members", "parameters", "hashes"];
-const parameterNames = Object.keys(defaults);
+const parameterNames = [...Object.keys(defaults), "shardByHost"];
 
 /**
  * Validates the shape of the options of `createRing`, which JavaScript does not check, and warns of options that have no effect.

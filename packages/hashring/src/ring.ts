@@ -304,6 +304,7 @@ export class HashRing {
 
   #positionOfBucket(hostId: string, bucketStart: number): number {
     assertBucketStart(bucketStart);
+    if (this.parameters.shardByHost) return this.#positionOfParts(hostId, signedCrc32(hostId), 0, 0);
     const high = Math.trunc(bucketStart / 1e8) | 0;
     return this.#positionOfParts(hostId, signedCrc32(hostId), high, (bucketStart - high * 1e8) | 0);
   }

@@ -96,3 +96,23 @@ describe("a serialized ring", () => {
       expect([forgery, code(forgery)]).toEqual([forgery, "RING_FINGERPRINT_MISMATCH"]);
   });
 });
+
+describe("a ring that keeps hosts with their owners", () => {
+  const byHost = createRing({ members: ring.members, parameters: { shardByHost: true } });
+
+  it("is serialized in version 2, to the letter", () => {
+    expect(byHost.serialize()).toMatchInlineSnapshot(
+      `"{"version":2,"fingerprint":"78fc5de1fce240a4","parameters":{"vnodes":150,"hash":"crc32-fmix32","seed":0,"shardBucketMs":3600000,"replicationFactor":1,"shardByHost":true},"members":[{"id":"a","weight":0.5},{"id":"b","weight":1,"zone":"z"}]}"`,
+    );
+    expect(deserializeRing(byHost.serialize()).parameters.shardByHost).toBe(true);
+  });
+
+  it("gives a host the owner of its bucket 0 at all times", () => {
+    check(
+      fc.property(fc.string({ minLength: 1 }), fc.integer({ min: 0, max: 2 ** 42 }), (hostId, atMs) => {
+        expect(byHost.ownerOfBucket(hostId, atMs)).toBe(byHost.ownerOf(hostId, atMs));
+        expect(byHost.ownerOf(hostId, atMs)).toBe(ring.owner(`${hostId}:0`));
+      }),
+    );
+  });
+});

@@ -113,9 +113,9 @@ export class BenchCluster implements AsyncDisposable {
 
 /** Builds a local hash ring from a `GetRing` response. */
 export function ringOf(ring: GetRingResponse["ring"]): HashRing {
-  const { vnodes, hash, seed, shardBucketMs, replicationFactor } = ring!.parameters!;
+  const { vnodes, hash, seed, shardBucketMs, replicationFactor, shardByHost } = ring!.parameters!;
   return createRing({
     members: ring!.members.map(({ nodeId: id, weight }) => ({ id, weight })),
-    parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor },
+    parameters: { vnodes, hash, seed, shardBucketMs: Number(shardBucketMs), replicationFactor, shardByHost },
   });
 }

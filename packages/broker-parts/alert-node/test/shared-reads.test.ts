@@ -64,3 +64,18 @@ it("a read that did not fit leaves its room to others", async () => {
   for (const _turn of [1, 2]) await queryVector(source, 'load{instance="a"}', 1_000);
   expect(select).toHaveBeenCalledTimes(1);
 });
+
+it.each([
+  ["stops dividing a short read that many rules share", 300_000, 8],
+  ["always divides a long read", 3_600_000, 20],
+])("%s", async (_, untilMs, divisions) => {
+  const shares = vi.fn(async () => []);
+  const { signal } = new AbortController();
+  const shared = new SharedReads(
+    async () => ({ source: new MemoryRuleStore(), missing: () => [], shares }),
+    signal,
+  );
+  const read = { matchers: [], afterMs: 0, untilMs, signal } as unknown as SelectRequest;
+  for (let rule = 0; rule < 20; rule++) await (await shared.at(untilMs)).shares!([read], signal);
+  expect(shares).toHaveBeenCalledTimes(divisions);
+});

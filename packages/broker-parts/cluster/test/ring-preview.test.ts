@@ -22,3 +22,14 @@ it("two copies instead of one are a copy of everything", () => {
 it("nothing moves when nothing changes", () => {
   expect(previewRing(three, three)).toMatchObject({ moved: 0, copies: 0, flows: [] });
 });
+
+it("predicts the share of the partitions that a new shard key moves", () => {
+  const [before, after] = [false, true].map((shardByHost) =>
+    createRing({ members: three.members, parameters: { replicationFactor: 2, shardByHost } }),
+  );
+  const hosts = Array.from({ length: 10_000 }, (_, i) => `web-${i}`);
+  const moved = hosts.filter((host) =>
+    after!.ownersOf(host, 1e12).some((id) => !before!.ownersOf(host, 1e12).includes(id)),
+  );
+  expect(previewRing(before!, after!).moved).toBeCloseTo(moved.length / hosts.length, 1);
+});

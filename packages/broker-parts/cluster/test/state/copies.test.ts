@@ -3,13 +3,17 @@ import { describe, expect, it } from "vitest";
 import {
   announcedVersion,
   applyCommand,
+  assertAgreed,
   type ClusterCommand,
   ClusterRefusal,
   type ClusterState,
+  decodeState,
   emptyClusterState,
   encodeCommand,
+  encodeState,
   evictionsRecordedSince,
   nextMembershipChange,
+  shardByHostSince,
 } from "../../src/index.ts";
 
 const today = announcedVersion("0.1.0");
@@ -280,5 +284,43 @@ describe("a member that has left", () => {
     expect([member().state, member().isEvicted]).toEqual(["left", isEvicted]);
     cluster.do({ kind: "join", clusterId: "c1", member: facts("c", { version, incarnation: "c2" }) });
     expect([member().state, member().isEvicted]).toEqual(["joining", undefined]);
+  });
+});
+
+describe("the switch to sharding by host", () => {
+  const change = { kind: "setRing", shardByHost: true, members: [], atMs: 1 } as const;
+
+  function upgraded(nodeIds: string): Cluster {
+    const cluster = new Cluster("abc");
+    const version = announcedVersion("0.2.0", shardByHostSince);
+    for (const nodeId of nodeIds) cluster.do({ kind: "update", member: facts(nodeId, { version }) });
+    cluster.lead();
+    return cluster;
+  }
+
+  it("waits until all members are upgraded", () => {
+    expect(() => assertAgreed(upgraded("ab").state, change)).toThrow("upgrade c");
+    expect(() => assertAgreed(upgraded("abc").state, change)).not.toThrow();
+  });
+
+  it("takes effect after a hand-over, and outlasts other changes and a snapshot", () => {
+    const cluster = upgraded("abc");
+    cluster.do(change);
+    expect(cluster.state.ring.parameters.shardByHost).toBeUndefined();
+    cluster.do({ kind: "setRing", copies: 3, members: [] });
+    cluster.handOver();
+    cluster.handOver();
+    const { ring } = decodeState(encodeState(cluster.state), shardByHostSince);
+    expect(ring.parameters).toMatchObject({ shardByHost: true, replicationFactor: 3 });
+  });
+
+  it("is not resumed after a broker's death has aborted it", () => {
+    const cluster = upgraded("abc");
+    cluster.do(change);
+    cluster.lead("c");
+    cluster.handOver();
+    cluster.lead();
+    cluster.handOver();
+    expect(cluster.state.ring.parameters.shardByHost).toBeUndefined();
   });
 });

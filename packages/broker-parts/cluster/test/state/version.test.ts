@@ -12,9 +12,9 @@ import {
   emptyClusterState,
   encodeCommand,
   encodeState,
-  evictionsRecordedSince,
   nextMembershipChange,
   operatorsSince,
+  shardByHostSince,
   softwareVersion,
 } from "../../src/index.ts";
 
@@ -164,9 +164,10 @@ describe("a log that was written before", () => {
     ["with version 2 of the commands", "commands-2"],
     ["with deletes, in version 7 of the commands", "commands-7"],
     ["with evictions, in version 9 of the commands", "commands-9"],
+    ["with sharding by host, in version 12 of the commands", "commands-12"],
   ])("%s gives the same outcomes and fingerprints", (_, name) => {
     const url = new URL(`../fixtures/released/${name}.log`, import.meta.url);
-    const fsm = new ClusterFsm(undefined, evictionsRecordedSince);
+    const fsm = new ClusterFsm(undefined, shardByHostSince);
     const lines = readFileSync(url, "utf8").trimEnd().split("\n");
     for (const [i, line] of lines.entries()) {
       const [hash, outcome, ...command] = line.split(" ");
