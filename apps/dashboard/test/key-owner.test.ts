@@ -11,10 +11,10 @@ describe("the owner of a key", () => {
     const found = keyOwner(ring, "web-1", nowMs)!;
     expect(found.owners).toEqual(ring.ownersOf("web-1", nowMs));
     expect(found.position).toBe(ring.position(found.key));
-    expect(ring.ownersOf("web-1", found.untilMs - 1)).toEqual(found.owners);
-    expect(found.next).toEqual(ring.ownersOf("web-1", found.untilMs));
-    expect(found.untilMs - nowMs).toBeGreaterThan(0);
-    expect(found.untilMs - nowMs).toBeLessThanOrEqual(3_600_000);
+    expect(ring.ownersOf("web-1", found.untilMs! - 1)).toEqual(found.owners);
+    expect(found.next).toEqual(ring.ownersOf("web-1", found.untilMs!));
+    expect(found.untilMs! - nowMs).toBeGreaterThan(0);
+    expect(found.untilMs! - nowMs).toBeLessThanOrEqual(3_600_000);
   });
 
   it("changes with every timestamp if buckets are that short", () => {

@@ -28,7 +28,7 @@ export interface RingParameters {
    * Keeps all reports of a host with the same owners: their key is `${hostId}:0`, and `shardBucketMs` has no effect. Default false. A
    * ring's own parameters have this field only if it is true.
    */
-  readonly shardByHost?: boolean | undefined;
+  readonly shardByHost?: boolean;
 }
 
 /** The default ring parameters. */

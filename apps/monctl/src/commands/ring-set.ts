@@ -136,7 +136,7 @@ function pairOf(option: string, text: string): [string, string] {
 /** Returns the ring with the changes applied. @throws {MonctlError} MONCTL_NOT_FOUND for a broker that is not in the ring */
 function ringWith(
   before: ClusterRing,
-  { copies, members, shardByHost = before.parameters.shardByHost }: Settings,
+  { copies, members, shardByHost = before.parameters.shardByHost ?? false }: Settings,
   isStoreShared: boolean,
 ): ClusterRing {
   if (isStoreShared && shardByHost)

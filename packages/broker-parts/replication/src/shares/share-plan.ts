@@ -36,7 +36,7 @@ interface Member extends Survey {
 const hostsPerTurn = 500;
 /**
  * Writes are in flight for a few hosts at any time. If their copies differ in the whole range, the planning broker reads up to this many
- * itself, which saves each member a call to all others.
+ * itself, and up to an eighth of all, which saves each member a call to all others.
  */
 const gatheredHostsMax = 16;
 
@@ -46,13 +46,11 @@ export async function planShares(input: SharePlanInput): Promise<HostShare[] | u
   const hosts = new HostInstances();
   const members = await membersOf(input, hosts);
   const gathered: string[] = [];
+  const gatheredMax = Math.min(gatheredHostsMax, hosts.byHost.size / 8);
   for (const [index, hostId] of [...hosts.byHost.keys()].sort().entries()) {
     if ((index + 1) % hostsPerTurn === 0) await breathe();
     const best = hosts.linked.has(hostId) ? undefined : bestCopy(hostId, members, input);
-    if (
-      best === undefined ||
-      (lengthOf(best.differing) === lengthOf(range) && gathered.length < gatheredHostsMax)
-    )
+    if (best === undefined || (lengthOf(best.differing) === lengthOf(range) && gathered.length < gatheredMax))
       gathered.push(hostId);
     else if (best.differing === undefined) best.member.complete.push(hostId);
     else {

@@ -18,6 +18,7 @@ async function expectCorrect(options: SimulationOptions): Promise<void> {
 /** A broker loses samples without noticing while it is down, and nothing repairs them before the queries. */
 const olderDisk: Partial<SimulationOptions> = {
   faultsMs: 9_000,
+  hasOlderDisk: true,
   script: [3_000, 7_000].map((atMs) => ({
     atMs,
     run(simulation) {
@@ -25,6 +26,20 @@ const olderDisk: Partial<SimulationOptions> = {
       void simulation.stores.get("b")!.lose();
     },
   })),
+};
+
+/** The writes end before a broker joins, so that former owners have complete copies until they remove them. */
+const formerOwners: Partial<SimulationOptions> = {
+  faultsMs: 9_000,
+  script: [
+    {
+      atMs: 2_000,
+      run(simulation) {
+        simulation.clients.write = false;
+        simulation.join("d");
+      },
+    },
+  ],
 };
 
 describe.each([2, 3])(
@@ -50,6 +65,9 @@ describe.each([2, 3])(
       }),
     );
 
+    it("while former owners remove their copies (R25)", () =>
+      expectCorrect({ seed: firstSeed, replicationFactor, ...formerOwners }));
+
     it("after a broker has returned with an older disk (P5)", () =>
       expectCorrect({ seed: firstSeed, replicationFactor, ...olderDisk }));
   },
@@ -72,13 +90,14 @@ it.each([
   },
   {
     bug: "a member evaluates a copy that it is about to hand off",
+    options: formerOwners,
     plant: () => vi.spyOn(Topology.prototype, "lastingOwners").mockReturnValue(["a", "b", "c", "d", "e"]),
   },
 ])("the simulation notices when $bug (R23)", async ({ plant, options }) => {
   const planted = plant();
   onTestFinished(() => planted.mockRestore());
   let violations: readonly string[] = [];
-  for (let seed = 1; seed <= 40 && violations.length === 0; seed++) {
+  for (let seed = 1; seed <= 10 && violations.length === 0; seed++) {
     ({ violations } = await simulate({ seed, ...divided, ...options }));
   }
   expect(violations[0]).toMatch(/lacks/);

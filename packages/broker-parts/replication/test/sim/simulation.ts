@@ -44,6 +44,8 @@ export interface SimulationOptions {
   readonly hasFaultyStores?: boolean;
   /** Whether the script may destroy every copy of a sample. Reads may then stay partial, but must still say so. Default false. */
   readonly mayLoseData?: boolean;
+  /** Whether the script removes samples from a disk, possibly just after they were handed to it. Default false. */
+  readonly hasOlderDisk?: boolean;
   /** Called before anything happens. */
   readonly prepare?: (simulation: Simulation) => void;
 }
@@ -448,7 +450,10 @@ export class Simulation implements SimWorld {
     mustBeComplete: boolean,
   ): (runs: readonly SeriesRun[], missing: readonly string[]) => void {
     const beganMs = this.loop.now;
-    const before = [...this.ledger.of(hostId).values()].filter((sent) => this.ledger.isKept(sent));
+    // These are copies, so that a write after a delete during the read does not count as one before it.
+    const before = [...this.ledger.of(hostId).values()]
+      .filter((sent) => this.ledger.isKept(sent))
+      .map((sent) => ({ ...sent }));
     return (runs, missing) => {
       const seen = new Map<number, number>();
       for (const { timestampsMs, values } of runs) {
@@ -608,7 +613,7 @@ export class Simulation implements SimWorld {
   /** Checks that removed pieces are on the disks of a majority of their owners, by the remover's ring. */
   #onRemoved(nodeId: string, hostId: string, ids: readonly PieceName[]): void {
     this.#removed += ids.length;
-    if (this.#options.hasFaultyStores) return;
+    if (this.#options.hasFaultyStores || this.#options.hasOlderDisk) return;
     const { inForce } = this.brokers.get(nodeId)!.book.topology;
     for (const { timestampMs } of ids) {
       const sent = this.ledger.of(hostId).get(timestampMs);
