@@ -86,6 +86,15 @@ async function responsesOf({ httpUrl }: BrokerProcess, query: string) {
   );
 }
 
+/** On a busy machine, members may suspect each other. Their responses then say that they may be incomplete. */
+function completeResponsesOf(member: BrokerProcess, query: string) {
+  return vi.waitFor(async () => {
+    const responses = await responsesOf(member, query);
+    expect(JSON.stringify(responses)).not.toContain("may be incomplete");
+    return responses;
+  }, waiting);
+}
+
 async function divisionsOf({ httpUrl }: BrokerProcess): Promise<number> {
   return metricValue(await (await fetch(`${httpUrl}/metrics`)).text(), "mon_query_divisions_total", {
     outcome: "divided",
@@ -108,7 +117,7 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
       // Every response has to be right, but a busy machine may keep one from being divided.
       for (let attempt = 1; ; attempt++) {
         const before = await divisionsOf(member);
-        expect(await responsesOf(member, query), query).toEqual(expected);
+        expect(await completeResponsesOf(member, query), query).toEqual(expected);
         if ((await divisionsOf(member)) >= before + 2) break;
         expect(attempt, `${query} is not divided`).toBeLessThan(50);
       }
@@ -122,7 +131,7 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
     cluster = stack.use(await BrokerCluster.start(ids, flagsOf([...settings, ...own])));
     await cluster.settled(ids);
     await cluster.cleared("c");
-    await writeToBoth(Array.from({ length: 720 }, (_, i) => 720 - i));
+    await writeToBoth(Array.from({ length: 360 }, (_, i) => 720 - 2 * i));
     // A delete flushes the journals, so that long ranges are read from summaries.
     await fetch(`${cluster.broker("a").httpUrl}/api/v1/admin/tsdb/delete_series?match[]=nothing`, {
       method: "POST",
@@ -133,6 +142,23 @@ describe.each(["embedded", "redis"])("three brokers with the store %s", (store) 
   });
 
   it("divide queries, and have the results of a standalone broker (R23)", () => expectEqualResults("c"));
+
+  it("divide the queries of rules", async () => {
+    const { alerts } = cluster.broker("a");
+    const divisions = () => Promise.all(ids.map((id) => divisionsOf(cluster.broker(id))));
+    const before = await divisions();
+    const rules = [{ record: "loaded", expr: "count(last_over_time(load[2h]))" }];
+    await alerts.applyRules({
+      name: "mine",
+      text: JSON.stringify({ groups: [{ name: "mine", interval: "1s", rules }] }),
+    });
+    await expect.poll(divisions, waiting).not.toEqual(before);
+    const url = `${cluster.broker("c").httpUrl}/api/v1/query?query=loaded`;
+    await expect
+      .poll(async () => (await fetch(url)).json(), waiting)
+      .toMatchObject({ data: { result: [{ value: [expect.anything(), "30"] }] } });
+    await alerts.removeRules({ name: "mine" });
+  });
 
   it("report the error of a standalone broker when a part fails", async () => {
     const query = 'sum(rate({__name__=~"load|requests_total"}[5m]))';

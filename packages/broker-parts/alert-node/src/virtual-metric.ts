@@ -3,7 +3,7 @@ import type { StoredSeries } from "./shared-reads.ts";
 
 /** Returns a view in which `select` answers the selectors that name a metric. */
 export function withVirtualMetric(
-  { source, missing, snapshot }: StoredSeries,
+  { source, missing, snapshot, shares }: StoredSeries,
   name: string,
   select: SeriesSource["select"],
 ): StoredSeries {
@@ -13,5 +13,6 @@ export function withVirtualMetric(
     source: { select: (request) => (isVirtual(request) ? select(request) : source.select(request)) },
     missing,
     snapshot: async (request) => (isVirtual(request) ? undefined : await snapshot?.(request)),
+    shares: async (reads, signal) => (reads.some(isVirtual) ? undefined : await shares?.(reads, signal)),
   };
 }
