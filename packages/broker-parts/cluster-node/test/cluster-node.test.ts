@@ -165,12 +165,12 @@ describe.concurrent("between brokers with certificates", { timeout }, () => {
     const member = { ...members.get("a")!, nodeId: "c", incarnation: "c1" };
     const ping = { nodeId: "a", clusterId, receiverNodeId: "a" };
     for (const call of [
-      clients.once(cluster.seed, (client) => client.join({ clusterId, member })),
-      clients.once(cluster.seed, (client) => client.ping(ping)),
+      () => clients.once(cluster.seed, (client) => client.join({ clusterId, member })),
+      () => clients.once(cluster.seed, (client) => client.ping(ping)),
       // The caller's identity is genuine, but it is not a member.
-      clients.once(cluster.seed, (client) => client.ping({ ...ping, nodeId: "b" })),
+      () => clients.once(cluster.seed, (client) => client.ping({ ...ping, nodeId: "b" })),
     ]) {
-      await expect(call).rejects.toMatchObject({ code: Code.PermissionDenied });
+      await expect(call()).rejects.toMatchObject({ code: Code.PermissionDenied });
     }
     const from = { role: "peer", address: "127.0.0.1" };
     expect(cluster.refused).toEqual([

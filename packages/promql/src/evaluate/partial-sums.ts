@@ -45,20 +45,29 @@ export async function partialSums(
     }
     recycle(floats, budget);
   }
-  for (const { labels, sums, counts } of groups.values()) {
+  for (const group of groups.values()) {
+    const { labels, counts } = group;
     const [total, error] = [emptySeries(labels, count, budget), emptySeries(labels, count, budget)];
-    for (let i = 0; i < count; i++) {
-      if (counts[i] === 0) continue;
-      const [sum, compensation] = sums.termsOf(i);
-      put(total, i, sum);
-      put(error, i, compensation);
-    }
+    const hasError = putTerms(group, total, error);
     if (operator === "avg") weights.set(total, counts).set(error, budget.arrays.floats(count));
     results.push(total);
-    if (error.values.some((value) => value !== 0)) results.push(error);
+    if (hasError) results.push(error);
     if (budget.shouldYield(4 * count)) await budget.yield();
   }
   return results;
+}
+
+/** @returns whether any step has a rounding error */
+function putTerms({ sums, counts }: Group, total: SteppedSeries, error: SteppedSeries): boolean {
+  let hasError = false;
+  for (let i = 0; i < counts.length; i++) {
+    if (counts[i] === 0) continue;
+    const terms = sums.termsOf(i);
+    put(total, i, terms[0]);
+    put(error, i, terms[1]);
+    hasError ||= terms[1] !== 0;
+  }
+  return hasError;
 }
 
 function addSeries({ sums, counts }: Group, { values, present, firstStep }: SteppedSeries): void {

@@ -1,15 +1,28 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import { FlushService, PeerService, QueryPartPeerService, ReplicaService } from "@mon/proto";
+import {
+  AlertPeerService,
+  FlushService,
+  HostPeerService,
+  MetadataPeerService,
+  PeerService,
+  QueryPartPeerService,
+  ReplicaService,
+} from "@mon/proto";
 
 /**
- * Queries, writes and heartbeats call these methods all the time, and Connect takes longer to handle such a message than a member takes to
+ * Queries, writes and periodic exchanges call these methods all the time, and Connect takes longer to handle such a message than a member takes to
  * answer it (ADR 3). They therefore run directly on Node's HTTP/2 streams. They are ordinary gRPC, so either side may be Connect.
  */
 export const plainMethods: readonly DescMethod[] = [
+  AlertPeerService.method.syncAlerts,
   FlushService.method.carry,
+  HostPeerService.method.tellOfHosts,
+  MetadataPeerService.method.pullMetadata,
   PeerService.method.ping,
   QueryPartPeerService.method.evaluatePart,
   ReplicaService.method.getChanges,
+  ReplicaService.method.getLatest,
+  ReplicaService.method.listReplicaHosts,
   ReplicaService.method.listSeries,
   ReplicaService.method.scanReplicas,
   ReplicaService.method.surveyReplicas,
