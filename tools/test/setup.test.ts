@@ -45,7 +45,13 @@ async function setUp(env: NodeJS.ProcessEnv = {}, call = "ensureValkey()"): Prom
 }
 
 test("npm test names a program that it cannot install, before it installs or checks anything else", async () => {
-  for (const part of ["checks/runner", "build/workspaces.mjs", "harness/children.mjs", "package.json"])
+  for (const part of [
+    "checks/runner",
+    "build/workspaces.mjs",
+    "harness/children.mjs",
+    "harness/test-scale.mjs",
+    "package.json",
+  ])
     await cp(path.join(root, "tools", part), path.join(clone, "tools", part), { recursive: true });
   await writeFile(path.join(clone, "package.json"), JSON.stringify({ workspaces: ["tools"] }));
   const args = [path.join(clone, "tools/checks/runner/test.mjs"), "unit"];
