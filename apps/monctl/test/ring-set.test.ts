@@ -75,3 +75,14 @@ it.each([
   expect(changes).toEqual(code === 0 ? [true] : []);
   expect([(await set("--ignore-space")).code, changes.at(-1)]).toEqual([0, true]);
 });
+
+it("ring set --shard-by names the brokers that have to be upgraded", async () => {
+  const members = ["0.4.0", "0.3.0+ee8a622"].map((version, i) => ({
+    facts: { nodeId: `b${i + 1}`, version },
+  }));
+  await using broker = await startBroker({
+    admin: { getRing: () => ({ ring }), listMembers: () => ({ members }) },
+  });
+  const result = await runToEnd(["ring", "set", "--shard-by", "host", "--broker", broker.url]);
+  expect(result).toMatchObject({ code: 6, stderr: expect.stringContaining("upgrade b2 first") });
+});

@@ -1,4 +1,5 @@
 import { type RingState as ClusterRing, previewRing, ringOf } from "@mon/cluster";
+import { type ListMembersResponse, MemberState } from "@mon/proto";
 import type { Command } from "commander";
 import { confirmed } from "../confirm.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
@@ -8,7 +9,7 @@ import { printable } from "../text.ts";
 import { formatValue } from "../units.ts";
 import type { View } from "../view.ts";
 import { clusterRing, planView } from "./ring-plan.ts";
-import { spaceProblems } from "./ring-space.ts";
+import { checkSpace } from "./ring-space.ts";
 
 interface SetOptions {
   copies?: string;
@@ -62,24 +63,26 @@ export function addRingSet(ring: Command, choose: Choose): void {
 async function setRing(context: Context, options: SetOptions): Promise<View> {
   const settings = settingsFrom(options);
   const { admin, call } = await context.broker();
-  const [{ ring }, { isStoreShared }] = [await admin.getRing({}, call), await admin.listMembers({}, call)];
+  const [{ ring }, { isStoreShared, members }] = [
+    await admin.getRing({}, call),
+    await admin.listMembers({}, call),
+  ];
+  if (settings.shardByHost !== undefined) assertUpgraded(members);
   const before = clusterRing(ring);
   const after = ringWith(before, settings, isStoreShared);
   const preview = previewRing(ringOf(before), ringOf(after));
   const view = planView(preview);
-  const problems =
+  const { needs, problems } =
     after.parameters.shardByHost === before.parameters.shardByHost
-      ? []
-      : spaceProblems(await admin.listStoreSizes({}, call), preview, before.parameters.replicationFactor).map(
-          printable,
-        );
-  if (options.dryRun) return { ...view, notes: [...problems, "nothing was changed"] };
+      ? { needs: [], problems: [] }
+      : checkSpace(await admin.listStoreSizes({}, call), preview, before.parameters.replicationFactor);
+  if (options.dryRun) return { ...view, notes: [...needs, ...problems, "nothing was changed"] };
   if (problems.length > 0 && !options.ignoreSpace)
     throw new MonctlError(
       "MONCTL_CONFLICT",
       `cannot confirm that all brokers have room for their new copies: ${problems.join("; ")}`,
       {
-        hint: "start and upgrade all brokers, and free space or shorten the retention; --ignore-space skips this check",
+        hint: "start all brokers, and free space or shorten the retention; --ignore-space skips this check",
       },
     );
   const warning = `${formatValue(preview.moved, "ratio")} of the keys get another holder`;
@@ -97,6 +100,16 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     ? "data is being handed over: monctl ring shows the progress"
     : "the change is in force";
   return { ...view, notes: [outcome] };
+}
+
+/** The cluster refuses the change too, but only after the check of disk space, which older brokers cannot answer. */
+function assertUpgraded(members: ListMembersResponse["members"]): void {
+  const older = members.filter(
+    ({ facts, state }) => state !== MemberState.LEFT && /^0\.[0-3]\./.test(facts?.version ?? ""),
+  );
+  if (older.length === 0) return;
+  const names = printable(older.map(({ facts }) => facts?.nodeId).join(", "));
+  throw new MonctlError("MONCTL_CONFLICT", `--shard-by needs 0.4.0 on all brokers: upgrade ${names} first`);
 }
 
 /** Parses the options of `ring set`. @throws {MonctlError} MONCTL_USAGE for an invalid value */

@@ -139,7 +139,8 @@ function changeNotes(epoch: number | string, { undrained, uncopied, copying }: G
 function progressNote(progress: CopyProgress): string {
   const { nodeId, partitions, partitionsTotal, bytes, bytesPerSecond, leftMs, absent, isDone } = progress;
   const done = `${printable(nodeId)}: ${partitions} of ${partitionsTotal} partitions, ${formatBytes(Number(bytes))}`;
-  if (isDone) return `${done}, done`;
+  if (isDone)
+    return `${done}, done${absent.length === 0 ? "" : ` without the copies on ${printable(absent.join(", "))}`}`;
   const rate = ` at ${formatBytes(bytesPerSecond)}/s`;
   const left = leftMs === undefined ? "" : `, ${formatDuration(Number(leftMs))} left`;
   const missing = absent.length === 0 ? "" : `; without an answer: ${printable(absent.join(", "))}`;

@@ -214,7 +214,7 @@ export class Leader {
     if (able.length <= voters.length / 2) {
       throw new RaftError(
         "RAFT_CHANGE_REFUSED",
-        `the voters ${voters} would have no majority: only [${able}] are new or have caught up once`,
+        `the voters ${voters} would have no majority: only [${able}] are new or have caught up once, as far as this leader has heard from them`,
         { reason: "unsafe" },
       );
     }
