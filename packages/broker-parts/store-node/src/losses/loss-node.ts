@@ -11,6 +11,7 @@ import type { Migrations } from "../migrations.ts";
 import { StoreIdFile } from "../store-id-file.ts";
 import { lossFile } from "./loss-file.ts";
 import { type ExchangeOutcome, type LossCluster, LossPeers } from "./loss-peers.ts";
+import { StoreStamps } from "./store-stamps.ts";
 
 export interface LossNodeDeps {
   readonly config: BrokerConfig;
@@ -26,6 +27,8 @@ export interface LossNodeDeps {
 const periodMs = 1_000;
 /** How long callers wait for the store to rewrite a damaged file, in milliseconds. The rewrite continues after that. */
 const clearMsMax = 3_000;
+/** A copy of a running store is recognized as older once it is this old, in milliseconds. */
+const stampPeriodMs = 60_000;
 
 /** Runs a broker's loss ledger: it keeps it in step with the store, the file and the other members. */
 export class LossNode {
@@ -35,6 +38,9 @@ export class LossNode {
   readonly #deps: LossNodeDeps;
   readonly #store: MetricStore;
   readonly #lastStore: StoreIdFile;
+  /** Only a member needs them, because the others rely on its copies. */
+  readonly #stamps: StoreStamps | undefined;
+  readonly #stamping: Recurring = new Recurring(() => this.#stamp(), stampPeriodMs);
   readonly #peers: LossPeers | undefined;
   readonly #syncing: Recurring = new Recurring(async () => void (await this.sync()), periodMs);
   /** The steps that failed last time, so that a lasting failure is logged once. */
@@ -59,6 +65,7 @@ export class LossNode {
     this.#deps = deps;
     this.#store = store;
     this.#lastStore = new StoreIdFile(config.dataDir, "store", logger, "last-embedded-store.json");
+    this.#stamps = cluster && new StoreStamps(config.dataDir);
     this.ledger = ledger;
     this.#peers = cluster && new LossPeers(config.nodeId, cluster, ledger);
     this.backupSource = {
@@ -80,12 +87,17 @@ export class LossNode {
     this.ledger.load();
     const formerId = this.#lastStore.storeId;
     const storeId = this.#embeddedStoreId;
-    if (formerId && storeId && formerId !== storeId) this.ledger.addFormerStore(formerId);
+    if (formerId && storeId) {
+      const lostStamp = this.#stamps?.lostStamp();
+      if (formerId !== storeId) this.ledger.addFormerStore(formerId);
+      else if (lostStamp !== undefined) this.ledger.addFormerStore(`${formerId} ${lostStamp}`);
+    }
     // The former id stays until the record is durable, so that the next start finds the loss again.
     await this.#attempt("save the loss records", async () => {
       this.ledger.save();
       this.noteStore();
     });
+    await this.#stamp();
     await this.#refresh();
   }
 
@@ -99,10 +111,12 @@ export class LossNode {
   start(keptFromMs: () => number | undefined): void {
     this.#keptFromMs = keptFromMs;
     this.#syncing.wake();
+    this.#stamping.wake();
   }
 
   async stop(): Promise<void> {
     await this.#syncing.stop();
+    await this.#stamping.stop();
     await this.#refresh();
   }
 
@@ -163,6 +177,16 @@ export class LossNode {
 
   get #embeddedStoreId(): string | undefined {
     return (this.#deps.migrations?.created ?? this.#deps.created).ownStore?.storeId;
+  }
+
+  async #stamp(): Promise<void> {
+    const stamps = this.#stamps;
+    if (stamps === undefined || this.#embeddedStoreId === undefined) return;
+    await this.#attempt("stamp the store", async () => {
+      // The old stamps stay until the record is durable, so that the next start finds the loss again.
+      this.ledger.save();
+      stamps.advance();
+    });
   }
 
   #refresh(): Promise<void> {
