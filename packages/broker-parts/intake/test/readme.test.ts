@@ -31,7 +31,7 @@ describe("the README", () => {
   });
 
   it("leads to a page that lists every reason of the protocol", () => {
-    expect(readme).toContain("(../../../docs/formats/reports.md)");
+    expect(readme).toContain("/docs/formats/reports.md)");
     const reasons = ReasonSchema.values.map(({ name }) => name.replace("REASON_", "").toLowerCase());
     const listed = [...rows(formats)]
       .filter(([, [what]]) => /^(report|batch|sample)$/.test(what!))
