@@ -113,7 +113,7 @@ describe("a broker that is a process", () => {
     await provider().create(request, options);
     await provider().create({ ...request, key: "k1-2" }, options);
     await expect.poll(() => provider().look("b4", options), poll).toBe("present");
-    expect(await processes()).toHaveLength(1);
+    await expect.poll(processes, poll).toHaveLength(1);
   });
 
   it("needs a valid id", async () => {
