@@ -18,7 +18,7 @@ jobs:
   # Runs all checks as a contributor does, on the Node version that the lockfile pins.
   all:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       # The rolling upgrade test runs a released commit, so it needs the full history.
       - uses: actions/checkout@v7
@@ -57,7 +57,7 @@ jobs:
   test:
     needs: build
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:

@@ -12,7 +12,8 @@ jobs:
   # programs.
   full:
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    # The suite stops itself after 300 minutes, and names the tests that were running.
+    timeout-minutes: 320
     steps:
       # The rolling upgrade test runs a released commit, and is skipped without the full history.
       - uses: actions/checkout@v7

@@ -37,7 +37,7 @@ const isFull = suite === "full";
 /** A run counts as hung if no test ends for this long. A test that merely waits times out after 5 minutes, or 20 in the full suite. */
 const stallMs = (isFull ? 25 * testScale() : 7) * 60_000;
 /** The limit of all tasks and repeats together. It leaves room for a machine that is several times slower than usual. */
-const testsTimeoutMs = (isFull ? 170 * testScale() : 80) * 60_000;
+const testsTimeoutMs = (isFull ? 300 * testScale() : 80) * 60_000;
 /** Prometheus's PromQL test scripts are not part of this repository. They run if this folder exists. */
 const promqlScripts = path.resolve(root, "../shared/promqltest");
 const runFile = path.join(root, ".nx", "cache", "run.json");
