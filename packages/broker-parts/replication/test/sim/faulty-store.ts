@@ -147,6 +147,9 @@ export class FaultyStore extends SimStore {
   }
 
   #assertReadable(partition: Partition): void {
+    // A segment may go missing after its partitions were listed. Reading one of them then finds the loss.
+    for (const lost of this.#lost)
+      lost.isFound ||= lost.unreadable.length === 0 && startsIn(partition, lost.starts);
     const lost = this.#failing(partition);
     if (lost === undefined) return;
     lost.isFound = true;
