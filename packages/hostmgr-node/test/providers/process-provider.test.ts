@@ -2,7 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
 import { providerConformance } from "@mon/hostmgr/conformance";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { runSnippet } from "../../../../tools/harness/readme-snippets.ts";
 import { ProcessProvider, type ProcessProviderOptions } from "../../src/index.ts";
 import { processesWith } from "../support/processes.ts";
@@ -26,10 +26,13 @@ async function endAll(): Promise<void> {
   await rm(folder, { recursive: true });
 }
 
-/** Returns the processes that this test started and that have executed their program. */
+/** Returns the processes that this test started, once their shells have ended or executed their program. */
 async function processes(): Promise<number[]> {
-  const found = await processesWith(folder);
-  return found.filter(({ command }) => !command.includes("boot_id")).map(({ pid }) => pid);
+  return await vi.waitFor(async () => {
+    const found = await processesWith(folder);
+    expect(found.filter(({ command }) => command.includes("boot_id"))).toEqual([]);
+    return found.map(({ pid }) => pid);
+  }, poll);
 }
 
 function provider(more: Partial<ProcessProviderOptions> = {}): ProcessProvider {
