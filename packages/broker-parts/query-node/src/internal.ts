@@ -6,5 +6,5 @@ export { ended, timedOut } from "./queries/abort.ts";
 export { reportingLosses } from "./queries/loss-reporting.ts";
 export { QueryRunner, runnerOf } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";
-export type { Attempt, QueryCall, RunningQuery } from "./queries/running-query.ts";
+export { type Attempt, type QueryCall, RunningQuery } from "./queries/running-query.ts";
 export { openHostSeries } from "./series/stored-series.ts";
