@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { seededCount } from "../../../../../tools/harness/seeded-count.ts";
 import { Topology } from "../../src/index.ts";
 import { CopyShares } from "../../src/internal.ts";
@@ -9,10 +9,17 @@ const firstSeed = Number(process.env.SEED ?? 1);
 const seeds = Array.from({ length: seededCount(2, 8) }, (_, i) => firstSeed + i);
 const divided = { divides: true, scans: true, shardByHost: true };
 
+// The faults of one seed may prevent nearly all divisions, so only the average shows that the runs test them.
+const totals = { runs: 0, dividedQueries: 0 };
+afterAll(() => {
+  expect(totals.dividedQueries).toBeGreaterThanOrEqual(10 * totals.runs);
+});
+
 async function expectCorrect(options: SimulationOptions): Promise<void> {
   const { violations, dividedQueries } = await simulate({ ...divided, ...options });
   expect(violations).toEqual([]);
-  expect(dividedQueries).toBeGreaterThan(5);
+  totals.runs++;
+  totals.dividedQueries += dividedQueries;
 }
 
 /** A broker loses samples without noticing while it is down, and nothing repairs them before the queries. */
