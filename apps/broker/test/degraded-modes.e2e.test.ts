@@ -164,8 +164,11 @@ it.runIf(isFull)(
     const forwarded = Promise.all(
       meanwhile.map((hostId) => vi.waitFor(async () => expect(await push(leaving, hostId)).toBe(2), waiting)),
     );
-    expect((await readiness(leaving)).slice(0, 2)).toEqual([503, BrokerState.DRAINING]);
-    expect((await leaving.admin.listMembers({})).members).toHaveLength(3);
+    // A call that crosses the broker's GOAWAY is refused.
+    await vi.waitFor(async () => {
+      expect((await readiness(leaving)).slice(0, 2)).toEqual([503, BrokerState.DRAINING]);
+      expect((await leaving.admin.listMembers({})).members).toHaveLength(3);
+    }, waiting);
     await vi.waitFor(async () => expect((await answer(leaving)).missing).toEqual([]), waiting);
     await forwarded;
     leaving.signal("SIGUSR2");
@@ -281,8 +284,9 @@ describe.runIf(hasSmallDisks)("with a full disk", { timeout }, () => {
         ["the cluster's log cannot be used; trying again"],
       ]);
     }, waiting);
-    expect(await push(c, "web-1")).toBe(2);
-    expect(await answer(c)).toEqual({ hosts: ["web-1"], missing: [] });
+    // After a stall, a broker refuses reports until a peer has confirmed that it is still a member.
+    await expect.poll(() => push(c, "web-1"), waiting).toBe(2);
+    await expect.poll(() => answer(c), waiting).toEqual({ hosts: ["web-1"], missing: [] });
     expect((await cluster.broker("a").admin.listMembers({})).members).toHaveLength(3);
     await cluster.broker("a").monitor.register({ hostId: "watched-2", ...agent });
     expect(await watched()).toContain("watched-1");

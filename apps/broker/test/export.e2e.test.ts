@@ -163,6 +163,21 @@ describe.each(setups.slice(0, isFull ? undefined : 2))(
       return () => all.disposeAsync();
     }, timeout);
 
+    // This test comes first, because the sizes change when the samples leave the journal.
+    it("shows the usage of one copy, and what has grown", async () => {
+      const usage = JSON.parse(await monctl(reader, "usage", selector, "--json"));
+      expect(usage).toMatchObject({ total: { series: 8, seriesYesterday: 1 }, partial: false });
+      expect(usage.hosts).toContainEqual(
+        expect.objectContaining({ name: "web-1", series: 1, samplesPerSecond: expect.closeTo(1 / 30, 2) }),
+      );
+      expect(usage.grown.hosts[0]).toMatchObject({ name: "db-1", growth: 3 });
+      expect(usage.grown.metrics.map(({ name }: { name: string }) => name)).not.toContain(
+        "wait_seconds_bucket",
+      );
+      if (store === "embedded")
+        expect(usage.metrics).toContainEqual(expect.objectContaining({ name: "jobs_total", bytes: 4 * 8 }));
+    });
+
     it("exports each sample once, with its bits", async () => {
       const lines = linesOf(await exported(reader.httpUrl));
       expect(lines.flatMap(({ values }) => values)).toHaveLength(
@@ -219,20 +234,6 @@ describe.each(setups.slice(0, isFull ? undefined : 2))(
       expect(data.seriesCountByLabelValuePair).toEqual(
         expect.arrayContaining([counts, { name: "instance=pod", value: 1 }]),
       );
-    });
-
-    it("shows the usage of one copy, and what has grown", async () => {
-      const usage = JSON.parse(await monctl(reader, "usage", selector, "--json"));
-      expect(usage).toMatchObject({ total: { series: 8, seriesYesterday: 1 }, partial: false });
-      expect(usage.hosts).toContainEqual(
-        expect.objectContaining({ name: "web-1", series: 1, samplesPerSecond: expect.closeTo(1 / 30, 2) }),
-      );
-      expect(usage.grown.hosts[0]).toMatchObject({ name: "db-1", growth: 3 });
-      expect(usage.grown.metrics.map(({ name }: { name: string }) => name)).not.toContain(
-        "wait_seconds_bucket",
-      );
-      if (store === "embedded")
-        expect(usage.metrics).toContainEqual(expect.objectContaining({ name: "jobs_total", bytes: 4 * 8 }));
     });
 
     it("finds what changed, and examines each series once", async () => {

@@ -150,9 +150,12 @@ describe("brokers of a cluster", () => {
     for (const [i, nodeId] of ids.entries()) {
       const reason = `asked ${nodeId}`;
       await hostsOf(nodeId).updateHost({ key: "web-0", maintenance: { reason } });
-      const { host } = await hostsOf(ids[(i + 1) % 3]!).getHost({ key: "web-0" });
-      expect(host).toMatchObject({ maintenance: { reason }, agentVersion: "1.0.0" });
-      expect(host?.lastHeartbeatMs).toBeGreaterThan(0n);
+      // If the owner responds late, a broker returns its own copy, which has no heartbeat.
+      await vi.waitFor(async () => {
+        const { host } = await hostsOf(ids[(i + 1) % 3]!).getHost({ key: "web-0" });
+        expect(host).toMatchObject({ maintenance: { reason }, agentVersion: "1.0.0" });
+        expect(host?.lastHeartbeatMs).toBeGreaterThan(0n);
+      }, waiting);
     }
     await agreed("web-0", { maintenance: expect.objectContaining({ reason: "asked c" }) });
   });

@@ -82,7 +82,7 @@ async function flipBit(file: string): Promise<void> {
   await writeFile(file, bytes.with(20, bytes[20]! ^ 1));
 }
 
-describe("a standalone broker", { timeout: 180_000 }, () => {
+describe("a standalone broker", () => {
   it("reports a lost segment through backups and a migration, until a complete backup is restored (P5)", async () => {
     await using temp = await TempDirectory.create();
     await using redis = await startDeployment("standalone");
@@ -150,12 +150,13 @@ describe("a standalone broker", { timeout: 180_000 }, () => {
     expect((await monctl(third, "store", "accept-loss", "nothing")).code).toBe(3);
     expect((await monctl(third, "store", "accept-loss", "--dry-run")).text).toMatch(/^would accept/);
     expect((await monctl(third, "store", "accept-loss", "--yes")).text).toMatch(/^accepted/);
-    expect(await query(third)).toEqual({ series: 0, warnings: [] });
+    // The command waits only briefly for the store to drop the segment, whose blocks are still cached.
+    await expect.poll(() => query(third), waiting).toEqual({ series: 0, warnings: [] });
     expect((await third.admin.status({})).store!.damage).toEqual([]);
   });
 });
 
-describe("a deleted store directory", { timeout: 180_000 }, () => {
+describe("a deleted store directory", () => {
   it("is reported by a standalone broker until the loss is accepted", async () => {
     await using temp = await TempDirectory.create();
     const start = () => BrokerProcess.start({ args, dataDir: temp.path });
@@ -221,7 +222,7 @@ describe("a deleted store directory", { timeout: 180_000 }, () => {
   });
 });
 
-describe.runIf(isFull)("a cluster with a dead broker and a lost segment", { timeout: 600_000 }, () => {
+describe.runIf(isFull)("a cluster with a dead broker and a lost segment", () => {
   const ids = ["a", "b", "c"];
 
   /** Kills c, damages the segment of b, and replaces the copies of c. */
@@ -233,7 +234,9 @@ describe.runIf(isFull)("a cluster with a dead broker and a lost segment", { time
     for (const nodeId of order) await cluster.add(nodeId, args);
     await cluster.settled(ids);
     await cluster.cleared("a");
-    expect((await cluster.broker("a").monitor.push({ reports })).outcome!.refusals).toEqual([]);
+    // Like an agent, the test repeats reports that were refused because a peer replied late.
+    const push = () => cluster.broker("a").monitor.push({ reports });
+    await expect.poll(push, waiting).toMatchObject({ outcome: { refusals: [] } });
     await cluster.broker("c").kill();
     await damage(await killAndFlush(cluster.broker("b")));
     await cluster.restart("b");

@@ -16,7 +16,6 @@ import { Ledger } from "./support/ledger.ts";
 import { queryRange, readLedger, reportOf } from "./support/reports.ts";
 
 const dayMs = 86_400_000;
-const timeout = 300_000;
 const waiting = { timeout: 60_000, interval: 50 };
 const monctl = appCommand("monctl");
 const hosts = ["web-1", "web-2", "db.eu-1", "cache_9"];
@@ -96,7 +95,7 @@ class SteadyWriter {
 const isFull = process.env.MON_TEST === "full";
 const whole = { lost: 0, wrong: 0, duplicates: 0, phantoms: 0 };
 
-describe.concurrent("a broker's store is moved", { timeout }, () => {
+describe.concurrent("a broker's store is moved", () => {
   it.runIf(isFull)(
     "to Redis and back while reports arrive, though the broker is killed in the middle of both",
     async () => {

@@ -42,8 +42,10 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     const join = ["--join", `127.0.0.1:${brokers[0]!.peerPort}`];
     brokers.push(...(await Promise.all(["b", "c"].map((nodeId) => start(nodeId, ...join)))));
     await vi.waitFor(async () => {
-      const { ring } = await brokers[0]!.admin.getRing({});
-      expect(ring?.members).toHaveLength(3);
+      for (const broker of brokers) {
+        const { ring } = await broker.admin.getRing({});
+        expect([ring?.members.length, await broker.isReady()]).toEqual([3, true]);
+      }
     }, waiting);
   }, timeout);
   afterAll(async () => {
@@ -83,7 +85,7 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     const [a, b, c] = brokers as [BrokerProcess, BrokerProcess, BrokerProcess];
     for (let round = 0; round < 10; round++) {
       for (const broker of [a, b, c]) {
-        expect(await report(broker, round)).toBe(hosts.length);
+        expect(await report(broker, round), JSON.stringify(refusals[0])).toBe(hosts.length);
         // Wait for a new timestamp: of two values with the same host and timestamp, only the greater is kept.
         await delay(2);
       }
@@ -162,8 +164,14 @@ describe.each(stores)("three brokers that share a Redis, %s, %s layout", (kind: 
     const settings = redisSettings(deployment).flatMap((setting) => ["--set", setting]);
     settings.push("--set", `store.redis.layout=${layout}`);
     const args = ["--node-id", "x", "--peer-port", "0", "--bootstrap", ...settings];
-    await expect(BrokerProcess.start({ args })).rejects.toThrow(
-      /exit code 73: .*expected monitor:meta:\{\d+\} to belong to the cluster [-0-9a-f]{36}, got [-0-9a-f]{36}: /s,
+    // If the store takes more than two seconds to open, the broker has started by then, and stays unready instead of exiting.
+    const refusal = await BrokerProcess.start({ args }).then(async (started) => {
+      await using broker = started;
+      const response = await fetch(`${broker.httpUrl}/readyz`);
+      return `status ${response.status}: ${await response.text()}`;
+    }, String);
+    expect(refusal).toMatch(
+      /(exit code 73|status 503): .*expected monitor:meta:\{\d+\} to belong to the cluster [-0-9a-f]{36}, got [-0-9a-f]{36}: /s,
     );
     await expect(brokers[0]!.admin.startMigration({ to: "level" })).rejects.toMatchObject({
       code: Code.FailedPrecondition,

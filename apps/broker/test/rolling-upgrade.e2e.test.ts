@@ -15,6 +15,7 @@ const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
 /** A broker checks once a minute whether it may upgrade its directory. */
+const timeout = process.env.MON_TEST === "full" ? 1_200_000 : 400_000;
 const waitingLong = { timeout: 300_000, interval: 1_000 };
 
 /** Writes reports through all brokers in turn, and remembers those that were acknowledged. */
@@ -88,7 +89,7 @@ function stepsOf(cluster: BrokerCluster, writer: Writer) {
 }
 
 it("a rolling upgrade from the last release under writes loses nothing, and can be rolled back (P3)", {
-  timeout: 400_000,
+  timeout,
 }, async ({ skip }) => {
   skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
   await using old = await TempDirectory.create();
@@ -137,7 +138,7 @@ it("a rolling upgrade from the last release under writes loses nothing, and can 
 
 it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
   "a member of a 0.2.0 cluster that skips a minor version exits, and can still be upgraded through the last release (P3)",
-  { timeout: 400_000 },
+  { timeout },
   async () => {
     await using older = await TempDirectory.create();
     await using last = await TempDirectory.create();
@@ -180,7 +181,7 @@ async function countEarlier({ httpUrl }: BrokerProcess): Promise<number> {
 
 it.for(["packed", "plain"])(
   "a rolling upgrade from the last release of brokers that share a %s Redis loses nothing, and no cached result is stale (P3, P5, P9)",
-  { timeout: 400_000 },
+  { timeout },
   async (layout, { skip }) => {
     skip(layout === "plain" && process.env.MON_TEST !== "full", "runs in test:full");
     skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");

@@ -29,7 +29,6 @@ import {
   settled,
 } from "./support/scaled-brokers.ts";
 
-const timeout = 240_000;
 const isFull = process.env.MON_TEST === "full";
 const ids = ["a", "b", "c"];
 /** Enough hosts that each broker owns some. */
@@ -78,9 +77,6 @@ const nothingLost = { lost: 0, wrong: 0, duplicates: 0, phantoms: 0 };
 
 it.runIf(isFull)(
   "a cluster gets a fourth broker while agents need it, its leader killed meanwhile, and loses nothing (P3)",
-  {
-    timeout,
-  },
   async () => {
     await using store = await sharedStore();
     await using temp = await TempDirectory.create();
@@ -139,7 +135,6 @@ it.runIf(isFull)(
 // When each broker has its own store, every ring change copies data, which is slow.
 it.runIf(isFull)(
   "a fourth broker gets its part of the data, and gives it back, the leader killed meanwhile (P3)",
-  { timeout },
   async () => {
     await using temp = await TempDirectory.create();
     await using scaled = new ScaledBrokers(temp);
@@ -190,7 +185,6 @@ it.runIf(isFull)(
 
 it.runIf(isFull)(
   "a StatefulSet gets a fourth pod, gives it up, and gets it back with its volume, and loses nothing",
-  { timeout },
   async () => {
     const pods = ["mon-0", "mon-1", "mon-2"];
     const exits: Exit[] = [];
@@ -228,7 +222,7 @@ it.runIf(isFull)(
   },
 );
 
-it("a StatefulSet of one broker gets a second, which joins the first", { timeout }, async () => {
+it("a StatefulSet of one broker gets a second, which joins the first", async () => {
   const second = Promise.withResolvers<BrokerProcess>();
   const kubelet: Kubelet = {
     start: (pod) => {
@@ -251,7 +245,7 @@ it("a StatefulSet of one broker gets a second, which joins the first", { timeout
   expect(api.pods).toHaveLength(2);
 });
 
-it("asks a webhook for brokers, and shows their progress", { timeout }, async () => {
+it("asks a webhook for brokers, and shows their progress", async () => {
   const made: string[] = [];
   await using service = await LoopbackServer.start("127.0.0.1", 0, async (request, response) => {
     const { action, nodeId } = JSON.parse(await text(request));
@@ -285,7 +279,6 @@ it("asks a webhook for brokers, and shows their progress", { timeout }, async ()
 
 it.runIf(isFull)(
   "a cluster signs the certificates of its new brokers, where they show each other some",
-  { timeout },
   async () => {
     const authority = new TestAuthority();
     await using temp = await TempDirectory.create();

@@ -31,8 +31,8 @@ import { reportOf } from "./support/reports.ts";
 
 const isFull = process.env.MON_TEST === "full";
 
-// The scenarios spend nearly all their time waiting for rules.
-vi.setConfig({ maxConcurrency: 16 });
+// The scenarios mostly wait, but each broker evaluates all rules every second. More of them would stall each other on two cores.
+vi.setConfig({ maxConcurrency: 4 });
 
 describe.concurrent("the starter rules about a broker", () => {
   it("MonBackupMissing, MonBackupLate and MonBackupFailed fire while backups cannot be written, and end with the next backup", async () => {
