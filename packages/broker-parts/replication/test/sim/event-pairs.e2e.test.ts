@@ -1,9 +1,9 @@
 import { expect, it, vi } from "vitest";
+import { seededCount } from "../../../../../tools/harness/seeded-count.ts";
 import { LossAudit } from "../../src/internal.ts";
 import { events, type PairOptions, PairRun } from "./event-pairs.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const isFull = process.env.MON_TEST === "full";
 const variants = [2, 1, 3].flatMap((copies) =>
   [10, 560, 2_000].flatMap((gapMs) => [true, false].map((isQuiet) => ({ copies, gapMs, isQuiet }))),
 );
@@ -12,8 +12,11 @@ const pairs = events.flatMap((first) => events.map((second) => [first, second] a
 it.each(pairs.map((pair, index) => [...pair, index] as const))(
   "after %s and %s, every read and backup is complete or says what it lacks (P5)",
   async (first, second, index) => {
-    // A quick run takes one variant for each pair. 7 and the number of variants are coprime.
-    const chosen = isFull ? variants : [variants[(firstSeed + 7 * index) % variants.length]!];
+    // 7 and the number of variants are coprime, so a long run takes every variant for each pair.
+    const chosen = Array.from(
+      { length: seededCount(1, 3) },
+      (_, offset) => variants[(firstSeed + 7 * (index + offset)) % variants.length]!,
+    );
     for (const [offset, variant] of chosen.entries()) {
       const options = { ...variant, seed: firstSeed + index + offset, pair: [first, second] as const };
       const { violations, lost, recorded } = await new PairRun(options).run();
