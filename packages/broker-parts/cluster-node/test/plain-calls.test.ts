@@ -14,31 +14,39 @@ import { PeerSession } from "../src/peers/peer-session.ts";
 
 type Scan = ServiceImpl<typeof ReplicaService>["scanReplicas"];
 
-async function listen(server: ReturnType<typeof createServer>): Promise<string> {
+async function listen(server: ReturnType<typeof createServer>, port = 0): Promise<string> {
   server.on("session", (session) => onTestFinished(() => session.destroy()));
-  await once(server.listen(0, "127.0.0.1"), "listening");
+  await once(server.listen(port, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 async function ownServer(scanReplicas: Scan | undefined): Promise<string> {
+  return (await startOwnServer(scanReplicas)).address;
+}
+
+async function startOwnServer(scanReplicas: Scan | undefined) {
+  // The gate is asked once for each stream.
+  const opened = vi.fn(() => undefined);
   const server = new PeerServer({
     tls: undefined,
     routes: (router) => router.service(ReplicaService, scanReplicas ? { scanReplicas } : {}),
-    gate: { refusalOf: () => undefined, isRemoved: () => false },
+    gate: { refusalOf: opened, isRemoved: () => false },
     logger: createLogger("test", "silent"),
   });
   onTestFinished(() => server.close());
-  return `127.0.0.1:${await server.listen("127.0.0.1", 0)}`;
+  const port = await server.listen("127.0.0.1", 0);
+  return { server, opened, port, address: `127.0.0.1:${port}` };
 }
 
-function connectServer(scanReplicas: Scan | undefined): Promise<string> {
+function connectServer(scanReplicas: Scan | undefined, port = 0): Promise<string> {
   return listen(
     createServer(
       connectNodeAdapter({
         routes: (router) => router.service(ReplicaService, scanReplicas ? { scanReplicas } : {}),
       }),
     ),
+    port,
   );
 }
 
@@ -128,6 +136,89 @@ describe.each([
     expect((await outcomeOf(responses)).at(-1)).toContain("[canceled]");
     if (serverOf === ownServer)
       await vi.waitFor(() => expect(state).toMatchObject({ hasEnded: true, isAborted: true }), waiting);
+  });
+});
+
+describe("a stream for several calls", () => {
+  /** Responds with each host, but fails at `fail` and waits for the end of the call at `wait`. */
+  const echo: Scan = async function* ({ hosts }, { signal }) {
+    for (const host of hosts) {
+      if (host === "fail") throw new ConnectError("failed", Code.Aborted);
+      if (host === "wait") await once(signal, "abort");
+      yield { missing: host === "" ? [] : [host] };
+    }
+  };
+
+  async function start() {
+    const scan = vi.fn(echo);
+    const started = await startOwnServer(scan);
+    const client = ownClient(started.address);
+    const ask = (...hosts: string[]) => outcomeOf(client.scanReplicas({ hosts }));
+    // The first call receives the offer, and the second opens the stream.
+    await ask();
+    await ask();
+    started.opened.mockClear();
+    return { ...started, client, ask, scan };
+  }
+
+  it("carries calls with no, empty and large responses, and gives each its own signal", async () => {
+    const { ask, opened, scan } = await start();
+    expect([await ask("a", large), await ask(), await ask("", "b")]).toEqual([["a", large], [], ["b"]]);
+    expect(opened).not.toHaveBeenCalled();
+    const signals = new Set(scan.mock.calls.map(([, { signal }]) => signal));
+    expect(Array.from(signals, ({ aborted }) => aborted)).toEqual(Array(5).fill(true));
+  });
+
+  it("is used by one call at a time, and at most eight are kept", async () => {
+    const { ask, opened } = await start();
+    const hosts = Array.from({ length: 20 }, (_, i) => [`h${i}`]);
+    for (const newStreams of [19, 12]) {
+      expect(await Promise.all(hosts.map((one) => ask(...one)))).toEqual(hosts);
+      expect(opened).toHaveBeenCalledTimes(newStreams);
+      opened.mockClear();
+    }
+  });
+
+  it("passes nothing of a failed, abandoned or late call to the next", async () => {
+    const { ask, client, scan } = await start();
+    expect(await ask("a", "fail")).toEqual(["a", "[aborted] failed"]);
+    expect(await ask("b")).toEqual(["b"]);
+    for await (const _ of client.scanReplicas({ hosts: ["c", "unread"] })) break;
+    expect(await ask("d")).toEqual(["d"]);
+    expect(await outcomeOf(client.scanReplicas({ hosts: ["wait"] }, { timeoutMs: 20 }))).toEqual([
+      expect.stringContaining("[deadline_exceeded]"),
+    ]);
+    expect(await ask("e")).toEqual(["e"]);
+    await vi.waitFor(
+      () => expect(scan.mock.calls.every(([, { signal }]) => signal.aborted)).toBe(true),
+      waiting,
+    );
+  });
+
+  it("is not ended by the signal of an earlier call", async () => {
+    const { ask, client } = await start();
+    const earlier = new AbortController();
+    await outcomeOf(client.scanReplicas({}, { signal: earlier.signal }));
+    const later = ask("a");
+    earlier.abort();
+    expect(await later).toEqual(["a"]);
+  });
+
+  it("follows a change of routes", async () => {
+    const { ask, server } = await start();
+    server.serve(
+      () => {},
+      () => false,
+    );
+    expect(await ask("a")).toEqual([expect.stringContaining("[unimplemented]")]);
+  });
+
+  it("is not used with a broker that has returned with an earlier release", async () => {
+    const { ask, server, port } = await start();
+    await server.close();
+    expect(await ask("a")).toEqual([expect.stringContaining("[unavailable]")]);
+    await connectServer(echo, port);
+    expect([await ask("b"), await ask("c")]).toEqual([["b"], ["c"]]);
   });
 });
 

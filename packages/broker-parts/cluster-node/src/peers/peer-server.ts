@@ -173,12 +173,19 @@ export class PeerServer {
       return;
     }
     if (this.#take(request, response)) return;
-    const handler = this.#handlers.byConnect.get(pathOf(request));
-    const plain = this.#handlers.plain.get(pathOf(request));
+    const path = pathOf(request);
+    const handler = this.#handlers.byConnect.get(path);
     const values = peerContext(request).set(certificateKey, certificate).set(addressKey, address);
     if (handler === undefined) refuseUnknown(request, response);
-    else if (plain !== undefined && isPlainGrpc(request)) await answerPlain(plain, request, response, values);
+    else if (this.#handlers.plain.has(path) && isPlainGrpc(request))
+      await answerPlain(() => this.#plainHandler(path), request, response, values);
     else await answerByConnect(handler, request, response, { values });
+  }
+
+  #plainHandler(path: string): PlainHandler {
+    const handler = this.#handlers.plain.get(path);
+    if (handler === undefined) throw new ConnectError(`${path} is no longer served`, Code.Unimplemented);
+    return handler;
   }
 }
 

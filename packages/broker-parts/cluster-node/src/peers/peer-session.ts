@@ -59,11 +59,12 @@ export class PeerSession implements SessionManager {
     headers: OutgoingHttpHeaders,
     options: Omit<ClientSessionRequestOptions, "signal">,
   ): Promise<ClientHttp2Stream> {
-    const session = await this.#open();
-    return session.request(
-      { ...headers, ":method": method, ":authority": this.#host, ":path": path },
-      options,
-    );
+    const session = await this.open();
+    return session.request({ ...headers, ...this.pseudoHeaders(method, path) }, options);
+  }
+
+  pseudoHeaders(method: string, path: string): OutgoingHttpHeaders {
+    return { ":method": method, ":authority": this.#host, ":path": path };
   }
 
   /** Does nothing, because pings are sent at a fixed interval regardless of traffic. */
@@ -76,7 +77,7 @@ export class PeerSession implements SessionManager {
   }
 
   /** Returns the session once it is connected. @throws the connection error */
-  async #open(): Promise<ClientHttp2Session> {
+  async open(): Promise<ClientHttp2Session> {
     // After a ping timeout, the socket stays open for as long as it has unsent bytes.
     if (this.#connection?.session.destroyed) this.close();
     if (this.#connection === undefined || this.#connection.session.closed) this.#connection = this.#connect();

@@ -2,12 +2,12 @@
 
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import type { DescMessage, DescMethod, MessageInitShape } from "@bufbuild/protobuf";
-import { create, fromBinary, type Message, toBinary } from "@bufbuild/protobuf";
+import { fromBinary, type Message } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
 import { Code, ConnectError, type ContextValues, createHandlerContext } from "@connectrpc/connect";
 import { checkBinary } from "@mon/proto/check";
 import { type MessageLimits, refusalOf } from "@mon/rpc";
-import { GrpcFrames, grpcFrame } from "@mon/rpc/grpc";
+import { endOfCall, frameOf, messagesOf, reuseHeader } from "./plain-frames.ts";
 import { plainContentType } from "./plain-methods.ts";
 
 /** A method and its implementation, which is the one that Connect would call. */
@@ -20,14 +20,20 @@ export interface PlainHandler {
 /** Creating an error, with its stack trace, for the end of each call is expensive. */
 const closed = new ConnectError("the call has ended", Code.Canceled);
 
-/** Serves a call of plain gRPC. The next response is requested only when the caller has room for it. */
+/**
+ * Serves the calls of a stream of plain gRPC.
+ *
+ * @param handlerNow - is asked for each call, because the routes may be replaced while the stream is open
+ */
 export async function answerPlain(
-  handler: PlainHandler,
+  handlerNow: () => PlainHandler,
   request: Http2ServerRequest,
   response: Http2ServerResponse,
   contextValues: ContextValues,
 ): Promise<void> {
-  const { method } = handler;
+  const { method, limits } = handlerNow();
+  const isBidi = method.methodKind === "bidi_streaming";
+  const isReused = !isBidi && reuseHeader in request.headers;
   const context = createHandlerContext({
     service: method.parent,
     method,
@@ -36,28 +42,16 @@ export async function answerPlain(
     url: request.url,
     contextValues,
   });
-  let resume = (): void => {};
-  response.on("drain", () => resume());
-  response.once("close", () => {
-    context.abort(closed);
-    resume();
-  });
-  response.writeHead(200, { "content-type": plainContentType });
+  const writer = new CallWriter(response, context);
+  response.writeHead(200, { "content-type": plainContentType, ...(!isBidi && { [reuseHeader]: "1" }) });
   try {
-    const requests = requestsOf(request, handler);
-    const result = handler.respond(
-      method.methodKind === "bidi_streaming" ? requests : await onlyOf(requests, method),
-      context,
-    );
-    // The kind of a method decides whether its implementation returns one response or a stream.
-    const answers = (method.methodKind === "unary" ? [result] : result) as AsyncIterable<
-      MessageInitShape<DescMessage>
-    >;
-    for await (const answer of answers) {
-      if (context.signal.aborted) return;
-      if (!response.write(grpcFrame(toBinary(method.output, create(method.output, answer)))))
-        await new Promise<void>((resolve) => (resume = resolve));
-    }
+    const requests = requestsOf(request, method, limits);
+    if (isReused) {
+      for await (const one of requests) {
+        await writer.answer(handlerNow(), one);
+        await writer.write(endOfCall);
+      }
+    } else await writer.answer(handlerNow(), isBidi ? requests : await onlyOf(requests, method));
     response.addTrailers({ "grpc-status": "0" });
   } catch (error) {
     const refusal = refusalOf(error);
@@ -71,24 +65,61 @@ export async function answerPlain(
   response.end();
 }
 
-async function* requestsOf(
-  { stream }: Http2ServerRequest,
-  { method, limits }: PlainHandler,
-): AsyncGenerator<Message> {
-  const frames = new GrpcFrames({ messageBytesMax: limits.bytesMax });
-  const messages: Uint8Array[] = [];
-  for await (const piece of stream.iterator({ destroyOnReturn: false })) {
-    // Fields of bytes are views of their message, and those of a Buffer would not be copied by `slice`.
-    frames.read(piece, ({ buffer, byteOffset, length }) =>
-      messages.push(new Uint8Array(buffer, byteOffset, length)),
-    );
-    for (const message of messages.splice(0)) {
-      checkBinary(method.input, message, limits.elementsMax());
-      yield fromBinary(method.input, message);
+/** Writes the responses of a stream's calls. The next response is requested only when the caller has room for it. */
+class CallWriter {
+  readonly #response: Http2ServerResponse;
+  readonly #context: HandlerContext;
+  /** Aborts the current call. */
+  #abort: AbortController | undefined;
+  #isClosed = false;
+  #resume = (): void => {};
+
+  constructor(response: Http2ServerResponse, context: HandlerContext) {
+    this.#response = response;
+    this.#context = context;
+    response.on("drain", () => this.#resume());
+    response.once("close", () => {
+      this.#isClosed = true;
+      this.#abort?.abort(closed);
+      this.#resume();
+    });
+  }
+
+  async answer({ method, respond }: PlainHandler, request: Message | AsyncIterable<Message>): Promise<void> {
+    if (this.#isClosed) throw closed;
+    const abort = new AbortController();
+    this.#abort = abort;
+    try {
+      const result = respond(request, { ...this.#context, signal: abort.signal });
+      // The kind of a method decides whether its implementation returns one response or a stream.
+      const answers = (method.methodKind === "unary" ? [result] : result) as AsyncIterable<
+        MessageInitShape<DescMessage>
+      >;
+      for await (const answer of answers) await this.write(frameOf(method.output, answer));
+    } finally {
+      abort.abort(closed);
     }
   }
-  if (frames.isInMessage)
-    throw new ConnectError("the call ended in the middle of a message", Code.InvalidArgument);
+
+  async write(frame: Uint8Array): Promise<void> {
+    if (this.#isClosed) throw closed;
+    const { stream } = this.#response;
+    // The last response and the end of its call then travel in one packet.
+    stream.cork();
+    process.nextTick(() => stream.uncork());
+    if (!this.#response.write(frame)) await new Promise<void>((resolve) => (this.#resume = resolve));
+  }
+}
+
+async function* requestsOf(
+  { stream }: Http2ServerRequest,
+  { input }: DescMethod,
+  limits: MessageLimits,
+): AsyncGenerator<Message> {
+  for await (const message of messagesOf(stream, limits.bytesMax, Code.InvalidArgument)) {
+    checkBinary(input, message, limits.elementsMax());
+    yield fromBinary(input, message);
+  }
 }
 
 async function onlyOf(requests: AsyncIterable<Message>, { name }: DescMethod): Promise<Message> {
