@@ -5,7 +5,7 @@ import { atOnce } from "./at-once.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import { isGone, oldHolders } from "./old-holders.ts";
-import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
+import { groupPartitions, inCopyOrder, partitionsPerTurn } from "./partition-groups.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
@@ -34,6 +34,8 @@ export interface HandOverDeps {
   readonly clock: Clock;
   /** The cluster's time, in milliseconds since the Unix epoch. */
   readonly clusterTimeMs: () => number;
+  /** Yields to the event loop while many partitions are sorted. */
+  readonly breathe?: () => Promise<void>;
 }
 
 export interface HandOverOptions {
@@ -222,19 +224,29 @@ export class HandOver {
       if (isGone(rings, change, holder) && rings.members.get(holder)?.state !== "joining") continue;
       try {
         if (!listed.has(holder)) listed.set(holder, await this.#moving(holder, rings, change));
-        for (const { hostId, blockStartMs } of listed.get(holder)!) {
-          if (copied.has(nameOf(holder, { hostId, blockStartMs }))) continue;
-          const name = `${hostId}/${blockStartMs}`;
-          const known = found.get(name);
-          if (known === undefined) found.set(name, { hostId, blockStartMs, holders: [holder] });
-          else known.holders.push(holder);
-        }
+        await this.#addUncopied(found, holder, listed.get(holder)!, copied);
       } catch (error) {
         if (endsAttempt(error)) throw error;
         absent.add(holder);
       }
     }
-    return inCopyOrder([...found.values()]);
+    return await inCopyOrder(found.values(), this.#deps.breathe);
+  }
+
+  async #addUncopied(
+    found: Map<string, HeldByOthers>,
+    holder: string,
+    partitions: readonly Partition[],
+    copied: ReadonlySet<string>,
+  ): Promise<void> {
+    for (const [index, { hostId, blockStartMs }] of partitions.entries()) {
+      if ((index + 1) % partitionsPerTurn === 0) await this.#deps.breathe?.();
+      if (copied.has(nameOf(holder, { hostId, blockStartMs }))) continue;
+      const name = `${hostId}/${blockStartMs}`;
+      const known = found.get(name);
+      if (known === undefined) found.set(name, { hostId, blockStartMs, holders: [holder] });
+      else known.holders.push(holder);
+    }
   }
 
   /** Lists the partitions of a source that change owners and that this broker owns under the new ring. */

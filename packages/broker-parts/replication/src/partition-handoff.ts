@@ -26,6 +26,8 @@ export interface PartitionHandoffDeps {
   readonly clock: Clock;
   /** The cluster's time, in milliseconds since the Unix epoch. */
   readonly clusterTimeMs: () => number;
+  /** Yields to the event loop while many partitions are sorted. */
+  readonly breathe?: () => Promise<void>;
 }
 
 export interface PartitionHandoffOptions {
@@ -132,7 +134,10 @@ export class PartitionHandoff {
     const { nodeId, store, clusterTimeMs, foreign = new ForeignPartitions(nodeId, store) } = this.#deps;
     // Without owners nothing can be acknowledged.
     if (inForce.copies === 0) return [];
-    return inCopyOrder(await foreign.list(inForce, clusterTimeMs() - this.#retentionMs()));
+    return await inCopyOrder(
+      await foreign.list(inForce, clusterTimeMs() - this.#retentionMs()),
+      this.#deps.breathe,
+    );
   }
 
   async #sweep(signal: AbortSignal | undefined): Promise<SweepResult> {

@@ -248,7 +248,7 @@ export class Repair {
   async #copy(source: string, partitions: readonly Partition[], scope: Scope, total: Totals): Promise<void> {
     const { copier } = this.#deps;
     total.differed += partitions.length;
-    for (const group of groupPartitions(inCopyOrder(partitions), () => [source], this.#pageSize)) {
+    for (const group of groupPartitions(await inCopyOrder(partitions), () => [source], this.#pageSize)) {
       try {
         for await (const { pieces, bytes } of copier.pull(
           source,

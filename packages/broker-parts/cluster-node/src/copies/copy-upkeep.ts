@@ -82,6 +82,7 @@ export class CopyUpkeep {
       copier,
       clock,
       clusterTimeMs: knownNow,
+      breathe: nextTurn,
       propose: rings.propose.bind(rings),
     };
     this.#handoff = new PartitionHandoff({ ...shared, foreign: deps.foreign }, { retentionMs });
