@@ -61,8 +61,8 @@ export function composeIngestion(
       judge: time.clockCheck.judgeOf(undefined),
       received: (fragments) => {
         hosts().watch.received(fragments);
-        // Look for collisions here too: other members may store these fragments, but the sender's operator may check this broker.
-        if (cluster !== undefined) collisions.inspect(fragments);
+        // With a shared store, other members may inspect these fragments, but the sender's operator may check this broker.
+        if (cluster !== undefined && replication === undefined) collisions.inspect(fragments);
       },
       receivedHistory: (fragments) => hosts().watch.receivedHistory(fragments),
       collisions,

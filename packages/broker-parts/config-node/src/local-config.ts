@@ -129,6 +129,8 @@ export class LocalConfig {
 
   /** Changed keys that take effect at the next start. Ring keys are excluded, because they apply only when a broker joins. */
   get restartKeys(): readonly string[] {
+    // The check of readiness asks every second.
+    if (this.loaded === this.started) return [];
     return changesBetween(this.started, this.loaded).restart.filter((key) => homeOf(key) !== "ring");
   }
 
