@@ -17,7 +17,7 @@ import { isComparison, isSetOperator, unwrapped } from "../syntax/expression-kin
 import { aggregate, sizeOf } from "./aggregate.ts";
 import type { Annotations } from "./annotations.ts";
 import { combinerOf, type PartResult, type QueryPart } from "./division.ts";
-import { endOf, type Grid, instantAt, shiftedGrid, subqueryGrid } from "./grid.ts";
+import { endOf, type Grid, instantAt, shiftedGrid, stepAt, subqueryGrid } from "./grid.ts";
 import {
   estimateAll,
   fractionEstimate,
@@ -52,6 +52,7 @@ import {
   hasValues,
   joinEqual,
   put,
+  putSamples,
   putValue,
   recycle,
   type SteppedSeries,
@@ -506,21 +507,20 @@ export class Evaluator {
   /** Puts values that were computed elsewhere on the steps of a grid. */
   async *#stepped({ series, samplesUsed, warnings, infos }: Delegated, grid: Grid): Batches {
     const { budget, annotations } = this.#context;
-    const stepOf = (timestampMs: number): number =>
-      Math.round((timestampMs - grid.startMs) / (grid.stepMs || 1));
     annotations.adopt(warnings, infos);
     // `emptySeries` counts the values of the result again.
     budget.takeSamples(samplesUsed - series.length * grid.count);
     const batch: SteppedSeries[] = [];
     for (const { labels, timestampsMs, values, skipped, histograms } of series) {
       const result = emptySeries(labels, grid.count, budget);
-      for (let i = 0; i < values.length; i++) put(result, stepOf(timestampsMs[i]!), values[i]!);
+      putSamples(result, grid, timestampsMs, values);
       if (histograms !== undefined)
         for (const { timestampMs, histogram } of histogramSamples(histograms))
-          putValue(result, stepOf(timestampMs), histogram, budget);
+          putValue(result, stepAt(grid, timestampMs), histogram, budget);
       if (skipped !== undefined) {
         const weights = budget.arrays.floats(grid.count);
-        for (let i = 0; i < skipped.length; i++) weights[stepOf(timestampsMs[i]!)] = skipped[i]! + 1;
+        for (let step = 0, i = 0; i < skipped.length && step < grid.count; step++)
+          if (result.present[step] === 1) weights[step] = skipped[i++]! + 1;
         this.weights.set(result, weights);
       }
       batch.push(result);

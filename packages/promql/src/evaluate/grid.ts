@@ -29,6 +29,11 @@ export function instantAt({ startMs, stepMs }: Grid, index: number): number {
   return startMs + index * stepMs;
 }
 
+/** The inverse of {@link instantAt}. */
+export function stepAt({ startMs, stepMs }: Grid, timestampMs: number): number {
+  return Math.round((timestampMs - startMs) / (stepMs || 1));
+}
+
 export function instantsOf(grid: Grid): Float64Array {
   const instants = new Float64Array(grid.count);
   for (let i = 0; i < grid.count; i++) instants[i] = instantAt(grid, i);

@@ -3,7 +3,7 @@ import { PromqlError } from "../errors.ts";
 import type { Histogram, HistogramSample } from "../histogram/histogram.ts";
 import { type HistogramRun, histogramRuns, runBytes } from "../histogram/run.ts";
 import type { Labels } from "../labels.ts";
-import { type Grid, instantAt } from "./grid.ts";
+import { type Grid, instantAt, stepAt } from "./grid.ts";
 
 /** A series with an optional value at each step of a grid. The code that receives it owns it and may modify it. */
 export interface SteppedSeries {
@@ -78,6 +78,19 @@ export function recycle(series: readonly SteppedSeries[], budget: Budget): void 
 export function put({ values, present }: SteppedSeries, index: number, value: number): void {
   values[index] = value;
   present[index] = 1;
+}
+
+/** Puts samples whose timestamps are steps of the grid. */
+export function putSamples(
+  series: SteppedSeries,
+  grid: Grid,
+  timestampsMs: Float64Array,
+  values: Float64Array,
+): void {
+  if (values.length === grid.count) {
+    series.values.set(values);
+    series.present.fill(1);
+  } else for (let i = 0; i < values.length; i++) put(series, stepAt(grid, timestampsMs[i]!), values[i]!);
 }
 
 /** Like {@link put}, but for a series that may have histograms. Undefined removes the value. */
