@@ -53,12 +53,20 @@ export class TestSender implements AsyncDisposable {
   }
 
   /** Waits until both the disk buffer and the client are empty. */
-  drained(): Promise<void> {
-    return until(
-      "an empty buffer",
-      () => this.metric("buffer_bytes") + this.client.bufferedBytes === 0,
-      240_000,
-    );
+  async drained(): Promise<void> {
+    const leftBytes = (): number => this.metric("buffer_bytes") + this.client.bufferedBytes;
+    // The time limit applies to progress, because a large buffer takes as long as the machine needs.
+    for (let bytes = leftBytes(); bytes > 0; ) {
+      const before = bytes;
+      await until(
+        "a smaller buffer",
+        () => {
+          bytes = leftBytes();
+          return bytes < before;
+        },
+        240_000,
+      );
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {

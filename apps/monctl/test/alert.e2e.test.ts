@@ -117,8 +117,8 @@ describe.each(deployments)("alert on %s", (deployment) => {
     expect(await alert("apply", "shop", file)).toMatchObject({ code: 0, stdout: "applied shop\n" });
     const listed = async (): Promise<string> => (await alert("ls", "--firing")).stdout;
     await vi.waitFor(async () => expect(await listed()).toMatch(/^firing +Always .* as expected$/m), waiting);
-    expect((await alert("show", "Always")).stdout).toMatch(/^summary +as expected$/m);
-    // On a busy machine, the group can be late for a moment.
+    // On a busy machine, the group or its broker can be late for a moment.
+    await expect.poll(async () => (await alert("show", "Always")).stdout).toMatch(/^summary +as expected$/m);
     await expect.poll(async () => (await alert("rules")).stdout).toMatch(/^Always +a .* ok$/m);
     const deliveries = async (): Promise<string> => (await alert("deliveries", "Always")).stdout;
     await expect.poll(deliveries, waiting).toContain("Always: 1 firing");

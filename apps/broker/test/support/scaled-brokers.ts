@@ -76,6 +76,7 @@ export async function settled(broker: BrokerProcess, brokers: number): Promise<v
       const { actions, orphans } = await scaling.getScaling({});
       expect([ring.length, actions, orphans]).toEqual([brokers, [], []]);
     },
-    { ...waiting, timeout: 100_000 },
+    // A leaving broker hands its data off in sweeps that are a minute apart.
+    { ...waiting, timeout: 300_000 },
   );
 }
