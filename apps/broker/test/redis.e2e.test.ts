@@ -110,7 +110,9 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
       expect(old.summary.ageMs > 0).toBe(kind !== "standalone");
 
       const { store, problems } = await broker.admin.status({});
-      expect(problems).toEqual([]);
+      // These copies need every server of a shard.
+      const shardsAtRisk = { standalone: 0, sentinel: 1, cluster: 3 }[kind];
+      expect(problems).toEqual(Array(shardsAtRisk).fill(expect.stringContaining("one more failure")));
       expect(store).toMatchObject({ kind: "redis", copies });
       expectOneSeries(store);
       expect(store?.servers).toHaveLength(kind === "cluster" ? 3 : 1);

@@ -35,6 +35,7 @@ export type {
   ServersStatus,
   ServerUse,
 } from "./servers/servers.ts";
+export { slotOf } from "./servers/slot.ts";
 export type { RedisLayout, StoreMarksReport } from "./servers/store-marks.ts";
 export type { LastWrites } from "./servers/write-marks.ts";
 export { type RedisStoreOptions, storeDefaults } from "./store-options.ts";

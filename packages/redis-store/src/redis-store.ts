@@ -63,8 +63,8 @@ import {
   unexpiredSlices,
 } from "./read/unexpired.ts";
 import { listUsage } from "./read/usage-list.ts";
-import { warningsOf } from "./servers/facts.ts";
 import { openServers } from "./servers/redis-servers.ts";
+import { assessServers } from "./servers/redundancy.ts";
 import { commandsOf } from "./servers/server-commands.ts";
 import type { Servers } from "./servers/servers.ts";
 import { type ResolvedStoreOptions, resolveStoreOptions } from "./store-options.ts";
@@ -485,8 +485,9 @@ export class RedisStore implements MetricStore {
     const { mirror, servers, watch, reader } = this.#usable();
     // If the refresh fails, the counts are stale, and the `unavailable` field of the result gives the reason.
     const counted = mirror.refresh().catch(() => {});
-    const [ofServers] = await Promise.all([
+    const [ofServers, health] = await Promise.all([
       watch.stats(),
+      watch.health(),
       Promise.race([counted, delay(countMsMax, undefined, { ref: false })]),
     ]);
     const { hosts, hostsInMemory, series, seriesOverLimit } = mirror.catalogue;
@@ -496,7 +497,7 @@ export class RedisStore implements MetricStore {
       series,
       seriesOverLimit,
       conflicts: reader.conflicts,
-      warnings: servers.facts().flatMap(warningsOf),
+      ...assessServers(servers, health, this.#options.copies),
       ...ofServers,
     };
   }

@@ -25,3 +25,8 @@ test("replicas are known by the old word and the new one", () => {
   const online = "ip=127.0.0.1,port=1,state=online,offset=1,lag=0";
   expect(replicasInSync(infoFrom(`role:master\r\nslave0:${online}\r\nreplica1:${online}\r\n`))).toBe(2);
 });
+
+test("a replica that has been silent for more than ten seconds is not in sync", () => {
+  const lines = [10, 11].map((lag, i) => `slave${i}:ip=127.0.0.1,port=1,state=online,offset=1,lag=${lag}`);
+  expect(replicasInSync(infoFrom(lines.join("\r\n")))).toBe(1);
+});

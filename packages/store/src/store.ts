@@ -355,6 +355,10 @@ export interface StoreStats {
   readonly warnings?: readonly string[];
   /** The reason why writes are currently refused; absent while they are accepted. */
   readonly unavailable?: string;
+  /** The reason of each shard that refuses writes while others accept them. A refusal does not mean that data is lost. */
+  readonly unavailableShards?: readonly string[];
+  /** Describes each single failure of a server that would stop the writes of a replicated store. */
+  readonly redundancyWarnings?: readonly string[];
   /** Why the store cannot move recent writes out of memory. They are durable, but it will refuse writes if this lasts. */
   readonly flushFailure?: string;
   /** Absent in a store that does not keep its samples in segments. */

@@ -98,6 +98,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const availability = new BrokerAvailability({
     fileOf,
     isReady: () => readiness.isReady,
+    hasUnavailableShard: () => readiness.hasUnavailableShard,
     cluster,
     now,
     monotonicNow,

@@ -16,6 +16,8 @@ export interface Health {
   readonly problems: readonly string[];
   /** Whether reports are accepted, as `/readyz` and gRPC health report it. */
   readonly isReady: boolean;
+  /** Whether a shard of the store refuses writes. The broker stays ready, because the other shards accept theirs. */
+  readonly hasUnavailableShard?: boolean;
 }
 
 /** The facts about a broker and its cluster, without those of the store. */
@@ -90,6 +92,7 @@ export class Lifecycle {
       .filter(({ kind }) => kind !== "broker_alert" && !kind.startsWith("alert_"))
       .map(findingText);
     return {
+      ...((store.unavailableShards ?? []).length > 0 && { hasUnavailableShard: true }),
       state: problems.length === 0 ? "serving" : "degraded",
       findings,
       problems,

@@ -8,18 +8,22 @@ const periodMs = 1_000;
 export class Readiness {
   readonly #checking: Recurring;
   #isReady = true;
+  #hasUnavailableShard = false;
 
   constructor(lifecycle: Pick<Lifecycle, "health">) {
     this.#checking = new Recurring(async () => {
-      this.#isReady = await lifecycle.health().then(
-        ({ isReady }) => isReady,
-        () => false,
-      );
+      const health = await lifecycle.health().catch(() => undefined);
+      this.#isReady = health?.isReady ?? false;
+      this.#hasUnavailableShard = health?.hasUnavailableShard ?? false;
     }, periodMs);
   }
 
   get isReady(): boolean {
     return this.#isReady;
+  }
+
+  get hasUnavailableShard(): boolean {
+    return this.#hasUnavailableShard;
   }
 
   start(): void {

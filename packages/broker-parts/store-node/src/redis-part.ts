@@ -51,6 +51,7 @@ export class RedisPart {
   readonly #cleaning: Cleaning;
   readonly #logger: Logger;
   #use: RedisStoreUse | undefined;
+  #slotOf: ((hostId: string) => number) | undefined;
 
   /** @throws {ConfigError} that names the key whose file cannot be used */
   constructor(config: BrokerConfig, deps: RedisPartDeps) {
@@ -85,7 +86,8 @@ export class RedisPart {
       durability: "process",
       create: async () => {
         // The import is dynamic, so that brokers with another store do not load the Redis client.
-        const { PlainRedisStore, RedisStore } = await import("@mon/redis-store");
+        const { PlainRedisStore, RedisStore, slotOf } = await import("@mon/redis-store");
+        this.#slotOf = slotOf;
         const Store = redis.layout === "plain" ? PlainRedisStore : RedisStore;
         return new Store({
           servers,
@@ -145,6 +147,14 @@ export class RedisPart {
   /** The id of the store's content, or "" while the store is not open. */
   get storeId(): string {
     return this.store.current?.storeId ?? "";
+  }
+
+  /** For each primary, a predicate for the hosts that it stores. The list is empty while the store is not open. */
+  get shards(): ((hostId: string) => boolean)[] {
+    return (this.store.current?.servers?.primaries() ?? []).map(({ slots }) => (hostId) => {
+      const slot = this.#slotOf!(hostId);
+      return slots.some(([first, last]) => first <= slot && slot <= last);
+    });
   }
 
   /** A message if the local clock is too far from the servers' clocks. It is undefined if the skew is small or unknown. */
@@ -221,7 +231,14 @@ function logConnectionChanges(servers: ServersStatus, logger: Logger): void {
 
 /** Logs the store's warnings at startup. It never rejects, because {@link RedisStore.stats} does not while the store is open. */
 async function warn(store: AnyRedisStore, logger: Logger): Promise<void> {
-  const { warnings = [], unavailable, damage } = await store.stats();
-  for (const warning of [...warnings, ...damage, ...(unavailable === undefined ? [] : [unavailable])])
+  const {
+    warnings = [],
+    redundancyWarnings = [],
+    unavailable,
+    unavailableShards = [],
+    damage,
+  } = await store.stats();
+  const refusals = unavailable === undefined ? unavailableShards : [unavailable];
+  for (const warning of [...warnings, ...redundancyWarnings, ...damage, ...refusals])
     logger.warn({ store: "redis" }, warning);
 }

@@ -1,9 +1,8 @@
 import { EventEmitter } from "node:events";
 import type { ResolvedServersOptions } from "../options.ts";
-import { ask } from "../servers/administration.ts";
 import { commonClockSkew } from "../servers/clock-skew.ts";
 import type { ServerFacts } from "../servers/facts.ts";
-import { factsOf } from "../servers/inspection.ts";
+import { readPrimaryFacts } from "../servers/primary-facts.ts";
 import type { Command, PrimarySlots, ServerCommands } from "../servers/server-commands.ts";
 import type { CallOptions, ServersEvents, ServersStatus, ServerUse } from "../servers/servers.ts";
 import { createTopologySource } from "../servers/topology-source.ts";
@@ -101,7 +100,7 @@ export class PlainServers extends EventEmitter<ServersEvents> implements ServerC
     this.#inspected = this.#primaryNames();
     const facts = await Promise.all(
       this.primaries().map(({ address, name }) =>
-        ask(address, "server", this.#options, (redis) => factsOf(redis, address, this.#now)).catch(() =>
+        readPrimaryFacts(address, this.#options, this.#now).catch(() =>
           this.#facts.filter((known) => known.name === name),
         ),
       ),

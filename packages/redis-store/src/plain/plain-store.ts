@@ -32,7 +32,7 @@ import type { CleanOptions, CleanResult } from "../clean/cleaner.ts";
 import { TrimCutoff } from "../delete/trim-cutoff.ts";
 import { isHostId } from "../keys/key-space.ts";
 import { resolveServersOptions } from "../options.ts";
-import { warningsOf } from "../servers/facts.ts";
+import { assessServers } from "../servers/redundancy.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
 import type { ServersStatus } from "../servers/servers.ts";
 import { type RedisStoreOptions, resolveStoreOptions } from "../store-options.ts";
@@ -327,9 +327,9 @@ export class PlainRedisStore implements MetricStore {
   async stats(): Promise<StoreStats> {
     this.#assertOpen();
     const counted = Promise.race([this.#counter.refresh(), delay(countMsMax, undefined, { ref: false })]);
-    const [ofServers] = await Promise.all([this.#watch.stats(), counted]);
-    const warnings = this.servers.facts().flatMap(warningsOf);
-    return { ...this.#counter.counts, ...ofServers, conflicts: this.#conflicts, warnings };
+    const [ofServers, health] = await Promise.all([this.#watch.stats(), this.#watch.health(), counted]);
+    const assessment = assessServers(this.servers, health, this.#context.options.copies);
+    return { ...this.#counter.counts, ...ofServers, ...assessment, conflicts: this.#conflicts };
   }
 
   async lossRecords(): Promise<readonly Loss[]> {

@@ -19,8 +19,10 @@ export interface ServerFacts {
   readonly maxMemoryBytes: number;
   /** The `maxmemory-policy` setting. Any policy but `noeviction` discards acknowledged data at the memory limit. */
   readonly evictionPolicy: string;
-  /** The server refuses writes if it has fewer replicas than this. It is undefined without CONFIG GET. */
+  /** The server refuses writes if it has fewer replicas than this. Without CONFIG GET, it is 1 if set, and else undefined. */
   readonly minReplicasToWrite: number | undefined;
+  /** Whether enough sentinels are reachable for a failover. It is absent without sentinels, and if they refuse the check. */
+  readonly hasSentinelQuorum?: boolean;
   /** How far the server's clock is ahead of the local clock, in milliseconds; negative if it is behind. */
   readonly clockSkewMs: number;
 }

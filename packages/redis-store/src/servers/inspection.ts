@@ -65,9 +65,13 @@ export function isPrimary(info: Info): boolean {
   return role === "master" || role === "primary";
 }
 
-/** Returns the number of a primary's replicas that are online. */
+/** The default of `min-replicas-max-lag`. A replica that hangs or is cut off stays online for a minute, but its lag grows. */
+const lagSecondsMax = 10;
+
+/** Returns the number of a primary's replicas that are online, and have responded recently. */
 export function replicasInSync(info: Info): number {
-  return onlineReplicas(info).length;
+  return onlineReplicas(info).filter((line) => Number(/\blag=(\d+)/.exec(line)?.[1] ?? 0) <= lagSecondsMax)
+    .length;
 }
 
 /** Returns the addresses of a primary's replicas that are online. A loopback address means the primary's own machine. */
@@ -128,6 +132,8 @@ export async function factsOf(redis: Redis, address: ServerAddress, now: () => n
     setting("save"),
     setting("min-replicas-to-write"),
   ]);
+  // INFO has this field only while min-replicas-to-write is in effect.
+  const impliedMinReplicas = info.has("min_slaves_good_slaves") ? 1 : undefined;
   return {
     address,
     name: nameOf(address),
@@ -138,7 +144,7 @@ export async function factsOf(redis: Redis, address: ServerAddress, now: () => n
     save,
     maxMemoryBytes: Number(info.get("maxmemory") ?? 0),
     evictionPolicy: info.get("maxmemory_policy") ?? "unknown",
-    minReplicasToWrite: minReplicas === undefined ? undefined : Number(minReplicas),
+    minReplicasToWrite: minReplicas === undefined ? impliedMinReplicas : Number(minReplicas),
     clockSkewMs,
   };
 }

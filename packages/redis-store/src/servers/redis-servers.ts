@@ -3,11 +3,12 @@ import { type ResolvedServersOptions, resolveServersOptions, type ServersOptions
 import { CommandWriter } from "../wire/command-writer.ts";
 import type { Link, LinkOptions, ServerAddress } from "../wire/link.ts";
 import { type Reply, ReplyError } from "../wire/reply.ts";
-import { ask, type Connection } from "./administration.ts";
+import type { Connection } from "./administration.ts";
 import { commonClockSkew } from "./clock-skew.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type { ServerFacts } from "./facts.ts";
-import { demotedReason, factsOf, infoFrom, isReplica, replicaProblem } from "./inspection.ts";
+import { demotedReason, infoFrom, isReplica, replicaProblem } from "./inspection.ts";
+import { readPrimaryFacts } from "./primary-facts.ts";
 import { ReplicaReader } from "./replica-reader.ts";
 import type { Script } from "./script.ts";
 import { ServerError } from "./server-error.ts";
@@ -196,9 +197,7 @@ class RedisServers implements Servers {
 
   async refreshFacts(): Promise<readonly ServerFacts[]> {
     const looked = await Promise.allSettled(
-      this.#primaries.map(({ address }) =>
-        ask(address, "server", this.#options, (redis) => factsOf(redis, address, this.#now)),
-      ),
+      this.#primaries.map(({ address }) => readPrimaryFacts(address, this.#options, this.#now)),
     );
     const found = looked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
     if (found.length === 0) {

@@ -205,15 +205,14 @@ export class ServerWatch {
   }
 
   /** Returns the statistics that concern the servers, within about a second. */
-  async stats(): Promise<Pick<StoreStats, "bytes" | "damage" | "unavailable">> {
+  async stats(): Promise<Pick<StoreStats, "bytes" | "damage" | "unavailable" | "unavailableShards">> {
     const primaries = await this.#health.look();
     const problems = primaries.flatMap(({ problem }) => problem ?? []);
     const isDown = primaries.length > 0 && problems.length === primaries.length;
-    const lost = this.losses.map(({ reason }) => reason);
     return {
       bytes: primaries.reduce((sum, { usedBytes }) => sum + usedBytes, 0),
-      damage: isDown ? lost : [...problems, ...lost],
-      ...(isDown && { unavailable: problems.join("; ") }),
+      damage: this.losses.map(({ reason }) => reason),
+      ...(isDown ? { unavailable: problems.join("; ") } : { unavailableShards: problems }),
     };
   }
 

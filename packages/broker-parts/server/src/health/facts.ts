@@ -120,6 +120,10 @@ export interface AlertFacts {
 export interface StoreFacts {
   /** Why the store does not accept writes; undefined while it does. */
   readonly unavailable?: string | undefined;
+  /** Why some shards do not accept writes, while the others do. */
+  readonly unavailableShards?: readonly string[] | undefined;
+  /** The single failures that would stop writes. */
+  readonly redundancyWarnings?: readonly string[] | undefined;
   readonly flushFailure?: string | undefined;
   /** What was lost or cannot be read. */
   readonly damage: readonly string[];

@@ -51,7 +51,14 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
 }
 
 function storeFindings(
-  { unavailable, flushFailure, damage, warnings = [] }: StoreFacts,
+  {
+    unavailable,
+    unavailableShards = [],
+    flushFailure,
+    damage,
+    warnings = [],
+    redundancyWarnings = [],
+  }: StoreFacts,
   cluster: ClusterFacts | undefined,
 ): Finding[] {
   // Where brokers share a store, no other broker can store a report elsewhere.
@@ -66,6 +73,11 @@ function storeFindings(
   };
   return [
     ...(unavailable === undefined ? [] : [away]),
+    ...few("reports_refused", "critical", unavailableShards, "").map((finding) => ({
+      ...finding,
+      meaning: "the reports of some hosts are refused",
+      remedy: remedyFor(finding.summary),
+    })),
     ...(flushFailure === undefined || flushFailure === unavailable
       ? []
       : few("store_at_risk", "warning", [flushFailure], remedyFor(flushFailure))),
@@ -75,13 +87,18 @@ function storeFindings(
       damage,
       "run `monctl store losses`, then restore a backup or accept the loss",
     ),
+    ...few("store_at_risk", "warning", redundancyWarnings, ""),
     ...few("store_at_risk", "notice", warnings, ""),
   ];
 }
 
-/** Recognizes a full store by the error message of the operating system or of Redis. */
+/** Recognizes the cause by the error message of the operating system or of Redis. */
 function remedyFor(unavailable: string): string {
   if (/\bOOM\b/.test(unavailable)) return `raise maxmemory, or ${keepLess}`;
+  if (/\bNOREPLICAS\b/.test(unavailable)) return "start or add a replica, or lower min-replicas-to-write";
+  if (/replicas are in sync/.test(unavailable)) return "start or add a replica, or lower store.redis.copies";
+  if (/\bMISCONF\b/.test(unavailable))
+    return "check the disk of that Redis server, which cannot save its data";
   if (/ENOSPC|no space left|disk is full/i.test(unavailable))
     return `free some space or enlarge the disk, or delete series, or ${keepLess}`;
   return "the store recovers by itself once the cause is fixed";

@@ -9,6 +9,8 @@ export interface BrokerAvailabilityDeps extends Pick<AvailabilityDeps, "now" | "
   readonly fileOf: (name: string) => string | undefined;
   /** Whether this broker accepts reports. */
   readonly isReady: () => boolean;
+  /** Whether a shard of the shared store refuses writes. That is downtime, although all brokers are ready. */
+  readonly hasUnavailableShard?: () => boolean;
   /** Undefined for a single broker. */
   readonly cluster:
     | {
@@ -26,17 +28,26 @@ export class BrokerAvailability {
   /** Undefined for a single broker. */
   readonly cluster: Availability | undefined;
 
-  constructor({ fileOf, isReady, cluster, ...deps }: BrokerAvailabilityDeps) {
+  constructor({
+    fileOf,
+    isReady,
+    hasUnavailableShard = () => false,
+    cluster,
+    ...deps
+  }: BrokerAvailabilityDeps) {
     const file = fileOf("availability.bin");
-    this.own = new Availability({ ...deps, file, isAvailable: isReady });
+    this.own = new Availability({ ...deps, file, isAvailable: () => isReady() && !hasUnavailableShard() });
     this.cluster =
       cluster &&
       new Availability({
         ...deps,
         file: fileOf("cluster-availability.bin"),
         isAvailable: () =>
-          isReady() ||
-          [...cluster.state.members.keys()].some((id) => id !== cluster.nodeId && cluster.takesReports(id)),
+          !hasUnavailableShard() &&
+          (isReady() ||
+            [...cluster.state.members.keys()].some(
+              (id) => id !== cluster.nodeId && cluster.takesReports(id),
+            )),
       });
   }
 

@@ -162,6 +162,11 @@ export function createMetrics(sources: MetricSources): Registry {
     "Number of warnings about store settings that put data at risk.",
     (stats) => stats.warnings?.length ?? 0,
   );
+  stored(
+    "mon_store_redundancy_warnings",
+    "Number of warnings that one more failure of a Redis server would stop writes.",
+    (stats) => stats.redundancyWarnings?.length ?? 0,
+  );
   stored("mon_store_segments", "Segment files of the embedded store.", (stats) => stats.segments?.count ?? 0);
   stored(
     "mon_store_merge_backlog",

@@ -1,0 +1,71 @@
+import type { StoreStats } from "@mon/store";
+import type { ServerHealth } from "../upkeep/server-health.ts";
+import { type ServerFacts, warningsOf } from "./facts.ts";
+import type { ServersStatus } from "./servers.ts";
+
+/** The facts of a primary that determine which failures it tolerates. */
+type PrimaryFacts = Pick<ServerFacts, "name" | "replicas" | "minReplicasToWrite" | "hasSentinelQuorum">;
+
+/** A majority of a cluster's primaries must vote for a promotion, and the failed one cannot. */
+const votersMin = 3;
+
+/**
+ * Returns the warnings about the servers' settings, and describes each single failure that would stop writes.
+ *
+ * @param copies - the number of servers that must have a write
+ */
+export function assessServers(
+  servers: Pick<ServersStatus, "deployment" | "facts">,
+  health: readonly Pick<ServerHealth, "name" | "problem" | "replicas">[],
+  copies: number,
+): Required<Pick<StoreStats, "warnings" | "redundancyWarnings">> {
+  const { deployment } = servers;
+  const warnings: string[] = [];
+  const redundancyWarnings: string[] = [];
+  const healthByName = new Map(health.map((one) => [one.name, one]));
+  for (const facts of servers.facts()) {
+    const current = healthByName.get(facts.name);
+    const isWritable = current !== undefined && current.problem === undefined;
+    // The health check counts the replicas every second, whereas the facts may date from the middle of a failover.
+    const primary = isWritable ? { ...facts, replicas: current.replicas } : facts;
+    warnings.push(...warningsOf(primary));
+    if (!isWritable) continue;
+    redundancyWarnings.push(...replicaRisks(primary, copies));
+    if (deployment === "standalone") continue;
+    (mayBeManaged(primary) ? warnings : redundancyWarnings).push(...failoverRisks(primary));
+  }
+  const hasFewVoters = deployment === "cluster" && health.length > 0 && health.length < votersMin;
+  if (hasFewVoters && !servers.facts().some(mayBeManaged))
+    redundancyWarnings.push(
+      `a failover in a Redis Cluster needs ${votersMin} primaries, and this one has ${health.length}: writes stop if a primary fails; add primaries`,
+    );
+  return { warnings, redundancyWarnings };
+}
+
+/** Managed services block CONFIG. They may hide their replicas, and promote them without a vote. */
+function mayBeManaged({ save }: ServerFacts): boolean {
+  return save === undefined;
+}
+
+/** A shard has one replica less after any failure, because a failed primary is replaced by one of them. */
+function replicaRisks({ name, replicas, minReplicasToWrite = 0 }: PrimaryFacts, copies: number): string[] {
+  const settings = [
+    ...(minReplicasToWrite === replicas ? [`min-replicas-to-write ${minReplicasToWrite}`] : []),
+    ...(copies - 1 === replicas ? [`${copies} copies`] : []),
+  ];
+  if (replicas === 0 || settings.length === 0) return [];
+  const count = replicas === 1 ? "1 replica" : `${replicas} replicas`;
+  return [
+    `redis at ${name} has ${count} in sync, the minimum for ${settings.join(" and ")}: one more failure stops its writes; start or add a replica`,
+  ];
+}
+
+function failoverRisks({ name, replicas, hasSentinelQuorum }: PrimaryFacts): string[] {
+  if (replicas === 0)
+    return [`redis at ${name} has no replica in sync: writes stop if it fails; start or add a replica`];
+  if (hasSentinelQuorum === false)
+    return [
+      `redis at ${name} has too few reachable sentinels for a failover: writes stop if it fails; start or add sentinels`,
+    ];
+  return [];
+}
