@@ -19,6 +19,7 @@ export function composeCanary({ config, inForce, logger }: Context, deps: Canary
     submit: ingestion.intake.forProtocol({ ranges: [], units: [] }, false).submit,
     query: async (hostId, expression, atMs) =>
       await evaluateRule(queries.deps, await openHostSeries(storage.source, hostId), expression, atMs),
+    shards: () => storage.storeNode.redis?.shards ?? [],
     deleteGeneration: deletes.generation,
     // The broker records its own metrics at the same interval.
     intervalMs: () => Math.min(4 * inForce.config.alerts.everyMs, 60_000),

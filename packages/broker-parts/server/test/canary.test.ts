@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Registry } from "prom-client";
-import { beforeEach, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { Canary, type CanaryDeps } from "../src/observe/canary.ts";
 
@@ -20,6 +20,7 @@ const healthy: Pick<CanaryDeps, "submit" | "query"> = {
 
 let broker: typeof healthy;
 let generation: number | undefined;
+let shards: ReturnType<NonNullable<CanaryDeps["shards"]>>;
 let clock: VirtualClock;
 let registry: Registry;
 let warnings: unknown[];
@@ -28,6 +29,7 @@ beforeEach(async () => {
   stored.clear();
   broker = healthy;
   generation = 0;
+  shards = [];
   clock = new VirtualClock(Date.UTC(2026, 0));
   registry = new Registry();
   warnings = [];
@@ -35,6 +37,7 @@ beforeEach(async () => {
     brokerId: "a",
     submit: (reports) => broker.submit(reports),
     query: (...args) => broker.query(...args),
+    shards: () => shards,
     deleteGeneration: () => generation,
     intervalMs: () => minute,
     clock,
@@ -99,4 +102,50 @@ it("samples that the shortest retention may have removed are not expected", asyn
   clock.jump(60 * minute);
   await nextTurn();
   expect(await failuresAfter(1)).toEqual({});
+});
+
+describe.each([0, 1, 2])("shard %i of three", (shard) => {
+  const shardOf = (hostId: string): number => Buffer.from(hostId).reduce((sum, byte) => sum + byte) % 3;
+
+  beforeEach(async () => {
+    shards = [0, 1, 2].map((index) => (hostId) => shardOf(hostId) === index);
+    expect(await failuresAfter(6)).toEqual({});
+  });
+
+  it("fails every check while it refuses writes", async () => {
+    broker = {
+      ...healthy,
+      submit: async (reports) =>
+        reports.some(({ hostId }) => shardOf(hostId) === shard)
+          ? { refusals: [{ message: "NOREPLICAS" }], rejections: [] }
+          : healthy.submit(reports),
+    };
+    expect(await failuresAfter(3)).toEqual({ write: 3 });
+  });
+
+  it("fails consecutive checks after it has lost a sample", async () => {
+    const lostMs = clock.now();
+    broker = {
+      ...healthy,
+      query: async (hostId, expression, atMs) =>
+        shardOf(hostId) === shard && atMs === lostMs
+          ? { samples: [], missing: [] }
+          : healthy.query(hostId, expression, atMs),
+    };
+    expect((await failuresAfter(4)).verify).toBeGreaterThanOrEqual(2);
+  });
+
+  it("is read in a check, which takes one query for each shard and five more", async () => {
+    const read: number[] = [];
+    broker = {
+      ...healthy,
+      query(hostId, ...args) {
+        read.push(shardOf(hostId));
+        return healthy.query(hostId, ...args);
+      },
+    };
+    await failuresAfter(1);
+    expect(read).toContain(shard);
+    expect(read).toHaveLength(8);
+  });
 });

@@ -1,8 +1,8 @@
 import type { Clock, Timer } from "@mon/base";
 import type { PlainReport } from "@mon/intake";
 import { addCounters, addGauges, type Logger } from "@mon/runtime";
-import { ruleHostPrefix } from "@mon/store";
 import type { Registry } from "prom-client";
+import { canarySeries, type ShardPredicate } from "./canary-series.ts";
 
 type Problems = readonly { readonly message: string }[];
 
@@ -16,6 +16,8 @@ export interface CanaryDeps {
     expression: string,
     atMs: number,
   ) => Promise<{ readonly samples: readonly { value: number }[]; readonly missing: readonly string[] }>;
+  /** Returns the current shards of the store, each of which gets a sample. By default there is one. */
+  readonly shards?: () => readonly ShardPredicate[];
   /** Returns a number that changes with every delete, or undefined while one is in progress. */
   readonly deleteGeneration: () => number | undefined;
   readonly intervalMs: () => number;
@@ -27,6 +29,13 @@ export interface CanaryDeps {
 const steps = ["write", "query", "verify"] as const;
 type Step = (typeof steps)[number];
 
+/** An acknowledged sample, with the delete generation from before its write. */
+interface WrittenSample {
+  readonly hostId: string;
+  readonly atMs: number;
+  readonly generation: number | undefined;
+}
+
 const metricName = "mon_canary_timestamp_seconds";
 /** The number of earlier samples that each check reads. */
 const earlierMax = 5;
@@ -36,10 +45,9 @@ const ageMsMax = 1_800_000;
 /** Checks a broker from end to end: it writes a sample through the intake, and reads it and a few earlier ones back through PromQL. */
 export class Canary {
   readonly #deps: CanaryDeps;
-  readonly #hostId: string;
   readonly #checks: Record<Step | "ok", number> = { ok: 0, write: 0, query: 0, verify: 0 };
-  /** The acknowledged samples, newest first, each with the delete generation from before its write. */
-  #written: readonly { readonly atMs: number; readonly generation: number | undefined }[] = [];
+  /** The acknowledged samples of each check, newest first. */
+  #written: readonly (readonly WrittenSample[])[] = [];
   /** The step of the check in progress. */
   #step: Step | undefined;
   /** The number of consecutive failed checks, and the step at which the last one failed. */
@@ -48,10 +56,6 @@ export class Canary {
 
   constructor(deps: CanaryDeps) {
     this.#deps = deps;
-    // A broker's id is often the id of its machine's agent, which the samples would keep alive. This form marks an id as not
-    // being a real host, as it does for the results of rules.
-    const part = "0000-00-00T02-0";
-    this.#hostId = `${ruleHostPrefix}${part}.${deps.brokerId.slice(0, 64)}.hosts-${part}`;
   }
 
   /** Runs a check after each interval. */
@@ -110,15 +114,33 @@ export class Canary {
   }
 
   async #write(): Promise<void> {
-    const { brokerId, submit, deleteGeneration, clock } = this.#deps;
+    const { brokerId, submit, shards, deleteGeneration, clock } = this.#deps;
     const atMs = Math.floor(clock.now());
     const generation = deleteGeneration();
-    const sample = { name: metricName, labels: [{ name: "instance", value: brokerId }], value: atMs / 1_000 };
-    const outcome = await submit([{ hostId: this.#hostId, timestampMs: atMs, samples: [sample] }]);
+    const series = canarySeries(brokerId, shards?.() ?? []);
+    const outcome = await submit(
+      series.map(({ hostId, labels }) => ({
+        hostId,
+        timestampMs: atMs,
+        samples: [{ name: metricName, labels, value: atMs / 1_000 }],
+      })),
+    );
     const [problem] = [...outcome.refusals, ...outcome.rejections];
     if (problem !== undefined) throw new Error(problem.message);
-    const earlier = this.#written.filter((written) => written.atMs < atMs && atMs - written.atMs <= ageMsMax);
-    this.#written = [{ atMs, generation }, ...earlier.slice(0, earlierMax)];
+    const earlier = this.#written.filter(([first]) => first!.atMs < atMs && atMs - first!.atMs <= ageMsMax);
+    this.#written = [
+      series.map(({ hostId }) => ({ hostId, atMs, generation })),
+      ...earlier.slice(0, earlierMax),
+    ];
+  }
+
+  /**
+   * Returns the newest sample of every shard, and the earlier ones of a single shard, so that each further shard costs one query.
+   * The next shard's turn comes only after a successful check, so a loss fails consecutive checks.
+   */
+  #samplesToRead(): WrittenSample[] {
+    const [newest = [], ...earlier] = this.#written;
+    return [...newest, ...earlier.map((samples) => samples[this.#checks.ok % samples.length]!)];
   }
 
   /** Describes the newest sample that is lost or wrong, if any. @throws if a query fails, or cannot read all data */
@@ -126,8 +148,8 @@ export class Canary {
     const { brokerId, query, deleteGeneration } = this.#deps;
     // A range selector reads the stored samples, while an instant selector may use the index of latest values.
     const expression = `last_over_time(${metricName}{instance="${brokerId}"}[1s])`;
-    for (const { atMs, generation } of this.#written) {
-      const { samples, missing } = await query(this.#hostId, expression, atMs);
+    for (const { hostId, atMs, generation } of this.#samplesToRead()) {
+      const { samples, missing } = await query(hostId, expression, atMs);
       const values = samples.map(({ value }) => value);
       if (values.length === 1 && values[0] === atMs / 1_000) continue;
       if (missing.length > 0) throw new Error(missing.join("; "));
