@@ -31,7 +31,9 @@ x-broker: &broker
 x-redis: &redis
   image: valkey/valkey:8
   restart: unless-stopped
-  command: valkey-server --cluster-enabled yes --appendonly yes --maxmemory-policy noeviction
+  command: >-
+    valkey-server --cluster-enabled yes --appendonly yes --maxmemory-policy noeviction --min-replicas-to-write 1
+    --cluster-require-full-coverage no --cluster-node-timeout 5000
 
 services:
   mon-1:
@@ -67,22 +69,53 @@ services:
   redis-1: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.11 } }, volumes: ["redis-1:/data"] }
   redis-2: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.12 } }, volumes: ["redis-2:/data"] }
   redis-3: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.13 } }, volumes: ["redis-3:/data"] }
+  redis-4: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.14 } }, volumes: ["redis-4:/data"] }
+  redis-5: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.15 } }, volumes: ["redis-5:/data"] }
+  redis-6: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.16 } }, volumes: ["redis-6:/data"] }
+  redis-7: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.17 } }, volumes: ["redis-7:/data"] }
+  redis-8: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.18 } }, volumes: ["redis-8:/data"] }
+  redis-9: { <<: *redis, networks: { default: { ipv4_address: 172.30.77.19 } }, volumes: ["redis-9:/data"] }
 
-  # Forms a Redis Cluster from the three servers on the first start.
+  # Forms a Redis Cluster of three shards, each with a primary and two replicas. It skips the steps that are already done.
   redis-cluster:
     image: valkey/valkey:8
-    depends_on: [redis-1, redis-2, redis-3]
+    depends_on: [redis-1, redis-2, redis-3, redis-4, redis-5, redis-6, redis-7, redis-8, redis-9]
     command:
       - sh
       - -ec
       - |
-        until valkey-cli -h 172.30.77.13 ping; do sleep 1; done
-        valkey-cli -h 172.30.77.11 cluster info | grep -q cluster_slots_assigned:16384 ||
-          valkey-cli --cluster create 172.30.77.11:6379 172.30.77.12:6379 172.30.77.13:6379 --cluster-yes
+        cli() { valkey-cli -h "$${1%:*}" -p "$${1#*:}" $$2; }
+        replies() { cli "$$1" "$$2" | grep -q "$$3"; }
+        retry() {
+          for attempt in $$(seq 300); do "$$@" && return; sleep 1; done
+          echo "failed $$attempt times: $$*" >&2
+          return 1
+        }
+        add_replicas() {
+          member=$$1
+          shift
+          myself=$$(cli $$member "cluster nodes" | grep myself)
+          primary=$$(echo "$$myself" | awk '{ print ($$4 == "-" ? $$1 : $$4) }')
+          bus_port=$$(echo "$$myself" | sed -E 's/.*@([0-9]+).*/\1/')
+          for server; do
+            retry replies $$server ping PONG
+            # A server that has a primary or slots keeps its role.
+            replies $$server "cluster nodes" 'myself,master.*connected$$' || continue
+            # `--cluster add-node` would write to the new server, which min-replicas-to-write forbids.
+            cli $$server "cluster meet $${member%:*} $${member#*:} $$bus_port"
+            retry replies $$server "cluster replicate $$primary" OK
+          done
+        }
+        set -- 172.30.77.11:6379 172.30.77.12:6379 172.30.77.13:6379
+        for server; do retry replies $$server ping PONG; done
+        replies $$1 "cluster info" slots_assigned:16384 || valkey-cli --cluster create "$$@" --cluster-yes
+        add_replicas $$1 172.30.77.14:6379 172.30.77.17:6379
+        add_replicas $$2 172.30.77.15:6379 172.30.77.18:6379
+        add_replicas $$3 172.30.77.16:6379 172.30.77.19:6379
 
 # The servers have fixed addresses, because members of a Redis Cluster find each other by IP address.
 networks:
   default:
     ipam: { config: [{ subnet: 172.30.77.0/24 }] }
 
-volumes: { certificates, mon-1, mon-2, mon-3, redis-1, redis-2, redis-3 }
+volumes: { certificates, mon-1, mon-2, mon-3, redis-1, redis-2, redis-3, redis-4, redis-5, redis-6, redis-7, redis-8, redis-9 }
