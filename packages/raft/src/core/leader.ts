@@ -297,6 +297,10 @@ export class Leader {
     const { joined } = progress;
     const { hint } = message;
     if (hint !== undefined) {
+      if (progress.state === "probe" && message.index === progress.match) {
+        this.replicator.restart(progress);
+        return;
+      }
       // Both sides skip whole terms: the follower cannot have this log's entries after the hint's term.
       const agreed = hint.index <= log.base.index ? hint.index : log.lastAtMost(hint.index, hint.term).index;
       progress.retreat(message.index, agreed);

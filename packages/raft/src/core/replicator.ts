@@ -62,6 +62,22 @@ export class Replicator {
     }
   }
 
+  /**
+   * Forgets what is known of a member's log, as a new leader would. The member has rejected a probe at an entry that it had
+   * acknowledged, so it may run on an older copy of its disk. If the rejection was only late, this costs one more probe.
+   */
+  restart({ id }: Progress): void {
+    if (!this.#members.has(id)) {
+      return;
+    }
+    const { log, options } = this.#raft;
+    const progress = new Progress(id, this.nextSession(), log.lastIndex + 1, options);
+    progress.recentlyActive = true;
+    // The probe waits for a heartbeat response, so that a member that rejects everything causes no busy loop.
+    progress.paused = true;
+    this.#members.set(id, progress);
+  }
+
   tick(): void {
     for (const [id, departing] of this.#departing) {
       departing.ticksLeft--;

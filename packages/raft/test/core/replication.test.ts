@@ -334,7 +334,8 @@ describe("flow control", () => {
       a.raw.step({ type: "appendResponse", ...answer, index: match, hint: { index: 0, term: 0 } });
       cluster.process();
       expect(cluster.network).toEqual([]);
-      a.raw.step({ type: "heartbeatResponse", ...answer, readSequence: 0 });
+      const current = a.status.progress.find(({ id }) => id === "b")!;
+      a.raw.step({ type: "heartbeatResponse", ...answer, session: current.session, readSequence: 0 });
       cluster.process();
       expect(sent(cluster, "append").length).toBe(state === "probe" ? 1 : 0);
     },
@@ -388,6 +389,26 @@ describe("flow control", () => {
     cluster.tick(3);
     expect(cluster.get("c").commands).toEqual(commands);
   });
+
+  it.each(["is reported unreachable", "misses a new entry"])(
+    "a follower with an older copy of its disk catches up in the same term once it %s",
+    (event) => {
+      const cluster = new Cluster(three);
+      const a = cluster.elect("a");
+      cluster.propose("a", "x", "y");
+      cluster.settle();
+      const { term } = a.status;
+      const c = give(cluster, "c", []);
+      if (event === "misses a new entry") {
+        cluster.propose("a", "z");
+      } else {
+        a.raw.reportUnreachable("c");
+      }
+      cluster.tick(5);
+      expect(c.disk.entries).toEqual(a.disk.entries);
+      expect(c.status).toMatchObject({ term, committed: a.status.committed });
+    },
+  );
 
   it("proposals are refused while too much is not committed, and taken again afterwards", () => {
     const cluster = new Cluster(three, { maxUncommittedBytes: 100, checkQuorum: false });

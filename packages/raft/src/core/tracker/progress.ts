@@ -107,8 +107,7 @@ export class Progress {
   /**
    * Records that the follower does not have the entry at `rejected`; false when the rejection is old.
    *
-   * A rejection of an acknowledged entry is also ignored: it is old, or the follower has lost its disk. In that case there is no
-   * earlier position, and an immediate retry would be an endless loop.
+   * A rejection of an acknowledged entry counts as old. `Replicator.restart` handles a follower that has lost such entries.
    *
    * @param hint - the last index at which the logs may still agree
    */
