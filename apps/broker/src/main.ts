@@ -21,7 +21,7 @@ import { loadPromql, Page } from "@mon/server";
 import { OwnAgent } from "@mon/server/internal";
 import { newestChunkVersion, StoreError } from "@mon/store";
 import { type CreatedStore, createStore, Migrations } from "@mon/store-node";
-import { checkRetentionRules, recordLossOffline } from "@mon/store-node/internal";
+import { checkRetentionRules, recordLossOffline, sharedStoreLoss } from "@mon/store-node/internal";
 import { readAuthority } from "./authority-files.ts";
 import { Broker } from "./broker.ts";
 import { Certificates } from "./certificates.ts";
@@ -88,6 +88,7 @@ async function main(): Promise<void> {
         version,
         say,
         recordLoss: (loss) => recordLossOffline(config, loss),
+        sharedStoreLoss: (backupAtMs) => sharedStoreLoss(config, backupAtMs),
       },
       recovery,
     );

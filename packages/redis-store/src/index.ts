@@ -6,6 +6,7 @@
  */
 export type { CleanOptions, CleanResult } from "./clean/cleaner.ts";
 export { queuePartitions } from "./keys/key-space.ts";
+export { readLastUse } from "./last-use.ts";
 export { type ServersOptions, serversDefaults } from "./options.ts";
 export type { IoredisClient, PlainServersOptions } from "./plain/client-settings.ts";
 export {

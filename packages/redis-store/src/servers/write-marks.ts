@@ -294,6 +294,12 @@ export class WriteMarks {
   }
 }
 
+/** Returns the newest mark that any process has set on a primary, or 0 if there is none. @throws {ServerError} */
+export async function newestMark(servers: ServerCommands, tag: string, marksKey: string): Promise<number> {
+  const [reply] = await servers.send(tag, [["HGETALL", marksKey]]);
+  return pairsOf(reply).reduce((newest, [, value]) => Math.max(newest, Number(value) || 0), 0);
+}
+
 /** Parses a stored gap. Returns an empty array if it is malformed. */
 function gapFrom(text: string): Gap[] {
   try {

@@ -29,6 +29,8 @@ export interface RecoveryDeps {
   readonly say: (text: string) => void;
   /** Durably records that the new cluster lacks samples which only the lost brokers had. */
   readonly recordLoss?: (loss: Loss) => void;
+  /** Returns a loss if the shared store may lack what it had at the time of a backup. */
+  readonly sharedStoreLoss?: (backupAtMs: number) => Promise<Loss | undefined>;
 }
 
 /** The options of a recovery. */
@@ -74,10 +76,15 @@ export async function recoverCluster(
 }
 
 /** Returns the samples that the new cluster may lack, if any. */
-function lossOf({ agreement, last }: RecoverableState, nodeId: string): Loss | undefined {
+async function lossOf(
+  deps: RecoveryDeps,
+  { agreement, last, atMs }: RecoverableState,
+): Promise<Loss | undefined> {
+  const { nodeId } = deps.config;
   const { scope, ring, members } = agreement.cluster.state;
-  if (scope !== "local") return undefined;
   const nowMs = Date.now();
+  // A broker that still has its data directory checks a shared store at each start.
+  if (scope !== "local") return last.index === 0 ? await deps.sharedStoreLoss?.(atMs ?? nowMs) : undefined;
   // The time of the old cluster's last write is unknown, so no backup of its samples can end this loss.
   if (last.index === 0)
     return lossWithoutCopies("the cluster was recovered from a backup", { ...allTime, endMs: nowMs });
@@ -93,11 +100,12 @@ async function continueAlone(deps: RecoveryDeps, lost: RecoverableState, isAgree
   const { nodeId } = config;
   await assertLost(lost, nodeId, tls);
   say(summaryOf(lost, nodeId));
+  const loss = await lossOf(deps, lost);
+  if (loss !== undefined && lost.agreement.cluster.state.scope === "shared") say(`lost:   ${loss.reason}\n`);
   if (!isAgreed) {
     say("\nNothing has changed. If the brokers that go will not return, run it with --yes.\n");
     return;
   }
-  const loss = lossOf(lost, nodeId);
   if (loss !== undefined) deps.recordLoss?.(loss);
   await createCluster(deps, lost);
   say(`\nDone. From now on, start ${nodeId} without --recover-cluster; others join it.\n`);
