@@ -232,6 +232,7 @@ describe("services", () => {
       "mon.v1.ImportService/GetImportRange unary",
       "mon.v1.ImportService/ImportSeries unary",
       "mon.v1.LossPeerService/ExchangeLosses unary",
+      "mon.v1.LossPeerService/ExchangeStamps unary",
       "mon.v1.MetadataPeerService/PullMetadata unary",
       "mon.v1.MetadataService/DescribeMetrics unary",
       "mon.v1.MonitorService/Heartbeat unary",

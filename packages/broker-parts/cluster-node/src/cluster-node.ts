@@ -159,6 +159,11 @@ export class ClusterNode {
     return this.#deps.identity.identity.clusterId;
   }
 
+  /** Identifies this broker's data directory. A broker that lost its disk has another. */
+  get incarnation(): string {
+    return this.#deps.identity.identity.incarnation;
+  }
+
   /** The port for other brokers; undefined before it is open. */
   get peerPort(): number | undefined {
     return this.#peerPort;

@@ -25,6 +25,8 @@ export interface ClusterLosses {
   readonly ledger: LossLedger;
   /** Merges the ledgers of this broker and a member, which first records what its store has found. Never rejects. */
   exchangeWith(nodeId: string): Promise<"exchanged" | "unsupported" | "failed">;
+  /** Records a loss if the local store is older than the reachable members have seen it. Never rejects. */
+  checkForRollback?(signal: AbortSignal): Promise<void>;
 }
 
 export interface LossAuditDeps {

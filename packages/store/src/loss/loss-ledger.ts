@@ -117,13 +117,17 @@ export class LossLedger {
     this.#change(() => this.#add(loss, "data"));
   }
 
-  /** Records the loss of the store that this broker had before. Its last write is unknown, so no backup ends the record. */
-  addFormerStore(formerStoreId: string): void {
+  /**
+   * Records the loss of the store that this broker had before. Its last write is unknown, so no backup ends the record.
+   *
+   * @param eventId - calls with the same id make one record
+   */
+  addFormerStore(eventId: string): void {
     const { brokerId, isReplicated, now } = this.#deps;
     const storeId = this.#deps.storeId();
     const loss = {
       ...lossWithoutCopies(replacedCause, { ...allTime, endMs: now() }),
-      id: lossId(brokerId, formerStoreId, storeId),
+      id: lossId(brokerId, eventId, storeId),
       ...(isReplicated && { copies: [{ brokerId, storeId, lastWriteMs: Math.ceil(now()) }] }),
     };
     this.#change(() => this.#add(loss, isReplicated ? "copy" : "data"));

@@ -415,6 +415,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   async #begin(): Promise<void> {
     const { signal } = this.#stopped;
     await this.#rings.catchUp();
+    await this.#deps.losses?.checkForRollback?.(signal);
     // `ClusterDeletes` logs a failure, and tries again.
     await this.applyDeletes().catch(() => {});
     while (!this.#rings.view.isInStep && !signal.aborted) await pause(retryDelayMs, signal);

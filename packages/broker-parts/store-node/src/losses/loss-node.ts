@@ -1,8 +1,10 @@
+import { randomBytes } from "node:crypto";
+import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ConnectRouter } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
 import { type Logger, Recurring } from "@mon/runtime";
-import type { MetricStore, Partition, StoreStats } from "@mon/store";
+import type { ChangeLog, MetricStore, Partition, StoreStats } from "@mon/store";
 import type { BackupSource } from "@mon/store/backup";
 import { extentOf, LossLedger, type LossRecord, lossWithoutCopies } from "@mon/store/internal";
 import type { CreatedStore } from "../create-store.ts";
@@ -11,6 +13,8 @@ import type { Migrations } from "../migrations.ts";
 import { StoreIdFile } from "../store-id-file.ts";
 import { lossFile } from "./loss-file.ts";
 import { type ExchangeOutcome, type LossCluster, LossPeers } from "./loss-peers.ts";
+import { stampFile } from "./stamp-file.ts";
+import { StampPeers } from "./stamp-peers.ts";
 import { StoreStamps } from "./store-stamps.ts";
 
 export interface LossNodeDeps {
@@ -27,8 +31,10 @@ export interface LossNodeDeps {
 const periodMs = 1_000;
 /** How long callers wait for the store to rewrite a damaged file, in milliseconds. The rewrite continues after that. */
 const clearMsMax = 3_000;
-/** A copy of a running store is recognized as older once it is this old, in milliseconds. */
-const stampPeriodMs = 60_000;
+/** How often an embedded store gets a new stamp if it has changed, in milliseconds. A rollback by less may go unnoticed. */
+const stampPeriodMs = 2_000;
+/** How long a stopping broker waits for the members to receive its last stamp, in milliseconds. */
+const lastStampMsMax = 500;
 
 /** Runs a broker's loss ledger: it keeps it in step with the store, the file and the other members. */
 export class LossNode {
@@ -38,13 +44,16 @@ export class LossNode {
   readonly #deps: LossNodeDeps;
   readonly #store: MetricStore;
   readonly #lastStore: StoreIdFile;
-  /** Only a member needs them, because the others rely on its copies. */
-  readonly #stamps: StoreStamps | undefined;
+  readonly #runId = randomBytes(8).toString("hex");
+  readonly #stamps: StoreStamps;
+  readonly #stampPeers: StampPeers | undefined;
   readonly #stamping: Recurring = new Recurring(() => this.#stamp(), stampPeriodMs);
   readonly #peers: LossPeers | undefined;
   readonly #syncing: Recurring = new Recurring(async () => void (await this.sync()), periodMs);
   /** The steps that failed last time, so that a lasting failure is logged once. */
   readonly #failing = new Set<string>();
+  /** The last change of the store that has a stamp. */
+  #stamped: { readonly changes: ChangeLog; readonly last: number } | undefined;
   #keptFromMs: () => number | undefined = () => undefined;
 
   constructor(deps: LossNodeDeps) {
@@ -65,7 +74,14 @@ export class LossNode {
     this.#deps = deps;
     this.#store = store;
     this.#lastStore = new StoreIdFile(config.dataDir, "store", logger, "last-embedded-store.json");
-    this.#stamps = cluster && new StoreStamps(config.dataDir);
+    this.#stamps = new StoreStamps({
+      runId: this.#runId,
+      incarnation: () => cluster?.incarnation ?? "",
+      historyFile: stampFile(resolve(config.dataDir, "store", "STAMP")),
+      seenFile: stampFile(resolve(config.dataDir, "store-stamps.json")),
+      onRollback: (id) => ledger.addFormerStore(id),
+    });
+    this.#stampPeers = cluster && created.ownStore && new StampPeers(config.nodeId, cluster, this.#stamps);
     this.ledger = ledger;
     this.#peers = cluster && new LossPeers(config.nodeId, cluster, ledger);
     this.backupSource = {
@@ -86,12 +102,10 @@ export class LossNode {
   async open(): Promise<void> {
     this.ledger.load();
     const formerId = this.#lastStore.storeId;
-    const storeId = this.#embeddedStoreId;
-    if (formerId && storeId) {
-      const lostStamp = this.#stamps?.lostStamp();
-      if (formerId !== storeId) this.ledger.addFormerStore(formerId);
-      else if (lostStamp !== undefined) this.ledger.addFormerStore(`${formerId} ${lostStamp}`);
-    }
+    const storeId = this.#embeddedStore?.storeId;
+    // A new store also lacks the stamps that members have seen. With the run id, both findings make one record.
+    if (formerId && storeId && formerId !== storeId) this.ledger.addFormerStore(this.#runId);
+    await this.#stamps.load(storeId);
     // The former id stays until the record is durable, so that the next start finds the loss again.
     await this.#attempt("save the loss records", async () => {
       this.ledger.save();
@@ -103,7 +117,7 @@ export class LossNode {
 
   /** Saves which embedded store is in use, if any. After a migration to Redis, the directory may be deleted without a loss. */
   noteStore(): void {
-    const storeId = this.#embeddedStoreId;
+    const storeId = this.#embeddedStore?.storeId;
     if (storeId !== undefined || this.#lastStore.storeId) this.#lastStore.note(storeId ?? "");
   }
 
@@ -117,15 +131,24 @@ export class LossNode {
   async stop(): Promise<void> {
     await this.#syncing.stop();
     await this.#stamping.stop();
+    await this.#stamp();
+    await Promise.race([this.#stampPeers?.spread(), delay(lastStampMsMax, undefined, { ref: false })]);
     await this.#refresh();
   }
 
   /** Registers `LossPeerService` on the peer port. */
   routes(router: ConnectRouter, gate: PeerGate): void {
-    this.#peers?.routes(router, gate, () => void this.#clearStore());
+    this.#peers?.routes(router, gate, this.#stamps, () => void this.#clearStore());
+  }
+
+  /** Records a loss if the store is older than the reachable members have seen it, and tells them. Never rejects. */
+  async checkForRollback(signal: AbortSignal): Promise<void> {
+    await this.#stampPeers?.awaitResponse(signal);
+    if (this.ledger.ofFormerStores.length > 0) await this.#peers?.spread();
   }
 
   async exchangeWith(nodeId: string): Promise<ExchangeOutcome> {
+    await this.#stampPeers?.exchangeWith(nodeId);
     return (await this.#peers?.exchangeWith(nodeId)) ?? "failed";
   }
 
@@ -175,18 +198,25 @@ export class LossNode {
     return absent;
   }
 
-  get #embeddedStoreId(): string | undefined {
-    return (this.#deps.migrations?.created ?? this.#deps.created).ownStore?.storeId;
+  get #embeddedStore(): CreatedStore["ownStore"] {
+    return (this.#deps.migrations?.created ?? this.#deps.created).ownStore;
   }
 
   async #stamp(): Promise<void> {
-    const stamps = this.#stamps;
-    if (stamps === undefined || this.#embeddedStoreId === undefined) return;
+    const store = this.#embeddedStore;
+    if (store === undefined) return;
     await this.#attempt("stamp the store", async () => {
       // The old stamps stay until the record is durable, so that the next start finds the loss again.
       this.ledger.save();
-      stamps.advance();
+      const { changes } = store;
+      const { last } = changes;
+      if (this.#stamped?.changes !== changes || this.#stamped.last !== last)
+        await this.#stamps.advance(store.storeId);
+      this.#stamped = { changes, last };
+      await this.#stamps.save();
     });
+    // A slow member must not delay the stamps that the others get.
+    void this.#stampPeers?.spread();
   }
 
   #refresh(): Promise<void> {

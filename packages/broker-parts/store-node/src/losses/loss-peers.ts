@@ -3,10 +3,14 @@ import type { ClusterState } from "@mon/cluster";
 import { LossPeerService } from "@mon/proto";
 import type { LossLedger } from "@mon/store/internal";
 import type { PeerGate } from "../grace/grace-peers.ts";
+import type { StoreStamps } from "./store-stamps.ts";
 
 /** What loss records need of the cluster that the broker is a member of. */
 export interface LossCluster {
   readonly state: Pick<ClusterState, "members">;
+  readonly incarnation: string;
+  /** Whether another member answers heartbeats. */
+  isHeard(nodeId: string): boolean;
   /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
   peer(nodeId: string): { client(service: typeof LossPeerService): Client<typeof LossPeerService> };
 }
@@ -59,7 +63,7 @@ export class LossPeers {
   }
 
   /** Adds the service to the peer port. @param received - called after each merge */
-  routes(router: ConnectRouter, gate: PeerGate, received: () => void): void {
+  routes(router: ConnectRouter, gate: PeerGate, stamps: StoreStamps, received: () => void): void {
     router.service(LossPeerService, {
       exchangeLosses: async ({ nodeId, records }, context) => {
         gate.assertMember(context, nodeId);
@@ -67,6 +71,10 @@ export class LossPeers {
         await this.#ledger.refresh();
         received();
         return { records: this.#ledger.encode() };
+      },
+      exchangeStamps: (request, context) => {
+        gate.assertMember(context, request.nodeId);
+        return { stamps: stamps.receive(request.nodeId, request.stamps ?? {}) };
       },
     });
   }

@@ -1,34 +1,144 @@
-import { existsSync, readFileSync } from "node:fs";
-import { resolve } from "node:path";
-import { writeDurably } from "@mon/runtime";
+import * as z from "zod";
+
+const stampSchema = z.object({ runId: z.string(), count: z.uint32() });
+const memberStampSchema = stampSchema.extend({ incarnation: z.string() });
+const historySchema = z.array(stampSchema);
+const seenSchema = z.object({
+  own: stampSchema.extend({ storeId: z.string() }).optional(),
+  members: z.array(z.tuple([z.string(), memberStampSchema])),
+});
+
+/** A point in a store's history. An older copy counts through the same numbers again, but under another run id. */
+type Stamp = z.infer<typeof stampSchema>;
+type MemberStamp = z.infer<typeof memberStampSchema>;
+
+/** What one member sends another; see `StampExchange` in `loss_peer.proto`. */
+export interface StampMessage {
+  readonly current?: MemberStamp | undefined;
+  readonly seen?: MemberStamp | undefined;
+  readonly checked?: MemberStamp | undefined;
+}
+
+export interface StampFile {
+  /** @throws if the file is missing or unreadable */
+  read(): Promise<string>;
+  /** Replaces the content atomically and durably. */
+  write(text: string): Promise<void>;
+}
+
+export interface StoreStampsDeps {
+  /** A random id of this process. */
+  readonly runId: string;
+  readonly incarnation: () => string;
+  /** The file inside the store, with the last stamp of each run. */
+  readonly historyFile: StampFile;
+  /** The file outside the store, with the last stamps that this broker has seen of its own store and of other members. */
+  readonly seenFile: StampFile;
+  /** Called when the store lacks a stamp that it once had. Calls about the same rollback have the same id within a run. */
+  readonly onRollback: (id: string) => void;
+}
+
+const runsMax = 100;
+/** Above this number, the members whose stamps changed least recently are forgotten. */
+const membersMax = 256;
 
 /**
- * Detects that the store directory was replaced with an older copy of itself, which has the same id and is consistent. A counter is
- * kept both inside and outside the directory. The inner one is written first, so it is smaller only after such a replacement.
+ * Detects that an embedded store was replaced with an older copy of itself, which has the same id and is consistent (ADR 63).
+ *
+ * A stamp is durable in the store before it is saved or sent anywhere else. A store that lacks one has therefore gone back in time.
  */
 export class StoreStamps {
-  readonly #innerPath: string;
-  readonly #outerPath: string;
+  readonly #deps: StoreStampsDeps;
+  #history: readonly Stamp[] = [];
+  #own: z.infer<typeof seenSchema>["own"];
+  #members = new Map<string, MemberStamp>();
+  #isSaved = true;
 
-  constructor(dataDir: string) {
-    this.#innerPath = resolve(dataDir, "store", "STAMP");
-    this.#outerPath = resolve(dataDir, "last-store-stamp");
+  constructor(deps: StoreStampsDeps) {
+    this.#deps = deps;
   }
 
-  /** Returns the stamp that the store once had, if it has an older one now. */
-  lostStamp(): number | undefined {
-    const stamp = readStamp(this.#outerPath);
-    return readStamp(this.#innerPath) < stamp ? stamp : undefined;
+  /** The newest durable stamp. */
+  get current(): Stamp | undefined {
+    return this.#history.at(-1);
   }
 
-  /** Marks all existing copies of the directory as older. @throws if a file cannot be written */
-  advance(): void {
-    const stamp = Math.max(readStamp(this.#innerPath), readStamp(this.#outerPath)) + 1;
-    for (const path of [this.#innerPath, this.#outerPath]) writeDurably(path, `${stamp}\n`);
+  /** Reads both files, and checks the store. A missing or damaged file counts as empty. */
+  async load(storeId: string | undefined): Promise<void> {
+    this.#history = (await parse(this.#deps.historyFile, historySchema)) ?? [];
+    const seen = await parse(this.#deps.seenFile, seenSchema);
+    this.#own = seen?.own;
+    this.#members = new Map(seen?.members);
+    if (this.#own !== undefined && this.#own.storeId === storeId) this.#check(this.#own);
+  }
+
+  /** Makes all existing copies of the store older than it. Calls must not overlap. @throws if the file cannot be written */
+  async advance(storeId: string): Promise<void> {
+    const { runId, historyFile } = this.#deps;
+    const stamp = { runId, count: (this.current?.count ?? 0) + 1 };
+    const history = [...this.#history.filter((one) => one.runId !== runId), stamp].slice(-runsMax);
+    await historyFile.write(JSON.stringify(history));
+    this.#history = history;
+    this.#own = { ...stamp, storeId };
+    this.#isSaved = false;
+  }
+
+  /** Saves the stamps that this broker has seen, if they have changed. Calls must not overlap. @throws as {@link advance} */
+  async save(): Promise<void> {
+    if (this.#isSaved) return;
+    this.#isSaved = true;
+    try {
+      await this.#deps.seenFile.write(JSON.stringify({ own: this.#own, members: [...this.#members] }));
+    } catch (error) {
+      this.#isSaved = false;
+      throw error;
+    }
+  }
+
+  /** Returns the first message to a member. */
+  messageFor(nodeId: string): StampMessage {
+    const current = this.current && { ...this.current, incarnation: this.#deps.incarnation() };
+    return { current, seen: this.#members.get(nodeId) };
+  }
+
+  /** Checks the store against what a member has seen of it, and remembers the member's stamp. @returns the reply */
+  receive(nodeId: string, { current, seen, checked }: StampMessage): StampMessage {
+    // The ring change that replaced an earlier incarnation has copied its data, or recorded the loss.
+    if (seen?.incarnation === this.#deps.incarnation()) this.#check(seen);
+    const known = this.#members.get(nodeId);
+    // The known stamp may be the only evidence of a rollback, so it stays until the member has it or has checked it.
+    if (current !== undefined && (known === undefined || covers(current, known) || covers(checked, known)))
+      this.#remember(nodeId, current);
+    return { ...this.messageFor(nodeId), checked: seen };
+  }
+
+  #remember(nodeId: string, { incarnation, runId, count }: MemberStamp): void {
+    const known = this.#members.get(nodeId);
+    if (known?.runId === runId && known.count === count && known.incarnation === incarnation) return;
+    this.#members.delete(nodeId);
+    this.#members.set(nodeId, { incarnation, runId, count });
+    if (this.#members.size > membersMax) this.#members.delete(this.#members.keys().next().value!);
+    this.#isSaved = false;
+  }
+
+  #check(stamp: Stamp): void {
+    const { runId, onRollback } = this.#deps;
+    const isForgotten = this.#history.length === runsMax && stamp.count < this.#history[0]!.count;
+    if (isForgotten || this.#history.some((own) => covers(own, stamp))) return;
+    // A virtual machine that resumes from a snapshot of its memory goes back within a run.
+    onRollback(stamp.runId === runId ? `${runId} ${stamp.count}` : runId);
   }
 }
 
-function readStamp(path: string): number {
-  const stamp = existsSync(path) ? Number(readFileSync(path, "utf8")) : 0;
-  return Number.isSafeInteger(stamp) ? stamp : 0;
+/** Whether a store that has reached one stamp is known to have had the other. */
+function covers(stamp: Stamp | undefined, other: Stamp): boolean {
+  return stamp?.runId === other.runId && stamp.count >= other.count;
+}
+
+async function parse<T>(file: StampFile, schema: z.ZodType<T>): Promise<T | undefined> {
+  try {
+    return schema.parse(JSON.parse((await file.read()).trim()));
+  } catch {
+    return undefined;
+  }
 }

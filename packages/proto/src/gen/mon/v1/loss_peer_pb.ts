@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/loss_peer.proto.
  */
 export const file_mon_v1_loss_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChZtb24vdjEvbG9zc19wZWVyLnByb3RvEgZtb24udjEiOQoVRXhjaGFuZ2VMb3NzZXNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSDwoHcmVjb3JkcxgCIAEoCSIpChZFeGNoYW5nZUxvc3Nlc1Jlc3BvbnNlEg8KB3JlY29yZHMYASABKAkyYgoPTG9zc1BlZXJTZXJ2aWNlEk8KDkV4Y2hhbmdlTG9zc2VzEh0ubW9uLnYxLkV4Y2hhbmdlTG9zc2VzUmVxdWVzdBoeLm1vbi52MS5FeGNoYW5nZUxvc3Nlc1Jlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChZtb24vdjEvbG9zc19wZWVyLnByb3RvEgZtb24udjEiOQoVRXhjaGFuZ2VMb3NzZXNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSDwoHcmVjb3JkcxgCIAEoCSIpChZFeGNoYW5nZUxvc3Nlc1Jlc3BvbnNlEg8KB3JlY29yZHMYASABKAkiQAoKU3RvcmVTdGFtcBITCgtpbmNhcm5hdGlvbhgBIAEoCRIOCgZydW5faWQYAiABKAkSDQoFY291bnQYAyABKA0iewoNU3RhbXBFeGNoYW5nZRIjCgdjdXJyZW50GAEgASgLMhIubW9uLnYxLlN0b3JlU3RhbXASIAoEc2VlbhgCIAEoCzISLm1vbi52MS5TdG9yZVN0YW1wEiMKB2NoZWNrZWQYAyABKAsyEi5tb24udjEuU3RvcmVTdGFtcCJPChVFeGNoYW5nZVN0YW1wc1JlcXVlc3QSDwoHbm9kZV9pZBgBIAEoCRIlCgZzdGFtcHMYAiABKAsyFS5tb24udjEuU3RhbXBFeGNoYW5nZSI/ChZFeGNoYW5nZVN0YW1wc1Jlc3BvbnNlEiUKBnN0YW1wcxgBIAEoCzIVLm1vbi52MS5TdGFtcEV4Y2hhbmdlMrMBCg9Mb3NzUGVlclNlcnZpY2USTwoORXhjaGFuZ2VMb3NzZXMSHS5tb24udjEuRXhjaGFuZ2VMb3NzZXNSZXF1ZXN0Gh4ubW9uLnYxLkV4Y2hhbmdlTG9zc2VzUmVzcG9uc2USTwoORXhjaGFuZ2VTdGFtcHMSHS5tb24udjEuRXhjaGFuZ2VTdGFtcHNSZXF1ZXN0Gh4ubW9uLnYxLkV4Y2hhbmdlU3RhbXBzUmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * The sender's records.
@@ -62,7 +62,126 @@ export const ExchangeLossesResponseSchema: GenMessage<ExchangeLossesResponse> = 
   messageDesc(file_mon_v1_loss_peer, 1);
 
 /**
- * How brokers replicate their loss records.
+ * A point in the history of a member's embedded store.
+ *
+ * @generated from message mon.v1.StoreStamp
+ */
+export type StoreStamp = Message<"mon.v1.StoreStamp"> & {
+  /**
+   * The incarnation of the member.
+   *
+   * @generated from field: string incarnation = 1;
+   */
+  incarnation: string;
+
+  /**
+   * A random id of the process that wrote the stamp.
+   *
+   * @generated from field: string run_id = 2;
+   */
+  runId: string;
+
+  /**
+   * Rises with each stamp of the store.
+   *
+   * @generated from field: uint32 count = 3;
+   */
+  count: number;
+};
+
+/**
+ * Describes the message mon.v1.StoreStamp.
+ * Use `create(StoreStampSchema)` to create a new message.
+ */
+export const StoreStampSchema: GenMessage<StoreStamp> = /*@__PURE__*/
+  messageDesc(file_mon_v1_loss_peer, 2);
+
+/**
+ * The stamps that one member sends another. A field is absent if there is no such stamp.
+ *
+ * @generated from message mon.v1.StampExchange
+ */
+export type StampExchange = Message<"mon.v1.StampExchange"> & {
+  /**
+   * The newest stamp of the sender's store.
+   *
+   * @generated from field: mon.v1.StoreStamp current = 1;
+   */
+  current?: StoreStamp | undefined;
+
+  /**
+   * The last stamp that the sender has seen of the receiver's store. If that store lacks it, the receiver records a loss.
+   *
+   * @generated from field: mon.v1.StoreStamp seen = 2;
+   */
+  seen?: StoreStamp | undefined;
+
+  /**
+   * The `seen` of the message to which this one replies. The sender has checked it, so the receiver may replace it with `current`.
+   *
+   * @generated from field: mon.v1.StoreStamp checked = 3;
+   */
+  checked?: StoreStamp | undefined;
+};
+
+/**
+ * Describes the message mon.v1.StampExchange.
+ * Use `create(StampExchangeSchema)` to create a new message.
+ */
+export const StampExchangeSchema: GenMessage<StampExchange> = /*@__PURE__*/
+  messageDesc(file_mon_v1_loss_peer, 3);
+
+/**
+ * The sender's stamps.
+ *
+ * @generated from message mon.v1.ExchangeStampsRequest
+ */
+export type ExchangeStampsRequest = Message<"mon.v1.ExchangeStampsRequest"> & {
+  /**
+   * The sender.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * Its stamps.
+   *
+   * @generated from field: mon.v1.StampExchange stamps = 2;
+   */
+  stamps?: StampExchange | undefined;
+};
+
+/**
+ * Describes the message mon.v1.ExchangeStampsRequest.
+ * Use `create(ExchangeStampsRequestSchema)` to create a new message.
+ */
+export const ExchangeStampsRequestSchema: GenMessage<ExchangeStampsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_loss_peer, 4);
+
+/**
+ * The receiver's stamps.
+ *
+ * @generated from message mon.v1.ExchangeStampsResponse
+ */
+export type ExchangeStampsResponse = Message<"mon.v1.ExchangeStampsResponse"> & {
+  /**
+   * The reply to those of the request.
+   *
+   * @generated from field: mon.v1.StampExchange stamps = 1;
+   */
+  stamps?: StampExchange | undefined;
+};
+
+/**
+ * Describes the message mon.v1.ExchangeStampsResponse.
+ * Use `create(ExchangeStampsResponseSchema)` to create a new message.
+ */
+export const ExchangeStampsResponseSchema: GenMessage<ExchangeStampsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_loss_peer, 5);
+
+/**
+ * How brokers detect losses and replicate their records.
  *
  * @generated from service mon.v1.LossPeerService
  */
@@ -76,6 +195,16 @@ export const LossPeerService: GenService<{
     methodKind: "unary";
     input: typeof ExchangeLossesRequestSchema;
     output: typeof ExchangeLossesResponseSchema;
+  },
+  /**
+   * Lets both members check that their stores are not older than the other has seen them.
+   *
+   * @generated from rpc mon.v1.LossPeerService.ExchangeStamps
+   */
+  exchangeStamps: {
+    methodKind: "unary";
+    input: typeof ExchangeStampsRequestSchema;
+    output: typeof ExchangeStampsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_loss_peer, 0);
