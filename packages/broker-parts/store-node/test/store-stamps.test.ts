@@ -15,12 +15,14 @@ let runs = 0;
 /** Starts a broker on a disk, and writes a number of stamps. */
 async function start(disk: Disk, stampCount = 1) {
   const file = (name: "history" | "seen"): StampFile => ({
-    read: async () => disk[name] ?? Promise.reject(new Error("ENOENT")),
+    path: name,
+    read: async () => disk[name] ?? Promise.reject(Object.assign(new Error(name), { code: "ENOENT" })),
     async write(text) {
       if (disk.isFull) throw new Error("ENOSPC");
       disk[name] = text;
     },
   });
+  const unreadable: string[] = [];
   const rollbacks = new Set<string>();
   const stamps = new StoreStamps({
     runId: `run-${runs++}`,
@@ -28,11 +30,12 @@ async function start(disk: Disk, stampCount = 1) {
     historyFile: file("history"),
     seenFile: file("seen"),
     onRollback: (id) => rollbacks.add(id),
+    onUnreadable: (path) => unreadable.push(path),
   });
   await stamps.load("store");
   for (let i = 0; i < stampCount; i++) await stamps.advance("store");
   await stamps.save();
-  return { disk, stamps, rollbacks };
+  return { disk, stamps, rollbacks, unreadable };
 }
 
 type Broker = Awaited<ReturnType<typeof start>>;
@@ -101,6 +104,10 @@ it("finds no rollback on a disk that the cluster has replaced", async () => {
   await exchange(replaced, a);
   expect(replaced.rollbacks.size).toBe(0);
   expect(a.stamps.messageFor("b").seen?.incarnation).toBe("second");
+});
+
+it("reports a damaged file, but not a missing one", async () => {
+  expect((await start({ nodeId: "a", seen: "{" })).unreadable).toEqual(["seen"]);
 });
 
 it("sends no stamp that it could not write", async () => {

@@ -80,6 +80,7 @@ export class LossNode {
       historyFile: stampFile(resolve(config.dataDir, "store", "STAMP")),
       seenFile: stampFile(resolve(config.dataDir, "store-stamps.json")),
       onRollback: (id) => ledger.addFormerStore(id),
+      onUnreadable: (path, err) => logger.warn({ err, path }, "ignored an unreadable file of store stamps"),
     });
     this.#stampPeers = cluster && created.ownStore && new StampPeers(config.nodeId, cluster, this.#stamps);
     this.ledger = ledger;
@@ -105,7 +106,7 @@ export class LossNode {
     const storeId = this.#embeddedStore?.storeId;
     // A new store also lacks the stamps that members have seen. With the run id, both findings make one record.
     if (formerId && storeId && formerId !== storeId) this.ledger.addFormerStore(this.#runId);
-    await this.#stamps.load(storeId);
+    if (storeId !== undefined) await this.#stamps.load(storeId);
     // The former id stays until the record is durable, so that the next start finds the loss again.
     await this.#attempt("save the loss records", async () => {
       this.ledger.save();

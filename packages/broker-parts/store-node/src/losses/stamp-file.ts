@@ -6,6 +6,7 @@ import type { StampFile } from "./store-stamps.ts";
 /** Stamps are written often, so their files are synced without blocking the event loop. */
 export function stampFile(path: string): StampFile {
   return {
+    path,
     read: () => readFile(path, "utf8"),
     async write(text) {
       await writeFile(`${path}.next`, `${text}\n`, { flush: true });

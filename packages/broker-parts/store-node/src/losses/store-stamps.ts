@@ -20,6 +20,7 @@ export interface StampMessage {
 }
 
 export interface StampFile {
+  readonly path: string;
   /** @throws if the file is missing or unreadable */
   read(): Promise<string>;
   /** Replaces the content atomically and durably. */
@@ -36,6 +37,8 @@ export interface StoreStampsDeps {
   readonly seenFile: StampFile;
   /** Called when the store lacks a stamp that it once had. Calls about the same rollback have the same id within a run. */
   readonly onRollback: (id: string) => void;
+  /** Called when a file exists but cannot be used. */
+  readonly onUnreadable: (path: string, error: unknown) => void;
 }
 
 const runsMax = 100;
@@ -64,12 +67,12 @@ export class StoreStamps {
   }
 
   /** Reads both files, and checks the store. A missing or damaged file counts as empty. */
-  async load(storeId: string | undefined): Promise<void> {
-    this.#history = (await parse(this.#deps.historyFile, historySchema)) ?? [];
-    const seen = await parse(this.#deps.seenFile, seenSchema);
+  async load(storeId: string): Promise<void> {
+    this.#history = (await this.#read(this.#deps.historyFile, historySchema)) ?? [];
+    const seen = await this.#read(this.#deps.seenFile, seenSchema);
     this.#own = seen?.own;
     this.#members = new Map(seen?.members);
-    if (this.#own !== undefined && this.#own.storeId === storeId) this.#check(this.#own);
+    if (this.#own?.storeId === storeId) this.#check(this.#own);
   }
 
   /** Makes all existing copies of the store older than it. Calls must not overlap. @throws if the file cannot be written */
@@ -112,6 +115,15 @@ export class StoreStamps {
     return { ...this.messageFor(nodeId), checked: seen };
   }
 
+  async #read<T>(file: StampFile, schema: z.ZodType<T>): Promise<T | undefined> {
+    try {
+      return schema.parse(JSON.parse((await file.read()).trim()));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") this.#deps.onUnreadable(file.path, error);
+      return undefined;
+    }
+  }
+
   #remember(nodeId: string, { incarnation, runId, count }: MemberStamp): void {
     const known = this.#members.get(nodeId);
     if (known?.runId === runId && known.count === count && known.incarnation === incarnation) return;
@@ -133,12 +145,4 @@ export class StoreStamps {
 /** Whether a store that has reached one stamp is known to have had the other. */
 function covers(stamp: Stamp | undefined, other: Stamp): boolean {
   return stamp?.runId === other.runId && stamp.count >= other.count;
-}
-
-async function parse<T>(file: StampFile, schema: z.ZodType<T>): Promise<T | undefined> {
-  try {
-    return schema.parse(JSON.parse((await file.read()).trim()));
-  } catch {
-    return undefined;
-  }
 }
