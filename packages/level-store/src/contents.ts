@@ -9,6 +9,7 @@ import { endOfSpace, hostKey, numberKey, singleKey, space } from "./database/key
 import { jsonPayload } from "./database/record.ts";
 import { type DirectoryFormat, encodeVersion, formatVersion, versionKey } from "./database/version.ts";
 import { Deleter } from "./deletes/deleter.ts";
+import type { DiskProgress } from "./disk-progress.ts";
 import type { DiskReserve } from "./disk-reserve.ts";
 import { removeExpiredSeries } from "./expiry/catalogue-expiry.ts";
 import { failureOf } from "./failure.ts";
@@ -51,6 +52,7 @@ import { hostOf, type WriterHost } from "./write/writer-host.ts";
 
 export interface ContentsDeps {
   readonly database: Database;
+  readonly progress: DiskProgress;
   readonly options: Required<LevelStoreOptions>;
   readonly now: () => number;
   readonly maker: ChunkMaker;
@@ -152,6 +154,7 @@ export class Contents {
       now,
       onFailure,
       buffers,
+      progress: deps.progress,
     };
     this.#batches = new BatchLog(logDeps, recovered.batches);
     this.journal = new Journal(logDeps, this.#headOf(recovered), recovered.journal);

@@ -6,6 +6,7 @@
  */
 
 export { type DirectoryFormat, formatVersion } from "./database/version.ts";
+export type { DiskHealth } from "./disk-progress.ts";
 export { BlockDecoder, type BlockDecoderOptions } from "./legacy/block-decoder.ts";
 export {
   LevelStore,

@@ -51,6 +51,7 @@ import type { ChecksumRequest } from "@mon/store/internal";
 import { writeFragments } from "@mon/store/internal";
 import type { Contents } from "./contents.ts";
 import { type DirectoryFormat, formatVersion } from "./database/version.ts";
+import type { DiskHealth } from "./disk-progress.ts";
 import { restOfPiece } from "./expiry/piece-expiry.ts";
 import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
@@ -66,7 +67,7 @@ import {
 import { listPartitions } from "./partitions/partition-list.ts";
 import { literalsOf } from "./query/part-filter.ts";
 import { Reads } from "./reads.ts";
-import { type LevelStoreStats, statsOf } from "./stats.ts";
+import { type DiskUsage, diskUsageMeter, type LevelStoreStats, statsOf } from "./stats.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
 import { verifyContents } from "./verification.ts";
@@ -141,6 +142,7 @@ export class LevelStore implements MetricStore {
   #opening: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
   readonly #directory: StoreDirectory;
+  readonly #diskUsage: () => Promise<DiskUsage | undefined>;
   #conflicts = 0;
   #changes = new ChangeLog();
   /** The contents that {@link #changes} refers to. */
@@ -175,6 +177,7 @@ export class LevelStore implements MetricStore {
       limits: () => this.#limits,
       closed: this.#closed.signal,
     });
+    this.#diskUsage = diskUsageMeter(this.#directory);
   }
 
   /**
@@ -632,7 +635,17 @@ export class LevelStore implements MetricStore {
 
   async stats(): Promise<LevelStoreStats> {
     this.#assertOpen();
-    return await statsOf(this.#directory, this.#conflicts);
+    return statsOf(this.#directory, await this.#diskUsage(), this.#conflicts);
+  }
+
+  /**
+   * Returns how well the disk completes writes, without waiting for it. If the last writes were slow and none is in flight, it starts
+   * a small one, so that later calls see an unused disk recover.
+   */
+  checkDisk(): DiskHealth {
+    const { contents, progress, outage } = this.#directory;
+    if (outage === undefined) contents?.journal.probeIfSlow();
+    return { isHung: progress.isHung, hasFailed: outage !== undefined, syncMs: progress.syncMs };
   }
 
   configure(limits: StoreLimits): void {

@@ -1,3 +1,4 @@
+import { latestWithin } from "@mon/base/internal";
 import type { StoreStats } from "@mon/store";
 import { allChunks } from "./chunks/chunk-key.ts";
 import type { Contents } from "./contents.ts";
@@ -13,32 +14,59 @@ export interface LevelStoreStats extends StoreStats {
   readonly hostsInMemory: number;
 }
 
+/** The statistics that need the disk. */
+export interface DiskUsage {
+  readonly bytes: number;
+  readonly chunkBytes: number;
+}
+
+/** Health checks and alerts read the statistics, so they wait only this long for the disk. */
+const diskWaitMs = 2_000;
+
+/** Returns a function that checks the free space and measures the directory. While the disk hangs, it returns the previous sizes. */
+export function diskUsageMeter(directory: StoreDirectory): () => Promise<DiskUsage | undefined> {
+  return latestWithin(diskWaitMs, async () => {
+    await directory.reserve?.check();
+    const { contents, size } = directory;
+    // The statistics must also be available while the directory is being reopened.
+    const chunkBytes = contents?.merger.hasChunks
+      ? await contents.database.sizeOf(allChunks).catch(() => 0)
+      : 0;
+    return { bytes: await size.bytes(), chunkBytes };
+  });
+}
+
 /** @param conflicts - the timestamps at which reads have found samples that disagree */
-export async function statsOf(directory: StoreDirectory, conflicts: number): Promise<LevelStoreStats> {
-  await directory.reserve?.check();
-  const { contents, damage, size } = directory;
+export function statsOf(
+  directory: StoreDirectory,
+  usage: DiskUsage | undefined,
+  conflicts: number,
+): LevelStoreStats {
+  const { contents, damage } = directory;
   const flushFailure = contents?.flushFailure;
-  const unavailable = directory.refusal ?? (contents?.writer.isFull ? flushFailure : undefined);
+  const unavailable =
+    directory.refusal ?? directory.hang ?? (contents?.writer.isFull ? flushFailure : undefined);
   return {
     hosts: contents?.catalogue.hosts ?? 0,
     series: contents?.catalogue.series ?? 0,
     seriesOverLimit: contents?.catalogue.seriesOverLimit ?? 0,
-    bytes: await size.bytes(),
+    bytes: usage?.bytes ?? 0,
     conflicts,
     damage,
     headBytes: contents?.journal.head.bytes ?? 0,
     generations: contents?.journal.head.generations.length ?? 0,
     hostsInMemory: contents?.catalogue.hostsInMemory ?? 0,
-    ...(contents && (await segmentStatsOf(contents))),
+    ...(contents && segmentStatsOf(contents, usage?.chunkBytes ?? 0)),
     ...(unavailable !== undefined && { unavailable }),
     ...(flushFailure !== undefined && { flushFailure }),
   };
 }
 
-async function segmentStatsOf(contents: Contents): Promise<Pick<LevelStoreStats, "segments" | "warnings">> {
-  const { database, merger, segments, upgrade } = contents;
-  // The statistics must also be available while the directory is being reopened.
-  const chunkBytes = merger.hasChunks ? await database.sizeOf(allChunks).catch(() => 0) : 0;
+function segmentStatsOf(
+  contents: Contents,
+  chunkBytes: number,
+): Pick<LevelStoreStats, "segments" | "warnings"> {
+  const { merger, segments, upgrade } = contents;
   const { backlog, convertedBytes, hasChunks, pause } = merger;
   return {
     segments: {
@@ -47,7 +75,7 @@ async function segmentStatsOf(contents: Contents): Promise<Pick<LevelStoreStats,
       bytes: segments.all.reduce((sum, { info }) => sum + info.bytes, 0),
       backlog,
       isConverting: hasChunks && upgrade.isDone,
-      chunkBytes,
+      chunkBytes: hasChunks ? chunkBytes : 0,
       convertedBytes,
     },
     ...(pause !== undefined && { warnings: [pause] }),

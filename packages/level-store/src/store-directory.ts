@@ -6,6 +6,7 @@ import { describeLoss } from "./database/damage.ts";
 import { Database, filesOf } from "./database/database.ts";
 import { DirectorySize } from "./database/directory-size.ts";
 import type { DirectoryFormat } from "./database/version.ts";
+import { DiskProgress, hungAfterMs } from "./disk-progress.ts";
 import { DiskReserve, reserveFileName } from "./disk-reserve.ts";
 import { failureOf } from "./failure.ts";
 import type { LevelStoreOptions } from "./options.ts";
@@ -60,6 +61,7 @@ const openingBytes = 256 * 1024;
  */
 export class StoreDirectory {
   readonly size: DirectorySize;
+  readonly progress: DiskProgress = new DiskProgress();
   readonly reserve: DiskReserve | undefined;
   readonly #deps: StoreDirectoryDeps;
   #isOpen = false;
@@ -111,6 +113,12 @@ export class StoreDirectory {
   /** Why new data is refused: an outage, or a disk that has only the reserve left. */
   get refusal(): string | undefined {
     return this.#outage?.reason ?? this.reserve?.refusal;
+  }
+
+  /** A message while the disk is hung. Writes are still queued then, up to their limit. */
+  get hang(): string | undefined {
+    if (!this.progress.isHung) return undefined;
+    return `${this.#deps.directory}: the disk has not completed a write for more than ${hungAfterMs / 1_000} s`;
   }
 
   /** Descriptions of lost and unreadable data. */
@@ -189,6 +197,7 @@ export class StoreDirectory {
         retentionMs: this.#deps.retentionMs,
         expiry: this.#deps.expiry,
         reserve: this.reserve,
+        progress: this.progress,
         acknowledged: this.#outage?.acknowledged,
         onUpgrade: () => {
           logger?.info({ directory }, "the directory now has format 3; its chunks are converted to segments");

@@ -128,6 +128,12 @@ export class HighWaterFile {
     await this.#file.sync();
   }
 
+  /** Writes and syncs the marks even if they have not changed, to test the disk. */
+  async rewrite(): Promise<void> {
+    this.#isPending = true;
+    await this.sync();
+  }
+
   /** Writes the last mark, even after a failure, and closes the file. */
   async close(): Promise<void> {
     await this.#write().catch(() => {});

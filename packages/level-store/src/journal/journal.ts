@@ -1,5 +1,6 @@
 import { type Fragment, StoreError } from "@mon/store";
 import type { Layout, SampleSlots, ValueLocation } from "@mon/store/driver";
+import type { DiskProgress } from "../disk-progress.ts";
 import { failureOf } from "../failure.ts";
 import type { Generation } from "../head/generation.ts";
 import type { Head } from "../head/head.ts";
@@ -38,6 +39,7 @@ export interface JournalDeps {
   readonly onFailure: (failure: StoreError) => void;
   readonly maxBatchBytes: number;
   readonly buffers: BufferPool;
+  readonly progress: DiskProgress;
 }
 
 /** A record that is being filled, or waits to be written. */
@@ -260,6 +262,14 @@ export class Journal {
     await this.sync();
   }
 
+  /** Times a small synced write in the background, if the disk was slow. It goes to another file, so no commit waits for it. */
+  probeIfSlow(): void {
+    const { progress, highWater } = this.#deps;
+    // The next commit reports a disk that fails.
+    if (this.#failure === undefined && progress.needsProbe)
+      progress.track(highWater.rewrite()).catch(() => {});
+  }
+
   /** The sequence of the next record that is begun. */
   get nextSequence(): number {
     return this.#begunSequence + 1;
@@ -278,7 +288,7 @@ export class Journal {
       const wallMs = this.#deps.now();
       const recent = this.#recent.add(commit.instants);
       try {
-        await this.#commit(commit, wallMs, recent);
+        await this.#deps.progress.track(this.#commit(commit, wallMs, recent));
       } catch (cause) {
         this.#fail(failureOf(cause, this.#deps.directory));
         return;
