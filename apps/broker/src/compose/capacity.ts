@@ -1,9 +1,13 @@
 import { statfs } from "node:fs/promises";
+import { latestWithin } from "@mon/base/internal";
 import { CopySize } from "@mon/cluster-node";
 import type { StoreSize } from "@mon/proto";
 import type { CallerServices } from "@mon/server";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
+
+/** How long a caller waits for a hung disk, in milliseconds. */
+const diskWaitMs = 2_000;
 
 /** Creates the RPCs for capacity planning: free disk space, and an estimate of the bytes that a ring change would move. */
 export function composeCapacity(context: Context, time: Time): CallerServices["admin"] {
@@ -17,10 +21,13 @@ export function composeCapacity(context: Context, time: Time): CallerServices["a
       random: Math.random,
       monotonicNow: time.knownClock.monotonicNow,
     });
+  // A broker with a remote store may have no data directory.
+  const measureDisk = latestWithin(diskWaitMs, () =>
+    statfs(config.dataDir, { bigint: true }).catch(() => undefined),
+  );
   return {
     async getDiskSpace() {
-      // A broker with a remote store may have no data directory.
-      const disk = await statfs(config.dataDir, { bigint: true }).catch(() => undefined);
+      const disk = await measureDisk();
       return disk === undefined
         ? {}
         : {

@@ -1,14 +1,14 @@
-import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { unescape as decodePercent } from "node:querystring";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
 import type { Secret, TlsConfig } from "@mon/config-file/http";
 import { pemOf, textOf } from "@mon/config-file/text";
+import { readSmallFile } from "./blocked-pool.ts";
 
 /** Returns the value of a secret, or an empty string for none. A file is read on each call, and trimmed. */
 export async function secretText(secret: Secret | undefined): Promise<string> {
   if (secret === undefined) return "";
-  return "text" in secret ? secret.text : textOf(await readFile(secret.file)).trim();
+  return "text" in secret ? secret.text : textOf(await readSmallFile(secret.file)).trim();
 }
 
 /** Encodes the credentials of basic authentication. */
@@ -41,7 +41,7 @@ export async function tlsOptionsOf(tls: TlsConfig = {}): Promise<TlsOptions> {
   for (const name of ["ca", "cert", "key"] as const) {
     const secret = tls[name];
     if (secret !== undefined)
-      options[name] = "text" in secret ? secret.text : pemOf(await readFile(secret.file));
+      options[name] = "text" in secret ? secret.text : pemOf(await readSmallFile(secret.file));
   }
   const { serverName } = tls;
   if (serverName === undefined) return options;

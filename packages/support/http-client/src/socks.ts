@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
+import { lookupHost } from "./blocked-pool.ts";
 import { endpointOf } from "./proxy.ts";
 import { userOf } from "./secrets.ts";
 
@@ -14,7 +15,7 @@ const addressTypes = { ipv4: 1, name: 3, ipv6: 4 };
  * @see RFC 1928, and RFC 1929 for passwords
  */
 export async function connectSocks(proxy: URL, url: URL, signal: AbortSignal): Promise<Socket> {
-  const socket = connect(endpointOf(proxy));
+  const socket = connect({ ...endpointOf(proxy), lookup: lookupHost });
   const closed = new AbortController();
   socket.once("close", () => closed.abort());
   const ended = AbortSignal.any([signal, closed.signal]);

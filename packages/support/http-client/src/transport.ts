@@ -4,6 +4,7 @@ import https, { type RequestOptions } from "node:https";
 import { isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { HttpClientConfig } from "@mon/config-file/http";
+import { lookupHost } from "./blocked-pool.ts";
 import { failureText } from "./messages.ts";
 import { configuredProxy, endpointOf } from "./proxy.ts";
 import { basicCredentials, type TlsOptions, tlsOptionsOf, userOf } from "./secrets.ts";
@@ -130,6 +131,7 @@ export class Transport {
 function createRequest(server: URL, options: RequestOptions): ClientRequest {
   return (isTls(server) ? https : http).request({
     protocol: server.protocol,
+    lookup: lookupHost,
     ...endpointOf(server),
     ...options,
   });

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
+import { durableWriter, type Logger, makeDirectory, writeDurably } from "@mon/runtime";
 import type { MetricStore } from "@mon/store";
 import * as z from "zod";
 import type { ClockCheck, KnownTime } from "./clock-check.ts";
@@ -26,6 +26,7 @@ export class ClockWatch {
   #timer: NodeJS.Timeout | undefined;
   #problem: string | undefined;
   #checks = 0;
+  #isRenewing = false;
 
   constructor(deps: ClockWatchDeps) {
     this.#deps = deps;
@@ -61,7 +62,8 @@ export class ClockWatch {
     if (hasChanged && problem !== undefined) logger.warn(problem);
     else if (hasChanged) logger.info("the clock is right again");
     this.#problem = problem;
-    if (hasChanged || this.#checks % (writeEveryMs / checkEveryMs) === 0) this.#write();
+    if (hasChanged || this.#checks === 0) this.#write();
+    else if (this.#checks % (writeEveryMs / checkEveryMs) === 0) void this.#renew();
     this.#checks++;
   }
 
@@ -74,6 +76,17 @@ export class ClockWatch {
       // If the file is missing or unreadable, the known time is taken from the store instead.
       return undefined;
     }
+  }
+
+  /** Writes the file in the background, so that a hung disk does not stop the broker. Never rejects. */
+  async #renew(): Promise<void> {
+    const { check, file, logger } = this.#deps;
+    if (file === undefined || check.known === undefined || this.#isRenewing) return;
+    this.#isRenewing = true;
+    await durableWriter(file)(`${JSON.stringify(check.known)}\n`).catch((error: unknown) =>
+      logger.warn({ err: error }, "could not write the known time"),
+    );
+    this.#isRenewing = false;
   }
 
   /** Never throws, as a broker with a remote store can run without a disk. */

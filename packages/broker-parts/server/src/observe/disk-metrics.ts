@@ -1,5 +1,6 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { statfs } from "node:fs/promises";
+import { latestWithin } from "@mon/base/internal";
 import { addCounter, addDurationHistograms, RollingLatency } from "@mon/runtime";
 import { Gauge, type Registry } from "prom-client";
 
@@ -7,6 +8,8 @@ import { Gauge, type Registry } from "prom-client";
 const channels = { reports: "mon:level-store:sync", cluster: "mon:raft-level:sync" } as const;
 /** The unit in which Linux counts what a process reads from disks and writes to them, in bytes. */
 const blockBytes = 512;
+/** The rules about the broker read these metrics, so they wait only this long for a hung disk. */
+const diskWaitMs = 2_000;
 
 /** Metrics of disk use: space, bytes read and written, and sync durations. */
 export class DiskMetrics {
@@ -42,6 +45,8 @@ export class DiskMetrics {
         return process.resourceUsage().fsWrite * blockBytes;
       });
     }
+    // A broker with a remote store may have no data directory.
+    const measure = latestWithin(diskWaitMs, () => statfs(directory).catch(() => undefined));
     const space = (
       name: string,
       help: string,
@@ -52,8 +57,7 @@ export class DiskMetrics {
         help,
         registers: [registry],
         async collect() {
-          // A broker with a remote store may have no data directory.
-          const found = await statfs(directory).catch(() => undefined);
+          const found = await measure();
           if (found === undefined) this.remove();
           else this.set(read(found) * found.bsize);
         },

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { writeDurably } from "@mon/runtime";
+import { durableWriter } from "@mon/runtime";
 
 /** Where encoded retention records are kept. The methods reject when it cannot be read or written. */
 export interface RecordStorage {
@@ -14,13 +14,14 @@ export interface RecordStorage {
 /** The file `retention.json` beside an embedded store. It has one record, which also applies after the broker's id has changed. */
 export function recordFile(dataDir: string, brokerId: string): RecordStorage {
   const path = join(resolve(dataDir), "retention.json");
+  const write = durableWriter(path);
   return {
     async read() {
       // An unreadable file must not keep a broker from starting: the earlier retention is then inferred from the data.
       const text = await readFile(path, "utf8").catch(() => undefined);
       return new Map(text === undefined ? [] : [[brokerId, text.trim()]]);
     },
-    write: async (_brokerId, record) => writeDurably(path, `${record}\n`),
+    write: (_brokerId, record) => write(`${record}\n`),
   };
 }
 
