@@ -29,6 +29,13 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the data has fewer copies than wanted"
           action: Start the brokers that are down, or replace their disks.
+      - alert: MonBrokerImpaired
+        expr: max by (broker, cause) (mon_cluster_member_impaired) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Broker {{ $labels.broker }} runs, but is impaired: {{ $labels.cause }}"
+          action: Run monctl status, and fix the cause that it names.
       - alert: MonNoLeader
         expr: mon_raft_leader_known == 0
         for: 1m

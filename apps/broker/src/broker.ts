@@ -185,6 +185,15 @@ export class Broker {
       },
       takesReports: () => health.readiness.isReady,
       load: () => load.message,
+      resources: () => ({
+        disk: this.#deps.created.ownStore?.checkDisk(),
+        isCertificateExpired: health
+          .certificates()
+          .some(
+            ({ key, endsAtMs }) =>
+              key === "cluster.tls.certFile" && endsAtMs <= this.#parts.time.knownClock.now(),
+          ),
+      }),
       discovery: hosts.discovery,
     });
   }

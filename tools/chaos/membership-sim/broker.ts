@@ -102,6 +102,12 @@ export class SimBroker {
       epoch: () => this.state.ring.epoch,
       leader: () => ({ leaderId: undefined, term: 0 }),
       decidesAlone: () => false,
+      meters: {
+        busyMs: () => 0,
+        cpuMs: () => 0,
+        resources: () => ({ disk: undefined, isCertificateExpired: false }),
+      },
+      impairmentChanged: () => {},
       monotonicNow: () => world.loop.now,
       wallNow: () => this.process.now(),
     });
@@ -280,6 +286,8 @@ export class SimBroker {
       incarnation: peer.disk.incarnation,
       timeMs: peer.process.now(),
       ringEpoch: peer.state.ring.epoch,
+      unreachableNodeIds: [],
+      ...peer.#heartbeats.health.report,
     };
   }
 

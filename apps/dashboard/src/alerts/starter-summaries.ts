@@ -37,6 +37,7 @@ const zh: Readonly<Record<string, string | ((alert: Alert) => string)>> = {
   MonThroughputFallen: "Broker {instance} 存储的样本量不足之前的一半",
   MonWatchdog: "此告警始终触发，用于表明告警功能正常",
   MonBrokerDown: "Broker {broker} 已宕机",
+  MonBrokerImpaired: "Broker {broker} 仍在运行，但无法正常工作：{cause}",
   MonNoLeader: "集群没有 Leader，无法就变更达成一致",
   MonElections: "集群在 15 分钟内进行了 {$count} 次 Leader 选举",
   MonClusterSplit: "最近 15 分钟内部分 Broker 之间无法连通",

@@ -157,6 +157,7 @@ export const messages: Catalogue<OverviewMessages> = {
       config_unusable: "配置无法使用",
       connection_limit: "连接数接近或达到上限",
       broker_silent: "Broker 无响应",
+      broker_impaired: "Broker 无法正常工作",
       broker_refusing: "Broker 拒绝上报",
       versions_differ: "Broker 版本不一致",
       setting_ignored: "配置项被忽略",

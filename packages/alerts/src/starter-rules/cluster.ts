@@ -36,6 +36,13 @@ export const clusterRules: readonly StarterRule[] = [
     summary: "broker {{ $labels.broker }} is down",
   },
   {
+    alert: "MonBrokerImpaired",
+    expr: "max without (instance) (mon_cluster_member_impaired) == 1",
+    for: "15s",
+    severity: "critical",
+    summary: "broker {{ $labels.broker }} runs, but is impaired: {{ $labels.cause }}",
+  },
+  {
     alert: "MonNoLeader",
     expr: "max without (instance) (mon_raft_leader_known) == 0",
     for: "30s",

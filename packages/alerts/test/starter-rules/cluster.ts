@@ -23,6 +23,12 @@ export const clusterScenarios: readonly Scenario[] = [
     summaries: [[0, "broker b2 is down"]],
   },
   {
+    alert: "MonBrokerImpaired",
+    series: { 'mon_cluster_member_impaired{broker="b2",cause="disk_hung"}': steady(0, 1) },
+    firesMs: stepMs,
+    summaries: [[1, "broker b2 runs, but is impaired: disk_hung"]],
+  },
+  {
     alert: "MonNoLeader",
     series: { mon_raft_leader_known: steady(1, 0) },
     firesMs: 30_000,

@@ -13,6 +13,8 @@ export interface AlertCluster {
   healthOf(nodeId: string): PeerHealth | undefined;
   /** How long ago another member last answered a heartbeat, in milliseconds. */
   silentMsOf?(nodeId: string): number | undefined;
+  /** Why a member, which may be this broker, does not do its work. */
+  impairmentOf?(nodeId: string): string | undefined;
   /** Returns a client for a member. @throws {ConnectError} UNAVAILABLE at once if the member is not answering heartbeats */
   alertPeerOf(nodeId: string): Pick<PeerClient, "getOwnAlerts"> & Partial<PeerClient>;
   readonly alerts: AlertAgreement;

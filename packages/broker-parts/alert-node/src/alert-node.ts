@@ -308,6 +308,7 @@ export class AlertNode {
         isDown: (id) =>
           cluster.healthOf(id) === "down" ||
           (cluster.silentMsOf?.(id) ?? 0) >= defaultFailureDetectorOptions.downAfterMs,
+        isImpaired: (id) => cluster.impairmentOf?.(id) !== undefined,
         startMs: () => this.#startMs(),
         now: () => clock.now(),
       });

@@ -7,13 +7,15 @@ export interface GroupOwnersDeps {
   readonly state: () => ClusterState;
   /** Returns whether this broker considers another member down. */
   readonly isDown: (nodeId: string) => boolean;
+  /** Returns whether a member, which may be this broker, is impaired. Default: none is. */
+  readonly isImpaired?: (nodeId: string) => boolean;
   /** Returns the delay from a broker's startup to its first evaluation. */
   readonly startMs: () => number;
   readonly now: () => number;
 }
 
 /**
- * Decides which broker evaluates a group: the group's owner on the hash ring of the reachable members. Each broker decides
+ * Decides which broker evaluates a group: the group's owner on the hash ring of the healthy members. Each broker decides
  * on its own, without a quorum. During a partition both sides evaluate the group, so that no alert is missed.
  */
 export class GroupOwners {
@@ -29,13 +31,14 @@ export class GroupOwners {
   }
 
   isOwn(key: string): boolean {
-    const { nodeId, state } = this.#deps;
+    const { nodeId, state, isImpaired } = this.#deps;
     const { ring, members } = state();
     // `#evaluates` comes first, because it must also record the outage of a member that the cluster has marked as down.
     const answering = ring.members.filter(
-      ({ id }) => (id === nodeId || this.#evaluates(id)) && members.get(id)?.state === "active",
+      ({ id }) =>
+        (id === nodeId ? !isImpaired?.(id) : this.#evaluates(id)) && members.get(id)?.state === "active",
     );
-    // A broker that is not on the ring evaluates nothing, unless no ring member is reachable.
+    // A broker that is not on the ring evaluates nothing, unless no ring member is healthy.
     if (answering.length === 0) return true;
     const ringKey = JSON.stringify([ring.epoch, answering.map(({ id }) => id)]);
     if (ringKey !== this.#ringKey) {
@@ -47,8 +50,8 @@ export class GroupOwners {
 
   /** A restarted broker responds before it has loaded its rules, so its groups move back only after its startup delay. */
   #evaluates(id: string): boolean {
-    const { isDown, startMs, now } = this.#deps;
-    if (isDown(id)) {
+    const { isDown, isImpaired, startMs, now } = this.#deps;
+    if (isDown(id) || isImpaired?.(id)) {
       this.#readyAtMs.set(id, now() + startMs());
       return false;
     }

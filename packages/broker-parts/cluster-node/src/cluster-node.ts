@@ -53,6 +53,8 @@ import {
 import type { IdentityFile } from "./joining/identity-file.ts";
 import { reportedState } from "./members/departures.ts";
 import type { Heartbeats } from "./members/heartbeats.ts";
+import type { Impairment } from "./members/impairments.ts";
+import type { HealthReport } from "./members/member-health.ts";
 import { Participation } from "./members/participation.ts";
 import { reportRingOf } from "./members/report-ring.ts";
 import type { SplitWatch } from "./members/split-watch.ts";
@@ -409,6 +411,21 @@ export class ClusterNode {
   /** Returns a member's health according to the failure detector, or undefined for this broker and for non-members. */
   healthOf(nodeId: string): PeerHealth | undefined {
     return this.#heartbeats?.healthOf(nodeId);
+  }
+
+  /** Why a member, which may be this broker, should get no work that others can do. It is undefined for one that is healthy or dead. */
+  impairmentOf(nodeId: string): Impairment | undefined {
+    return this.#heartbeats?.health.impairmentOf(nodeId);
+  }
+
+  /** Records a write or a read that a member did not answer in time. */
+  noteTimeout(nodeId: string): void {
+    this.#heartbeats?.health.noteTimeout(nodeId);
+  }
+
+  /** What this broker's heartbeat responses say about its own health and that of the others. */
+  get healthReport(): HealthReport | undefined {
+    return this.#heartbeats?.health.report;
   }
 
   /** How long ago another member answered last, in milliseconds. */

@@ -128,6 +128,7 @@ it("no vote is given up while a remaining voter has not acknowledged the departu
     state: () => leader.state,
     // b died a moment ago, and its last heartbeat is still fresh.
     heartbeats: {
+      health: { impairmentOf: () => undefined },
       healthOf: () => "alive",
       silentMsOf: () => 0,
       answerOf: () => ({}),

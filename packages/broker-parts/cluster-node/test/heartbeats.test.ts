@@ -55,6 +55,12 @@ beforeEach(async () => {
     decidesAlone: () => false,
     monotonicNow: () => nowMs,
     wallNow: () => nowMs,
+    meters: {
+      busyMs: () => 1,
+      cpuMs: () => 1,
+      resources: () => ({ disk: undefined, isCertificateExpired: false }),
+    },
+    impairmentChanged: () => {},
   });
   const member = { nodeId: "b", peerAddress: "127.0.0.1:7401", state: "active" } as Member;
   const state: ClusterState = { ...emptyClusterState, members: new Map([["b", member]]) };

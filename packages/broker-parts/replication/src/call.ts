@@ -8,9 +8,11 @@ export function callWithin<Value>(
   clock: Clock,
   timeoutMs: number,
   call: () => Promise<Value>,
+  timedOut?: () => void,
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
     const timer = clock.setTimeout(() => {
+      timedOut?.();
       reject(new ReplicationError("REPLICATION_PEER_SILENT", `no reply within ${timeoutMs} ms`));
     }, timeoutMs);
     // The async wrapper turns a synchronous error, such as an unknown peer, into a rejection.

@@ -16,10 +16,12 @@ export interface CoordinatorDeps {
   /** Whether the failure detector considers a member live. It is also called for this broker. */
   readonly isLive: (nodeId: string) => boolean;
   /**
-   * Whether a live member has missed so many heartbeats that its process may have stalled. Other members are preferred, and
+   * Whether a live member is impaired, or has missed so many heartbeats that it may have stalled. Other members are preferred, and
    * replace it in writes that are in flight. If there is no replacement, the write waits for it. By default no member is overdue.
    */
   readonly isOverdue?: (nodeId: string) => boolean;
+  /** Called when a member has not replied in time. */
+  readonly timedOut?: ((nodeId: string) => void) | undefined;
   readonly clock: Clock;
   /** Waits for further writes to the same member, which then share one message. By default only for one microtask. */
   readonly gather?: () => Promise<void>;
@@ -175,8 +177,8 @@ export class Coordinator {
     parts: readonly { fragment: Fragment }[],
     absent: ReadonlySet<string>,
   ): Promise<Reply> {
-    const { clock, isOverdue } = this.#deps;
-    const reply = callWithin(clock, this.#timeoutMs, call);
+    const { clock, isOverdue, timedOut } = this.#deps;
+    const reply = callWithin(clock, this.#timeoutMs, call, () => timedOut?.(target));
     if (isOverdue === undefined) return reply;
     return new Promise((resolve, reject) => {
       const check = (): void => {
@@ -185,7 +187,7 @@ export class Coordinator {
           isOverdue(target) &&
           parts.every(({ fragment }) => hasAllCopies(this.#targetsOf(fragment, others)))
         ) {
-          reject(new ReplicationError("REPLICATION_PEER_UNAVAILABLE", "it does not answer heartbeats"));
+          reject(new ReplicationError("REPLICATION_PEER_UNAVAILABLE", "it has stalled or is impaired"));
           return;
         }
         timer = clock.setTimeout(check, checkMs);

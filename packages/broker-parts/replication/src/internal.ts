@@ -6,6 +6,7 @@ export { type ClusterLosses, LossAudit, lossOfMembers } from "./loss-audit.ts";
 export { lostCopyIn } from "./lost-data.ts";
 export { cursorAt } from "./partition-cursor.ts";
 export type { HourChecksumsRequest } from "./peer.ts";
+export { skippedHolders } from "./read/skipped-holders.ts";
 export { CopyShares } from "./shares/copy-shares.ts";
 export { HostInstances } from "./shares/host-instances.ts";
 export { selectCompleted } from "./shares/select-completed.ts";

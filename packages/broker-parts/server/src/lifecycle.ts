@@ -36,7 +36,7 @@ const noOtherFacts: OtherFacts = {
 
 /**
  * Tracks a broker's lifecycle: starting → serving → draining. A serving broker is degraded if it, its store or its cluster has
- * a problem, and is not ready if it refuses reports.
+ * a problem, and is not ready if it refuses reports or is impaired.
  */
 export class Lifecycle {
   readonly #store: Pick<MetricStore, "stats">;
@@ -91,12 +91,14 @@ export class Lifecycle {
       // Alerts and their receivers say nothing about how this broker serves.
       .filter(({ kind }) => kind !== "broker_alert" && !kind.startsWith("alert_"))
       .map(findingText);
+    const own = facts.cluster?.members.find(({ nodeId }) => nodeId === facts.cluster?.nodeId);
     return {
       ...((store.unavailableShards ?? []).length > 0 && { hasUnavailableShard: true }),
       state: problems.length === 0 ? "serving" : "degraded",
       findings,
       problems,
-      isReady: store.unavailable === undefined && facts.refusal === undefined,
+      isReady:
+        store.unavailable === undefined && facts.refusal === undefined && own?.impairment === undefined,
     };
   }
 }

@@ -15,17 +15,24 @@ import {
   type MarkedStore,
   ReplicaServer,
   type ReplicaStore,
+  ReplicationError,
   type Rings,
   UnionCatalogue,
   UnionReader,
 } from "@mon/replication";
-import { type ClusterLosses, CopyShares, ForeignPartitions, lostCopyIn } from "@mon/replication/internal";
+import {
+  type ClusterLosses,
+  CopyShares,
+  ForeignPartitions,
+  lostCopyIn,
+  skippedHolders,
+} from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
 import type { HostShare } from "@mon/store/internal";
 import { copyColumns, rowCountOf } from "@mon/store/internal";
-import { isOverdue } from "../members/heartbeats.ts";
+import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
 import type { ReplicaServices } from "../peers/member-services.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
 import type { PeerGate } from "../peers/peer-gate.ts";
@@ -44,13 +51,13 @@ import { surveyOf } from "./surveys.ts";
 import { UnionView } from "./union-view.ts";
 
 /** What replication needs of the cluster. */
-export interface ReplicatedCluster extends RingSource {
+export interface ReplicatedCluster extends RingSource, JudgedMembers {
   readonly nodeId: string;
   /** Optional, because the released interface lacks it. */
   readonly clusterId?: string;
   takesReports(nodeId: string): boolean;
-  /** How long ago another member answered last, in milliseconds. */
-  silentMsOf(nodeId: string): number | undefined;
+  /** Records a write or a read that a member did not answer in time. */
+  noteTimeout?(nodeId: string): void;
   /** @throws {ConnectError} when it does not answer */
   peer(nodeId: string): Pick<PeerConnection, "client" | "flushes">;
   /** Whether another member answers heartbeats, whatever the state of its store. */
@@ -134,6 +141,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   readonly #checkingStore: Recurring = new Recurring(() => this.#checkStore(), storePeriodMs);
   readonly #lostData: LostData = () => this.#deps.losses?.ledger.ofData ?? [];
   readonly #keptFromMs = (): number => this.#deps.knownNow() - this.#deps.retentionMs() - blockMs;
+  readonly #timedOut = (nodeId: string): void => this.#deps.cluster.noteTimeout?.(nodeId);
   #storeProblem: string | undefined;
   #starting: Promise<void> = Promise.resolve();
 
@@ -183,7 +191,8 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         isLive: takesReports,
         gather: nextTurn,
         clock,
-        isOverdue: (id) => isOverdue(cluster.silentMsOf(id)),
+        isOverdue: (id) => isAvoided(cluster, id),
+        timedOut: this.#timedOut,
         underReplicated: (fragment) => this.#upkeep.noteMissingCopies(fragment),
       },
       { timeoutMs: writeTimeoutMs, retryDelayMs },
@@ -193,7 +202,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       nextQueryTurn,
       book,
       clock,
-      peers: (id) => (id === nodeId ? catalogueServer : this.#remote(id)),
+      peers: (id) => (id === nodeId ? catalogueServer : new RemotePeer(this.#readPeer(id), nodeId)),
     });
     this.#shares = new CopyShares({
       nodeId,
@@ -203,9 +212,10 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       clock,
       nextQueryTurn,
       storeMark: () => (store.changes === undefined ? "" : logIdOf(store.changes)),
+      timedOut: this.#timedOut,
       keptFromMs: this.#keptFromMs,
       peers: (id) => ({
-        survey: (request) => surveyOf(cluster.peer(id).client(ReplicaService), nodeId, request),
+        survey: (request) => surveyOf(this.#readPeer(id).client(ReplicaService), nodeId, request),
       }),
     });
     this.watches = new WatchUnion({
@@ -290,13 +300,14 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   view(): QueryView {
     const { cluster, knownNow } = this.#deps;
     const { view } = this.#rings;
-    const reads = new QueryReads(cluster.nodeId, (id) => cluster.peer(id).client(ReplicaService));
+    const reads = new QueryReads(cluster.nodeId, (id) => this.#readPeer(id).client(ReplicaService));
     return new UnionView({
       reader: new UnionReader(
         {
           book: view,
           clock: steadyClock,
           lostData: this.#lostData,
+          timedOut: this.#timedOut,
           peers: (id) => (id === cluster.nodeId ? this.#server : reads.of(id)),
         },
         {
@@ -304,7 +315,8 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
           equalCopies: {
             nodeId: cluster.nodeId,
             beforeMs: () => knownNow() - writeLagMs,
-            absentIds: () => this.#others().filter((id) => cluster.isHeard?.(id) === false),
+            absentIds: () =>
+              this.#others().filter((id) => cluster.isHeard?.(id) === false || this.#isSkipped(id)),
           },
         },
       ),
@@ -343,8 +355,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     if (nodeId === cluster.nodeId) return changesSince(store.changes, mark);
     const caller = { nodeId: cluster.nodeId, epoch: BigInt(this.#rings.view.epoch) };
     const request = { caller, logId: mark.logId, change: BigInt(mark.change) };
-    const found = await cluster
-      .peer(nodeId)
+    const found = await this.#readPeer(nodeId)
       .client(ReplicaService)
       .getChanges(request, { signal, timeoutMs: changesTimeoutMs });
     return { ...found, change: Number(found.change), timestampsMs: found.timestampsMs.map(Number) };
@@ -377,11 +388,12 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return await this.#coordinator.write(copied(fragments));
   }
 
-  /** Sets a host's metadata on this broker and on all others that respond, because any of them may be queried for it. */
+  /** Sets a host's metadata on this broker and on all healthy others, because any of them may be queried for it. */
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
-    const { store, logger } = this.#deps;
+    const { cluster, store, logger } = this.#deps;
     const { view } = this.#rings;
     const elsewhere = this.#others().map(async (id) => {
+      if (cluster.impairmentOf?.(id) !== undefined) return;
       try {
         const reply = await this.#remote(id).setMetadata(view.epoch, hostId, metadata);
         if (reply.status === "wrongEpoch") view.learn(reply.rings);
@@ -400,6 +412,26 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   #others(): string[] {
     const { nodeIds } = this.#rings.view.topology.allHolders();
     return nodeIds.filter((id) => id !== this.#deps.cluster.nodeId);
+  }
+
+  /** Whether queries leave out another member, because it is impaired and the rest have all data. */
+  #isSkipped(nodeId: string): boolean {
+    const { cluster, losses } = this.#deps;
+    const isImpaired = (id: string): boolean =>
+      id !== cluster.nodeId && cluster.impairmentOf?.(id) !== undefined && cluster.isHeard?.(id) !== false;
+    if (!isImpaired(nodeId)) return false;
+    const mayBeAbsent = (id: string): boolean =>
+      !cluster.takesReports(id) ||
+      losses?.ledger.open.some(({ copies }) => copies.some(({ brokerId }) => brokerId === id)) === true;
+    return skippedHolders(this.#rings.view.topology.allHolders(), isImpaired, mayBeAbsent).includes(nodeId);
+  }
+
+  /** Returns the connection for a query. @throws for a member that is silent or skipped, which readers then count as absent */
+  #readPeer(nodeId: string): ReturnType<ReplicatedCluster["peer"]> {
+    const { cluster } = this.#deps;
+    if (!this.#isSkipped(nodeId)) return cluster.peer(nodeId);
+    const reason = `it was not asked, because it is impaired (${cluster.impairmentOf?.(nodeId)})`;
+    throw new ReplicationError("REPLICATION_PEER_UNAVAILABLE", reason);
   }
 
   #remote(nodeId: string): RemotePeer {

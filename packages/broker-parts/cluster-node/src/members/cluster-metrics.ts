@@ -49,6 +49,19 @@ export function addClusterMetrics(
     },
     () => expected().map((member) => [{ broker: member.nodeId }, isUnreachable(member) ? 0 : 1] as const),
   );
+  addGauges(
+    registry,
+    {
+      name: "mon_cluster_member_impaired",
+      help: "1 for each member that runs but does not do its work, with the cause.",
+      labelNames: ["broker", "cause"],
+    },
+    () =>
+      expected().flatMap(({ nodeId }) => {
+        const cause = cluster.impairmentOf(nodeId);
+        return cause === undefined ? [] : [[{ broker: nodeId, cause }, 1] as const];
+      }),
+  );
   gauge("mon_cluster_ring_epoch", "The epoch of the ring in force.", () => cluster.state.ring.epoch);
   gauge("mon_raft_term", "The term of Raft.", () => cluster.raftStatus()?.term ?? 0);
   gauge("mon_raft_leader", "Whether this broker leads.", () =>

@@ -10,6 +10,7 @@ import {
 } from "@mon/cluster";
 import { type BrokerLoad, type CopyProgress, PeerService } from "@mon/proto";
 import type { PeerClients, PeerConnection } from "../peers/peer-clients.ts";
+import { MemberHealth, type MemberHealthDeps, type OwnMeters } from "./member-health.ts";
 import { type Contact, type KnownLeader, SplitWatch } from "./split-watch.ts";
 import { StallMeter } from "./stall-meter.ts";
 
@@ -47,6 +48,8 @@ export interface HeartbeatsDeps {
   /** A monotonic clock and the wall clock, in milliseconds. */
   readonly monotonicNow: () => number;
   readonly wallNow: () => number;
+  readonly meters: OwnMeters;
+  readonly impairmentChanged: MemberHealthDeps["changed"];
 }
 
 /** The timeout of a ping, in milliseconds. It equals the silence after which a peer is suspect. */
@@ -58,9 +61,17 @@ const overdueAfterMs = 2.2 * defaultFailureDetectorOptions.heartbeatMs;
 /** Members that have both been running for this many milliseconds have had time to reconnect after a stall or a restart. */
 const steadyMs = 15_000;
 
-/** Whether a member may have stalled, although it still counts as alive. @param silentMs - since its last answer */
-export function isOverdue(silentMs: number | undefined): boolean {
-  return silentMs !== undefined && silentMs > overdueAfterMs;
+/** What a broker knows about the health of the members. */
+export interface JudgedMembers {
+  /** How long ago another member answered last, in milliseconds. */
+  silentMsOf(nodeId: string): number | undefined;
+  /** Why a member does not do its work. Optional, because the released interfaces lack it. */
+  impairmentOf?(nodeId: string): string | undefined;
+}
+
+/** Whether writes prefer other members to this one, because it is impaired or may have stalled. */
+export function isAvoided(members: JudgedMembers, nodeId: string): boolean {
+  return (members.silentMsOf(nodeId) ?? 0) > overdueAfterMs || members.impairmentOf?.(nodeId) !== undefined;
 }
 
 /**
@@ -70,6 +81,8 @@ export function isOverdue(silentMs: number | undefined): boolean {
 export class Heartbeats {
   /** Counts signs of network partitions. */
   readonly splits: SplitWatch = new SplitWatch();
+  /** Judges the members that respond by their work. */
+  readonly health: MemberHealth;
   readonly #deps: HeartbeatsDeps;
   readonly #detector: FailureDetector;
   readonly #stalls = new StallMeter(defaultFailureDetectorOptions.heartbeatMs);
@@ -87,6 +100,11 @@ export class Heartbeats {
     this.#deps = deps;
     this.#judgedMs = deps.monotonicNow();
     this.#detector = new FailureDetector(this.#judgedMs);
+    this.health = new MemberHealth({
+      ...deps,
+      isHeard: (id) => this.isHeard(id),
+      changed: deps.impairmentChanged,
+    });
   }
 
   /** Members that do not answer, and since when; by the monotonic clock. */
@@ -180,6 +198,7 @@ export class Heartbeats {
     this.#addresses = new Map(peers.map(({ nodeId, peerAddress }) => [nodeId, peerAddress]));
     this.#departed = new Set(departed);
     this.#detector.setPeers(this.#addresses.keys(), monotonicNow(), this.#departed);
+    this.health.setPeers([...this.#addresses.keys()].filter((id) => !this.#departed.has(id)));
     clients.retain(new Set(this.#addresses.keys()));
     for (const known of [this.#answers, this.#silentSinceMs]) {
       for (const nodeId of known.keys()) if (!this.#addresses.has(nodeId)) known.delete(nodeId);
@@ -193,6 +212,7 @@ export class Heartbeats {
     this.#stalls.tick(nowMs);
     for (const [nodeId, address] of this.#addresses) void this.#ask(nodeId, address);
     const changes = this.#detector.judge(nowMs);
+    this.health.judge(this.#stalls.totalMs(nowMs));
     // The only voter needs no confirmation after a stall, because nothing was committed without it. A member that has just joined
     // could not confirm it anyway, because it knows no members until it has the log.
     if (this.#deps.decidesAlone()) this.#detector.confirmed();
@@ -214,6 +234,7 @@ export class Heartbeats {
     // Only one ping is in flight to each member, unless that one has exceeded twice its timeout.
     if (sinceMs - (this.#asked.get(nodeId) ?? Number.NEGATIVE_INFINITY) < 2 * timeoutMs) return;
     this.#asked.set(nodeId, sinceMs);
+    this.health.notePing(nodeId);
     try {
       const askedMs = wallNow();
       const known = leader();
@@ -224,6 +245,7 @@ export class Heartbeats {
       const skewMs = Number(answer.timeMs) - (askedMs + wallNow()) / 2;
       const atMs = monotonicNow();
       this.#detector.heard(nodeId, atMs, skewMs);
+      this.health.noteResponse(nodeId, answer);
       const { incarnation, refusesCopies, copying, load, unreachableNodeIds } = answer;
       const answeredEpoch = Number(answer.ringEpoch);
       const contact: Contact = {
@@ -243,9 +265,10 @@ export class Heartbeats {
       this.splits.answered(nodeId, contact.leadsTerm, known);
       if (epoch() >= answeredEpoch) this.#detector.confirmed();
     } catch (error) {
-      // Any error counts as silence for the detector. Only a refusal is also recorded, for `exclusion`.
+      // Any error counts as silence for the detector. A refusal is also recorded, for `exclusion`.
       const { code, rawMessage } = ConnectError.from(error);
       if (code === Code.PermissionDenied) this.#denial = rawMessage;
+      this.health.noteFailedPing(nodeId, rawMessage);
     } finally {
       if (this.#asked.get(nodeId) === sinceMs) this.#asked.delete(nodeId);
     }

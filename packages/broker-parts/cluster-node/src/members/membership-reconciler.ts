@@ -36,10 +36,14 @@ const lagMax = 1_024;
 /** How long one change may take, in milliseconds. It may still happen later, and the next check finds out. */
 const timeoutMs = 3_000;
 
+/** The time between two attempts of an impaired leader to step down, in milliseconds. Proposals wait during each attempt. */
+const stepDownEveryMs = 5_000;
+
 /** Keeps the membership up to date while this broker leads: which members are down or back, have a share, and vote. */
 export class MembershipReconciler {
   readonly #deps: MembershipReconcilerDeps;
   #working: Promise<void> | undefined;
+  #steppedDownMs = Number.NEGATIVE_INFINITY;
   /** The state and the term of the last plan, and the last entry of the log when they were first seen. */
   #seen: { readonly state: ClusterState; readonly term: number; readonly index: number } | undefined;
 
@@ -68,13 +72,33 @@ export class MembershipReconciler {
     const { logger } = this.#deps;
     const signal = AbortSignal.timeout(timeoutMs);
     try {
-      await this.#do(node, status, { signal });
+      if (!(await this.#stepDownIfImpaired(node, status, { signal })))
+        await this.#do(node, status, { signal });
     } catch (error) {
       // The next check retries what is left, or another broker has become the leader.
       const isExpected = error instanceof RaftError || error instanceof ClusterRefusal || signal.aborted;
       if (!isExpected) throw error;
       logger.debug({ err: error }, "could not change the members");
     }
+  }
+
+  /** @returns whether a healthy voter has taken over the leadership */
+  async #stepDownIfImpaired(node: Raft, { conf, progress }: Status, options: CallOptions): Promise<boolean> {
+    const { nodeId, heartbeats, logger, monotonicNow } = this.#deps;
+    const { health } = heartbeats;
+    const cause = health.impairmentOf(nodeId);
+    if (cause === undefined || monotonicNow() - this.#steppedDownMs < stepDownEveryMs) return false;
+    const [successor] = progress
+      .filter(
+        ({ id }) =>
+          conf.voters.includes(id) && heartbeats.isHeard(id) && health.impairmentOf(id) === undefined,
+      )
+      .sort((a, b) => b.match - a.match);
+    if (successor === undefined) return false;
+    this.#steppedDownMs = monotonicNow();
+    logger.warn({ successor: successor.id, cause }, "transferring the leadership: this broker is impaired");
+    await node.transferLeadership(successor.id, options);
+    return true;
   }
 
   async #do(node: Raft, status: Status, options: CallOptions): Promise<void> {

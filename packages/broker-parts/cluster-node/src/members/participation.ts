@@ -147,7 +147,7 @@ export class Participation {
   }
 
   #createHeartbeats(): Heartbeats {
-    const { config, identity, clients, log } = this.#deps;
+    const { config, identity, clients, log, services, logger } = this.#deps;
     return new Heartbeats({
       nodeId: config.nodeId,
       clusterId: identity.identity.clusterId,
@@ -155,6 +155,18 @@ export class Participation {
       epoch: () => this.#state.ring.epoch,
       leader: () => log.status ?? { leaderId: undefined, term: 0 },
       decidesAlone: () => log.decidesAlone,
+      meters: {
+        busyMs: () => performance.now() - performance.nodeTiming.idleTime,
+        cpuMs: () => {
+          const { user, system } = process.cpuUsage();
+          return (user + system) / 1_000;
+        },
+        resources: services.resources ?? (() => ({ disk: undefined, isCertificateExpired: false })),
+      },
+      impairmentChanged: (nodeId, cause) => {
+        if (cause === undefined) logger.info({ nodeId }, "a member no longer counts as impaired");
+        else logger.warn({ nodeId, cause }, "a member is impaired");
+      },
       monotonicNow: () => performance.now(),
       wallNow: () => Date.now(),
     });

@@ -5,6 +5,7 @@ import type { BrokerLoadSchema, CopyProgressSchema } from "@mon/proto";
 import type { Fragment, WriteFate } from "@mon/store";
 import type { CopyReceiver } from "../copies/replica-service.ts";
 import type { Seed } from "../joining/seeds.ts";
+import type { OwnResources } from "../members/own-symptoms.ts";
 import type { PeerGate } from "./peer-gate.ts";
 
 /** The services that the rest of the broker offers to other members. Undefined ones are not offered. */
@@ -15,6 +16,8 @@ export interface MemberServices {
   readonly take: (fragments: readonly Fragment[], bytes: number) => Promise<readonly WriteFate[]> | undefined;
   /** How busy this broker is. */
   readonly load?: (() => MessageInitShape<typeof BrokerLoadSchema>) | undefined;
+  /** Called on every heartbeat. */
+  readonly resources?: (() => OwnResources) | undefined;
   readonly replicas?: ReplicaServices | undefined;
   /** Called with each new state of the cluster. */
   readonly deletes?: { follow(): void } | undefined;

@@ -6,6 +6,7 @@ import { RaftError } from "@mon/raft";
 import type { ClusterIdentity } from "../joining/identity-file.ts";
 import type { FoundPeer } from "../joining/peer-survey.ts";
 import { type Admitter, admit, reportedState } from "../members/departures.ts";
+import type { HealthReport } from "../members/member-health.ts";
 import type { PeerGate } from "./peer-gate.ts";
 import { refusalTrailer } from "./refusal-trailer.ts";
 
@@ -15,6 +16,7 @@ interface AnsweringMember extends Admitter {
   readonly stalledMs: number;
   readonly splits: { readonly partitions: number } | undefined;
   readonly unreachableNodeIds: string[];
+  readonly healthReport: HealthReport | undefined;
   takesReports(nodeId: string): boolean;
   copyingOf(nodeId: string): MessageInitShape<typeof CopyProgressSchema> | undefined;
   loadOf(nodeId: string): MessageInitShape<typeof BrokerLoadSchema> | undefined;
@@ -95,6 +97,7 @@ export function createPeerService({
         partitions: node.splits?.partitions ?? 0,
         unreachableNodeIds: node.unreachableNodeIds,
         leadsTerm: BigInt(status?.role === "leader" ? status.term : 0),
+        ...node.healthReport,
         ...(copying !== undefined && { copying }),
         ...(load !== undefined && { load }),
       };

@@ -4,16 +4,14 @@ import type { HashRing } from "@mon/hashring";
 import type { IntakeRoutes } from "@mon/intake";
 import type { Fragment, MetricStore, Partition, WriteFate } from "@mon/store";
 import { rowCountOf } from "@mon/store/internal";
-import { isOverdue } from "../members/heartbeats.ts";
+import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
 
 /** What a router needs of its cluster. */
-export interface RoutedCluster {
+export interface RoutedCluster extends JudgedMembers {
   readonly nodeId: string;
   readonly state: ClusterState;
   /** Whether a broker, which may be this one, responds and can write to the store. */
   takesReports(nodeId: string): boolean;
-  /** How long ago another broker answered last, in milliseconds. */
-  silentMsOf(nodeId: string): number | undefined;
   /** Has another broker store fragments. @throws {ConnectError} when it is not known that it did */
   forward(nodeId: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
 }
@@ -31,8 +29,8 @@ const retryDelayMs = 1_000;
 const checkMs = 100;
 
 /**
- * Chooses the broker that writes a report to a shared store. That is the owner of its bucket or, while the owner is unreachable
- * or cannot write, the next broker of its preference list. If that broker times out or stalls, this broker writes the report
+ * Chooses the broker that writes a report to a shared store. That is the owner of its bucket or, while the owner is unreachable,
+ * is impaired or cannot write, the next broker of its preference list. If that broker times out or stalls, this broker writes the report
  * itself. Writes are blind (R27), so it is harmless if two brokers both act as the owner.
  */
 export class Router implements IntakeRoutes {
@@ -93,8 +91,8 @@ export class Router implements IntakeRoutes {
     const { cluster } = this.#deps;
     const silence = Promise.withResolvers<never>();
     const timer = setInterval(() => {
-      if (!isOverdue(cluster.silentMsOf(nodeId))) return;
-      silence.reject(new ConnectError(`${nodeId} does not answer heartbeats`, Code.Unavailable));
+      if (!isAvoided(cluster, nodeId)) return;
+      silence.reject(new ConnectError(`${nodeId} has stalled or is impaired`, Code.Unavailable));
     }, checkMs);
     try {
       return await Promise.race([cluster.forward(nodeId, fragments), silence.promise]);
@@ -105,6 +103,7 @@ export class Router implements IntakeRoutes {
 
   #takesReports(id: string, { members }: ClusterState): boolean {
     const { cluster } = this.#deps;
+    if (cluster.impairmentOf?.(id) !== undefined) return false;
     return cluster.takesReports(id) && (id === cluster.nodeId || members.get(id)?.state === "active");
   }
 

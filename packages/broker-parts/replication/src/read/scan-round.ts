@@ -156,7 +156,9 @@ class MemberScan {
   async fill(): Promise<void> {
     if (!this.needsBatch) return;
     this.#isOpen = false;
-    const { done, value } = await callWithin(this.#deps.clock, this.#timeoutMs, () => this.#batches.next());
+    const { clock, timedOut } = this.#deps;
+    const next = (): Promise<IteratorResult<PeerRuns | undefined, void>> => this.#batches.next();
+    const { done, value } = await callWithin(clock, this.#timeoutMs, next, () => timedOut?.(this.nodeId));
     this.isFinished = done === true;
     this.isUnsupported = done !== true && value === undefined;
     if (done === true || value === undefined) return;

@@ -8,6 +8,8 @@ export interface UnionReaderDeps {
   readonly book: RingView;
   readonly peers: (nodeId: string) => ReadPeer;
   readonly clock: Clock;
+  /** Called when a member has not replied in time. */
+  readonly timedOut?: ((nodeId: string) => void) | undefined;
   /** A scan names these losses, whichever members respond. */
   readonly lostData?: LostData | undefined;
 }

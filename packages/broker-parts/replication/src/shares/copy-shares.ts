@@ -26,6 +26,8 @@ export interface CopySharesDeps {
   /** Returns another member. */
   readonly peers: (nodeId: string) => SurveyPeer;
   readonly clock: Clock;
+  /** Called when a member has not replied in time. */
+  readonly timedOut?: ((nodeId: string) => void) | undefined;
   /** Returns the start of the retention period. Members trim older partitions at different times. */
   readonly keptFromMs: () => number;
   /** Yields to the event loop for the query with this signal. */
@@ -52,7 +54,7 @@ export class CopyShares implements SurveyPeer {
    * @returns undefined if the caller has to read the union of all copies, which also names what is missing
    */
   async plan(wanted: readonly RangeSelection[], signal: AbortSignal): Promise<HostShare[] | undefined> {
-    const { nodeId, book, clock, peers, keptFromMs, nextQueryTurn } = this.#deps;
+    const { nodeId, book, clock, peers, keptFromMs, nextQueryTurn, timedOut } = this.#deps;
     const { epoch, topology } = book;
     const firstMs = Math.ceil(Math.max(keptFromMs(), -instantMsMax));
     const selections = wanted
@@ -73,7 +75,7 @@ export class CopyShares implements SurveyPeer {
       nodeIds.map(async (id) => {
         const call = (): ReturnType<SurveyPeer["survey"]> =>
           (id === nodeId ? this : peers(id)).survey(request);
-        const survey = valueIn(await callWithin(clock, this.#timeoutMs, call), book);
+        const survey = valueIn(await callWithin(clock, this.#timeoutMs, call, () => timedOut?.(id)), book);
         if (survey !== undefined) surveys.set(id, survey);
       }),
     );

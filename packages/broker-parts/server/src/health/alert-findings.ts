@@ -7,7 +7,7 @@ const rulesMax = 5;
 
 /** For each starter rule, the kinds of findings that report the same problem. */
 const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
-  MonNotReady: ["reports_refused", "store_unavailable", "clock_off"],
+  MonNotReady: ["broker_impaired", "reports_refused", "store_unavailable", "clock_off"],
   MonStoreUnavailable: ["store_unavailable"],
   MonStoreDamaged: ["data_damaged"],
   MonBackupFailed: ["backup_failed"],
@@ -18,6 +18,7 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonOutliersMarked: ["outliers_marked"],
   MonCanaryFailing: ["reports_refused", "store_unavailable"],
   MonBrokerDown: ["broker_down"],
+  MonBrokerImpaired: ["broker_impaired"],
   MonNoLeader: ["no_leader"],
   MonCopiesMissing: ["copies_missing"],
   MonBrokerIsolated: ["broker_isolated"],

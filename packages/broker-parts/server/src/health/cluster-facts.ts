@@ -23,6 +23,7 @@ export interface ObservedMember {
   /** The state of a member as operators should see it. Default: the state that the cluster has agreed on. */
   reportedStateOf?(nodeId: string): Member["state"];
   takesReports(nodeId: string): boolean;
+  impairmentOf?(nodeId: string): string | undefined;
   /** Returns a member's progress in copying data. `absent` lists the unreachable members that it needs data from. */
   copyingOf(nodeId: string): { readonly absent?: readonly string[] | undefined } | undefined;
 }
@@ -52,6 +53,7 @@ export function clusterFactsOf(
       agentAddress: member.agentAddress,
       silentMs: cluster.silentMsOf(member.nodeId),
       takesReports: cluster.takesReports(member.nodeId),
+      impairment: cluster.impairmentOf?.(member.nodeId),
     })),
     copies: replication && countCopies(state.ring, isThere),
     refusedShare: replication?.refusedShare ?? 0,

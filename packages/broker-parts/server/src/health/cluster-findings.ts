@@ -2,6 +2,7 @@ import { defaultFailureDetectorOptions, type IdleSetting } from "@mon/cluster";
 import { lengthOfTime } from "@mon/runtime";
 import type { ClusterFacts, MemberFacts } from "./facts.ts";
 import type { Finding, FindingKind, Severity } from "./finding.ts";
+import { impairmentFindings } from "./impairment-findings.ts";
 
 const { heartbeatMs, missedMax, downAfterMs } = defaultFailureDetectorOptions;
 /** How long a member may be silent before that is a finding, in milliseconds. */
@@ -17,7 +18,11 @@ export function clusterFindings(cluster: ClusterFacts): Finding[] {
   const { nodeId, members, exclusion, idleSettings } = cluster;
   const own = members.find((member) => member.nodeId === nodeId);
   if (exclusion !== undefined || own === undefined || own.state === "left") return [notAMember(cluster)];
-  return [...checks.flatMap((check) => check(cluster) ?? []), ...idleSettings.map(ignored)];
+  return [
+    ...impairmentFindings(members),
+    ...checks.flatMap((check) => check(cluster) ?? []),
+    ...idleSettings.map(ignored),
+  ];
 }
 
 function notAMember({ nodeId, exclusion }: ClusterFacts): Finding {
@@ -65,7 +70,11 @@ const silent: Check = ({ members }) => {
 const refusing: Check = ({ members }) => {
   const refusers = members.filter(
     (member) =>
-      member.state === "active" && member.silentMs !== undefined && !isSilent(member) && !member.takesReports,
+      member.state === "active" &&
+      member.silentMs !== undefined &&
+      !isSilent(member) &&
+      !member.takesReports &&
+      member.impairment === undefined,
   );
   if (refusers.length === 0) return undefined;
   const ids = refusers.map(({ nodeId }) => nodeId);

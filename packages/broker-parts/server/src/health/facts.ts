@@ -183,6 +183,8 @@ export interface MemberFacts {
   readonly silentMs: number | undefined;
   /** Whether it stores what it is sent. */
   readonly takesReports: boolean;
+  /** Why it does not do its work although it runs, such as `disk_hung`. */
+  readonly impairment?: string | undefined;
 }
 
 /** A ring change in progress. */

@@ -17,6 +17,7 @@ export const findingKinds = [
   "store_unavailable",
   "clock_off",
   "broker_down",
+  "broker_impaired",
   "copies_missing",
   "data_damaged",
   "no_leader",
