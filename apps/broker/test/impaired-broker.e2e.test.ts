@@ -1,0 +1,106 @@
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { describe, expect, it, vi } from "vitest";
+import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
+import { FaultyDisks } from "../../../tools/harness/faulty-disk.ts";
+import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { waiting } from "../../../tools/harness/waiting.ts";
+import { AlertInbox } from "./support/alert-inbox.ts";
+import { BrokerCluster } from "./support/broker-cluster.ts";
+import { queryRange, reportOf } from "./support/reports.ts";
+
+describe.runIf(process.env.MON_TEST === "full" && FaultyDisks.isPossible())(
+  "a broker with a faulty disk",
+  { timeout: 240_000 },
+  () => {
+    it("notifies on its own, although the thread pool is blocked", async () => {
+      await using temp = await TempDirectory.create();
+      await using inbox = await AlertInbox.start();
+      const disks = await FaultyDisks.create(temp.path);
+      // Both the host name and the token file normally need the pool.
+      const [file, token] = [join(temp.path, "alertmanager.yml"), join(temp.path, "token")];
+      const webhook = {
+        url: inbox.url.replace("127.0.0.1", "localhost"),
+        http_config: { authorization: { credentials_file: token } },
+      };
+      const route = { receiver: "inbox", group_by: ["alertname"], group_wait: "0s", group_interval: "1s" };
+      await writeFile(token, "secret");
+      await writeFile(
+        file,
+        JSON.stringify({ route, receivers: [{ name: "inbox", webhook_configs: [webhook] }] }),
+      );
+      await using broker = await BrokerProcess.start({
+        args: ["--set", "alerts.everyMs=1s", "--set", `alerts.alertmanagerConfig=${file}`],
+        preload: inbox.preload,
+        env: { ...disks.envOf("a"), UV_THREADPOOL_SIZE: "1" },
+      });
+      await expect.poll(() => textOf(broker, "/api/v1/alerts"), waiting).toContain("MonWatchdog");
+
+      await disks.impair("a", "hung");
+      await inbox.fires("MonStoreUnavailable");
+      expect(await broker.isReady()).toBe(false);
+      expect(await textOf(broker, "/readyz")).toContain("the disk has not completed a write");
+      await disks.repair("a");
+      await inbox.ends("MonStoreUnavailable");
+    });
+
+    it("hands its leadership, rule groups, writes and reads to the others, is named, and returns", async () => {
+      await using temp = await TempDirectory.create();
+      await using inbox = await AlertInbox.start();
+      const disks = await FaultyDisks.create(temp.path);
+      await using cluster = await BrokerCluster.start([], inbox.args, { preload: inbox.preload });
+      const ids = ["a", "b", "c"];
+      for (const id of ids) {
+        cluster.env.set(id, disks.envOf(id));
+        await cluster.add(id);
+      }
+      await cluster.settled(ids);
+      await cluster.cleared("a");
+      const ownerAt = async ({ alerts }: BrokerProcess): Promise<string> => {
+        const { groups } = await alerts.listRuleGroups({});
+        const owned = groups.filter(({ rules }) => rules.some(({ name }) => name === "MonBrokerImpaired"));
+        expect(owned).toHaveLength(1);
+        return owned[0]!.brokerId;
+      };
+      const nodeId = await vi.waitFor(() => ownerAt(cluster.broker("a")), waiting);
+      const other = cluster.broker(ids.find((id) => id !== nodeId)!);
+      const leader = async (): Promise<string> => (await other.admin.getRaftStatus({})).leaderId;
+      await vi.waitFor(async () => {
+        if ((await leader()) !== nodeId) await other.admin.transferLeadership({ nodeId });
+        expect(await leader()).toBe(nodeId);
+      }, waiting);
+
+      await disks.impair(nodeId, "slow");
+      expect((await inbox.fires("MonBrokerImpaired")).labels).toMatchObject({
+        broker: nodeId,
+        cause: "disk_slow",
+      });
+      expect(await textOf(other, "/readyz")).toContain(
+        `broker ${nodeId} is impaired, because its disk is much slower`,
+      );
+      await vi.waitFor(async () => {
+        expect([await cluster.broker(nodeId).isReady(), await other.isReady()]).toEqual([false, true]);
+        expect([await leader(), await ownerAt(other)]).not.toContain(nodeId);
+      }, waiting);
+      const atMs = Date.now();
+      const reports = Array.from({ length: 20 }, (_, i) =>
+        reportOf(`room-${i}`, atMs, [{ name: "t", value: 1 }]),
+      );
+      expect((await other.monitor.push({ reports })).outcome?.refusals).toEqual([]);
+      const { series, summary } = await queryRange(other.query, {
+        name: "t",
+        startMs: BigInt(atMs),
+        endMs: BigInt(atMs + 1),
+      });
+      expect([series.length, summary.partial]).toEqual([20, false]);
+
+      await disks.repair(nodeId);
+      await cluster.settled(ids);
+      await inbox.ends("MonBrokerImpaired");
+    });
+  },
+);
+
+async function textOf({ httpUrl }: BrokerProcess, path: string): Promise<string> {
+  return await (await fetch(httpUrl + path)).text();
+}
