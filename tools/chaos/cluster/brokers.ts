@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Exit } from "../../harness/broker-child.ts";
 import type { BrokerProcess } from "../../harness/broker-process.ts";
+import { FaultyDisks } from "../../harness/faulty-disk.ts";
 import { freePort } from "../../harness/free-port.ts";
 import { Proxies } from "../../harness/proxies.ts";
 import { until } from "../../harness/until.ts";
@@ -22,6 +23,8 @@ export interface BrokersOptions {
   readonly hasProxies: boolean;
   /** Whether disks are small enough to be filled; needs root. */
   readonly hasSmallDisks: boolean;
+  /** Whether disks can be made to hang, be slow or fail. Default: false. */
+  readonly hasFaultyDisks?: boolean;
   /** The directory for the brokers' logs. */
   readonly logs: string;
   /** Called when a broker exits unexpectedly. */
@@ -35,6 +38,7 @@ export class Brokers {
   readonly #directory: string;
   readonly #options: BrokersOptions;
   readonly #proxies: Proxies | undefined;
+  #faultyDisks: FaultyDisks | undefined;
   readonly #disks = new Map<string, Disk>();
   /** The ports of each broker, which stay the same across restarts. */
   readonly #ports = new Map<string, { readonly peerPort: number; readonly grpcPort: number }>();
@@ -50,6 +54,7 @@ export class Brokers {
     const brokers = new Brokers(await mkdtemp(join(tmpdir(), "mon-chaos-cluster-")), options);
     try {
       await brokers.#proxies?.open();
+      if (options.hasFaultyDisks) brokers.#faultyDisks = await FaultyDisks.create(brokers.#directory);
       for (const nodeId of nodeIds) await brokers.#choosePorts(nodeId);
       await Promise.all(nodeIds.map((nodeId) => brokers.restart(nodeId)));
       await brokers.settled(nodeIds);
@@ -77,6 +82,12 @@ export class Brokers {
   get network(): Proxies {
     if (this.#proxies === undefined) throw new Error("there are no proxies between the brokers");
     return this.#proxies;
+  }
+
+  /** @throws {Error} if the cluster was started without them */
+  get faultyDisks(): FaultyDisks {
+    if (this.#faultyDisks === undefined) throw new Error("the brokers have no faulty disks");
+    return this.#faultyDisks;
   }
 
   /** Returns the disk that holds a broker's files. */
@@ -242,6 +253,7 @@ export class Brokers {
         ...args,
       ],
       proxies: this.#proxiesOf(nodeId),
+      env: this.#faultyDisks?.envOf(nodeId),
     });
   }
 

@@ -11,6 +11,7 @@ export interface ChaosBrokerOptions {
   /** The file to which the broker's log is appended. */
   readonly logFile: string;
   readonly args: readonly string[];
+  readonly env?: Readonly<Record<string, string>> | undefined;
   /** Maps the peer port of each other broker to the proxy port to use instead. */
   readonly proxies: ReadonlyMap<number, number>;
 }
@@ -23,6 +24,7 @@ export function startChaosBroker(options: ChaosBrokerOptions): Promise<BrokerPro
     args: ["--node-id", nodeId, ...args],
     preload: [new URL("harmed-broker.ts", import.meta.url).href],
     env: {
+      ...options.env,
       MON_TOOLS_PROXIES: [...proxies].map((pair) => pair.join("=")).join(","),
       MON_ACCESS_ADMIN_TOKEN: adminToken,
     },

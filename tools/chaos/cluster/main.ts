@@ -1,14 +1,16 @@
 /** `npm run chaos -- cluster` injects faults into a cluster of brokers, and checks that no acknowledged report is lost. */
 import { parseArgs } from "node:util";
+import { FaultyDisks } from "../../harness/faulty-disk.ts";
 import { ensureSystemPackages, SetupError } from "../../setup.mjs";
 import { Deployments } from "../deployments.ts";
 import { commonOptions, countRounds, exitCodeOf, planOf, type RoundCounts, runRounds } from "../driver.ts";
 import { Disk } from "../faults/disk.ts";
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";
+import type { Scenario } from "./fault-context.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
 import { recordClusterRun } from "./run-record.ts";
-import { type Scenario, type ScenarioName, scenarioNames, scenarios } from "./scenario.ts";
+import { type ScenarioName, scenarioNames, scenarios } from "./scenario.ts";
 import { type Setting, type SettingName, settingNames, settings } from "./setting.ts";
 
 const help = `Kills, pauses, cuts off, adds, removes and restarts brokers of a cluster under load.
@@ -29,6 +31,9 @@ const help = `Kills, pauses, cuts off, adds, removes and restarts brokers of a c
 Throughout a round, hosts report to random brokers and agents report through @mon/client. The writers record what is
 acknowledged. A round passes if every broker finally returns each acknowledged report exactly once, with its values, and
 nothing else; no result is partial; all brokers have the same state; and all errors were retryable.
+
+In the impaired-* scenarios, no write or query through a healthy broker may fail from 15 s after the fault (30 s for
+packet loss and starvation), and their p99 may be at most twice that with the same broker dead, plus 250 ms.
 
 A round with too little load is invalid. The exit code is 1 if a round fails or more than one in ten is invalid.
 The full-disk scenario needs root, and is skipped without it.
@@ -109,7 +114,11 @@ async function choose(
     );
   }
   return chosen.filter(({ scenario }) => {
-    const { needsSmallDisks = false }: Scenario = scenarios[scenario];
+    const { needsSmallDisks = false, needsFaultyDisks = false }: Scenario = scenarios[scenario];
+    if (needsFaultyDisks && !FaultyDisks.isPossible()) {
+      log(`${scenario} is left out: it needs Linux and a C compiler`);
+      return false;
+    }
     if (needsSmallDisks && !canFill) log(`${scenario} is left out: it needs root`);
     return canFill || !needsSmallDisks;
   });

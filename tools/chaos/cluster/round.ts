@@ -8,7 +8,8 @@ import { ReportLedger } from "../redis/report-ledger.ts";
 import { Agents } from "./agents.ts";
 import { type AnswersVerdict, judgeAnswers } from "./answers.ts";
 import { Brokers } from "./brokers.ts";
-import { type Scenario, type ScenarioName, scenarios } from "./scenario.ts";
+import type { Scenario } from "./fault-context.ts";
+import { type ScenarioName, scenarios } from "./scenario.ts";
 import { brokerArgs, type Setting, type SettingName, settings } from "./setting.ts";
 import { Workload, type WorkloadCounts } from "./workload.ts";
 
@@ -82,6 +83,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   const {
     needsProxies = false,
     needsSmallDisks = false,
+    needsFaultyDisks = false,
     run,
     set = [],
     ...load
@@ -110,6 +112,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
     logs,
     alarm,
     hasProxies: needsProxies,
+    hasFaultyDisks: needsFaultyDisks,
     hasSmallDisks: needsSmallDisks,
   });
   let keepsLogs = true;
@@ -142,7 +145,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
       const writable = async (what: string): Promise<void> => {
         writableMs.push(Math.round(await workload.flows(what)));
       };
-      await run({ brokers, members, joiners, random, note, writable, alarm });
+      await run({ brokers, members, joiners, random, note, writable, alarm, ledger, log });
       await ledger.reaches(reportsMin);
       errorPart = errorPartOf(before, workload.counts);
       await workload.flows("the fault's end");
