@@ -1,17 +1,8 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
-import { dirname } from "node:path";
-import { syncDirectory } from "@mon/base/node";
+import { readFile } from "node:fs/promises";
+import { durableWriter } from "@mon/runtime";
 import type { StampFile } from "./store-stamps.ts";
 
-/** Stamps are written often, so their files are synced without blocking the event loop. */
 export function stampFile(path: string): StampFile {
-  return {
-    path,
-    read: () => readFile(path, "utf8"),
-    async write(text) {
-      await writeFile(`${path}.next`, `${text}\n`, { flush: true });
-      await rename(`${path}.next`, path);
-      await syncDirectory(dirname(path));
-    },
-  };
+  const write = durableWriter(path);
+  return { path, read: () => readFile(path, "utf8"), write: (text) => write(`${text}\n`) };
 }
