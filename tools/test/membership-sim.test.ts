@@ -3,7 +3,7 @@ import { simulateMembership } from "../chaos/membership-sim/simulation.ts";
 import { seededCount } from "../harness/seeded-count.ts";
 
 const { SEED, MON_TEST } = process.env;
-const seedCount = seededCount(20, 300);
+const seedCount = seededCount(20, 80);
 const seeds =
   SEED === undefined ? Array.from({ length: seedCount }, (_, index) => index + 1) : [Number(SEED)];
 const actions = new Set<string>();

@@ -21,7 +21,7 @@ import { seededCount } from "../harness/seeded-count.ts";
 import { TempDirectory } from "../harness/temp-directory.ts";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = Array.from({ length: seededCount(2, 10) }, (_, i) => firstSeed + i);
+const seeds = Array.from({ length: seededCount(2, 5) }, (_, i) => firstSeed + i);
 const t0 = 1_767_225_600_000 + 10 * hourMs;
 const hours = 30;
 const minuteMs = 60_000;

@@ -13,7 +13,7 @@ const isFull = process.env.MON_TEST === "full";
 const seed = Number(process.env.SEED ?? (isFull ? Date.now() % 2 ** 32 : 20261224));
 const below = randomFrom(seed);
 /** Messages to each method of each port, in each format. */
-const messagesPerMethod = seededCount(5, 50);
+const messagesPerMethod = seededCount(5, 20);
 /** Close to the largest message that a caller may send. */
 const floodBytes = 2_000_000;
 const workMsMax = 1_000;

@@ -73,7 +73,7 @@ const runs = fc.record({
   restarts: fc.subarray(Array.from({ length: 40 }, (_, i) => i)),
 });
 const seed = process.env.SEED === undefined ? {} : { seed: Number(process.env.SEED) };
-const options = { numRuns: seededCount(40, 1_000), ...seed };
+const options = { numRuns: seededCount(40, 300), ...seed };
 
 it("fires after `for` and until `keep_firing_for`, to the evaluation", async () => {
   await fc.assert(

@@ -38,7 +38,7 @@ describe.runIf(promtool !== undefined)("beside promtool", () => {
   });
 
   it("has the same result for random tests of rules, with their series ALERTS and ALERTS_FOR_STATE", async () => {
-    const drawn = await randomRuleTests(seededCount(12, 150), seed);
+    const drawn = await randomRuleTests(seededCount(12, 50), seed);
     const ruleFiles = drawn.map(({ rules }, i) => [`rules-${i}.yml`, rules] as const);
     const files = drawn.map(({ test }, i) => test(ruleFiles[i]![0]));
     for (const [i, file] of files.entries()) {

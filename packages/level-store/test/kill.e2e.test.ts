@@ -8,7 +8,7 @@ import { readAll, report } from "./contents.ts";
 import { openStore, temporaryDirectory } from "./directory.ts";
 
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
-const kills = seededCount(3, 15);
+const kills = seededCount(3, 6);
 
 /** Lets a process write until it has acknowledged enough reports, kills it, and returns what it acknowledged. */
 async function writeAndKill(

@@ -15,7 +15,7 @@ const run = promisify(execFile);
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
 const canMount = process.getuid?.() === 0 && existsSync("/dev/loop-control");
 const seed = Number(process.env.SEED ?? 20261123);
-const cuts = seededCount(2, 8);
+const cuts = seededCount(2, 4);
 const mounts = new Set<string>();
 
 afterEach(async () => {

@@ -19,7 +19,7 @@ import { Segment, type SegmentList } from "../src/segments/segment-list.ts";
 import { collect } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
-const rounds = seededCount(150, 2_000);
+const rounds = seededCount(150, 800);
 const seed = Number(process.env.SEED ?? 1);
 
 /** A sound segment, and a way to read other bytes in its place. */

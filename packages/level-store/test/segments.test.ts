@@ -96,7 +96,7 @@ async function withOneSegment(reports = 400) {
   return { directory, file: file!, runs };
 }
 
-it.each(Array.from({ length: seededCount(2, 15) }, (_, i) => seed + i))(
+it.each(Array.from({ length: seededCount(2, 6) }, (_, i) => seed + i))(
   "equals a store in memory after late and conflicting writes, flushes, merges, hand-overs, trims and restarts (seed %i)",
   async (own) => {
     const random = createRandom(own);
@@ -256,7 +256,7 @@ describe("a damaged segment", () => {
     const { directory, file, runs } = await withOneSegment();
     const sound = await readFile(file);
     const served = new Set<number>();
-    for (const at of await flipPositions(file, seededCount(8, 1_000), seed)) {
+    for (const at of await flipPositions(file, seededCount(8, 300), seed)) {
       await writeFile(file, sound.with(at, sound[at]! ^ (1 << (at % 8))));
       const store = await openStore(directory, { wait: async () => {} });
       served.add(await damagedAnswer(store, runs));

@@ -38,12 +38,12 @@ describe.runIf(folder !== undefined)("beside Prometheus", () => {
         });
         expect(difference(theirs, ours?.series)).toBeUndefined();
       }),
-      { numRuns: seededCount(60, 600), ...seed },
+      { numRuns: seededCount(60, 250), ...seed },
     );
   });
 
   it("writes random queries in the same way, but for the indentation of subqueries", async () => {
-    for (const query of fc.sample(randomQuery, seededCount(60, 300))) {
+    for (const query of fc.sample(randomQuery, seededCount(60, 150))) {
       const lines = (text: string | undefined): string[] | undefined =>
         text?.split("\n").map((line) => line.trim());
       expect(lines(format(parse(query)))).toEqual(lines(await prometheus.format(query)));

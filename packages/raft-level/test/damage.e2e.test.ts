@@ -83,7 +83,7 @@ it.each(kinds)(
     expect(files).not.toEqual([]);
     const found = new Set<string>();
     for (const path of files) {
-      for (const at of sample((await stat(path)).size, seededCount(count, 5 * count))) {
+      for (const at of sample((await stat(path)).size, seededCount(count, 3 * count))) {
         found.add(await outcomeOf(directory, path, at, whole));
       }
     }

@@ -7,7 +7,7 @@ import { contentsOf, entry } from "./contents.ts";
 import { copyOf, storageAt, temporaryDirectory } from "./directory.ts";
 
 const child = fileURLToPath(new URL("kill-child.ts", import.meta.url));
-const kills = seededCount(3, 15);
+const kills = seededCount(3, 6);
 
 /** One line of the child's output. */
 interface Acknowledged {

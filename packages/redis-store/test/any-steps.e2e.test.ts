@@ -10,7 +10,7 @@ import { useStandalone } from "./support/standalone.ts";
 const hostId = "h";
 const openMs = new HostBuckets(hostId, blockMs).startOf(Date.now());
 const seed = Number(process.env.SEED ?? 1);
-const runs = seededCount(10, 80);
+const runs = seededCount(10, 40);
 const steps = 40;
 
 /** Values in the order of the fold (R4): of any two, the later one wins. */

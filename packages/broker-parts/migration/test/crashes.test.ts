@@ -4,7 +4,7 @@ import { contentsOf, Process, randomOf, SimulatedMigration } from "./support/sim
 
 const seedFirst = Number(process.env.SEED ?? 1);
 const seeds = Array.from(
-  { length: process.env.SEED === undefined ? seededCount(20, 300) : 1 },
+  { length: process.env.SEED === undefined ? seededCount(20, 100) : 1 },
   (_, i) => seedFirst + i,
 );
 

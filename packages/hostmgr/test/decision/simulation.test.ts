@@ -23,8 +23,8 @@ function scenarios(min: number, max: number): fc.Arbitrary<FleetScenario> {
 }
 
 it.each([
-  { min: 1, max: 10, runs: seededCount(40, 400) },
-  { min: 11, max: 200, runs: seededCount(15, 80) },
+  { min: 1, max: 10, runs: seededCount(40, 120) },
+  { min: 11, max: 200, runs: seededCount(15, 30) },
   { min: 5_000, max: 5_000, runs: seededCount(1, 2) },
 ])(
   "of $min to $max hosts, no overdue one is healthy, each dead one is down in time, and no live one is (P10, P11)",

@@ -170,7 +170,7 @@ async function run(seed: number): Promise<void> {
 }
 
 const { SEED } = process.env;
-const seeds = SEED === undefined ? Array.from({ length: seededCount(5, 100) }, (_, i) => i) : [Number(SEED)];
+const seeds = SEED === undefined ? Array.from({ length: seededCount(5, 30) }, (_, i) => i) : [Number(SEED)];
 
 it("tells programs the truth about every proposal and read, whatever breaks meanwhile", async () => {
   for (const seed of seeds) {

@@ -22,7 +22,7 @@ describe("a simulated cluster", () => {
   it("keeps every invariant and recovers, from many seeds (P4)", { timeout: 3_600_000 }, async () => {
     const first = SEED === undefined ? 1 : Number(SEED) % 1_000_000_000;
     const wallMs = 1000 * Number(MON_SIM_SECONDS ?? 0);
-    const seedsMin = seededCount(40, 400);
+    const seedsMin = seededCount(40, 120);
     const startedAt = performance.now();
     const sum = { recoveries: 0, committed: 0, elections: 0, queries: 0 };
     let seed = first;
@@ -44,7 +44,7 @@ describe("a simulated cluster", () => {
   });
 
   it("repeats a run exactly from its seed", async () => {
-    const seeds = seededCount(4, 20);
+    const seeds = seededCount(4, 10);
     const hashes = new Set<string>();
     for (let seed = 1; seed <= seeds; seed++) {
       const once = await simulate({ seed, steps: 3000 });

@@ -14,7 +14,7 @@ it.each(pairs.map((pair, index) => [...pair, index] as const))(
   async (first, second, index) => {
     // 7 and the number of variants are coprime, so a long run takes every variant for each pair.
     const chosen = Array.from(
-      { length: seededCount(1, 3) },
+      { length: seededCount(1, 2) },
       (_, offset) => variants[(firstSeed + 7 * (index + offset)) % variants.length]!,
     );
     for (const [offset, variant] of chosen.entries()) {

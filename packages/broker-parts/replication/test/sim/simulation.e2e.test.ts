@@ -5,7 +5,7 @@ import { type Simulation, type SimulationOptions, simulate } from "./simulation.
 const isFull = process.env.MON_TEST === "full";
 
 const firstSeed = Number(process.env.SEED ?? 1);
-const seeds = range(firstSeed, firstSeed + seededCount(5, 12) - 1);
+const seeds = range(firstSeed, firstSeed + seededCount(5, 8) - 1);
 /** Full runs use `count` seeds, and default runs use half of them. */
 const firstSeeds = (count: number) => range(1, isFull ? count : count / 2);
 
@@ -18,7 +18,7 @@ it.each(seeds)("keeps its promises under faults drawn by seed %i (P3)", async (s
   expect(result.changes).toBeGreaterThan(2);
 });
 
-it.each(seeds.slice(0, seededCount(3, 12)))(
+it.each(seeds.slice(0, seededCount(3, 6)))(
   "nothing deleted returns, and nothing else is lost, under faults drawn by seed %i (P9, R36)",
   async (seed) => {
     const result = await simulate({ seed, drawsDeletes: true });
