@@ -10,6 +10,8 @@ let building: Promise<void> | undefined;
 
 /** Builds the page, once for all test files of a worker. */
 export function buildPage(): Promise<void> {
+  // nx builds the page before its tests. A second build would add files to the package that other suites are installing.
+  if (process.env.NX_TASK_TARGET_TARGET === "test") return Promise.resolve();
   building ??= buildIntoDist();
   return building;
 }
@@ -23,7 +25,7 @@ async function buildIntoDist(): Promise<void> {
   try {
     await build({ root, logLevel: "error", build: { outDir: fresh, emptyOutDir: true } });
     const dist = join(root, "dist");
-    await cp(join(fresh, "assets"), join(dist, "assets"), { recursive: true });
+    await cp(join(fresh, "assets"), join(dist, "assets"), { recursive: true, force: false });
     const placed = join(dist, `index.${process.pid}.html`);
     await cp(join(fresh, "index.html"), placed);
     await rename(placed, join(dist, "index.html"));
