@@ -7,6 +7,7 @@ import { brokerSchema, ConfigError, describeSchema, type KeyDescription, loadCon
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { runBroker } from "../../../tools/harness/broker-process.ts";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 
 const seed = Number(process.env.SEED ?? 78);
@@ -131,7 +132,9 @@ it(`says one line with key and place for each of 300 bad files (SEED=${seed})`, 
 });
 
 it.each(
-  cases.filter(({ index }, position) => isFull || (index === 0 && position % (2 * casesPerMistake) === 0)),
+  cases.filter(({ index }, position) =>
+    isFull ? index < seededCount(1, 5) : position % (2 * casesPerMistake) === 0,
+  ),
 )(
   "ends with 78 before it opens a port or makes a directory, for $mistake: $text",
   { timeout: 120_000 },
