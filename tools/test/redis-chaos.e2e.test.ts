@@ -46,7 +46,6 @@ it.runIf(isFull).each(rounds)(
     expect(result.reads).toBeGreaterThan(0);
     expect(Object.keys(result.faults)).not.toEqual([]);
   },
-  240_000,
 );
 
 it.runIf(isFull)(

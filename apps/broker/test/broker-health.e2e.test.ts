@@ -120,6 +120,8 @@ describe.runIf(isFull)("the starter rule", { timeout }, () => {
       }
       return inbox.firing.includes("MonMemoryFull");
     };
+    // Filling the heap takes as long as the machine needs, so it has no time limit of its own.
+    await isFiringAfterWrites();
     await expect.poll(isFiringAfterWrites, waiting).toBe(true);
     expect((await inbox.fires("MonMemoryFull")).annotations.summary).toMatch(
       /^broker a uses [\d.]+% of its memory/,

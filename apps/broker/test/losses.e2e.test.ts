@@ -244,7 +244,8 @@ describe.runIf(isFull)("a cluster with a dead broker and a lost segment", () => 
       async () => expect((await cluster.memberOf("c", "a"))?.state).toBe(MemberState.DOWN),
       waiting,
     );
-    await cluster.broker("a").admin.remove({ nodeId: "c", mayReturn: true });
+    // The two remaining members may still be electing a leader.
+    await vi.waitFor(() => cluster.broker("a").admin.remove({ nodeId: "c", mayReturn: true }), waiting);
     await vi.waitFor(
       async () => expect((await cluster.memberOf("c", "a"))?.state).toBe(MemberState.LEFT),
       waiting,

@@ -139,8 +139,12 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
         value: 1,
         labels: { instance: "pod", i: `${i}` },
       }));
-      for (const [i, hostId] of ["x-1", "x-2", "x-3", "x-4"].entries())
-        await cluster.broker(first).monitor.push({ reports: [reportOf(hostId, nowMs - i, samples)] });
+      for (const [i, hostId] of ["x-1", "x-2", "x-3", "x-4"].entries()) {
+        const push = () =>
+          cluster.broker(first).monitor.push({ reports: [reportOf(hostId, nowMs - i, samples)] });
+        // Like an agent, the test repeats reports that were refused because a peer replied late.
+        await expect.poll(push, waiting).toMatchObject({ outcome: { refusals: [] } });
+      }
       expect(await query("sum(many)")).toMatchObject([{ value: [expect.anything(), "7000"] }]);
       expect(await query("sum(count_over_time(many[1h]))")).toMatchObject([
         { value: [expect.anything(), "28000"] },

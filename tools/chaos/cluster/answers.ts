@@ -32,9 +32,9 @@ export async function judgeAnswers(
   const doubled: string[] = [];
   const partial: string[] = [];
   const whole = new Map<string, Answer>();
-  const answers = await Promise.all(nodeIds.map((nodeId) => readWhole(brokers, nodeId, startMs)));
-  for (const [i, nodeId] of nodeIds.entries()) {
-    const answer = answers[i]!;
+  for (const nodeId of nodeIds) {
+    // The brokers share one machine. Asking all at once would bring each query closer to its timeout.
+    const answer = await readWhole(brokers, nodeId, startMs);
     const verdicts = ledger.hostIds.map((hostId) =>
       ledger.judge(hostId, answer.byHost.get(hostId) ?? new Map()),
     );

@@ -12,6 +12,8 @@ export const firstDeath: Death = { moment: "after", phase: "copying", nth: 1 };
 
 /** Throttles the migration, so that the broker can be killed in the middle of it. */
 const bytesPerSecondMax = 500_000n;
+/** The copy is throttled, and the workload has filled the partitions for as long as the restarts took. */
+const copyMsMax = 300_000;
 
 /**
  * Kills a broker at each step of a migration to Redis: when it starts writing to both stores, while it copies, while it
@@ -38,11 +40,12 @@ export async function killWhileMoving(
 
   await broker.start();
   const partitions = 1 + Math.floor(random() * 20);
-  await until("a migration that copies", async () => {
+  const hasCopiedSome = async (): Promise<boolean> => {
     const { migration } = await admin.getMigration({});
     if (migration!.phase !== MigrationPhase.COPYING) throw new Error("the migration ended before the fault");
     return migration!.partitionsDone >= partitions;
-  });
+  };
+  await until("a migration that copies", hasCopiedSome, copyMsMax);
   await broker.kill();
   note("killed while it copied");
 

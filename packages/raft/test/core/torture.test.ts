@@ -208,8 +208,7 @@ function run(seed: number, steps: number): string {
 }
 
 const { SEED } = process.env;
-const seeds =
-  SEED === undefined ? Array.from({ length: seededCount(40, 300) }, (_, i) => i) : [Number(SEED)];
+const seeds = SEED === undefined ? Array.from({ length: seededCount(40, 300) }, (_, i) => i) : [Number(SEED)];
 
 it("stays safe whatever the network, the disks and the operators do, and recovers when they let it", () => {
   for (const seed of seeds) {
