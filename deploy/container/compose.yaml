@@ -118,4 +118,19 @@ networks:
   default:
     ipam: { config: [{ subnet: 172.30.77.0/24 }] }
 
-volumes: { certificates, mon-1, mon-2, mon-3, redis-1, redis-2, redis-3, redis-4, redis-5, redis-6, redis-7, redis-8, redis-9 }
+volumes:
+  {
+    certificates,
+    mon-1,
+    mon-2,
+    mon-3,
+    redis-1,
+    redis-2,
+    redis-3,
+    redis-4,
+    redis-5,
+    redis-6,
+    redis-7,
+    redis-8,
+    redis-9,
+  }

@@ -9,8 +9,14 @@ const seenSchema = z.object({
 });
 
 /** A point in a store's history. An older copy counts through the same numbers again, but under another run id. */
-type Stamp = z.infer<typeof stampSchema>;
-type MemberStamp = z.infer<typeof memberStampSchema>;
+interface Stamp {
+  readonly runId: string;
+  readonly count: number;
+}
+
+interface MemberStamp extends Stamp {
+  readonly incarnation: string;
+}
 
 /** What one member sends another; see `StampExchange` in `loss_peer.proto`. */
 export interface StampMessage {
