@@ -70,6 +70,9 @@ export class BrokerChild {
       });
       this.exited.then((exit) => {
         const output = `${this.stdout}${this.stderr}`;
+        // The test would otherwise show only a later timeout.
+        if (isServing && !this.process.killed && exit.code !== 0 && exit.signal !== "SIGKILL")
+          console.error(`a broker has ended with ${exit.code ?? exit.signal}:\n${output.slice(-3_000)}`);
         reject(
           new Error(`expected a broker that serves, got exit code ${exit.code}: ${output}`, { cause: exit }),
         );

@@ -94,7 +94,8 @@ export class BrokerCluster implements AsyncDisposable {
   async cleared(asked: string): Promise<void> {
     await vi.waitFor(async () => {
       const { pending, uncleared } = await this.broker(asked).admin.getRing({});
-      expect([pending, uncleared]).toEqual([undefined, []]);
+      const logs = uncleared.map((nodeId) => this.brokers.get(nodeId)?.stdout.slice(-3_000));
+      expect([pending, uncleared], logs.join("\n")).toEqual([undefined, []]);
     }, waiting);
   }
 
