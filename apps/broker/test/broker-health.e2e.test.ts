@@ -8,7 +8,6 @@ import { AlertInbox } from "./support/alert-inbox.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { reportOf } from "./support/reports.ts";
 
-const timeout = 300_000;
 const set = (...settings: string[]): string[] => settings.flatMap((setting) => ["--set", setting]);
 const isFull = process.env.MON_TEST === "full";
 
@@ -20,7 +19,7 @@ async function select({ httpUrl }: BrokerProcess, query: string): Promise<unknow
   return await (await fetch(`${httpUrl}/api/v1/query?${new URLSearchParams({ query })}`)).json();
 }
 
-describe("the canary", { timeout }, () => {
+describe("the canary", () => {
   async function nextSuccess(broker: BrokerProcess): Promise<void> {
     const successes = () => metricOf(broker, "mon_canary_checks_total", { result: "ok" });
     const before = await successes();
@@ -60,7 +59,7 @@ describe("the canary", { timeout }, () => {
   });
 });
 
-describe.runIf(isFull)("the starter rule", { timeout }, () => {
+describe.runIf(isFull)("the starter rule", () => {
   function startBroker(
     { args, preload }: AlertInbox,
     settings: readonly string[] = [],
@@ -108,8 +107,9 @@ describe.runIf(isFull)("the starter rule", { timeout }, () => {
     const env = { NODE_OPTIONS: "--max-old-space-size=256" };
     await using broker = await startBroker(inbox, ["store.kind=memory"], { env });
     let hosts = 0;
+    const utilization = () => metricOf(broker, "mon_memory_utilization_ratio");
     const isFiringAfterWrites = async (): Promise<boolean> => {
-      while ((await metricOf(broker, "mon_memory_utilization_ratio")) < 0.92) {
+      for (let ratio = await utilization(); ratio < 0.92; ) {
         const hostId = `web-${hosts++}`;
         const samples = Array.from({ length: 200 }, (_, i) => ({
           name: "requests",
@@ -117,6 +117,8 @@ describe.runIf(isFull)("the starter rule", { timeout }, () => {
           value: 1,
         }));
         await broker.monitor.push({ reports: [reportOf(hostId, Date.now(), samples)] });
+        // A scrape costs more than a push.
+        if (ratio > 0.8 || hosts % 20 === 0) ratio = await utilization();
       }
       return inbox.firing.includes("MonMemoryFull");
     };

@@ -7,7 +7,7 @@ import { queryRange, reportOf } from "./support/reports.ts";
 const isFull = process.env.MON_TEST === "full";
 
 /** Allows for starting several Node processes on a busy machine. */
-const timeout = 300_000;
+
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
 const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
@@ -20,7 +20,7 @@ let cluster: BrokerCluster;
 beforeAll(async () => {
   cluster = await BrokerCluster.start(["a", "b"]);
   await cluster.settled(["a", "b"]);
-}, timeout);
+});
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
@@ -46,7 +46,7 @@ async function readBy(nodeId: string) {
   return { values: values.sort(), missing: summary.missing };
 }
 
-describe("data is handed over", { timeout }, () => {
+describe("data is handed over", () => {
   it("when a third broker joins two, which have two copies of all (P3)", async () => {
     expect(await push("a", reports)).toMatchObject({ refusals: [], copies: 2 });
     await cluster.add("c");

@@ -5,9 +5,7 @@ import { BrokerProcess, logUntil } from "../../../tools/harness/broker-process.t
 import { multicastPort } from "../../../tools/harness/multicast-port.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 
-it("a broker finds the cluster that it is to join by multicast, with the group's secret alone", {
-  timeout: 120_000,
-}, async () => {
+it("a broker finds the cluster that it is to join by multicast, with the group's secret alone", async () => {
   await using temp = await TempDirectory.create();
   const port = await multicastPort();
   const argsOf = async (nodeId: string, secret: string): Promise<string[]> => {

@@ -11,7 +11,7 @@ import { queryRange, reportOf } from "./support/reports.ts";
 
 describe.runIf(process.env.MON_TEST === "full" && FaultyDisks.isPossible())(
   "a broker with a faulty disk",
-  { timeout: 240_000 },
+
   () => {
     it("notifies on its own, although the thread pool is blocked", async () => {
       await using temp = await TempDirectory.create();

@@ -8,7 +8,7 @@ const ids = ["a", "b", "c", "d"];
 
 it.runIf(process.env.MON_TEST === "full")(
   "a voter that is lost is replaced by a learner, and so the cluster outlives the next death (R35)",
-  { timeout: 240_000 },
+
   async () => {
     await using cluster = await BrokerCluster.start(ids, [], {
       preload: [

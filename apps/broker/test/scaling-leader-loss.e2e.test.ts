@@ -29,9 +29,7 @@ async function processesIn(directory: string): Promise<string[]> {
 }
 
 describe.runIf(process.env.MON_TEST === "full")("a cluster whose leader is killed", () => {
-  it("makes one broker, and removes one, whatever the state that the action is in", {
-    timeout: 900_000,
-  }, async () => {
+  it("makes one broker, and removes one, whatever the state that the action is in", async () => {
     await using temp = await TempDirectory.create();
     await using scaled = new ScaledBrokers(temp);
     const deathFile = join(temp.path, "death");
