@@ -93,7 +93,7 @@ describe.concurrent("the program", () => {
 
   it("exits 7 when a broker does not answer within the timeout", async () => {
     await using silent = await startSilent();
-    const { code, stdout } = await monctl(["status", "--json", "--broker", silent.url, "--timeout", "300ms"]);
+    const { code, stdout } = await monctl(["status", "--json", "--broker", silent.url, "--timeout", "2s"]);
     expect(code).toBe(7);
     expect(JSON.parse(stdout).error.code).toBe("MONCTL_TIMEOUT");
   });
