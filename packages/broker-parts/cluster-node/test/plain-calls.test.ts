@@ -196,12 +196,13 @@ describe("a stream for several calls", () => {
   });
 
   it("is not ended by the signal of an earlier call", async () => {
-    const { ask, client } = await start();
+    const { ask, client, opened } = await start();
     const earlier = new AbortController();
     await outcomeOf(client.scanReplicas({}, { signal: earlier.signal }));
     const later = ask("a");
     earlier.abort();
     expect(await later).toEqual(["a"]);
+    expect(opened).not.toHaveBeenCalled();
   });
 
   it("follows a change of routes", async () => {
