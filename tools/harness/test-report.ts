@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import path from "node:path";
-import type { Reporter, TestModule, TestRunEndReason, Vitest } from "vitest/node";
+import type { Reporter, SerializedError, TestModule, TestRunEndReason, Vitest } from "vitest/node";
 
 const repository = path.resolve(import.meta.dirname, "../..");
 
@@ -9,6 +9,8 @@ export interface TestReport {
   readonly files: readonly TestFileReport[];
   /** Whether the run was interrupted, or failed outside any test, for example because a worker died. */
   readonly crashed: boolean;
+  /** The first line of each error outside any test, with the file that was running. */
+  readonly errors?: readonly string[];
 }
 
 export interface TestFileReport {
@@ -32,16 +34,21 @@ export function reportsTo(file: string): Reporter {
     },
     async onTestRunEnd(
       modules: readonly TestModule[],
-      errors: readonly unknown[],
+      errors: readonly SerializedError[],
       reason: TestRunEndReason,
     ): Promise<void> {
       const crashed = errors.length > 0 || reason === "interrupted";
-      const report: TestReport = { files: modules.map(fileReport), crashed };
+      const report: TestReport = { files: modules.map(fileReport), crashed, errors: errors.map(errorLine) };
       const target = path.join(project, file);
       await mkdir(path.dirname(target), { recursive: true });
       await writeFile(target, JSON.stringify(report));
     },
   };
+}
+
+function errorLine({ message, VITEST_TEST_PATH: file }: SerializedError): string {
+  const line = String(message).split("\n", 1)[0]!;
+  return typeof file === "string" ? `${line} (during ${path.relative(repository, file)})` : line;
 }
 
 function fileReport(module: TestModule): TestFileReport {

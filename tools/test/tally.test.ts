@@ -79,7 +79,7 @@ test.each<[string, TestReport | undefined]>([
 });
 
 test("a run that crashed stays failed, whatever its files do alone", () => {
-  const crashed = { ...report(broken), crashed: true };
+  const crashed = { ...report(broken), crashed: true, errors: ["read ECONNRESET"] };
   expect(filesToRepeat(testsOfA, () => crashed)).toEqual([]);
   const second = report(file("a/x.test.ts"));
   expect(
@@ -88,7 +88,7 @@ test("a run that crashed stays failed, whatever its files do alone", () => {
       () => crashed,
       () => second,
     ),
-  ).toMatchObject({ failed: 1 });
+  ).toMatchObject({ failed: 1, failures: ["a:test failed outside of its tests: read ECONNRESET"] });
 });
 
 test("failed files run once more, unless there are so many that something is broken", () => {

@@ -120,7 +120,11 @@ describe("brokers with stores of their own", { timeout }, () => {
     const pushing = setInterval(() => {
       const nodeId = ["a", "b", "c"][at % 3]!;
       const report = reportOf("watched", now - 1_000 + at++, [{ name: "seen", value: at }]);
-      void cluster.broker(nodeId).monitor.push({ reports: [report] });
+      // The last request may be cut off when a broker is stopped.
+      cluster
+        .broker(nodeId)
+        .monitor.push({ reports: [report] })
+        .catch(() => {});
     }, 50);
     await seen;
     clearInterval(pushing);
@@ -169,7 +173,11 @@ describe("brokers with stores of their own", { timeout }, () => {
     const watching = query.watch({}, { signal: ended.signal })[Symbol.asyncIterator]();
     const pushing = setInterval(() => {
       const report = reportOf("watched", Date.now(), [{ name: "seen", value: 1 }]);
-      void cluster.broker("c").monitor.push({ reports: [report] });
+      // The last request may be cut off when a broker is stopped.
+      cluster
+        .broker("c")
+        .monitor.push({ reports: [report] })
+        .catch(() => {});
     }, 50);
     const shown = await watching.next().finally(() => clearInterval(pushing));
     ended.abort();

@@ -125,12 +125,11 @@ describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
       ...["--broker", broker.address],
     ]);
     // The watch sees only changes after it has started, so keep adding hosts until it prints one.
-    let sent = 0;
+    const calls: Promise<unknown>[] = [];
     const sending = setInterval(() => {
-      const hostId = `db-${sent++}`;
-      void monitor
-        .register({ hostId, agentName: "test", agentVersion: "1.0.0" })
-        .then(() => monitor.heartbeat({ hostId }));
+      const hostId = `db-${calls.length}`;
+      const registered = monitor.register({ hostId, agentName: "test", agentVersion: "1.0.0" });
+      calls.push(registered.then(() => monitor.heartbeat({ hostId })));
     }, 200);
     let text = "";
     for await (const chunk of watching.stdout) {
@@ -138,6 +137,7 @@ describe.each(deployments)("monctl hosts on %s", { timeout }, (deployment) => {
       if (text.includes("\n")) watching.interrupt();
     }
     clearInterval(sending);
+    await Promise.all(calls);
     expect(await watching.exitCode).toBe(0);
     expect(JSON.parse(text.split("\n", 1)[0]!)).toMatchObject({
       host: expect.stringMatching(/^db-\d+$/),

@@ -200,7 +200,8 @@ class Source implements Disposable {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url!, "http://source");
-    await text(request);
+    // An interrupted import aborts its requests.
+    await text(request).catch(() => {});
     const labels = { __name__: this.#name };
     if (pathname === "/api/v1/read" && !this.#hasExport) {
       // Like some adapters, it ignores the range. A result has the same fields as a write request.

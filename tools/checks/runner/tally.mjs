@@ -47,7 +47,8 @@ export function tally(run, reportOf, secondReportOf = () => undefined) {
       isExplained ||= !first.ok;
     }
     if (sum.failed > failedBefore) sum.failures.push(taskId);
-    else if (report.crashed || !isExplained) fail(1, `${taskId} failed outside of its tests`);
+    else if (report.crashed || !isExplained)
+      fail(1, [`${taskId} failed outside of its tests`, ...new Set(report.errors)].join(": "));
   }
   return sum;
 }
