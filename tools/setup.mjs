@@ -58,6 +58,10 @@ const systemPackages = {
     commands: ["openssl"],
     apt: ["openssl"],
   },
+  cc: {
+    commands: ["cc"],
+    apt: ["gcc", "libc6-dev"],
+  },
   nmap: {
     commands: ["nmap"],
     apt: ["nmap"],

@@ -34,6 +34,7 @@ export function bundled(apps: Readonly<Partial<Record<AppName, readonly URL[]>>>
     );
     process.env[bundlesVariable] = JSON.stringify(Object.fromEntries(bundles));
     return async () => {
+      delete process.env[bundlesVariable];
       for (const [, { main }] of bundles) await rm(path.dirname(main), { recursive: true, force: true });
     };
   };

@@ -1,4 +1,4 @@
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -14,9 +14,8 @@ export class FaultyDisks {
     this.#directory = directory;
   }
 
-  /** It needs Linux and a C compiler. */
   static isPossible(): boolean {
-    return process.platform === "linux" && spawnSync("cc", ["--version"]).status === 0;
+    return process.platform === "linux";
   }
 
   /** Compiles the library into a directory that the caller removes. */

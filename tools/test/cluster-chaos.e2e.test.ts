@@ -1,4 +1,5 @@
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { bundleChaosBroker } from "../chaos/cluster/chaos-broker.ts";
 import { failureOf, type RoundResult, runRound } from "../chaos/cluster/round.ts";
 import type { ScenarioName } from "../chaos/cluster/scenario.ts";
 import { TokenHistory } from "../chaos/cluster/token-history.ts";
@@ -8,6 +9,7 @@ const timeout = 600_000;
 const isFull = process.env.MON_TEST === "full";
 const deployments = new Deployments();
 
+if (isFull) beforeAll(bundleChaosBroker);
 afterAll(async () => await deployments.stop());
 
 /** Runs a round in which each broker has its own store, with two copies of all data. */

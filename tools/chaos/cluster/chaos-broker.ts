@@ -1,3 +1,4 @@
+import { bundled, type SetUp } from "../../harness/bundled-apps.ts";
 import { appendFileSync } from "node:fs";
 import { BrokerProcess } from "../../harness/broker-process.ts";
 import type { Harm } from "./harmed-broker.ts";
@@ -16,13 +17,18 @@ export interface ChaosBrokerOptions {
   readonly proxies: ReadonlyMap<number, number>;
 }
 
+const preload = new URL("harmed-broker.ts", import.meta.url);
+
+/** Bundles the broker for {@link startChaosBroker}, because starting it from its sources would take much of a round's CPU time. */
+export const bundleChaosBroker: SetUp = bundled({ broker: [preload] });
+
 /** Starts a broker whose clock can be shifted, and that reaches others through proxies. @throws {Error} when it ends before it serves */
 export function startChaosBroker(options: ChaosBrokerOptions): Promise<BrokerProcess> {
   const { nodeId, dataDir, logFile, args, proxies } = options;
   return BrokerProcess.start({
     dataDir,
     args: ["--node-id", nodeId, ...args],
-    preload: [new URL("harmed-broker.ts", import.meta.url).href],
+    preload: [preload.href],
     env: {
       ...options.env,
       MON_TOOLS_PROXIES: [...proxies].map((pair) => pair.join("=")).join(","),

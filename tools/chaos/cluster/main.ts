@@ -7,6 +7,7 @@ import { commonOptions, countRounds, exitCodeOf, planOf, type RoundCounts, runRo
 import { Disk } from "../faults/disk.ts";
 import { integerOption } from "../integer-option.ts";
 import { reasonsOf } from "../recorded-runs.ts";
+import { bundleChaosBroker } from "./chaos-broker.ts";
 import type { Scenario } from "./fault-context.ts";
 import { failureOf, isValid, type RoundResult, runRound } from "./round.ts";
 import { recordClusterRun } from "./run-record.ts";
@@ -70,7 +71,9 @@ export async function runClusterChaos(args: readonly string[]): Promise<number> 
   const chosen = await choose(values.setting, values.scenario ?? values.only, log);
   if (chosen.some(({ setting }) => settings[setting].redis !== undefined))
     await ensureSystemPackages(["redis"]);
+  if (chosen.some(({ scenario }) => "needsFaultyDisks" in scenarios[scenario])) await ensureSystemPackages(["cc"]);
 
+  const removeBundle = await bundleChaosBroker();
   const deployments = new Deployments();
   const results = await runRounds(plan, {
     ...judge,
@@ -78,7 +81,7 @@ export async function runClusterChaos(args: readonly string[]): Promise<number> 
       (each) => (seed: number) => runRound({ ...each, seed, calmMs, isPlanted, deployments, log }),
     ),
     describe,
-    stop: () => deployments.stop(),
+    stop: () => deployments.stop().finally(removeBundle),
   });
   if (values.json) console.log(JSON.stringify({ firstSeed, rounds: results }));
   if (isPlanted) {
@@ -116,7 +119,7 @@ async function choose(
   return chosen.filter(({ scenario }) => {
     const { needsSmallDisks = false, needsFaultyDisks = false }: Scenario = scenarios[scenario];
     if (needsFaultyDisks && !FaultyDisks.isPossible()) {
-      log(`${scenario} is left out: it needs Linux and a C compiler`);
+      log(`${scenario} is left out: it needs Linux`);
       return false;
     }
     if (needsSmallDisks && !canFill) log(`${scenario} is left out: it needs root`);

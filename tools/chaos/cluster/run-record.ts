@@ -96,6 +96,10 @@ ${tableOf(head, rows)}
 Brokers have embedded stores, or share a Redis. The last two columns have the worst round: the time until every host had a new report
 acknowledged, and the share of reports that were sent more than once.
 
+In the \`impaired\` scenarios a broker keeps running with a disk that hangs, takes 1 s for each sync or returns \`EIO\`; with 5 % of a core;
+with the delays of 30 % packet loss; or with a link that works in one direction. From 15 s after the fault, or 30 s for starvation and packet
+loss, no write or query through another broker may fail. Their p99 may be twice that with the same broker dead, plus 250 ms.
+
 \`tools/test/cluster-chaos.e2e.test.ts\` checks that the run finds one lost report in 100,000 (\`--plant\`).
 `;
 }
