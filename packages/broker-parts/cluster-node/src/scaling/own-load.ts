@@ -26,6 +26,8 @@ const windowMs = 60_000;
 const readEveryMs = 1_000;
 /** Readings that are needed before CPU use is reported, so that the work of starting up does not count as load. */
 const readingsMin = 5;
+/** Above this share of the old generation, V8 aborts a process that spends most of its time collecting garbage, as a busy broker then does. */
+const usableHeapShare = 0.8;
 
 /** How busy this broker is, over the last minute. */
 export class OwnLoad {
@@ -105,8 +107,8 @@ export class OwnLoad {
 }
 
 /**
- * Returns the used share of V8's old generation. The process dies when that is full, which in a small heap is well before the whole heap
- * is. V8 reports only the limit of the whole, which includes three semi-spaces.
+ * Returns the used share of the usable part of V8's old generation. In a small heap, that is full well before the whole heap is.
+ * V8 reports only the limit of the whole, which includes three semi-spaces.
  */
 function oldGenerationUse(): number {
   const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(" ");
@@ -114,5 +116,6 @@ function oldGenerationUse(): number {
   const usedBytes = getHeapSpaceStatistics()
     .filter((space) => !space.space_name.startsWith("new_"))
     .reduce((sum, space) => sum + space.space_used_size, 0);
-  return usedBytes / (getHeapStatistics().heap_size_limit - 3 * semiSpaceMiB * 2 ** 20);
+  const limitBytes = getHeapStatistics().heap_size_limit - 3 * semiSpaceMiB * 2 ** 20;
+  return Math.min(1, usedBytes / (usableHeapShare * limitBytes));
 }
