@@ -10,31 +10,32 @@ export interface CallSample {
   readonly failures: readonly string[];
 }
 
-const sampleMs = 20_000;
 const paceMs = 100;
 const timeoutMs = 10_000;
 /** Each write has enough hosts to involve every broker. */
 const hostIds = Array.from({ length: 12 }, (_, index) => `sampled-${index}`);
 
-/** Writes and queries through the given brokers in turn, for 20 seconds. */
+/** Writes and queries through the given brokers in turn. */
 export async function sampleCalls(
   brokers: readonly BrokerProcess[],
   ledger: ReportLedger,
+  durationMs: number,
 ): Promise<Record<"writes" | "queries", CallSample>> {
   const [writes, queries] = await Promise.all([
-    sample(brokers, (broker) => write(broker, ledger)),
-    sample(brokers, query),
+    sample(brokers, durationMs, (broker) => write(broker, ledger)),
+    sample(brokers, durationMs, query),
   ]);
   return { writes, queries };
 }
 
 async function sample(
   brokers: readonly BrokerProcess[],
+  durationMs: number,
   call: (broker: BrokerProcess) => Promise<void>,
 ): Promise<CallSample> {
   const durationsMs: number[] = [];
   const failures: string[] = [];
-  const endMs = performance.now() + sampleMs;
+  const endMs = performance.now() + durationMs;
   while (performance.now() < endMs) {
     const broker = brokers[durationsMs.length % brokers.length]!;
     const startMs = performance.now();

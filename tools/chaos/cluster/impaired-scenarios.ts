@@ -14,6 +14,9 @@ interface PartialFault extends Omit<Scenario, "run"> {
 /** A starved process runs for 5 % of each period. */
 const starved = { runMs: 20, stopMs: 380 } as const;
 const deadGraceMs = 15_000;
+const sampleMs = 20_000;
+/** A broker's first query loads the engine, which only the first of the two measurements would pay for. */
+const warmUpMs = 3_000;
 
 const faults = {
   "disk-hung": diskFault("hung"),
@@ -66,9 +69,10 @@ async function compareWithDead(
   const healthy = members.filter((id) => id !== nodeId).map((id) => brokers.running.get(id)!);
   const measureAfter = async (ms: number): ReturnType<typeof sampleCalls> => {
     await delay(ms);
-    return await sampleCalls(healthy, ledger);
+    return await sampleCalls(healthy, ledger, sampleMs);
   };
 
+  await sampleCalls(healthy, ledger, warmUpMs);
   const end = await fault.begin(context, nodeId);
   note(name);
   const impaired = await measureAfter(fault.graceMs);
