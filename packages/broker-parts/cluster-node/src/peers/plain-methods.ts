@@ -1,6 +1,7 @@
 import type { DescMethod } from "@bufbuild/protobuf";
 import {
   AlertPeerService,
+  AvailabilityPeerService,
   FlushService,
   HostPeerService,
   LossPeerService,
@@ -16,6 +17,7 @@ import {
  */
 export const plainMethods: readonly DescMethod[] = [
   AlertPeerService.method.syncAlerts,
+  AvailabilityPeerService.method.getAvailability,
   FlushService.method.carry,
   HostPeerService.method.tellOfHosts,
   LossPeerService.method.exchangeStamps,
