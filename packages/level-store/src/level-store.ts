@@ -1,5 +1,5 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
-import { nextQueryTurn } from "@mon/base/internal";
+import { nextBackgroundTurn, nextQueryTurn } from "@mon/base/internal";
 import {
   blockStart,
   ChangeLog,
@@ -591,6 +591,7 @@ export class LevelStore implements MetricStore {
       fragments.map(({ kind: _, ...named }) => ({ hostId, ...named })),
     );
     if (chunks.length === 0) return;
+    await nextBackgroundTurn();
     try {
       await this.#writable().importChunks(partition, chunks);
     } catch (error) {
@@ -614,6 +615,7 @@ export class LevelStore implements MetricStore {
   ): Promise<{ removed: number; left: number }> {
     if (!isHostId(partition.hostId)) return { removed: 0, left: 0 };
     const { maxSliceSamples } = this.#options;
+    await nextBackgroundTurn();
     try {
       this.#assertOpen();
       // A removal writes little, and is allowed on a full disk.

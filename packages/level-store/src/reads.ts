@@ -37,6 +37,7 @@ interface ReadContents extends Omit<SelectDeps, "head"> {
   readonly stored: StoredHosts;
   readonly merger: {
     readonly hasChunks: boolean;
+    areChunksQueried: boolean;
     readonly chunkFilter: ChunkFilter;
     addChecksums(segment: Segment): void;
   };
@@ -94,8 +95,9 @@ export class Reads {
   }
 
   select(selector: SampleSelector): AsyncIterable<HostRuns> {
-    if (this.mayHaveChunks(selector)) return selectWithChunks(this.#chunkDeps(selector), selector);
-    return selectSeries(this.#searchDeps(selector), selector);
+    if (!this.mayHaveChunks(selector)) return selectSeries(this.#searchDeps(selector), selector);
+    this.#contents.merger.areChunksQueried = true;
+    return selectWithChunks(this.#chunkDeps(selector), selector);
   }
 
   /** Only the main thread uses LevelDB, so there is no snapshot while it may have chunks of the selected samples. */

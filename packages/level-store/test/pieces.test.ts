@@ -1,7 +1,9 @@
 import type { DirectoryFormat, LevelStore } from "@mon/level-store";
 import { blockMs, blockStart, type Fragment, fragmentId, type Partition } from "@mon/store";
 import { isIntact, type Piece } from "@mon/store/driver";
+import { unknownChecksum } from "@mon/store/internal";
 import { expect, it } from "vitest";
+import { Attempts } from "./attempts.ts";
 import { collect, contentsOf, report } from "./contents.ts";
 import { copyOf, flushAll, openChunkStore, openStore, t0, temporaryDirectory } from "./directory.ts";
 
@@ -104,6 +106,21 @@ it("a chunk that comes is converted, and folded with what else there is of its b
   await target.pack(startMs + blockMs);
   expect((await piecesOf(target)).map(({ kind }) => kind)).toEqual(["packed"]);
   expect(await contentsOf(target, ["web-1"])).toEqual(await contentsOf(source, ["web-1"]));
+});
+
+it("chunks that queries read are converted although further imports follow", async () => {
+  const pieces = await piecesOf(await packedStore());
+  const attempts = new Attempts();
+  const target = await openStore(await temporaryDirectory(), { wait: attempts.wait });
+  await target.pack(0);
+  await target.addPieces(partition, pieces);
+  await collect(target.select({ matchers: [], range: { startMs, endMs: startMs + blockMs } }));
+  await target.addPieces(partition, pieces);
+  const checksum = async () =>
+    (await target.checksums({ hostIds: ["web-1"], boundsMs: [startMs, startMs + 1] }))[0];
+  expect(await checksum()).toBe(unknownChecksum);
+  attempts.go();
+  await expect.poll(checksum).not.toBe(unknownChecksum);
 });
 
 it("a store in format 2 gives its chunks as they are, and marks them as not packed for earlier releases", async () => {

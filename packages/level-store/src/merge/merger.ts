@@ -78,6 +78,8 @@ const quietMs = 2_000;
 export class Merger {
   /** Whether LevelDB may have chunks. Reads then have to look there too. */
   hasChunks = true;
+  /** Set by a query that may have to decode chunks. Their conversion then does not wait for imports to pause. */
+  areChunksQueried = false;
   /** The partitions that may have those chunks. Callers of {@link import} add to it. */
   readonly chunkFilter: ChunkFilter = new ChunkFilter();
   /** The size of the chunks that were converted since the directory was opened. */
@@ -160,7 +162,9 @@ export class Merger {
     try {
       for (let seen = -1; seen !== this.#imports; ) {
         seen = this.#imports;
+        this.areChunksQueried = false;
         await wait(quietMs, signal);
+        if (this.areChunksQueried) this.#wake();
         // A pass that is under way may have left the new chunks behind.
         await this.#background;
       }

@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { nextBackgroundTurn } from "@mon/base/internal";
 import { blockStart, type Fragment, fragmentId, type Partition, type TimeRange } from "@mon/store";
 import { fragmentsOfColumns, murmur3, type Piece } from "@mon/store/driver";
 import { readBlock } from "../chunks/block-reader.ts";
@@ -48,6 +49,7 @@ export async function* exportPartition(deps: ExportDeps, partition: Partition): 
 export async function* exportPieces(deps: ExportDeps, partition: Partition): AsyncGenerator<Piece> {
   const view = viewOf(deps, partition);
   try {
+    await nextBackgroundTurn();
     const chunks = deps.chunkFilter.mayHave(partition)
       ? await chunksOfPartition(deps.database, partition, view.snapshot, deps.onDamage)
       : [];

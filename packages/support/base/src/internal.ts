@@ -7,4 +7,4 @@
 export { connectHttp2, type Http2Connection } from "./node/connect-http2.ts";
 export { latestWithin } from "./node/latest-within.ts";
 export { makeDirectory } from "./node/make-directory.ts";
-export { nextQueryTurn, registerQuery } from "./node/query-turns.ts";
+export { nextBackgroundTurn, nextQueryTurn, registerQuery } from "./node/query-turns.ts";

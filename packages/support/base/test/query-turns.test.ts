@@ -48,6 +48,15 @@ describe("QueryTurns", () => {
     expect(ran).toHaveLength(3);
   });
 
+  it("gives background work one turn in sixteen while a query waits, and otherwise all", async () => {
+    const { turns, start, loop, ran } = setUp();
+    const step = () => turns.nextInBackground().then(() => ran.push("b"));
+    for (let i = 0; i < 3; i++) void step();
+    void start("q", 18);
+    await loop(21);
+    expect(ran.join("")).toBe(`${"q".repeat(15)}bqqqbb`);
+  });
+
   it("runs rules, then short queries, then long ones", async () => {
     const { turns, start, loop, ran } = setUp();
     void start("long", 100, newSignal());

@@ -72,7 +72,14 @@ export class QueryTurns {
   }
 
   next(signal: AbortSignal | undefined, cost: number): Promise<void> {
-    const rank = signal === undefined ? this.#lastRank : this.#charge(signal, cost);
+    return this.#wait(signal === undefined ? this.#lastRank : this.#charge(signal, cost));
+  }
+
+  nextInBackground(): Promise<void> {
+    return this.#wait(Number.POSITIVE_INFINITY);
+  }
+
+  #wait(rank: number): Promise<void> {
     return new Promise((resume) => {
       this.#waiting.push({ rank, resume });
       if (!this.#isScheduled) this.#schedule();
@@ -124,6 +131,14 @@ const turns = new QueryTurns({ now: () => performance.now(), setImmediate });
  */
 export function nextQueryTurn(signal?: AbortSignal, cost = 1): Promise<void> {
   return turns.next(signal, cost);
+}
+
+/**
+ * Resolves when no query is waiting, or after queries have had several turns. Call it before each step of background work, which would
+ * otherwise precede queries as writes do.
+ */
+export function nextBackgroundTurn(): Promise<void> {
+  return turns.nextInBackground();
 }
 
 /** Sets how the query with this signal is scheduled on this thread. */
