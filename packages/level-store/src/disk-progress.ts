@@ -12,6 +12,11 @@ export interface DiskHealth {
 const tickMs = 500;
 const hungTicks = 10;
 export const hungAfterMs: number = tickMs * hungTicks;
+/**
+ * The idle time shows nothing on a thread that is always busy, so the duration is also counted in short ticks. A timer fires at most once
+ * in a turn of the event loop, and a write to a fast disk needs only a few turns, however long they are.
+ */
+const shortTicks = { ms: 50, ofFastWrite: 3 } as const;
 const durationsKept = 9;
 /** After a write of this duration, an unused disk is probed until it is fast again. */
 const probeFromMs = 100;
@@ -51,15 +56,18 @@ export class DiskProgress {
     const timer = setInterval(() => {
       if (++ticks === hungTicks) this.#hung++;
     }, tickMs).unref();
+    let tickedMs = -shortTicks.ofFastWrite * shortTicks.ms;
+    const shortTimer = setInterval(() => (tickedMs += shortTicks.ms), shortTicks.ms).unref();
     this.#inFlight++;
     try {
       await write;
     } finally {
       clearInterval(timer);
+      clearInterval(shortTimer);
       this.#inFlight--;
       if (ticks >= hungTicks) this.#hung--;
       this.#durationsMs.shift();
-      this.#durationsMs.push(this.#idleNow() - startMs);
+      this.#durationsMs.push(Math.max(this.#idleNow() - startMs, tickedMs));
     }
   }
 

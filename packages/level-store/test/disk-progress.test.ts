@@ -38,3 +38,11 @@ it("ignores a few slow writes, and needs probes only until the disk is fast agai
   await write(2);
   expect([progress.syncMs, progress.needsProbe]).toEqual([2, false]);
 });
+
+it("notices a slow disk although the thread is never idle", async () => {
+  progress = new DiskProgress(() => 0);
+  await write(150, 150, 150, 150, 150);
+  expect(progress.syncMs).toBe(0);
+  await write(1_000, 1_000, 1_000, 1_000, 1_000);
+  expect(progress.syncMs).toBe(850);
+});

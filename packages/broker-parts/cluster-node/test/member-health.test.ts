@@ -122,6 +122,20 @@ describe.each<[cause: string, Partial<Condition>, seconds: number]>([
   });
 });
 
+it("a member stays impaired while another one restarts, and has to judge it anew", () => {
+  const cluster = new Simulation().set("a", { isHung: true }).run(10);
+  const { health } = cluster.members.get("c")!;
+  health.setPeers([]);
+  health.setPeers(["a", "b"]);
+  expect(cluster.run(10).changesMs).toHaveLength(1);
+});
+
+it("a member with a slow disk is excluded although calls to all members time out", () => {
+  const cluster = new Simulation().set("ab", { timesOut: true }).set("c", { timesOut: true, syncMs: 1_000 });
+  expect(cluster.run(60).verdictsOn("c")).toEqual(["disk_slow", "disk_slow", "disk_slow"]);
+  expect(cluster.changesMs).toHaveLength(1);
+});
+
 describe("no member is excluded", () => {
   it.each<Partial<Condition>>([
     { syncMs: 900 },

@@ -89,12 +89,14 @@ export class Impairments {
 
   /** Whether a majority works, and has at most this level of a symptom. */
   #hasMajority(members: readonly MemberEvidence[], cause: Impairment, levelMax: number): boolean {
+    // Writes fail while a slow disk is in use, which is worse than the late responses of busy members.
+    const tolerated = cause === "disk_slow" ? [cause, "slow_responses"] : [cause];
     const better = members.filter(
       ({ nodeId, isHeard, symptoms }) =>
         isHeard &&
         this.of(nodeId) === undefined &&
         (symptoms[cause] ?? 0) <= levelMax &&
-        impairmentCauses.every((other) => other === cause || (symptoms[other] ?? 0) < 1),
+        impairmentCauses.every((other) => tolerated.includes(other) || (symptoms[other] ?? 0) < 1),
     );
     return 2 * better.length > members.length;
   }

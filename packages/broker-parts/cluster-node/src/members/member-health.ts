@@ -155,7 +155,10 @@ export class MemberHealth {
     const oneWay = responding.filter(isOneWay).length;
     if (oneWay > 1 && 2 * oneWay > this.#peers.size) return "one_way_link";
     const causes = responding.flatMap(({ last }) => verdictIn(last!.response, this.#deps.nodeId) ?? []);
-    return 2 * causes.length > responding.length ? causes[0] : undefined;
+    // A tie changes nothing, because a member that has just started has no verdict yet. That of a silent one may be outdated.
+    const keepsTie =
+      this.#verdicts.has(this.#deps.nodeId) && [...this.#peers.keys()].every(this.#deps.isHeard);
+    return 2 * causes.length + Number(keepsTie) > responding.length ? causes[0] : undefined;
   }
 
   #set(nodeId: string, cause: Impairment | undefined): void {
