@@ -103,15 +103,18 @@ export class PartitionHandoff {
    * Runs the first half of a sweep: sends the owners what they lack, and removes nothing. A returning broker may serve
    * afterwards, because readers find its data at the owners, and also here until a sweep removes it.
    *
+   * @param which - `hidden` leaves out what this broker holds as a substitute, because readers ask it for that anyway
    * @returns partitions that not all owners have acknowledged
    */
-  async offer(signal?: AbortSignal): Promise<number> {
+  async offer(signal?: AbortSignal, which: "all" | "hidden" = "all"): Promise<number> {
     const { topology, rings } = this.#deps.book;
     if (rings.change !== undefined) return 0;
     const foreign = await this.#foreign(topology);
     let kept = 0;
     for (let at = 0; at < foreign.length; at += this.#partitionsMax) {
-      const part = foreign.slice(at, at + this.#partitionsMax);
+      const part = foreign
+        .slice(at, at + this.#partitionsMax)
+        .filter((one) => which === "all" || this.#isHidden(one, topology));
       kept += (await this.#verifyAll(part, topology, { reasons: [] }, signal)).kept.length;
     }
     return kept;
@@ -140,6 +143,11 @@ export class PartitionHandoff {
     );
   }
 
+  /** Whether readers would not find this broker's copy of a partition without the past rings. */
+  #isHidden({ hostId, blockStartMs }: Partition, { inForce, standInsMax }: Topology): boolean {
+    return !inForce.candidates(hostId, blockStartMs, standInsMax).includes(this.#deps.nodeId);
+  }
+
   async #sweep(signal: AbortSignal | undefined): Promise<SweepResult> {
     const { book, nodeId, server, clusterTimeMs, propose } = this.#deps;
     const { rings, topology } = book;
@@ -147,15 +155,11 @@ export class PartitionHandoff {
     if (rings.change !== undefined || hasTooFewCopies(rings)) return total;
     await server.drained(topology.epoch);
     const foreign = await this.#foreign(topology);
-    /** Whether any data remains that readers would not find without the past rings. */
     let isHidden = false;
     for (let at = 0; at < foreign.length; at += this.#partitionsMax) {
       const kept = await this.#handOff(foreign.slice(at, at + this.#partitionsMax), topology, total, signal);
-      for (const { hostId, blockStartMs } of kept) {
-        total.kept++;
-        const asked = topology.inForce.candidates(hostId, blockStartMs, topology.standInsMax);
-        isHidden ||= !asked.includes(nodeId);
-      }
+      total.kept += kept.length;
+      isHidden ||= kept.some((partition) => this.#isHidden(partition, topology));
     }
     if (isHidden) return total;
     for (const { ring, uncleared } of rings.past) {

@@ -137,3 +137,15 @@ it("R25: an offer sends owners what they lack, and removes nothing", async () =>
   bench.instead.set(second, { receipts: silence });
   expect(await bench.settle(handoffOf(bench, stranger).offer())).toBe(1);
 });
+
+it("a starting broker waits for no owner of what it holds as a substitute", async () => {
+  const five = ringsOf("abcde");
+  const bench = new Bench("abcde", five);
+  const order = new Topology(five).inForce.candidates(hostId, atMs, 3);
+  const [first, standIn, stranger] = [order[0]!, order[2]!, order[4]!];
+  for (const id of [standIn, stranger]) await bench.settle(bench.broker(id).store.write([fragment]));
+  await bench.settle(handoffOf(bench, standIn).offer(undefined, "hidden"));
+  expect(bench.calls).toEqual([]);
+  await bench.settle(handoffOf(bench, stranger).offer(undefined, "hidden"));
+  expect(bench.broker(first).store.has(fragment)).toBe(true);
+});

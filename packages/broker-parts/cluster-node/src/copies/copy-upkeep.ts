@@ -118,11 +118,11 @@ export class CopyUpkeep {
     this.#sweeping.wake();
   }
 
-  /** Sends the partitions that this broker holds but does not own to their owners, for at most `timeoutMs`. */
+  /** Sends the partitions that readers would not find on this broker to their owners, for at most `timeoutMs`. */
   async offer(stopped: AbortSignal, timeoutMs: number): Promise<void> {
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]);
     await this.#attempt("offer partitions to their owners", stopped, async () => {
-      await this.#handoff.offer(signal);
+      await this.#handoff.offer(signal, "hidden");
     });
   }
 

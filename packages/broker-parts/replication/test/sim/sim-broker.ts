@@ -115,7 +115,7 @@ export class SimBroker {
   start(): void {
     void this.deletes.step().then(async () => {
       this.#every(40, () => this.#applyDeletes());
-      await settled(this.handoff.offer());
+      await settled(this.handoff.offer(undefined, "hidden"));
       this.server.serve();
     });
     this.#every(150, () => this.handOver.step());
