@@ -142,3 +142,22 @@ it.each([
     expect(evaluator.alerts, name).toHaveLength(isDuplicate ? count : count + 1);
   }
 });
+
+it.each([
+  ["MonNotReady", "mon_ready", ["other"]],
+  ["MonStoreUnavailable", "mon_store_available", ["disk_failed", "other"]],
+])("%s does not repeat what MonBrokerImpaired says of a hung disk", async (name, metric, expected) => {
+  const store = new MemoryRuleStore();
+  for (const id of ["disk_failed", "disk_hung", "other"]) {
+    store.add(parseMetric(`${metric}{instance="${id}"}`), 0, 0);
+    if (id !== "other")
+      store.add(
+        parseMetric(`mon_cluster_member_impaired{instance="other",broker="${id}",cause="${id}"}`),
+        0,
+        1,
+      );
+  }
+  const evaluator = evaluatorOf(name, store);
+  await evaluator.evaluate(0);
+  expect(evaluator.alerts.map(({ labels }) => labels.get("instance")).sort()).toEqual(expected);
+});

@@ -1,3 +1,4 @@
+import { unlessImpaired } from "./cluster.ts";
 import type { StarterRule } from "./rule.ts";
 import { bySign, duration, percentage } from "./value-text.ts";
 
@@ -16,7 +17,7 @@ const canaryFailure = [
 export const brokerRules: readonly StarterRule[] = [
   {
     alert: "MonNotReady",
-    expr: "mon_ready == 0",
+    expr: `mon_ready == 0 ${unlessImpaired()}`,
     for: "1m",
     severity: "critical",
     summary: "broker {{ $labels.instance }} refuses reports",

@@ -69,3 +69,8 @@ export const clusterRules: readonly StarterRule[] = [
     summary: `some data has ${counted("reachable copy", "reachable copies")}, which is fewer than configured`,
   },
 ];
+
+/** Returns the end of an expression that leaves the matching brokers to `MonBrokerImpaired`, which also names the cause. */
+export function unlessImpaired(matchers = ""): string {
+  return `unless on (instance) label_replace(mon_cluster_member_impaired${matchers} == 1, "instance", "$1", "broker", "(.*)")`;
+}

@@ -1,3 +1,4 @@
+import { unlessImpaired } from "./cluster.ts";
 import type { StarterRule } from "./rule.ts";
 import { counted } from "./value-text.ts";
 
@@ -12,7 +13,8 @@ export const hostWatchRules: readonly StarterRule[] = [
   },
   {
     alert: "ManyHostsSilent",
-    expr: "mon_hosts_alarm > 0 unless mon_broker_isolated == 1",
+    // A broker with one of these causes does not learn in time of the reports that the others receive.
+    expr: `mon_hosts_alarm > 0 unless mon_broker_isolated == 1 ${unlessImpaired('{cause=~"cpu_starved|slow_responses|one_way_link"}')}`,
     severity: "critical",
     summary: `${counted("host", "hosts")} of broker {{ $labels.instance }} stopped reporting`,
     summarizes: "HostDown",

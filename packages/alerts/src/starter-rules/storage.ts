@@ -1,3 +1,4 @@
+import { unlessImpaired } from "./cluster.ts";
 import type { StarterRule } from "./rule.ts";
 import { counted, duration, percentage } from "./value-text.ts";
 
@@ -5,7 +6,7 @@ import { counted, duration, percentage } from "./value-text.ts";
 export const storageRules: readonly StarterRule[] = [
   {
     alert: "MonStoreUnavailable",
-    expr: "mon_store_available == 0",
+    expr: `mon_store_available == 0 ${unlessImpaired('{cause="disk_hung"}')}`,
     for: "30s",
     severity: "critical",
     summary: "the store of broker {{ $labels.instance }} accepts no writes",
