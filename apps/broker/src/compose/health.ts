@@ -99,6 +99,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
     fileOf,
     isReady: () => readiness.isReady,
     hasUnavailableShard: () => readiness.hasUnavailableShard,
+    lacksQuorum: () => observed().replication?.refusedShare === 1,
     cluster,
     now,
     monotonicNow,

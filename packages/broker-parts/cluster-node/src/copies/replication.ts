@@ -253,9 +253,14 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
 
   /** The estimated share of reports, from 0 to 1, that are refused because too few brokers are available to store them. */
   get refusedShare(): number {
-    const timestampMs = this.#deps.knownNow();
-    const refused = sampleHosts.filter((hostId) => this.laneOf({ hostId, timestampMs }) === nowhere);
-    return refused.length / sampleHosts.length;
+    const { cluster, knownNow } = this.#deps;
+    const timestampMs = knownNow();
+    const isWhole = this.#rings.view.topology.allHolders().nodeIds.every((id) => cluster.takesReports(id));
+    // While every member takes reports, the result is the same for all hosts.
+    const hostIds = isWhole ? sampleHosts.slice(0, 1) : sampleHosts;
+    return (
+      hostIds.filter((hostId) => this.laneOf({ hostId, timestampMs }) === nowhere).length / hostIds.length
+    );
   }
 
   /** Starts in the background, because the cluster's state may take a while to arrive. */

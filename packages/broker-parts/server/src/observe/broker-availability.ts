@@ -11,6 +11,8 @@ export interface BrokerAvailabilityDeps extends Pick<AvailabilityDeps, "now" | "
   readonly isReady: () => boolean;
   /** Whether a shard of the shared store refuses writes. That is downtime, although all brokers are ready. */
   readonly hasUnavailableShard?: () => boolean;
+  /** Whether too few members are left to store the copies of any report. */
+  readonly lacksQuorum?: () => boolean;
   /** Undefined for a single broker. */
   readonly cluster:
     | {
@@ -32,6 +34,7 @@ export class BrokerAvailability {
     fileOf,
     isReady,
     hasUnavailableShard = () => false,
+    lacksQuorum = () => false,
     cluster,
     ...deps
   }: BrokerAvailabilityDeps) {
@@ -44,6 +47,7 @@ export class BrokerAvailability {
         file: fileOf("cluster-availability.bin"),
         isAvailable: () =>
           !hasUnavailableShard() &&
+          !lacksQuorum() &&
           (isReady() ||
             [...cluster.state.members.keys()].some(
               (id) => id !== cluster.nodeId && cluster.takesReports(id),
