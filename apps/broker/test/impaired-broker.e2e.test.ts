@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { FaultyDisks } from "../../../tools/harness/faulty-disk.ts";
+import { metricValue } from "../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
 import { AlertInbox } from "./support/alert-inbox.ts";
@@ -97,6 +98,42 @@ describe.runIf(process.env.MON_TEST === "full" && FaultyDisks.isPossible())(
       await disks.repair(nodeId);
       await cluster.settled(ids);
       await inbox.ends("MonBrokerImpaired");
+    });
+
+    it("delays neither changes nor another broker's start, and hides no downtime", async () => {
+      await using temp = await TempDirectory.create();
+      const disks = await FaultyDisks.create(temp.path);
+      await using cluster = await BrokerCluster.start(["a", "b"]);
+      cluster.env.set("c", disks.envOf("c"));
+      await cluster.add("c");
+      await cluster.settled(["a", "b", "c"]);
+      await cluster.cleared("a");
+      const [a, c] = [cluster.broker("a"), cluster.broker("c")];
+      await disks.impair("c", "hung");
+      const push = async (): Promise<unknown> => {
+        const reports = Array.from({ length: 600 }, (_, i) =>
+          reportOf(`room-${i}`, Date.now(), [{ name: "t", value: 1 }]),
+        );
+        return (await a.monitor.push({ reports })).outcome?.refusals;
+      };
+      await expect.poll(push, waiting).toEqual([]);
+      await expect.poll(() => textOf(c, "/metrics"), waiting).toContain('broker="c",cause="disk_hung"');
+
+      const { outcome } = await a.admin.changeConfig({ set: { "limits.labelsMax": "64" } });
+      expect(outcome?.brokers.map(({ hasResponded }) => hasResponded)).toEqual([true, true, false]);
+
+      const availability = async (): Promise<number> =>
+        metricValue(await textOf(c, "/metrics"), "mon_cluster_availability_ratio", { window: "1h" });
+      const before = await availability();
+      await cluster.broker("b").kill();
+      await expect.poll(availability, waiting).toBeLessThan(0.9 * before);
+      const b = await cluster.restart("b");
+      await expect.poll(push, waiting).toEqual([]);
+      expect(b.stdout).not.toContain("could not offer partitions");
+
+      // The delete would wait a minute for a member that merely responds.
+      const options = { method: "POST", signal: AbortSignal.timeout(50_000) };
+      expect((await fetch(`${a.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=t`, options)).ok).toBe(true);
     });
   },
 );

@@ -388,8 +388,11 @@ export class ClusterNode {
     return agreedVersions(this.#log, this.#stopped.signal);
   }
 
-  /** Returns the client for validating a configuration on a member. @throws {ConnectError} as {@link peer} */
+  /** Returns the client for validating a configuration on a member. @throws {ConnectError} as {@link peer}, or if it is impaired */
   configPeerOf(nodeId: string): Client<typeof ConfigPeerService> {
+    // A change would wait for a member whose log may have stopped.
+    if (this.impairmentOf(nodeId) !== undefined)
+      throw new ConnectError(`${nodeId} is impaired`, Code.Unavailable);
     return this.peer(nodeId).client(ConfigPeerService);
   }
 

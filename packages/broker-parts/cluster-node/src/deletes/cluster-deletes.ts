@@ -15,6 +15,8 @@ export interface DeletingCluster {
   propose(command: ClusterCommand, options: CallOptions): Promise<ClusterState>;
   /** Whether another member answers heartbeats. */
   isHeard(nodeId: string): boolean;
+  /** Why a member does not do its work. Optional, because the released interface lacks it. */
+  impairmentOf?(nodeId: string): string | undefined;
 }
 
 export interface ClusterDeletesDeps {
@@ -113,7 +115,7 @@ export class ClusterDeletes {
   #bounded(deletion: Deletion): Deletion {
     const { cluster, now } = this.#deps;
     const { nodeIds, quorum } = new Topology(cluster.state).allHolders();
-    if (nodeIds.filter((id) => !this.#answers(id)).length < quorum) return deletion;
+    if (nodeIds.filter((id) => !this.#isWorking(id)).length < quorum) return deletion;
     const { startMs, endMs } = deletion.range;
     return { ...deletion, range: { startMs, endMs: Math.min(endMs, Math.floor(now())) } };
   }
@@ -129,7 +131,7 @@ export class ClusterDeletes {
       const { deletes, members } = cluster.state;
       const all = deletes?.kept.find(({ id }) => id === command.id)?.pending ?? [...members.keys()];
       const pending = all.filter((id) => members.has(id));
-      if (waiting.aborted || !pending.some((id) => this.#answers(id))) return pending;
+      if (waiting.aborted || !pending.some((id) => this.#isWorking(id))) return pending;
       await pause(checkPeriodMs, waiting);
     }
   }
@@ -143,9 +145,11 @@ export class ClusterDeletes {
     };
   }
 
-  #answers(nodeId: string): boolean {
+  #isWorking(nodeId: string): boolean {
     const { cluster } = this.#deps;
-    return nodeId === cluster.nodeId || cluster.isHeard(nodeId);
+    return (
+      nodeId === cluster.nodeId || (cluster.isHeard(nodeId) && cluster.impairmentOf?.(nodeId) === undefined)
+    );
   }
 
   async #step(stopped: AbortSignal): Promise<void> {

@@ -7,6 +7,7 @@ import type { HandlerContext } from "@connectrpc/connect";
 import { Code, ConnectError, type ContextValues, createHandlerContext } from "@connectrpc/connect";
 import { checkBinary } from "@mon/proto/check";
 import { type MessageLimits, refusalOf } from "@mon/rpc";
+import { StoreError } from "@mon/store";
 import { endOfCall, frameOf, messagesOf, reuseHeader } from "./plain-frames.ts";
 import { plainContentType } from "./plain-methods.ts";
 
@@ -54,15 +55,19 @@ export async function answerPlain(
     } else await writer.answer(handlerNow(), isBidi ? requests : await onlyOf(requests, method));
     response.addTrailers({ "grpc-status": "0" });
   } catch (error) {
-    const refusal = refusalOf(error);
-    const { code, rawMessage } =
-      refusal instanceof ConnectError ? refusal : new ConnectError("internal error", Code.Internal);
+    const { code, rawMessage } = statusOf(refusalOf(error));
     response.addTrailers({
       "grpc-status": String(code),
       "grpc-message": encodeURIComponent(rawMessage.toWellFormed()),
     });
   }
   response.end();
+}
+
+function statusOf(error: unknown): ConnectError {
+  if (error instanceof StoreError && error.code === "STORE_UNAVAILABLE")
+    return new ConnectError(error.message, Code.Unavailable);
+  return error instanceof ConnectError ? error : new ConnectError("internal error", Code.Internal);
 }
 
 /** Writes the responses of a stream's calls. The next response is requested only when the caller has room for it. */

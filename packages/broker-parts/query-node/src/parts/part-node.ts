@@ -15,7 +15,10 @@ import type { PartResponse } from "./part-messages.ts";
 export interface PartNodeDeps {
   readonly runner: QueryRunner;
   readonly source: QuerySource;
-  readonly cluster: Pick<PeerCluster<typeof QueryPartPeerService>, "nodeId" | "peer">;
+  readonly cluster: Pick<PeerCluster<typeof QueryPartPeerService>, "nodeId" | "peer"> & {
+    /** Why a member does not do its work. */
+    impairmentOf?(nodeId: string): string | undefined;
+  };
   /** Called with the reason why the parts of an expression were discarded. */
   readonly onDiscard: (error: unknown) => void;
 }
@@ -73,7 +76,9 @@ export class PartNode implements PartBrokers {
   async #ask(call: PartCall, memory: Pick<MemoryAccount, "hold">): Promise<EvaluatedPart> {
     const { cluster } = this.#deps;
     const { requestOf, resultBytes, seriesOf } = await this.#engine();
-    const client = cluster.peer(call.share.nodeId).client(QueryPartPeerService);
+    const { nodeId } = call.share;
+    const wasImpaired = cluster.impairmentOf?.(nodeId) !== undefined;
+    const client = cluster.peer(nodeId).client(QueryPartPeerService);
     const abort = childOf(call.signal);
     const { signal } = abort;
     const silence = setTimeout(() => abort.abort(timedOut), silenceMsMax);
@@ -81,6 +86,9 @@ export class PartNode implements PartBrokers {
     let summary: QueryPartSummary | undefined;
     try {
       for await (const response of client.evaluatePart(requestOf(cluster.nodeId, call), { signal })) {
+        // A starved member keeps reporting progress. One that was impaired before has been chosen because it is needed.
+        if (!wasImpaired && cluster.impairmentOf?.(nodeId) !== undefined)
+          throw new ConnectError(`${nodeId} has become impaired`, Code.Unavailable);
         if (response.isLong) call.onLong();
         const batch = await seriesOf(response, signal);
         signal.throwIfAborted();

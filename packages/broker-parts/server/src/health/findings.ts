@@ -85,7 +85,7 @@ function storeFindings(
       "data_damaged",
       "warning",
       damage,
-      "run `monctl store losses`, then restore a backup or accept the loss",
+      "run `monctl store losses`, then restore a backup or accept the loss, unless other brokers can repair it",
     ),
     ...few("store_at_risk", "warning", redundancyWarnings, ""),
     ...few("store_at_risk", "notice", warnings, ""),
