@@ -1,6 +1,6 @@
-import { bundled, type SetUp } from "../../harness/bundled-apps.ts";
 import { appendFileSync } from "node:fs";
 import { BrokerProcess } from "../../harness/broker-process.ts";
+import { bundled, type SetUp } from "../../harness/bundled-apps.ts";
 import type { Harm } from "./harmed-broker.ts";
 
 /** The token of all callers, agents too: a broker that has tokens refuses callers without one. */

@@ -71,7 +71,8 @@ export async function runClusterChaos(args: readonly string[]): Promise<number> 
   const chosen = await choose(values.setting, values.scenario ?? values.only, log);
   if (chosen.some(({ setting }) => settings[setting].redis !== undefined))
     await ensureSystemPackages(["redis"]);
-  if (chosen.some(({ scenario }) => "needsFaultyDisks" in scenarios[scenario])) await ensureSystemPackages(["cc"]);
+  if (chosen.some(({ scenario }) => "needsFaultyDisks" in scenarios[scenario]))
+    await ensureSystemPackages(["cc"]);
 
   const removeBundle = await bundleChaosBroker();
   const deployments = new Deployments();
