@@ -24,6 +24,7 @@ export class Visitor {
   readonly #browser: Browser;
   /** Violations of the content security policy, exceptions, and requests to other origins. {@link leave} clears the list. */
   complaints: string[] = [];
+  readonly #excused: RegExp[] = [];
 
   private constructor(browser: Browser) {
     this.#browser = browser;
@@ -74,6 +75,7 @@ export class Visitor {
 
   /** Drops the complaints that a test has caused on purpose, such as the errors that browsers log for refused requests. */
   excuse(pattern: RegExp): void {
+    this.#excused.push(pattern);
     this.complaints = this.complaints.filter((text) => !pattern.test(text));
   }
 
@@ -90,7 +92,9 @@ export class Visitor {
   /** Closes all pages. @returns their complaints */
   async leave(): Promise<string[]> {
     for (const context of this.#browser.contexts()) await context.close();
-    const complaints = this.complaints;
+    // A request that was in flight may have been refused after its excuse.
+    const excused = this.#excused.splice(0);
+    const complaints = this.complaints.filter((text) => !excused.some((pattern) => pattern.test(text)));
     this.complaints = [];
     return complaints;
   }
