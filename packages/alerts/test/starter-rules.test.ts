@@ -144,11 +144,11 @@ it.each([
 });
 
 it.each([
-  ["MonNotReady", "mon_ready", ["other"]],
-  ["MonStoreUnavailable", "mon_store_available", ["disk_failed", "other"]],
+  ["MonNotReady", "mon_ready", ["one_way_link", "other"]],
+  ["MonStoreUnavailable", "mon_store_available", ["disk_failed", "one_way_link", "other"]],
 ])("%s does not repeat what MonBrokerImpaired says of a hung disk", async (name, metric, expected) => {
   const store = new MemoryRuleStore();
-  for (const id of ["disk_failed", "disk_hung", "other"]) {
+  for (const id of ["disk_failed", "disk_hung", "one_way_link", "other"]) {
     store.add(parseMetric(`${metric}{instance="${id}"}`), 0, 0);
     if (id !== "other")
       store.add(

@@ -17,7 +17,8 @@ const canaryFailure = [
 export const brokerRules: readonly StarterRule[] = [
   {
     alert: "MonNotReady",
-    expr: `mon_ready == 0 ${unlessImpaired()}`,
+    // With these causes a broker gives up its readiness, but still accepts reports. With the others it may refuse them.
+    expr: `mon_ready == 0 ${unlessImpaired('{cause=~"disk_.*|slow_responses"}')}`,
     for: "1m",
     severity: "critical",
     summary: "broker {{ $labels.instance }} refuses reports",

@@ -71,6 +71,6 @@ export const clusterRules: readonly StarterRule[] = [
 ];
 
 /** Returns the end of an expression that leaves the matching brokers to `MonBrokerImpaired`, which also names the cause. */
-export function unlessImpaired(matchers = ""): string {
+export function unlessImpaired(matchers: string): string {
   return `unless on (instance) label_replace(mon_cluster_member_impaired${matchers} == 1, "instance", "$1", "broker", "(.*)")`;
 }

@@ -122,7 +122,7 @@ describe.each<[cause: string, Partial<Condition>, seconds: number]>([
   });
 });
 
-it("a member stays impaired while another one restarts, and has to judge it anew", () => {
+it("a member stays impaired while another one restarts and has no verdict yet", () => {
   const cluster = new Simulation().set("a", { isHung: true }).run(10);
   const { health } = cluster.members.get("c")!;
   health.setPeers([]);
