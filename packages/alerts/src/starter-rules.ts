@@ -1,5 +1,6 @@
 import { brokerRules } from "./starter-rules/broker.ts";
 import { clusterRules, memberRules } from "./starter-rules/cluster.ts";
+import { evaluationRules } from "./starter-rules/evaluation.ts";
 import { hostResourceRules } from "./starter-rules/host-resources.ts";
 import { hostStateRules, hostWatchRules } from "./starter-rules/host-states.ts";
 import { intakeRules } from "./starter-rules/intake.ts";
@@ -15,7 +16,14 @@ export const starterRules: Readonly<Record<"broker" | "cluster" | "hosts", strin
   /** Each broker evaluates these rules on its own metrics. */
   broker: ruleFileOf({
     name: "broker",
-    rules: [...brokerRules, ...storageRules, ...memberRules, ...hostWatchRules, ...intakeRules],
+    rules: [
+      ...brokerRules,
+      ...storageRules,
+      ...memberRules,
+      ...hostWatchRules,
+      ...intakeRules,
+      ...evaluationRules,
+    ],
   }),
   /** Only the broker that owns the group evaluates these rules. */
   cluster: ruleFileOf({ name: "cluster", rules: clusterRules }),

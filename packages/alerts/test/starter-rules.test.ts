@@ -5,6 +5,7 @@ import { type Alert, GroupEvaluator, MemoryRuleStore, parseRuleFile, starterRule
 import { parseMetric } from "../src/rule-test/series-notation.ts";
 import { brokerScenarios } from "./starter-rules/broker.ts";
 import { clusterScenarios } from "./starter-rules/cluster.ts";
+import { evaluationScenarios } from "./starter-rules/evaluation.ts";
 import { hostResourceScenarios } from "./starter-rules/host-resources.ts";
 import { hostStateScenarios } from "./starter-rules/host-states.ts";
 import { intakeScenarios } from "./starter-rules/intake.ts";
@@ -16,6 +17,7 @@ const settings = { externalLabels: Labels.empty, externalUrl: "" };
 const scenarios = [
   ...brokerScenarios,
   ...clusterScenarios,
+  ...evaluationScenarios,
   ...hostResourceScenarios,
   ...hostStateScenarios,
   ...intakeScenarios,

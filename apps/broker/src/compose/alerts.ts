@@ -20,7 +20,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const { time, health, storage, hosts, queries, metrics, portNames } = deps;
   const { intake, foreign, keepsNames } = deps.ingestion;
   const { submit, submitHistograms } = intake.forProtocol(foreign.rules, false);
-  return new AlertNode({
+  const node = new AlertNode({
     config,
     cluster,
     metrics,
@@ -31,6 +31,13 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     notificationsFile: fileOf("notifications.json"),
     // Every start writes `clock.json`, but only after this point, so the file exists only if the broker has run before.
     isRestart: existsSync(fileOf("clock.json") ?? ""),
+    writes: {
+      // With replication, samples can be stored through a broker whose own disk has failed.
+      canStore: () =>
+        health.refusal() === undefined &&
+        (storage.replication ? storage.replication.problem === undefined : health.readiness.isReady),
+      downtimeMs: () => health.availability.own.downtimeBeforeStartMs,
+    },
     keepsNames,
     series: () => openSeries(storage.source),
     ruleSeries: () => openRuleSeries(storage.source),
@@ -47,6 +54,8 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     submit,
     submitHistograms,
   });
+  node.addMetrics(metrics);
+  return node;
 }
 
 /** Returns the URL at which other machines most likely reach this broker's console; undefined until the port is open. */

@@ -71,6 +71,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         hostListProblems: hosts.watch.listProblems,
         silence: hosts.watch.silence,
         ruleProblems: alerts.problems,
+        evaluationProblems: alerts.evaluationProblems,
         routingProblems: alerts.routingProblems,
         deliveryProblems: [
           ...alerts.deliveryProblems,

@@ -16,6 +16,9 @@ const zh: Readonly<Record<string, string | ((alert: Alert) => string)>> = {
       : "Broker {instance} 已确认的自检样本丢失或被更改";
   },
   MonQueriesFailing: "Broker {instance} 有 {$ratio} 的查询失败",
+  MonRulesHeld: "Broker {instance} 无法存储样本，已暂停评估规则并保持告警状态",
+  MonRuleFailing: "规则组 {rule_group} 中的规则 {rule} 评估失败",
+  MonRuleGroupLate: "规则组 {rule_group} 的评估耗时超过其间隔",
   MonCpuBusy: "Broker {instance} 已使用可用 CPU 时间的 {$ratio}",
   MonMemoryFull: "Broker {instance} 已使用内存上限的 {$ratio}",
   MonCertificateExpires: ({ value }) =>

@@ -55,6 +55,7 @@ interface Parts {
   writtenAtMs: number;
   state?: "firing" | "pending";
   activeAtMs?: number;
+  endedAtMs?: number;
   keptSinceMs?: number;
   notifiedAtMs?: number;
 }
@@ -64,19 +65,21 @@ const unknown = { annotations: new Map<string, string>(), value: Number.NaN } as
 /**
  * Reads the stored alerts with this name whose series have not ended. An alert with only a `notified` series is returned as
  * resolved, because its resolved notification is still pending.
+ *
+ * @returns also the times at which alerts stopped being active, by `labels.key`
  */
 export async function readAlerts(
   store: Pick<RuleStore, "select">,
   name: string,
   afterMs: number,
   untilMs: number,
-): Promise<StoredAlert[]> {
+): Promise<{ alerts: StoredAlert[]; endedAtMs: ReadonlyMap<string, number | undefined> }> {
   const matchers = [
     { label: "__name__", type: "=~", value: [...alertSeriesNames].join("|") },
     { label: "alertname", type: "=", value: name },
   ] as const;
   const found = await readParts(store, { matchers, afterMs, untilMs, lastOnly: true });
-  return found.flatMap((parts): StoredAlert[] => {
+  const alerts = found.flatMap((parts): StoredAlert[] => {
     const { labels, state, activeAtMs, keptSinceMs, notifiedAtMs, writtenAtMs } = parts;
     if (state === undefined && notifiedAtMs !== undefined)
       return [{ alert: { ...notifiedAlert(parts), state: "resolved", resolvedAtMs: untilMs }, writtenAtMs }];
@@ -93,6 +96,7 @@ export async function readAlerts(
     };
     return [{ alert, writtenAtMs }];
   });
+  return { alerts, endedAtMs: new Map(found.map(({ labels, endedAtMs }) => [labels.key, endedAtMs])) };
 }
 
 /**
@@ -129,13 +133,15 @@ async function readParts(store: Pick<RuleStore, "select">, request: SelectReques
     for (const { labels: stored, timestampsMs, values } of batch) {
       const last = values.length - 1;
       // The values of these series are never NaN, so NaN is the stale marker with which the rule ended one.
-      if (last < 0 || Number.isNaN(values[last])) continue;
+      const hasEnded = Number.isNaN(values[last]);
+      const name = stored.get("__name__");
+      if (last < 0 || (hasEnded && name !== alertSeries.active)) continue;
       const labels = stored.with("__name__", "").with("alertstate", "");
       const parts = found.get(labels.key) ?? { labels, writtenAtMs: 0 };
       found.set(labels.key, parts);
       parts.writtenAtMs = Math.max(parts.writtenAtMs, timestampsMs[last]!);
-      const name = stored.get("__name__");
-      if (name === alertSeries.active) parts.activeAtMs = Math.round(values[last]! * 1_000);
+      if (hasEnded) parts.endedAtMs = timestampsMs[last]!;
+      else if (name === alertSeries.active) parts.activeAtMs = Math.round(values[last]! * 1_000);
       else if (name === alertSeries.kept) parts.keptSinceMs = Math.round(values[last]! * 1_000);
       else if (name === alertSeries.notified) parts.notifiedAtMs = Math.round(values[last]! * 1_000);
       // If one process wrote "pending" and another wrote "firing", firing wins.

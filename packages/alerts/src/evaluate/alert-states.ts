@@ -1,5 +1,5 @@
 import type { AlertingRule } from "../rules/rule.ts";
-import type { Alert } from "./alert.ts";
+import { type Alert, asHeld } from "./alert.ts";
 
 /** One series of an alerting rule's query result, with the rule's labels and annotations expanded. */
 export type Finding = Pick<Alert, "annotations" | "labels" | "value">;
@@ -50,8 +50,11 @@ export class AlertStates {
       this.#alerts.set(key, this.#present(this.#alerts.get(key), finding, atMs));
     }
     for (const [key, alert] of this.#alerts) {
-      if (found.has(key) || (isPartial && alert.state !== "resolved")) continue;
-      const next = this.#absent(alert, atMs);
+      if (found.has(key)) continue;
+      const next =
+        isPartial && alert.state !== "resolved"
+          ? asHeld(alert)
+          : this.#absent(alert.unconfirmed ? { ...alert, unconfirmed: undefined } : alert, atMs);
       if (next === undefined) this.#alerts.delete(key);
       else this.#alerts.set(key, next);
     }

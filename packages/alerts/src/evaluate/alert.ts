@@ -21,6 +21,16 @@ export interface Alert {
   readonly resolvedAtMs: number | undefined;
   /** When all receivers had been notified that it fires. It is cleared once they were all notified that it is resolved. */
   readonly notifiedAtMs: number | undefined;
+  /**
+   * Set while no current result supports the state. A `held` alert has the state of an earlier evaluation. A `restored` one is known
+   * only from stored series, which may be an outdated copy.
+   */
+  readonly unconfirmed?: "held" | "restored" | undefined;
+}
+
+/** Marks an alert as held, unless it is unconfirmed already. */
+export function asHeld(alert: Alert): Alert {
+  return alert.unconfirmed === undefined ? { ...alert, unconfirmed: "held" } : alert;
 }
 
 /** Returns an alert's id: the fingerprint of its labels as Alertmanager computes it, in 16 hexadecimal digits. */

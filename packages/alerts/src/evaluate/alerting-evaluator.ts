@@ -1,10 +1,17 @@
 import { Labels, type VectorSample } from "@mon/promql";
 import type { AlertingRule } from "../rules/rule.ts";
 import { AlertTemplate } from "../template/alert-template.ts";
-import type { Alert } from "./alert.ts";
-import { readAlerts, samplesOfAlert, seriesOfAlerts } from "./alert-series.ts";
+import { type Alert, asHeld } from "./alert.ts";
+import { readAlerts, type StoredAlert, samplesOfAlert, seriesOfAlerts } from "./alert-series.ts";
 import { AlertStates, type Finding } from "./alert-states.ts";
-import { assertDifferent, RuleEvaluator, type RuleEvaluatorDeps, withLabels } from "./rule-evaluator.ts";
+import { isLater, latestState } from "./latest-state.ts";
+import {
+  assertDifferent,
+  type RestoreTimes,
+  RuleEvaluator,
+  type RuleEvaluatorDeps,
+  withLabels,
+} from "./rule-evaluator.ts";
 import { canProduce } from "./rule-identity.ts";
 
 /** Number of alerts whose templates are expanded before yielding to the event loop. */
@@ -14,16 +21,19 @@ const alertsPerTurn = 500;
 const outageMsMax = 3_600_000;
 /** A longer limit for alerts that receivers were notified of, because they still expect a resolved notification. */
 const notifiedOutageMsMax = 86_400_000;
-/** After an outage this long, a query that looks back five minutes finds nothing until the senders have caught up. */
+/** After an outage this long, a query that looks back five minutes finds nothing until senders and recording rules have caught up. */
 const longOutageMs = 240_000;
-/** The time that senders get to catch up: this many intervals, capped at `catchUpMsMax`. No alert resolves during it. */
+/** The time that they get to catch up: this many intervals, capped at `catchUpMsMax`. No alert resolves during it. */
 const catchUpIntervals = 4;
 const catchUpMsMax = 120_000;
+/** The most queries with which pending alerts are checked for the time in which the rule was not evaluated. */
+const gapQueriesMax = 8;
 
 /** The result of one evaluation of the rule's query. */
 interface Result {
   readonly findings: readonly Finding[];
   readonly missing: readonly string[];
+  readonly hasData: boolean;
   /** Whether the result may be incomplete, so that alerts whose series is absent keep their state. */
   readonly isPartial: boolean;
 }
@@ -40,11 +50,13 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   readonly #states: AlertStates;
   readonly #labels: readonly (readonly [string, AlertTemplate])[];
   readonly #annotations: readonly (readonly [string, AlertTemplate])[];
-  /** Keys of the alerts that came from an evaluator in this process. They are newer than what is stored. */
-  #adopted = new Set<string>();
   /** Keys of the adopted and restored alerts that may belong to another rule. */
   #inherited = new Set<string>();
   #heldUntilMs = Number.NEGATIVE_INFINITY;
+  /** The time of the last known evaluation, by any process. */
+  #evaluatedAtMs = Number.NEGATIVE_INFINITY;
+  /** Set from a restore until the next evaluation. */
+  #restore: RestoreTimes | undefined;
 
   constructor(rule: AlertingRule, limit: number, deps: RuleEvaluatorDeps) {
     super(rule, limit, deps);
@@ -54,38 +66,40 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   }
 
   override adopt(alerts: readonly Alert[]): void {
-    const own = alerts.filter(({ labels }) => canProduce(this.rule, labels));
-    this.#adopted = keysOf(own);
-    this.#inherit(own);
+    const known = new Map(this.alerts.map((alert) => [alert.labels.key, alert]));
+    for (const alert of alerts) {
+      const own = known.get(alert.labels.key);
+      const isNews = own === undefined || own.unconfirmed === "restored" || isLater(alert, own);
+      if (isNews && canProduce(this.rule, alert.labels)) known.set(alert.labels.key, asHeld(alert));
+    }
+    this.#inherit([...known.values()]);
   }
 
-  override async restore(atMs: number, intervalMs: number): Promise<void> {
+  override adoptReported(): void {
+    this.adopt(this.deps.reportedAlerts?.(this.rule.name) ?? []);
+  }
+
+  override async restore(times: RestoreTimes): Promise<number> {
+    const { atMs, intervalMs, offsetMs } = times;
     const afterMs = atMs - intervalMs - notifiedOutageMsMax;
-    const restored: Alert[] = [];
-    // These annotations serve if the alert resolves before its first evaluation. The value is not stored, so templates that
-    // use it or run queries are skipped.
-    const known = this.#annotations.filter(
-      (_, i) => !/\$value|\.Value|query/.test(this.rule.annotations[i]![1]),
-    );
-    for (const { alert, writtenAtMs } of await readAlerts(this.deps.store, this.rule.name, afterMs, atMs)) {
-      const outageMs = atMs - writtenAtMs - intervalMs;
-      if (!canProduce(this.rule, alert.labels) || this.#adopted.has(alert.labels.key)) continue;
-      if (outageMs > outageMsMax && alert.notifiedAtMs === undefined) continue;
-      if (outageMs > longOutageMs)
-        this.#heldUntilMs = atMs + Math.min(catchUpIntervals * intervalMs, catchUpMsMax);
-      if (restored.length % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
-      restored.push({
-        ...alert,
-        annotations: new Map(await this.#expand(known, alert, atMs)),
-        // The alert is already firing and stays so, even if `for` has been increased since.
-        ...(alert.state === "firing" && { firedAtMs: Math.min(alert.activeAtMs + this.rule.forMs, atMs) }),
-      });
+    const { alerts, endedAtMs } = await readAlerts(this.deps.store, this.rule.name, afterMs, atMs);
+    const stored = await this.#ownOf(alerts, times);
+    const latest = new Map<string, Alert | undefined>(Array.from(stored, ([key, { alert }]) => [key, alert]));
+    // The result of an earlier restore is discarded, because it may have read an outdated copy.
+    for (const known of this.alerts.filter(({ unconfirmed }) => unconfirmed !== "restored")) {
+      const { key } = known.labels;
+      const endMs = endedAtMs.get(key);
+      latest.set(key, latestState(known, stored.get(key), endMs && endMs + offsetMs));
     }
-    this.#inherit([...restored, ...this.alerts.filter(({ labels }) => this.#adopted.has(labels.key))]);
-    if (this.#inherited.size === 0 || this.#sameNameRules().length === 0) return;
+    this.written.forget(this.written.all);
+    this.written.add(seriesOfAlerts(Array.from(stored.values(), ({ alert }) => alert)));
+    this.#inherit([...latest.values()].filter((alert) => alert !== undefined));
+    this.#restore = times;
+    if (this.#inherited.size === 0 || this.#sameNameRules().length === 0) return this.#evaluatedAtMs;
     // The API can list the alerts before the first evaluation, so each is assigned to its own rule now.
     const result = await this.#tryQuery(atMs);
     if (result !== undefined) await this.#dropAlertsOfOtherRules(result, atMs);
+    return this.#evaluatedAtMs;
   }
 
   override notified(key: string, atMs: number): void {
@@ -100,6 +114,12 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     const result = await this.#query(readMs, atMs);
     assertDifferent(result.findings, "alert labels");
     if (this.#inherited.size > 0) await this.#dropAlertsOfOtherRules(result, readMs);
+    if (this.#restore !== undefined) await this.#checkGap({ ...this.#restore, atMs });
+    this.assertNotHeld();
+    this.#restore = undefined;
+    this.#evaluatedAtMs = atMs;
+    // With `no_data`, even a complete result may keep the alerts that it lacks.
+    if (result.isPartial && result.missing.length === 0) this.#trustRestored();
     const isPartial = result.isPartial || atMs < this.#heldUntilMs;
     this.#states.update(result.findings, atMs, isPartial);
     if (!isPartial) this.#inherited.clear();
@@ -112,10 +132,91 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     return result.missing;
   }
 
+  /** Lets restored alerts be sent during the hold if a complete result still has them. No state changes. */
+  protected override async runHeld(atMs: number, readMs: number): Promise<void> {
+    const isWaiting = ({ state, unconfirmed }: Alert): boolean =>
+      state === "firing" && unconfirmed === "restored";
+    if (!this.alerts.some(isWaiting)) return;
+    const result = await this.#tryQuery(readMs, atMs);
+    if (result === undefined || result.isPartial) return;
+    const findings = new Map(result.findings.map((finding) => [finding.labels.key, finding]));
+    this.#replace((alert) => {
+      const finding = findings.get(alert.labels.key);
+      return finding && isWaiting(alert) ? { ...alert, ...finding, unconfirmed: "held" } : alert;
+    });
+  }
+
+  /** A rule that keeps failing would never confirm its alerts, and they must still be sent. */
+  protected override failed(): void {
+    this.#trustRestored();
+  }
+
+  #trustRestored(): void {
+    this.#replace((alert) =>
+      alert.unconfirmed ? { ...alert, unconfirmed: alert.state === "resolved" ? undefined : "held" } : alert,
+    );
+  }
+
+  /** Returns the stored alerts that this rule continues, by `labels.key`, and notes how long ago they were evaluated. */
+  async #ownOf(
+    stored: readonly StoredAlert[],
+    { atMs, intervalMs, offsetMs }: RestoreTimes,
+  ): Promise<Map<string, StoredAlert>> {
+    const own = new Map<string, StoredAlert>();
+    // These annotations serve if the alert resolves before its first evaluation. The value is not stored, so templates that
+    // use it or run queries are skipped.
+    const known = this.#annotations.filter(
+      (_, i) => !/\$value|\.Value|query/.test(this.rule.annotations[i]![1]),
+    );
+    for (const { alert, writtenAtMs: sampleMs } of stored) {
+      const writtenAtMs = sampleMs + offsetMs;
+      const outageMs = atMs - writtenAtMs - intervalMs;
+      if (!canProduce(this.rule, alert.labels)) continue;
+      if (outageMs > outageMsMax && alert.notifiedAtMs === undefined) continue;
+      if (outageMs > longOutageMs)
+        this.#heldUntilMs = atMs + Math.min(catchUpIntervals * intervalMs, catchUpMsMax);
+      this.#evaluatedAtMs = Math.max(this.#evaluatedAtMs, writtenAtMs);
+      if (own.size % alertsPerTurn === alertsPerTurn - 1) await this.deps.breathe?.();
+      const restored: Alert = {
+        ...alert,
+        unconfirmed: "restored",
+        annotations: new Map(await this.#expand(known, alert, atMs)),
+        // The alert is already firing and stays so, even if `for` has been increased since.
+        ...(alert.state === "firing" && { firedAtMs: Math.min(alert.activeAtMs + this.rule.forMs, atMs) }),
+      };
+      own.set(alert.labels.key, { alert: restored, writtenAtMs });
+    }
+    return own;
+  }
+
+  /**
+   * Restarts `for` if the condition of a pending alert was false while no process evaluated the rule. Otherwise two spikes, before and
+   * after an outage, would fire the alert.
+   */
+  async #checkGap({ atMs, intervalMs, offsetMs }: RestoreTimes): Promise<void> {
+    if (!this.alerts.some(({ state }) => state === "pending")) return;
+    const fromMs = Math.max(this.#evaluatedAtMs, atMs - this.rule.forMs - intervalMs);
+    const stepMs = intervalMs * Math.max(1, Math.ceil((atMs - fromMs) / intervalMs / gapQueriesMax));
+    for (let missedMs = fromMs + stepMs; missedMs < atMs; missedMs += stepMs) {
+      const result = await this.#tryQuery(missedMs - offsetMs, missedMs);
+      if (result === undefined || result.isPartial || !result.hasData) continue;
+      const found = keysOf(result.findings);
+      const activeAtMs = Math.min(missedMs + stepMs, atMs);
+      this.#replace((alert) =>
+        alert.state === "pending" && alert.activeAtMs < missedMs && !found.has(alert.labels.key)
+          ? { ...alert, activeAtMs }
+          : alert,
+      );
+    }
+  }
+
+  #replace(next: (alert: Alert) => Alert): void {
+    this.#states.restore(this.alerts.map(next));
+  }
+
   #inherit(alerts: readonly Alert[]): void {
     this.#states.restore(alerts);
     this.#inherited = keysOf(alerts);
-    this.written.forget(this.written.all);
     this.written.add(seriesOfAlerts(alerts));
   }
 
@@ -147,11 +248,11 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   }
 
   /** Returns undefined for a query that fails. The rule's own evaluation reports the error. */
-  #tryQuery(readMs: number): Promise<Result | undefined> {
-    return this.#query(readMs).catch(() => undefined);
+  #tryQuery(readMs: number, atMs: number = readMs): Promise<Result | undefined> {
+    return this.#query(readMs, atMs).catch(() => undefined);
   }
 
-  async #query(readMs: number, atMs: number = readMs): Promise<Result> {
+  async #query(readMs: number, atMs: number): Promise<Result> {
     const { samples, missing, hasData } = await this.deps.store.query(this.rule.query, readMs);
     const findings: Finding[] = [];
     for (const [i, sample] of samples.entries()) {
@@ -161,7 +262,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     const choice = this.rule.annotations.find(([name]) => name === "no_data")?.[1] ?? "resolve";
     const isHeld = !hasData && samples.length === 0 && choice !== "resolve";
     if (isHeld && choice === "fire") findings.push(await this.#noDataFinding(atMs));
-    return { findings, missing, isPartial: isHeld || missing.length > 0 };
+    return { findings, missing, hasData, isPartial: isHeld || missing.length > 0 };
   }
 
   async #noDataFinding(atMs: number): Promise<Finding> {

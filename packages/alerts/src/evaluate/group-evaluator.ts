@@ -12,6 +12,7 @@ import type { RuleEvaluator, RuleEvaluatorDeps, RuleStatus } from "./rule-evalua
 export class GroupEvaluator {
   readonly group: RuleGroup;
   readonly #rules: readonly RuleEvaluator[];
+  #periodEvaluatedAtMs: number | undefined;
 
   constructor(group: RuleGroup, deps: RuleEvaluatorDeps) {
     this.group = group;
@@ -37,6 +38,11 @@ export class GroupEvaluator {
     return this.#rules.flatMap(({ series }) => series);
   }
 
+  /** The time at which the current period was already evaluated, if the last {@link restore} found that it was. */
+  get periodEvaluatedAtMs(): number | undefined {
+    return this.#periodEvaluatedAtMs;
+  }
+
   /**
    * Continues with the state of groups that this one replaces. Each rule gets the alerts of rules with its name and labels, from any of
    * these groups. Call it before {@link restore} and the first evaluation.
@@ -56,14 +62,20 @@ export class GroupEvaluator {
   }
 
   /**
-   * Restores the alerts from their stored series. Adopted alerts are left unchanged. It may be called repeatedly until the
-   * first evaluation.
+   * Reads the group's state from the store, and combines it with the alerts in memory. Call it before the first evaluation, and
+   * again whenever another process may have evaluated the group.
    *
    * @param intervalMs - how often the group is evaluated. Default: the group's own interval, or a minute.
    * @throws errors of the store
    */
   async restore(atMs: number, intervalMs: number = this.group.intervalMs ?? 60_000): Promise<void> {
-    for (const rule of this.#rules) await rule.restore(atMs, intervalMs);
+    const offsetMs = this.group.queryOffsetMs ?? 0;
+    for (const rule of this.#rules) rule.adoptReported();
+    this.#periodEvaluatedAtMs = undefined;
+    let lastMs = Number.NEGATIVE_INFINITY;
+    for (const rule of this.#rules)
+      lastMs = Math.max(lastMs, await rule.restore({ atMs, intervalMs, offsetMs }));
+    if (lastMs >= atMs - (atMs % intervalMs) && lastMs <= atMs) this.#periodEvaluatedAtMs = lastMs;
   }
 
   /** Records that all receivers were notified of an alert's state. The next evaluation stores this for a later restore. */

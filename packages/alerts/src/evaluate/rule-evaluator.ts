@@ -1,7 +1,7 @@
 import type { Labels } from "@mon/promql";
 import type { Rule } from "../rules/rule.ts";
 import type { TemplateSettings } from "../template/alert-template.ts";
-import type { Alert } from "./alert.ts";
+import { type Alert, asHeld } from "./alert.ts";
 import { canProduce } from "./rule-identity.ts";
 import type { RuleStore } from "./rule-store.ts";
 import { WrittenSeries } from "./written-series.ts";
@@ -16,6 +16,18 @@ export interface RuleEvaluatorDeps {
   readonly monotonicNow: () => number;
   /** Returns all configured rules, to tell apart the alerts of rules with the same name. Default: the rules of the group. */
   readonly rules?: () => readonly Rule[];
+  /** Returns why a rule's results cannot be trusted now. It then records nothing, and its alerts keep their states. Default: never. */
+  readonly holdReason?: (rule: Rule) => string | undefined;
+  /** Returns the alerts with a name that any process has recently reported. A restore combines them with the stored ones. */
+  readonly reportedAlerts?: (name: string) => readonly Alert[];
+}
+
+/** When a group is restored, and how it is scheduled. */
+export interface RestoreTimes {
+  readonly atMs: number;
+  readonly intervalMs: number;
+  /** The group's query offset. Its samples are stored this much earlier than it is evaluated. */
+  readonly offsetMs: number;
 }
 
 /** The health and last evaluation of a rule. */
@@ -23,7 +35,7 @@ export interface RuleStatus {
   readonly rule: Rule;
   /** `unknown` before its first evaluation. */
   readonly health: "err" | "ok" | "unknown";
-  /** The error of the last evaluation, or a description of the data that was missing. Otherwise empty. */
+  /** The error of the last evaluation, a description of the data that was missing, or why the rule is held. Otherwise empty. */
   readonly lastError: string;
   /** The time of the last evaluation, or 0 before the first one. */
   readonly evaluatedAtMs: number;
@@ -53,7 +65,9 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   }
 
   get status(): RuleStatus {
-    return { rule: this.rule, ...this.#outcome, alerts: this.alerts };
+    const status = { rule: this.rule, ...this.#outcome, alerts: this.alerts };
+    const lastError = this.#holdReason;
+    return lastError === undefined ? status : { ...status, lastError, alerts: status.alerts.map(asHeld) };
   }
 
   /** The series that the rule has written and not ended. */
@@ -62,6 +76,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   }
 
   async evaluate(atMs: number, readMs: number): Promise<void> {
+    if (this.#holdReason !== undefined) return await this.runHeld(atMs, readMs);
     const { monotonicNow } = this.deps;
     const begun = monotonicNow();
     let lastError = "";
@@ -70,6 +85,8 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
       const missing = await this.run(atMs, readMs);
       if (missing.length > 0) lastError = `data is missing: ${missing.join("; ")}`;
     } catch (error) {
+      if (this.#holdReason !== undefined) return;
+      this.failed();
       health = "err";
       lastError = error instanceof Error ? error.message : String(error);
     }
@@ -81,7 +98,11 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
     this.written.add(series.filter((labels) => canProduce(this.rule, labels)));
   }
 
-  async restore(_atMs: number, _intervalMs: number): Promise<void> {}
+  /** Takes over what other processes have reported. Unlike {@link restore}, it does not need the store. */
+  adoptReported(): void {}
+
+  /** Reads the rule's state. @returns the time of its last known evaluation by any process, or -Infinity */
+  abstract restore(times: RestoreTimes): Promise<number>;
 
   /** Records that all receivers were notified of an alert's current state. `_key` is its `labels.key`. */
   notified(_key: string, _atMs: number): void {}
@@ -92,6 +113,22 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
 
   /** Evaluates the rule, and returns descriptions of the data that could not be read. `readMs` includes the query offset. */
   protected abstract run(atMs: number, readMs: number): Promise<readonly string[]>;
+
+  /** Replaces {@link run} while the rule is held. It never rejects. */
+  protected async runHeld(_atMs: number, _readMs: number): Promise<void> {}
+
+  /** Called when {@link run} has failed. */
+  protected failed(): void {}
+
+  /** Ends an evaluation if a hold began while its queries were running. */
+  protected assertNotHeld(): void {
+    const reason = this.#holdReason;
+    if (reason !== undefined) throw new Error(reason);
+  }
+
+  get #holdReason(): string | undefined {
+    return this.deps.holdReason?.(this.rule);
+  }
 }
 
 /** Returns `labels` with the `added` labels set. */

@@ -25,6 +25,8 @@ export interface RuleStore extends Pick<SeriesSource, "select"> {
   query(query: string, atMs: number): Promise<RuleAnswer>;
   /** Stores samples, and resolves once queries can read them. It rejects if they cannot be stored. */
   write(samples: readonly RuleSample[], timestampMs: number): Promise<void>;
+  /** Returns the labels under which {@link write} stores a series. Default: the same ones. */
+  storedLabels?(labels: Labels): Labels;
 }
 
 /** Evaluates a rule's query. A scalar result becomes one sample without labels. @throws as `queryInstant` of `@mon/promql` */

@@ -25,14 +25,26 @@ export class WrittenSeries {
     for (const { key } of series) this.#series.delete(key);
   }
 
-  /** Stores the samples, and writes stale markers for all other tracked series. @throws errors of the store */
-  async write(samples: readonly RuleSample[], atMs: number): Promise<void> {
+  /**
+   * Stores the samples, and writes stale markers for all other tracked series.
+   *
+   * @param isStored - returns whether a series already has a sample with this timestamp, which is then left unchanged
+   * @throws errors of the store
+   */
+  async write(
+    samples: readonly RuleSample[],
+    atMs: number,
+    isStored: (labels: Labels) => boolean = () => false,
+  ): Promise<void> {
     const written = samples.map(({ labels }) => labels);
     const keys = new Set(written.map(({ key }) => key));
-    const ended = this.all.filter(({ key }) => !keys.has(key));
+    const ended = this.all.filter((labels) => !keys.has(labels.key) && !isStored(labels));
     // A write that fails may have stored some samples, so their series must be ended later too.
     this.add(written);
-    const all = [...samples, ...ended.map((labels) => ({ labels, value: undefined }))];
+    const all = [
+      ...samples.filter(({ labels }) => !isStored(labels)),
+      ...ended.map((labels) => ({ labels, value: undefined })),
+    ];
     if (all.length > 0) await this.#store.write(all, atMs);
     this.forget(ended);
   }

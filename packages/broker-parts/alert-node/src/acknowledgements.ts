@@ -39,7 +39,12 @@ export async function removeEndedAcknowledgements(
 ): Promise<void> {
   const ended = alerts.flatMap((alert) => {
     const stored = storedFor(agreement, alert);
-    if (stored === undefined || (alert.resolvedAtMs ?? alert.activeAtMs) <= stored.activeAtMs) return [];
+    if (
+      stored === undefined ||
+      alert.unconfirmed ||
+      (alert.resolvedAtMs ?? alert.activeAtMs) <= stored.activeAtMs
+    )
+      return [];
     return [{ fingerprint: stored.fingerprint, activeAtMs: stored.activeAtMs }];
   });
   // Without a majority they stay until a later call, and have no effect meanwhile.

@@ -9,11 +9,13 @@ import {
   starterRules,
 } from "@mon/alerts";
 import type { OutgoingAlert } from "@mon/alerts/internal/routing";
+import { monotonicNow } from "@mon/base";
 import type { Labels } from "@mon/promql";
 import type { RuleGroupSchema } from "@mon/proto";
 import { Recurring } from "@mon/runtime";
 import { acknowledgementOf, removeEndedAcknowledgements } from "./acknowledgements.ts";
 import type { AlertAgreement } from "./agreement.ts";
+import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
 import type { HostStates } from "./host-states.ts";
 import { postponedAlerts } from "./outage-notifications.ts";
 import type { AlertSettings } from "./prometheus-settings.ts";
@@ -23,7 +25,9 @@ import { type AlertMarks, ruleMessage, withLateness } from "./rule-group-message
 import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.ts";
 
 /** The dependencies of an {@link AlertEngine}. */
-export interface AlertEngineDeps extends Omit<RuleGroupsDeps, "changed" | "config" | "hasAllRules"> {
+export interface AlertEngineDeps
+  extends Omit<RuleGroupsDeps, "changed" | "config" | "hasAllRules" | "reportedAlerts"> {
+  readonly coordinator: EvaluationCoordinator;
   readonly config: AlertSettings;
   readonly agreement: AlertAgreement;
   readonly hostStates: HostStates;
@@ -61,6 +65,7 @@ export class AlertEngine {
       config: () => this.#config,
       hasAllRules: () =>
         this.#hasAgreedRules && this.#agreedProblems.length === 0 && this.#files.areAllInForce,
+      reportedAlerts: (name) => deps.notifier.reportedAlerts(name),
       changed: () => this.#notifySoon(),
     });
     const loaded = (files: readonly LoadedFile[]): void => {
@@ -87,6 +92,11 @@ export class AlertEngine {
     return [...this.#files.problems, ...unmatched, ...this.#agreedProblems];
   }
 
+  /** Whether the broker has the cluster's current rules, silences and acknowledgements, and has loaded its rule files. */
+  get isUpToDate(): boolean {
+    return this.#hasAgreedRules;
+  }
+
   /** Whether an alert is firing that some receiver has not accepted yet. */
   get hasUndelivered(): boolean {
     return this.#groups.alerts.some(
@@ -104,9 +114,9 @@ export class AlertEngine {
       acknowledgement: acknowledgementOf(this.#deps.agreement, alert),
     });
     const nowMs = this.#deps.clock.now();
-    return this.#groups.own.map(({ file, evaluator, intervalMs }) => {
+    return this.#groups.own.map(({ file, evaluator, intervalMs, isHeld }) => {
       const rules = evaluator.rules.map((rule) =>
-        ruleMessage(withLateness(rule, intervalMs, nowMs), marksOf),
+        ruleMessage(isHeld ? rule : withLateness(rule, intervalMs, nowMs), marksOf),
       );
       const { name, limit } = evaluator.group;
       return { name, file, limit, rules, intervalMs: BigInt(intervalMs), brokerId: this.#deps.nodeId };
@@ -129,18 +139,21 @@ export class AlertEngine {
     // A broker that starts without a quorum uses the rules that it has locally.
     if (!this.#hasAgreedRules) this.#follow();
     this.#files.start();
+    this.#notifier.exchange.start();
     await this.#groups.idle();
     // The restored alerts inhibit those of other brokers until they are evaluated here.
-    this.#notifier.exchange.publish(this.#outgoingAlerts(this.#deps.clock.now()));
+    this.#notify();
   }
 
   /** Begins to evaluate rules and to notify receivers. Call it after {@link start}. */
   startEvaluating(): void {
     if (this.#state !== "listing") return;
     this.#state = "evaluating";
+    this.#deps.coordinator.startEvaluating();
     this.#follow();
     this.#groups.startEvaluating();
     this.#notifier.start();
+    this.#notifySoon();
     this.#cleaning.wake();
   }
 
@@ -159,15 +172,14 @@ export class AlertEngine {
     return this.#files.reload();
   }
 
-  /** Stops evaluating, and aborts notifications that are in flight. */
+  /** Stops evaluating and notifying, and hands the alerts over to the other brokers. */
   async stop(): Promise<void> {
     this.#state = "stopped";
     await this.#notifying.stop();
     // A proposal without a majority would delay the shutdown until it times out.
     void this.#cleaning.stop();
-    await this.#notifier.stop();
-    await this.#files.stop();
-    await this.#groups.stop();
+    this.#notifier.exchange.publish(this.#outgoingAlerts(this.#deps.clock.now()));
+    await Promise.all([this.#groups.stop(), this.#notifier.stop(), this.#files.stop()]);
   }
 
   #starterNames(): readonly (keyof typeof starterRules)[] {
@@ -224,12 +236,13 @@ export class AlertEngine {
   }
 
   #notifySoon(): void {
-    if (this.#state === "evaluating") this.#notifying.wake();
+    if (this.#state !== "stopped") this.#notifying.wake();
   }
 
   #notify(): void {
-    const { agreement, clock } = this.#deps;
+    const { agreement, coordinator, clock } = this.#deps;
     const nowMs = clock.now();
+    coordinator.health.update(this.#groups.own, coordinator.isOutage, monotonicNow(clock));
     this.#notifier.notify({
       alerts: this.#outgoingAlerts(nowMs),
       isSilenced: createSilencer(agreement.machine.silences, nowMs),
@@ -258,11 +271,12 @@ export class AlertEngine {
 }
 
 /**
- * Returns the alerts that must not be sent yet. Restored alerts wait for the first evaluation, which fills in their
+ * Returns the alerts that must not be sent yet. Restored alerts wait for a result that confirms them, and fills in their
  * annotations. Newly firing alerts wait until they are stored, because otherwise a broker that takes over would not send
  * their resolved notification.
  */
-function unreadyAlertsOf({ health, evaluatedAtMs, alerts }: RuleStatus, nowMs: number): readonly Alert[] {
-  if (health === "unknown") return alerts;
-  return alerts.filter(({ firedAtMs = 0 }) => firedAtMs > evaluatedAtMs && nowMs - firedAtMs < storedMsMax);
+function unreadyAlertsOf({ evaluatedAtMs, alerts }: RuleStatus, nowMs: number): readonly Alert[] {
+  return alerts.filter(({ firedAtMs = 0, unconfirmed }) =>
+    unconfirmed ? unconfirmed === "restored" : firedAtMs > evaluatedAtMs && nowMs - firedAtMs < storedMsMax,
+  );
 }

@@ -2,7 +2,6 @@ import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promi
 import { isDeepStrictEqual } from "node:util";
 import type { ConnectRouter, HandlerContext, ServiceImpl } from "@connectrpc/connect";
 import type { Clock, Timer } from "@mon/base";
-import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { AlertsConfig, BrokerConfig } from "@mon/config";
 import { type AlertCursor, AlertPeerService, type AlertService, type SyncAlertsResponse } from "@mon/proto";
 import type { Route, Routes } from "@mon/rpc";
@@ -27,8 +26,8 @@ import type { AlertEngine } from "./alert-engine.ts";
 import { createAlertService } from "./alert-service.ts";
 import { checkAlertsConfig } from "./check-config.ts";
 import { deliveryMessage } from "./delivery-messages.ts";
+import { EvaluationCoordinator, type WriteAvailability } from "./evaluation/coordinator.ts";
 import { type FiringAlert, firingAlertsOf } from "./firing-alerts.ts";
-import { GroupOwners } from "./group-owners.ts";
 import type { HostStates } from "./host-states.ts";
 import type { QueryLimits } from "./inspect/limited-read.ts";
 import { hasLabels } from "./notifiers/delivery-log.ts";
@@ -53,6 +52,8 @@ export interface AlertNodeDeps
   readonly notificationsFile?: string | undefined;
   /** Whether the broker has run on its data directory before, so that alerts may be firing when it starts. Default: false. */
   readonly isRestart?: boolean;
+  /** Rules are held while no samples can be stored, and for a time afterwards. Default: they are never held. */
+  readonly writes?: WriteAvailability;
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   /** The health of all hosts that the cluster watches. */
   readonly hostStates: HostStates;
@@ -82,6 +83,7 @@ export interface MemberGate {
 /**
  * The delay from startup to the first evaluation, in evaluation intervals. It gives senders time to reconnect, and leaves
  * the CPU to the broker while it joins its cluster. Until then the rules are loaded only when a caller asks for them.
+ * A restarted member skips the rest of the delay once it has caught up with a cluster that evaluates rules.
  */
 const startIntervals = { ownRules: 1, starterRules: 4 } as const;
 
@@ -99,6 +101,7 @@ export class AlertNode {
   readonly backups: readonly AlertBackup[];
   readonly #deps: AlertNodeDeps;
   readonly #own: OwnAgreement;
+  readonly #coordinator: EvaluationCoordinator;
   #firing: readonly FiringAlert[] = [];
   #deliveryProblems: readonly BrokerDeliveryProblem[] = [];
   #asking: Promise<void> | undefined;
@@ -116,6 +119,14 @@ export class AlertNode {
   constructor(deps: AlertNodeDeps) {
     this.#deps = deps;
     this.#config = deps.config.alerts;
+    this.#coordinator = new EvaluationCoordinator({
+      ...deps,
+      nodeId: deps.config.nodeId,
+      everyMs: () => this.#config.everyMs,
+      mayStart: () => {
+        if (this.#engine?.isUpToDate) void this.#startEvaluating();
+      },
+    });
     const now = (): number => deps.clock.now();
     this.#own = new OwnAgreement(deps.file, now);
     const agreement = deps.cluster?.alerts ?? this.#own;
@@ -156,6 +167,11 @@ export class AlertNode {
     return this.#notifier?.problems ?? [];
   }
 
+  /** Describes the rules of all brokers that keep failing or are late. */
+  get evaluationProblems(): readonly string[] {
+    return this.#coordinator.problems;
+  }
+
   /** The delivery problems of all brokers, as of the last call of {@link firing}. */
   get deliveryProblems(): readonly BrokerDeliveryProblem[] {
     return this.#deliveryProblems;
@@ -175,11 +191,17 @@ export class AlertNode {
     return this.#firing;
   }
 
+  /** Adds the metrics about failing, late and held rules. */
+  addMetrics(registry: Registry): void {
+    this.#coordinator.health.addTo(registry);
+  }
+
   async start(): Promise<void> {
     const { clock, logger, cluster } = this.#deps;
     if (cluster === undefined) await this.#own.open(logger);
     // The file is loaded at once, so that there is a valid version to keep if it is edited during the startup delay.
     if (this.#config.alertmanagerConfig !== undefined) await this.#loadNotifier();
+    this.#coordinator.start();
     this.#evaluateLater(clock.now());
     // In a cluster, another broker has taken over the alerts meanwhile.
     if (cluster === undefined && this.#deps.isRestart)
@@ -216,6 +238,7 @@ export class AlertNode {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#coordinator.stop();
     this.#resuming?.cancel();
     this.#waiting?.timer.cancel();
     this.#waiting = undefined;
@@ -232,7 +255,7 @@ export class AlertNode {
       },
       syncAlerts: ({ nodeId, cursor }, context) => {
         gate.assertMember(context, nodeId);
-        return this.#changesSince(cursor);
+        return this.#changesSince(cursor, nodeId);
       },
     });
   }
@@ -269,12 +292,12 @@ export class AlertNode {
   /** Ends the startup delay early if a notification from before the restart is still due. */
   async #resumeDeliveries(): Promise<void> {
     await this.#loaded();
-    if (this.#waiting === undefined || this.#engine?.hasUndelivered !== true) return;
-    this.#waiting.timer.cancel();
-    await this.#startEvaluating();
+    if (this.#engine?.hasUndelivered) await this.#startEvaluating();
   }
 
   async #startEvaluating(): Promise<void> {
+    if (this.#waiting === undefined) return;
+    this.#waiting.timer.cancel();
     this.#waiting = undefined;
     await this.#loaded();
     if (this.#isStopped) return;
@@ -299,21 +322,7 @@ export class AlertNode {
     );
     const notifier = await this.#loadNotifier();
     if (this.#isStopped) return;
-    const owners =
-      cluster &&
-      new GroupOwners({
-        nodeId,
-        state: () => cluster.state,
-        // The failure detector marks at most a third of the members as down. Groups of other silent members must move too.
-        isDown: (id) =>
-          cluster.healthOf(id) === "down" ||
-          (cluster.silentMsOf?.(id) ?? 0) >= defaultFailureDetectorOptions.downAfterMs,
-        isImpaired: (id) => cluster.impairmentOf?.(id) !== undefined,
-        startMs: () => this.#startMs(),
-        now: () => clock.now(),
-      });
-    const hasDeparted = (): boolean => cluster?.hasDeparted === true;
-    const isOwn = (key: string): boolean => !hasDeparted() && (owners?.isOwn(key) ?? true);
+    const coordinator = this.#coordinator;
     const { keepsNames, ruleSeries, evaluate } = this.#deps;
     const stored = {
       submit,
@@ -329,7 +338,7 @@ export class AlertNode {
       nodeId,
       metrics,
       hostStates,
-      isOwn,
+      isOwn: (key) => coordinator.isOwn(key),
       clock,
       logger,
       everyMs: this.#config.everyMs,
@@ -340,14 +349,14 @@ export class AlertNode {
       nodeId,
       config: this.#effectiveConfig(),
       metrics,
-      isOwn,
-      hasDeparted,
+      coordinator,
       clock,
       logger,
       store: new StoredRuleStore({
         series: async () =>
           withMutedTargets(withHostStates(await series(), hostStates, clock.now()), mutedHosts),
         ...stored,
+        onPartialResult: () => coordinator.awaitDetection(draining),
         writer: "rules",
       }),
       agreement: cluster?.alerts ?? this.#own,
@@ -361,7 +370,14 @@ export class AlertNode {
   async #loadNotifier(): Promise<Notifier> {
     const { config, cluster, notificationsFile, clock, logger } = this.#deps;
     const { Notifier } = await import("./loaded-later.ts");
-    const deps = { nodeId: config.nodeId, cluster, notificationsFile, clock, logger };
+    const deps = {
+      nodeId: config.nodeId,
+      cluster,
+      coordinator: this.#coordinator,
+      notificationsFile,
+      clock,
+      logger,
+    };
     this.#notifier ??= new Notifier(this.#effectiveConfig(), deps);
     if (!this.#isStopped) await this.#notifier.open();
     return this.#notifier;
@@ -374,9 +390,14 @@ export class AlertNode {
       await Promise.race([this.#loaded(), delay(loadMsMax, undefined, { ref: false })]);
   }
 
-  async *#changesSince(cursor: AlertCursor | undefined): AsyncGenerator<SyncAlertsResponse> {
+  async *#changesSince(
+    cursor: AlertCursor | undefined,
+    callerId: string,
+  ): AsyncGenerator<SyncAlertsResponse> {
     await this.#loadForCaller();
+    const sent = this.#notifier?.handOver.sending(callerId);
     yield* this.#notifier?.exchange.changesSince(cursor) ?? [];
+    sent?.();
   }
 
   async #all(request: AlertsRequest): Promise<AllAlerts> {

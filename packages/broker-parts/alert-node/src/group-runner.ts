@@ -1,5 +1,5 @@
 import type { GroupEvaluator } from "@mon/alerts";
-import type { Clock, Timer } from "@mon/base";
+import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 
 /** A rule group, or any other periodic job that can restore its state from the store. */
@@ -12,8 +12,10 @@ export interface GroupRunnerDeps<Evaluator extends Evaluated> {
   readonly intervalMs: number;
   /** How often the runner checks whether the group has become this broker's, if that is shorter than the interval. */
   readonly checkEveryMs?: () => number;
-  /** Whether a first evaluation between two scheduled times uses the earlier one as its timestamp. Default: false. */
-  readonly alignsFirstEvaluation?: boolean;
+  /** Returns the timestamp for the first evaluation after a restore at `atMs`. Default: `atMs`. */
+  readonly firstEvaluationMs?: (evaluator: Evaluator, atMs: number) => number;
+  /** When this number changes, the group is restored and evaluated at the next check, as after a takeover. Default: constant. */
+  readonly revision?: () => number;
   readonly create: () => Evaluator;
   /** Whether this broker evaluates the group now. */
   readonly isOwn: () => boolean;
@@ -24,6 +26,9 @@ export interface GroupRunnerDeps<Evaluator extends Evaluated> {
   readonly clock: Clock;
   readonly logger: Logger;
 }
+
+/** After this many failed restores in a row a group is evaluated anyway, because a missed alert is worse than a repeated one. */
+const failedRestoresMax = 3;
 
 /**
  * Evaluates a group at each interval while this broker owns it. Evaluation times are aligned, so they are the same on every
@@ -37,8 +42,12 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   #timerAtMs = 0;
   #running: Promise<void> = Promise.resolve();
   #intervalMs: number;
-  /** Whether the evaluator has had its first evaluation. */
-  #isEvaluated = false;
+  /** The revision at which the group was last restored for an evaluation; undefined before the first one. */
+  #revision: number | undefined;
+  #failedRestores = 0;
+  /** When the run in progress began, by the monotonic clock. */
+  #runningSinceMs: number | undefined;
+  #lastDurationMs = 0;
   #isFailing = false;
   #isStopped = false;
 
@@ -63,6 +72,17 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   /** The group's evaluator, or undefined while another broker owns the group. */
   get evaluator(): Evaluator | undefined {
     return this.#evaluator;
+  }
+
+  /** Whether the revision has changed since the group was restored. */
+  get isOutdated(): boolean {
+    return this.#revision !== undefined && this.#revision !== (this.#deps.revision?.() ?? 0);
+  }
+
+  /** Whether the last evaluation, or the one in progress, has taken longer than the interval. */
+  get isLate(): boolean {
+    const nowMs = monotonicNow(this.#deps.clock);
+    return Math.max(this.#lastDurationMs, nowMs - (this.#runningSinceMs ?? nowMs)) > this.#intervalMs;
   }
 
   start(): void {
@@ -133,20 +153,39 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   }
 
   async #run(atMs: number, isDue: boolean): Promise<void> {
-    const { create, isOwn, mayEvaluate, alignsFirstEvaluation, changed } = this.#deps;
+    const { create, isOwn, clock } = this.#deps;
     if (!isOwn()) {
       this.#evaluator = undefined;
-      this.#isEvaluated = false;
+      this.#revision = undefined;
       return;
     }
-    if (this.#isEvaluated && !isDue) return;
+    const isFirst = this.#revision === undefined || this.isOutdated;
+    if (!isFirst && !isDue) return;
     this.#evaluator ??= create();
-    // An earlier restore may have been incomplete, and another broker may have evaluated the group since.
-    if (!this.#isEvaluated) await this.#restore(atMs);
+    const sinceMs = monotonicNow(clock);
+    this.#runningSinceMs = sinceMs;
+    try {
+      await (isFirst ? this.#takeOver(this.#evaluator, atMs) : this.#evaluator.evaluate(atMs));
+    } finally {
+      this.#lastDurationMs = monotonicNow(clock) - sinceMs;
+      this.#runningSinceMs = undefined;
+    }
+    this.#deps.changed();
+  }
+
+  /** An earlier restore may have been incomplete, and another broker may have evaluated the group since. */
+  async #takeOver(evaluator: Evaluator, atMs: number): Promise<void> {
+    const { mayEvaluate, firstEvaluationMs } = this.#deps;
+    const revision = this.#deps.revision?.() ?? 0;
+    try {
+      await this.#restore(atMs);
+    } catch (error) {
+      if (++this.#failedRestores < failedRestoresMax) throw error;
+    }
+    this.#failedRestores = 0;
     if (mayEvaluate?.() === false) return;
-    this.#isEvaluated = true;
-    await this.#evaluator.evaluate(alignsFirstEvaluation ? atMs - (atMs % this.#intervalMs) : atMs);
-    changed();
+    this.#revision = revision;
+    await evaluator.evaluate(firstEvaluationMs?.(evaluator, atMs) ?? atMs);
   }
 
   async #restore(atMs: number): Promise<void> {

@@ -1,4 +1,5 @@
-import { Labels, type SelectRequest, type SeriesSamples } from "@mon/promql";
+import { type Expression, Labels, parse, type SelectRequest, type SeriesSamples } from "@mon/promql";
+import { operandsOf } from "@mon/promql/internal";
 import { compileMatchers } from "@mon/store";
 import type { StoredSeries } from "./shared-reads.ts";
 import { withVirtualMetric } from "./virtual-metric.ts";
@@ -20,6 +21,15 @@ export function withHostStates(stored: StoredSeries, states: HostStates, nowMs: 
       ? selectPresent(states, request)
       : stored.source.select(request),
   );
+}
+
+/** Returns whether a valid query reads the current states of hosts and nothing else. */
+export function readsOnlyHostStates(query: string): boolean {
+  const needsStore = (part: Expression): boolean =>
+    part.kind === "vectorSelector"
+      ? part.name !== hostUpName
+      : part.kind === "matrixSelector" || part.kind === "subquery" || operandsOf(part).some(needsStore);
+  return query.includes(hostUpName) && !needsStore(parse(query));
 }
 
 /** All series share their arrays, because a typed array takes more memory than the labels of a host. */

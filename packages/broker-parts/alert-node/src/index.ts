@@ -8,6 +8,7 @@ export type { AlertAgreement } from "./agreement.ts";
 export type { AlertCluster } from "./alert-cluster.ts";
 export { AlertNode, type AlertNodeDeps, type MemberGate } from "./alert-node.ts";
 export { checkAlertFiles, checkAlertRouting, checkAlertsConfig } from "./check-config.ts";
+export type { WriteAvailability } from "./evaluation/coordinator.ts";
 export type { QueryLimits } from "./inspect/limited-read.ts";
 export type { AlertmanagerEndpoint, PrometheusSettings } from "./prometheus-settings.ts";
 export type { StoredSeries } from "./shared-reads.ts";

@@ -12,7 +12,9 @@ import type { AlertsConfig } from "@mon/config";
 import type { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
+import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
 import { type Evaluated, GroupRunner } from "./group-runner.ts";
+import { readsOnlyHostStates } from "./host-states.ts";
 import { externalLabelsOf } from "./outgoing-labels.ts";
 import { OwnMetrics } from "./own-metrics.ts";
 import type { LoadedFile } from "./rule-files.ts";
@@ -35,10 +37,12 @@ export interface RuleGroupsDeps {
   readonly store: RuleStore;
   /** This broker's own metrics. */
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
-  /** Whether this broker evaluates the group with a key. */
-  readonly isOwn: (key: string) => boolean;
-  /** Whether this broker has left its cluster, and so no longer evaluates the rules about itself. */
-  readonly hasDeparted?: () => boolean;
+  readonly coordinator: Pick<
+    EvaluationCoordinator,
+    "addGroups" | "hasDeparted" | "holdReason" | "isOwn" | "revision"
+  >;
+  /** Returns the alerts with a name that any broker has recently reported. */
+  readonly reportedAlerts: (name: string) => readonly Alert[];
   /** Returns whether all configured rules are loaded, which is false while any file is unread or invalid. */
   readonly hasAllRules: () => boolean;
   /** Called when alerts may have changed. */
@@ -52,11 +56,14 @@ export interface OwnGroup {
   readonly file: string;
   readonly evaluator: GroupEvaluator;
   readonly intervalMs: number;
+  readonly isHeld: boolean;
+  readonly isLate: boolean;
 }
 
 interface Running {
   readonly file: string;
   readonly group: RuleGroup;
+  readonly scope: Scope;
   readonly runner: GroupRunner;
 }
 
@@ -93,7 +100,7 @@ export class RuleGroups {
     this.#deps = deps;
     this.#own = new OwnMetrics(metrics, nodeId);
     this.#removed = new RemovedRules({ store, rules: () => this.#rules });
-    this.#removedRunner = new GroupRunner({
+    this.#removedRunner = new GroupRunner<Evaluated>({
       key: removedKey,
       intervalMs: config().everyMs,
       create: () => ({ restore: async () => {}, evaluate: (atMs) => this.#endRemoved(atMs) }),
@@ -105,9 +112,12 @@ export class RuleGroups {
   }
 
   get own(): OwnGroup[] {
-    return [...this.#running.values()].flatMap(({ file, runner: { evaluator, intervalMs } }) =>
-      evaluator === undefined ? [] : [{ file, evaluator, intervalMs }],
-    );
+    const hasHold = this.#deps.coordinator.holdReason() !== undefined;
+    return [...this.#running.values()].flatMap(({ file, scope, runner }) => {
+      const { evaluator, intervalMs, isLate, isOutdated } = runner;
+      const isHeld = scope === "data" && (hasHold || isOutdated);
+      return evaluator === undefined ? [] : [{ file, evaluator, intervalMs, isHeld, isLate }];
+    });
   }
 
   /** The alerts of this broker's groups and of removed rules. Among alerts with equal labels, a firing one wins. */
@@ -130,6 +140,7 @@ export class RuleGroups {
     const wanted = files.flatMap(({ file, groups, scope }) =>
       groups.map((group) => ({ key: JSON.stringify([file, group]), file, group, scope })),
     );
+    this.#deps.coordinator.addGroups(wanted.map(({ group }) => group.name));
     this.#running = new Map(wanted.flatMap(({ key }) => (gone.has(key) ? [[key, gone.get(key)!]] : [])));
     for (const key of this.#running.keys()) gone.delete(key);
     const previous = [...gone.values()].flatMap(({ runner }) => runner.evaluator ?? []);
@@ -137,7 +148,12 @@ export class RuleGroups {
     this.#stopping = Promise.all([this.#stopping, ...stops]).then(() => undefined);
 
     for (const { key, file, group, scope } of wanted) {
-      const running = this.#running.get(key) ?? { file, group, runner: this.#start(group, scope, previous) };
+      const running = this.#running.get(key) ?? {
+        file,
+        group,
+        scope,
+        runner: this.#start(group, scope, previous),
+      };
       running.runner.setInterval(this.#intervalOf(group));
       this.#running.set(key, running);
     }
@@ -180,16 +196,25 @@ export class RuleGroups {
   }
 
   #start(group: RuleGroup, scope: Scope, previous: readonly GroupEvaluator[]): GroupRunner {
-    const { config, isOwn, hasDeparted, changed, clock, logger } = this.#deps;
+    const { config, coordinator, changed, clock, logger } = this.#deps;
     // The same file may have different paths on different brokers, so the key is only the group's name.
     const key = group.name;
-    const runner = new GroupRunner({
+    const editedAtMs = previous.length > 0 ? clock.now() : 0;
+    const runner: GroupRunner = new GroupRunner({
       key,
       intervalMs: this.#intervalOf(group),
-      alignsFirstEvaluation: recordsPeriods(group),
+      firstEvaluationMs: ({ periodEvaluatedAtMs = 0 }, atMs) => {
+        if (recordsPeriods(group)) return atMs - (atMs % runner.intervalMs);
+        // Repeating the period's evaluation adds no sample, and lets alerts read what it recorded. An edit takes effect at once.
+        return periodEvaluatedAtMs > editedAtMs ? periodEvaluatedAtMs : atMs;
+      },
+      revision: () => (scope === "broker" ? 0 : coordinator.revision),
       checkEveryMs: () => config().everyMs,
-      create: () => this.#evaluatorOf(group, scope),
-      isOwn: () => (scope === "broker" ? !hasDeparted?.() : isOwn(key)),
+      create: () => this.#evaluatorOf(group, scope, runner),
+      isOwn: () =>
+        scope === "broker"
+          ? !coordinator.hasDeparted
+          : coordinator.isOwn(key, { needsStore: scope === "data" }),
       mayEvaluate: () => this.#isEvaluating,
       changed,
       clock,
@@ -200,8 +225,12 @@ export class RuleGroups {
     return runner;
   }
 
-  #evaluatorOf(group: RuleGroup, scope: Scope): GroupEvaluator {
-    const { nodeId, config, store: stored, clock } = this.#deps;
+  #evaluatorOf(group: RuleGroup, scope: Scope, runner: GroupRunner): GroupEvaluator {
+    const { nodeId, config, store: stored, coordinator, reportedAlerts, clock } = this.#deps;
+    const hostRules = new Set(group.rules.filter(({ query }) => readsOnlyHostStates(query)));
+    const holdReason = (rule: Rule): string | undefined =>
+      coordinator.holdReason({ readsOnlyHostStates: hostRules.has(rule) }) ??
+      (runner.isOutdated ? "rules are held: the broker reads the current state of the group" : undefined);
     const instance = scope === "broker" ? nodeId : undefined;
     return new GroupEvaluator(group, {
       store:
@@ -215,17 +244,20 @@ export class RuleGroups {
         },
       },
       rules: () => this.#rules,
+      ...(scope === "data" && { holdReason }),
+      ...(scope !== "broker" && { reportedAlerts }),
       breathe: nextTurn,
       monotonicNow: () => performance.now(),
     });
   }
 
   async #endRemoved(atMs: number): Promise<void> {
-    const { config, isOwn, hasAllRules } = this.#deps;
+    const { config, coordinator, hasAllRules } = this.#deps;
     await this.#removed.evaluate(atMs);
     const idleMs = collectIntervals * config().everyMs;
     const isDue = this.#collectedAtMs === undefined || atMs - this.#collectedAtMs >= idleMs;
-    if (!isDue || !isOwn(removedKey) || !hasAllRules()) return;
+    if (!isDue || coordinator.holdReason() !== undefined || !coordinator.isOwn(removedKey) || !hasAllRules())
+      return;
     this.#firstCollectedAtMs ??= atMs;
     const backMs = searchBackMs(atMs, this.#firstCollectedAtMs, this.#collectedAtMs);
     await this.#removed.collect({ afterMs: atMs - idleMs - backMs, untilMs: atMs - idleMs }, atMs);

@@ -1,7 +1,7 @@
 import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type RuleStore } from "@mon/alerts";
 import { nextQueryTurn } from "@mon/base/internal";
 import type { Outcome, PlainReport, PlainSample, ProtocolIntake } from "@mon/intake";
-import type { SelectRequest, SeriesSamples } from "@mon/promql";
+import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
 import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
 import { murmur3 } from "@mon/store/driver";
 import { QueryQueue } from "./query-queue.ts";
@@ -23,6 +23,8 @@ export interface StoredRuleStoreDeps {
   readonly submitHistograms?: ProtocolIntake["submitHistograms"];
   /** Whether names are stored as the rules give them. By default they are translated. */
   readonly keepsNames?: (() => boolean) | undefined;
+  /** Awaited before a partial result is returned. */
+  readonly onPartialResult?: () => Promise<void>;
   /** Which component is writing. Each has its own host ids, so that recorded host series cannot use up the quota for alerts. */
   readonly writer: keyof typeof periods;
   readonly samplesMax: number;
@@ -58,8 +60,10 @@ export class StoredRuleStore implements RuleStore {
     this.#reads = new SharedReads(deps.series, deps.signal);
   }
 
-  query(query: string, atMs: number): Promise<RuleAnswer> {
-    return this.#queue.run(() => this.#query(query, atMs));
+  async query(query: string, atMs: number): Promise<RuleAnswer> {
+    const answer = await this.#queue.run(() => this.#query(query, atMs));
+    if (answer.missing.length > 0) await this.#deps.onPartialResult?.();
+    return answer;
   }
 
   async #query(query: string, atMs: number): Promise<RuleAnswer> {
@@ -80,10 +84,15 @@ export class StoredRuleStore implements RuleStore {
       yield batch.map((series) => ({ ...series, labels: originalLabels(series.labels) }));
   }
 
+  storedLabels(labels: Labels): Labels {
+    return this.#deps.keepsNames?.()
+      ? labels
+      : storedLabels(labels, alertSeriesNames.has(labels.get("__name__")));
+  }
+
   async write(results: readonly RuleSample[], timestampMs: number): Promise<void> {
-    const keepsNames = this.#deps.keepsNames?.() ?? false;
     const samples = results.map(({ labels, value, histogram }) => ({
-      labels: keepsNames ? labels : storedLabels(labels, alertSeriesNames.has(labels.get("__name__"))),
+      labels: this.storedLabels(labels),
       value,
       histogram,
     }));

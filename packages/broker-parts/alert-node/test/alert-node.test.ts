@@ -11,6 +11,7 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { OwnAgreement } from "../src/agreement.ts";
 import { AlertEngine } from "../src/alert-engine.ts";
+import { EvaluationCoordinator } from "../src/evaluation/coordinator.ts";
 import { Notifier } from "../src/routing/notifier.ts";
 import { RuleFiles } from "../src/rule-files.ts";
 import { startMs } from "./support/start-time.ts";
@@ -70,7 +71,16 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     email: { server: undefined, username: undefined, password: undefined, from: undefined, to: undefined },
   };
   const logger = pino({ level: "silent" });
+  const coordinator = new EvaluationCoordinator({
+    nodeId: "b1",
+    cluster: undefined,
+    everyMs: () => config.everyMs,
+    mayStart: () => {},
+    clock,
+    logger,
+  });
   const notifier = new Notifier(config, {
+    coordinator,
     nodeId: "b1",
     cluster: undefined,
     notificationsFile: undefined,
@@ -87,7 +97,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     clock,
     metrics: new Registry(),
     logger,
-    isOwn: () => true,
+    coordinator,
     agreement: new OwnAgreement(undefined, clock.now),
   });
   store.add(up, clock.now(), 0);

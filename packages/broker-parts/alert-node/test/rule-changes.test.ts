@@ -123,20 +123,28 @@ it("a group with a long interval is evaluated soon, and keeps its alerts through
   expect(toldBefore).toEqual(["firing Long"]);
 });
 
-it("hourly recording rules write only at full hours, also after restarts", async () => {
-  const hourly = file(group("g", "{record: 'queue:sum1h', expr: vector(1)}", "interval: 1h,"));
-  const fullHourMs = Math.ceil(nowMs / hour) * hour;
-  const added = vi.spyOn(store, "add");
-  const recordedMinutes = () =>
-    added.mock.calls.flatMap(([labels, atMs]) =>
-      labels.get("__name__") === "queue:sum1h" ? (atMs - fullHourMs) / minute : [],
-    );
-  for (const [index, minutes] of [5, 20, 65].entries()) {
-    nowMs = fullHourMs + minutes * minute;
-    await run(hourly, (test) => test.until(() => expect(recordedMinutes()).toHaveLength(index + 1)));
-  }
-  expect(recordedMinutes()).toEqual([0, 0, 60]);
-});
+it.each([
+  ["alone", [], [0, 60]],
+  ["beside an alert", ["{alert: Gone, expr: 'absent(queue:sum1h)'}"], [5, 65]],
+])(
+  "an hourly recording rule %s writes once for each hour, also after restarts",
+  async (_, others, expected) => {
+    const hourly = file(group("g", ["{record: 'queue:sum1h', expr: vector(1)}", ...others], "interval: 1h,"));
+    const fullHourMs = Math.ceil(nowMs / hour) * hour;
+    const added = vi.spyOn(store, "add");
+    const recordedMinutes = () =>
+      added.mock.calls.flatMap(([labels, atMs]) =>
+        labels.get("__name__") === "queue:sum1h" ? (atMs - fullHourMs) / minute : [],
+      );
+    for (const minutes of [5, 20, 65]) {
+      nowMs = fullHourMs + minutes * minute;
+      await run(hourly, (test) =>
+        test.until(async () => expect((await test.groups())[0]!.rules.at(-1)!.health).toBe("ok"), 100),
+      );
+    }
+    expect([recordedMinutes().map(Math.floor), toldBefore]).toEqual([expected, []]);
+  },
+);
 
 describe.each([
   ["deleted", file(), []],

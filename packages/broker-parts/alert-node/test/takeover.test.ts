@@ -1,70 +1,12 @@
 import { GroupEvaluator, MemoryRuleStore, parseRuleFile } from "@mon/alerts";
-import type { ClusterState } from "@mon/cluster";
 import { Labels } from "@mon/promql";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
-import { GroupOwners } from "../src/group-owners.ts";
 import { GroupRunner } from "../src/group-runner.ts";
 import { startMs } from "./support/start-time.ts";
 import { configOf, TestNode } from "./support/test-node.ts";
-
-const ids = ["a", "b", "c"];
-const state = {
-  members: new Map(ids.map((id) => [id, { state: "active" }])),
-  ring: {
-    epoch: 1,
-    members: ids.map((id) => ({ id, weight: 1, zone: "" })),
-    parameters: { replicationFactor: 2, shardBucketMs: 3_600_000 },
-  },
-} as unknown as ClusterState;
-
-/** Returns the brokers that consider themselves the owner of a group while the `dead` ones are down. */
-function ownersOf(key: string, dead: ReadonlySet<string>): string[] {
-  const isDown = (id: string): boolean => dead.has(id);
-  return ids.filter(
-    (nodeId) =>
-      !dead.has(nodeId) &&
-      new GroupOwners({ nodeId, state: () => state, isDown, startMs: () => 0, now: () => 0 }).isOwn(key),
-  );
-}
-
-it("each group is one broker's, and another one's when it dies", () => {
-  const keys = Array.from({ length: 100 }, (_, i) => `group-${i}`);
-  for (const key of keys) {
-    const [owner, ...others] = ownersOf(key, new Set());
-    expect(others).toEqual([]);
-    const [next, ...more] = ownersOf(key, new Set([owner!]));
-    expect(more).toEqual([]);
-    expect(next).not.toBe(owner);
-    expect(ownersOf(key, new Set(ids.filter((id) => id !== owner)))).toEqual([owner]);
-  }
-  expect(new Set(keys.flatMap((key) => ownersOf(key, new Set()))).size).toBe(3);
-});
-
-it.each(["active", "down"])(
-  "a group moves back after the startup delay of a dead broker that was marked %s",
-  (marked) => {
-    const [owner] = ownersOf("g", new Set());
-    const [nodeId] = ownersOf("g", new Set([owner!]));
-    const members = new Map(ids.map((id) => [id, { state: id === owner ? marked : "active" }]));
-    const duringOutage = { ...state, members } as unknown as ClusterState;
-    let nowMs = 0;
-    const owners = new GroupOwners({
-      nodeId: nodeId!,
-      state: () => (nowMs <= 10_000 ? duringOutage : state),
-      startMs: () => 60_000,
-      now: () => nowMs,
-      isDown: (id) => id === owner && nowMs <= 10_000,
-    });
-    const isOwnAt = (atMs: number): boolean => {
-      nowMs = atMs;
-      return owners.isOwn("g");
-    };
-    expect([0, 10_000, 69_999, 70_000].map(isOwnAt)).toEqual([true, true, true, false]);
-  },
-);
 
 it("a takeover does not begin `for` again", async () => {
   const { groups } = parseRuleFile("groups: [{name: g, rules: [{alert: A, expr: vector(1), for: 20s}]}]");

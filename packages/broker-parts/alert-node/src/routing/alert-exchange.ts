@@ -10,12 +10,14 @@ import {
 } from "@mon/proto";
 import { Recurring } from "@mon/runtime";
 import type { AlertCluster } from "../alert-cluster.ts";
+import type { EvaluationCoordinator } from "../evaluation/coordinator.ts";
 import { entriesFrom, entryMessage, sharedAlertMessage, sharedAlertsFrom } from "./sync-messages.ts";
 
 /** The dependencies of an {@link AlertExchange}. */
 export interface AlertExchangeDeps {
   readonly nodeId: string;
   readonly cluster: Pick<AlertCluster, "alertPeerOf" | "hasDeparted" | "state"> | undefined;
+  readonly coordinator: Pick<EvaluationCoordinator, "asking" | "status">;
   readonly log: NotificationLog;
   readonly status: () => Pick<AlertSenderStatus, "configDigest" | "integrations" | "queued">;
   /** Called when the alerts of another broker have changed. */
@@ -100,7 +102,7 @@ export class AlertExchange {
         entries: entries.slice(i, i + itemsPerMessage).map(entryMessage),
       });
     }
-    yield create(SyncAlertsResponseSchema, { cursor, status });
+    yield create(SyncAlertsResponseSchema, { cursor, status, evaluator: this.#deps.coordinator.status });
   }
 
   async #pullAll(signal: AbortSignal): Promise<void> {
@@ -140,12 +142,14 @@ export class AlertExchange {
     const request = { nodeId, ...(before && { cursor: before.cursor }) };
     const alerts: OutgoingAlert[] = [];
     const entries: LogEntry[] = [];
+    const responded = this.#deps.coordinator.asking(id);
     let last: SyncAlertsResponse | undefined;
     for await (const part of cluster!.alertPeerOf(id).syncAlerts?.(request, { timeoutMs, signal }) ?? []) {
       alerts.push(...sharedAlertsFrom(part.alerts));
       entries.push(...entriesFrom(part.entries));
       last = part;
     }
+    responded(last);
     const { cursor, status } = last ?? {};
     if (cursor === undefined || status === undefined) return undefined;
     log.merge(entries, now());
@@ -174,6 +178,7 @@ function isSame(a: OutgoingAlert, b: OutgoingAlert): boolean {
     a.state === b.state &&
     a.activeAtMs === b.activeAtMs &&
     a.isUnready === b.isUnready &&
+    a.unconfirmed === b.unconfirmed &&
     isDeepStrictEqual(a.annotations, b.annotations)
   );
 }

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { MergedAlerts, standbyMsOf } from "@mon/alerts/internal/routing";
+import { MergedAlerts, type OutgoingAlert, standbyMsOf } from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { Logger } from "@mon/runtime";
@@ -8,7 +8,9 @@ import type { AlertSnapshot } from "../notifiers/receiver.ts";
 import { Receivers } from "../notifiers/receivers.ts";
 import { externalLabelsOf } from "../outgoing-labels.ts";
 import type { AlertSettings } from "../prometheus-settings.ts";
-import { AlertExchange } from "./alert-exchange.ts";
+import { AlertExchange, type AlertExchangeDeps } from "./alert-exchange.ts";
+import { HandOver } from "./hand-over.ts";
+import { withholdOutdated } from "./held-alerts.ts";
 import { NotificationFile } from "./notification-file.ts";
 import { RoutingFile } from "./routing-file.ts";
 
@@ -16,6 +18,7 @@ import { RoutingFile } from "./routing-file.ts";
 export interface NotifierDeps {
   readonly nodeId: string;
   readonly cluster: AlertCluster | undefined;
+  readonly coordinator: AlertExchangeDeps["coordinator"];
   readonly notificationsFile: string | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -31,6 +34,7 @@ const queuedMax = 10_000;
 export class Notifier {
   readonly receivers: Receivers;
   readonly exchange: AlertExchange;
+  readonly handOver: HandOver;
   readonly #deps: NotifierDeps;
   readonly #routingFile: RoutingFile;
   readonly #notificationFile: NotificationFile | undefined;
@@ -44,6 +48,7 @@ export class Notifier {
     const { cluster, notificationsFile, clock, logger } = deps;
     this.#deps = deps;
     this.#config = config;
+    this.handOver = new HandOver(clock);
     const senders = (): number =>
       [...(cluster?.state.members.values() ?? [])].filter(({ state }) => state === "active").length;
     this.receivers = new Receivers(config, { ...deps, senders });
@@ -84,6 +89,11 @@ export class Notifier {
     return [...errors, ...(ids.length > 0 ? [difference] : []), ...(loaded?.warnings ?? [])];
   }
 
+  /** Returns the alerts with a name that the rules of any broker have recently had. */
+  reportedAlerts(name: string): readonly OutgoingAlert[] {
+    return this.#merged.named(name);
+  }
+
   /** Sets the function that is called when notifications may have become due. */
   onChanged(listener: () => void): void {
     this.#changed = listener;
@@ -117,9 +127,10 @@ export class Notifier {
   notify(own: Omit<AlertSnapshot, "signal" | "standbyMs">): void {
     const { nodeId, cluster } = this.#deps;
     this.exchange.publish(own.alerts);
-    if (!this.#isSending) return;
+    const log = this.receivers.notifications;
+    const snapshot = { ...own, alerts: withholdOutdated(own.alerts, log) };
     if (cluster === undefined) {
-      this.receivers.notify(own);
+      if (this.#isSending) this.receivers.notify(snapshot);
       return;
     }
     const { peers } = this.exchange;
@@ -133,15 +144,22 @@ export class Notifier {
       own.nowMs,
       holdMs,
     );
+    if (!this.#isSending) return;
     this.receivers.notify(
-      { ...own, standbyMs: (message) => standbyMsOf(nodeId, peers, message) },
-      { alerts, sourceDelayMs: exchangeDelayMs, isPartial: peers.length < cluster.state.members.size - 1 },
+      { ...snapshot, standbyMs: (message) => standbyMsOf(nodeId, peers, message) },
+      {
+        alerts: withholdOutdated(alerts, log),
+        sourceDelayMs: exchangeDelayMs,
+        isPartial: peers.length < cluster.state.members.size - 1,
+      },
     );
   }
 
-  /** Aborts the notifications in flight, and saves the log. */
+  /** Hands over to the other brokers, aborts the notifications that are still in flight, and saves the log. */
   async stop(): Promise<void> {
+    const successors = this.#isSending ? this.exchange.peers.map(({ nodeId }) => nodeId) : [];
     this.#state = "stopped";
+    await this.handOver.run(successors, this.receivers.idle());
     await Promise.all([this.#opening, this.#routingFile.stop(), this.exchange.stop(), this.receivers.stop()]);
     await this.#notificationFile?.close();
   }

@@ -19,15 +19,23 @@ export function sharedAlertMessage(alert: OutgoingAlert): SharedAlert {
   return create(SharedAlertSchema, {
     alert: alertMessage(alert),
     unready: isUnready,
+    held: alert.unconfirmed === "held",
     notifiedAtMs: BigInt(notifiedAtMs),
   });
 }
 
 export function sharedAlertsFrom(messages: readonly SharedAlert[]): OutgoingAlert[] {
-  return messages.flatMap(({ alert, unready, notifiedAtMs }) =>
+  return messages.flatMap(({ alert, unready, held, notifiedAtMs }): OutgoingAlert[] =>
     alert === undefined
       ? []
-      : [{ ...alertFromMessage(alert), isUnready: unready, notifiedAtMs: timeOf(notifiedAtMs) }],
+      : [
+          {
+            ...alertFromMessage(alert),
+            isUnready: unready,
+            unconfirmed: held ? "held" : undefined,
+            notifiedAtMs: timeOf(notifiedAtMs),
+          },
+        ],
   );
 }
 

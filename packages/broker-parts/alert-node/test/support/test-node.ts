@@ -62,7 +62,7 @@ export class TestNode {
       draining: new AbortController().signal,
       logger: pino({}, { write: (line) => this.logged.push(JSON.parse(line).msg) }),
       series: async () => ({ source: this.store, missing: () => [] }),
-      submit: async (reports) => this.#store(reports),
+      submit: async (reports) => storeReports(reports, (...sample) => this.store.add(...sample)),
       hostStates: () => [],
       senders: () => [],
       ...deps,
@@ -133,25 +133,29 @@ export class TestNode {
     this.#server.close();
     await rm(this.#folder, { recursive: true });
   }
+}
 
-  #store(reports: readonly PlainReport[]): Outcome {
-    if (reports.flatMap(({ samples }) => samples).length > 10_000)
-      throw new Error("too many samples in a batch");
-    for (const { timestampMs, samples } of reports) {
-      for (const { name, labels = [], value } of samples) {
-        const pairs = (labels as readonly PlainLabel[]).map(
-          (label) => [String(label.name), String(label.value)] as const,
-        );
-        const all = Labels.from([
-          ["__name__", String(name)],
-          ...pairs.filter(([, text]) => text !== noInstance),
-        ]);
-        this.store.add(all, Number(timestampMs), Number.isNaN(value) ? undefined : Number(value));
-      }
+/** Passes each sample to `add`, as an intake that rejects nothing. */
+export function storeReports(
+  reports: readonly PlainReport[],
+  add: (labels: Labels, atMs: number, value: number | undefined) => void,
+): Outcome {
+  if (reports.flatMap(({ samples }) => samples).length > 10_000)
+    throw new Error("too many samples in a batch");
+  for (const { timestampMs, samples } of reports) {
+    for (const { name, labels = [], value } of samples) {
+      const pairs = (labels as readonly PlainLabel[]).map(
+        (label) => [String(label.name), String(label.value)] as const,
+      );
+      const all = Labels.from([
+        ["__name__", String(name)],
+        ...pairs.filter(([, text]) => text !== noInstance),
+      ]);
+      add(all, Number(timestampMs), Number.isNaN(value) ? undefined : Number(value));
     }
-    // The rule store reads only these two fields of the outcome.
-    return { refusals: [], rejections: [] } as unknown as Outcome;
   }
+  // The rule store reads only these two fields of the outcome.
+  return { refusals: [], rejections: [] } as unknown as Outcome;
 }
 
 export function configOf(alerts: Settings): BrokerConfig {

@@ -17,6 +17,8 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonSamplesRejected: ["samples_rejected"],
   MonOutliersMarked: ["outliers_marked"],
   MonCanaryFailing: ["reports_refused", "store_unavailable"],
+  MonRuleFailing: ["alert_evaluation"],
+  MonRuleGroupLate: ["alert_evaluation"],
   MonBrokerDown: ["broker_down"],
   MonBrokerImpaired: ["broker_impaired"],
   MonNoLeader: ["no_leader"],

@@ -15,6 +15,8 @@ export interface HealthFacts {
   readonly silence?: SilenceFacts | undefined;
   /** What is wrong with rules for alerts. */
   readonly ruleProblems: readonly string[];
+  /** The rules of all brokers that keep failing or are late. */
+  readonly evaluationProblems?: readonly string[] | undefined;
   /** What is wrong with `alertmanager.yml`. */
   readonly routingProblems?: readonly string[] | undefined;
   /** Problems of all brokers with the notifications of alerts. */

@@ -37,6 +37,7 @@ export const findingKinds = [
   "hosts_scraping",
   "broker_alert",
   "rule_file",
+  "alert_evaluation",
   "alert_routing",
   "alert_delivery",
   "config_unusable",

@@ -28,6 +28,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
     ...certificates.flatMap((certificate) => certificateFinding(certificate, nowMs) ?? []),
     ...few("host_list", "warning", facts.hostListProblems, ""),
     ...few("rule_file", "warning", facts.ruleProblems, "correct it: it is read again within seconds"),
+    ...few("alert_evaluation", "warning", facts.evaluationProblems ?? [], "see monctl alert rules"),
     ...few("hosts_scraping", "warning", facts.scrapeProblems ?? [], "see the agent's log"),
     ...few(
       "alert_routing",

@@ -84,6 +84,17 @@ export class AvailabilityRecord {
     return { minute, knownMs, availableMs: this.#view.getUint16(place + 2, true) };
   }
 
+  /** Returns the downtime of the last minute in which the service was available, and of all later ones. */
+  get lastDowntimeMs(): number {
+    let downtimeMs = 0;
+    for (let age = 0; age < minutesMax; age++) {
+      const { knownMs, availableMs } = this.at(minuteOf(this.notedMs) - age);
+      downtimeMs += knownMs - availableMs;
+      if (availableMs > 0) break;
+    }
+    return downtimeMs;
+  }
+
   /** Returns the minutes from a time on that have downtime. */
   minutesWithDowntime(sinceMs: number): number[] {
     const last = minuteOf(this.notedMs);

@@ -56,9 +56,15 @@ export class Availability {
   /** The number of merges that changed the record, now and at the last write. */
   #merges = 0;
   #writtenMerges = 0;
+  #downtimeBeforeStartMs: number | undefined;
 
   constructor(deps: AvailabilityDeps) {
     this.#deps = deps;
+  }
+
+  /** For about how long no reports had been accepted at the start; undefined without a stored record. */
+  get downtimeBeforeStartMs(): number | undefined {
+    return this.#downtimeBeforeStartMs;
   }
 
   /** Continues the stored record, if there is one. */
@@ -74,7 +80,10 @@ export class Availability {
       }
     }
     const { notedMs } = this.#record;
-    if (notedMs > 0) this.#record.note(notedMs, now(), false);
+    if (notedMs > 0) {
+      this.#record.note(notedMs, now(), false);
+      this.#downtimeBeforeStartMs = this.#record.lastDowntimeMs;
+    }
     this.#checkedMs = monotonicNow();
     this.#checking.wake();
   }

@@ -2,17 +2,17 @@
 // @generated from file mon/v1/alert_peer.proto (package mon.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Alert, Delivery, RuleGroup } from "./alert_pb.ts";
 import { file_mon_v1_alert } from "./alert_pb.ts";
-import type { Message } from "@bufbuild/protobuf";
+import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**
  * Describes the file mon/v1/alert_peer.proto.
  */
 export const file_mon_v1_alert_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxItEBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIEhQKDGV4YWN0X2xhYmVscxgEIAEoCBo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iVgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkSDgoGYW5zd2VyGAQgASgJIlAKC0FsZXJ0Q3Vyc29yEhIKCnByb2Nlc3NfaWQYASABKAkSFwoPYWxlcnRzX3JldmlzaW9uGAIgASgEEhQKDGxvZ19yZXZpc2lvbhgDIAEoBCJJChFTeW5jQWxlcnRzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEiMKBmN1cnNvchgCIAEoCzITLm1vbi52MS5BbGVydEN1cnNvciJUCgtTaGFyZWRBbGVydBIcCgVhbGVydBgBIAEoCzINLm1vbi52MS5BbGVydBIPCgd1bnJlYWR5GAIgASgIEhYKDm5vdGlmaWVkX2F0X21zGAMgASgDIooBChROb3RpZmljYXRpb25Mb2dFbnRyeRIRCglhbGVydF9rZXkYASABKAkSDwoHY2hhbm5lbBgCIAEoCRINCgVzdGF0ZRgDIAEoCRIUCgxhY3RpdmVfYXRfbXMYBCABKAMSEgoKc2VudF9hdF9tcxgFIAEoAxIVCg13cml0dGVuX2F0X21zGAYgASgDIlAKEUFsZXJ0U2VuZGVyU3RhdHVzEhQKDGludGVncmF0aW9ucxgBIAMoCRIOCgZxdWV1ZWQYAiADKAkSFQoNY29uZmlnX2RpZ2VzdBgDIAEoCSK4AQoSU3luY0FsZXJ0c1Jlc3BvbnNlEiMKBmFsZXJ0cxgBIAMoCzITLm1vbi52MS5TaGFyZWRBbGVydBItCgdlbnRyaWVzGAIgAygLMhwubW9uLnYxLk5vdGlmaWNhdGlvbkxvZ0VudHJ5EiMKBmN1cnNvchgDIAEoCzITLm1vbi52MS5BbGVydEN1cnNvchIpCgZzdGF0dXMYBCABKAsyGS5tb24udjEuQWxlcnRTZW5kZXJTdGF0dXMypAEKEEFsZXJ0UGVlclNlcnZpY2USSQoMR2V0T3duQWxlcnRzEhsubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QaHC5tb24udjEuR2V0T3duQWxlcnRzUmVzcG9uc2USRQoKU3luY0FsZXJ0cxIZLm1vbi52MS5TeW5jQWxlcnRzUmVxdWVzdBoaLm1vbi52MS5TeW5jQWxlcnRzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_alert]);
+  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxItEBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIEhQKDGV4YWN0X2xhYmVscxgEIAEoCBo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iVgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkSDgoGYW5zd2VyGAQgASgJIlAKC0FsZXJ0Q3Vyc29yEhIKCnByb2Nlc3NfaWQYASABKAkSFwoPYWxlcnRzX3JldmlzaW9uGAIgASgEEhQKDGxvZ19yZXZpc2lvbhgDIAEoBCJJChFTeW5jQWxlcnRzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEiMKBmN1cnNvchgCIAEoCzITLm1vbi52MS5BbGVydEN1cnNvciJiCgtTaGFyZWRBbGVydBIcCgVhbGVydBgBIAEoCzINLm1vbi52MS5BbGVydBIPCgd1bnJlYWR5GAIgASgIEhYKDm5vdGlmaWVkX2F0X21zGAMgASgDEgwKBGhlbGQYBCABKAgiigEKFE5vdGlmaWNhdGlvbkxvZ0VudHJ5EhEKCWFsZXJ0X2tleRgBIAEoCRIPCgdjaGFubmVsGAIgASgJEg0KBXN0YXRlGAMgASgJEhQKDGFjdGl2ZV9hdF9tcxgEIAEoAxISCgpzZW50X2F0X21zGAUgASgDEhUKDXdyaXR0ZW5fYXRfbXMYBiABKAMiUAoRQWxlcnRTZW5kZXJTdGF0dXMSFAoMaW50ZWdyYXRpb25zGAEgAygJEg4KBnF1ZXVlZBgCIAMoCRIVCg1jb25maWdfZGlnZXN0GAMgASgJIloKD0V2YWx1YXRvclN0YXR1cxIlCgVzdGF0ZRgBIAEoDjIWLm1vbi52MS5FdmFsdWF0b3JTdGF0ZRIOCgZncm91cHMYAiADKAcSEAoIcHJvYmxlbXMYAyADKAki5AEKElN5bmNBbGVydHNSZXNwb25zZRIjCgZhbGVydHMYASADKAsyEy5tb24udjEuU2hhcmVkQWxlcnQSLQoHZW50cmllcxgCIAMoCzIcLm1vbi52MS5Ob3RpZmljYXRpb25Mb2dFbnRyeRIjCgZjdXJzb3IYAyABKAsyEy5tb24udjEuQWxlcnRDdXJzb3ISKQoGc3RhdHVzGAQgASgLMhkubW9uLnYxLkFsZXJ0U2VuZGVyU3RhdHVzEioKCWV2YWx1YXRvchgFIAEoCzIXLm1vbi52MS5FdmFsdWF0b3JTdGF0dXMqpQEKDkV2YWx1YXRvclN0YXRlEh8KG0VWQUxVQVRPUl9TVEFURV9VTlNQRUNJRklFRBAAEhwKGEVWQUxVQVRPUl9TVEFURV9TVEFSVElORxABEhsKF0VWQUxVQVRPUl9TVEFURV9IT0xESU5HEAISGQoVRVZBTFVBVE9SX1NUQVRFX1JFQURZEAMSHAoYRVZBTFVBVE9SX1NUQVRFX1NUT1BQSU5HEAQypAEKEEFsZXJ0UGVlclNlcnZpY2USSQoMR2V0T3duQWxlcnRzEhsubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QaHC5tb24udjEuR2V0T3duQWxlcnRzUmVzcG9uc2USRQoKU3luY0FsZXJ0cxIZLm1vbi52MS5TeW5jQWxlcnRzUmVxdWVzdBoaLm1vbi52MS5TeW5jQWxlcnRzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_alert]);
 
 /**
  * A request for the receiver's groups.
@@ -222,6 +222,13 @@ export type SharedAlert = Message<"mon.v1.SharedAlert"> & {
    * @generated from field: int64 notified_at_ms = 3;
    */
   notifiedAtMs: bigint;
+
+  /**
+   * Whether it only keeps the state of an earlier evaluation, because its rule is held or its results are partial.
+   *
+   * @generated from field: bool held = 4;
+   */
+  held: boolean;
 };
 
 /**
@@ -323,6 +330,41 @@ export const AlertSenderStatusSchema: GenMessage<AlertSenderStatus> = /*@__PURE_
   messageDesc(file_mon_v1_alert_peer, 7);
 
 /**
+ * What a broker can evaluate.
+ *
+ * @generated from message mon.v1.EvaluatorStatus
+ */
+export type EvaluatorStatus = Message<"mon.v1.EvaluatorStatus"> & {
+  /**
+   * Its state.
+   *
+   * @generated from field: mon.v1.EvaluatorState state = 1;
+   */
+  state: EvaluatorState;
+
+  /**
+   * The CRC-32 of the name of each rule group that it has loaded; empty if there are too many.
+   *
+   * @generated from field: repeated fixed32 groups = 2;
+   */
+  groups: number[];
+
+  /**
+   * Descriptions of up to ten of its rules and groups that fail or are late.
+   *
+   * @generated from field: repeated string problems = 3;
+   */
+  problems: string[];
+};
+
+/**
+ * Describes the message mon.v1.EvaluatorStatus.
+ * Use `create(EvaluatorStatusSchema)` to create a new message.
+ */
+export const EvaluatorStatusSchema: GenMessage<EvaluatorStatus> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 8);
+
+/**
  * A part of the changes. The caller applies them when it has the last part, which has the cursor.
  *
  * @generated from message mon.v1.SyncAlertsResponse
@@ -355,6 +397,13 @@ export type SyncAlertsResponse = Message<"mon.v1.SyncAlertsResponse"> & {
    * @generated from field: mon.v1.AlertSenderStatus status = 4;
    */
   status?: AlertSenderStatus | undefined;
+
+  /**
+   * Set together with the cursor, from version 0.4 on.
+   *
+   * @generated from field: mon.v1.EvaluatorStatus evaluator = 5;
+   */
+  evaluator?: EvaluatorStatus | undefined;
 };
 
 /**
@@ -362,7 +411,62 @@ export type SyncAlertsResponse = Message<"mon.v1.SyncAlertsResponse"> & {
  * Use `create(SyncAlertsResponseSchema)` to create a new message.
  */
 export const SyncAlertsResponseSchema: GenMessage<SyncAlertsResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_alert_peer, 8);
+  messageDesc(file_mon_v1_alert_peer, 9);
+
+/**
+ * Whether a broker can evaluate rules.
+ *
+ * @generated from enum mon.v1.EvaluatorState
+ */
+export const EvaluatorState = {
+  /**
+   * Not set.
+   *
+   * @generated from enum value: EVALUATOR_STATE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * It evaluates no rules yet.
+   *
+   * @generated from enum value: EVALUATOR_STATE_STARTING = 1;
+   */
+  STARTING: 1,
+
+  /**
+   * It evaluates only the rules that need no stored series, and holds the alerts of the others.
+   *
+   * @generated from enum value: EVALUATOR_STATE_HOLDING = 2;
+   */
+  HOLDING: 2,
+
+  /**
+   * It evaluates all rules.
+   *
+   * @generated from enum value: EVALUATOR_STATE_READY = 3;
+   */
+  READY: 3,
+
+  /**
+   * It has given up its groups.
+   *
+   * @generated from enum value: EVALUATOR_STATE_STOPPING = 4;
+   */
+  STOPPING: 4,
+} as const;
+
+/**
+ * Whether a broker can evaluate rules.
+ *
+ * @generated from enum mon.v1.EvaluatorState
+ */
+export type EvaluatorState = (typeof EvaluatorState)[keyof typeof EvaluatorState] | UnknownEnum;
+
+/**
+ * Describes the enum mon.v1.EvaluatorState.
+ */
+export const EvaluatorStateSchema: GenEnum<EvaluatorState> = /*@__PURE__*/
+  enumDesc(file_mon_v1_alert_peer, 0);
 
 /**
  * What a broker tells the others of the rules that it evaluates.

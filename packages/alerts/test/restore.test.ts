@@ -1,0 +1,87 @@
+import { Labels } from "@mon/promql";
+import { beforeEach, expect, it } from "vitest";
+import { type Alert, GroupEvaluator, MemoryRuleStore, parseRuleFile } from "../src/index.ts";
+
+const stepMs = 15_000;
+let store: MemoryRuleStore;
+let faults: { missing?: string[]; holdReason?: string; losesWrites?: boolean };
+
+beforeEach(() => {
+  [store, faults] = [new MemoryRuleStore(), {}];
+});
+
+function evaluatorOf(forText: string, reported: readonly Alert[] = []): GroupEvaluator {
+  const { groups } = parseRuleFile(
+    `groups: [{name: g, rules: [{alert: Off, expr: off == 1, for: ${forText}}]}]`,
+  );
+  return new GroupEvaluator(groups[0]!, {
+    store: {
+      query: async (query, atMs) => ({ ...(await store.query(query, atMs)), missing: faults.missing ?? [] }),
+      select: (request) => store.select(request),
+      write: (samples, atMs) => store.write(faults.losesWrites ? [] : samples, atMs),
+    },
+    settings: { externalLabels: Labels.empty, externalUrl: "" },
+    monotonicNow: () => 0,
+    holdReason: () => faults.holdReason,
+    reportedAlerts: () => reported,
+  });
+}
+
+function measure(values: readonly number[]): void {
+  for (const [step, value] of values.entries())
+    store.add(Labels.empty.with("__name__", "off"), step * stepMs, value);
+}
+
+async function takeOver(evaluator: GroupEvaluator, step: number): Promise<readonly Alert[]> {
+  await evaluator.restore(step * stepMs, stepMs);
+  await evaluator.evaluate(step * stepMs);
+  return evaluator.alerts;
+}
+
+it("discards a result if a hold begins during its query", async () => {
+  measure([1, 0]);
+  const evaluator = evaluatorOf("0s");
+  await evaluator.evaluate(0);
+  const evaluating = evaluator.evaluate(stepMs);
+  faults.holdReason = "outage";
+  await evaluating;
+  expect(evaluator.rules).toMatchObject([
+    { health: "ok", lastError: "outage", alerts: [{ state: "firing", unconfirmed: "held" }] },
+  ]);
+});
+
+it("a reported alert keeps its start time, although it was never stored (P15)", async () => {
+  measure([1]);
+  faults.losesWrites = true;
+  const reported = await takeOver(evaluatorOf("0s"), 0);
+  expect(await takeOver(evaluatorOf("0s", reported), 2)).toMatchObject([{ state: "firing", activeAtMs: 0 }]);
+});
+
+it("an alert that another process has resolved meanwhile begins a new occurrence", async () => {
+  measure([1, 0, 1]);
+  const first = evaluatorOf("0s");
+  await takeOver(first, 0);
+  await takeOver(evaluatorOf("0s"), 1);
+  expect(await takeOver(first, 2)).toMatchObject([{ state: "firing", activeAtMs: 2 * stepMs }]);
+});
+
+it.each([
+  [{ missing: ["b"] }, 0, "restored"],
+  [{ missing: ["b"], holdReason: "outage" }, 1, "restored"],
+  [{ holdReason: "outage" }, 0, "restored"],
+  [{ holdReason: "outage" }, 1, "held"],
+])("with %j and the value %d, a stored alert counts as %s", async (given, value, unconfirmed) => {
+  measure([1, value]);
+  await takeOver(evaluatorOf("0s"), 0);
+  faults = given;
+  expect(await takeOver(evaluatorOf("0s"), 1)).toMatchObject([{ state: "firing", unconfirmed }]);
+});
+
+it.each([
+  [[1, 1, 1, 1, 1], "firing", 0],
+  [[1, 1, 0, 1, 1], "pending", 3],
+])("if only the ends of %j are evaluated, the alert is %s since step %d", async (values, state, step) => {
+  measure(values);
+  await takeOver(evaluatorOf("1m"), 0);
+  expect(await takeOver(evaluatorOf("1m"), 4)).toMatchObject([{ state, activeAtMs: step * stepMs }]);
+});

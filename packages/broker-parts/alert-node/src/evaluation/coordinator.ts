@@ -1,0 +1,191 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { type Clock, monotonicNow, sleep, type Timer } from "@mon/base";
+import { EvaluatorState, type EvaluatorStatusSchema, type SyncAlertsResponse } from "@mon/proto";
+import type { Logger } from "@mon/runtime";
+import type { AlertCluster } from "../alert-cluster.ts";
+import { type Candidate, GroupOwners } from "./group-owners.ts";
+import { Hold, type HoldCause } from "./hold.ts";
+import { KnownGroups } from "./known-groups.ts";
+import { type PeerEvaluator, PeerEvaluators } from "./peer-evaluators.ts";
+import { RuleHealth } from "./rule-health.ts";
+
+/** What a broker knows about its own ability to store samples. */
+export interface WriteAvailability {
+  /** Whether any current samples can be stored through this broker. It stays true if only some senders or shards are refused. */
+  canStore(): boolean;
+  /** For how long the broker accepted no samples before it started; undefined for its first start. */
+  downtimeMs(): number | undefined;
+}
+
+/** The dependencies of an {@link EvaluationCoordinator}. */
+export interface EvaluationCoordinatorDeps {
+  readonly nodeId: string;
+  readonly cluster: AlertCluster | undefined;
+  /** Without it, rules are never held. */
+  readonly writes?: WriteAvailability;
+  readonly everyMs: () => number;
+  /** Called repeatedly while this broker is starting, if the stored series are known to be current. */
+  readonly mayStart: () => void;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const checkEveryMs = 500;
+/** How long the brokers need to notice the same outage. */
+const detectionMs = 2_500;
+/** A partial result indicates a new failure if there was none for this long. */
+const partialMemoryMs = 20_000;
+
+const holdReasons: Readonly<Record<HoldCause, string>> = {
+  outage: "rules are held: no samples can be stored through this broker",
+  backlog: "rules are held: the broker waits for the samples that senders have buffered",
+};
+
+/** Decides which groups this broker takes and whether it may evaluate them, from its own state and that of the others (ADR 42). */
+export class EvaluationCoordinator {
+  readonly health: RuleHealth = new RuleHealth();
+  readonly #deps: EvaluationCoordinatorDeps;
+  readonly #peers: PeerEvaluators;
+  readonly #owners = new GroupOwners();
+  readonly #groups = new KnownGroups();
+  #hold: Hold | undefined;
+  #loggedCause: HoldCause | undefined;
+  #timer: Timer | undefined;
+  #phase: "starting" | "evaluating" | "stopping" = "starting";
+  #partial = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
+
+  constructor(deps: EvaluationCoordinatorDeps) {
+    this.#deps = deps;
+    this.#peers = new PeerEvaluators(deps.nodeId, deps.cluster, () => this.#nowMs);
+  }
+
+  /** What the other brokers are told. */
+  get status(): MessageInitShape<typeof EvaluatorStatusSchema> {
+    return { state: this.#state, groups: this.#groups.hashes, problems: this.health.problems };
+  }
+
+  /** Describes the failing and late rules of all reachable brokers. */
+  get problems(): string[] {
+    return [...new Set([this.health, ...this.#peers.reachable].flatMap(({ problems }) => problems))];
+  }
+
+  /** Changes whenever the groups in memory may have become outdated. They must then be restored before they are evaluated. */
+  get revision(): number {
+    return (this.#hold?.ends ?? 0) + this.#peers.reconnections;
+  }
+
+  get hasDeparted(): boolean {
+    return this.#deps.cluster?.hasDeparted === true;
+  }
+
+  /** Whether no samples can be stored through this broker. */
+  get isOutage(): boolean {
+    return this.#hold?.cause === "outage";
+  }
+
+  start(): void {
+    const { writes, everyMs } = this.#deps;
+    if (writes === undefined || this.#phase === "stopping") return;
+    const deps = {
+      everyMs,
+      canStore: () => writes.canStore(),
+      peerReadyAtMs: () => this.#peers.readyAtMs,
+      monotonicNow: () => this.#nowMs,
+    };
+    this.#hold = new Hold(deps, writes.downtimeMs());
+    this.#check(this.#hold);
+  }
+
+  /** Ends the startup delay, so that the other brokers give this one its groups. */
+  startEvaluating(): void {
+    if (this.#phase === "starting") this.#phase = "evaluating";
+  }
+
+  /** Leaves all groups to the other brokers. */
+  stop(): void {
+    this.#phase = "stopping";
+    this.#timer?.cancel();
+  }
+
+  addGroups(names: readonly string[]): void {
+    this.#groups.add(names, this.#nowMs);
+  }
+
+  /** Call this before another broker is asked, and the returned function with the last part of its response. */
+  asking(nodeId: string): (response: SyncAlertsResponse | undefined) => void {
+    const askedAtMs = this.#nowMs;
+    return (response) => {
+      this.#peers.record(nodeId, response, askedAtMs);
+      const isCurrent = this.#peers.readyAtMs >= askedAtMs && this.#hold?.cause === undefined;
+      if (this.#phase === "starting" && isCurrent) this.#deps.mayStart();
+    };
+  }
+
+  /** Returns why rules on the stored series must not be evaluated now, or undefined if they may. */
+  holdReason({
+    readsOnlyHostStates = false,
+  }: {
+    readonly readsOnlyHostStates?: boolean;
+  } = {}): string | undefined {
+    if (this.#phase === "stopping") return "rules are held: the broker is stopping";
+    const cause = this.#hold?.cause;
+    // The states of hosts do not need the store. A minority, however, does not learn of the reports that other brokers receive.
+    if (cause === undefined || (readsOnlyHostStates && !this.#peers.isMinority)) return undefined;
+    return holdReasons[cause];
+  }
+
+  /** Delays the first partial results, because they may be due to an outage that has not been noticed yet. */
+  async awaitDetection(signal: AbortSignal): Promise<void> {
+    if (this.#hold === undefined || this.#deps.cluster === undefined) return;
+    const nowMs = this.#nowMs;
+    if (nowMs - this.#partial.lastMs > partialMemoryMs) this.#partial.firstMs = nowMs;
+    this.#partial.lastMs = nowMs;
+    const leftMs = this.#partial.firstMs + detectionMs - nowMs;
+    if (leftMs > 0) await sleep(this.#deps.clock, leftMs, signal);
+  }
+
+  /** Returns whether this broker takes the group or the periodic job with a name. */
+  isOwn(name: string, { needsStore = true }: { readonly needsStore?: boolean } = {}): boolean {
+    const { nodeId, cluster } = this.#deps;
+    if (cluster === undefined) return true;
+    const candidateOf = (id: string, state: EvaluatorState): Candidate => ({
+      nodeId: id,
+      state: state === EvaluatorState.HOLDING && !needsStore ? EvaluatorState.READY : state,
+      isImpaired: cluster.impairmentOf?.(id) !== undefined,
+    });
+    this.#peers.followMembers();
+    const others = this.#peers.reachable
+      .filter(({ groups }) => !this.#groups.isMissingFrom(groups, name, this.#nowMs))
+      .map((peer) => candidateOf(peer.nodeId, this.#stateOf(peer)));
+    return (
+      this.#owners.ownerOf(name, [candidateOf(nodeId, this.#state), ...others], cluster.state) === nodeId
+    );
+  }
+
+  get #nowMs(): number {
+    return monotonicNow(this.#deps.clock);
+  }
+
+  get #state(): EvaluatorState {
+    if (this.#phase === "stopping" || this.hasDeparted) return EvaluatorState.STOPPING;
+    if (this.#phase === "starting") return EvaluatorState.STARTING;
+    return this.#hold?.cause === undefined ? EvaluatorState.READY : EvaluatorState.HOLDING;
+  }
+
+  /** A held broker keeps its groups until it knows that the outage has spared another one. */
+  #stateOf({ state = this.#state, askedAtMs }: PeerEvaluator): EvaluatorState {
+    const mayBeHeld = this.#hold?.cause !== undefined && askedAtMs < this.#hold.sinceMs + detectionMs;
+    return state === EvaluatorState.READY && mayBeHeld ? EvaluatorState.HOLDING : state;
+  }
+
+  #check(hold: Hold): void {
+    const { clock, logger } = this.#deps;
+    hold.check();
+    const { cause } = hold;
+    if (this.#phase === "evaluating" && cause !== this.#loggedCause) {
+      logger.info(cause === undefined ? "rules are evaluated again" : holdReasons[cause]);
+      this.#loggedCause = cause;
+    }
+    this.#timer = clock.setTimeout(() => this.#check(hold), checkEveryMs);
+  }
+}

@@ -1,0 +1,93 @@
+import { addGauges } from "@mon/runtime";
+import type { Registry } from "prom-client";
+import type { OwnGroup } from "../rule-groups.ts";
+
+interface Problem {
+  readonly group: string;
+  /** The rule that fails; undefined if the group is late. */
+  readonly rule: string | undefined;
+  readonly text: string;
+  readonly sinceMs: number;
+}
+
+/** How long a problem lasts before the status shows it, so that one failed write during a failover is not reported. */
+const lastingMs = 30_000;
+const textsMax = 10;
+const textLengthMax = 400;
+
+/** Tracks which of this broker's rules fail, are late or are held. */
+export class RuleHealth {
+  #problems = new Map<string, Problem>();
+  #heldGroups = 0;
+  #updatedAtMs = 0;
+
+  /** Describes the lasting problems. */
+  get problems(): string[] {
+    const lasting = [...this.#problems.values()].filter(
+      ({ sinceMs }) => this.#updatedAtMs - sinceMs >= lastingMs,
+    );
+    // An error may quote labels that a sender chose, and the text is printed on terminals.
+    return lasting.slice(0, textsMax).map(({ text }) => text.slice(0, textLengthMax).replace(/\p{C}/gu, "?"));
+  }
+
+  /** @param isOutage - whether samples cannot be stored. The short holds with other causes are not counted. */
+  update(groups: readonly OwnGroup[], isOutage: boolean, nowMs: number): void {
+    const before = this.#problems;
+    this.#problems = new Map();
+    const add = (group: string, rule: string | undefined, text: string): void => {
+      const key = JSON.stringify([group, rule]);
+      this.#problems.set(key, { group, rule, text, sinceMs: before.get(key)?.sinceMs ?? nowMs });
+    };
+    for (const { evaluator, isLate } of groups.filter(({ isHeld }) => !isHeld)) {
+      const { name } = evaluator.group;
+      if (isLate) add(name, undefined, `the rule group ${name} is late: it takes longer than its interval`);
+      for (const { rule, health, lastError } of evaluator.rules)
+        if (health === "err")
+          add(name, rule.name, `the rule ${rule.name} of the group ${name} fails: ${lastError}`);
+    }
+    // A hold neither causes nor ends the problems of a group.
+    const held = new Set(groups.filter(({ isHeld }) => isHeld).map(({ evaluator }) => evaluator.group.name));
+    for (const [key, problem] of before)
+      if (held.has(problem.group) && this.#updatedAtMs - problem.sinceMs >= lastingMs)
+        this.#problems.set(key, problem);
+    this.#heldGroups = isOutage ? held.size : 0;
+    this.#updatedAtMs = nowMs;
+  }
+
+  addTo(registry: Registry): void {
+    const problems = (): Problem[] => [...this.#problems.values()];
+    addGauges(
+      registry,
+      {
+        name: "mon_rule_failing",
+        help: "1 for each rule whose last evaluation on this broker failed.",
+        labelNames: ["rule_group", "rule"],
+      },
+      () =>
+        problems().flatMap(({ group, rule }) =>
+          rule === undefined ? [] : [[{ rule_group: group, rule }, 1] as const],
+        ),
+    );
+    addGauges(
+      registry,
+      {
+        name: "mon_rule_group_late",
+        help: "1 for each rule group that takes longer than its interval on this broker.",
+        labelNames: ["rule_group"],
+      },
+      () =>
+        problems().flatMap(({ group, rule }) =>
+          rule === undefined ? [[{ rule_group: group }, 1] as const] : [],
+        ),
+    );
+    addGauges(
+      registry,
+      {
+        name: "mon_rule_groups_held",
+        help: "The rule groups that this broker does not evaluate because no samples can be stored through it.",
+        labelNames: [],
+      },
+      () => [[{}, this.#heldGroups]],
+    );
+  }
+}

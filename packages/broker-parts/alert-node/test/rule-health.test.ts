@@ -1,0 +1,52 @@
+import { MemoryRuleStore, type WebhookMessage } from "@mon/alerts";
+import { expect, it } from "vitest";
+import { TestNode } from "./support/test-node.ts";
+
+const text = "groups: [{name: g, rules: [{alert: A, expr: vector(1)}]}]";
+
+it.each([
+  ["fails", 'mon_rule_failing{rule_group="g",rule="A"} 1', "the rule A of the group g fails: no luck"],
+  [
+    "hangs",
+    'mon_rule_group_late{rule_group="g"} 1',
+    "the rule group g is late: it takes longer than its interval",
+  ],
+])("a rule that %s is reported until it works again", async (how, metric, problem) => {
+  const store = new MemoryRuleStore();
+  const hanging = Promise.withResolvers<void>();
+  let isBroken = false;
+  const series = async () => {
+    if (isBroken) await (how === "fails" ? Promise.reject(new Error("no luck")) : hanging.promise);
+    return { source: store, missing: () => [] };
+  };
+  await using test = await TestNode.start({ series }, store);
+  test.node.addMetrics(test.metrics);
+  await test.client.applyRules({ name: "shop", text });
+  await test.pass(0);
+  isBroken = true;
+  await test.until(async () => expect(await test.metrics.metrics()).toContain(metric));
+  await test.until(() => expect(test.node.evaluationProblems).toEqual([problem]));
+  isBroken = false;
+  hanging.resolve();
+  await test.until(() => expect(test.node.evaluationProblems).toEqual([]));
+});
+
+it("a broker that cannot store samples says that it holds its rules, and still reports hosts (P17)", async () => {
+  let canStore = false;
+  await using test = await TestNode.start({
+    writes: { canStore: () => canStore, downtimeMs: () => undefined },
+    hostStates: () => [["db-1", false, "down"]],
+  });
+  test.node.addMetrics(test.metrics);
+  test.set({ starterRules: true, webhook: { url: test.url("hook") } });
+  await test.client.applyRules({ name: "shop", text });
+  const told = () =>
+    test
+      .bodies<WebhookMessage>("hook")
+      .map(({ status, commonLabels }) => `${status} ${commonLabels.alertname}`)
+      .sort();
+  const held = ["firing HostDown", "firing MonRulesHeld"];
+  await test.until(() => expect(told()).toEqual(held));
+  canStore = true;
+  await test.until(() => expect(told()).toEqual(["firing A", ...held, "resolved MonRulesHeld"]));
+});
