@@ -12,6 +12,8 @@ export interface OutgoingAlert extends Alert {
 
 interface ChannelOptions extends GroupingOptions {
   readonly sendResolved: boolean;
+  /** Whether the log has the notifications of other processes, except for the last ones of a process that died. Default: false. */
+  readonly hasSharedLog?: boolean;
 }
 
 /** What holds notifications back. */
@@ -171,9 +173,10 @@ export class Channel {
     }
     const entry = this.#entryOf(joining);
     // A process that shares no log with this one may have notified an alert that fired for long enough.
-    const { isPeriodic, groupWaitMs } = this.#options;
+    const { isPeriodic, groupWaitMs, hasSharedLog } = this.#options;
+    const mayLackEntry = isNew && (!hasSharedLog || alert.unconfirmed === "restored");
     const mayBeNotified =
-      isNew && !isPeriodic && firedAtMs !== undefined && resolvedAtMs - firedAtMs > groupWaitMs;
+      mayLackEntry && !isPeriodic && firedAtMs !== undefined && resolvedAtMs - firedAtMs > groupWaitMs;
     const needsResolved = entry === undefined ? mayBeNotified : isFiring(entry);
     // An unready alert would use up the first flush of a periodic group, and then wait for a whole interval.
     if (needsResolved || (state === "firing" && !(alert.isUnready && isPeriodic)))
@@ -193,6 +196,8 @@ export class Channel {
       if (!this.#seen.has(keyOf(alert))) this.#remove(member);
       return;
     }
+    // No broker reports the alert any longer, so nothing would ever confirm its end.
+    if (alert.isUnready && !this.#seen.has(keyOf(alert))) member.alert = { ...alert, isUnready: false };
     const isFinished = entry?.state === "resolved" || (!member.needsResolved && !isPeriodic);
     const isOverdue =
       !this.#seen.has(keyOf(alert)) && nowMs - (alert.resolvedAtMs ?? nowMs) > groupIntervalMs + overdueMsMax;

@@ -87,7 +87,7 @@ export class Dispatcher {
         let id = shortHash(`${route.key} ${name}`);
         // Siblings may have the same matchers and the same receiver.
         while (channels.has(id)) id = shortHash(id);
-        const options = { ...route, sendResolved };
+        const options = { ...route, sendResolved, hasSharedLog: true };
         before.get(id)?.configure(options);
         channels.set(id, {
           id,
