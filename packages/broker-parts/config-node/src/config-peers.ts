@@ -1,12 +1,7 @@
-import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Client, ConnectRouter, HandlerContext } from "@connectrpc/connect";
+import type { CallOptions, Client, ConnectRouter } from "@connectrpc/connect";
 import type { Settings } from "@mon/config/versions";
-import {
-  type BrokerConfigStatus,
-  type ConfigFileEdit,
-  ConfigPeerService,
-  type GetOwnConfigResponseSchema,
-} from "@mon/proto";
+import { type BrokerConfigStatus, type ConfigFileEdit, ConfigPeerService } from "@mon/proto";
+import { callPeers, type MemberGate, otherMembers, type Peers, servePeers } from "@mon/rpc/internal";
 import type { ConfigCluster } from "./config-cluster.ts";
 import type { OwnValue } from "./local-config.ts";
 
@@ -25,46 +20,37 @@ export interface OwnAnswers {
   report(version: number): Promise<BrokerReport>;
 }
 
-/** Checks that a call comes from the broker that it names. */
-export interface MemberGate {
-  /** @throws {ConnectError} PERMISSION_DENIED when it does not */
-  assertMember(context: HandlerContext, nodeId: string): void;
-}
-
 /** How long a member may take to answer. One that misses its heartbeats is not asked at all. */
 const timeoutMs = 6_000;
 
 /** Sends a request to all brokers, including this one. A broker that does not respond does not block the change. */
 export class ConfigPeers {
-  readonly #nodeId: string;
-  readonly #cluster: ConfigCluster | undefined;
+  readonly #peers: Peers<Client<typeof ConfigPeerService>>;
   readonly #own: OwnAnswers;
 
   /** @param cluster - undefined for a standalone broker */
   constructor(nodeId: string, cluster: ConfigCluster | undefined, own: OwnAnswers) {
-    this.#nodeId = nodeId;
-    this.#cluster = cluster;
+    const others = (): string[] => otherMembers(cluster, nodeId);
+    this.#peers = { nodeId, others, peerOf: (id) => cluster!.configPeerOf(id) };
     this.#own = own;
   }
 
   /** @returns for each broker, the reasons why it cannot use the version, or undefined if it did not respond */
   async validate(versionId: string, settings: Settings): Promise<Map<string, readonly string[] | undefined>> {
-    const request = { nodeId: this.#nodeId, versionId, settings };
+    const request = { nodeId: this.#peers.nodeId, versionId, settings };
     return await this.#askAll(
       async () => this.#own.validate(versionId, settings),
-      async (peer) => (await peer.validateConfig(request, { timeoutMs })).problems,
+      async (peer, options) => (await peer.validateConfig(request, options)).problems,
     );
   }
 
   /** Collects the brokers' reports, sorted by broker id. Each responds once it has applied `version` or failed to. */
   async reports(version: number): Promise<BrokerReport[]> {
+    const request = { nodeId: this.#peers.nodeId, version };
     const reports = await this.#askAll<BrokerReport>(
       () => this.#own.report(version),
-      async (peer) => {
-        const { status, values, fileEdits } = await peer.getOwnConfig(
-          { nodeId: this.#nodeId, version },
-          { timeoutMs },
-        );
+      async (peer, options) => {
+        const { status, values, fileEdits } = await peer.getOwnConfig(request, options);
         return { status: status!, values, fileEdits };
       },
     );
@@ -75,16 +61,11 @@ export class ConfigPeers {
 
   /** Registers `ConfigPeerService` on the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
-    router.service(ConfigPeerService, {
-      validateConfig: ({ nodeId, versionId, settings }, context) => {
-        gate.assertMember(context, nodeId);
-        return { problems: [...this.#own.validate(versionId, settings)] };
-      },
-      getOwnConfig: async (
-        { nodeId, version },
-        context,
-      ): Promise<MessageInitShape<typeof GetOwnConfigResponseSchema>> => {
-        gate.assertMember(context, nodeId);
+    servePeers(router, gate, ConfigPeerService, {
+      validateConfig: ({ versionId, settings }) => ({
+        problems: [...this.#own.validate(versionId, settings)],
+      }),
+      getOwnConfig: async ({ version }) => {
         const { status, values, fileEdits = [] } = await this.#own.report(version);
         return { status, values: [...values], fileEdits: [...fileEdits] };
       },
@@ -93,22 +74,20 @@ export class ConfigPeers {
 
   async #askAll<Answer>(
     askSelf: () => Promise<Answer>,
-    askPeer: (peer: Client<typeof ConfigPeerService>) => Promise<Answer>,
+    askPeer: (peer: Client<typeof ConfigPeerService>, options: CallOptions) => Promise<Answer>,
   ): Promise<Map<string, Answer | undefined>> {
-    const members = [...(this.#cluster?.state.members.values() ?? [])].filter(
-      ({ state }) => state !== "left",
+    const { nodeId, others } = this.#peers;
+    // A broker that does not respond stays undefined, and catches up when it returns.
+    const all = new Map<string, Answer | undefined>(
+      [nodeId, ...others()].sort().map((id) => [id, undefined]),
     );
-    const ids = [...new Set([this.#nodeId, ...members.map(({ nodeId }) => nodeId)])].sort();
-    const ask = async (id: string): Promise<Answer | undefined> => {
-      if (id === this.#nodeId) return await askSelf();
-      try {
-        return await askPeer(this.#cluster!.configPeerOf(id));
-      } catch {
-        // The result lists the broker as not responding, and it catches up when it returns.
-        return undefined;
-      }
-    };
-    return new Map(await Promise.all(ids.map(async (id) => [id, await ask(id)] as const)));
+    const [own] = await Promise.all([
+      askSelf(),
+      callPeers(this.#peers, { timeoutMs }, async (peer, { peerId, options }) => {
+        all.set(peerId, await askPeer(peer, options));
+      }),
+    ]);
+    return all.set(nodeId, own);
   }
 }
 

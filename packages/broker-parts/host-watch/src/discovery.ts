@@ -4,12 +4,13 @@ import type { BrokerConfig } from "@mon/config";
 import type { Beacon } from "@mon/hostmgr/hosts";
 import { type AddressChooser, createScanDialer } from "@mon/hostmgr-node";
 import { ScanPeerService } from "@mon/proto";
+import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import { Beacons } from "./beacons.ts";
 import type { PeerAddresses } from "./discovered-brokers.ts";
-import type { HostCluster, MemberGate } from "./host-cluster.ts";
+import type { HostCluster } from "./host-cluster.ts";
 import { HostRegistrar } from "./host-registrar.ts";
 import type { HostWatch } from "./host-watch.ts";
 import { createScanPeerService } from "./scan-peer-service.ts";
@@ -100,9 +101,8 @@ export class Discovery {
 
   /** Adds the service for other brokers to the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
-    const assertMember = gate.assertMember.bind(gate);
-    const deps = { nodeId: this.#nodeId, own: this.#own, shared: this.scans, assertMember };
-    router.service(ScanPeerService, createScanPeerService(deps));
+    const deps = { nodeId: this.#nodeId, own: this.#own, shared: this.scans };
+    servePeers(router, gate, ScanPeerService, createScanPeerService(deps));
   }
 
   addMetrics(registry: Registry): void {

@@ -1,4 +1,4 @@
-import type { Client, HandlerContext } from "@connectrpc/connect";
+import type { Client } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
 import type { HostRecord, HostsCommand } from "@mon/hostmgr/hosts";
 import type { HostPeerService, ScanPeerService } from "@mon/proto";
@@ -23,10 +23,4 @@ export interface HostCluster {
   proposeHosts(command: HostsCommand, options: { readonly signal: AbortSignal }): Promise<unknown>;
   hostPeerOf(nodeId: string): HostPeerClient;
   scanPeerOf(nodeId: string): Client<typeof ScanPeerService>;
-}
-
-/** Checks that a call comes from the broker that it names. */
-export interface MemberGate {
-  /** @throws {ConnectError} PERMISSION_DENIED if the caller is not that member */
-  assertMember(context: HandlerContext, nodeId: string): void;
 }

@@ -1,17 +1,12 @@
-import { type CallOptions, ConnectError } from "@connectrpc/connect";
 import type { GuardAlarm, HostMonitor } from "@mon/hostmgr/hosts";
+import { callPeers, type Peers } from "@mon/rpc/internal";
 import type { Logger } from "@mon/runtime";
 import type { HostPeerClient } from "./host-cluster.ts";
 import { alarmOf } from "./host-message.ts";
 
 /** Dependencies of {@link HostGuards}. */
-export interface HostGuardsDeps {
-  readonly nodeId: string;
+export interface HostGuardsDeps extends Peers<HostPeerClient> {
   readonly own: Pick<HostMonitor, "alarm" | "force">;
-  /** The other brokers that watch hosts, by id. */
-  readonly others: () => readonly string[];
-  /** @throws {ConnectError} UNAVAILABLE for one that does not answer */
-  readonly peerOf: (nodeId: string) => HostPeerClient;
   readonly logger: Logger;
 }
 
@@ -26,8 +21,8 @@ export interface ForcedBroker {
 }
 
 /** The timeout is short because every listing of hosts waits for the alarms. Late alarms are left out. */
-const alarmOptions: CallOptions = { timeoutMs: 1_000 };
-const forceOptions: CallOptions = { timeoutMs: 5_000 };
+const alarmCall = { timeoutMs: 1_000 } as const;
+const forceCall = { timeoutMs: 5_000 } as const;
 
 /** Reads and overrides the doubts of all brokers about their failing hosts. */
 export class HostGuards {
@@ -44,17 +39,13 @@ export class HostGuards {
 
   /** Returns the active alarms by broker id. Brokers that do not respond within a second are left out. */
   async alarms(): Promise<ReadonlyMap<string, GuardAlarm>> {
-    const { nodeId, others, peerOf } = this.#deps;
     const alarms = new Map<string, GuardAlarm>();
     const note = (brokerId: string, alarm: GuardAlarm | undefined): void => {
       if (alarm !== undefined) alarms.set(brokerId, alarm);
     };
-    note(nodeId, this.ownAlarm);
-    await Promise.allSettled(
-      others().map(async (id) => {
-        const { alarm } = await peerOf(id).askForAlarm({ nodeId }, alarmOptions);
-        note(id, alarmOf(alarm));
-      }),
+    note(this.#deps.nodeId, this.ownAlarm);
+    await callPeers(this.#deps, alarmCall, async (peer, { nodeId, peerId, options }) =>
+      note(peerId, alarmOf((await peer.askForAlarm({ nodeId }, options)).alarm)),
     );
     return alarms;
   }
@@ -73,17 +64,13 @@ export class HostGuards {
 
   /** Overrides all brokers' doubts. @returns the results, sorted by broker id */
   async force(): Promise<readonly ForcedBroker[]> {
-    const { nodeId, others, peerOf } = this.#deps;
-    const forced = others().map(async (brokerId): Promise<ForcedBroker> => {
-      try {
-        const { alarm, hostsDown } = await peerOf(brokerId).callDown({ nodeId }, forceOptions);
-        return { brokerId, alarm: alarmOf(alarm), hostsDown: Number(hostsDown), problem: "" };
-      } catch (error) {
-        const problem = ConnectError.from(error).rawMessage;
-        return { brokerId, alarm: undefined, hostsDown: 0, problem };
-      }
+    const all: ForcedBroker[] = [{ ...this.forceOwn(), problem: "" }];
+    const { failures } = await callPeers(this.#deps, forceCall, async (peer, { nodeId, peerId, options }) => {
+      const { alarm, hostsDown } = await peer.callDown({ nodeId }, options);
+      all.push({ brokerId: peerId, alarm: alarmOf(alarm), hostsDown: Number(hostsDown), problem: "" });
     });
-    const all = [{ ...this.forceOwn(), problem: "" }, ...(await Promise.all(forced))];
+    for (const { peerId, reason } of failures)
+      all.push({ brokerId: peerId, alarm: undefined, hostsDown: 0, problem: reason });
     return all.toSorted((a, b) => (a.brokerId < b.brokerId ? -1 : 1));
   }
 }

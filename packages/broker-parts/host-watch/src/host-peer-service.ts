@@ -1,4 +1,4 @@
-import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { Host } from "@mon/hostmgr/hosts";
 import { type HostPeerService, HostState } from "@mon/proto";
 import type { Rejections } from "./fleet/rejections.ts";
@@ -10,8 +10,6 @@ import { alarmMessage } from "./host-message.ts";
 /** Dependencies of {@link createHostPeerService}. */
 export interface HostPeerServiceDeps {
   readonly nodeId: string;
-  /** @throws {ConnectError} when the caller is not the member with this id */
-  readonly assertMember: (context: HandlerContext, nodeId: string) => void;
   /** Applies an event at once, and resolves when it may be acknowledged. */
   readonly accept: (event: HostEvent) => Promise<HostEventOutcome>;
   readonly host: (key: string) => Host | undefined;
@@ -29,10 +27,9 @@ const lookMs = 5_000;
 
 /** `mon.v1.HostPeerService`. */
 export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<typeof HostPeerService> {
-  const { nodeId: brokerId, assertMember, accept, host, look, guards, rejections, now } = deps;
+  const { nodeId: brokerId, accept, host, look, guards, rejections, now } = deps;
   return {
-    async tellOfHosts({ nodeId, words, timeMs }, context) {
-      assertMember(context, nodeId);
+    async tellOfHosts({ words, timeMs }) {
       assertCount("events", words);
       const aheadMs = now() - Number(timeMs);
       const outcomes = await Promise.all(
@@ -45,41 +42,35 @@ export function createHostPeerService(deps: HostPeerServiceDeps): ServiceImpl<ty
       return { fates: outcomes.map(outcomeMessage), unreplicated };
     },
 
-    askForHost({ nodeId, key }, context) {
-      assertMember(context, nodeId);
+    askForHost({ key }) {
       const found = host(key);
       if (found === undefined) throw new ConnectError(`unknown host ${key}`, Code.NotFound);
       return hostAnswer(found, brokerId);
     },
 
-    askForSigns({ nodeId, keys, withStrips }, context) {
-      assertMember(context, nodeId);
+    askForSigns({ keys, withStrips }) {
       assertCount("keys", keys);
       const known = keys.map(host).filter((each) => each !== undefined);
       return { hosts: known.map((each) => activityMessage(each, withStrips)) };
     },
 
-    async lookAtHost({ nodeId, key }, context) {
-      assertMember(context, nodeId);
+    async lookAtHost({ key }, context) {
       const isAlive = await look(key, AbortSignal.any([context.signal, AbortSignal.timeout(lookMs)]));
       if (isAlive === undefined) return { state: HostState.UNSPECIFIED };
       return { state: isAlive ? HostState.HEALTHY : HostState.DOWN };
     },
 
-    askForAlarm({ nodeId }, context) {
-      assertMember(context, nodeId);
+    askForAlarm() {
       const { ownAlarm: alarm } = guards;
       return alarm === undefined ? {} : { alarm: alarmMessage(alarm) };
     },
 
-    callDown({ nodeId }, context) {
-      assertMember(context, nodeId);
+    callDown() {
       const { alarm, hostsDown } = guards.forceOwn();
       return { hostsDown: BigInt(hostsDown), ...(alarm !== undefined && { alarm: alarmMessage(alarm) }) };
     },
 
-    listOwnRejections({ nodeId, hostId, summarize }, context) {
-      assertMember(context, nodeId);
+    listOwnRejections({ hostId, summarize }) {
       return { groups: rejections.own(hostId, summarize) };
     },
   };

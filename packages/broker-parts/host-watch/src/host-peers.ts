@@ -3,6 +3,7 @@ import { type ClusterState, ringOf } from "@mon/cluster";
 import type { HashRing } from "@mon/hashring";
 import type { Confirmer, Host, PeerCounts } from "@mon/hostmgr/hosts";
 import { HostState } from "@mon/proto";
+import { callPeers, type Peers } from "@mon/rpc/internal";
 import type { HostPeerClient } from "./host-cluster.ts";
 import type { HostEvent, HostEventOutcome } from "./host-event.ts";
 import {
@@ -44,6 +45,7 @@ const abandonedPolls = 300;
  */
 export class HostPeers implements Confirmer {
   readonly #deps: HostPeersDeps;
+  readonly #peers: Peers<HostPeerClient>;
   #state: ClusterState | undefined;
   #ring: HashRing | undefined;
   #others: readonly string[] = [];
@@ -55,6 +57,7 @@ export class HostPeers implements Confirmer {
 
   constructor(deps: HostPeersDeps) {
     this.#deps = deps;
+    this.#peers = { nodeId: deps.nodeId, others: () => this.#others, peerOf: deps.hostPeerOf };
   }
 
   /**
@@ -167,20 +170,16 @@ export class HostPeers implements Confirmer {
   /** Returns the last activity of other brokers' hosts, by key. Brokers that do not respond within a second are left out. */
   async activityOf(keys: readonly string[], withStrips: boolean): Promise<ReadonlyMap<string, HostActivity>> {
     const activity = new Map<string, HostActivity>();
-    const ask = async (owner: string, all: readonly string[]): Promise<void> => {
-      const client = this.#deps.hostPeerOf(owner);
+    const byOwner = Map.groupBy(keys, (key) => this.ownerOf(key) ?? "");
+    const call = { ids: [...byOwner.keys()], timeoutMs: activityTimeoutMs };
+    await callPeers(this.#peers, call, async (peer, { nodeId, peerId, options }) => {
+      const all = byOwner.get(peerId)!;
       for (let at = 0; at < all.length; at += activityPerRequest) {
-        const request = {
-          nodeId: this.#deps.nodeId,
-          keys: all.slice(at, at + activityPerRequest),
-          withStrips,
-        };
-        const { hosts } = await client.askForSigns(request, { timeoutMs: activityTimeoutMs });
+        const request = { nodeId, keys: all.slice(at, at + activityPerRequest), withStrips };
+        const { hosts } = await peer.askForSigns(request, options);
         for (const host of hosts) activity.set(host.key, activityOf(host));
       }
-    };
-    const byOwner = Map.groupBy(keys, (key) => this.ownerOf(key) ?? "");
-    await Promise.allSettled([...byOwner].map(([owner, all]) => ask(owner, all)));
+    });
     return activity;
   }
 
@@ -189,18 +188,12 @@ export class HostPeers implements Confirmer {
    * finds it down, none finds it up, and all answer; a broker that cannot tell does not count.
    */
   async confirm(key: string, signal: AbortSignal): Promise<"down" | "up" | "unknown"> {
-    const { nodeId, hostPeerOf } = this.#deps;
-    const options = { timeoutMs: lookTimeoutMs, signal };
-    const states = await Promise.all(
-      this.others.map(async (id) => {
-        try {
-          return (await hostPeerOf(id).lookAtHost({ nodeId, key }, options)).state;
-        } catch {
-          return undefined;
-        }
-      }),
+    const call = { timeoutMs: lookTimeoutMs, signal };
+    const { responses, failures } = await callPeers(this.#peers, call, (peer, { nodeId, options }) =>
+      peer.lookAtHost({ nodeId, key }, options),
     );
+    const states = responses.map(({ state }) => state);
     if (states.includes(HostState.HEALTHY)) return "up";
-    return states.includes(HostState.DOWN) && !states.includes(undefined) ? "down" : "unknown";
+    return states.includes(HostState.DOWN) && failures.length === 0 ? "down" : "unknown";
   }
 }

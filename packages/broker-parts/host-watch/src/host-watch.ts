@@ -21,6 +21,7 @@ import {
 import { type LoopLag, watchLoopLag } from "@mon/hostmgr-node";
 import { HostPeerService } from "@mon/proto";
 import { peerMessageBytesMax } from "@mon/rpc";
+import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import { type Logger, pause, Recurring } from "@mon/runtime";
 import type { Fragment, MetricStore } from "@mon/store";
 import type { AgentVerifier } from "./agent-verifier.ts";
@@ -28,7 +29,7 @@ import type { AllowedAddresses } from "./allowed-addresses.ts";
 import { CheckRules } from "./check-rules.ts";
 import { Rejections, type RejectionsDeps } from "./fleet/rejections.ts";
 import { isHistoryId } from "./history-ids.ts";
-import type { HostCluster, MemberGate } from "./host-cluster.ts";
+import type { HostCluster } from "./host-cluster.ts";
 import { applyHostEvent, type HostEvent, type HostEventOutcome } from "./host-event.ts";
 import type { HostActivity } from "./host-event-message.ts";
 import { HostGuards } from "./host-guards.ts";
@@ -438,7 +439,6 @@ export class HostWatch {
   routes(router: ConnectRouter, gate: MemberGate): void {
     const service = createHostPeerService({
       nodeId: this.#deps.nodeId,
-      assertMember: (context, nodeId) => gate.assertMember(context, nodeId),
       now: () => this.#deps.clock.now(),
       accept: (event) => this.#accept(event),
       host: (key) => this.#monitor.host(key),
@@ -446,7 +446,7 @@ export class HostWatch {
       guards: this.guards,
       rejections: this.rejections,
     });
-    router.service(HostPeerService, service, { readMaxBytes: peerMessageBytesMax });
+    servePeers(router, gate, HostPeerService, service, { readMaxBytes: peerMessageBytesMax });
   }
 
   follow(state: ClusterState): void {

@@ -1,4 +1,4 @@
-import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { ScanPeerService } from "@mon/proto";
 import { withConnectErrors } from "./host-request-error.ts";
 import { scanMessage } from "./scan-message.ts";
@@ -10,27 +10,22 @@ export interface ScanPeerServiceDeps {
   readonly nodeId: string;
   readonly own: Scans;
   readonly shared: Pick<SharedScans, "begin">;
-  /** @throws {ConnectError} when the caller is not the member with this id */
-  readonly assertMember: (context: HandlerContext, nodeId: string) => void;
 }
 
 /** `mon.v1.ScanPeerService`. */
 export function createScanPeerService(deps: ScanPeerServiceDeps): ServiceImpl<typeof ScanPeerService> {
-  const { nodeId: self, own, shared, assertMember } = deps;
+  const { nodeId: self, own, shared } = deps;
   return {
-    async beginScan({ nodeId, scan }, context) {
-      assertMember(context, nodeId);
+    async beginScan({ scan }) {
       if (scan === undefined) throw new ConnectError("missing scan", Code.InvalidArgument);
       return { scan: await withConnectErrors(() => shared.begin(scan)) };
     },
 
-    tellScans({ nodeId }, context) {
-      assertMember(context, nodeId);
+    tellScans() {
       return { scans: own.list().map((report) => scanMessage(report, self)) };
     },
 
-    async endScan({ nodeId, scanId }, context) {
-      assertMember(context, nodeId);
+    async endScan({ scanId }) {
       await withConnectErrors(() => own.cancel(scanId));
       return {};
     },

@@ -1,26 +1,22 @@
 import type { CallOptions, Client } from "@connectrpc/connect";
 import { type HostScan, type ScanPeerService, ScanState } from "@mon/proto";
+import { callPeers, type Peers } from "@mon/rpc/internal";
 import { scanMessage } from "./scan-message.ts";
 import { type ScanRequest, scanOf, targetOf } from "./scan-target.ts";
 import type { Scans } from "./scans.ts";
 
 /** Dependencies of {@link SharedScans}. */
-export interface SharedScansDeps {
-  readonly nodeId: string;
+export interface SharedScansDeps extends Peers<Client<typeof ScanPeerService>> {
   readonly own: Scans;
   /** The broker that owns a key on the ring. */
   readonly ownerOf: (name: string) => string;
-  /** The other brokers, by id. */
-  readonly others: () => readonly string[];
-  /** @throws {ConnectError} UNAVAILABLE for one that does not answer */
-  readonly peerOf: (nodeId: string) => Client<typeof ScanPeerService>;
 }
 
 /** Maximum number of finished scans that are listed. */
 const finishedMax = 20;
 const callOptions: CallOptions = { timeoutMs: 5_000 };
 /** This timeout is shorter because starting a scan waits for the scan lists of all brokers. */
-const listOptions: CallOptions = { timeoutMs: 2_000 };
+const listCall = { timeoutMs: 2_000 } as const;
 
 /**
  * The scans of the cluster. One broker runs all of them, the owner of a fixed key on the ring, so that no two scans have the same
@@ -97,10 +93,9 @@ export class SharedScans {
   }
 
   async #theirs(): Promise<HostScan[]> {
-    const { nodeId, others, peerOf } = this.#deps;
-    const answers = await Promise.allSettled(
-      others().map(async (other) => (await peerOf(other).tellScans({ nodeId }, listOptions)).scans),
+    const { responses } = await callPeers(this.#deps, listCall, (peer, { nodeId, options }) =>
+      peer.tellScans({ nodeId }, options),
     );
-    return answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+    return responses.flatMap(({ scans }) => scans);
   }
 }

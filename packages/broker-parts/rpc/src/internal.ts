@@ -1,3 +1,13 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 
-export { callPeers, type PeerCluster } from "./peer-calls.ts";
+export {
+  callPeers,
+  describePeerFailure,
+  otherMembers,
+  type PeerCluster,
+  type PeerFailure,
+  type Peers,
+  peerFailure,
+  peersOf,
+} from "./peer-calls.ts";
+export { type MemberGate, servePeers } from "./peer-service.ts";

@@ -6,6 +6,7 @@ import { agreedCommandVersion, longTermStorageSince } from "@mon/cluster";
 import type { BrokerConfig } from "@mon/config";
 import type { AdminService } from "@mon/proto";
 import type { BrokerIdentity } from "@mon/rpc";
+import type { MemberGate } from "@mon/rpc/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 import {
   blockMs,
@@ -20,7 +21,7 @@ import type { Registry } from "prom-client";
 import { type BackupDocument, type BackupState, saveState } from "./backup-documents.ts";
 import type { CreatedStore } from "./create-store.ts";
 import { GraceNode, type PendingMessage } from "./grace/grace-node.ts";
-import type { GraceCluster, PeerGate } from "./grace/grace-peers.ts";
+import type { GraceCluster } from "./grace/grace-peers.ts";
 import { LossNode } from "./losses/loss-node.ts";
 import type { Migrations } from "./migrations.ts";
 import { QueueDrain } from "./queue/queue-drain.ts";
@@ -281,7 +282,7 @@ export class StoreNode {
   }
 
   /** Registers `RetentionPeerService` and `LossPeerService` on the peer port. */
-  routes(router: ConnectRouter, gate: PeerGate): void {
+  routes(router: ConnectRouter, gate: MemberGate): void {
     this.#grace.routes(router, gate);
     this.#losses.routes(router, gate);
   }

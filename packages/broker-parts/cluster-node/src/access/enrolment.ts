@@ -11,6 +11,7 @@ import {
 } from "@mon/cluster";
 import { EnrollPeerService, type EnrollRequest, type EnrollResponse } from "@mon/proto";
 import type { AuditLog } from "@mon/rpc";
+import { callPeers, peersOf } from "@mon/rpc/internal";
 import { answered } from "../agreement/answered.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import { memberOf } from "../members/cluster-service.ts";
@@ -68,17 +69,8 @@ export class Enrolment {
    * there is none
    */
   async findSigner(): Promise<Signer> {
-    const node = memberOf(this.#deps.cluster);
-    const { members } = node.state;
-    const others = [...members.values()].filter(hasNotLeft).map(({ nodeId }) => nodeId);
-    const asked =
-      this.ownAuthority === undefined ? others.filter((id) => id !== node.nodeId).sort() : [node.nodeId];
-    const answers = await Promise.all(
-      asked.map(async (nodeId) => ({ nodeId, certificate: await this.#authorityOf(nodeId) })),
-    );
-    for (const { nodeId, certificate } of answers)
-      if (certificate) return { nodeId, certificate, agentAddress: members.get(nodeId)?.agentAddress ?? "" };
-    const silent = answers.filter(({ certificate }) => certificate === undefined).map(({ nodeId }) => nodeId);
+    const { signers, silent } = await this.#survey(this.ownAuthority === undefined);
+    if (signers[0] !== undefined) return signers[0];
     const unknown = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     throw new ConnectError(
       `no broker has the authority's key${unknown}: set cluster.tls.caKeyFile on one of them, or run monctl tls issue broker ` +
@@ -89,16 +81,10 @@ export class Enrolment {
 
   /** Returns the members that can sign, and those that did not respond. */
   async listSigners(): Promise<{ nodeIds: string[]; silentNodeIds: string[] }> {
+    const { signers, silent } = await this.#survey(true);
     const { members } = memberOf(this.#deps.cluster).state;
-    const asked = [...members.values()]
-      .filter(hasNotLeft)
-      .map(({ nodeId }) => nodeId)
-      .sort();
-    const certificates = await Promise.all(asked.map((nodeId) => this.#authorityOf(nodeId)));
-    return {
-      nodeIds: asked.filter((_, i) => certificates[i]),
-      silentNodeIds: asked.filter((_, i) => certificates[i] === undefined),
-    };
+    const nodeIds = signers.map(({ nodeId }) => nodeId).filter((id) => members.get(id)?.state !== "left");
+    return { nodeIds: nodeIds.sort(), silentNodeIds: silent };
   }
 
   /**
@@ -133,19 +119,23 @@ export class Enrolment {
     return await this.#sign(authority, request, { tokenId, address });
   }
 
-  /** Returns the certificate of a broker's authority, "" if it cannot sign, or undefined if it does not respond. */
-  async #authorityOf(nodeId: string): Promise<string | undefined> {
+  /** Returns the brokers that can sign, this one first and the others by id, and the ids of those that did not respond. */
+  async #survey(asksOthers: boolean): Promise<{ signers: Signer[]; silent: string[] }> {
     const node = memberOf(this.#deps.cluster);
-    if (nodeId === node.nodeId) return this.ownAuthority ?? "";
-    try {
-      const answer = await node
-        .peer(nodeId)
-        .client(EnrollPeerService)
-        .getAuthority({ nodeId: node.nodeId }, { timeoutMs: findTimeoutMs });
-      return answer.certificate;
-    } catch {
-      return undefined;
-    }
+    const peers = peersOf(node, EnrollPeerService);
+    const call = { ids: asksOthers ? peers.others() : [], timeoutMs: findTimeoutMs };
+    const { responses, failures } = await callPeers(
+      peers,
+      call,
+      async (peer, { nodeId, peerId, options }) => ({
+        nodeId: peerId,
+        certificate: (await peer.getAuthority({ nodeId }, options)).certificate,
+      }),
+    );
+    const signers = [{ nodeId: node.nodeId, certificate: this.ownAuthority ?? "" }, ...responses]
+      .filter(({ certificate }) => certificate !== "")
+      .map((each) => ({ ...each, agentAddress: node.state.members.get(each.nodeId)?.agentAddress ?? "" }));
+    return { signers, silent: failures.map(({ peerId }) => peerId) };
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type ListStoreSizesResponseSchema, ReplicaService, type StoreSizeSchema } from "@mon/proto";
-import { callPeers, type PeerCluster } from "@mon/rpc/internal";
+import { callPeers, describePeerFailure, type PeerCluster, peersOf } from "@mon/rpc/internal";
 
 export type OwnStoreSize = () => Promise<MessageInitShape<typeof StoreSizeSchema>>;
 
@@ -11,8 +11,10 @@ export async function listStoreSizes(
   cluster: PeerCluster<typeof ReplicaService>,
   own: OwnStoreSize,
 ): Promise<MessageInitShape<typeof ListStoreSizesResponseSchema>> {
-  const { responses, failures } = await callPeers(cluster, ReplicaService, (peer, nodeId) =>
-    peer.getStoreSize({ caller: { nodeId } }, { timeoutMs }),
+  const peers = peersOf(cluster, ReplicaService);
+  const { responses, failures } = await callPeers(peers, { timeoutMs }, (peer, { nodeId, options }) =>
+    peer.getStoreSize({ caller: { nodeId } }, options),
   );
-  return { stores: [await own(), ...responses.flatMap(({ size }) => size ?? [])], missing: failures };
+  const stores = [await own(), ...responses.flatMap(({ size }) => size ?? [])];
+  return { stores, missing: failures.map(describePeerFailure) };
 }

@@ -1,21 +1,17 @@
 import { create } from "@bufbuild/protobuf";
 import type { RejectionEntry, RejectionLog } from "@mon/intake";
 import { Reason, type RejectionGroup, RejectionGroupSchema } from "@mon/proto";
+import { callPeers, type Peers } from "@mon/rpc/internal";
 import { adviceFor } from "@mon/store/internal-rejections";
 import type { HostPeerClient } from "../host-cluster.ts";
 
 /** Dependencies of {@link Rejections}. */
-export interface RejectionsDeps {
-  readonly nodeId: string;
+export interface RejectionsDeps extends Peers<Pick<HostPeerClient, "listOwnRejections">> {
   readonly log: () => Pick<RejectionLog, "entries" | "summary"> | undefined;
-  /** The other brokers, by id. */
-  readonly others: () => readonly string[];
-  /** @throws {ConnectError} UNAVAILABLE for a broker that does not answer */
-  readonly peerOf: (nodeId: string) => Pick<HostPeerClient, "listOwnRejections">;
 }
 
 const groupsMax = 200;
-const peerTimeoutMs = 1_000;
+const timeoutMs = 1_000;
 const reasons = Object.entries(Reason).map(([name, reason]) => ({ cause: name.toLowerCase(), reason }));
 
 /** The recent rejections of all brokers. Each broker knows those of the senders that are connected to it. */
@@ -56,14 +52,11 @@ export class Rejections {
     hostId: string,
     summarize: boolean,
   ): Promise<{ entries: RejectionEntry[]; silentBrokerIds: string[] }> {
-    const { nodeId, others, peerOf } = this.#deps;
-    const ids = others();
-    const request = { nodeId, hostId, summarize };
-    const answers = await Promise.allSettled(
-      ids.map(async (id) => peerOf(id).listOwnRejections?.(request, { timeoutMs: peerTimeoutMs })),
+    const { responses, failures } = await callPeers(this.#deps, { timeoutMs }, (peer, { nodeId, options }) =>
+      // A client without the method throws here, and its broker counts as silent.
+      peer.listOwnRejections!({ nodeId, hostId, summarize }, options),
     );
-    const lists = answers.map((answer) => (answer.status === "fulfilled" ? answer.value?.groups : undefined));
-    const all = [...this.#own(hostId, summarize), ...lists.flatMap((list) => list?.map(entryOf) ?? [])];
+    const all = [...this.#own(hostId, summarize), ...responses.flatMap(({ groups }) => groups.map(entryOf))];
     const alike = Map.groupBy(all.sort(latestFirst), (entry) =>
       JSON.stringify([
         entry.hostId || entry.address,
@@ -74,7 +67,7 @@ export class Rejections {
     );
     return {
       entries: [...alike.values()].map((entries) => entries.reduce(merged)),
-      silentBrokerIds: ids.filter((_, index) => lists[index] === undefined),
+      silentBrokerIds: failures.map(({ peerId }) => peerId),
     };
   }
 }

@@ -1,9 +1,9 @@
-import { Code, ConnectError, type ConnectRouter, type HandlerContext } from "@connectrpc/connect";
+import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { nextQueryTurn } from "@mon/base/internal";
 import type { SeriesSamples } from "@mon/promql";
 import { type EvaluatePartRequest, QueryPartPeerService, type QueryPartSummary } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
-import type { PeerCluster } from "@mon/rpc/internal";
+import { type MemberGate, type PeerCluster, servePeers } from "@mon/rpc/internal";
 import type { MemoryAccount } from "@mon/store";
 import { Counter, type Registry } from "prom-client";
 import { childOf, timedOut } from "../queries/abort.ts";
@@ -64,12 +64,9 @@ export class PartNode implements PartBrokers {
   }
 
   /** Adds the service for other members to the peer port. */
-  routes(router: ConnectRouter, gate: { assertMember(context: HandlerContext, nodeId: string): void }): void {
-    router.service(QueryPartPeerService, {
-      evaluatePart: (request, context) => {
-        gate.assertMember(context, request.nodeId);
-        return this.#serve(request, context.signal);
-      },
+  routes(router: ConnectRouter, gate: MemberGate): void {
+    servePeers(router, gate, QueryPartPeerService, {
+      evaluatePart: (request, context) => this.#serve(request, context.signal),
     });
   }
 

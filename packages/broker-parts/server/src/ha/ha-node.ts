@@ -11,11 +11,10 @@ import {
 import type { BrokerConfig } from "@mon/config";
 import { HaPeerService } from "@mon/proto";
 import type { Routes } from "@mon/rpc";
-import { callPeers, type PeerCluster } from "@mon/rpc/internal";
+import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
 import { addCounter, addGauges, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { HaFacts } from "../health/facts.ts";
-import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
 import { ElectionFile } from "./election-file.ts";
 
 type HaSettings = NonNullable<BrokerConfig["ha"]>;
@@ -112,8 +111,9 @@ export class HaNode {
 
   /** Combines what all brokers have seen, because each replica may write to a different one. */
   async facts(): Promise<HaFacts> {
-    const { responses } = await callPeers(this.#deps.cluster, HaPeerService, (peer, nodeId) =>
-      peer.listSightings({ nodeId }, { timeoutMs: peerTimeoutMs }),
+    const peers = peersOf(this.#deps.cluster, HaPeerService);
+    const { responses } = await callPeers(peers, { timeoutMs: peerTimeoutMs }, (peer, { nodeId, options }) =>
+      peer.listSightings({ nodeId }, options),
     );
     const all = [this.#ownSightings(), ...responses];
     return {
@@ -124,11 +124,8 @@ export class HaNode {
   }
 
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
-    router.service(HaPeerService, {
-      listSightings: ({ nodeId }, context) => {
-        gate.assertMember(context, nodeId);
-        return this.#ownSightings();
-      },
+    servePeers(router, gate, HaPeerService, {
+      listSightings: () => this.#ownSightings(),
     });
   }
 

@@ -1,10 +1,11 @@
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { DescribeMetrics, MetricMetadata } from "@mon/intake";
 import type { MetadataService } from "@mon/proto";
+import type { MemberGate } from "@mon/rpc/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 import { Kind } from "@mon/store";
 import { loadMetadata, saveMetadata } from "./metadata-file.ts";
-import { type MemberGate, type MetadataCluster, MetadataPeers } from "./metadata-peers.ts";
+import { type MetadataCluster, MetadataPeers } from "./metadata-peers.ts";
 import { MetadataTable, type SentMetadata } from "./metadata-table.ts";
 
 /** Dependencies of {@link MetricDescriptions}. */

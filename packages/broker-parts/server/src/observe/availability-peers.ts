@@ -1,19 +1,13 @@
-import { type Client, Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
-import type { ClusterState } from "@mon/cluster";
+import { Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
 import { AvailabilityPeerService } from "@mon/proto";
+import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
 import { Recurring } from "@mon/runtime";
-import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
 import type { Availability } from "./availability.ts";
 import { minutesMax } from "./availability-record.ts";
 
 /** The part of the cluster that {@link AvailabilityPeers} uses. */
-export interface AvailabilityCluster {
-  readonly nodeId: string;
-  readonly state: Pick<ClusterState, "members">;
+export interface AvailabilityCluster extends PeerCluster<typeof AvailabilityPeerService> {
   isHeard(nodeId: string): boolean;
-  peer(nodeId: string): {
-    client(service: typeof AvailabilityPeerService): Client<typeof AvailabilityPeerService>;
-  };
 }
 
 const periodMs = 1_000;
@@ -50,15 +44,23 @@ export class AvailabilityPeers {
     const { members } = this.#cluster.state;
     for (const id of this.#mergedMs.keys()) if (!members.has(id)) this.#mergedMs.delete(id);
     const ids = [...members.keys()].filter((id) => this.#cluster.isHeard(id));
+    const peers = peersOf(this.#cluster, AvailabilityPeerService);
     // A member that is starting or has yet to be upgraded is asked again next time.
-    await Promise.allSettled(ids.map((id) => this.#pullFrom(id, signal)));
+    await callPeers(peers, { ids, timeoutMs, signal }, async (peer, { nodeId, peerId, options }) => {
+      const record = this.#availability.read();
+      if (record === undefined) return;
+      const { notedMs } = record;
+      const minutes = record.minutesWithDowntime((this.#mergedMs.get(peerId) ?? 0) - overlapMs);
+      if (minutes.length > 0)
+        this.#availability.merge((await peer.getAvailability({ nodeId, minutes }, options)).minutes);
+      this.#mergedMs.set(peerId, notedMs);
+    });
   }
 
   /** Adds the service to the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
-    router.service(AvailabilityPeerService, {
-      getAvailability: ({ nodeId, minutes }, context) => {
-        gate.assertMember(context, nodeId);
+    servePeers(router, gate, AvailabilityPeerService, {
+      getAvailability: ({ minutes }) => {
         if (minutes.length > minutesMax) {
           const reason = `minutes: expected at most ${minutesMax}, got ${minutes.length}`;
           throw new ConnectError(reason, Code.InvalidArgument);
@@ -68,18 +70,5 @@ export class AvailabilityPeers {
         return { minutes: minutes.map((minute) => record.at(minute)) };
       },
     });
-  }
-
-  async #pullFrom(id: string, signal: AbortSignal): Promise<void> {
-    const record = this.#availability.read();
-    if (record === undefined) return;
-    const { notedMs } = record;
-    const minutes = record.minutesWithDowntime((this.#mergedMs.get(id) ?? 0) - overlapMs);
-    if (minutes.length > 0) {
-      const client = this.#cluster.peer(id).client(AvailabilityPeerService);
-      const request = { nodeId: this.#cluster.nodeId, minutes };
-      this.#availability.merge((await client.getAvailability(request, { timeoutMs, signal })).minutes);
-    }
-    this.#mergedMs.set(id, notedMs);
   }
 }

@@ -1,11 +1,18 @@
-import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
+import { type Client, Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
 import { type QueryActivity, QueryActivityPeerService, type QueryActivityService } from "@mon/proto";
 import type { QueryRunner } from "@mon/query-node/internal";
 import { connectionKey } from "@mon/rpc";
-import { callPeers, type PeerCluster } from "@mon/rpc/internal";
+import {
+  callPeers,
+  describePeerFailure,
+  type MemberGate,
+  type PeerCluster,
+  type Peers,
+  peersOf,
+  servePeers,
+} from "@mon/rpc/internal";
 import { addGauges } from "@mon/runtime";
 import type { Registry } from "prom-client";
-import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
 import type { QueryList, QueryLog } from "./query-log.ts";
 
 export interface QueryActivityDeps {
@@ -21,9 +28,11 @@ const idLengthMax = 64;
 /** Lists and cancels the queries of all members of the cluster. */
 export class QueryActivityNode {
   readonly #deps: QueryActivityDeps;
+  readonly #peers: Peers<Client<typeof QueryActivityPeerService>>;
 
   constructor(deps: QueryActivityDeps) {
     this.#deps = deps;
+    this.#peers = peersOf(deps.cluster, QueryActivityPeerService);
   }
 
   /** `mon.v1.QueryActivityService`. */
@@ -51,16 +60,14 @@ export class QueryActivityNode {
   }
 
   async list(): Promise<QueryList> {
-    const { responses, failures } = await callPeers(
-      this.#deps.cluster,
-      QueryActivityPeerService,
-      (peer, nodeId) => peer.listOwnQueries({ nodeId }, peerCall),
+    const { responses, failures } = await callPeers(this.#peers, peerCall, (peer, { nodeId, options }) =>
+      peer.listOwnQueries({ nodeId }, options),
     );
     const lists = [this.#listOwn(), ...responses];
     return {
       running: lists.flatMap(({ running }) => running).sort((a, b) => b.durationMs - a.durationMs),
       recent: lists.flatMap(({ recent }) => recent).sort((a, b) => endMsOf(b) - endMsOf(a)),
-      missing: [...failures, ...lists.flatMap(({ missing }) => missing)],
+      missing: [...failures.map(describePeerFailure), ...lists.flatMap(({ missing }) => missing)],
     };
   }
 
@@ -68,28 +75,23 @@ export class QueryActivityNode {
   async cancel(id: string): Promise<QueryActivity> {
     const own = this.#cancelOwn(id);
     if (own !== undefined) return own;
-    const { responses, failures } = await callPeers(
-      this.#deps.cluster,
-      QueryActivityPeerService,
-      (peer, nodeId) => peer.cancelOwnQuery({ nodeId, id }, peerCall),
+    const { responses, failures } = await callPeers(this.#peers, peerCall, (peer, { nodeId, options }) =>
+      peer.cancelOwnQuery({ nodeId, id }, options),
     );
     const [cancelled] = responses.flatMap(({ query }) => query ?? []);
     if (cancelled !== undefined) return cancelled;
     const name = `query ${JSON.stringify(id)}`;
+    const reasons = failures.map(describePeerFailure).join("; ");
     throw failures.length > 0
-      ? new ConnectError(`${name} was not found, but ${failures.join("; ")}`, Code.Unavailable)
+      ? new ConnectError(`${name} was not found, but ${reasons}`, Code.Unavailable)
       : new ConnectError(`${name} is not running: list the queries with \`monctl queries\``, Code.NotFound);
   }
 
   /** Adds the service for other members to the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
-    router.service(QueryActivityPeerService, {
-      listOwnQueries: ({ nodeId }, context) => {
-        gate.assertMember(context, nodeId);
-        return this.#listOwn();
-      },
-      cancelOwnQuery: ({ nodeId, id }, context) => {
-        gate.assertMember(context, nodeId);
+    servePeers(router, gate, QueryActivityPeerService, {
+      listOwnQueries: () => this.#listOwn(),
+      cancelOwnQuery: ({ id }) => {
         const query = this.#cancelOwn(id);
         return query === undefined ? {} : { query };
       },

@@ -2,8 +2,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
 import { type ScrapeAgent, TargetPeerService, type TargetService, TargetState } from "@mon/proto";
 import { connectionKey, type Routes } from "@mon/rpc";
-import { callPeers, type PeerCluster } from "@mon/rpc/internal";
-import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
+import {
+  callPeers,
+  describePeerFailure,
+  type MemberGate,
+  type PeerCluster,
+  peersOf,
+  servePeers,
+} from "@mon/rpc/internal";
 import { type TargetList, targetRoutes } from "./target-routes.ts";
 import { agentKey, type TargetFilter, TargetTable } from "./target-table.ts";
 
@@ -57,19 +63,16 @@ export class TargetNode {
 
   /** Adds the service for other members to the peer port. */
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
-    router.service(TargetPeerService, {
-      listOwnTargets: async ({ nodeId, filter }, context) => {
-        gate.assertMember(context, nodeId);
-        return { agents: await this.#table.list(filter ?? noTargets) };
-      },
+    servePeers(router, gate, TargetPeerService, {
+      listOwnTargets: async ({ filter }) => ({ agents: await this.#table.list(filter ?? noTargets) }),
     });
   }
 
   async #list(filter: TargetFilter, timeoutMs: number): Promise<TargetList> {
     const [own, { responses, failures }] = await Promise.all([
       this.#table.list(filter),
-      callPeers(this.#cluster, TargetPeerService, (peer, nodeId) =>
-        peer.listOwnTargets({ nodeId, filter }, { timeoutMs }),
+      callPeers(peersOf(this.#cluster, TargetPeerService), { timeoutMs }, (peer, { nodeId, options }) =>
+        peer.listOwnTargets({ nodeId, filter }, options),
       ),
     ]);
     // An agent that has moved is known to two brokers, and its newer report wins.
@@ -83,7 +86,7 @@ export class TargetNode {
       ? 0
       : agents.reduce((sum, agent) => sum + omittedCount(agent, filter.job), 0);
     const cut = omitted > 0 ? [`the list is too long, and lacks ${omitted} of the targets`] : [];
-    return { agents, missing: [...failures, ...cut] };
+    return { agents, missing: [...failures.map(describePeerFailure), ...cut] };
   }
 }
 

@@ -1,9 +1,9 @@
 import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { UsageService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
+import type { MemberGate } from "@mon/rpc/internal";
 import { type MetricStore, selectUsage } from "@mon/store";
 import type { LimitedHostFacts } from "../health/facts.ts";
-import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
 import type { QueryDeps } from "../services/query-deps.ts";
 import { LimitCauses, type LimitCausesDeps, limitedHostsMax } from "./limit-causes.ts";
 import type { ForecastRules } from "./retention-forecast.ts";

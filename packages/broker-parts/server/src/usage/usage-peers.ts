@@ -1,8 +1,17 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { type Client, Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
+import type { Client, ConnectRouter } from "@connectrpc/connect";
 import type { ClusterState } from "@mon/cluster";
 import { type ListUsageResponseSchema, UsagePeerService } from "@mon/proto";
 import { matcherMessages, matchersOf } from "@mon/rpc";
+import {
+  callPeers,
+  type MemberGate,
+  type PeerCluster,
+  type Peers,
+  peerFailure,
+  peersOf,
+  servePeers,
+} from "@mon/rpc/internal";
 import {
   decodeSamples,
   encodeSamples,
@@ -11,14 +20,10 @@ import {
   type UsageSelector,
 } from "@mon/store";
 import type { LimitedHostFacts } from "../health/facts.ts";
-import type { MemberGate } from "../metric-metadata/metadata-peers.ts";
 
 /** What usage needs of the cluster that the broker is a member of. */
-export interface UsageCluster {
-  readonly nodeId: string;
+export interface UsageCluster extends PeerCluster<typeof UsagePeerService> {
   readonly state: Pick<ClusterState, "members" | "ring" | "scope">;
-  /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
-  peer(nodeId: string): { client(service: typeof UsagePeerService): Client<typeof UsagePeerService> };
 }
 
 /** The local data with which a broker answers other members. */
@@ -30,14 +35,16 @@ export interface OwnUsage {
 /** Maximum number of series per message, and maximum total length of their labels. */
 const messageMax = { series: 2_000, length: 200_000 } as const;
 /** The timeout is short because the status must be available even if a member does not respond. */
-const limitedTimeoutMs = 1_500;
+const limitedCall = { timeoutMs: 1_500 } as const;
 
 /** Asks the other members about their stores, and about the series that they have rejected. */
 export class UsagePeers {
   readonly #cluster: UsageCluster;
+  readonly #peers: Peers<Client<typeof UsagePeerService>>;
 
   constructor(cluster: UsageCluster) {
     this.#cluster = cluster;
+    this.#peers = peersOf(cluster, UsagePeerService);
   }
 
   /** How many stores have each sample. */
@@ -51,26 +58,23 @@ export class UsagePeers {
   /** The usage of each other member that has a store of its own. A failure becomes an entry of `missing`. */
   usage(selector: UsageSelector): AsyncIterable<HostUsage>[] {
     return this.#cluster.state.scope === "local"
-      ? this.#others().map((id) => this.#usageOf(id, selector))
+      ? this.#peers.others().map((id) => this.#usageOf(id, selector))
       : [];
   }
 
   /** Lists the limited hosts of the other members. Never rejects: unreachable members and older releases are skipped. */
   async limitedHosts(): Promise<LimitedHostFacts[]> {
-    const { nodeId } = this.#cluster;
-    const answers = await Promise.allSettled(
-      this.#others().map(async (id) =>
-        this.#clientOf(id).listLimitedHosts({ nodeId }, { timeoutMs: limitedTimeoutMs }),
-      ),
+    const { responses } = await callPeers(this.#peers, limitedCall, (peer, { nodeId, options }) =>
+      peer.listLimitedHosts({ nodeId }, options),
     );
-    return answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value.hosts : []));
+    return responses.flatMap(({ hosts }) => hosts);
   }
 
   async *#usageOf(id: string, { matchers, atMs, signal }: UsageSelector): AsyncGenerator<HostUsage> {
     const request = { nodeId: this.#cluster.nodeId, matchers: matcherMessages(matchers), atMs: BigInt(atMs) };
     let host: (HostUsage & { readonly series: SeriesUsage[] }) | undefined;
     try {
-      for await (const part of this.#clientOf(id).listUsage(request, signal && { signal })) {
+      for await (const part of this.#peers.peerOf(id).listUsage(request, signal && { signal })) {
         if (host?.hostId !== part.hostId) {
           if (host !== undefined) yield host;
           host = {
@@ -99,40 +103,21 @@ export class UsagePeers {
       if (host !== undefined) yield host;
     } catch (error) {
       signal?.throwIfAborted();
-      const { code, rawMessage } = ConnectError.from(error);
-      const reason =
-        code === Code.Unimplemented ? "it runs an older release: finish the upgrade" : rawMessage;
-      yield {
-        hostId: "",
-        series: [],
-        recentMs: 0,
-        missing: [`the store of ${id} is not counted: ${reason}`],
-      };
+      const { isOlderRelease, reason } = peerFailure(id, error);
+      const cause = isOlderRelease ? "it runs an older release: finish the upgrade" : reason;
+      yield { hostId: "", series: [], recentMs: 0, missing: [`the store of ${id} is not counted: ${cause}`] };
     }
-  }
-
-  #others(): string[] {
-    const { nodeId: own, state } = this.#cluster;
-    return [...state.members.values()].flatMap((member) =>
-      member.nodeId === own || member.state === "left" ? [] : member.nodeId,
-    );
-  }
-
-  #clientOf(id: string): Client<typeof UsagePeerService> {
-    return this.#cluster.peer(id).client(UsagePeerService);
   }
 }
 
 /** Adds the service to the peer port. */
 export function addUsagePeerService(router: ConnectRouter, gate: MemberGate, own: OwnUsage): void {
-  router.service(UsagePeerService, {
-    async *listUsage({ nodeId, matchers, atMs }, context) {
-      gate.assertMember(context, nodeId);
+  servePeers(router, gate, UsagePeerService, {
+    async *listUsage({ matchers, atMs }, context) {
       const selector = { matchers: matchersOf(matchers), atMs: Number(atMs), signal: context.signal };
       for await (const host of own.usage(selector)) yield* messagesOf(host);
     },
-    async listLimitedHosts({ nodeId }, context) {
-      gate.assertMember(context, nodeId);
+    async listLimitedHosts() {
       return { hosts: [...(await own.limitedHosts())] };
     },
   });

@@ -2,9 +2,10 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
 import type { AdminService, PendingRetentionSchema } from "@mon/proto";
+import type { MemberGate } from "@mon/rpc/internal";
 import { addGauge, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
-import { type GraceCluster, GracePeers, type PeerGate } from "./grace-peers.ts";
+import { type GraceCluster, GracePeers } from "./grace-peers.ts";
 import type { GracePeriod } from "./grace-period.ts";
 import { consequenceOf, type PendingRetention, withSeriesLoss } from "./pending.ts";
 import type { RetentionRecord } from "./record.ts";
@@ -104,7 +105,7 @@ export class GraceNode {
   }
 
   /** Registers `RetentionPeerService` on the peer port. */
-  routes(router: ConnectRouter, gate: PeerGate): void {
+  routes(router: ConnectRouter, gate: MemberGate): void {
     this.#peers?.routes(router, gate, () => {
       if (this.#deps.grace()?.record !== this.#seen) this.wake();
     });

@@ -3,12 +3,12 @@ import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ConnectRouter } from "@connectrpc/connect";
 import type { BrokerConfig } from "@mon/config";
+import type { MemberGate } from "@mon/rpc/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 import type { ChangeLog, MetricStore, Partition, StoreStats } from "@mon/store";
 import type { BackupSource } from "@mon/store/backup";
 import { extentOf, LossLedger, type LossRecord, lossWithoutCopies } from "@mon/store/internal";
 import type { CreatedStore } from "../create-store.ts";
-import type { PeerGate } from "../grace/grace-peers.ts";
 import type { Migrations } from "../migrations.ts";
 import { StoreIdFile } from "../store-id-file.ts";
 import { lossFile } from "./loss-file.ts";
@@ -138,7 +138,7 @@ export class LossNode {
   }
 
   /** Registers `LossPeerService` on the peer port. */
-  routes(router: ConnectRouter, gate: PeerGate): void {
+  routes(router: ConnectRouter, gate: MemberGate): void {
     this.#peers?.routes(router, gate, this.#stamps, () => void this.#clearStore());
   }
 

@@ -1,18 +1,22 @@
-import { type Client, Code, ConnectError, type ConnectRouter } from "@connectrpc/connect";
-import type { ClusterState } from "@mon/cluster";
+import type { Client, ConnectRouter } from "@connectrpc/connect";
 import { LossPeerService } from "@mon/proto";
+import {
+  callPeers,
+  type MemberGate,
+  type PeerCluster,
+  type PeerFailure,
+  type Peers,
+  peersOf,
+  servePeers,
+} from "@mon/rpc/internal";
 import type { LossLedger } from "@mon/store/internal";
-import type { PeerGate } from "../grace/grace-peers.ts";
 import type { StoreStamps } from "./store-stamps.ts";
 
 /** What loss records need of the cluster that the broker is a member of. */
-export interface LossCluster {
-  readonly state: Pick<ClusterState, "members">;
+export interface LossCluster extends Omit<PeerCluster<typeof LossPeerService>, "nodeId"> {
   readonly incarnation: string;
   /** Whether another member answers heartbeats. */
   isHeard(nodeId: string): boolean;
-  /** @throws {ConnectError} UNAVAILABLE at once when the member does not answer heartbeats */
-  peer(nodeId: string): { client(service: typeof LossPeerService): Client<typeof LossPeerService> };
 }
 
 /** A member of an earlier release has no ledger, and gives `unsupported`. */
@@ -22,14 +26,14 @@ const timeoutMs = 3_000;
 
 /** Replicates a ledger. A broker exchanges it with each member after its start and after each change, until that succeeds. */
 export class LossPeers {
-  readonly #brokerId: string;
+  readonly #peers: Peers<Client<typeof LossPeerService>>;
   readonly #cluster: LossCluster;
   readonly #ledger: LossLedger;
   /** The revision that each member has received. */
   readonly #sent = new Map<string, number>();
 
   constructor(brokerId: string, cluster: LossCluster, ledger: LossLedger) {
-    this.#brokerId = brokerId;
+    this.#peers = peersOf(cluster, LossPeerService, brokerId);
     this.#cluster = cluster;
     this.#ledger = ledger;
   }
@@ -39,43 +43,40 @@ export class LossPeers {
     const { members } = this.#cluster.state;
     for (const id of this.#sent.keys()) if (!members.has(id)) this.#sent.delete(id);
     const ids = [...members.keys()].filter(
-      (id) => id !== this.#brokerId && this.#sent.get(id) !== this.#ledger.revision,
+      (id) => id !== this.#peers.nodeId && this.#sent.get(id) !== this.#ledger.revision,
     );
-    const outcomes = await Promise.all(ids.map((id) => this.exchangeWith(id)));
-    return ids
-      .filter((id, index) => outcomes[index] === "failed" && members.get(id)?.state !== "left")
-      .sort();
+    return (await this.#exchange(ids)).flatMap(({ peerId, isOlderRelease }) =>
+      isOlderRelease || members.get(peerId)?.state === "left" ? [] : peerId,
+    );
   }
 
   async exchangeWith(id: string): Promise<ExchangeOutcome> {
+    const [failure] = await this.#exchange([id]);
+    if (failure === undefined) return "exchanged";
+    return failure.isOlderRelease ? "unsupported" : "failed";
+  }
+
+  async #exchange(ids: readonly string[]): Promise<PeerFailure[]> {
     const { revision } = this.#ledger;
-    let outcome: ExchangeOutcome = "exchanged";
-    try {
-      const client = this.#cluster.peer(id).client(LossPeerService);
-      const request = { nodeId: this.#brokerId, records: this.#ledger.encode() };
-      this.#ledger.merge((await client.exchangeLosses(request, { timeoutMs })).records);
-    } catch (error) {
-      if (ConnectError.from(error).code !== Code.Unimplemented) return "failed";
-      outcome = "unsupported";
-    }
-    this.#sent.set(id, revision);
-    return outcome;
+    const { failures } = await callPeers(this.#peers, { ids, timeoutMs }, async (peer, call) => {
+      const request = { nodeId: call.nodeId, records: this.#ledger.encode() };
+      this.#ledger.merge((await peer.exchangeLosses(request, call.options)).records);
+      this.#sent.set(call.peerId, revision);
+    });
+    for (const { peerId, isOlderRelease } of failures) if (isOlderRelease) this.#sent.set(peerId, revision);
+    return failures;
   }
 
   /** Adds the service to the peer port. @param received - called after each merge */
-  routes(router: ConnectRouter, gate: PeerGate, stamps: StoreStamps, received: () => void): void {
-    router.service(LossPeerService, {
-      exchangeLosses: async ({ nodeId, records }, context) => {
-        gate.assertMember(context, nodeId);
+  routes(router: ConnectRouter, gate: MemberGate, stamps: StoreStamps, received: () => void): void {
+    servePeers(router, gate, LossPeerService, {
+      exchangeLosses: async ({ records }) => {
         this.#ledger.merge(records);
         await this.#ledger.refresh();
         received();
         return { records: this.#ledger.encode() };
       },
-      exchangeStamps: (request, context) => {
-        gate.assertMember(context, request.nodeId);
-        return { stamps: stamps.receive(request.nodeId, request.stamps ?? {}) };
-      },
+      exchangeStamps: (request) => ({ stamps: stamps.receive(request.nodeId, request.stamps ?? {}) }),
     });
   }
 }

@@ -1,5 +1,6 @@
-import { Code, ConnectError } from "@connectrpc/connect";
+import type { Client } from "@connectrpc/connect";
 import { LossPeerService } from "@mon/proto";
+import { callPeers, type Peers, peersOf } from "@mon/rpc/internal";
 import { pause } from "@mon/runtime";
 import type { LossCluster } from "./loss-peers.ts";
 import type { StampMessage, StoreStamps } from "./store-stamps.ts";
@@ -11,7 +12,7 @@ const retryDelayMs = 250;
 
 /** Exchanges stamps with each member after the start and after each new stamp, until that succeeds. */
 export class StampPeers {
-  readonly #brokerId: string;
+  readonly #peers: Peers<Client<typeof LossPeerService>>;
   readonly #cluster: LossCluster;
   readonly #stamps: StoreStamps;
   /** The count of the stamp that each member has received. */
@@ -19,7 +20,7 @@ export class StampPeers {
   readonly #inFlight = new Map<string, Promise<void>>();
 
   constructor(brokerId: string, cluster: LossCluster, stamps: StoreStamps) {
-    this.#brokerId = brokerId;
+    this.#peers = peersOf(cluster, LossPeerService, brokerId);
     this.#cluster = cluster;
     this.#stamps = stamps;
   }
@@ -28,7 +29,9 @@ export class StampPeers {
   async spread(): Promise<void> {
     for (const id of this.#sent.keys()) if (!this.#cluster.state.members.has(id)) this.#sent.delete(id);
     const count = this.#stamps.current?.count ?? 0;
-    const due = this.#reachable.filter((id) => this.#sent.get(id) !== count);
+    const due = this.#peers
+      .others()
+      .filter((id) => this.#cluster.isHeard(id) && this.#sent.get(id) !== count);
     await Promise.all(due.map((id) => this.exchangeWith(id)));
   }
 
@@ -36,7 +39,7 @@ export class StampPeers {
   async awaitResponse(signal: AbortSignal): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax && !signal.aborted; attempt++) {
       await this.spread();
-      if (this.#sent.size > 0 || this.#others.length === 0) return;
+      if (this.#sent.size > 0 || this.#peers.others().length === 0) return;
       await pause(retryDelayMs, signal);
     }
   }
@@ -48,33 +51,18 @@ export class StampPeers {
     return exchange;
   }
 
-  get #others(): string[] {
-    return [...this.#cluster.state.members.values()]
-      .filter(({ nodeId, state }) => nodeId !== this.#brokerId && state !== "left")
-      .map(({ nodeId }) => nodeId);
-  }
-
-  get #reachable(): string[] {
-    return this.#others.filter((id) => this.#cluster.isHeard(id));
-  }
-
   async #exchange(id: string): Promise<void> {
     const { current } = this.#stamps;
-    try {
-      const reply = await this.#call(id, this.#stamps.messageFor(id));
+    const { failures } = await callPeers(this.#peers, { ids: [id], timeoutMs }, async (peer, call) => {
+      const send = async (stamps: StampMessage): Promise<StampMessage> => {
+        const response = await peer.exchangeStamps({ nodeId: call.nodeId, stamps }, call.options);
+        return this.#stamps.receive(id, response.stamps ?? {});
+      };
+      const reply = await send(this.#stamps.messageFor(id));
       const { checked } = reply;
       // A member keeps its stamp of an earlier run until it learns that this broker has checked it.
-      if (checked?.runId !== current?.runId || checked?.count !== current?.count) await this.#call(id, reply);
-    } catch (error) {
-      if (ConnectError.from(error).code !== Code.Unimplemented) return;
-    }
-    this.#sent.set(id, current?.count ?? 0);
-  }
-
-  /** Sends a message, and processes the response. @returns the reply to that response */
-  async #call(id: string, stamps: StampMessage): Promise<StampMessage> {
-    const client = this.#cluster.peer(id).client(LossPeerService);
-    const response = await client.exchangeStamps({ nodeId: this.#brokerId, stamps }, { timeoutMs });
-    return this.#stamps.receive(id, response.stamps ?? {});
+      if (checked?.runId !== current?.runId || checked?.count !== current?.count) await send(reply);
+    });
+    if (failures.every(({ isOlderRelease }) => isOlderRelease)) this.#sent.set(id, current?.count ?? 0);
   }
 }
