@@ -28,6 +28,7 @@ export {
   fragmentId,
   type SampleInput,
 } from "./fragment/fragment.ts";
+export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./internal-hosts.ts";
 export type { Loss, LostCopy } from "./loss/loss.ts";
 export {
   type CompiledMatchers,
@@ -52,7 +53,6 @@ export type { SnapshotRequest, StoreSnapshot } from "./read/snapshot.ts";
 export { selectUsage } from "./read/usage.ts";
 export { Expiry, type ExpiryData } from "./retention/expiry.ts";
 export { type SeriesPolicy, SeriesRetention } from "./retention/series-retention.ts";
-export { baseRuleHostId, hostsWithoutRuleIds, hourlyRuleHostId, ruleHostPrefix } from "./rule-host-ids.ts";
 export { decodeSamples } from "./sample/decode-samples.ts";
 export { encodeSamples } from "./sample/encode-samples.ts";
 export { compareBits, compareSamples, valueBits } from "./sample/fold.ts";

@@ -26,6 +26,16 @@ export {
   wordsOf,
 } from "./fragment/fragment-columns.ts";
 export {
+  canaryHostId,
+  findHistoryHostIds,
+  historyHostId,
+  isInternalHost,
+  isPastRuleHost,
+  isUnlistedHost,
+  ruleHostId,
+  unlistedHostsRequest,
+} from "./internal-hosts.ts";
+export {
   describeRange,
   extentOf,
   type LossExtent,

@@ -2,8 +2,8 @@ import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type R
 import { nextQueryTurn } from "@mon/base/internal";
 import type { Outcome, PlainReport, PlainSample, ProtocolIntake } from "@mon/intake";
 import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
-import { hourlyRuleHostId, noInstance, ruleHostPrefix } from "@mon/store";
-import { murmur3 } from "@mon/store/driver";
+import { hourlyRuleHostId, noInstance } from "@mon/store";
+import { ruleHostId } from "@mon/store/internal";
 import { QueryQueue } from "./query-queue.ts";
 import { SharedReads, type StoredSeries } from "./shared-reads.ts";
 import { originalLabels, storedLabels } from "./stored-names.ts";
@@ -26,17 +26,13 @@ export interface StoredRuleStoreDeps {
   /** Awaited before a partial result is returned. */
   readonly onPartialResult?: () => Promise<void>;
   /** Which component is writing. Each has its own host ids, so that recorded host series cannot use up the quota for alerts. */
-  readonly writer: keyof typeof periods;
+  readonly writer: "rules" | "recorder";
   readonly samplesMax: number;
   readonly timeoutMs: number;
   /** Aborts queries in progress. */
   readonly signal: AbortSignal;
 }
 
-/** The part of a synthetic host id that identifies the writer. */
-const periods = { rules: "0000-00-00T00", recorder: "0000-00-00T01" } as const;
-/** Number of synthetic hosts that the series are spread over, because the number of series per host is limited. */
-const parts = 8;
 /** After this many series have ended, the rest move to new host ids, so that the store can evict the ended ones from memory. */
 const endedSeriesMax = 4_096;
 const samplesPerBatch = 1_000;
@@ -44,9 +40,8 @@ const samplesPerBatch = 1_000;
 const stale = { high: 0x7ff0_0000, low: 2 };
 
 /**
- * The {@link RuleStore} on the cluster's data. Results are stored under synthetic host ids. These are the same on every
- * broker, so that two brokers that evaluate the same rule write the same series. The ids have the same form as those for
- * host history, which marks them as not being real hosts.
+ * The {@link RuleStore} on the cluster's data. Results are stored under internal host ids. These are the same on every
+ * broker, so that two brokers that evaluate the same rule write the same series.
  */
 export class StoredRuleStore implements RuleStore {
   readonly #deps: StoredRuleStoreDeps;
@@ -152,7 +147,7 @@ export class StoredRuleStore implements RuleStore {
 }
 
 function hostIdOf(
-  writer: keyof typeof periods,
+  writer: StoredRuleStoreDeps["writer"],
   { labels }: RuleSample,
   atMs: number,
   begunMs: number,
@@ -161,7 +156,7 @@ function hostIdOf(
   const isPerHost = alertSeriesNames.has(name) || name.startsWith("mon_host_");
   // A segment indexes each pair of host id and instance, so all series about one instance use the same id.
   const spreadBy = (isPerHost && labels.get("instance")) || labels.key;
-  const baseId = `${ruleHostPrefix}${periods[writer]}-${murmur3(Buffer.from(spreadBy)).low % parts}`;
+  const baseId = ruleHostId(writer, spreadBy);
   return isPerHost ? hourlyRuleHostId(baseId, atMs, begunMs) : baseId;
 }
 

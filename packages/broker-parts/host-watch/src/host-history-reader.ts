@@ -1,7 +1,7 @@
 import type { Host, HostTransition } from "@mon/hostmgr/hosts";
 import { type QuerySource, queryRange } from "@mon/query";
+import { findHistoryHostIds } from "@mon/store/internal";
 import { LRUCache } from "lru-cache";
-import { extraIdPrefix, extraIdsMax, historyIdsOf, isHistoryIdOf } from "./history-ids.ts";
 import { hostStates } from "./host-message.ts";
 import { reasonOfCode } from "./host-reasons.ts";
 
@@ -61,16 +61,13 @@ export class HostHistoryReader {
     return [...before, { ...first, from }, ...later].slice(-transitionsMax);
   }
 
-  async #idsOf(brokerId: string, key: string, startMs: number, endMs: number): Promise<string[]> {
-    const request = { prefix: extraIdPrefix(brokerId), seenSinceMs: startMs, limit: extraIdsMax(rangeMs) };
-    const extra = (await this.#deps.source.view().hosts(request)).map(({ hostId }) => hostId);
-    return [...historyIdsOf(brokerId, key, startMs, endMs), ...extra.filter((id) => isHistoryIdOf(key, id))];
-  }
-
   async #read(key: string, beforeMs: number): Promise<readonly HostTransition[]> {
     const { source, brokers } = this.#deps;
     const startMs = beforeMs - rangeMs;
-    const hostIds = await Promise.all(brokers().map((id) => this.#idsOf(id, key, startMs, beforeMs)));
+    const wanted = { host: key, startMs, endMs: beforeMs };
+    const hostIds = await Promise.all(
+      brokers().map((brokerId) => findHistoryHostIds(source.view(), { brokerId, ...wanted })),
+    );
     const request = {
       hostIds: hostIds.flat(),
       matchers: [

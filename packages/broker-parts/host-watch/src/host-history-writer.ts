@@ -2,7 +2,7 @@ import type { CheckResult, RegistryTransition } from "@mon/hostmgr/hosts";
 import type { Intake, PlainReport, PlainSample } from "@mon/intake";
 import type { QuerySource } from "@mon/query";
 import { type Logger, Recurring } from "@mon/runtime";
-import { historyIdOf } from "./history-ids.ts";
+import { historyHostId } from "@mon/store/internal";
 import { checkStatuses, hostStates } from "./host-message.ts";
 import { codeOfReason } from "./host-reasons.ts";
 
@@ -25,7 +25,7 @@ export interface HostHistoryWriterDeps {
 
 const writeEveryMs = 10_000;
 /**
- * Once the broker's own id has this many series, the history goes to other ids; see {@link historyIdOf}. A host may have 50,000
+ * Once the broker's own id has this many series, the history goes to other ids; see {@link historyHostId}. A host may have 50,000
  * series. Under constant host churn the history alone would use them up, and an agent on the broker's machine could no longer
  * report.
  */
@@ -93,7 +93,7 @@ export class HostHistoryWriter {
     const reports: PlainReport[] = [];
     for (const [timestampMs, samples] of waiting) {
       const idOf = ({ host }: HostSample): string =>
-        isFull ? historyIdOf(nodeId, host, timestampMs, this.#ids.begunMs) : nodeId;
+        isFull ? historyHostId(nodeId, host, timestampMs, this.#ids.begunMs) : nodeId;
       for (const [hostId, ofId] of Map.groupBy(samples.values(), idOf)) {
         for (let begin = 0; begin < ofId.length; begin += samplesPerReport) {
           const part = ofId.slice(begin, begin + samplesPerReport);

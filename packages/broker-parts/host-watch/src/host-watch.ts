@@ -24,11 +24,11 @@ import { peerMessageBytesMax } from "@mon/rpc";
 import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import { type Logger, pause, Recurring } from "@mon/runtime";
 import type { Fragment, MetricStore } from "@mon/store";
+import { isInternalHost } from "@mon/store/internal";
 import type { AgentVerifier } from "./agent-verifier.ts";
 import type { AllowedAddresses } from "./allowed-addresses.ts";
 import { CheckRules } from "./check-rules.ts";
 import { Rejections, type RejectionsDeps } from "./fleet/rejections.ts";
-import { isHistoryId } from "./history-ids.ts";
 import type { HostCluster } from "./host-cluster.ts";
 import { applyHostEvent, type HostEvent, type HostEventOutcome } from "./host-event.ts";
 import type { HostActivity } from "./host-event-message.ts";
@@ -512,7 +512,7 @@ export class HostWatch {
         const page = await store.hosts({ limit: storedPageSize, ...(after !== "" && { after }) });
         for (const { hostId, lastSeenMs: atMs } of page) {
           const isLate = atMs + reportLeaseMs <= clock.now();
-          if (isLate || isHistoryId(hostId) || this.#monitor.host(hostId) !== undefined) continue;
+          if (isLate || isInternalHost(hostId) || this.#monitor.host(hostId) !== undefined) continue;
           this.#owners.enqueue(
             this.#sightingEvent({ source: "report", hostId, leaseMs: reportLeaseMs, atMs }),
           );

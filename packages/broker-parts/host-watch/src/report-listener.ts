@@ -8,7 +8,7 @@ import {
 } from "@mon/hostmgr/hosts";
 import type { Fragment } from "@mon/store";
 import { HostRecords } from "@mon/store/driver";
-import { isHistoryId } from "./history-ids.ts";
+import { isInternalHost } from "@mon/store/internal";
 import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
 import { identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
 
@@ -101,7 +101,8 @@ export class ReportListener {
     const monotonicMs = this.#deps.monotonicNow();
     for (const report of reports) {
       const { hostId, hostHash, timestampMs, bytes } = report;
-      const host = this.#hosts.get(hostId, hostHash) ?? (isHistoryId(hostId) ? undefined : this.#add(hostId));
+      const host =
+        this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
       if (host === undefined) continue;
       const isFresh = atMs - timestampMs <= freshMs;
       if (monotonicMs - host.heardMs < togetherMs && !beginsWithStaleMarker(bytes)) {
@@ -116,7 +117,8 @@ export class ReportListener {
   receivedHistory(reports: readonly Fragment[]): void {
     const monotonicMs = this.#deps.monotonicNow();
     for (const { hostId, hostHash, bytes } of reports) {
-      const host = this.#hosts.get(hostId, hostHash) ?? (isHistoryId(hostId) ? undefined : this.#add(hostId));
+      const host =
+        this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
       if (host === undefined || monotonicMs - host.notedMs < sightingEveryMs) continue;
       const sign = lifeSignOf(bytes);
       if (sign !== "alive" && sign !== "derived" && sign !== "unnamed") continue;

@@ -2,8 +2,8 @@ import { BatchReader, defaultRules, type Intake, type PlainReport } from "@mon/i
 import { StoreSource } from "@mon/query";
 import { createLogger } from "@mon/runtime";
 import { decodeSamples, MemoryStore } from "@mon/store";
+import { isInternalHost } from "@mon/store/internal";
 import { expect, it } from "vitest";
-import { isHistoryId } from "../src/history-ids.ts";
 import { HostHistoryReader } from "../src/host-history-reader.ts";
 import { HostHistoryWriter } from "../src/host-history-writer.ts";
 
@@ -47,7 +47,7 @@ it.each([
     const stored = await store.hosts({ limit: 1_000 });
     expect(stored.reduce((sum, { series }) => sum + series, 0)).toBeGreaterThanOrEqual(2 * hosts);
     expect(Math.max(...stored.map(({ series }) => series))).toBeLessThanOrEqual(seriesMax);
-    for (const { hostId } of stored) expect(hostId === "b1" || isHistoryId(hostId)).toBe(true);
+    for (const { hostId } of stored) expect(hostId === "b1" || isInternalHost(hostId)).toBe(true);
 
     const reader = new HostHistoryReader({ source, brokers: () => ["b1"], now: () => t0 + 2 * dayMs });
     for (const key of ["pod-0", "pod-6000", `pod-${hosts - 1}`]) {

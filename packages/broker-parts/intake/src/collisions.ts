@@ -1,6 +1,6 @@
-import { decodeSamples, type Fragment, ruleHostPrefix, seriesKey } from "@mon/store";
+import { decodeSamples, type Fragment, seriesKey } from "@mon/store";
 import { fieldEnd, hostHash, instanceValueField, tag, varintEnd } from "@mon/store/driver";
-import { isHistogramPart, isListed, withoutPartLabel } from "@mon/store/internal";
+import { isHistogramPart, isListed, isUnlistedHost, withoutPartLabel } from "@mon/store/internal";
 import type { Rejection } from "./reason.ts";
 
 /** Samples that had the same series and timestamp, and different values. Only one of them is kept. */
@@ -72,7 +72,7 @@ export class Collisions {
       const host = fragment.hostHash ?? hostHash(fragment.hostId);
       if (mixFirst(mixFirst(0, host), fragment.timestampMs | 0) >>> 0 >= threshold) continue;
       // Two brokers may evaluate a rule at the same time while it moves from one to the other.
-      if (this.#bytesCompared > 2 * bytesPerSecond || fragment.hostId.startsWith(ruleHostPrefix)) continue;
+      if (this.#bytesCompared > 2 * bytesPerSecond || isUnlistedHost(fragment.hostId)) continue;
       this.#bytesCompared += fragment.bytes.length;
       this.#compare(fragment);
     }

@@ -1,4 +1,4 @@
-import { ruleHostPrefix } from "../rule-host-ids.ts";
+import { isUnlistedHost } from "../internal-hosts.ts";
 import { type Label, noInstance, type Series } from "../sample/sample.ts";
 import type { LabelCounts } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
@@ -52,8 +52,8 @@ async function countEvicted(
   if (known !== undefined) return known;
   const tally = new LabelTally();
   const instances = new Set<string>();
-  const otherHostIds = all.filter(isOfRules);
-  const hostIds = all.filter((hostId) => !isOfRules(hostId));
+  const otherHostIds = all.filter(isUnlistedHost);
+  const hostIds = all.filter((hostId) => !isUnlistedHost(hostId));
   for (let begin = 0, end = 0; begin < hostIds.length; begin = end) {
     end = readEnd(catalogue, hostIds, begin);
     for (const { hostId, series } of await archive.seriesOf(hostIds.slice(begin, end), [])) {
@@ -116,10 +116,10 @@ function* countAll(catalogue: Catalogue, evicted: EvictedCounts): InTurns<LabelC
 /** Returns the hosts in memory that are not counted: those of rules, and those that share a value of `instance` with another. */
 function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<string> {
   const { table } = catalogue;
-  const others = new Set(catalogue.hostIds().filter(isOfRules));
+  const others = new Set(catalogue.hostIds().filter(isUnlistedHost));
   const taken = new Set<string>();
   const take = (hostId: string, value: string): void => {
-    if (isOfRules(hostId)) return;
+    if (isUnlistedHost(hostId)) return;
     if (taken.has(value) || ofEvicted.has(value)) others.add(hostId);
     taken.add(value);
   };
@@ -132,10 +132,6 @@ function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<s
       take(catalogue.hostAt(host).hostId, shownInstance(label.value));
   }
   return others;
-}
-
-function isOfRules(hostId: string): boolean {
-  return hostId.startsWith(ruleHostPrefix);
 }
 
 function storedInstanceOf({ labels }: Series): string | undefined {

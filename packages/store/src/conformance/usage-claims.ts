@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { LabelTally } from "../catalogue/label-tally.ts";
 import { blockMs } from "../fragment/block.ts";
+import { ruleHostId } from "../internal-hosts.ts";
 import { selectUsage } from "../read/usage.ts";
-import { ruleHostPrefix } from "../rule-host-ids.ts";
 import { noInstance, seriesKey } from "../sample/sample.ts";
 import { collect, gauge, report, type Subject, t0 } from "./subject.ts";
 
@@ -11,18 +11,18 @@ const minuteMs = 60_000;
 /** Tests of label counts and series usage. */
 export function usageClaims(subject: Subject): void {
   it("counts labels as a list of the series does, except for hosts that may repeat the labels of others", async () => {
-    const ruleHostId = `${ruleHostPrefix}0000-00-00T00-0`;
+    const ofRules = ruleHostId("rules", "y");
     await subject.write(
       report("a", t0, gauge("x", 1, { k: "1" }), gauge("x", 1, { k: "2", instance: "pod" })),
       report("b", t0, gauge("x", 1, { k: "1" }), gauge("y", 1, { instance: noInstance })),
       report("c", t0, gauge("x", 1, { k: "2", instance: "pod" })),
       report("d", t0, gauge("x", 1), gauge("x", 1, { instance: "d" })),
-      report(ruleHostId, t0, gauge("y", 1, { instance: "a" })),
+      report(ofRules, t0, gauge("y", 1, { instance: "a" })),
     );
     const { store } = subject;
     const counts = await store.labelCounts?.();
     if (counts === undefined) return;
-    expect(counts.otherHostIds).toEqual([expect.stringMatching(/^[ac]$/), "d", ruleHostId]);
+    expect(counts.otherHostIds).toEqual([expect.stringMatching(/^[ac]$/), "d", ofRules]);
     const listed = new LabelTally();
     for await (const { hostId, series } of store.series({}))
       for (const one of counts.otherHostIds.includes(hostId) ? [] : series) listed.addSeries(hostId, one);

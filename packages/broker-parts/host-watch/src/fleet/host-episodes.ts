@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Host, HostState } from "@mon/hostmgr/hosts";
 import { type QueryView, queryRange } from "@mon/query";
-import { isHistoryId } from "../history-ids.ts";
+import { isInternalHost } from "@mon/store/internal";
 import { hostStates } from "../host-message.ts";
 
 /** An uninterrupted period in which a host was degraded, suspect or down. */
@@ -51,7 +51,7 @@ export async function readStateChanges(
     for (const { hostId, series, timestampsMs, values } of slices) {
       const key = series.labels.find(({ name }) => name === "host")?.value;
       // Any sender can write this metric name, so only the series written by brokers are trusted.
-      if (key === undefined || !(brokerIds.includes(hostId) || isHistoryId(hostId))) continue;
+      if (key === undefined || !(brokerIds.includes(hostId) || isInternalHost(hostId))) continue;
       const ofHost = changes.get(key) ?? [];
       changes.set(key, ofHost);
       for (const [index, atMs] of timestampsMs.entries()) {

@@ -1,4 +1,5 @@
-import { noInstance, ruleHostPrefix, type Series } from "@mon/store";
+import { noInstance, type Series } from "@mon/store";
+import { isUnlistedHost } from "@mon/store/internal";
 
 /**
  * Determines, in one pass over the index, which stored series may have the same PromQL labels as another. A value of `instance`
@@ -23,7 +24,7 @@ export class InstancePlaces {
     if (hostId === this.#lastHostId && label === this.#lastLabel) return this.#wasAtHome;
     this.#lastHostId = hostId;
     this.#lastLabel = label;
-    this.#wasAtHome = !hostId.startsWith(ruleHostPrefix) && this.#claim(hostId, label);
+    this.#wasAtHome = !isUnlistedHost(hostId) && this.#claim(hostId, label);
     return this.#wasAtHome;
   }
 

@@ -1,6 +1,7 @@
 import type { SelectRequest, SeriesSamples, SeriesSource } from "@mon/promql";
 import type { QueryView } from "@mon/query";
-import { type HostEntry, ruleHostPrefix } from "@mon/store";
+import type { HostEntry } from "@mon/store";
+import { unlistedHostsRequest } from "@mon/store/internal";
 import { HostSeriesSource } from "./host-series-source.ts";
 
 /** Once a search has found this many ended series, it does not go on to older evaluations. */
@@ -55,7 +56,7 @@ export class RuleSeriesSource implements SeriesSource {
 
   async #hostsNewestFirst({ matchers, afterMs }: SelectRequest): Promise<HostEntry[]> {
     const request = {
-      prefix: ruleHostPrefix,
+      ...unlistedHostsRequest,
       limit: readMax.hosts,
       seenSinceMs: Math.floor(afterMs) + 1,
       // PromQL's `instance` is not always the stored label.

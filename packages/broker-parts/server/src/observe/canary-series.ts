@@ -1,4 +1,4 @@
-import { ruleHostPrefix } from "@mon/store";
+import { canaryHostId } from "@mon/store/internal";
 
 /** Returns whether a shard of the store holds a host. */
 export type ShardPredicate = (hostId: string) => boolean;
@@ -25,13 +25,9 @@ export function canarySeries(brokerId: string, shards: readonly ShardPredicate[]
 }
 
 function seriesOf(brokerId: string, probe: number): CanarySeries {
-  // A broker's id is often the id of its machine's agent, which the samples would keep alive. This form marks an id as not
-  // being a real host, as it does for the results of rules.
-  const part = "0000-00-00T02-0";
-  const suffix = probe === 0 ? "" : `.${probe}`;
   const instance = { name: "instance", value: brokerId };
   return {
-    hostId: `${ruleHostPrefix}${part}.${brokerId.slice(0, 64)}${suffix}.hosts-${part}`,
+    hostId: canaryHostId(brokerId, probe),
     labels: probe === 0 ? [instance] : [instance, { name: "probe", value: `${probe}` }],
   };
 }

@@ -6,13 +6,13 @@ import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
 import type { MetricStore, StoreStats } from "@mon/store";
+import { unlistedHostsRequest } from "@mon/store/internal";
 import type { AlertFacts, HaFacts, LimitedHostFacts } from "../health/facts.ts";
 import type { Finding } from "../health/finding.ts";
 import type { Lifecycle } from "../lifecycle.ts";
 import type { AvailabilityShares } from "../observe/availability.ts";
 import type { BrokerAvailability } from "../observe/broker-availability.ts";
 import type { Telemetry } from "../observe/telemetry.ts";
-import { ownIdsRequest } from "./own-ids.ts";
 
 /** The store as the status shows it. The store may be replaced while the broker runs. */
 export interface StoreStatus {
@@ -147,7 +147,7 @@ async function storeStatus({ stored, collisions }: AdminDeps) {
   const { store, location, copies, retentionMs } = stored;
   const stats = await (stored.stats?.() ?? store.stats());
   // The status must be available even if the store is not.
-  const own = stats.unavailable === undefined ? await store.hosts(ownIdsRequest).catch(() => []) : [];
+  const own = stats.unavailable === undefined ? await store.hosts(unlistedHostsRequest).catch(() => []) : [];
   return {
     kind: store.kind,
     durability: durabilityMessage(store.durability),

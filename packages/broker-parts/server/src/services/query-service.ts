@@ -13,11 +13,10 @@ import { type Aggregation, listMetrics, queryLatest, queryRange, type SeriesSlic
 import { type RunningQuery, runnerOf } from "@mon/query-node/internal";
 import { ConcurrencyLimiter, matchersOf, stopping } from "@mon/rpc";
 import { type HostLatest, hostsWithoutRuleIds, type Matcher } from "@mon/store";
-import { isHistogramPart } from "@mon/store/internal";
+import { isHistogramPart, unlistedHostsRequest } from "@mon/store/internal";
 import { completeness } from "./completeness.ts";
 import { beginQuery, callError, callOf, runQuery } from "./guarded-query.ts";
 import { latestAnswer } from "./latest-answer.ts";
-import { ownIdsRequest } from "./own-ids.ts";
 import type { QueryDeps } from "./query-deps.ts";
 
 /** Bytes that are encoded at a time: about 2,000 values, which takes a millisecond. */
@@ -88,7 +87,7 @@ export function createQueryService(deps: QueryDeps): ServiceImpl<typeof QuerySer
       const request = { prefix, limit, ...(pageToken !== "" && { after: pageToken }) };
       const [hosts, own] = await Promise.all([
         hostsWithoutRuleIds(view, request),
-        view.hostsPage(ownIdsRequest),
+        view.hostsPage(unlistedHostsRequest),
       ]).catch((error: unknown) => {
         throw callError(error);
       });

@@ -1,15 +1,8 @@
 import { hostLabels, type Labels } from "@mon/promql";
 import type { QueryView } from "@mon/query";
 import { InstancePlaces, matchersForValues, SeriesSelection } from "@mon/query-node/internal-engine";
-import {
-  baseRuleHostId,
-  hourlyRuleHostId,
-  LabelTally,
-  type Matcher,
-  type Series,
-  type TimeRange,
-} from "@mon/store";
-import { partLabel, wholeSeriesOf } from "@mon/store/internal";
+import { LabelTally, type Matcher, type Series, type TimeRange } from "@mon/store";
+import { isPastRuleHost, partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { largestOf } from "./largest.ts";
 
 /** Which series to count. */
@@ -43,7 +36,9 @@ export async function countSeries(
   const places = new InstancePlaces();
   const isCounted = (hostId: string, series: Series): boolean =>
     counts === undefined ? places.isAtHome(hostId, series) : !otherHostIds.has(hostId);
-  const isWanted = (hostId: string): boolean => range !== undefined || !isPastHourOfRules(hostId, nowMs);
+  // Rules repeat their series under new ids every hour, so only the current hour is counted.
+  const isWanted = (hostId: string): boolean =>
+    range !== undefined || !isPastRuleHost(hostId, nowMs - handOverMs);
 
   const doubtful = new Map<string, { hostId: string; series: Series; labels: Labels }>();
   const listed = { ...scope, ...(counts && { hostIds: counts.otherHostIds.filter(isWanted) }) };
@@ -69,15 +64,6 @@ export async function countSeries(
   }
   for (const { hostId, series } of doubtful.values()) tally.addSeries(hostId, series);
   return tally;
-}
-
-/**
- * Whether an id is a rule id of an earlier hour. Rules repeat their series under new ids every hour, so only the current hour
- * is counted.
- */
-function isPastHourOfRules(hostId: string, nowMs: number): boolean {
-  const baseId = baseRuleHostId(hostId);
-  return baseId !== undefined && hostId !== baseId && hostId < hourlyRuleHostId(baseId, nowMs - handOverMs);
 }
 
 interface Entry {

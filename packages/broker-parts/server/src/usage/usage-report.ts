@@ -1,10 +1,11 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type GetUsageResponseSchema, UsageOrder } from "@mon/proto";
-import { type HostUsage, noInstance, ruleHostPrefix, seriesKey } from "@mon/store";
+import { type HostUsage, noInstance, seriesKey } from "@mon/store";
 import {
   checksumPart,
   isHistogramPart,
   isListed,
+  isUnlistedHost,
   partNameOf,
   wholeSeriesKey,
   withoutPartLabel,
@@ -61,7 +62,7 @@ export class UsageReport {
   addHost(copies: readonly HostUsage[], copiesMax: number): void {
     const { hostId } = copies[0]!;
     const all = joined(copies, Math.min(copiesMax, copies.length));
-    if (hostId.startsWith(ruleHostPrefix)) for (const figures of all) merge(this.#ofRules, figures);
+    if (isUnlistedHost(hostId)) for (const figures of all) merge(this.#ofRules, figures);
     else for (const figures of withoutSharedFloats(all)) this.#add(hostId, figures);
   }
 
