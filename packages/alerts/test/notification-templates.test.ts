@@ -23,14 +23,24 @@ describe("escaping", () => {
   // In the expected text, ° is a zero-width space.
   it.each<[keyof typeof markups, string, string, string]>([
     ["slack", "<!here> *{{ $v }}*", "<!channel> @here", "<!here> *&lt;!channel&gt; @°here*"],
-    ["slack", "{{ $v }}", "*a* _b_ `c` [d](e)", "∗a* ＿b_ ˋcˋ [d]°(e)"],
+    ["slack", "{{ $v }}", "*a* _b_ `c` [d](e)", "*a* _b_ `c` [d]°(e)"],
+    ["slack", "{{ $v }}", "rm ~/*.gz at [::1]:9100 a[5m]", "rm ~/*.gz at [::1]:9100 a[5m]"],
+    ["slack", "{{ $v }}", "http://h/<!here>,@here", "http://h/&lt;!here&gt;,%40here"],
+    ["slack", "{{ $v }}", "[a http://h](http://i)", "[a http://h%5d(http://i)"],
+    ["slack", "{{ $v }}{{ $v }}", "(b) [a]", "(b) [a]°(b) [a]"],
+    ["slack", "http://h/?q={{ $v }}", "@a @b", "http://h/?q=%40a @°b"],
+    ["basic", "{{ $v }}", "*.gz\n[a]: http://h", "*.gz\n[a]°: http://h"],
+    ["discord", "http://h/{{ $v }}", "_a _b", "http://h/_a \\_b"],
+    ["discord", "{{ $v }}", "http://h/<@1>", "http://h/%3c%401>"],
+    ["discord", "`{{ $v }}`", "a`b", "`a°`\\``°b`"],
+    ["tagged", "{{ $v }} {{ $v }}", "it's < 5", "it's < 5 it's < 5"],
     [
       "slack",
       "{{ $v }}",
       "node_load1 * 2 a@example.org http://h/_a/@b",
       "node_load1 * 2 a@example.org http://h/_a/@b",
     ],
-    ["slack", "`{{ $v }}`", "*a*`", "`*a*ˋ`"],
+    ["slack", "`{{ $v }}`", "*a*`", "`*a*``"],
     ["slack", "<{{ $v }}|go>", "!channel", "<%21channel|go>"],
     ["slack", "<@{{ $v }}>", "U1", "<@U1>"],
     ["slack", '{{ printf "<%s|go> %.1f%%" $v 1.5 }}', "http://h/_a|b>", "<http://h/_a%7cb&gt;|go> 1.5%"],
@@ -48,20 +58,29 @@ describe("escaping", () => {
       "@here **@°everyone <°@°&1> \\[a\\](b) \\***",
     ],
     ["discord", "[go]({{ $v }})", "http://h/_a) b", "[go](http://h/_a%29%20b)"],
-    ["discord", "```{{ $v }}```{{ $v }}", "*`", "```*ˋ```\\*\\`"],
+    ["discord", "```{{ $v }}```{{ $v }}", "*`", "```*°`°```\\*\\`"],
     ["discord", "{{ $v }}", "# a\n> b", "°# a\n°> b"],
     ["basic", "**{{ $v }}**", "<at>a</at> [b](c)", "**<°at>a<°/at> [b]°(c)**"],
     ["tagged", '<a href="{{ $v }}">{{ $v }}</a>', '"><@a', '<a href="%22%3e%3c@a">"><°@a</a>'],
     ["MarkdownV2", "*{{ $v }}*", "db-7.a_b\\", "*db\\-7\\.a\\_b\\\\*"],
     ["MarkdownV2", '{{ reReplaceAll "([_.])" `\\$1` $v }}', "a_b.c*", "a\\_b\\.c\\*"],
     ["Markdown", "{{ $v }} _{{ $v }}_ `{{ $v }}`", "a_b", "a\\_b _a_\\__b_ `a_b`"],
-    ["Markdown", "[{{ $v }}](http://h/a_b) {{ $v }}", "](_", "[］(_](http://h/a_b) ](\\_"],
+    ["Markdown", "[{{ $v }}](http://h/a_b) {{ $v }}", "](_", "[]][(_](http://h/a_b) ](\\_"],
     ["HTML", "<b>{{ $v }}</b> @ann", "<i>@bob", "<b>&lt;i&gt;@°bob</b> @ann"],
     ["html", '{{ $v | reReplaceAll "\\n" "<br>" | safeHtml }}', "<i>\na", "&lt;i&gt;<br>a"],
     ["html", '{{ printf `<a href="%s">` $v | safeHtml }}', "javascript:a", '<a href="#ZgotmplZ">'],
     ["html", "<script>{{ $v }}</script>{{ $v }}", "a", "<script>ZgotmplZ</script>a"],
   ])("for %s renders %s with %j", (markup, text, value, expected) => {
     expect(renderWith(text, value, markups[markup]).replaceAll("\u200b", "°")).toBe(expected);
+  });
+
+  it.each(["slack", "discord", "basic", "tagged", ""] as const)("for %j leaves URLs intact", (markup) => {
+    const urls = [
+      "https://h/d/shop?var-pod=$__all",
+      "https://h/#/?_g=(time:(from:now-1h))&_a=(index:'shop-*')",
+      "http://[::1]:3000/~shop/_drafts/@ann?match[]=a|b[5m]",
+    ].join(" ");
+    expect(renderWith("{{ $v }}", urls, markups[markup]).replaceAll("&amp;", "&")).toBe(urls);
   });
 });
 
