@@ -137,6 +137,7 @@ export { defaultFlapDampingOptions, FlapDamping, type FlapDampingOptions } from 
 export type {
   Host,
   HostKind,
+  HostOrigin,
   HostProfile,
   HostSighting,
   HostSource,

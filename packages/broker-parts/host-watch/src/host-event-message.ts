@@ -14,6 +14,7 @@ import {
   checkMessage,
   checkStatuses,
   hostKinds,
+  hostOrigins,
   hostSources,
   hostStates,
   maintenanceMessage,
@@ -187,6 +188,7 @@ function sightingMessage(sighting: HostSighting): MessageInitShape<typeof wire.H
     leaseMs: BigInt(leaseMs),
     atMs: BigInt(atMs),
     kind: sighting.kind === undefined ? wire.HostKind.UNSPECIFIED : hostKinds.valueOf(sighting.kind),
+    ...(sighting.origin && { origin: hostOrigins.valueOf(sighting.origin) }),
   };
 }
 
@@ -201,6 +203,7 @@ function sightingOf(message: wire.HostSighting, aheadMs: number): HostSighting |
     labels: labels && new Map(Object.entries(labels.values)),
     agentVersion: agentVersion || undefined,
     kind: hostKinds.nameOf(message.kind),
+    origin: hostOrigins.nameOf(message.origin),
     leaseMs: Number(leaseMs) || undefined,
     atMs: Number(atMs) + aheadMs,
   };

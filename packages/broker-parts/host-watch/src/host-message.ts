@@ -5,6 +5,7 @@ import type {
   GuardAlarm,
   Host,
   HostKind,
+  HostOrigin,
   HostSource,
   HostState,
   HostTransition,
@@ -53,6 +54,11 @@ export const hostSources: EnumNames<HostSource, wire.HostSource> = new EnumNames
   file: wire.HostSource.FILE,
   api: wire.HostSource.API,
   report: wire.HostSource.REPORT,
+});
+
+export const hostOrigins: EnumNames<HostOrigin, wire.HostOrigin> = new EnumNames({
+  probe: wire.HostOrigin.PROBE,
+  own: wire.HostOrigin.OWN,
 });
 
 export const hostKinds: EnumNames<HostKind, wire.HostKind> = new EnumNames({

@@ -7,7 +7,6 @@ import {
   defaultVerdictOptions,
   type FeedItem,
   type Host,
-  type HostKind,
   HostMonitor,
   type HostPage,
   type HostQuery,
@@ -41,7 +40,7 @@ import { HostPeers } from "./host-peers.ts";
 import type { HostSilence } from "./host-silence.ts";
 import { ListedHosts } from "./listed-hosts.ts";
 import type { OwnHosts } from "./own-hosts.ts";
-import { ReportListener } from "./report-listener.ts";
+import { ReportListener, type Shown } from "./report-listener.ts";
 import { isRequestedChange, replicateChange } from "./requested-changes.ts";
 import { RhythmFile } from "./rhythm-file.ts";
 import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
@@ -190,8 +189,8 @@ export class HostWatch {
       monotonicNow: () => monotonicNow(clock),
       hasPeers: cluster !== undefined,
       hostsMax: heardHostsMax(),
-      seen: (hostId, kind, oldLabels) => {
-        this.#sight(hostId, { kind });
+      seen: (hostId, shown, oldLabels) => {
+        this.#sight(hostId, shown);
         if (oldLabels !== undefined) this.#sawOldLabels(hostId, oldLabels);
       },
       unnamed: (id) => this.#dropUnnamed(id),
@@ -530,7 +529,7 @@ export class HostWatch {
     return { key: this.#monitor.keyOf(sighting), is: "sighting", sighting };
   }
 
-  #sight(hostId: string, shown: { readonly kind: HostKind; readonly agentVersion?: string }): void {
+  #sight(hostId: string, shown: Shown & { readonly agentVersion?: string }): void {
     const atMs = this.#deps.clock.now();
     const leaseMs = shown.kind === "history" ? historyLeaseMs : reportLeaseMs;
     this.note({ source: "report", hostId, ...shown, leaseMs, atMs });

@@ -1,4 +1,4 @@
-import type { HostKind, MachineIdentity } from "@mon/hostmgr/hosts";
+import type { HostKind, HostOrigin, MachineIdentity } from "@mon/hostmgr/hosts";
 import { hostLabelNames, isUnnamed, originOf } from "./life-sign.ts";
 import { ascii, decodeLabel, SampleCursor } from "./sample-cursor.ts";
 
@@ -48,6 +48,7 @@ const labelsMax = 16;
 const labelLengthMax = 256;
 
 const up = ascii("up");
+const probeSuccess = ascii("probe_success");
 const targetInfo = ascii("target_info");
 const cursor = new SampleCursor();
 
@@ -82,6 +83,16 @@ export function inspect(bytes: Uint8Array): Inspection | undefined {
     kind: isMachine ? "machine" : isInstance ? "instance" : "sender",
     labels: new Map(labels.slice(0, labelsMax)),
   };
+}
+
+/** Returns what a report shows about the origin of its host's samples. `up` shows nothing, because remote write may send it alone. */
+export function hostOriginOf(bytes: Uint8Array): HostOrigin | undefined {
+  let origin: HostOrigin | undefined;
+  for (cursor.open(bytes); cursor.next(); ) {
+    if (cursor.nameIs(probeSuccess)) origin = "probe";
+    else if (originOf(cursor) === "host" && !cursor.nameIs(up) && !cursor.nameIs(targetInfo)) return "own";
+  }
+  return origin;
 }
 
 function hasPodLabel(labels: ReadonlyMap<string, string>): boolean {

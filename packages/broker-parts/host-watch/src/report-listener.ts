@@ -2,6 +2,7 @@ import {
   freshMs,
   type HeardReport,
   type HostKind,
+  type HostOrigin,
   type MachineIdentity,
   ReportRhythm,
   strongerKind,
@@ -10,7 +11,13 @@ import type { Fragment } from "@mon/store";
 import { HostRecords } from "@mon/store/driver";
 import { isInternalHost } from "@mon/store/internal";
 import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
-import { identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
+import { hostOriginOf, identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
+
+/** What the reports of a host have shown so far. */
+export interface Shown {
+  readonly kind: HostKind;
+  readonly origin?: HostOrigin | undefined;
+}
 
 /** Dependencies of {@link ReportListener}. */
 export interface ReportListenerDeps {
@@ -21,8 +28,8 @@ export interface ReportListenerDeps {
   readonly hasPeers: boolean;
   /** Maximum number of remembered hosts. Above it, the host that was added first is evicted. */
   readonly hostsMax: number;
-  /** Called twice a minute for a reporting host, and when its kind changes. `oldLabels` is set for a host with only old samples. */
-  readonly seen: (hostId: string, kind: HostKind, oldLabels?: ReadonlyMap<string, string>) => void;
+  /** Called twice a minute for a reporting host, and when `shown` changes. `oldLabels` is set for a host with only old samples. */
+  readonly seen: (hostId: string, shown: Shown, oldLabels?: ReadonlyMap<string, string>) => void;
   /** Called twice a minute for an id that is the name of a job or of a sender, and not of a host. */
   readonly unnamed: (id: string) => void;
   /** Called for each report, to pass it on to the broker that watches the host. */
@@ -53,6 +60,7 @@ class HeardHost {
   readonly hostId: string;
   readonly hasLocalName: boolean;
   kind: HostKind = "history";
+  origin: HostOrigin | undefined;
   /** Whether the sender's protocol has identified the host as a process or a pod. */
   isInstance = false;
   heardMs: number = never;
@@ -186,13 +194,13 @@ export class ReportListener {
   }
 
   #seeHistory({ hostId, kind }: HeardHost, bytes: Uint8Array): void {
-    this.#deps.seen(hostId, "history", kind === "history" ? inspect(bytes)?.labels : undefined);
+    this.#deps.seen(hostId, { kind: "history" }, kind === "history" ? inspect(bytes)?.labels : undefined);
   }
 
   #see(host: HeardHost, shown: HostKind, monotonicMs: number): void {
     host.kind = strongerKind(strongerKind(host.kind, shown), host.isInstance ? "instance" : shown);
     host.seenMs = monotonicMs;
-    this.#deps.seen(host.hostId, host.kind);
+    this.#deps.seen(host.hostId, { kind: host.kind, origin: host.origin });
   }
 
   /** Reads all series of a fresh report, unless one like it was read recently. */
@@ -213,9 +221,11 @@ export class ReportListener {
     // `push` would reserve 17 elements, and most hosts have one signature.
     host.signatures = host.signatures.concat(signature);
     const found = inspect(bytes);
-    if (found === undefined) return;
-    if (strongerKind(host.kind, found.kind) !== host.kind) this.#see(host, found.kind, monotonicMs);
-    this.#deps.sawLabels(hostId, found.labels);
+    const { kind, origin } = host;
+    if (origin !== "own") host.origin = hostOriginOf(bytes) ?? origin;
+    if (strongerKind(kind, found?.kind ?? kind) !== kind || host.origin !== origin)
+      this.#see(host, found?.kind ?? "sender", monotonicMs);
+    if (found !== undefined) this.#deps.sawLabels(hostId, found.labels);
   }
 
   #identify(host: HeardHost, { hostId, bytes, timestampMs }: Fragment, monotonicMs: number): void {

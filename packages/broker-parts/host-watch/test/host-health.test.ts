@@ -238,6 +238,29 @@ describe("a host whose reports stop", () => {
     },
   );
 
+  it.each(["without a restart", "after a restart"])("has ended if it was only probed (%s)", async (when) => {
+    await using temp = await TempDirectory.create();
+    const file = join(temp.path, "hosts.jsonl");
+    let node = await startedOn(file, set);
+    const probes = (probe_success: number) => (): Fragment[] =>
+      ["site", "machine", "service", "registered"].map((id) =>
+        reportOf(id, { probe_success, up: 1 }, { job: "ping" }),
+      );
+    await node.watch.see({ source: "api", hostId: "registered", atMs: Date.now() });
+    // The site first becomes a machine by its age, as it did in earlier releases.
+    await pass(node, 4 * minute, () => [
+      reportOf("site", { up: 1 }),
+      ...senders(node, ["machine", "service"])(),
+    ]);
+    await pass(node, minute, probes(1));
+    if (when === "after a restart") {
+      for (const key of Object.keys(statesOf(node))) await node.watch.maintain(key, undefined);
+      node = await restarted(node, file, set);
+    }
+    await pass(node, minute, probes(0));
+    expect(statesOf(node)).toEqual({ machine: "down", registered: "down", service: "down" });
+  });
+
   it("is suspect while all hosts are silent, and down after hosts.doubtTimeoutMs (P11)", async () => {
     const node = await startedOn(undefined);
     node.configure(configOf("hosts.doubtTimeoutMs=2m"));

@@ -39,7 +39,7 @@ it("an imported report lists its host as history and is no sign of life, even if
     monotonicNow: () => 0,
     hasPeers: true,
     hostsMax: 100,
-    seen: (hostId, kind) => calls.push(`${hostId} ${kind}`),
+    seen: (hostId, { kind }) => calls.push(`${hostId} ${kind}`),
     unnamed: () => calls.push("unnamed"),
     sawLabels: () => calls.push("labels"),
     sawIdentity: () => calls.push("identity"),

@@ -9,7 +9,7 @@ import type { HeardReport, KeptRhythm } from "../silence/report-deadlines.ts";
 import { type Host, type HostSighting, type HostSource, isHealth, type Maintenance } from "./host.ts";
 import { type HostMonitorDeps, type HostMonitorOptions, silenceOptionsOf } from "./host-monitor-options.ts";
 import { type HostPage, type HostQuery, pageOf } from "./host-page.ts";
-import { isHistoryOnly, profileAfter } from "./host-profile.ts";
+import { isHistoryOnly, profileAfter, withOrigin } from "./host-profile.ts";
 import { HostRegistry, type RegistryTransition } from "./host-registry.ts";
 import { HostShare, type OwnerOf } from "./host-share.ts";
 import { HostWriter, type HostWriterStats } from "./host-writer.ts";
@@ -186,7 +186,7 @@ export class HostMonitor {
    * @returns the host; the id of the broker that watches it instead; or undefined when there are too many hosts
    */
   see(sighting: HostSighting): Host | string | undefined {
-    const { address, kind, atMs } = sighting;
+    const { address, kind, origin, atMs } = sighting;
     const key = this.keyOf(sighting);
     const owner = this.#share.ownerOf(key);
     if (owner !== this.#deps.self && owner !== undefined) return owner;
@@ -200,7 +200,10 @@ export class HostMonitor {
     const seen = this.#registry.see(sighting) ?? this.#seeAfterEviction(sighting);
     if (seen === undefined) return undefined;
     if (kind !== undefined)
-      this.#registry.setProfile(seen.key, profileAfter(seen, kind, atMs, this.#reports.shortLivedMs));
+      this.#registry.setProfile(
+        seen.key,
+        withOrigin(profileAfter(seen, kind, atMs, this.#reports.shortLivedMs), origin),
+      );
     this.#reports.saveRhythm(seen.key);
     const host = this.#registry.host(seen.key)!;
     // The sighting may have identified a host that was known only by its address.

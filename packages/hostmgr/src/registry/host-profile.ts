@@ -1,4 +1,4 @@
-import type { Host, HostKind, HostProfile } from "./host.ts";
+import type { Host, HostKind, HostOrigin, HostProfile } from "./host.ts";
 
 type Labels = ReadonlyMap<string, string>;
 
@@ -33,8 +33,13 @@ export function profileAfter(host: Host, shown: HostKind, atMs: number, shortLiv
     : { ...before, kind, firstReportMs };
 }
 
+/** The profile after a report of this origin. A machine that is also probed remains a machine when its own reports stop. */
+export function withOrigin(profile: HostProfile, origin: HostOrigin | undefined): HostProfile {
+  return origin === undefined || profile.origin === "own" ? profile : { ...profile, origin };
+}
+
 /**
- * Whether a host is expected to end, as jobs and pods are, so that it is not marked as down when its reports stop.
+ * Whether a host is expected to end, as jobs, pods and probed sites are, so that it is not marked as down when its reports stop.
  *
  * @param lastMs - the time of its last report
  * @returns undefined for a host without a profile
@@ -42,7 +47,8 @@ export function profileAfter(host: Host, shown: HostKind, atMs: number, shortLiv
 export function mayEnd(host: Host, lastMs: number, shortLivedMs: number): boolean | undefined {
   if (isExpected(host)) return false;
   if (host.profile === undefined) return undefined;
-  const { kind, firstReportMs = lastMs } = host.profile;
+  const { kind, origin, firstReportMs = lastMs } = host.profile;
+  if (origin === "probe") return true;
   return kind === "sender" ? lastMs - firstReportMs < shortLivedMs : kind !== "machine";
 }
 
@@ -79,10 +85,11 @@ export function withLabels(host: Host, labels: { readonly given?: Labels; readon
 /** The labels of a host's replicated record. The profile is left out when the record has no room for it. */
 export function recordLabelsOf({ labels, profile }: Host): Labels {
   if (profile === undefined || labels.size >= labelsMax) return labels;
-  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames, rhythm } = profile;
+  const { kind, firstReportMs = 0, mixedUntilMs = 0, labelNames, rhythm, origin } = profile;
   // Older brokers ignore the elements after the label names.
-  const lengths = rhythm === undefined ? [] : [rhythm.intervalMs, rhythm.silentAfterMs];
-  const value = JSON.stringify([kind, firstReportMs, mixedUntilMs, labelNames, ...lengths]);
+  const { intervalMs = 0, silentAfterMs = 0 } = rhythm ?? {};
+  const later = origin ? [intervalMs, silentAfterMs, origin] : rhythm ? [intervalMs, silentAfterMs] : [];
+  const value = JSON.stringify([kind, firstReportMs, mixedUntilMs, labelNames, ...later]);
   return value.length > labelValueLengthMax ? labels : new Map(labels).set(profileLabel, value);
 }
 
@@ -97,13 +104,15 @@ export function splitRecordLabels(all: Labels): Pick<Host, "labels" | "profile">
 
 function parseProfile(value: string): HostProfile | undefined {
   try {
-    const [kind, firstReportMs, mixedUntilMs, labelNames, intervalMs, silentAfterMs] = JSON.parse(value);
+    const [kind, firstReportMs, mixedUntilMs, labelNames, intervalMs, silentAfterMs, origin] =
+      JSON.parse(value);
     if (!hostKinds.includes(kind) || !Array.isArray(labelNames)) return undefined;
     return {
       kind,
       firstReportMs: Number(firstReportMs) || undefined,
       mixedUntilMs: Number(mixedUntilMs) || undefined,
       labelNames,
+      ...((origin === "probe" || origin === "own") && { origin }),
       ...([intervalMs, silentAfterMs].every((ms) => Number.isFinite(ms) && ms > 0) && {
         rhythm: { intervalMs, silentAfterMs },
       }),

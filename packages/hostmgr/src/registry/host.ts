@@ -32,9 +32,14 @@ export type HostKind =
   /** A long-lived host, which is marked as down when its reports stop. */
   | "machine";
 
+/** Whether a host has samples of its `own`, or only the results of a `probe` by blackbox_exporter. */
+export type HostOrigin = "probe" | "own";
+
 /** What brokers have learned from the reports of a host. */
 export interface HostProfile {
   readonly kind: HostKind;
+  /** Once it is `own`, it stays so. Absent until a report has shown it. */
+  readonly origin?: HostOrigin;
   /** When a sender began to report; undefined for other kinds. */
   readonly firstReportMs: number | undefined;
   /** The names of the host's labels that come from its series. */
@@ -56,6 +61,8 @@ export interface HostSighting {
   readonly agentVersion?: string | undefined;
   /** The kind that the host's reports indicate; absent for other sources. */
   readonly kind?: HostKind | undefined;
+  /** Where the host's samples come from, if its reports have shown that. */
+  readonly origin?: HostOrigin | undefined;
   /** How long the sighting is valid. Default: until the source removes it. */
   readonly leaseMs?: number | undefined;
   readonly atMs: number;
