@@ -98,7 +98,7 @@ it("an alert that fires again is notified if the response to its end was lost", 
   expect(router.runUntil(71)).toEqual(["70 a: -A"]);
   router.losesResponses = false;
   router.change("+A");
-  expect(router.runUntil(150)).toEqual(["75 a: +A"]);
+  expect(router.runUntil(150)).toEqual(["71 a: +A"]);
 });
 
 it("the end of an alert is sent if the response to its first notification was lost", () => {
@@ -108,7 +108,7 @@ it("the end of an alert is sent if the response to its first notification was lo
   expect(router.runUntil(11)).toEqual(["10 a: +A"]);
   router.losesResponses = false;
   router.change("-A");
-  expect(router.runUntil(150)).toEqual(["15 a: -A"]);
+  expect(router.runUntil(150)).toEqual(["11 a: -A"]);
 });
 
 it("a clock that is set back a day postpones neither new alerts nor repeats", () => {

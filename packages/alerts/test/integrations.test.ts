@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { origin, TestIntegration } from "./support/test-integration.ts";
+import { receiversOf, routingOf } from "./support/test-router.ts";
 
 const entries = {
   webhook: { url: origin },
@@ -26,7 +27,7 @@ describe.each(Object.keys(entries) as Kind[])("%s", (kind) => {
   });
 
   it.each([
-    [400, false],
+    [400, kind === "telegram" || kind === "wechat"],
     [429, true],
     [503, true],
   ])("reports whether HTTP %d is retryable", async (status, isRetryable) => {
@@ -49,6 +50,10 @@ it.each<Kind>(["slack", "telegram", "discord", "wechat", "msteams", "msteamsv2"]
 
 it.each<[Kind, number, unknown, object]>([
   ["slack", 200, { ok: false, error: "invalid_auth" }, { isRetryable: false }],
+  ["slack", 200, "<html>", { isRetryable: false }],
+  ["slack", 200, "", { isRetryable: false }],
+  ["slack", 200, {}, { isRetryable: false }],
+  ["telegram", 200, "a proxy's page", { isRetryable: true }],
   ["telegram", 429, { parameters: { retry_after: 7 } }, { pauseMs: 7_000 }],
   ["discord", 429, { retry_after: 1.5 }, { pauseMs: 1_500 }],
   ["pushover", 200, { status: 0 }, { isRetryable: false }],
@@ -122,8 +127,9 @@ describe("PagerDuty", () => {
     const test = create("pagerduty");
     await test.send(Array.from({ length: 5_000 }, (_, i) => `db-${i}`));
     expect(JSON.parse(test.body).payload.custom_details).toMatchObject({
-      num_firing: "5000",
-      firing: expect.stringContaining("and 4900 more"),
+      num_firing: 5_000,
+      firing: Array(100).fill({ status: "firing", labels: { alertname: "Down" } }),
+      resolved: [],
     });
   });
 
@@ -272,3 +278,71 @@ it.each([
     expect(new Set(test.mails.map(({ mail }) => mail.headers?.references)).size).toBe(count);
   },
 );
+
+it.each(["ok", { ok: true }, { success: true }])(
+  "Slack's message is delivered with the response %j",
+  async (body) => {
+    const test = create("slack");
+    test.responses.push([200, body]);
+    await expect(test.send()).resolves.toEqual({ answer: "HTTP 200" });
+  },
+);
+
+it("Slack's update_message changes the message of an incident, and posts a new one for the next", async () => {
+  const test = create("slack", { api_url: `${origin}/chat.postMessage`, update_message: true });
+  for (const values of [["a"], ["a", "b"], ["c"]]) {
+    test.responses.push([200, { ok: true, channel: "C1", ts: values[0] }]);
+    await test.send(values);
+  }
+  await test.send(["c"], "resolved");
+  expect(test.requests.map(({ url, body }) => [url.pathname, JSON.parse(body!).ts])).toEqual([
+    ["/chat.postMessage", undefined],
+    ["/chat.update", "a"],
+    ["/chat.postMessage", undefined],
+    ["/chat.update", "c"],
+  ]);
+});
+
+it.each([
+  [{}, 1_000, 30_000],
+  [{}, 300_000, 300_000],
+  [{}, 86_400_000, 600_000],
+  [{ timeout: "2s" }, 300_000, 2_000],
+])(
+  "a webhook with %j and a group interval of %d ms waits %d ms",
+  async (fields, groupIntervalMs, timeoutMs) => {
+    const test = create("webhook", fields);
+    await test.send(["a"], undefined, { groupIntervalMs });
+    expect(test.requests).toMatchObject([{ timeoutMs }]);
+  },
+);
+
+it("a message has its reason and the labels of its route, which are inherited and may refer to each other", async () => {
+  const labels = {
+    title: 'on {{ routeLabels "host" }}',
+    host: "any",
+    loop: '{{ routeLabels "loop" }}',
+    bad: "{{ .Nosuch }}",
+  };
+  const route = { receiver: "a", labels, routes: [{ labels: { host: label } }] };
+  const [, child] = routingOf({ route, receivers: receiversOf("a") }).routes.keys();
+  const [webhook, slack] = [
+    create("webhook"),
+    create("slack", { text: '{{ routeLabels "title" }} {{ .RouteLabels.host }}: {{ .NotificationReason }}' }),
+  ];
+  for (const test of [webhook, slack])
+    await test.send(["<a"], undefined, { routeLabels: child!.labels, reason: "new alerts added" });
+  expect(JSON.parse(webhook.body).notification_reason).toBe("new alerts added");
+  expect(JSON.parse(webhook.body).routeLabels).toEqual({ title: "on <a", host: "<a", loop: "" });
+  expect(slack.body).toContain("on &lt;a &lt;a: new alerts added");
+});
+
+it.each([
+  ["msteamsv2", true],
+  ["msteams", false],
+] as const)("%s with its own http_config uses the global proxy: %s", async (kind, inherits) => {
+  const entry = { ...entries[kind], http_config: { follow_redirects: false } };
+  const test = new TestIntegration(kind, entry, { http_config: { proxy_url: origin } });
+  await test.send();
+  expect(test.requests[0]!.http?.proxy?.url !== undefined).toBe(inherits);
+});

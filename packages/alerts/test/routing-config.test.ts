@@ -72,11 +72,11 @@ it.each([
 
 it("reports the fields that it accepts without applying them", () => {
   const root = ConfigSection.parse(
-    JSON.stringify(withChild({ labels: { a: "b" } }, { tracing: { insecure: true } })),
+    JSON.stringify(withChild({ labels: { a: "{{" } }, { tracing: { insecure: true } })),
   );
   readAlertmanagerConfig(root);
   expect(root.findings.filter(({ kind }) => kind !== "works")).toMatchObject([
-    { kind: "unsupported", field: "route.routes[0].labels" },
+    { kind: "warning", field: "route.routes[0].labels.a" },
     { kind: "differs", field: "tracing" },
   ]);
 });

@@ -1,5 +1,6 @@
 import { Labels } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
+import type { NotificationReason } from "../receivers/integration.ts";
 import { GroupTimer } from "./group-timer.ts";
 import { type GroupingOptions, groupLabelsOf, type Notification } from "./grouping.ts";
 import type { LogEntry, NotificationLog } from "./notification-log.ts";
@@ -24,6 +25,8 @@ interface Conditions {
   readonly isAcknowledged?: (alert: Alert) => boolean;
   /** How long a due message of the group is left to other brokers. Default: 0. */
   readonly standbyMs?: (groupLabels: Labels) => number;
+  /** Whether an earlier message of the group is still in flight. Default: false. */
+  readonly isSending?: (groupLabels: Labels) => boolean;
 }
 
 interface Group {
@@ -110,9 +113,21 @@ export class Channel {
   due(conditions: Conditions, nowMs: number): Notification[] {
     for (const group of this.#groups.values())
       if (group.hasNewMessage) this.#checkOmitted(group, conditions, nowMs);
-    return [...this.#groups.values()].flatMap(
-      (group) => (group.timer.isDue(nowMs) && this.#flush(group, conditions, nowMs)) || [],
-    );
+    return [...this.#groups.values()]
+      .filter(({ timer, labels }) => timer.isDue(nowMs) && !conditions.isSending?.(labels))
+      .flatMap((group) => this.#flush(group, conditions, nowMs) ?? []);
+  }
+
+  /** Returns why {@link due} has just returned a notification. */
+  reasonOf({ groupLabels, status, alerts }: Notification): NotificationReason {
+    if (status === "resolved") return "all alerts resolved";
+    const members = [...this.#groups.get(groupLabels.key)!.members];
+    if (!members.some((member) => isFiring(this.#entryOf(member)))) return "first notification";
+    if (alerts.some((alert) => alert.state === "firing" && !this.hasNotified(alert)))
+      return "new alerts added";
+    return alerts.some(({ state }) => state === "resolved")
+      ? "some alerts resolved"
+      : "repeat interval elapsed";
   }
 
   /** @param nowMs - when {@link due} returned the notification */

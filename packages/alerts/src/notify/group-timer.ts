@@ -4,6 +4,9 @@ import type { GroupingOptions } from "./grouping.ts";
 /** The bounds of the exponential backoff for retrying a failed notification. */
 const retryMsMin = 5_000;
 const retryMsMax = 300_000;
+/** A periodic group has the bounds of Alertmanager. */
+const periodicRetryMsMin = 500;
+const periodicRetryMsMax = 60_000;
 /** A periodic flush that is at most this late counts as punctual, so that the caller's polling does not shift the period. */
 const latenessMsMax = 2_000;
 
@@ -75,7 +78,8 @@ export class GroupTimer {
   failed(nowMs: number, isRetryable: boolean): void {
     if (this.#pending === undefined) return;
     const { isPeriodic, groupIntervalMs } = this.#options;
-    const backoff = backoffMs(this.#pending.failures++, retryMsMin, retryMsMax);
+    const [msMin, msMax] = isPeriodic ? [periodicRetryMsMin, periodicRetryMsMax] : [retryMsMin, retryMsMax];
+    const backoff = backoffMs(this.#pending.failures++, msMin, msMax);
     const periodicMs = isRetryable ? Math.min(backoff, groupIntervalMs) : groupIntervalMs;
     this.#pending.retryAtMs = nowMs + (isPeriodic ? periodicMs : backoff);
   }

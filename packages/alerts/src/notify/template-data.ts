@@ -9,11 +9,12 @@ export function templateDataOf(message: WebhookMessage): TaggedStruct {
     Receiver: message.receiver,
     Status: message.status,
     Alerts: alertList(alerts),
-    NotificationReason: message.status === "resolved" ? "all alerts resolved" : "unknown",
+    NotificationReason:
+      message.notification_reason ?? (message.status === "resolved" ? "all alerts resolved" : "unknown"),
     GroupLabels: new KeyValues(Object.entries(message.groupLabels)),
     CommonLabels: new KeyValues(Object.entries(message.commonLabels)),
     CommonAnnotations: new KeyValues(Object.entries(message.commonAnnotations)),
-    RouteLabels: new KeyValues([]),
+    RouteLabels: new KeyValues(Object.entries(message.routeLabels ?? {})),
     ExternalURL: message.externalURL,
     // These two are mon's shorthands for `.Alerts.Firing` and `.Alerts.Resolved`.
     Firing: withStatus(alerts, "firing"),

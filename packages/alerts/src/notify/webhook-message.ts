@@ -31,6 +31,9 @@ export interface WebhookMessage {
   readonly commonAnnotations: Readonly<Record<string, string>>;
   readonly externalURL: string;
   readonly alerts: readonly WebhookAlert[];
+  /** Why the group is sent, such as `first notification`. Only the receivers of an `alertmanager.yml` get this and `routeLabels`. */
+  readonly notification_reason?: string;
+  readonly routeLabels?: Readonly<Record<string, string>>;
 }
 
 /** Maximum number of alerts in one message. The rest are counted in `truncatedAlerts`. */
@@ -47,6 +50,7 @@ export function alertmanagerMessage(notification: GroupNotification, externalUrl
   return {
     ...message,
     groupKey: notification.groupKey,
+    notification_reason: notification.reason ?? "unknown",
     // Alertmanager quotes the name for use in a regular expression.
     receiver: notification.receiver.replaceAll(/[\\.+*?()|[\]{}^$]/g, "\\$&"),
     alerts: notification.alerts.map(({ activeAtMs, firedAtMs = activeAtMs, resolvedAtMs }, i) => ({

@@ -5,9 +5,12 @@ import { parseNotificationTemplate } from "../template/alertmanager-functions.ts
 import { type JsonRequest, type JsonResponse, postJson } from "./http-post.ts";
 import { type GroupNotification, RefusalError } from "./integration.ts";
 import type { NotificationTemplates, Render } from "./notification-templates.ts";
+import { renderRouteLabels } from "./route-labels.ts";
 import type { IntegrationDeps, Transport } from "./transport.ts";
 
-const timeoutMsDefault = 30_000;
+/** The bounds of the wait for a response. The lower one also limits the time to connect, after which another broker should try. */
+const timeoutMsMin = 30_000;
+const timeoutMsMax = 600_000;
 
 /** What the attempts of one integration share. */
 export interface AttemptDeps extends IntegrationDeps {
@@ -30,8 +33,12 @@ export class Attempt {
   constructor(notification: GroupNotification, signal: AbortSignal, deps: AttemptDeps) {
     // Templates append paths to `.ExternalURL`.
     const externalURL = deps.externalUrl.replace(/\/+$/, "");
-    this.message = { ...alertmanagerMessage(notification, deps.externalUrl), externalURL };
-    this.render = deps.templates.rendererFor(this.message, deps.transport.now());
+    const message = { ...alertmanagerMessage(notification, deps.externalUrl), externalURL };
+    const { templates } = deps;
+    const nowMs = deps.transport.now();
+    const routeLabels = renderRouteLabels(notification.routeLabels, message, { templates, nowMs });
+    this.message = { ...message, routeLabels };
+    this.render = templates.rendererFor(this.message, nowMs);
     this.transport = deps.transport;
     this.signal = signal;
     this.#notification = notification;
@@ -40,6 +47,11 @@ export class Attempt {
 
   get isFiring(): boolean {
     return this.message.status === "firing";
+  }
+
+  /** As in Alertmanager, a receiver has until the group's next flush to respond. Giving up earlier would send the message twice. */
+  get timeoutMs(): number {
+    return Math.min(Math.max(this.#notification.groupIntervalMs ?? 0, timeoutMsMin), timeoutMsMax);
   }
 
   /** Identifies the group's incident. It is Alertmanager's, so mon can resolve an incident that Alertmanager opened. */
@@ -85,10 +97,19 @@ export class Attempt {
     payload: unknown,
     options: Omit<JsonRequest, "url" | "secrets" | "http"> = {},
   ): Promise<JsonResponse> {
-    const { body = JSON.stringify(payload), timeoutMs = timeoutMsDefault } = options;
+    const { body = JSON.stringify(payload), timeoutMs = this.timeoutMs } = options;
     return postJson(
       this.transport,
-      { ...options, url, body, timeoutMs, http: this.#deps.http, secrets: this.#secrets },
+      {
+        ...options,
+        url,
+        body,
+        timeoutMs,
+        sendTimeoutMs: timeoutMsMin,
+        acceptsCutBody: true,
+        http: this.#deps.http,
+        secrets: this.#secrets,
+      },
       this.signal,
     );
   }

@@ -42,14 +42,17 @@ export async function postJson(
 /**
  * Returns the result of a 2xx response. `isAccepted` is false if its body reports an error.
  *
- * @throws {RefusalError} for any other response; it is retryable for 408 and 5xx
+ * @throws {RefusalError} for any other response; by default it is retryable for 408 and 5xx
  */
 export function resultOf(
   { ok, status, answer }: HttpResponse,
-  { isAccepted = true }: { isAccepted?: boolean } = {},
+  {
+    isAccepted = true,
+    isRetryable = status === 408 || status >= 500,
+  }: { isAccepted?: boolean; isRetryable?: boolean } = {},
 ): SendResult {
   if (ok && isAccepted) return { answer };
-  throw new RefusalError(answer, { isRetryable: status === 408 || status >= 500 });
+  throw new RefusalError(answer, { isRetryable });
 }
 
 /** Reads a service's result code, which is a number or a string of digits. @returns undefined for anything else */

@@ -1,4 +1,5 @@
 import type { Notification } from "../notify/grouping.ts";
+import type { ParsedTemplate } from "../template/syntax.ts";
 
 /** The notification of one group of alerts, as a route hands it to its receiver. */
 export interface GroupNotification extends Notification {
@@ -6,7 +7,20 @@ export interface GroupNotification extends Notification {
   readonly receiver: string;
   /** Alertmanager's key of the group. It must be the same on every broker, because incidents are identified by it. */
   readonly groupKey: string;
+  readonly reason?: NotificationReason;
+  /** The `labels` of the route. */
+  readonly routeLabels?: ReadonlyMap<string, ParsedTemplate> | undefined;
+  /** The `group_interval` of the route, which is also the time that the receiver has to respond. */
+  readonly groupIntervalMs?: number;
 }
+
+/** Why a group is sent, in the words of Alertmanager. */
+export type NotificationReason =
+  | "first notification"
+  | "new alerts added"
+  | "some alerts resolved"
+  | "all alerts resolved"
+  | "repeat interval elapsed";
 
 /** One destination of a receiver, such as a Slack channel or a PagerDuty service. */
 export interface Integration {

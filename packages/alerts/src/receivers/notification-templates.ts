@@ -48,8 +48,14 @@ export class NotificationTemplates {
     return [...called].filter((name) => !defined.has(name));
   }
 
-  rendererFor(message: WebhookMessage, nowMs: number): Render {
-    const functions = alertmanagerFunctions(message.externalURL, nowMs);
+  /** @param routeLabel - replaces the message's route labels while these are being rendered */
+  rendererFor(message: WebhookMessage, nowMs: number, routeLabel?: (name: string) => string): Render {
+    const labels = new Map(Object.entries(message.routeLabels ?? {}));
+    const functions = alertmanagerFunctions(
+      message.externalURL,
+      nowMs,
+      routeLabel ?? ((name) => labels.get(name) ?? ""),
+    );
     let data: Value;
     return (template, markup) => {
       data ??= templateDataOf(message);

@@ -1,3 +1,4 @@
+import type { HttpClientConfig } from "@mon/config-file/http";
 import type { ConfigSection, Finding } from "@mon/config-file/internal";
 import { Attempt } from "./attempt.ts";
 import { ConfigEntry, type IntegrationKind } from "./config-entry.ts";
@@ -140,9 +141,9 @@ function readReceiver(section: ConfigSection, global: GlobalSettings): ReceiverC
 }
 
 function readIntegration(name: string, kind: IntegrationKind, entry: ConfigEntry): IntegrationConfig {
-  const { section, global } = entry;
+  const { section } = entry;
   const sendResolved = section.boolean("send_resolved", kind.sendResolved);
-  const http = kind === email ? {} : (readHttpConfig(section) ?? global.http);
+  const http = httpConfigOf(kind, entry);
   const send = kind.read(entry);
   section.refuseUnread();
   return {
@@ -158,4 +159,12 @@ function readIntegration(name: string, kind: IntegrationKind, entry: ConfigEntry
         await send(new Attempt(notification, signal, { ...deps, templates, http, field: section.path })),
     }),
   };
+}
+
+/** An entry's own `http_config` replaces the global one. As in Alertmanager, only Teams workflows still inherit `proxy_url`. */
+function httpConfigOf(kind: IntegrationKind, { section, global }: ConfigEntry): HttpClientConfig {
+  if (kind === email) return {};
+  const http = readHttpConfig(section) ?? global.http;
+  const url = http.proxy?.url ?? global.http.proxy?.url;
+  return kind === msteamsv2 && url !== undefined ? { ...http, proxy: { ...http.proxy, url } } : http;
 }

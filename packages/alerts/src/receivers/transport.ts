@@ -41,6 +41,10 @@ export interface HttpRequest {
   readonly secrets?: readonly (string | undefined)[];
   /** The limit for the whole request, from connecting to the end of the response. */
   readonly timeoutMs: number;
+  /** A further limit for connecting and for sending the request. */
+  readonly sendTimeoutMs?: number;
+  /** Whether a response counts even if its body breaks off. Default: false. */
+  readonly acceptsCutBody?: boolean;
   /** The rest of a longer response is not read. */
   readonly responseBytesMax: number;
 }
@@ -66,6 +70,8 @@ export interface SmtpServer {
   readonly tls: TlsConfig;
   /** The client's name in `EHLO`. Default: the machine's. */
   readonly hello?: string | undefined;
+  /** How long to wait for each response of the server. Default: 15 seconds. */
+  readonly timeoutMs?: number;
   readonly login?:
     | { readonly username: string; readonly password: string; readonly method?: "CRAM-MD5" }
     | undefined;

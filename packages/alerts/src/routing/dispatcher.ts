@@ -35,6 +35,8 @@ export interface DispatchConditions {
   readonly isAcknowledged?: (alert: Alert) => boolean;
   /** Returns how long a due notification is left to other brokers. Default: 0. */
   readonly standbyMs?: (message: DueMessage) => number;
+  /** The ids of the messages in flight. Their groups are not due. Default: none. */
+  readonly sending?: ReadonlySet<string>;
 }
 
 /** What the choice of a message's sender depends on. */
@@ -135,9 +137,9 @@ export class Dispatcher {
     this.#log.prune((key) => this.#placements.has(key), nowMs);
   }
 
-  /** Returns the notifications that are due at an integration. Call it only while none of its earlier ones is in flight. */
+  /** Returns the notifications that are due at an integration. */
   due(integration: string, conditions: DispatchConditions): Dispatch[] {
-    const { nowMs, isSilenced, isAcknowledged = () => false, standbyMs = () => 0 } = conditions;
+    const { nowMs, isSilenced, isAcknowledged = () => false, standbyMs = () => 0, sending } = conditions;
     return (this.#byIntegration.get(integration) ?? []).flatMap(({ id: channelId, route, channel }) => {
       const isRouteMuted = this.#mutedRoutes.has(route);
       const messageOf = (groupLabels: Labels): DueMessage => ({
@@ -147,15 +149,24 @@ export class Dispatcher {
       });
       const isMuted = (alert: Alert): boolean =>
         isRouteMuted || this.isInhibited(alert) || isSilenced(alert.labels);
+      const isSending = (labels: Labels): boolean =>
+        sending !== undefined && sending.size > 0 && sending.has(messageOf(labels).id);
       const due = channel.due(
-        { isMuted, isAcknowledged, standbyMs: (labels) => standbyMs(messageOf(labels)) },
+        { isMuted, isAcknowledged, isSending, standbyMs: (labels) => standbyMs(messageOf(labels)) },
         nowMs,
       );
       return due.map((notification): Dispatch => {
         const { id, groupKey } = messageOf(notification.groupLabels);
         return {
           id,
-          notification: { ...notification, groupKey, receiver: route.receiver },
+          notification: {
+            ...notification,
+            groupKey,
+            receiver: route.receiver,
+            reason: channel.reasonOf(notification),
+            routeLabels: route.labels,
+            groupIntervalMs: route.groupIntervalMs,
+          },
           delivered: () => channel.delivered(notification, nowMs),
           failed: (isRetryable) => channel.failed(notification, nowMs, isRetryable),
         };

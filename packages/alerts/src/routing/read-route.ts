@@ -1,5 +1,8 @@
 import type { ConfigSection } from "@mon/config-file/internal";
 import { allLabels, groupingDefaults } from "../notify/grouping.ts";
+import { parseNotificationTemplate } from "../template/alertmanager-functions.ts";
+import type { ParsedTemplate } from "../template/syntax.ts";
+import { TemplateError } from "../template/template-error.ts";
 import { matcherText, readMatchers } from "./matchers.ts";
 import type { Route } from "./route.ts";
 import type { TimeInterval } from "./time-intervals.ts";
@@ -57,14 +60,31 @@ function readRoute(
     groupIntervalMs: readInterval(section, "group_interval") ?? inherited.groupIntervalMs,
     repeatIntervalMs: readInterval(section, "repeat_interval") ?? inherited.repeatIntervalMs,
     isPeriodic: true,
+    labels: new Map([...(parent?.labels ?? []), ...readLabels(section)]),
     // Time intervals are not inherited.
     muteIntervals: intervalsOf("mute_time_intervals"),
     activeIntervals: intervalsOf("active_time_intervals"),
   };
-  section.skip("unsupported", "labels", "templates cannot read the labels of a route");
   const children = section.sections("routes");
   section.refuseUnread();
   return { ...own, routes: children.map((child) => readRoute(child, definitions, [...ancestors, own])) };
+}
+
+function readLabels(section: ConfigSection): Map<string, ParsedTemplate> {
+  const labels = new Map<string, ParsedTemplate>();
+  for (const [name, text] of section.stringMap("labels")) {
+    try {
+      labels.set(name, parseNotificationTemplate(text));
+    } catch (error) {
+      if (!(error instanceof TemplateError)) throw error;
+      section.note(
+        "warning",
+        `labels.${name}`,
+        `the template is invalid, so it is ignored: ${error.message}`,
+      );
+    }
+  }
+  return labels;
 }
 
 function readGroupBy(section: ConfigSection): string[] | undefined {

@@ -1,5 +1,6 @@
 import type { Labels } from "@mon/promql";
 import type { GroupingOptions } from "../notify/grouping.ts";
+import type { ParsedTemplate } from "../template/syntax.ts";
 import { type LabelMatcher, matchesAll } from "./matchers.ts";
 import type { TimeInterval } from "./time-intervals.ts";
 
@@ -15,6 +16,8 @@ export interface Route extends GroupingOptions {
   readonly continues: boolean;
   readonly muteIntervals: readonly TimeInterval[];
   readonly activeIntervals: readonly TimeInterval[];
+  /** Values for the templates of notifications. They have no effect on routing. */
+  readonly labels?: ReadonlyMap<string, ParsedTemplate>;
   readonly routes: readonly Route[];
 }
 

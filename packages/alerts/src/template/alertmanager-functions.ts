@@ -13,11 +13,16 @@ import { type Functions, NamedValue, sortedEntries, type Value } from "./value.t
  * Returns the functions of Alertmanager's templates. Prometheus's functions, such as `humanize`, are available too; where both have a
  * name, Alertmanager's function wins.
  */
-export function alertmanagerFunctions(externalUrl: string, nowMs: number): Functions {
+export function alertmanagerFunctions(
+  externalUrl: string,
+  nowMs: number,
+  routeLabel: (name: string) => string = () => "",
+): Functions {
   const now = Time.fromMs(nowMs);
   return {
     ...prometheusFunctions({ query: () => [], externalUrl, nowMs }),
     ...pureFunctions,
+    routeLabels: typed([asString], (name) => routeLabel(name)),
     now: getter(() => now.in(TimeZone.load("Local"))),
     since: typed([asTime], (time) => new Duration(now.unixNs - time.unixNs)),
   };
@@ -38,8 +43,6 @@ const pureFunctions: Functions = {
   safeUrl: typed([asString], (text) => text),
   urlUnescape: typed([asString], queryUnescape),
   stringSlice: (...values) => asStrings(values),
-  // Routes have no labels in mon.
-  routeLabels: typed([asString], (_name) => ""),
   date: typed([asString, asTime], (layout, time) => time.format(layout)),
   tz: typed([asString, asTime], (name, time) => time.in(TimeZone.load(name))),
   toDate: typed([asString, asString], (layout, text) => Time.parse(text, layout) ?? Time.zero),

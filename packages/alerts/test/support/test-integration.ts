@@ -78,13 +78,13 @@ export class TestIntegration {
         this.requests.push(request);
         const [status, body] = this.responses.shift() ?? [
           200,
-          { status: 1, errcode: 0, access_token: `token-${this.requests.length}` },
+          { ok: true, status: 1, errcode: 0, access_token: `token-${this.requests.length}` },
         ];
         return {
           status,
           ok: status < 300,
           headers: {},
-          text: JSON.stringify(body),
+          text: typeof body === "string" ? body : JSON.stringify(body),
           answer: `HTTP ${status}`,
         };
       },
@@ -105,7 +105,14 @@ export class TestIntegration {
     return this.requests.at(-1)!.body!;
   }
 
-  send(values: readonly string[] = ["db-7"], status?: "resolved"): Promise<SendResult> {
-    return this.#integration.send(notificationOf(values, status), new AbortController().signal);
+  send(
+    values: readonly string[] = ["db-7"],
+    status?: "resolved",
+    fields: Partial<GroupNotification> = {},
+  ): Promise<SendResult> {
+    return this.#integration.send(
+      { ...notificationOf(values, status), ...fields },
+      new AbortController().signal,
+    );
   }
 }

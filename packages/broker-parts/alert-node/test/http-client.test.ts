@@ -41,6 +41,22 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
+it("the limit for sending ends a connection attempt, but not the wait for a response, whose body may break off", async () => {
+  await using hole = await openBlackHole();
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const limits = { timeoutMs, sendTimeoutMs: 1_000, responseBytesMax: 8, acceptsCutBody: true };
+  const send = (port: number) =>
+    sendRequest({ method: "POST", url: new URL(`http://127.0.0.1:${port}`), body: "{}", ...limits });
+  const unreachable = send(hole.port).catch(reasonOf);
+  const received = Promise.withResolvers<Socket>();
+  const slow = send(await listen((socket) => socket.once("data", () => received.resolve(socket))));
+  const socket = await received.promise;
+  vi.advanceTimersByTime(timeoutMs - 1);
+  socket.end("HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\na");
+  expect(await unreachable).toContain("timed out after 1 s");
+  expect(await slow).toMatchObject({ ok: true });
+});
+
 it("reaches every kind of HTTP receiver on a port that browsers block", async () => {
   using mock = await startOnBlockedPort('{"errcode":0}');
   const url = mock.origin;

@@ -119,10 +119,20 @@ function fileFor({ origin }: MockService, { port }: MailServer, templateFile: st
   return { global, route, templates: [templateFile], receivers: [receiver] };
 }
 
+/** Alertmanager has added these fields since version 0.25, or has changed their type. */
+const newerFields = [
+  "notification_reason",
+  "routeLabels",
+  "firing",
+  "resolved",
+  "num_firing",
+  "num_resolved",
+];
+
 function requestsOf({ requests }: MockService): object[] {
   // The programs have different addresses, and Alertmanager sends WeChat an empty message of the unused type.
-  const comparable = (key: string, value: unknown): unknown =>
-    key === "externalURL" || key === "markdown" ? undefined : value;
+  const ignored = ["externalURL", "markdown", ...newerFields];
+  const comparable = (key: string, value: unknown): unknown => (ignored.includes(key) ? undefined : value);
   return requests
     .map(({ url, headers, body }) => ({
       path: url.pathname + url.search,

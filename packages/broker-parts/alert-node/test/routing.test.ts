@@ -171,3 +171,20 @@ it("sends the groups of a webhook without waiting for each response, up to a lim
   await test.pass(0);
   expect(test.bodies("hanging")).toHaveLength(16);
 });
+
+it("a request that hangs is not repeated, and does not delay the other groups of its integration", async () => {
+  await using test = await TestNode.start();
+  const receivers = [
+    { name: "none" },
+    { name: "db", webhook_configs: [{ url: test.url("{{ .GroupLabels.team }}") }] },
+  ];
+  setUp(test, "hanging", 0);
+  await configure(
+    test,
+    await writeRoutes(test, [{ receiver: "db", group_by: ["team"], group_interval: "5m" }], { receivers }),
+  );
+  await test.until(() => expect(test.bodies("hanging")).toHaveLength(1));
+  setUp(test, "db", 0);
+  await untilSent(test, "db", ["firing db"]);
+  expect(test.bodies("hanging")).toHaveLength(1);
+});

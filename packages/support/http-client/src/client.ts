@@ -24,6 +24,8 @@ export interface HttpRequest {
   readonly signal: AbortSignal;
   /** Called with each credential that the client adds, so that the caller can redact a response that repeats it. */
   readonly onSecret?: (text: string) => void;
+  /** Called when a connection exists and the request has been written to it. */
+  readonly onSent?: () => void;
 }
 
 /** Go's HTTP client has the same limit. */
@@ -52,13 +54,13 @@ export class HttpClient {
    * @throws if a file of the configuration cannot be read, or there is no response
    */
   async request(url: URL, request: HttpRequest): Promise<IncomingMessage> {
-    const { signal } = request;
+    const { signal, onSent } = request;
     let { method = "GET", body } = request;
     const configured = await this.#configuredHeaders(url, request);
     const headers = { ...configured, ...request.headers };
     let current = url;
     for (let requests = 0; requests < requestsMax; requests++) {
-      const response = await this.#transport.send(current, { method, headers, body, signal });
+      const response = await this.#transport.send(current, { method, headers, body, signal, onSent });
       const { statusCode = 0 } = response;
       if (statusCode === 401) this.#tokens?.invalidate();
       const location = redirectStatuses.has(statusCode) && response.headers.location;

@@ -24,6 +24,7 @@ export interface Message {
   readonly headers: OutgoingHttpHeaders;
   readonly body: string | Uint8Array | undefined;
   readonly signal: AbortSignal;
+  readonly onSent?: (() => void) | undefined;
 }
 
 /** The idle timeout is Prometheus's, and the delay of TCP keep-alive probes is Go's. */
@@ -93,7 +94,7 @@ export class Transport {
   }
 
   #exchange(server: URL, options: RequestOptions, message: Message): Promise<IncomingMessage> {
-    const { method, headers, body, signal } = message;
+    const { method, headers, body, signal, onSent } = message;
     return new Promise((resolve, reject) => {
       const request = createRequest(server, { ...options, method, headers });
       let response: IncomingMessage | undefined;
@@ -116,7 +117,7 @@ export class Transport {
         else reject(error);
       });
       if (signal.aborted) abort();
-      else request.end(body);
+      else request.end(body, onSent);
     });
   }
 

@@ -32,6 +32,9 @@ export const slack: ChatService = {
   ]),
   escape: slackEntities,
   request: ({ url }, text) => ({ url: new URL(url), body: JSON.stringify({ text, mrkdwn: false }) }),
-  // The body of an error is its code. The Web API responds with HTTP 200 and JSON instead.
-  codeOf: ({ ok, text, json }) => (json.ok === false ? String(json.error) : ok ? 0 : text.trim()),
+  // The body of an error is its code. The Web API responds with HTTP 200 and JSON instead, and a mistyped URL with a web page.
+  codeOf({ ok, text, json }) {
+    if (json.ok === false) return String(json.error);
+    return ok && !text.trimStart().startsWith("<") ? 0 : text.trim();
+  },
 };

@@ -61,6 +61,7 @@ export const email: IntegrationKind = {
         encryption,
         tls,
         hello,
+        timeoutMs: attempt.timeoutMs,
         login: await loginOf(smtp, transport),
       };
       return await deliverMail({ transport, server, mail, advice }, signal);

@@ -38,7 +38,6 @@ export const opsgenie: IntegrationKind = {
         alias,
         message,
         description,
-        source: render(source),
         details: { ...attempt.message.commonLabels, ...details?.(render) },
         responders: responders.flatMap((responder) => responder(render)),
         tags: itemsOf(tags),
@@ -47,7 +46,13 @@ export const opsgenie: IntegrationKind = {
         priority,
         entity,
       });
-      const result = resultOf(await attempt.request(endpointOf(apiUrl, "v2/alerts"), alert, { headers }));
+      const result = resultOf(
+        await attempt.request(
+          endpointOf(apiUrl, "v2/alerts"),
+          { ...alert, source: render(source) },
+          { headers },
+        ),
+      );
       if (!updatesAlerts) return result;
       await change("PUT", "message", { message });
       return await change("PUT", "description", { description });

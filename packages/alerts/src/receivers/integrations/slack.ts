@@ -3,11 +3,13 @@ import { readSecret } from "@mon/config-file/internal";
 import { slack as service } from "../chat/slack.ts";
 import type { ConfigEntry, IntegrationKind } from "../config-entry.ts";
 import { readSecretUrl } from "../global-settings.ts";
-import { resultOf } from "../http-post.ts";
+import { type JsonResponse, resultOf } from "../http-post.ts";
+import { RefusalError, type SendResult } from "../integration.ts";
 import { slackMarkup } from "../markup.ts";
 import type { Render } from "../notification-templates.ts";
 import { withoutEmpty } from "../payload.ts";
 import { truncate } from "../truncate.ts";
+import { SlackMessages } from "./slack-messages.ts";
 
 const lengthsMax = { title: 1_024, text: 40_000 };
 
@@ -25,11 +27,12 @@ export const slack: IntegrationKind = {
     const linksNames = section.boolean("link_names", false);
     const attachment = readAttachment(entry);
     const timeoutMs = section.durationMs("timeout");
-    if (section.boolean("update_message", false))
+    const messages = section.boolean("update_message", false) ? new SlackMessages() : undefined;
+    if (messages !== undefined)
       section.note(
         "differs",
         "update_message",
-        "mon posts a new message instead of updating the previous one",
+        "after a restart, a reload or a failover, mon posts a new message instead of updating the previous one",
       );
     return async (attempt) => {
       const { render } = attempt;
@@ -43,11 +46,28 @@ export const slack: IntegrationKind = {
         attachments: [attachment(render)],
       });
       const headers = token === undefined ? {} : { authorization: `Bearer ${await attempt.secret(token)}` };
-      const response = await attempt.request(await attempt.secretUrl(url), payload, { headers, timeoutMs });
-      return resultOf(response, { isAccepted: service.codeOf(response) === 0 });
+      const target = await attempt.secretUrl(url);
+      const previous = messages?.take(attempt.message);
+      if (previous !== undefined)
+        target.pathname = target.pathname.replace(/chat\.postMessage$/, "chat.update");
+      const response = await attempt.request(target, { ...payload, ...previous }, { headers, timeoutMs });
+      const result = confirmed(response);
+      messages?.keep(attempt.message, response.json);
+      return result;
     };
   },
 };
+
+/** The status is no proof, because a mistyped URL redirects to a web page. Rocket.Chat confirms with `success`. */
+function confirmed(response: JsonResponse): SendResult {
+  const { answer } = resultOf(response);
+  const { text, json, headers } = response;
+  if (text.trim() === "ok" || (json.ok ?? json.success) === true) return { answer };
+  if (json.ok === false) throw new RefusalError(answer, { isRetryable: false });
+  // JSON that breaks off is a failure of the connection, and not of the message.
+  const isRetryable = String(headers["content-type"]).startsWith("application/json") && !/\}\s*$/.test(text);
+  throw new RefusalError(`${answer}; expected the response "ok": check api_url`, { isRetryable });
+}
 
 /** The entry's own URL or token takes precedence over the global ones. */
 function readDestination(entry: ConfigEntry): { url: Secret; token?: Secret } {

@@ -49,7 +49,7 @@ export const telegram: IntegrationKind = {
       let response = shortened === plain ? await send(formatted, mode) : undefined;
       if (response === undefined || (response.status === 400 && /entities/i.test(response.text)))
         response = await send(shortened, "");
-      return resultOf(response, { isAccepted: response.json.ok !== false });
+      return resultOf(response, { isAccepted: response.json.ok === true, isRetryable: true });
     };
   },
 };

@@ -93,7 +93,7 @@ class TokenCache {
 }
 
 function checked(response: JsonResponse): SendResult {
-  const { answer } = resultOf(response);
+  const { answer } = resultOf(response, { isRetryable: true });
   const { errcode, invaliduser, invalidparty, invalidtag } = response.json;
   const code = resultCodeOf(errcode) ?? busyCode;
   if (code === 0) return { answer, partial: Boolean(invaliduser || invalidparty || invalidtag) };

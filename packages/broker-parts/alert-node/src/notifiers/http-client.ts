@@ -20,26 +20,33 @@ const clients = new WeakMap<HttpClientConfig, HttpClient>();
  */
 export async function sendRequest(request: HttpRequest, signal?: AbortSignal): Promise<HttpResponse> {
   signal?.throwIfAborted();
-  const { url, timeoutMs } = request;
+  const { url, timeoutMs, sendTimeoutMs = timeoutMs } = request;
   const ended = new AbortController();
   const abort = (): void => ended.abort(signal?.reason);
   signal?.addEventListener("abort", abort);
-  const timer = setTimeout(
-    () => ended.abort(new Error(`the request to ${url.host} timed out after ${timeoutMs / 1_000} s`)),
-    timeoutMs,
-  );
+  const limit = (ms: number): NodeJS.Timeout =>
+    setTimeout(
+      () => ended.abort(new Error(`the request to ${url.host} timed out after ${ms / 1_000} s`)),
+      ms,
+    );
+  const [timer, sendTimer] = [limit(timeoutMs), limit(sendTimeoutMs)];
   try {
-    return await exchange(request, ended.signal);
+    return await exchange(request, ended.signal, () => clearTimeout(sendTimer));
   } catch (error) {
     // The cause is left out, because the client's messages already include it.
     throw ended.signal.reason ?? new Error(failureText(error));
   } finally {
     clearTimeout(timer);
+    clearTimeout(sendTimer);
     signal?.removeEventListener("abort", abort);
   }
 }
 
-async function exchange(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
+async function exchange(
+  request: HttpRequest,
+  signal: AbortSignal,
+  onSent: () => void,
+): Promise<HttpResponse> {
   const { method, url, body, credentials = {}, http = defaultConfig(credentials) } = request;
   const client = clients.get(http) ?? new HttpClient(http);
   clients.set(http, client);
@@ -57,10 +64,11 @@ async function exchange(request: HttpRequest, signal: AbortSignal): Promise<Http
     },
     body,
     signal,
+    onSent,
     onSecret: (secret) => secrets.push(secret),
   });
   const { statusCode: status = 0, headers } = response;
-  const text = await readStart(response, request.responseBytesMax);
+  const text = await readStart(response, request);
   return {
     status,
     ok: status >= 200 && status < 300,
@@ -79,13 +87,20 @@ function defaultConfig({ username, password = "", bearerToken }: HttpCredentials
   return { authorization, proxy: { fromEnvironment: true }, followsRedirects: false };
 }
 
-async function readStart(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<string> {
+async function readStart(
+  body: AsyncIterable<Uint8Array>,
+  { responseBytesMax: bytesMax, acceptsCutBody }: HttpRequest,
+): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
-  for await (const chunk of body) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes >= bytesMax) break;
+  try {
+    for await (const chunk of body) {
+      chunks.push(chunk);
+      bytes += chunk.length;
+      if (bytes >= bytesMax) break;
+    }
+  } catch (error) {
+    if (!acceptsCutBody) throw error;
   }
   return new TextDecoder().decode(Buffer.concat(chunks, Math.min(bytes, bytesMax)));
 }

@@ -40,6 +40,10 @@ const deferredWaitsMs = [60_000, 300_000, 900_000, 1_800_000];
 const testWaitMsMax = 3_000;
 /** Messages that have waited this long behind others are planned again, because another broker may have sent them meanwhile. */
 const plannedMsMax = 5_000;
+/** A request that takes longer than this continues in the background, so that it does not delay the other groups for minutes. */
+const slowMs = 5_000;
+/** The limit on requests in flight, including slow ones. */
+const sendingMax = 16;
 
 /** Sends the notifications of all routes to one integration, within its limits on rate and concurrency. */
 export class IntegrationSender implements Receiver {
@@ -51,6 +55,10 @@ export class IntegrationSender implements Receiver {
   #integration: Integration;
   /** The ids of the messages that are due and not yet sent, in the order in which they became due. */
   #queue = new Set<string>();
+  /** The ids of the messages in flight. */
+  readonly #sending = new Set<string>();
+  /** The attempts that have ended since {@link notify} last returned. */
+  readonly #ended: Delivery[] = [];
   #waiting = 0;
   #isFailing = false;
 
@@ -69,7 +77,7 @@ export class IntegrationSender implements Receiver {
 
   /** The ids of the messages that other brokers should leave to this one. There are none while its attempts fail. */
   get queued(): readonly string[] {
-    return this.#isFailing ? [] : [...this.#queue];
+    return this.#isFailing ? [] : [...this.#sending, ...this.#queue];
   }
 
   /** Replaces the integration with one of the same name. */
@@ -82,21 +90,24 @@ export class IntegrationSender implements Receiver {
   async notify(snapshot: AlertSnapshot): Promise<readonly Delivery[]> {
     const { clock, dispatcher } = this.#deps;
     const { signal } = snapshot;
-    const due = this.#inQueueOrder(dispatcher.due(this.#integration.name, snapshot));
+    const due = this.#inQueueOrder(
+      dispatcher.due(this.#integration.name, { ...snapshot, sending: this.#sending }),
+    );
     const plannedAtMs = monotonicNow(clock);
     this.#queue = new Set(due.map(({ id }) => id));
-    const deliveries: Delivery[] = [];
     const remaining = due.values();
     const sendRemaining = async (): Promise<void> => {
       for (const dispatch of remaining) {
         // Unsent notifications stay due, and are planned again with the alerts that are current then.
         if (this.#limiter.waitMs > 0 || monotonicNow(clock) - plannedAtMs > plannedMsMax) return;
-        deliveries.push(await this.#send(dispatch, signal));
+        if (this.#sending.size >= sendingMax) return;
+        await this.#unlessSlow(this.#send(dispatch, signal));
       }
     };
     await Promise.all(Array.from({ length: this.#integration.concurrency ?? 1 }, sendRemaining));
     this.#waiting = this.#limiter.waitMs > 0 ? this.#queue.size : 0;
-    return [...deliveries, ...(await this.#retryDeferred(snapshot))];
+    await this.#retryDeferred(snapshot);
+    return this.#ended.splice(0);
   }
 
   async sendTest(alert: Alert, signal: AbortSignal): Promise<Delivery> {
@@ -108,6 +119,7 @@ export class IntegrationSender implements Receiver {
       groupKey: `{}:${alert.labels}`,
       groupLabels: alert.labels,
       status: "firing",
+      reason: "first notification",
       alerts: [alert],
     };
     const message = { id: "test", notification };
@@ -117,7 +129,17 @@ export class IntegrationSender implements Receiver {
     return { ...this.#deliveryOf(message), answer };
   }
 
-  async #send(dispatch: Dispatch, signal: AbortSignal): Promise<Delivery> {
+  /** Waits for a request, but for at most {@link slowMs}. */
+  async #unlessSlow(request: Promise<void>): Promise<void> {
+    const slow = Promise.withResolvers<void>();
+    const timer = this.#deps.clock.setTimeout(slow.resolve, slowMs);
+    await Promise.race([request, slow.promise]);
+    timer.cancel();
+  }
+
+  async #send(dispatch: Dispatch, signal: AbortSignal): Promise<void> {
+    this.#queue.delete(dispatch.id);
+    this.#sending.add(dispatch.id);
     const {
       delivery,
       retry,
@@ -126,9 +148,9 @@ export class IntegrationSender implements Receiver {
     if (delivery.delivered) dispatch.delivered();
     else dispatch.failed(isRetryable);
     this.#isFailing = !delivery.delivered;
-    this.#queue.delete(dispatch.id);
+    this.#sending.delete(dispatch.id);
     this.#defer(dispatch, retry, 0);
-    return delivery;
+    this.#ended.push(delivery);
   }
 
   /** Puts the groups that have waited first, so that groups that change often cannot starve them. */
@@ -138,16 +160,22 @@ export class IntegrationSender implements Receiver {
     return due.toSorted((a, b) => placeOf(a) - placeOf(b));
   }
 
-  async #retryDeferred({ nowMs, signal }: AlertSnapshot): Promise<Delivery[]> {
-    const deliveries: Delivery[] = [];
-    for (const deferred of [...this.#deferred.values()]) {
-      const { send, dueAtMs, retries } = deferred;
-      if (nowMs < dueAtMs) continue;
-      const { delivery, retry } = await this.#attempt(send, deferred, signal);
-      this.#defer(deferred, delivery.delivered ? retry : send, retries + 1);
-      deliveries.push(delivery);
+  async #retryDeferred({ nowMs, signal }: AlertSnapshot): Promise<void> {
+    for (const id of [...this.#deferred.keys()]) {
+      const deferred = this.#deferred.get(id);
+      const isBusy = this.#sending.has(id) || this.#sending.size >= sendingMax;
+      if (deferred !== undefined && deferred.dueAtMs <= nowMs && !isBusy)
+        await this.#unlessSlow(this.#retry(deferred, signal));
     }
-    return deliveries;
+  }
+
+  async #retry(deferred: Deferred, signal: AbortSignal): Promise<void> {
+    const { id, send, retries } = deferred;
+    this.#sending.add(id);
+    const { delivery, retry } = await this.#attempt(send, deferred, signal);
+    this.#sending.delete(id);
+    this.#defer(deferred, delivery.delivered ? retry : send, retries + 1);
+    this.#ended.push(delivery);
   }
 
   #defer({ id, notification }: Message, send: SendMessage | undefined, retries: number): void {

@@ -2,13 +2,13 @@ import { once } from "node:events";
 import type { Mail, MailResult, SmtpServer } from "@mon/alerts/internal/receivers";
 import { tlsOptionsOf } from "@mon/http-client";
 
-const timeoutMs = 15_000;
+const connectTimeoutMs = 15_000;
 
 /** Sends an e-mail on a connection of its own. @throws when no recipient was accepted */
 export async function sendMail(server: SmtpServer, mail: Mail, signal: AbortSignal): Promise<MailResult> {
   // A broker that sends no e-mail never loads the library.
   const { createTransport } = await import("nodemailer");
-  const { host, port, encryption, hello, login } = server;
+  const { host, port, encryption, hello, login, timeoutMs = connectTimeoutMs } = server;
   // nodemailer would use a default port instead.
   if (!(port > 0)) throw new RangeError(`the port of the mail server ${host} is invalid`);
   const transport = createTransport({
@@ -21,7 +21,7 @@ export async function sendMail(server: SmtpServer, mail: Mail, signal: AbortSign
     ...(hello !== undefined && { name: hello }),
     ...(login && { auth: { user: login.username, pass: login.password } }),
     ...(login?.method && { authMethod: login.method }),
-    connectionTimeout: timeoutMs,
+    connectionTimeout: connectTimeoutMs,
     greetingTimeout: timeoutMs,
     socketTimeout: timeoutMs,
   });
