@@ -14,7 +14,7 @@ export async function explainRouteInFile(
   path: string,
   labels: Readonly<Record<string, string>>,
   atMs: number,
-): Promise<RouteExplanation & { readonly problems: string[] }> {
+): Promise<RouteExplanation & Record<"labelNotes" | "problems", string[]>> {
   const text = await readTextFile("--alertmanager-config", path);
   try {
     const root = ConfigSection.parse(text);
@@ -22,6 +22,9 @@ export async function explainRouteInFile(
     const unsupported = root.findings.filter(({ kind }) => kind === "unsupported");
     return {
       ...explainRoute(routing, Labels.from(Object.entries(labels)), { atMs }),
+      labelNotes: labels.alertname
+        ? ["without a broker, the labels of the alert's rule are unknown: add them, such as its severity"]
+        : [],
       problems: unsupported.map(({ field, message }) => `${path}: ${field}: ${message}`),
     };
   } catch (error) {

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { runbook } from "../src/starter-rules/identity.ts";
 import { receiversOf, TestRouter } from "./support/test-router.ts";
 
 const timers = { group_wait: "10s", group_interval: "1m", repeat_interval: "150s" };
@@ -139,4 +140,47 @@ it("the starter rules' watchdog inhibits nothing", () => {
   router.change("+MonWatchdog severity=none");
   router.change("+A severity=info");
   expect(router.runUntil(20)).toEqual(["10 a: +A"]);
+});
+
+it.each([
+  ["severity=critical", false],
+  ["alertname!=Other,severity=critical", false],
+  ["alertname=~.*Down", false],
+  ["alertname=HostDown", true],
+  ["alertname=~HostDown|Disk.*", true],
+  ["alertname=~(Host|Node)Down", true],
+])(
+  "through the source %s, a starter alert inhibits other starter alerts, and a user's: %s",
+  (source, inhibits) => {
+    const rule = { source_matchers: [source], target_matchers: ["severity=warning"] };
+    const router = new TestRouter(configOf([], { inhibit_rules: [rule] }));
+    const starter = (name: string) => ({ annotations: new Map([["runbook_url", runbook + name]]) });
+    router.change("+HostDown severity=critical", starter("HostDown"));
+    router.change("+HostCpuBusy severity=warning", starter("HostCpuBusy"));
+    router.change("+Own severity=warning");
+    expect(router.runUntil(20)).toEqual([inhibits ? "10 a: +HostDown" : "10 a: +HostDown +Own"]);
+  },
+);
+
+it("a user's alert with the name of a starter alert inhibits like any other", () => {
+  const rule = { source_matchers: ["severity=critical"], target_matchers: ["severity=warning"] };
+  const router = new TestRouter(configOf([], { inhibit_rules: [rule] }));
+  router.change("+HostDown severity=critical");
+  router.change("+Own severity=warning");
+  expect(router.runUntil(20)).toEqual(["10 a: +HostDown"]);
+});
+
+it("gives each notification Alertmanager's reason", () => {
+  const router = new TestRouter(configOf());
+  const reasonAfter = (...events: string[]): string | undefined => {
+    for (const event of events) router.change(event);
+    for (let second = 0; second < 200; second++) for (const { reason } of router.step()) return reason;
+    return undefined;
+  };
+  expect(reasonAfter("+A")).toBe("first notification");
+  expect(reasonAfter("-A", "+B", "+C")).toBe("new alerts added");
+  expect(reasonAfter()).toBe("repeat interval elapsed");
+  expect(reasonAfter("-B")).toBe("some alerts resolved");
+  expect(reasonAfter("-C")).toBe("all alerts resolved");
+  expect(reasonAfter("+A")).toBe("first notification");
 });

@@ -31,7 +31,8 @@ export function addRoute(alert: Command, choose: Choose): void {
     .summary("who would be notified about an alert, and why")
     .description(
       "Shows the receivers of an alert with these labels, the routes that were tested, and the time intervals, inhibitions and " +
-        "silences that apply. It sends nothing. The first argument may be just the alert's name.",
+        "silences that apply. It sends nothing. The first argument may be just the alert's name. The broker then adds the labels " +
+        "of the active alerts that match, or else those of the rule.",
     )
     .option("--alertmanager-config <file>", "use this alertmanager.yml instead of asking a broker")
     .option("--at <time>", `the time for time intervals and silences (default: now): ${instantHelp}`)
@@ -73,7 +74,7 @@ async function explain(
       : parseInstant(at, context.now(), "--at", (note) => context.output.note(note));
   if (alertmanagerConfig === undefined) {
     const { alerts, call } = await context.broker();
-    return await alerts.explainRoute({ labels, atMs: BigInt(atMs ?? 0) }, call);
+    return await alerts.explainRoute({ labels, completeLabels: true, atMs: BigInt(atMs ?? 0) }, call);
   }
   const { explainRouteInFile } = await import("../alert-engine.ts");
   return create(
@@ -86,6 +87,7 @@ function routeView(response: ExplainRouteResponse): View {
   const { routes, steps, inhibitions, silenceIds, alertmanagers, labels } = response;
   const reasons = [
     `labels: ${labelsText(labels)}`,
+    ...response.labelNotes,
     ...steps.map(stepText),
     ...inhibitions.map(inhibitionText),
     ...silenceIds.map((id) => `silence ${id}: mutes it`),

@@ -1,5 +1,7 @@
 import { Labels, type VectorSample } from "@mon/promql";
 import type { AlertingRule } from "../rules/rule.ts";
+import { isStarterRule } from "../starter-rules/identity.ts";
+import { asContinued, withTargetLabels } from "../starter-rules/target-labels.ts";
 import { AlertTemplate } from "../template/alert-template.ts";
 import { type Alert, asHeld } from "./alert.ts";
 import { readAlerts, type StoredAlert, samplesOfAlert, seriesOfAlerts } from "./alert-series.ts";
@@ -115,13 +117,14 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     assertDifferent(result.findings, "alert labels");
     if (this.#inherited.size > 0) await this.#dropAlertsOfOtherRules(result, readMs);
     if (this.#restore !== undefined) await this.#checkGap({ ...this.#restore, atMs });
+    const findings = await this.#withTargetLabels(result.findings, readMs);
     this.assertNotHeld();
     this.#restore = undefined;
     this.#evaluatedAtMs = atMs;
     // With `no_data`, even a complete result may keep the alerts that it lacks.
     if (result.isPartial && result.missing.length === 0) this.#trustRestored();
     const isPartial = result.isPartial || atMs < this.#heldUntilMs;
-    this.#states.update(result.findings, atMs, isPartial);
+    this.#states.update(findings, atMs, isPartial);
     if (!isPartial) this.#inherited.clear();
     const active = this.#states.alerts.filter(({ state }) => state !== "resolved");
     if (this.limit > 0 && active.length > this.limit) {
@@ -139,7 +142,8 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     if (!this.alerts.some(isWaiting)) return;
     const result = await this.#tryQuery(readMs, atMs);
     if (result === undefined || result.isPartial) return;
-    const findings = new Map(result.findings.map((finding) => [finding.labels.key, finding]));
+    const continued = asContinued(this.rule, result.findings, this.alerts);
+    const findings = new Map(continued.map((finding) => [finding.labels.key, finding]));
     this.#replace((alert) => {
       const finding = findings.get(alert.labels.key);
       return finding && isWaiting(alert) ? { ...alert, ...finding, unconfirmed: "held" } : alert;
@@ -200,7 +204,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     for (let missedMs = fromMs + stepMs; missedMs < atMs; missedMs += stepMs) {
       const result = await this.#tryQuery(missedMs - offsetMs, missedMs);
       if (result === undefined || result.isPartial || !result.hasData) continue;
-      const found = keysOf(result.findings);
+      const found = keysOf(asContinued(this.rule, result.findings, this.alerts));
       const activeAtMs = Math.min(missedMs + stepMs, atMs);
       this.#replace((alert) =>
         alert.state === "pending" && alert.activeAtMs < missedMs && !found.has(alert.labels.key)
@@ -220,6 +224,13 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     this.written.add(seriesOfAlerts(alerts));
   }
 
+  async #withTargetLabels(findings: readonly Finding[], readMs: number): Promise<readonly Finding[]> {
+    const { targetLabels } = this.deps;
+    if (targetLabels === undefined || !isStarterRule(this.rule)) return findings;
+    const state = { alerts: this.alerts, sameNameRules: this.#sameNameRules(), targetLabels };
+    return await withTargetLabels(findings, state, readMs);
+  }
+
   #sameNameRules(): AlertingRule[] {
     return (this.deps.rules?.() ?? []).filter(
       (rule): rule is AlertingRule =>
@@ -236,7 +247,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
       );
       if (ambiguous.length === 0) continue;
       const result = await new AlertingEvaluator(rule, 0, this.deps).#tryQuery(readMs);
-      const returned = keysOf(result?.findings ?? []);
+      const returned = keysOf(asContinued(rule, result?.findings ?? [], ambiguous));
       const keepsLonger = rule.keepFiringForMs > this.rule.keepFiringForMs;
       const theirs = ambiguous.filter(
         ({ labels, keepFiringSinceMs }) =>

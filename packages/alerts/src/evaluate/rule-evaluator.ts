@@ -16,6 +16,10 @@ export interface RuleEvaluatorDeps {
   readonly monotonicNow: () => number;
   /** Returns all configured rules, to tell apart the alerts of rules with the same name. Default: the rules of the group. */
   readonly rules?: () => readonly Rule[];
+  /** Looks up further labels for the new alerts of starter rules. Default: they get none. */
+  readonly targetLabels?:
+    | ((alerts: readonly Labels[], atMs: number) => Promise<readonly Labels[]>)
+    | undefined;
   /** Returns why a rule's results cannot be trusted now. It then records nothing, and its alerts keep their states. Default: never. */
   readonly holdReason?: (rule: Rule) => string | undefined;
   /** Returns the alerts with a name that any process has recently reported. A restore combines them with the stored ones. */

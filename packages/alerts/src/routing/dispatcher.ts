@@ -4,6 +4,7 @@ import type { Alert } from "../evaluate/alert.ts";
 import { Channel, keyOf, type OutgoingAlert } from "../notify/channel.ts";
 import type { NotificationLog } from "../notify/notification-log.ts";
 import type { GroupNotification } from "../receivers/integration.ts";
+import { isStarterAlert } from "../starter-rules/identity.ts";
 import { Inhibitor, type InhibitRole, inhibitRolesOf } from "./inhibition.ts";
 import { muteReason, type Route } from "./route.ts";
 import type { Routing } from "./routing.ts";
@@ -118,7 +119,11 @@ export class Dispatcher {
     for (const alert of alerts) {
       if (alert.state === "pending") continue;
       const known = before.get(alert.labels.key);
-      const placement = known?.routing === this.#routing ? known : this.#place(alert);
+      // A user's alert may have replaced a starter alert with the same labels.
+      const isCurrent =
+        known?.routing === this.#routing &&
+        known.roles.every(({ isStarter }) => isStarter === isStarterAlert(alert));
+      const placement = isCurrent ? known : this.#place(alert);
       const { labels, roles, routes } = placement;
       this.#placements.set(alert.labels.key, placement);
       if (alert.state === "firing") this.#inhibitor.add(labels, roles);
@@ -177,7 +182,8 @@ export class Dispatcher {
   /** Returns whether an alert that was firing at the last {@link update} inhibits this one. */
   isInhibited(alert: Alert): boolean {
     const roles =
-      this.#placements.get(keyOf(alert))?.roles ?? inhibitRolesOf(this.#routing.inhibitRules, alert.labels);
+      this.#placements.get(keyOf(alert))?.roles ??
+      inhibitRolesOf(this.#routing.inhibitRules, alert.labels, alert);
     return roles.some((role) => this.#inhibitor.sourceOf(role) !== undefined);
   }
 
@@ -213,7 +219,7 @@ export class Dispatcher {
       routing,
       labels,
       routes: routing.match({ labels, annotations }),
-      roles: inhibitRolesOf(routing.inhibitRules, labels),
+      roles: inhibitRolesOf(routing.inhibitRules, labels, { labels: own, annotations }),
     };
   }
 

@@ -40,18 +40,20 @@ interface Circumstances {
   /** The alerts that are firing. Default: none. */
   readonly firing?: readonly Pick<Alert, "annotations" | "labels">[];
   readonly silences?: readonly Silence[];
+  /** The annotations of the alert, if it is not firing. Default: none. */
+  readonly annotations?: Alert["annotations"] | undefined;
 }
 
 /** Explains how an alert with these labels would be routed. */
 export function explainRoute(
   routing: Routing,
   given: Labels,
-  { atMs, firing = [], silences = [] }: Circumstances,
+  { atMs, firing = [], silences = [], annotations: expected = new Map() }: Circumstances,
 ): RouteExplanation {
   const { relabel, inhibitRules } = routing;
   const labels = relabel(given);
   if (labels === undefined) return { labels: {}, steps: [], routes: [], inhibitions: [], silenceIds: [] };
-  const annotations = firing.find((alert) => alert.labels.key === given.key)?.annotations ?? new Map();
+  const annotations = firing.find((alert) => alert.labels.key === given.key)?.annotations ?? expected;
   const steps: RouteExplanation["steps"] = [];
   const routes = routing.match({ labels, annotations }, ({ path, matchers, continues }) => {
     const failedMatchers = matchers.filter((matcher) => !matcher.matches(labels)).map(matcherText);
@@ -60,7 +62,7 @@ export function explainRoute(
   const inhibitor = new Inhibitor();
   for (const alert of firing) {
     const outgoing = relabel(alert.labels);
-    if (outgoing !== undefined) inhibitor.add(alert.labels, inhibitRolesOf(inhibitRules, outgoing));
+    if (outgoing !== undefined) inhibitor.add(alert.labels, inhibitRolesOf(inhibitRules, outgoing, alert));
   }
   return {
     labels: Object.fromEntries(labels),
@@ -78,7 +80,7 @@ export function explainRoute(
       activeIntervals: route.activeIntervals.map(({ name }) => name),
       muteReason: muteReason(route, atMs) ?? "",
     })),
-    inhibitions: inhibitRolesOf(inhibitRules, labels)
+    inhibitions: inhibitRolesOf(inhibitRules, labels, { labels: given, annotations })
       .filter(({ isTarget }) => isTarget)
       .map((role) => ({
         rule: role.rule.name,

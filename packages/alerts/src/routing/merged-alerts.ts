@@ -1,5 +1,6 @@
 import { isLater } from "../evaluate/latest-state.ts";
 import type { OutgoingAlert } from "../notify/channel.ts";
+import { replacesStarterAlert } from "../starter-rules/identity.ts";
 
 /** Merges the alerts of all brokers, and bridges the time in which a rule group moves from one broker to another. */
 export class MergedAlerts {
@@ -49,5 +50,7 @@ function takesPrecedence(a: OutgoingAlert, b: OutgoingAlert): boolean {
   if (Boolean(a.isUnready) !== Boolean(b.isUnready)) return !a.isUnready;
   const [isHeldA, isHeldB] = [a.unconfirmed === "held", b.unconfirmed === "held"];
   if (isHeldA !== isHeldB) return isHeldB;
-  return isHeldA ? isLater(a, b) : a.state === "firing" && b.state !== "firing";
+  return isHeldA
+    ? isLater(a, b)
+    : (a.state === "firing" && b.state !== "firing") || replacesStarterAlert(a, b);
 }

@@ -1,3 +1,5 @@
+import { runbook } from "./identity.ts";
+
 /** A built-in alerting rule. Each has a row in `docs/alerts.md`, and a scenario in `test/starter-rules`. */
 export interface StarterRule {
   readonly alert: string;
@@ -15,9 +17,6 @@ interface StarterGroup {
   readonly interval?: string;
   readonly rules: readonly StarterRule[];
 }
-
-/** Base URL of the runbook. With an alert's name appended, the text fragment scrolls the browser to that alert. */
-const runbook = "https://github.com/mon-broker/mon/blob/main/docs/alerts.md#starter-rules:~:text=";
 
 /** Returns the text of a rule file with these groups. */
 export function ruleFileOf(...groups: readonly StarterGroup[]): string {

@@ -8,7 +8,7 @@ import {
   type RuleStatus,
   starterRules,
 } from "@mon/alerts";
-import type { OutgoingAlert } from "@mon/alerts/internal/routing";
+import { isAboutMon, type OutgoingAlert } from "@mon/alerts/internal/routing";
 import { monotonicNow } from "@mon/base";
 import type { Labels } from "@mon/promql";
 import type { RuleGroupSchema } from "@mon/proto";
@@ -193,7 +193,9 @@ export class AlertEngine {
       scope: name === "hosts" ? "data" : name,
     };
     this.#starter.set(name, file);
-    return file;
+    if (this.#config.starterHostRules !== false) return file;
+    const groups = file.groups.map((group) => ({ ...group, rules: group.rules.filter(isAboutMon) }));
+    return { ...file, groups: groups.filter(({ rules }) => rules.length > 0) };
   }
 
   #follow(): void {

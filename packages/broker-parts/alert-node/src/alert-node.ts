@@ -1,6 +1,7 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { ConnectRouter, HandlerContext, ServiceImpl } from "@connectrpc/connect";
+import type { TargetLabels } from "@mon/alerts/internal/routing";
 import type { Clock, Timer } from "@mon/base";
 import type { AlertsConfig, BrokerConfig } from "@mon/config";
 import { type AlertCursor, AlertPeerService, type AlertService, type SyncAlertsResponse } from "@mon/proto";
@@ -114,6 +115,7 @@ export class AlertNode {
   #engine: AlertEngine | undefined;
   #notifier: Notifier | undefined;
   #recorder: Recorder | undefined;
+  #targetLabels: TargetLabels | undefined;
   #isStopped = false;
 
   constructor(deps: AlertNodeDeps) {
@@ -145,6 +147,7 @@ export class AlertNode {
       problems: () => this.problems,
       config: () => withPrometheus(this.#config, this.#prometheus),
       reads: { series: deps.series, limits: deps.queryLimits ?? deps.config.query, draining: deps.draining },
+      targetLabels: async (alerts, atMs) => (await this.#targetLabels?.(alerts, atMs)) ?? [],
       brokerIds: () => [deps.config.nodeId, ...(deps.cluster?.state.members.keys() ?? [])],
       externalUrl: () => this.#effectiveConfig().externalUrl ?? "",
     });
@@ -317,9 +320,8 @@ export class AlertNode {
     // The query engine is loaded in a separate step, so that requests are served between the two imports.
     await import("@mon/promql");
     await nextTurn();
-    const { AlertEngine, Recorder, StoredRuleStore, withHostStates, withMutedTargets } = await import(
-      "./loaded-later.ts"
-    );
+    const { AlertEngine, createTargetLabels, Recorder, StoredRuleStore, withHostStates, withMutedTargets } =
+      await import("./loaded-later.ts");
     const notifier = await this.#loadNotifier();
     if (this.#isStopped) return;
     const coordinator = this.#coordinator;
@@ -345,6 +347,20 @@ export class AlertNode {
       senders: this.#deps.senders,
       store: new StoredRuleStore({ ...stored, series, writer: "recorder" }),
     });
+    const store = new StoredRuleStore({
+      series: async () =>
+        withMutedTargets(withHostStates(await series(), hostStates, clock.now()), mutedHosts),
+      ...stored,
+      onPartialResult: () => coordinator.awaitDetection(draining),
+      writer: "rules",
+    });
+    this.#targetLabels = createTargetLabels({
+      store,
+      config: () => this.#effectiveConfig(),
+      cluster,
+      clock,
+      logger,
+    });
     this.#engine = new AlertEngine({
       nodeId,
       config: this.#effectiveConfig(),
@@ -352,13 +368,8 @@ export class AlertNode {
       coordinator,
       clock,
       logger,
-      store: new StoredRuleStore({
-        series: async () =>
-          withMutedTargets(withHostStates(await series(), hostStates, clock.now()), mutedHosts),
-        ...stored,
-        onPartialResult: () => coordinator.awaitDetection(draining),
-        writer: "rules",
-      }),
+      store,
+      targetLabels: this.#targetLabels,
       agreement: cluster?.alerts ?? this.#own,
       hostStates,
       notifier,

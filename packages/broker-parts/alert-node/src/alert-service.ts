@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
+import type { TargetLabels } from "@mon/alerts/internal/routing";
 import type { AlertsConfig } from "@mon/config";
 import type { AlertService, SilenceMatcher } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
@@ -21,6 +22,7 @@ export interface AlertServiceDeps extends SilencesDeps {
   readonly routingProblems: () => readonly string[];
   /** Returns the problems with this broker's rule files. */
   readonly problems: () => readonly string[];
+  readonly targetLabels: TargetLabels;
   readonly reads: ReadLimits;
   /** The ids of all brokers of the cluster. */
   readonly brokerIds: () => readonly string[];

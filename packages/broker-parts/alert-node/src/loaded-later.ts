@@ -15,3 +15,4 @@ export { withMutedTargets } from "./muted-targets.ts";
 export { Recorder } from "./recorder.ts";
 export { Notifier } from "./routing/notifier.ts";
 export { StoredRuleStore } from "./stored-rule-store.ts";
+export { createTargetLabels } from "./target-labels.ts";

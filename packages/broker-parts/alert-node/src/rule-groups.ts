@@ -7,6 +7,7 @@ import {
   type RuleGroup,
   type RuleStore,
 } from "@mon/alerts";
+import { replacesStarterAlert, type TargetLabels } from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
 import type { Labels } from "@mon/promql";
@@ -35,6 +36,8 @@ export interface RuleGroupsDeps {
   readonly config: () => AlertsConfig;
   /** The cluster's stored series. */
   readonly store: RuleStore;
+  /** Default: starter alerts get no labels from targets. */
+  readonly targetLabels?: TargetLabels;
   /** This broker's own metrics. */
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   readonly coordinator: Pick<
@@ -123,8 +126,10 @@ export class RuleGroups {
   /** The alerts of this broker's groups and of removed rules. Among alerts with equal labels, a firing one wins. */
   get alerts(): Alert[] {
     const byKey = new Map<string, Alert>();
-    for (const alert of this.#evaluators.flatMap(({ alerts }) => alerts))
-      if (byKey.get(alert.labels.key)?.state !== "firing") byKey.set(alert.labels.key, alert);
+    for (const alert of this.#evaluators.flatMap(({ alerts }) => alerts)) {
+      const known = byKey.get(alert.labels.key);
+      if (known?.state !== "firing" || replacesStarterAlert(alert, known)) byKey.set(alert.labels.key, alert);
+    }
     return [...byKey.values()];
   }
 
@@ -244,7 +249,7 @@ export class RuleGroups {
         },
       },
       rules: () => this.#rules,
-      ...(scope === "data" && { holdReason }),
+      ...(scope === "data" && { holdReason, targetLabels: this.#deps.targetLabels }),
       ...(scope !== "broker" && { reportedAlerts }),
       breathe: nextTurn,
       monotonicNow: () => performance.now(),

@@ -137,6 +137,7 @@ describe("the broker's configuration", () => {
       alerts: {
         ruleFiles: [],
         starterRules: true,
+        starterHostRules: true,
         everyMs: 15_000,
         externalUrl: undefined,
         log: true,

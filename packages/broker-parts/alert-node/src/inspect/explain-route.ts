@@ -1,16 +1,19 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { explainRoute, type Routing } from "@mon/alerts/internal/routing";
+import { explainRoute, type Routing, type TargetLabels } from "@mon/alerts/internal/routing";
 import { Labels } from "@mon/promql";
-import { AlertState, type ExplainRouteRequest, type ExplainRouteResponseSchema } from "@mon/proto";
+import { AlertState, type ExplainRouteRequest, type ExplainRouteResponseSchema, RuleKind } from "@mon/proto";
 import type { AlertsRequest, AllAlerts } from "../alert-directory.ts";
 import { alertFromMessage } from "../routing/sync-messages.ts";
 import type { SilencesDeps } from "../silences.ts";
-import { activeAlerts } from "./present-alerts.ts";
+import { completeLabels } from "./complete-labels.ts";
+import { alertingRuleFrom } from "./find-alert.ts";
+import { activeAlerts, identifiedGroups } from "./present-alerts.ts";
 
 interface ExplainRouteDeps extends SilencesDeps {
   readonly all: (request: AlertsRequest) => Promise<AllAlerts>;
   readonly routingProblems: () => readonly string[];
+  readonly targetLabels: TargetLabels;
 }
 
 /** Bounds the work of matching the labels against each route's regular expressions. */
@@ -36,7 +39,17 @@ export async function explainAlertRoute(
       Code.InvalidArgument,
     );
   const { groups, missingBrokerIds } = await deps.all({ loadRules: true });
-  const explanation = explainRoute(routing, Labels.from(pairs), {
+  const completed = request.completeLabels
+    ? await completeLabels(pairs, {
+        active: activeAlerts(groups).map(alertFromMessage),
+        rules: identifiedGroups(groups)
+          .flatMap(({ rules }) => rules.filter(({ kind }) => kind === RuleKind.ALERTING))
+          .map(alertingRuleFrom),
+        targetLabels: async (labels) => (await deps.targetLabels([labels], deps.now()))[0] ?? Labels.empty,
+      })
+    : undefined;
+  const explanation = explainRoute(routing, completed?.labels ?? Labels.from(pairs), {
+    annotations: completed?.annotations,
     atMs: Number(request.atMs) || deps.now(),
     firing: activeAlerts(groups)
       .filter(({ state }) => state === AlertState.FIRING)
@@ -45,6 +58,7 @@ export async function explainAlertRoute(
   });
   return {
     ...explanation,
+    labelNotes: completed?.notes ?? [],
     alertmanagers: [...deps.config().alertmanagers],
     missingBrokerIds: [...missingBrokerIds],
     problems: [...deps.routingProblems()],

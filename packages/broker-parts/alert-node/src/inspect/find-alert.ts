@@ -13,6 +13,7 @@ import {
   readAlertHistory,
   type TemplateSettings,
 } from "@mon/alerts";
+import { includesLabels, isStarterAlert } from "@mon/alerts/internal/routing";
 import type { AlertsConfig } from "@mon/config";
 import { isLabelName, Labels } from "@mon/promql";
 import {
@@ -191,7 +192,10 @@ async function raisedAgain(
     };
     const evaluator = new GroupEvaluator(group, deps);
     await evaluator.evaluate(atMs);
-    const alert = evaluator.alerts.find((one) => one.labels.key === labels.key);
+    const alert =
+      evaluator.alerts.find((one) => one.labels.key === labels.key) ??
+      // A starter alert may also have had the labels of its host's targets.
+      evaluator.alerts.find((one) => isStarterAlert(one) && includesLabels(labels, one.labels));
     if (alert !== undefined) return { placed, alert };
   }
   return undefined;

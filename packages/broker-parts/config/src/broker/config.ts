@@ -261,6 +261,8 @@ export interface AlertsConfig extends ReceiversConfig {
   /** A `*` in a path matches any characters. */
   readonly ruleFiles: readonly string[];
   readonly starterRules: boolean;
+  /** Whether the starter rules include those about hosts and targets. Default: true. */
+  readonly starterHostRules?: boolean;
   readonly everyMs: number;
   /** The base URL of links in messages. Defaults to the broker's own address. */
   readonly externalUrl: string | undefined;

@@ -36,6 +36,12 @@ export const alertsKeys: Keys<AlertsConfig> = {
     restart: false,
     description: "Evaluates the built-in alerting rules for hosts, the broker and its cluster.",
   }),
+  starterHostRules: key(boolean(), {
+    default: true,
+    restart: false,
+    description:
+      "Includes the starter rules about hosts and targets. With `false`, only those about mon itself are evaluated.",
+  }),
   everyMs: key(duration({ min: second, max: day }), {
     default: 15 * second,
     restart: false,

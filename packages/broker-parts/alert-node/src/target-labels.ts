@@ -1,0 +1,75 @@
+import type { RuleStore } from "@mon/alerts";
+import { commonLabels, type TargetLabels } from "@mon/alerts/internal/routing";
+import type { Clock } from "@mon/base";
+import { agreedCommandVersion } from "@mon/cluster";
+import { Labels } from "@mon/promql";
+import type { Logger } from "@mon/runtime";
+import type { AlertCluster } from "./alert-cluster.ts";
+import { hostIdOf } from "./host-id.ts";
+import type { AlertSettings } from "./prometheus-settings.ts";
+
+interface TargetLabelsDeps {
+  readonly store: Pick<RuleStore, "query">;
+  readonly config: () => AlertSettings;
+  readonly cluster: Pick<AlertCluster, "state"> | undefined;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** The command version of the first release whose brokers continue an alert that has the labels of targets. */
+const targetLabelsSince = 12;
+/** The second query finds the targets of a host whose scraper has died with it. */
+const targetQueries = ["up", "last_over_time(up[15m])"];
+/** `HostDown` must also fire while the store hangs. */
+const timeoutMs = 10_000;
+const omitted: ReadonlySet<string> = new Set(["__name__", "alertstate", "host", "instance"]);
+
+/** Creates the lookup of the labels that all targets of a host share. */
+export function createTargetLabels(deps: TargetLabelsDeps): TargetLabels {
+  const { store, clock, logger } = deps;
+  return async (alerts, atMs) => {
+    if (!isEnabled(deps)) return [];
+    const hostIds = alerts.map(hostOf);
+    const timeout = Promise.withResolvers<never>();
+    const timer = clock.setTimeout(() => timeout.reject(new Error("the query timed out")), timeoutMs);
+    try {
+      const targets = await Promise.race([readTargets(store, hostIds, atMs), timeout.promise]);
+      return hostIds.map((id) => commonLabels(targets.get(id) ?? []).without(omitted));
+    } catch (error) {
+      logger.warn(
+        { err: error },
+        "could not read the labels of targets: new starter alerts are routed without them",
+      );
+      return [];
+    } finally {
+      timer.cancel();
+    }
+  };
+}
+
+/** Only routes need the labels. An older broker that takes a rule over would resolve its alerts, and raise them again without. */
+function isEnabled({ config, cluster }: TargetLabelsDeps): boolean {
+  const { alertmanagerConfig, alertmanagers } = config();
+  if (alertmanagerConfig === undefined && alertmanagers.length === 0) return false;
+  return cluster === undefined || agreedCommandVersion(cluster.state) >= targetLabelsSince;
+}
+
+async function readTargets(
+  store: Pick<RuleStore, "query">,
+  hostIds: readonly string[],
+  atMs: number,
+): Promise<Map<string, Labels[]>> {
+  const found = new Map<string, Labels[]>();
+  const missing = new Set(hostIds.filter((id) => id !== ""));
+  for (const query of targetQueries) {
+    if (missing.size === 0) break;
+    const all = (await store.query(query, atMs)).samples.map(({ labels }) => labels);
+    for (const [id, targets] of Map.groupBy(all, hostIdOf)) if (missing.delete(id)) found.set(id, targets);
+  }
+  return found;
+}
+
+/** Telegraf's series have `host` instead of `instance`. */
+function hostOf(labels: Labels): string {
+  return hostIdOf(labels) || hostIdOf(Labels.empty.with("instance", labels.get("host")));
+}
