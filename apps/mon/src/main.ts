@@ -8,7 +8,8 @@ const usage = `Usage: mon [start] [options of the broker]
 start            run a broker, its console, and an agent that reports this machine, until Ctrl-C; the default.
                  Options are those of mon-broker, for example: mon start --http-port 8480
                  To replace Prometheus and Alertmanager, give it their files; SIGHUP then reloads them:
-                   mon start --prometheus-config prometheus.yml --alertmanager-config alertmanager.yml
+                   mon start --prometheus-config prometheus.yml --alertmanager-config alertmanager.yml \\
+                     --set alerts.starterHostRules=false
 service install  install a broker or an agent as a systemd service
 `;
 

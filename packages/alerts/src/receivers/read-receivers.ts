@@ -88,7 +88,7 @@ export function readReceivers(root: ConfigSection): ReceiversConfig {
     root.note(
       "differs",
       "receivers",
-      "markup and mentions work in templates, but are escaped in labels and annotations",
+      "mentions and links with a text work in templates, but are escaped in labels and annotations",
     );
   return { templateFiles: root.files("templates"), receivers };
 }
