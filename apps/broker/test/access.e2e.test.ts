@@ -68,7 +68,7 @@ function headersOf(shown: Shown): Record<string, string> {
 
 /** What an operator may do in addition to what a reader may. */
 const operatorActions =
-  /^PATCH \/api\/v1\/hosts\/|\/(UpdateHost|(Create|End)Silence|(Una|A)cknowledgeAlerts|(Apply|Remove)Rules|EditRule|(Create|Update|Delete)Board|ConvertGrafanaDashboard)$/;
+  /^PATCH \/api\/v1\/hosts\/| \/api\/v2\/|\/(UpdateHost|(Create|End)Silence|(Una|A)cknowledgeAlerts|(Apply|Remove)Rules|EditRule|(Create|Update|Delete)Board|ConvertGrafanaDashboard)$/;
 
 function isIn(audience: Audience, shown: Shown, operation: string): boolean {
   if (shown === "operator") return operatorActions.test(operation) || isIn(audience, "reader", operation);

@@ -174,6 +174,7 @@ describe("services", () => {
       "mon.v1.AdminService/TransferLeadership unary",
       "mon.v1.AdminService/VerifyStore server_streaming",
       "mon.v1.AlertPeerService/GetOwnAlerts unary",
+      "mon.v1.AlertPeerService/SharePostedAlerts unary",
       "mon.v1.AlertPeerService/SyncAlerts server_streaming",
       "mon.v1.AlertService/AcknowledgeAlerts unary",
       "mon.v1.AlertService/ApplyRules unary",

@@ -208,6 +208,7 @@ function Facts({ found: { group }, alert }: DetailsProps): VNode {
       rule !== undefined && [t.page.firesAt, <Time atMs={sinceMs + Number(rule.forMs)} hasSeconds />],
     rule !== undefined &&
       !Number.isNaN(value) && [t.value, <data value={value}>{format.value(value, unitOfRule(rule))}</data>],
+    alert.posted && [t.page.source, <SafeLink href={alert.generatorUrl}>{t.page.posted}</SafeLink>],
     !!runbook && [
       t.page.runbook,
       <SafeLink href={runbook}>{/^https?:/i.test(runbook) ? t.page.openRunbook : runbook}</SafeLink>,

@@ -4,6 +4,7 @@ import {
   type AlertPeriod,
   type AlertRule,
   AlertState,
+  type ListRuleGroupsResponse,
   type RuleGroup,
 } from "@mon/proto";
 import { type Unit, unitOfMetric } from "../i18n/unit.ts";
@@ -84,21 +85,26 @@ export function alertPage(alert: { fingerprint: string; activeAtMs: number | big
  * Merges the active alerts with those that fired in a time range, the most urgent first. Alerts of the severity `none` always fire, and
  * are left out.
  */
-export function alertRows(groups: readonly RuleGroup[], history: readonly AlertHistory[]): AlertRow[] {
+export function alertRows(
+  { groups, postedAlerts }: ListRuleGroupsResponse,
+  history: readonly AlertHistory[],
+): AlertRow[] {
   const brokerRules = new Set(
     groups.filter(isAboutBrokers).flatMap(({ rules }) => rules.map(({ name }) => name)),
   );
   const rows = new Map(history.map((alert) => [alert.fingerprint, pastRow(alert)]));
-  for (const rule of groups.flatMap(({ rules }) => rules)) {
-    const unit = unitOfRule(rule);
-    for (const alert of rule.alerts) {
+  const ofRules = groups.flatMap(({ rules }) =>
+    rules.map((rule) => [rule.alerts, unitOfRule(rule)] as const),
+  );
+  for (const [alerts, unit] of [...ofRules, [postedAlerts, "none"] as const]) {
+    for (const alert of alerts) {
       const { fingerprint, labels, hostId, value, annotations } = alert;
       const [known, state, activeAtMs] = [rows.get(fingerprint), stateOf(alert), Number(alert.activeAtMs)];
       // Brokers remember a resolved alert for some minutes, whichever time range is chosen.
       if (state === "resolved" && known?.activeAtMs !== activeAtMs) continue;
       rows.set(fingerprint, {
         ...{ fingerprint, labels, hostId, value, unit, state, activeAtMs },
-        name: rule.name,
+        name: labels.alertname ?? fingerprint,
         severity: severityOf(labels),
         summary: annotations.summary || annotations.description || "",
         sinceMs: Number(alert.firedAtMs) || activeAtMs,

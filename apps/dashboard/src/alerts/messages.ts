@@ -69,6 +69,8 @@ const en = {
     pendingSince: "Pending since",
     fired: "Fired",
     firesAt: "Fires at",
+    source: "Source",
+    posted: "Posted by another program",
     runbook: "Runbook",
     openRunbook: "Open the runbook",
     noRule:
@@ -315,6 +317,8 @@ export const messages: Catalogue<typeof en> = {
       pendingSince: "待触发起始时间",
       fired: "触发时间",
       firesAt: "预计触发时间",
+      source: "来源",
+      posted: "由其他程序发送",
       runbook: "处理手册",
       openRunbook: "打开处理手册",
       noRule: "当前没有与该告警的名称和标签对应的规则，因此无法显示表达式和描述。",

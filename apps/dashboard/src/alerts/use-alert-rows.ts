@@ -30,7 +30,7 @@ export function useAlertRows(hostId = ""): Query<AlertRows> {
   const data = useMemo(() => {
     if (rules.data === undefined) return undefined;
     const { alerts = [], missing = [], omittedPeriods = 0 } = history.data ?? {};
-    const rows = alertRows(rules.data.groups, alerts).filter((row) => hostId === "" || row.hostId === hostId);
+    const rows = alertRows(rules.data, alerts).filter((row) => hostId === "" || row.hostId === hostId);
     if (rows.length === 0 && history.isLoading) return undefined;
     const warnings = [
       ...rules.data.missingBrokerIds.map(t.brokerMissing),

@@ -20,6 +20,7 @@ const CRITICAL = new Set(["critical", "page", "error"]);
 export function firingAlerts(rules: ListRuleGroupsResponse | undefined): Alert[] {
   return (rules?.groups ?? [])
     .flatMap((group) => group.rules.flatMap((rule) => rule.alerts))
+    .concat(rules?.postedAlerts ?? [])
     .filter(({ state, labels }) => state === AlertState.FIRING && labels.severity !== "none");
 }
 

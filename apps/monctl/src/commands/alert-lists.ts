@@ -39,7 +39,9 @@ export function addAlertLists(alert: Command, choose: Choose): void {
       choose(commonFormats, (context) =>
         showOnce(context, async () => {
           const answer = await fetchGroups(context);
-          const isMeant = answer.groups.some(({ rules }) => rules.some((rule) => rule.name === name));
+          const isMeant =
+            answer.groups.some(({ rules }) => rules.some((rule) => rule.name === name)) ||
+            answer.postedAlerts.some(({ labels }) => labels.alertname === name);
           if (!isMeant)
             throw new MonctlError("MONCTL_NOT_FOUND", `there is no rule ${name}`, {
               hint: "list them with: monctl alert rules",
@@ -67,9 +69,10 @@ export function notesOf({
   return [...missing, ...problems.map(printable)];
 }
 
-function activeAlerts({ groups }: ListRuleGroupsResponse): Alert[] {
+function activeAlerts({ groups, postedAlerts }: ListRuleGroupsResponse): Alert[] {
   return groups
     .flatMap(({ rules }) => rules.flatMap(({ alerts }) => alerts))
+    .concat(postedAlerts)
     .filter(({ state }) => state !== AlertState.RESOLVED)
     .sort((a, b) => b.state - a.state || Number(a.activeAtMs - b.activeAtMs));
 }
@@ -82,6 +85,7 @@ function documentOf(alert: Alert): Readonly<Record<string, unknown>> {
     fingerprint,
     silenced,
     inhibited,
+    ...(alert.posted && { posted: true, generatorUrl: alert.generatorUrl }),
     acknowledgement:
       acknowledgement === undefined
         ? null
@@ -161,13 +165,15 @@ function detailsView(answer: ListRuleGroupsResponse, name: string): View {
             ["state", stateText(alert)],
             ["since", formatInstant(Number(alert.activeAtMs))],
             ...acknowledgementLines(alert),
-            ["value", String(alert.value)],
+            alert.posted
+              ? ["posted by", alert.generatorUrl || "another program"]
+              : ["value", String(alert.value)],
             ...Object.entries(alert.labels),
             ...Object.entries(alert.annotations),
           ];
           return formatTable(
             [{ title: "" }, { title: "" }],
-            lines.map(([key, text]) => [key, printable(text)]),
+            lines.map(([key, text]) => [printable(key), printable(text)]),
             { headers: false },
           );
         })

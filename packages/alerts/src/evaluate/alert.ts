@@ -1,4 +1,5 @@
 import type { Labels } from "@mon/promql";
+import type { PostedAlert } from "../posted/posted-alert.ts";
 
 /** An alert. A rule has one for each series that its query returns. */
 export interface Alert {
@@ -6,6 +7,8 @@ export interface Alert {
   readonly labels: Labels;
   /** If external labels were added to `labels`, these are the labels without them, which identify the alert in mon. */
   readonly ruleLabels?: Labels;
+  /** Set if another program has posted the alert. It then has no rule, and is sent with its labels unchanged. */
+  readonly posted?: PostedAlert;
   /** The expanded annotations by name. Values may be empty. */
   readonly annotations: ReadonlyMap<string, string>;
   /** An alert is `pending` until its rule's `for` duration has passed. */

@@ -24,7 +24,7 @@ interface Conditions {
   /** Whether the alert causes no repeats. Default: false. */
   readonly isAcknowledged?: (alert: Alert) => boolean;
   /** How long a due message of the group is left to other brokers. Default: 0. */
-  readonly standbyMs?: (groupLabels: Labels) => number;
+  readonly standbyMs?: (groupLabels: Labels, alerts: readonly Alert[]) => number;
   /** Whether an earlier message of the group is still in flight. Default: false. */
   readonly isSending?: (groupLabels: Labels) => boolean;
 }
@@ -269,13 +269,13 @@ export class Channel {
       group.timer.skipped(nowMs, isWaiting);
       return undefined;
     }
+    const alerts = [...firing, ...resolved].map(({ alert }) => alert);
     for (const member of resolved) member.mayKnowEnd = true;
-    if (group.timer.pending(nowMs) < (conditions.standbyMs?.(group.labels) ?? 0)) {
+    if (group.timer.pending(nowMs) < (conditions.standbyMs?.(group.labels, alerts) ?? 0)) {
       // The sender may deliver this message, and die before its log has reached this broker.
       for (const member of firing) member.needsResolved = true;
       return undefined;
     }
-    const alerts = [...firing, ...resolved].map(({ alert }) => alert);
     return {
       groupLabels: group.labels,
       status: firing.length > 0 ? "firing" : "resolved",
@@ -357,7 +357,7 @@ function isFiring(entry: LogEntry | undefined): boolean {
 }
 
 /** Orders alerts as Alertmanager does: by `job`, by `instance`, by the number of labels, and then by the labels. */
-function compareAlerts({ labels: a }: Alert, { labels: b }: Alert): number {
+export function compareAlerts({ labels: a }: Alert, { labels: b }: Alert): number {
   for (const name of ["job", "instance"]) {
     const [left, right] = [a.get(name), b.get(name)];
     if (left !== right) return right === "" || (left !== "" && left < right) ? -1 : 1;

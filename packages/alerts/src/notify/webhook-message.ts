@@ -14,7 +14,7 @@ export interface WebhookAlert {
   readonly startsAt: string;
   /** RFC 3339. While the alert is firing, it is Go's zero time (year 1). */
   readonly endsAt: string;
-  /** The alert's page; empty without an external URL. */
+  /** The alert's page; empty without an external URL. A posted alert keeps its sender's link. */
   readonly generatorURL: string;
   readonly fingerprint: string;
 }
@@ -85,7 +85,7 @@ function webhookAlert(alert: Alert, externalUrl: string): WebhookAlert {
     annotations: Object.fromEntries(annotations),
     startsAt: new Date(activeAtMs).toISOString(),
     endsAt: resolvedAtMs === undefined ? "0001-01-01T00:00:00Z" : new Date(resolvedAtMs).toISOString(),
-    generatorURL: alertUrl(externalUrl, alert),
+    generatorURL: alert.posted?.generatorUrl ?? alertUrl(externalUrl, alert),
     fingerprint: fingerprintOf(labels),
   };
 }

@@ -74,7 +74,11 @@ export function readGlobalSettings(section: ConfigSection): GlobalSettings {
     wechatCorpId: section.string("wechat_api_corp_id"),
   };
   if (section.durationMs("resolve_timeout") !== undefined)
-    section.note("works", "resolve_timeout", "it has no effect on alerts from rules, as in Alertmanager");
+    section.note(
+      "works",
+      "resolve_timeout",
+      "it ends posted alerts, and has no effect on alerts from rules, as in Alertmanager",
+    );
   for (const name of section.names.filter((each) => unusedField.test(each)))
     section.skip("differs", name, "it has no effect, because mon does not have this integration");
   section.refuseUnread();

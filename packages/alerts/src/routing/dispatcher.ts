@@ -46,6 +46,15 @@ export interface DueMessage {
   readonly id: string;
   readonly groupKey: string;
   readonly integration: string;
+  /** Whether it has an alert that another program has posted. Default: false. */
+  readonly hasPosted?: boolean;
+}
+
+/** A firing alert with the labels with which it is sent, and how the configuration applies to it. */
+export interface RoutedAlert extends Alert {
+  readonly routes: readonly Route[];
+  /** The labels of an alert that inhibits it. */
+  readonly inhibitedBy: Labels | undefined;
 }
 
 interface RouteChannel {
@@ -58,6 +67,7 @@ interface RouteChannel {
 /** How a configuration applies to an alert. It is cached, because matching regular expressions is slow. */
 interface Placement {
   readonly routing: Routing;
+  readonly isPosted: boolean;
   readonly labels: Labels;
   readonly routes: readonly Route[];
   readonly roles: readonly InhibitRole[];
@@ -119,11 +129,7 @@ export class Dispatcher {
     for (const alert of alerts) {
       if (alert.state === "pending") continue;
       const known = before.get(alert.labels.key);
-      // A user's alert may have replaced a starter alert with the same labels.
-      const isCurrent =
-        known?.routing === this.#routing &&
-        known.roles.every(({ isStarter }) => isStarter === isStarterAlert(alert));
-      const placement = isCurrent ? known : this.#place(alert);
+      const placement = this.#place(alert, known);
       const { labels, roles, routes } = placement;
       this.#placements.set(alert.labels.key, placement);
       if (alert.state === "firing") this.#inhibitor.add(labels, roles);
@@ -157,7 +163,13 @@ export class Dispatcher {
       const isSending = (labels: Labels): boolean =>
         sending !== undefined && sending.size > 0 && sending.has(messageOf(labels).id);
       const due = channel.due(
-        { isMuted, isAcknowledged, isSending, standbyMs: (labels) => standbyMs(messageOf(labels)) },
+        {
+          isMuted,
+          isAcknowledged,
+          isSending,
+          standbyMs: (labels, alerts) =>
+            standbyMs({ ...messageOf(labels), hasPosted: alerts.some(({ posted }) => posted) }),
+        },
         nowMs,
       );
       return due.map((notification): Dispatch => {
@@ -177,6 +189,22 @@ export class Dispatcher {
         };
       });
     });
+  }
+
+  /** Routes and inhibits the firing ones of these alerts, without any effect on notifications. */
+  describe(alerts: readonly Alert[]): RoutedAlert[] {
+    const placed = alerts
+      .filter(({ state, posted, labels }) => state === "firing" && (posted || this.#routing.relabel(labels)))
+      .map((alert) => ({ alert, ...this.#place(alert, this.#placements.get(alert.labels.key)) }));
+    const inhibitor = new Inhibitor();
+    for (const { labels, roles } of placed) inhibitor.add(labels, roles);
+    return placed.map(({ alert, labels, routes, roles }) => ({
+      ...alert,
+      labels,
+      ruleLabels: alert.labels,
+      routes,
+      inhibitedBy: roles.map((role) => inhibitor.sourceOf(role)).find(Boolean),
+    }));
   }
 
   /** Returns whether an alert that was firing at the last {@link update} inhibits this one. */
@@ -211,15 +239,24 @@ export class Dispatcher {
     for (const { channel } of [...this.#byRoute.values()].flat()) channel.regroup(nowMs);
   }
 
-  #place({ labels: own, annotations }: Alert): Placement {
+  #place(alert: Alert, known: Placement | undefined): Placement {
+    const { labels: own, annotations, posted } = alert;
     const routing = this.#routing;
-    const labels = routing.relabel(own);
-    if (labels === undefined) return { routing, labels: own, routes: [], roles: [] };
+    const isPosted = posted !== undefined;
+    // A user's alert may have replaced a starter alert or a posted one with the same labels.
+    const isCurrent =
+      known?.routing === routing &&
+      known.isPosted === isPosted &&
+      known.roles.every(({ isStarter }) => isStarter === isStarterAlert(alert));
+    if (isCurrent) return known;
+    const labels = isPosted ? own : routing.relabel(own);
+    if (labels === undefined) return { routing, isPosted, labels: own, routes: [], roles: [] };
     return {
       routing,
+      isPosted,
       labels,
       routes: routing.match({ labels, annotations }),
-      roles: inhibitRolesOf(routing.inhibitRules, labels, { labels: own, annotations }),
+      roles: inhibitRolesOf(routing.inhibitRules, labels, alert),
     };
   }
 

@@ -1,7 +1,7 @@
 import type { Labels } from "@mon/promql";
 import type { Alert } from "../evaluate/alert.ts";
 import { groupLabelsOf } from "../notify/grouping.ts";
-import { createSilencer, type Silence } from "../notify/silence.ts";
+import { createSilenceFinder, type Silence } from "../notify/silence.ts";
 import { Inhibitor, inhibitRolesOf } from "./inhibition.ts";
 import { matcherText } from "./matchers.ts";
 import { muteReason } from "./route.ts";
@@ -38,7 +38,7 @@ export interface RouteExplanation {
 interface Circumstances {
   readonly atMs: number;
   /** The alerts that are firing. Default: none. */
-  readonly firing?: readonly Pick<Alert, "annotations" | "labels">[];
+  readonly firing?: readonly (Pick<Alert, "annotations" | "labels"> & { readonly isPosted?: boolean })[];
   readonly silences?: readonly Silence[];
   /** The annotations of the alert, if it is not firing. Default: none. */
   readonly annotations?: Alert["annotations"] | undefined;
@@ -51,9 +51,10 @@ export function explainRoute(
   { atMs, firing = [], silences = [], annotations: expected = new Map() }: Circumstances,
 ): RouteExplanation {
   const { relabel, inhibitRules } = routing;
-  const labels = relabel(given);
+  const known = firing.find((alert) => alert.labels.key === given.key);
+  const labels = known?.isPosted ? given : relabel(given);
   if (labels === undefined) return { labels: {}, steps: [], routes: [], inhibitions: [], silenceIds: [] };
-  const annotations = firing.find((alert) => alert.labels.key === given.key)?.annotations ?? expected;
+  const annotations = known?.annotations ?? expected;
   const steps: RouteExplanation["steps"] = [];
   const routes = routing.match({ labels, annotations }, ({ path, matchers, continues }) => {
     const failedMatchers = matchers.filter((matcher) => !matcher.matches(labels)).map(matcherText);
@@ -61,7 +62,7 @@ export function explainRoute(
   });
   const inhibitor = new Inhibitor();
   for (const alert of firing) {
-    const outgoing = relabel(alert.labels);
+    const outgoing = alert.isPosted ? alert.labels : relabel(alert.labels);
     if (outgoing !== undefined) inhibitor.add(alert.labels, inhibitRolesOf(inhibitRules, outgoing, alert));
   }
   return {
@@ -89,6 +90,6 @@ export function explainRoute(
         inhibited: inhibitor.sourceOf(role) !== undefined,
         sourceLabels: Object.fromEntries(inhibitor.sourceOf(role) ?? []),
       })),
-    silenceIds: silences.filter((silence) => createSilencer([silence], atMs)(labels)).map(({ id }) => id),
+    silenceIds: createSilenceFinder(silences, atMs)(labels),
   };
 }

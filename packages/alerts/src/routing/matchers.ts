@@ -69,7 +69,7 @@ function splitMatchers(line: string): string[] {
 }
 
 /** Accepts the values of Alertmanager's classic parser, which take precedence there, and the names of its UTF-8 parser. */
-function parseMatcher(text: string): Matcher {
+export function parseMatcher(text: string): Matcher {
   const [, name = "", operator, value = ""] = matcherPattern.exec(text) ?? [];
   const type = operators.find((each) => each === operator);
   if (type === undefined)

@@ -51,3 +51,11 @@ export function muteReason({ muteIntervals, activeIntervals }: Route, atMs: numb
     return undefined;
   return `active only during ${activeIntervals.map(({ name }) => name).join(", ")}`;
 }
+
+/** Returns the names of the time intervals because of which a route is muted at a time. */
+export function mutingIntervals({ muteIntervals, activeIntervals }: Route, atMs: number): string[] {
+  const isInactive = activeIntervals.length > 0 && !activeIntervals.some((each) => each.contains(atMs));
+  return (isInactive ? activeIntervals : muteIntervals.filter((each) => each.contains(atMs))).map(
+    ({ name }) => name,
+  );
+}

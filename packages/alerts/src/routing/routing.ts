@@ -29,7 +29,7 @@ export interface RoutingOptions<D extends Destination> {
 }
 
 /** The name of the default route's receiver. */
-const defaultReceiver = "mon";
+export const defaultReceiver = "mon";
 
 /** All routes and receivers of one configuration. It is immutable. */
 export class Routing<D extends Destination = Destination> {

@@ -98,8 +98,8 @@ async function selectAlerts(
 ): Promise<{ alerts: AlertMessage[]; missingBrokerIds: string[] }> {
   if (fingerprint === "" && matchers.length === 0)
     throw new ConnectError("the request selects no alert: set fingerprint or matchers", Code.InvalidArgument);
-  const { groups, missingBrokerIds } = await all({ loadRules: true });
-  const firing = activeAlerts(groups).filter(
+  const { groups, posted, missingBrokerIds } = await all({ loadRules: true });
+  const firing = activeAlerts(groups, posted).filter(
     (alert) => alert.state === AlertState.FIRING && (fingerprint === "" || alert.fingerprint === fingerprint),
   );
   const alerts = matchers.length === 0 ? firing : matchingAlerts(firing, matchersFrom(matchers), relabel);

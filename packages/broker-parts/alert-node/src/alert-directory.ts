@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { RuleGroupSchema } from "@mon/proto";
+import type { AlertSchema, RuleGroupSchema } from "@mon/proto";
 import type { AlertCluster } from "./alert-cluster.ts";
 import type { DeliveryMessage } from "./delivery-messages.ts";
 import type { DeliveryProblem, LabelFilter } from "./notifiers/delivery-log.ts";
@@ -20,6 +20,8 @@ export interface OwnAlerts {
 
 /** The merged {@link OwnAlerts} of all brokers. */
 export interface AllAlerts extends OwnAlerts {
+  /** The firing and recently ended alerts that other programs have posted. Each broker has all of them. */
+  readonly posted: readonly MessageInitShape<typeof AlertSchema>[];
   /** Brokers that did not answer. */
   readonly missingBrokerIds: readonly string[];
 }
@@ -42,7 +44,7 @@ export async function collectAlerts(
   own: Promise<OwnAlerts>,
   cluster: AlertCluster | undefined,
   request: AlertsRequest = {},
-): Promise<AllAlerts> {
+): Promise<Omit<AllAlerts, "posted">> {
   const members = [...(cluster?.state.members.values() ?? [])];
   const others = members.filter((member) => member.nodeId !== nodeId && member.state === "active");
   const missingBrokerIds: string[] = [];

@@ -11,7 +11,7 @@ import {
 import { isAboutMon, type OutgoingAlert } from "@mon/alerts/internal/routing";
 import { monotonicNow } from "@mon/base";
 import type { Labels } from "@mon/promql";
-import type { RuleGroupSchema } from "@mon/proto";
+import type { AlertSchema, RuleGroupSchema } from "@mon/proto";
 import { Recurring } from "@mon/runtime";
 import { acknowledgementOf, removeEndedAcknowledgements } from "./acknowledgements.ts";
 import type { AlertAgreement } from "./agreement.ts";
@@ -21,7 +21,7 @@ import { postponedAlerts } from "./outage-notifications.ts";
 import type { AlertSettings } from "./prometheus-settings.ts";
 import type { Notifier } from "./routing/notifier.ts";
 import { type LoadedFile, RuleFiles } from "./rule-files.ts";
-import { type AlertMarks, ruleMessage, withLateness } from "./rule-group-message.ts";
+import { type AlertMarks, alertMessage, ruleMessage, withLateness } from "./rule-group-message.ts";
 import { RuleGroups, type RuleGroupsDeps, type ScopedFile } from "./rule-groups.ts";
 
 /** The dependencies of an {@link AlertEngine}. */
@@ -56,6 +56,7 @@ export class AlertEngine {
   #agreedProblems: readonly string[] = [];
   /** False until the broker has caught up with the Raft log, which requires a leader. */
   #hasAgreedRules = false;
+  #hasRestored = false;
 
   constructor(deps: AlertEngineDeps) {
     this.#deps = deps;
@@ -76,10 +77,12 @@ export class AlertEngine {
     this.#notifier = deps.notifier;
     this.#notifier.receivers.onAnswered(() => this.#noteNotified());
     this.#notifier.onChanged(() => this.#notifySoon());
-    this.#cleaning = new Recurring(
-      () => removeEndedAcknowledgements(deps.agreement, this.#groups.alerts),
-      cleanEveryMs,
-    );
+    this.#cleaning = new Recurring(() => {
+      const posted = deps.notifier
+        .alerts(deps.clock.now())
+        .filter((alert) => alert.posted && !alert.isUnready);
+      return removeEndedAcknowledgements(deps.agreement, [...this.#groups.alerts, ...posted]);
+    }, cleanEveryMs);
     this.#notifying = new Recurring(async () => this.#notify(), notifyEveryMs);
   }
 
@@ -107,12 +110,7 @@ export class AlertEngine {
 
   /** The groups that this broker currently evaluates. */
   get groups(): MessageInitShape<typeof RuleGroupSchema>[] {
-    const isSilenced = this.#silencer();
-    const marksOf = (alert: Alert): AlertMarks => ({
-      silenced: isSilenced(alert.labels),
-      inhibited: this.#notifier.receivers.isInhibited(alert),
-      acknowledgement: acknowledgementOf(this.#deps.agreement, alert),
-    });
+    const marksOf = this.#marker(this.#silencer());
     const nowMs = this.#deps.clock.now();
     return this.#groups.own.map(({ file, evaluator, intervalMs, isHeld }) => {
       const rules = evaluator.rules.map((rule) =>
@@ -121,6 +119,15 @@ export class AlertEngine {
       const { name, limit } = evaluator.group;
       return { name, file, limit, rules, intervalMs: BigInt(intervalMs), brokerId: this.#deps.nodeId };
     });
+  }
+
+  /** The firing and recently ended alerts that other programs have posted to any broker. */
+  get posted(): MessageInitShape<typeof AlertSchema>[] {
+    const nowMs = this.#deps.clock.now();
+    const marksOf = this.#marker(createSilencer(this.#deps.agreement.machine.silences, nowMs));
+    return this.#notifier
+      .alerts(nowMs)
+      .flatMap((alert) => (alert.posted ? alertMessage(alert, marksOf(alert)) : []));
   }
 
   /** Loads the rules, and resolves once they can be listed with their restored alerts. */
@@ -143,6 +150,8 @@ export class AlertEngine {
     await this.#groups.idle();
     // The restored alerts inhibit those of other brokers until they are evaluated here.
     this.#notify();
+    this.#hasRestored = true;
+    this.#notifySoon();
   }
 
   /** Begins to evaluate rules and to notify receivers. Call it after {@link start}. */
@@ -233,6 +242,14 @@ export class AlertEngine {
     return (labels) => isSilenced(relabel(labels) ?? labels);
   }
 
+  #marker(isSilenced: (labels: Labels) => boolean): (alert: Alert) => AlertMarks {
+    return (alert) => ({
+      silenced: isSilenced(alert.labels),
+      inhibited: this.#notifier.receivers.isInhibited(alert),
+      acknowledgement: acknowledgementOf(this.#deps.agreement, alert),
+    });
+  }
+
   #noteNotified(): void {
     this.#groups.noteNotified((alert) => this.#notifier.receivers.haveTold(alert));
   }
@@ -245,6 +262,9 @@ export class AlertEngine {
     const { agreement, coordinator, clock } = this.#deps;
     const nowMs = clock.now();
     coordinator.health.update(this.#groups.own, coordinator.isOutage, monotonicNow(clock));
+    // Posted alerts do not wait for the first evaluation, but only for the silences and alerts that may mute them.
+    if (this.#notifier.posted.table.revision > 0 && this.#hasRestored && this.#hasAgreedRules)
+      this.#notifier.start();
     this.#notifier.notify({
       alerts: this.#outgoingAlerts(nowMs),
       isSilenced: createSilencer(agreement.machine.silences, nowMs),

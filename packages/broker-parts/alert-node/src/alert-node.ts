@@ -8,7 +8,7 @@ import { type AlertCursor, AlertPeerService, type AlertService, type SyncAlertsR
 import type { Route, Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
-import { OwnAgreement } from "./agreement.ts";
+import { type AlertAgreement, OwnAgreement } from "./agreement.ts";
 import {
   type AlertBackup,
   createAcknowledgementsBackup,
@@ -25,6 +25,8 @@ import {
 } from "./alert-directory.ts";
 import type { AlertEngine } from "./alert-engine.ts";
 import { createAlertService } from "./alert-service.ts";
+import type { ApiServer } from "./api-v2/api-server.ts";
+import { type ApiOperation, apiOperations } from "./api-v2/operations.ts";
 import { checkAlertsConfig } from "./check-config.ts";
 import { deliveryMessage } from "./delivery-messages.ts";
 import { EvaluationCoordinator, type WriteAvailability } from "./evaluation/coordinator.ts";
@@ -96,7 +98,7 @@ const loadMsMax = 2_500;
 /** The alerting part of a broker. It evaluates rules, notifies receivers, and serves the APIs for both. */
 export class AlertNode {
   readonly service: ServiceImpl<typeof AlertService>;
-  /** The Prometheus-compatible endpoints `/api/v1/rules` and `/api/v1/alerts`. */
+  /** The Prometheus-compatible endpoints `/api/v1/rules` and `/api/v1/alerts`, and Alertmanager's `/api/v2`. */
   readonly routes: Routes;
   /** The silences, the applied rules and the acknowledgements, for backups. */
   readonly backups: readonly AlertBackup[];
@@ -157,7 +159,11 @@ export class AlertNode {
         const { answerAlerts } = await import("./loaded-later.ts");
         answerAlerts(endpoint, await this.#all({ loadRules: true }), request, response);
       };
-    this.routes = { "GET /api/v1/rules": answering("rules"), "GET /api/v1/alerts": answering("alerts") };
+    this.routes = {
+      "GET /api/v1/rules": answering("rules"),
+      "GET /api/v1/alerts": answering("alerts"),
+      ...this.#alertmanagerRoutes(agreement),
+    };
   }
 
   /** Human-readable problems with the rule files. Empty if there are none. */
@@ -185,8 +191,8 @@ export class AlertNode {
    * result.
    */
   async firing(): Promise<readonly FiringAlert[]> {
-    this.#asking ??= this.#all({}).then(({ groups, deliveryProblems }) => {
-      this.#firing = firingAlertsOf(groups);
+    this.#asking ??= this.#all({}).then(({ groups, posted, deliveryProblems }) => {
+      this.#firing = firingAlertsOf(groups, posted);
       this.#deliveryProblems = deliveryProblems;
       this.#asking = undefined;
     });
@@ -206,6 +212,7 @@ export class AlertNode {
     if (this.#config.alertmanagerConfig !== undefined) await this.#loadNotifier();
     this.#coordinator.start();
     this.#evaluateLater(clock.now());
+    if (this.#notifier?.posted.table.revision) void this.#loaded();
     // In a cluster, another broker has taken over the alerts meanwhile.
     if (cluster === undefined && this.#deps.isRestart)
       this.#resuming = clock.setTimeout(() => void this.#resumeDeliveries(), this.#config.everyMs);
@@ -256,11 +263,45 @@ export class AlertNode {
         const { groups, deliveries, deliveryProblems } = await this.#ownAlerts(request);
         return { groups: [...groups], deliveries: [...deliveries], deliveryProblems: [...deliveryProblems] };
       },
+      sharePostedAlerts: async ({ nodeId, alerts }, context) => {
+        gate.assertMember(context, nodeId);
+        (await this.#loadNotifier()).posted.receive(alerts);
+        void this.#loadForCaller(true);
+        return {};
+      },
       syncAlerts: ({ nodeId, cursor }, context) => {
         gate.assertMember(context, nodeId);
         return this.#changesSince(cursor, nodeId);
       },
     });
+  }
+
+  #alertmanagerRoutes(agreement: AlertAgreement): Routes {
+    const { config, cluster, clock } = this.#deps;
+    const deps = {
+      nodeId: config.nodeId,
+      cluster,
+      agreement,
+      startedAtMs: clock.now(),
+      now: () => clock.now(),
+      config: () => this.#effectiveConfig(),
+      caughtUp: () => this.#caughtUp(),
+    };
+    let server: ApiServer | undefined;
+    const routeOf =
+      (operation: ApiOperation): Route =>
+      async (request, response, call) => {
+        const [loaded, notifier] = await Promise.all([import("./loaded-later.ts"), this.#loadNotifier()]);
+        server ??= new loaded.ApiServer({ ...deps, notifier });
+        await server.answer(operation, request, response, call);
+      };
+    return Object.fromEntries(apiOperations.map((operation) => [operation, routeOf(operation)]));
+  }
+
+  /** Waits a limited time until a broker that has just started has restored its alerts, and has asked the others for theirs. */
+  async #caughtUp(): Promise<void> {
+    await this.#loadForCaller(true);
+    if (this.#notifier?.exchange.isSettled === false) await this.#notifier.exchange.idle();
   }
 
   #applySettings(): void {
@@ -413,7 +454,8 @@ export class AlertNode {
 
   async #all(request: AlertsRequest): Promise<AllAlerts> {
     const { config, cluster } = this.#deps;
-    return await collectAlerts(config.nodeId, this.#ownAlerts(request), cluster, request);
+    const collected = await collectAlerts(config.nodeId, this.#ownAlerts(request), cluster, request);
+    return { ...collected, posted: this.#engine?.posted ?? [] };
   }
 
   async #ownAlerts({ deliveryLabels = {}, exactLabels, loadRules }: AlertsRequest): Promise<OwnAlerts> {
@@ -424,7 +466,10 @@ export class AlertNode {
     return {
       groups: this.#engine?.groups ?? [],
       deliveries: deliveries.map((delivery) => deliveryMessage(delivery, brokerId, isWanted)),
-      deliveryProblems: (this.#notifier?.receivers.problems ?? []).map((problem) => ({
+      deliveryProblems: [
+        ...(this.#notifier?.receivers.problems ?? []),
+        ...(this.#notifier?.posted.problems ?? []),
+      ].map((problem) => ({
         ...problem,
         brokerId,
       })),

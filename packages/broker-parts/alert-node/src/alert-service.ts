@@ -55,8 +55,8 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
   const withRelabel = async () => ({ ...deps, relabel: (await receivers()).routing.relabel });
   return {
     async listRuleGroups() {
-      const { groups, missingBrokerIds } = await all({ loadRules: true });
-      const { identifiedGroups } = await loadedLater();
+      const { groups, posted, missingBrokerIds } = await all({ loadRules: true });
+      const { activeAlerts, identifiedGroups } = await loadedLater();
       return {
         groups: identifiedGroups(groups).map((group) => ({
           ...group,
@@ -64,6 +64,7 @@ export function createAlertService(deps: AlertServiceDeps): ServiceImpl<typeof A
         })),
         missingBrokerIds: [...missingBrokerIds],
         problems: [...problems()],
+        postedAlerts: activeAlerts([], posted),
       };
     },
 

@@ -55,18 +55,33 @@ export class AlertmanagerSilences {
     });
   }
 
+  /** Replaces all copies of a silence with one that has the new content. */
+  async update(silence: Silence): Promise<void> {
+    const copies = await this.#copiesOf(silence.id);
+    await this.create(silence);
+    await this.#expire(copies);
+  }
+
   /**
    * Expires all copies of a silence. A cluster of Alertmanagers has one copy for each member that it was sent to.
    *
    * @returns the silence before it was expired, or undefined if there is none
    */
   async end(id: string): Promise<Silence | undefined> {
-    const copies = (await this.#list()).filter((copy) => silenceFromApi(copy).id === id);
+    const copies = await this.#copiesOf(id);
+    await this.#expire(copies);
+    return copies[0] && silenceFromApi(copies[0]);
+  }
+
+  async #copiesOf(id: string): Promise<ApiSilence[]> {
+    return (await this.#list()).filter((copy) => silenceFromApi(copy).id === id);
+  }
+
+  async #expire(copies: readonly ApiSilence[]): Promise<void> {
     for (const copy of copies) {
       if (copy.status.state !== "expired")
         await this.#call("DELETE", `silence/${encodeURIComponent(copy.id)}`);
     }
-    return copies[0] && silenceFromApi(copies[0]);
   }
 
   async #list(): Promise<readonly ApiSilence[]> {
@@ -94,11 +109,11 @@ function silenceFromApi({ id, matchers, startsAt, endsAt, createdBy, comment }: 
   };
 }
 
-function matcherToApi({ label, type, value }: Matcher): ApiMatcher {
+export function matcherToApi({ label, type, value }: Matcher): ApiMatcher {
   return { name: label, value, isRegex: type.endsWith("~"), isEqual: type.startsWith("=") };
 }
 
-function matcherFromApi({ name, value, isRegex, isEqual = true }: ApiMatcher): Matcher {
+export function matcherFromApi({ name, value, isRegex, isEqual = true }: ApiMatcher): Matcher {
   const [equal, unequal] = isRegex ? (["=~", "!~"] as const) : (["=", "!="] as const);
   return { label: name, type: isEqual ? equal : unequal, value };
 }

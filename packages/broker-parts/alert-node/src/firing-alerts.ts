@@ -1,5 +1,5 @@
 import { AlertState } from "@mon/proto";
-import type { OwnAlerts } from "./alert-directory.ts";
+import type { AllAlerts } from "./alert-directory.ts";
 
 /** A firing alert, as shown in the cluster's status summary. */
 export interface FiringAlert {
@@ -21,23 +21,25 @@ const severities: Readonly<Record<string, FiringAlert["severity"]>> = {
 };
 
 /** Returns the firing alerts, except silenced ones and those with severity `none`, such as the always-firing watchdog. */
-export function firingAlertsOf(groups: OwnAlerts["groups"]): FiringAlert[] {
-  return groups.flatMap(({ file, name: group, rules = [] }) =>
-    rules.flatMap(({ name = "", alerts = [] }) =>
-      alerts.flatMap(({ state, silenced, labels = {}, annotations = {}, firedAtMs = 0n }) => {
-        const { severity = "", instance = "" } = labels;
-        if (state !== AlertState.FIRING || silenced || severity === "none") return [];
-        return [
-          {
-            name,
-            instance,
-            summary: annotations.summary ?? "",
-            sinceMs: Number(firedAtMs),
-            severity: severities[severity] ?? "warning",
-            isAboutBroker: file === "starter" && (group === "broker" || group === "cluster"),
-          },
-        ];
-      }),
-    ),
-  );
+export function firingAlertsOf(groups: AllAlerts["groups"], posted: AllAlerts["posted"]): FiringAlert[] {
+  const ofRules = groups.flatMap(({ file, name, rules = [] }) => {
+    const isAboutBroker = file === "starter" && (name === "broker" || name === "cluster");
+    return rules.flatMap(({ alerts = [] }) => summarize(alerts, isAboutBroker));
+  });
+  return [...ofRules, ...summarize(posted, false)];
+}
+
+function summarize(alerts: AllAlerts["posted"], isAboutBroker: boolean): FiringAlert[] {
+  return alerts.flatMap(({ state, silenced, labels = {}, annotations = {}, firedAtMs = 0n }) => {
+    const { alertname = "", severity = "", instance = "" } = labels;
+    if (state !== AlertState.FIRING || silenced || severity === "none") return [];
+    return {
+      name: alertname,
+      instance,
+      summary: annotations.summary ?? "",
+      sinceMs: Number(firedAtMs),
+      severity: Object.hasOwn(severities, severity) ? severities[severity]! : "warning",
+      isAboutBroker,
+    };
+  });
 }

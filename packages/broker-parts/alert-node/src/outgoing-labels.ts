@@ -38,6 +38,6 @@ export function followedBy(first: Relabel, rules: AlertRelabeling | undefined): 
 
 /** Returns an alert as it is sent, or undefined if it is not sent. */
 export function relabeled(alert: Alert, relabel: Relabel): Alert | undefined {
-  const labels = relabel(alert.labels);
+  const labels = alert.posted ? alert.labels : relabel(alert.labels);
   return labels && { ...alert, labels, ruleLabels: alert.labels };
 }

@@ -65,6 +65,7 @@ export function alertMessage(alert: Alert, marks: AlertMarks = {}): MessageInitS
     silenced,
     inhibited,
     ...(acknowledgement && { acknowledgement: acknowledgementMessage(acknowledgement) }),
+    ...(alert.posted && { posted: true, generatorUrl: alert.posted.generatorUrl }),
     state: states[state],
     labels: Object.fromEntries(labels),
     annotations: Object.fromEntries(annotations),

@@ -48,19 +48,13 @@ export class Silences {
   }
 
   /** Creates a silence everywhere. If Alertmanagers are configured and none accepts it, the call fails without any change. */
-  async create(silence: Silence): Promise<Answered<Silence>> {
-    const change = { type: "putSilence", silence } as const;
-    await refusing(Code.InvalidArgument, async () => {
-      compileMatchers(silence.matchers);
-      encodeAlertsCommand({ atMs: this.#deps.now(), change });
-    });
-    const { value: taken, problems } = await this.#ask("did not accept the silence", (one) =>
-      one.create(silence),
-    );
-    if (taken.length === 0 && problems.length > 0)
-      throw new ConnectError(problems.join("; "), Code.FailedPrecondition);
-    const own = await this.#propose(change, Code.InvalidArgument, taken.length > 0);
-    return { value: silence, problems: [...problems, ...own] };
+  create(silence: Silence): Promise<Answered<Silence>> {
+    return this.#put("create", silence);
+  }
+
+  /** Like {@link create}, but it replaces the silence with the same id. */
+  update(silence: Silence): Promise<Answered<Silence>> {
+    return this.#put("update", silence);
   }
 
   /** Ends a silence wherever possible. It can be called again for Alertmanagers that did not respond. */
@@ -76,6 +70,21 @@ export class Silences {
       value: own() ?? (theirs && { ...theirs, endsAtMs: Math.min(theirs.endsAtMs, now()) }),
       problems,
     };
+  }
+
+  async #put(method: "create" | "update", silence: Silence): Promise<Answered<Silence>> {
+    const change = { type: "putSilence", silence } as const;
+    await refusing(Code.InvalidArgument, async () => {
+      compileMatchers(silence.matchers);
+      encodeAlertsCommand({ atMs: this.#deps.now(), change });
+    });
+    const { value: taken, problems } = await this.#ask("did not accept the silence", (one) =>
+      one[method](silence),
+    );
+    if (taken.length === 0 && problems.length > 0)
+      throw new ConnectError(problems.join("; "), Code.FailedPrecondition);
+    const own = await this.#propose(change, Code.InvalidArgument, taken.length > 0);
+    return { value: silence, problems: [...problems, ...own] };
   }
 
   /** Commits a change among the brokers. If an Alertmanager already made it, a failure is returned as a problem, not thrown. */

@@ -11,3 +11,4 @@ export {
   peersOf,
 } from "./peer-calls.ts";
 export { type MemberGate, servePeers } from "./peer-service.ts";
+export type { RouteCall } from "./routes.ts";

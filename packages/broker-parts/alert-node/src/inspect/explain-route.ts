@@ -38,10 +38,10 @@ export async function explainAlertRoute(
       `expected at_ms to be in the years 1970 to 9999, got ${request.atMs}`,
       Code.InvalidArgument,
     );
-  const { groups, missingBrokerIds } = await deps.all({ loadRules: true });
+  const { groups, posted, missingBrokerIds } = await deps.all({ loadRules: true });
   const completed = request.completeLabels
     ? await completeLabels(pairs, {
-        active: activeAlerts(groups).map(alertFromMessage),
+        active: activeAlerts(groups, posted).map(alertFromMessage),
         rules: identifiedGroups(groups)
           .flatMap(({ rules }) => rules.filter(({ kind }) => kind === RuleKind.ALERTING))
           .map(alertingRuleFrom),
@@ -51,9 +51,9 @@ export async function explainAlertRoute(
   const explanation = explainRoute(routing, completed?.labels ?? Labels.from(pairs), {
     annotations: completed?.annotations,
     atMs: Number(request.atMs) || deps.now(),
-    firing: activeAlerts(groups)
+    firing: activeAlerts(groups, posted)
       .filter(({ state }) => state === AlertState.FIRING)
-      .map(alertFromMessage),
+      .map((alert) => ({ ...alertFromMessage(alert), isPosted: alert.posted })),
     silences: deps.agreement.machine.silences,
   });
   return {

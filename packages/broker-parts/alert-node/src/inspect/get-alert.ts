@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { fingerprintOf, watchedQuery } from "@mon/alerts";
 import type { Relabel } from "@mon/alerts/internal/routing";
+import { Labels } from "@mon/promql";
 import type { GetAlertRequest, GetAlertResponseSchema } from "@mon/proto";
 import type { AlertAgreement } from "../agreement.ts";
 import type { AlertsRequest, AllAlerts } from "../alert-directory.ts";
@@ -10,7 +11,7 @@ import { alertMessage } from "../rule-group-message.ts";
 import { silenceMessage } from "../silence-message.ts";
 import { alertingRuleFrom, type FindAlertDeps, findAlert } from "./find-alert.ts";
 import { periodMessage } from "./history-message.ts";
-import { identifiedGroups, matcherOf } from "./present-alerts.ts";
+import { identifiedAlerts, identifiedGroups, matcherOf } from "./present-alerts.ts";
 
 /** The dependencies of {@link getAlert}. */
 export interface GetAlertDeps extends FindAlertDeps {
@@ -44,7 +45,13 @@ export async function getAlert(
       alert: { ...alertMessage({ ...test, state: "resolved", resolvedAtMs: atMs }), fingerprint },
     };
 
-  const { groups, missingBrokerIds } = await deps.all({ loadRules: true });
+  const { groups, posted, missingBrokerIds } = await deps.all({ loadRules: true });
+  const silencesOf = (sent: Labels) =>
+    deps.agreement.machine.silences.filter(({ matchers }) => matcherOf(matchers)(sent)).map(silenceMessage);
+  const found = identifiedAlerts(posted).find((each) => each.fingerprint === fingerprint);
+  if (found !== undefined)
+    return { alert: found, silences: silencesOf(Labels.from(Object.entries(found.labels))) };
+
   const rules = identifiedGroups(groups).flatMap((group) => group.rules.map((rule) => ({ group, rule })));
   const { alert, labels, placed, periods, missing } = await findAlert(
     deps,
@@ -52,9 +59,6 @@ export async function getAlert(
     gone,
   );
   const watched = placed && watchedQuery(alertingRuleFrom(placed.rule), labels);
-  const silences = deps.agreement.machine.silences.filter(({ matchers }) =>
-    matcherOf(matchers)(Object.fromEntries(deps.relabel(labels) ?? labels)),
-  );
   return {
     alert,
     ...(placed && { group: { ...placed.group, rules: [{ ...placed.rule, alerts: [] }] } }),
@@ -64,7 +68,7 @@ export async function getAlert(
       ...rest,
       ...(value !== undefined && { value }),
     })),
-    silences: silences.map(silenceMessage),
+    silences: silencesOf(deps.relabel(labels) ?? labels),
     missing: [...missingBrokerIds.map((id) => `broker ${id} does not answer`), ...missing],
   };
 }

@@ -1,15 +1,16 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { Relabel } from "@mon/alerts/internal/routing";
+import { compileAlertMatchers, type Relabel } from "@mon/alerts/internal/routing";
 import { Labels } from "@mon/promql";
 import {
   type Alert,
+  AlertSchema,
   AlertState,
   type PreviewSilenceResponseSchema,
   type RuleGroup,
   RuleGroupSchema,
 } from "@mon/proto";
-import { compileMatchers, type Matcher } from "@mon/store";
+import type { Matcher } from "@mon/store";
 import type { AllAlerts, GroupMessage } from "../alert-directory.ts";
 import { identityOf } from "./history-message.ts";
 
@@ -21,15 +22,24 @@ const previewedMax = 100;
  */
 export function identifiedGroups(given: readonly GroupMessage[]): RuleGroup[] {
   const groups = given.map((group) => create(RuleGroupSchema, group));
-  for (const alert of groups.flatMap(({ rules }) => rules).flatMap(({ alerts }) => alerts))
-    Object.assign(alert, identityOf(Labels.from(Object.entries(alert.labels))));
+  for (const alert of groups.flatMap(({ rules }) => rules).flatMap(({ alerts }) => alerts)) identify(alert);
   return groups;
 }
 
-/** Returns the pending and firing alerts of all groups. */
-export function activeAlerts(groups: readonly GroupMessage[]): Alert[] {
+/** Like {@link identifiedGroups}, for posted alerts. */
+export function identifiedAlerts(posted: AllAlerts["posted"]): Alert[] {
+  return posted.map((alert) => identify(create(AlertSchema, alert)));
+}
+
+function identify(alert: Alert): Alert {
+  return Object.assign(alert, identityOf(Labels.from(Object.entries(alert.labels))));
+}
+
+/** Returns the pending and firing alerts of all groups, and the posted ones that fire. */
+export function activeAlerts(groups: readonly GroupMessage[], posted: AllAlerts["posted"]): Alert[] {
   return identifiedGroups(groups)
     .flatMap(({ rules }) => rules.flatMap((rule) => rule.alerts))
+    .concat(identifiedAlerts(posted))
     .filter(({ state }) => state !== AlertState.RESOLVED);
 }
 
@@ -42,17 +52,17 @@ export function matchingAlerts(
   const matches = matcherOf(matchers);
   return alerts.filter((alert) => {
     const labels = Labels.from(Object.entries(alert.labels));
-    return matches(Object.fromEntries(relabel(labels) ?? labels));
+    return matches(alert.posted ? labels : (relabel(labels) ?? labels));
   });
 }
 
 /** Answers `AlertService.PreviewSilence`. */
 export function previewSilence(
-  { groups, missingBrokerIds }: AllAlerts,
+  { groups, posted, missingBrokerIds }: AllAlerts,
   matchers: readonly Matcher[],
   relabel: Relabel,
 ): MessageInitShape<typeof PreviewSilenceResponseSchema> {
-  const alerts = matchingAlerts(activeAlerts(groups), matchers, relabel);
+  const alerts = matchingAlerts(activeAlerts(groups, posted), matchers, relabel);
   return {
     alerts: alerts.slice(0, previewedMax),
     count: alerts.length,
@@ -61,18 +71,11 @@ export function previewSilence(
 }
 
 /** Returns a function that tests an alert's labels against a silence's matchers. @throws {ConnectError} INVALID_ARGUMENT */
-export function matcherOf(
-  matchers: readonly Matcher[],
-): (labels: Readonly<Record<string, string>>) => boolean {
+export function matcherOf(matchers: readonly Matcher[]): (labels: Labels) => boolean {
   if (matchers.length === 0)
     throw new ConnectError("a silence needs at least one matcher", Code.InvalidArgument);
   try {
-    const compiled = compileMatchers(matchers);
-    return (labels) =>
-      compiled.matchesSeries({
-        name: "",
-        labels: Object.entries(labels).map(([name, value]) => ({ name, value })),
-      });
+    return compileAlertMatchers(matchers);
   } catch (error) {
     throw ConnectError.from(error, Code.InvalidArgument);
   }

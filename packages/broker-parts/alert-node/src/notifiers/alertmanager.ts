@@ -8,7 +8,7 @@ import { type AlertSnapshot, type Delivery, deliveredAlert, type Receiver, reaso
 
 /** As in Prometheus, firing alerts are resent every minute, and expire at the Alertmanager after four minutes. */
 const repeatMs = 60_000;
-const validMs = 4 * repeatMs;
+export const validMs: number = 4 * repeatMs;
 const alertsPerRequest = 1_000;
 const timeoutMs = 10_000;
 /** The bounds of the exponential backoff for retries. */
@@ -90,13 +90,15 @@ export class Alertmanager implements Receiver {
   }
 
   async #post(alerts: readonly Alert[], nowMs: number, signal: AbortSignal): Promise<string> {
-    const body = alerts.map(({ labels, ruleLabels = labels, annotations, activeAtMs, resolvedAtMs }) => ({
-      labels: Object.fromEntries(labels),
-      annotations: Object.fromEntries(annotations),
-      startsAt: new Date(activeAtMs).toISOString(),
-      endsAt: new Date(resolvedAtMs ?? nowMs + validMs).toISOString(),
-      generatorURL: alertUrl(this.#externalUrl, { labels: ruleLabels, activeAtMs }),
-    }));
+    const body = alerts.map(
+      ({ labels, ruleLabels = labels, annotations, activeAtMs, resolvedAtMs, posted }) => ({
+        labels: Object.fromEntries(labels),
+        annotations: Object.fromEntries(annotations),
+        startsAt: new Date(activeAtMs).toISOString(),
+        endsAt: new Date(resolvedAtMs ?? nowMs + validMs).toISOString(),
+        generatorURL: posted?.generatorUrl ?? alertUrl(this.#externalUrl, { labels: ruleLabels, activeAtMs }),
+      }),
+    );
     const { status } = await callAlertmanager(this.#url, {
       method: "POST",
       path: "alerts",

@@ -7,6 +7,7 @@ import {
 } from "@mon/alerts/internal/receivers";
 import { failureText, HttpClient, type HttpClientConfig } from "@mon/http-client";
 
+export const userAgent = "mon-broker";
 const shownLengthMax = 300;
 
 /** A client lives as long as its configuration, because it caches the OAuth 2.0 token. */
@@ -58,7 +59,7 @@ async function exchange(
     method,
     headers: {
       accept: "*/*",
-      "user-agent": "mon-broker",
+      "user-agent": userAgent,
       ...(body !== undefined && { "content-type": "application/json" }),
       ...request.headers,
     },

@@ -22,7 +22,7 @@ export interface Delivery {
 
 /** The state of all alerts at one point in time. */
 export interface AlertSnapshot extends DispatchConditions {
-  /** The alerts that this broker evaluates, including pending and recently resolved ones. */
+  /** The alerts that this broker evaluates or forwards, including pending and recently resolved ones. */
   readonly alerts: readonly OutgoingAlert[];
   readonly signal: AbortSignal;
 }

@@ -4,6 +4,7 @@ import {
   type ClusterAlerts,
   Dispatcher,
   NotificationLog,
+  type RoutedAlert,
   Routing,
   type RoutingOptions,
 } from "@mon/alerts/internal/routing";
@@ -165,6 +166,11 @@ export class Receivers {
     const all = [...routed, ...[...this.#alertmanagers.values()].map((each) => each.hasTold(alert))];
     // A firing alert without receivers has not been notified, so that a receiver that is added later still gets it.
     return all.every(Boolean) && (all.length > 0 || alert.state === "resolved");
+  }
+
+  /** Routes and inhibits the firing ones of these alerts, without sending anything. */
+  describe(alerts: readonly Alert[]): RoutedAlert[] {
+    return this.#dispatcher.describe(alerts);
   }
 
   isInhibited(alert: Alert): boolean {

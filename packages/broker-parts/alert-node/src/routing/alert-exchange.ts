@@ -1,7 +1,14 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { create } from "@bufbuild/protobuf";
-import type { LogEntry, NotificationLog, OutgoingAlert, Sender } from "@mon/alerts/internal/routing";
+import type {
+  LogEntry,
+  NotificationLog,
+  OutgoingAlert,
+  PostedAlert,
+  PostedTable,
+  Sender,
+} from "@mon/alerts/internal/routing";
 import {
   type AlertCursor,
   type AlertSenderStatus,
@@ -11,6 +18,7 @@ import {
 import { Recurring } from "@mon/runtime";
 import type { AlertCluster } from "../alert-cluster.ts";
 import type { EvaluationCoordinator } from "../evaluation/coordinator.ts";
+import { postedAlertMessage, postedAlertsFrom } from "../posted/posted-messages.ts";
 import { entriesFrom, entryMessage, sharedAlertMessage, sharedAlertsFrom } from "./sync-messages.ts";
 
 /** The dependencies of an {@link AlertExchange}. */
@@ -19,6 +27,7 @@ export interface AlertExchangeDeps {
   readonly cluster: Pick<AlertCluster, "alertPeerOf" | "hasDeparted" | "state"> | undefined;
   readonly coordinator: Pick<EvaluationCoordinator, "asking" | "status">;
   readonly log: NotificationLog;
+  readonly posted: PostedTable;
   readonly status: () => Pick<AlertSenderStatus, "configDigest" | "integrations" | "queued">;
   /** Called when the alerts of another broker have changed. */
   readonly changed: () => void;
@@ -27,6 +36,8 @@ export interface AlertExchangeDeps {
 
 /** What another broker has reported in its last response. */
 export interface PeerState extends Sender {
+  /** When the response was requested. */
+  readonly askedAtMs: number;
   readonly cursor: AlertCursor;
   readonly alerts: readonly OutgoingAlert[];
   readonly configDigest: string;
@@ -73,6 +84,11 @@ export class AlertExchange {
 
   async stop(): Promise<void> {
     await this.#pulling.stop();
+    await this.idle();
+  }
+
+  /** Resolves when the calls in progress have ended. */
+  async idle(): Promise<void> {
     await Promise.all(this.#calls.values());
   }
 
@@ -87,19 +103,23 @@ export class AlertExchange {
 
   /** Answers `AlertPeerService.SyncAlerts`. */
   *changesSince(known: AlertCursor | undefined): Generator<SyncAlertsResponse> {
-    const { log } = this.#deps;
+    const { log, posted } = this.#deps;
     const cursor = {
       processId: this.#processId,
       alertsRevision: this.#ownRevision,
       logRevision: BigInt(log.revision),
+      postedRevision: BigInt(posted.revision),
     };
     const status = this.#deps.status();
     const alerts = hasSameAlerts(known, cursor) ? [] : this.#own;
-    const entries = log.since(known?.processId === this.#processId ? Number(known.logRevision) : 0);
-    for (let i = 0; i < Math.max(alerts.length, entries.length); i += itemsPerMessage) {
+    const since = known?.processId === this.#processId ? known : undefined;
+    const entries = log.since(Number(since?.logRevision ?? 0));
+    const posts = posted.since(Number(since?.postedRevision ?? 0));
+    for (let i = 0; i < Math.max(alerts.length, entries.length, posts.length); i += itemsPerMessage) {
       yield create(SyncAlertsResponseSchema, {
         alerts: alerts.slice(i, i + itemsPerMessage).map(sharedAlertMessage),
         entries: entries.slice(i, i + itemsPerMessage).map(entryMessage),
+        postedAlerts: posts.slice(i, i + itemsPerMessage).map(postedAlertMessage),
       });
     }
     yield create(SyncAlertsResponseSchema, { cursor, status, evaluator: this.#deps.coordinator.status });
@@ -138,23 +158,28 @@ export class AlertExchange {
     before: PeerState | undefined,
     signal: AbortSignal,
   ): Promise<PeerState | undefined> {
-    const { nodeId, cluster, log, now } = this.#deps;
+    const { nodeId, cluster, log, posted, now } = this.#deps;
+    const askedAtMs = now();
     const request = { nodeId, ...(before && { cursor: before.cursor }) };
     const alerts: OutgoingAlert[] = [];
     const entries: LogEntry[] = [];
+    const posts: PostedAlert[] = [];
     const responded = this.#deps.coordinator.asking(id);
     let last: SyncAlertsResponse | undefined;
     for await (const part of cluster!.alertPeerOf(id).syncAlerts?.(request, { timeoutMs, signal }) ?? []) {
       alerts.push(...sharedAlertsFrom(part.alerts));
       entries.push(...entriesFrom(part.entries));
+      posts.push(...postedAlertsFrom(part.postedAlerts));
       last = part;
     }
     responded(last);
     const { cursor, status } = last ?? {};
     if (cursor === undefined || status === undefined) return undefined;
     log.merge(entries, now());
+    posted.merge(posts, now());
     return {
       nodeId: id,
+      askedAtMs,
       cursor,
       alerts: before !== undefined && hasSameAlerts(before.cursor, cursor) ? before.alerts : alerts,
       integrations: new Set(status.integrations),

@@ -1,5 +1,11 @@
 import { hash } from "node:crypto";
-import { MergedAlerts, type OutgoingAlert, standbyMsOf } from "@mon/alerts/internal/routing";
+import {
+  type DueMessage,
+  MergedAlerts,
+  type OutgoingAlert,
+  type RoutedAlert,
+  standbyMsOf,
+} from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
 import { defaultFailureDetectorOptions } from "@mon/cluster";
 import type { Logger } from "@mon/runtime";
@@ -7,12 +13,13 @@ import type { AlertCluster } from "../alert-cluster.ts";
 import type { AlertSnapshot } from "../notifiers/receiver.ts";
 import { Receivers } from "../notifiers/receivers.ts";
 import { externalLabelsOf } from "../outgoing-labels.ts";
+import { PostedAlerts } from "../posted/posted-alerts.ts";
 import type { AlertSettings } from "../prometheus-settings.ts";
 import { AlertExchange, type AlertExchangeDeps } from "./alert-exchange.ts";
 import { HandOver } from "./hand-over.ts";
 import { withholdOutdated } from "./held-alerts.ts";
 import { NotificationFile } from "./notification-file.ts";
-import { RoutingFile } from "./routing-file.ts";
+import { type LoadedRouting, RoutingFile } from "./routing-file.ts";
 
 /** The dependencies of a {@link Notifier}. */
 export interface NotifierDeps {
@@ -34,11 +41,15 @@ const queuedMax = 10_000;
 export class Notifier {
   readonly receivers: Receivers;
   readonly exchange: AlertExchange;
+  readonly posted: PostedAlerts;
   readonly handOver: HandOver;
   readonly #deps: NotifierDeps;
   readonly #routingFile: RoutingFile;
   readonly #notificationFile: NotificationFile | undefined;
   readonly #merged = new MergedAlerts();
+  /** The alerts of all brokers' rules at the last {@link notify}. */
+  #ofRules: readonly OutgoingAlert[] = [];
+  #sendingSinceMs: number | undefined;
   #config: AlertSettings;
   #opening: Promise<void> | undefined;
   #state: "opening" | "open" | "sending" | "stopped" = "opening";
@@ -48,6 +59,7 @@ export class Notifier {
     const { cluster, notificationsFile, clock, logger } = deps;
     this.#deps = deps;
     this.#config = config;
+    this.posted = new PostedAlerts(deps);
     this.handOver = new HandOver(clock);
     const senders = (): number =>
       [...(cluster?.state.members.values() ?? [])].filter(({ state }) => state === "active").length;
@@ -64,6 +76,7 @@ export class Notifier {
     this.exchange = new AlertExchange({
       ...deps,
       log,
+      posted: this.posted.table,
       status: () => ({
         integrations: this.#isSending
           ? this.receivers.routing.integrations.map(({ integration }) => integration.name)
@@ -94,6 +107,21 @@ export class Notifier {
     return this.#merged.named(name);
   }
 
+  /** The `alertmanager.yml` that is in force. */
+  get file(): LoadedRouting | undefined {
+    return this.#routingFile.loaded;
+  }
+
+  /** Returns the firing and recently resolved alerts of the whole cluster, posted and of rules. */
+  alerts(nowMs: number): readonly OutgoingAlert[] {
+    return this.posted.beside(this.#ofRules, this.receivers.routing.relabel, this.exchange.peers, nowMs);
+  }
+
+  /** Returns the firing alerts of the whole cluster with their routes. */
+  firing(): RoutedAlert[] {
+    return this.receivers.describe(this.alerts(this.#deps.clock.now()));
+  }
+
   /** Sets the function that is called when notifications may have become due. */
   onChanged(listener: () => void): void {
     this.#changed = listener;
@@ -107,6 +135,7 @@ export class Notifier {
 
   /** Begins to take a share of the cluster's notifications. Call it after {@link open}. */
   start(): void {
+    if (this.#state === "sending") return;
     this.#state = "sending";
     this.exchange.start();
   }
@@ -125,32 +154,27 @@ export class Notifier {
 
   /** Offers this broker's alerts to the others, and starts to send the notifications that are due here. */
   notify(own: Omit<AlertSnapshot, "signal" | "standbyMs">): void {
-    const { nodeId, cluster } = this.#deps;
+    const { cluster } = this.#deps;
+    const { nowMs } = own;
     this.exchange.publish(own.alerts);
     const log = this.receivers.notifications;
-    const snapshot = { ...own, alerts: withholdOutdated(own.alerts, log) };
-    if (cluster === undefined) {
-      if (this.#isSending) this.receivers.notify(snapshot);
-      return;
-    }
-    const { peers } = this.exchange;
-    // The hold covers a failover: the dead broker is detected, and another one restores its groups at its next evaluation.
-    const holdMs = Math.min(
-      2 * (defaultFailureDetectorOptions.downAfterMs + this.#config.everyMs),
-      holdMsMax,
-    );
-    const alerts = this.#merged.merge(
-      [own, ...peers].flatMap((broker) => broker.alerts),
-      own.nowMs,
-      holdMs,
-    );
+    const evaluated = withholdOutdated(own.alerts, log);
+    this.#ofRules = cluster === undefined ? evaluated : withholdOutdated(this.#merge(own.alerts, nowMs), log);
     if (!this.#isSending) return;
+    this.#sendingSinceMs = Math.min(this.#sendingSinceMs ?? nowMs, nowMs);
+    const alerts = this.alerts(nowMs);
     this.receivers.notify(
-      { ...snapshot, standbyMs: (message) => standbyMsOf(nodeId, peers, message) },
       {
-        alerts: withholdOutdated(alerts, log),
-        sourceDelayMs: exchangeDelayMs,
-        isPartial: peers.length < cluster.state.members.size - 1,
+        ...own,
+        alerts: alertsToForward(evaluated, alerts),
+        standbyMs: (message) => this.#standbyMsOf(message, nowMs),
+      },
+      {
+        alerts,
+        ...(cluster && {
+          sourceDelayMs: exchangeDelayMs,
+          isPartial: this.exchange.peers.length < cluster.state.members.size - 1,
+        }),
       },
     );
   }
@@ -172,6 +196,29 @@ export class Notifier {
     return hash("sha256", `${this.#routingFile.loaded?.digest ?? ""}${externalLabelsOf(this.#config).key}`);
   }
 
+  #merge(own: readonly OutgoingAlert[], nowMs: number): OutgoingAlert[] {
+    // The hold covers a failover: the dead broker is detected, and another one restores its groups at its next evaluation.
+    const holdMs = Math.min(
+      2 * (defaultFailureDetectorOptions.downAfterMs + this.#config.everyMs),
+      holdMsMax,
+    );
+    return this.#merged.merge(
+      [...own, ...this.exchange.peers.flatMap(({ alerts }) => alerts)],
+      nowMs,
+      holdMs,
+    );
+  }
+
+  #standbyMsOf(message: DueMessage, nowMs: number): number {
+    const { nodeId, cluster } = this.#deps;
+    const { peers } = this.exchange;
+    if (cluster === undefined || !message.hasPosted) return standbyMsOf(nodeId, peers, message);
+    // The first post makes all brokers of a new cluster start sending, before they know that the others do.
+    if (nowMs - this.#sendingSinceMs! < exchangeDelayMs) return Number.POSITIVE_INFINITY;
+    const upgraded = peers.filter(({ cursor }) => cursor.postedRevision !== undefined);
+    return standbyMsOf(nodeId, upgraded, message);
+  }
+
   async #open(): Promise<void> {
     await Promise.all([this.#routingFile.read(), this.#notificationFile?.open(this.#deps.clock.now())]);
     if (this.#state === "opening") this.#state = "open";
@@ -183,4 +230,14 @@ export class Notifier {
     this.receivers.configure(this.#config, this.#routingFile.loaded);
     this.#changed();
   }
+}
+
+/** Returns the alerts for Alertmanagers. Posted alerts belong to no broker, so each one forwards them. */
+function alertsToForward(
+  evaluated: readonly OutgoingAlert[],
+  all: readonly OutgoingAlert[],
+): OutgoingAlert[] {
+  const posted = all.filter((alert) => alert.posted?.isForwarded === false);
+  const keys = new Set(posted.map(({ labels }) => labels.key));
+  return [...evaluated.filter(({ labels }) => !keys.has(labels.key)), ...posted];
 }

@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { Integration } from "@mon/alerts/internal/receivers";
-import { type RoutingOptions, readAlertmanagerConfig } from "@mon/alerts/internal/routing";
+import { publicConfigText, type RoutingOptions, readAlertmanagerConfig } from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
 import type { AlertsConfig } from "@mon/config";
 import { ConfigSection } from "@mon/config-file/internal";
@@ -16,6 +16,10 @@ export interface LoadedRouting extends NonNullable<RoutingOptions<Integration>["
   readonly templateFiles: readonly string[];
   /** A hash of the file and its templates. */
   readonly digest: string;
+  /** The file without the parts that may have secrets. */
+  readonly publicText: string;
+  /** How long a posted alert without an end fires. */
+  readonly resolveTimeoutMs: number | undefined;
   /** The parts of the file that do not work. */
   readonly warnings: readonly string[];
 }
@@ -119,6 +123,8 @@ export async function loadRoutingFile(
   return {
     ...config,
     digest,
+    publicText: publicConfigText(root),
+    resolveTimeoutMs: root.section("global").durationMs("resolve_timeout"),
     receivers: Array.from(receivers, ([name, integrations]) => ({ name, integrations })),
     warnings: [...unsupported, ...warnings].map((warning) => `${file}: ${warning}`),
   };

@@ -23,7 +23,7 @@ export type RoleName = Role | "operator";
  */
 export interface GrantedRole<Base = Role> {
   readonly role: Base;
-  /** Whether a reader may also silence and acknowledge alerts, set maintenance, and edit boards and rules. */
+  /** Whether a reader may also post, silence and acknowledge alerts, set maintenance, and edit boards and rules. */
   readonly isOperator?: true | undefined;
 }
 
@@ -95,6 +95,12 @@ const routes: readonly (readonly [operation: string, Allowed])[] = [
   ["GET /api/v1/alerts", readers],
   ["GET /api/v1/targets", readers],
   ["GET /api/v1/scrape_pools", readers],
+  ...["status", "receivers", "alerts", "alerts/groups", "silences", "silence/{key}"].map(
+    (path) => [`GET /api/v2/${path}`, readers] as const,
+  ),
+  ["POST /api/v2/alerts", operators],
+  ["POST /api/v2/silences", operators],
+  ["DELETE /api/v2/silence/{key}", operators],
 ];
 
 /** The roles that may call each operation (`package.Service/Method` or `GET /path`). Unlisted operations are refused. */
@@ -233,6 +239,7 @@ const allowedRoles = new Map<string, Allowed>([
   ].map((method) => [`mon.v1.ReplicaService/${method}`, peers] as const),
   ["mon.v1.AlertPeerService/GetOwnAlerts", peers],
   ["mon.v1.AlertPeerService/SyncAlerts", peers],
+  ["mon.v1.AlertPeerService/SharePostedAlerts", peers],
   ["mon.v1.LossPeerService/ExchangeLosses", peers],
   ["mon.v1.LossPeerService/ExchangeStamps", peers],
   ["mon.v1.RetentionPeerService/ExchangeRetention", peers],

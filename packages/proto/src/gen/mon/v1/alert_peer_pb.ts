@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/alert_peer.proto.
  */
 export const file_mon_v1_alert_peer: GenFile = /*@__PURE__*/
-  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxItEBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIEhQKDGV4YWN0X2xhYmVscxgEIAEoCBo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iVgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkSDgoGYW5zd2VyGAQgASgJIlAKC0FsZXJ0Q3Vyc29yEhIKCnByb2Nlc3NfaWQYASABKAkSFwoPYWxlcnRzX3JldmlzaW9uGAIgASgEEhQKDGxvZ19yZXZpc2lvbhgDIAEoBCJJChFTeW5jQWxlcnRzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEiMKBmN1cnNvchgCIAEoCzITLm1vbi52MS5BbGVydEN1cnNvciJiCgtTaGFyZWRBbGVydBIcCgVhbGVydBgBIAEoCzINLm1vbi52MS5BbGVydBIPCgd1bnJlYWR5GAIgASgIEhYKDm5vdGlmaWVkX2F0X21zGAMgASgDEgwKBGhlbGQYBCABKAgiigEKFE5vdGlmaWNhdGlvbkxvZ0VudHJ5EhEKCWFsZXJ0X2tleRgBIAEoCRIPCgdjaGFubmVsGAIgASgJEg0KBXN0YXRlGAMgASgJEhQKDGFjdGl2ZV9hdF9tcxgEIAEoAxISCgpzZW50X2F0X21zGAUgASgDEhUKDXdyaXR0ZW5fYXRfbXMYBiABKAMiUAoRQWxlcnRTZW5kZXJTdGF0dXMSFAoMaW50ZWdyYXRpb25zGAEgAygJEg4KBnF1ZXVlZBgCIAMoCRIVCg1jb25maWdfZGlnZXN0GAMgASgJIloKD0V2YWx1YXRvclN0YXR1cxIlCgVzdGF0ZRgBIAEoDjIWLm1vbi52MS5FdmFsdWF0b3JTdGF0ZRIOCgZncm91cHMYAiADKAcSEAoIcHJvYmxlbXMYAyADKAki5AEKElN5bmNBbGVydHNSZXNwb25zZRIjCgZhbGVydHMYASADKAsyEy5tb24udjEuU2hhcmVkQWxlcnQSLQoHZW50cmllcxgCIAMoCzIcLm1vbi52MS5Ob3RpZmljYXRpb25Mb2dFbnRyeRIjCgZjdXJzb3IYAyABKAsyEy5tb24udjEuQWxlcnRDdXJzb3ISKQoGc3RhdHVzGAQgASgLMhkubW9uLnYxLkFsZXJ0U2VuZGVyU3RhdHVzEioKCWV2YWx1YXRvchgFIAEoCzIXLm1vbi52MS5FdmFsdWF0b3JTdGF0dXMqpQEKDkV2YWx1YXRvclN0YXRlEh8KG0VWQUxVQVRPUl9TVEFURV9VTlNQRUNJRklFRBAAEhwKGEVWQUxVQVRPUl9TVEFURV9TVEFSVElORxABEhsKF0VWQUxVQVRPUl9TVEFURV9IT0xESU5HEAISGQoVRVZBTFVBVE9SX1NUQVRFX1JFQURZEAMSHAoYRVZBTFVBVE9SX1NUQVRFX1NUT1BQSU5HEAQypAEKEEFsZXJ0UGVlclNlcnZpY2USSQoMR2V0T3duQWxlcnRzEhsubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QaHC5tb24udjEuR2V0T3duQWxlcnRzUmVzcG9uc2USRQoKU3luY0FsZXJ0cxIZLm1vbi52MS5TeW5jQWxlcnRzUmVxdWVzdBoaLm1vbi52MS5TeW5jQWxlcnRzUmVzcG9uc2UwAWIGcHJvdG8z", [file_mon_v1_alert]);
+  fileDesc("Chdtb24vdjEvYWxlcnRfcGVlci5wcm90bxIGbW9uLnYxItEBChNHZXRPd25BbGVydHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSSAoPZGVsaXZlcnlfbGFiZWxzGAIgAygLMi8ubW9uLnYxLkdldE93bkFsZXJ0c1JlcXVlc3QuRGVsaXZlcnlMYWJlbHNFbnRyeRISCgpsb2FkX3J1bGVzGAMgASgIEhQKDGV4YWN0X2xhYmVscxgEIAEoCBo1ChNEZWxpdmVyeUxhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEikwEKFEdldE93bkFsZXJ0c1Jlc3BvbnNlEiEKBmdyb3VwcxgBIAMoCzIRLm1vbi52MS5SdWxlR3JvdXASJAoKZGVsaXZlcmllcxgCIAMoCzIQLm1vbi52MS5EZWxpdmVyeRIyChFkZWxpdmVyeV9wcm9ibGVtcxgDIAMoCzIXLm1vbi52MS5EZWxpdmVyeVByb2JsZW0iVgoPRGVsaXZlcnlQcm9ibGVtEg8KB3N1bW1hcnkYASABKAkSDwoHb25nb2luZxgCIAEoCBIRCglicm9rZXJfaWQYAyABKAkSDgoGYW5zd2VyGAQgASgJIoIBCgtBbGVydEN1cnNvchISCgpwcm9jZXNzX2lkGAEgASgJEhcKD2FsZXJ0c19yZXZpc2lvbhgCIAEoBBIUCgxsb2dfcmV2aXNpb24YAyABKAQSHAoPcG9zdGVkX3JldmlzaW9uGAQgASgESACIAQFCEgoQX3Bvc3RlZF9yZXZpc2lvbiJJChFTeW5jQWxlcnRzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEiMKBmN1cnNvchgCIAEoCzITLm1vbi52MS5BbGVydEN1cnNvciJiCgtTaGFyZWRBbGVydBIcCgVhbGVydBgBIAEoCzINLm1vbi52MS5BbGVydBIPCgd1bnJlYWR5GAIgASgIEhYKDm5vdGlmaWVkX2F0X21zGAMgASgDEgwKBGhlbGQYBCABKAgiigEKFE5vdGlmaWNhdGlvbkxvZ0VudHJ5EhEKCWFsZXJ0X2tleRgBIAEoCRIPCgdjaGFubmVsGAIgASgJEg0KBXN0YXRlGAMgASgJEhQKDGFjdGl2ZV9hdF9tcxgEIAEoAxISCgpzZW50X2F0X21zGAUgASgDEhUKDXdyaXR0ZW5fYXRfbXMYBiABKAMiUAoRQWxlcnRTZW5kZXJTdGF0dXMSFAoMaW50ZWdyYXRpb25zGAEgAygJEg4KBnF1ZXVlZBgCIAMoCRIVCg1jb25maWdfZGlnZXN0GAMgASgJIloKD0V2YWx1YXRvclN0YXR1cxIlCgVzdGF0ZRgBIAEoDjIWLm1vbi52MS5FdmFsdWF0b3JTdGF0ZRIOCgZncm91cHMYAiADKAcSEAoIcHJvYmxlbXMYAyADKAkilgIKElN5bmNBbGVydHNSZXNwb25zZRIjCgZhbGVydHMYASADKAsyEy5tb24udjEuU2hhcmVkQWxlcnQSLQoHZW50cmllcxgCIAMoCzIcLm1vbi52MS5Ob3RpZmljYXRpb25Mb2dFbnRyeRIjCgZjdXJzb3IYAyABKAsyEy5tb24udjEuQWxlcnRDdXJzb3ISKQoGc3RhdHVzGAQgASgLMhkubW9uLnYxLkFsZXJ0U2VuZGVyU3RhdHVzEioKCWV2YWx1YXRvchgFIAEoCzIXLm1vbi52MS5FdmFsdWF0b3JTdGF0dXMSMAoNcG9zdGVkX2FsZXJ0cxgGIAMoCzIZLm1vbi52MS5TaGFyZWRQb3N0ZWRBbGVydCKyAwoRU2hhcmVkUG9zdGVkQWxlcnQSNQoGbGFiZWxzGAEgAygLMiUubW9uLnYxLlNoYXJlZFBvc3RlZEFsZXJ0LkxhYmVsc0VudHJ5Ej8KC2Fubm90YXRpb25zGAIgAygLMioubW9uLnYxLlNoYXJlZFBvc3RlZEFsZXJ0LkFubm90YXRpb25zRW50cnkSFQoNZ2VuZXJhdG9yX3VybBgDIAEoCRIUCgxzdGFydHNfYXRfbXMYBCABKAMSEgoKZW5kc19hdF9tcxgFIAEoAxIUCgxhY3RpdmVfYXRfbXMYBiABKAMSFQoNdXBkYXRlZF9hdF9tcxgHIAEoAxIWCg5lbmRzX2F0X21zX21heBgIIAEoAxISCgppc190aW1lb3V0GAkgASgIEhQKDGlzX2ZvcndhcmRlZBgKIAEoCBISCgppc19yZW5ld2VkGAsgASgIGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaMgoQQW5ub3RhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIlYKGFNoYXJlUG9zdGVkQWxlcnRzUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJEikKBmFsZXJ0cxgCIAMoCzIZLm1vbi52MS5TaGFyZWRQb3N0ZWRBbGVydCIbChlTaGFyZVBvc3RlZEFsZXJ0c1Jlc3BvbnNlKqUBCg5FdmFsdWF0b3JTdGF0ZRIfChtFVkFMVUFUT1JfU1RBVEVfVU5TUEVDSUZJRUQQABIcChhFVkFMVUFUT1JfU1RBVEVfU1RBUlRJTkcQARIbChdFVkFMVUFUT1JfU1RBVEVfSE9MRElORxACEhkKFUVWQUxVQVRPUl9TVEFURV9SRUFEWRADEhwKGEVWQUxVQVRPUl9TVEFURV9TVE9QUElORxAEMv4BChBBbGVydFBlZXJTZXJ2aWNlEkkKDEdldE93bkFsZXJ0cxIbLm1vbi52MS5HZXRPd25BbGVydHNSZXF1ZXN0GhwubW9uLnYxLkdldE93bkFsZXJ0c1Jlc3BvbnNlEkUKClN5bmNBbGVydHMSGS5tb24udjEuU3luY0FsZXJ0c1JlcXVlc3QaGi5tb24udjEuU3luY0FsZXJ0c1Jlc3BvbnNlMAESWAoRU2hhcmVQb3N0ZWRBbGVydHMSIC5tb24udjEuU2hhcmVQb3N0ZWRBbGVydHNSZXF1ZXN0GiEubW9uLnYxLlNoYXJlUG9zdGVkQWxlcnRzUmVzcG9uc2ViBnByb3RvMw", [file_mon_v1_alert]);
 
 /**
  * A request for the receiver's groups.
@@ -159,6 +159,13 @@ export type AlertCursor = Message<"mon.v1.AlertCursor"> & {
    * @generated from field: uint64 log_revision = 3;
    */
   logRevision: bigint;
+
+  /**
+   * The revision of its posted alerts; absent if its release has none.
+   *
+   * @generated from field: optional uint64 posted_revision = 4;
+   */
+  postedRevision?: bigint | undefined;
 };
 
 /**
@@ -404,6 +411,13 @@ export type SyncAlertsResponse = Message<"mon.v1.SyncAlertsResponse"> & {
    * @generated from field: mon.v1.EvaluatorStatus evaluator = 5;
    */
   evaluator?: EvaluatorStatus | undefined;
+
+  /**
+   * Posted alerts that were added or changed.
+   *
+   * @generated from field: repeated mon.v1.SharedPostedAlert posted_alerts = 6;
+   */
+  postedAlerts: SharedPostedAlert[];
 };
 
 /**
@@ -412,6 +426,140 @@ export type SyncAlertsResponse = Message<"mon.v1.SyncAlertsResponse"> & {
  */
 export const SyncAlertsResponseSchema: GenMessage<SyncAlertsResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_alert_peer, 9);
+
+/**
+ * An alert that another program has posted through Alertmanager's API. Times are in milliseconds since the Unix epoch.
+ *
+ * @generated from message mon.v1.SharedPostedAlert
+ */
+export type SharedPostedAlert = Message<"mon.v1.SharedPostedAlert"> & {
+  /**
+   * The labels, which identify it.
+   *
+   * @generated from field: map<string, string> labels = 1;
+   */
+  labels: { [key: string]: string };
+
+  /**
+   * The annotations.
+   *
+   * @generated from field: map<string, string> annotations = 2;
+   */
+  annotations: { [key: string]: string };
+
+  /**
+   * The sender's link to the alert; may be empty.
+   *
+   * @generated from field: string generator_url = 3;
+   */
+  generatorUrl: string;
+
+  /**
+   * Its start, according to the sender.
+   *
+   * @generated from field: int64 starts_at_ms = 4;
+   */
+  startsAtMs: bigint;
+
+  /**
+   * When it ends, unless it is posted again.
+   *
+   * @generated from field: int64 ends_at_ms = 5;
+   */
+  endsAtMs: bigint;
+
+  /**
+   * Identifies the occurrence for notifications and acknowledgements.
+   *
+   * @generated from field: int64 active_at_ms = 6;
+   */
+  activeAtMs: bigint;
+
+  /**
+   * When it was last posted. Of two copies, the one with the higher value wins.
+   *
+   * @generated from field: int64 updated_at_ms = 7;
+   */
+  updatedAtMs: bigint;
+
+  /**
+   * The latest end that any post has had.
+   *
+   * @generated from field: int64 ends_at_ms_max = 8;
+   */
+  endsAtMsMax: bigint;
+
+  /**
+   * Whether the sender gave no end.
+   *
+   * @generated from field: bool is_timeout = 9;
+   */
+  isTimeout: boolean;
+
+  /**
+   * Whether the sender is a broker.
+   *
+   * @generated from field: bool is_forwarded = 10;
+   */
+  isForwarded: boolean;
+
+  /**
+   * Whether this occurrence was posted more than once.
+   *
+   * @generated from field: bool is_renewed = 11;
+   */
+  isRenewed: boolean;
+};
+
+/**
+ * Describes the message mon.v1.SharedPostedAlert.
+ * Use `create(SharedPostedAlertSchema)` to create a new message.
+ */
+export const SharedPostedAlertSchema: GenMessage<SharedPostedAlert> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 10);
+
+/**
+ * Alerts that were just posted.
+ *
+ * @generated from message mon.v1.SharePostedAlertsRequest
+ */
+export type SharePostedAlertsRequest = Message<"mon.v1.SharePostedAlertsRequest"> & {
+  /**
+   * The sender.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * At most 200 alerts.
+   *
+   * @generated from field: repeated mon.v1.SharedPostedAlert alerts = 2;
+   */
+  alerts: SharedPostedAlert[];
+};
+
+/**
+ * Describes the message mon.v1.SharePostedAlertsRequest.
+ * Use `create(SharePostedAlertsRequestSchema)` to create a new message.
+ */
+export const SharePostedAlertsRequestSchema: GenMessage<SharePostedAlertsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 11);
+
+/**
+ * Confirms that the receiver has the alerts.
+ *
+ * @generated from message mon.v1.SharePostedAlertsResponse
+ */
+export type SharePostedAlertsResponse = Message<"mon.v1.SharePostedAlertsResponse"> & {
+};
+
+/**
+ * Describes the message mon.v1.SharePostedAlertsResponse.
+ * Use `create(SharePostedAlertsResponseSchema)` to create a new message.
+ */
+export const SharePostedAlertsResponseSchema: GenMessage<SharePostedAlertsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_alert_peer, 12);
 
 /**
  * Whether a broker can evaluate rules.
@@ -493,6 +641,16 @@ export const AlertPeerService: GenService<{
     methodKind: "server_streaming";
     input: typeof SyncAlertsRequestSchema;
     output: typeof SyncAlertsResponseSchema;
+  },
+  /**
+   * Passes on alerts that were just posted to the caller, before it responds to their sender.
+   *
+   * @generated from rpc mon.v1.AlertPeerService.SharePostedAlerts
+   */
+  sharePostedAlerts: {
+    methodKind: "unary";
+    input: typeof SharePostedAlertsRequestSchema;
+    output: typeof SharePostedAlertsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_alert_peer, 0);
