@@ -1,9 +1,13 @@
 import type { Client } from "@connectrpc/connect";
 import type { ClusterState, PeerHealth } from "@mon/cluster";
 import type { AlertPeerService } from "@mon/proto";
+import { otherMembers, type Peers } from "@mon/rpc/internal";
 import type { AlertAgreement } from "./agreement.ts";
 
-type PeerClient = Client<typeof AlertPeerService>;
+type FullClient = Client<typeof AlertPeerService>;
+
+/** A client of another broker. One that was generated from an older schema lacks the later methods. */
+export type AlertPeer = Pick<FullClient, "getOwnAlerts"> & Partial<FullClient>;
 
 /** The part of the broker's cluster that this package uses. */
 export interface AlertCluster {
@@ -16,6 +20,13 @@ export interface AlertCluster {
   /** Why a member, which may be this broker, does not do its work. */
   impairmentOf?(nodeId: string): string | undefined;
   /** Returns a client for a member. @throws {ConnectError} UNAVAILABLE at once if the member is not answering heartbeats */
-  alertPeerOf(nodeId: string): Pick<PeerClient, "getOwnAlerts"> & Partial<PeerClient>;
+  alertPeerOf(nodeId: string): AlertPeer;
   readonly alerts: AlertAgreement;
+}
+
+export function alertPeers(
+  cluster: Pick<AlertCluster, "alertPeerOf" | "state"> | undefined,
+  nodeId: string,
+): Peers<AlertPeer> {
+  return { nodeId, others: () => otherMembers(cluster, nodeId), peerOf: (id) => cluster!.alertPeerOf(id) };
 }

@@ -1,6 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { AlertSchema, RuleGroupSchema } from "@mon/proto";
-import type { AlertCluster } from "./alert-cluster.ts";
+import { callPeers } from "@mon/rpc/internal";
+import { type AlertCluster, alertPeers } from "./alert-cluster.ts";
 import type { DeliveryMessage } from "./delivery-messages.ts";
 import type { DeliveryProblem, LabelFilter } from "./notifiers/delivery-log.ts";
 
@@ -45,20 +46,13 @@ export async function collectAlerts(
   cluster: AlertCluster | undefined,
   request: AlertsRequest = {},
 ): Promise<Omit<AllAlerts, "posted">> {
-  const members = [...(cluster?.state.members.values() ?? [])];
-  const others = members.filter((member) => member.nodeId !== nodeId && member.state === "active");
-  const missingBrokerIds: string[] = [];
-  const answers = await Promise.all([
-    own,
-    ...others.map(async (member): Promise<OwnAlerts> => {
-      try {
-        return await cluster!.alertPeerOf(member.nodeId).getOwnAlerts({ nodeId, ...request }, { timeoutMs });
-      } catch {
-        missingBrokerIds.push(member.nodeId);
-        return { groups: [], deliveries: [], deliveryProblems: [] };
-      }
-    }),
-  ]);
+  const peers = alertPeers(cluster, nodeId);
+  const ids = peers.others().filter((id) => cluster?.state.members.get(id)?.state === "active");
+  const asking = callPeers(peers, { ids, timeoutMs }, (peer, { options }) =>
+    peer.getOwnAlerts({ nodeId, ...request }, options),
+  );
+  const [ours, { responses, failures }] = await Promise.all([own, asking]);
+  const answers: OwnAlerts[] = [ours, ...responses];
   const groups = new Map<string, GroupMessage>();
   for (const group of answers.flatMap((answer) => answer.groups)) {
     // Two brokers may report a group while it moves, so groups are deduplicated. Each broker has its own "broker" starter
@@ -74,7 +68,7 @@ export async function collectAlerts(
     groups: [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group),
     deliveries: deliveries.sort((a, b) => Number((b.atMs ?? 0n) - (a.atMs ?? 0n))),
     deliveryProblems: answers.flatMap((answer) => answer.deliveryProblems),
-    missingBrokerIds,
+    missingBrokerIds: failures.map(({ peerId }) => peerId),
   };
 }
 

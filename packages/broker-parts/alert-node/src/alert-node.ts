@@ -1,11 +1,12 @@
 import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { ConnectRouter, HandlerContext, ServiceImpl } from "@connectrpc/connect";
+import type { ConnectRouter, ServiceImpl } from "@connectrpc/connect";
 import type { TargetLabels } from "@mon/alerts/internal/routing";
 import type { Clock, Timer } from "@mon/base";
 import type { AlertsConfig, BrokerConfig } from "@mon/config";
 import { type AlertCursor, AlertPeerService, type AlertService, type SyncAlertsResponse } from "@mon/proto";
 import type { Route, Routes } from "@mon/rpc";
+import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import { type AlertAgreement, OwnAgreement } from "./agreement.ts";
@@ -75,12 +76,6 @@ export interface AlertNodeDeps
   /** Aborted when the broker begins to stop. */
   readonly draining: AbortSignal;
   readonly logger: Logger;
-}
-
-/** Checks that a call comes from the broker that it names. */
-export interface MemberGate {
-  /** @throws {ConnectError} PERMISSION_DENIED when the caller is not that broker */
-  assertMember(context: HandlerContext, nodeId: string): void;
 }
 
 /**
@@ -257,22 +252,17 @@ export class AlertNode {
 
   /** Registers `AlertPeerService`, which other brokers call on the peer port. */
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
-    router.service(AlertPeerService, {
-      getOwnAlerts: async ({ nodeId, ...request }, context) => {
-        gate.assertMember(context, nodeId);
+    servePeers(router, gate, AlertPeerService, {
+      getOwnAlerts: async (request) => {
         const { groups, deliveries, deliveryProblems } = await this.#ownAlerts(request);
         return { groups: [...groups], deliveries: [...deliveries], deliveryProblems: [...deliveryProblems] };
       },
-      sharePostedAlerts: async ({ nodeId, alerts }, context) => {
-        gate.assertMember(context, nodeId);
+      sharePostedAlerts: async ({ alerts }) => {
         (await this.#loadNotifier()).posted.receive(alerts);
         void this.#loadForCaller(true);
         return {};
       },
-      syncAlerts: ({ nodeId, cursor }, context) => {
-        gate.assertMember(context, nodeId);
-        return this.#changesSince(cursor, nodeId);
-      },
+      syncAlerts: ({ nodeId, cursor }) => this.#changesSince(cursor, nodeId),
     });
   }
 

@@ -4,9 +4,11 @@
  *
  * @packageDocumentation
  */
+
+export type { MemberGate } from "@mon/rpc/internal";
 export type { AlertAgreement } from "./agreement.ts";
 export type { AlertCluster } from "./alert-cluster.ts";
-export { AlertNode, type AlertNodeDeps, type MemberGate } from "./alert-node.ts";
+export { AlertNode, type AlertNodeDeps } from "./alert-node.ts";
 export { checkAlertFiles, checkAlertRouting, checkAlertsConfig } from "./check-config.ts";
 export type { WriteAvailability } from "./evaluation/coordinator.ts";
 export type { QueryLimits } from "./inspect/limited-read.ts";

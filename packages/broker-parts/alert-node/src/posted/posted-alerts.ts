@@ -11,7 +11,7 @@ import {
 import type { Clock } from "@mon/base";
 import type { SharedPostedAlert } from "@mon/proto";
 import { callPeers, otherMembers } from "@mon/rpc/internal";
-import type { AlertCluster } from "../alert-cluster.ts";
+import { type AlertCluster, alertPeers } from "../alert-cluster.ts";
 import type { DeliveryProblem } from "../notifiers/delivery-log.ts";
 import { postedAlertMessage, postedAlertsFrom } from "./posted-messages.ts";
 
@@ -94,7 +94,7 @@ export class PostedAlerts {
     if (cluster === undefined) return;
     const messages = alerts.map(postedAlertMessage);
     const { responses, failures } = await callPeers(
-      { nodeId, others: () => otherMembers(cluster, nodeId), peerOf: (id) => cluster.alertPeerOf(id) },
+      alertPeers(cluster, nodeId),
       { timeoutMs: shareMsMax, signal: AbortSignal.timeout(shareMsMax) },
       async (peer, { options }) => {
         for (let i = 0; i < messages.length; i += alertsPerMessage)

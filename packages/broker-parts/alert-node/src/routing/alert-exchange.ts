@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { create } from "@bufbuild/protobuf";
+import type { CallOptions } from "@connectrpc/connect";
 import type {
   LogEntry,
   NotificationLog,
@@ -15,8 +16,9 @@ import {
   type SyncAlertsResponse,
   SyncAlertsResponseSchema,
 } from "@mon/proto";
+import { callPeers } from "@mon/rpc/internal";
 import { Recurring } from "@mon/runtime";
-import type { AlertCluster } from "../alert-cluster.ts";
+import { type AlertCluster, type AlertPeer, alertPeers } from "../alert-cluster.ts";
 import type { EvaluationCoordinator } from "../evaluation/coordinator.ts";
 import { postedAlertMessage, postedAlertsFrom } from "../posted/posted-messages.ts";
 import { entriesFrom, entryMessage, sharedAlertMessage, sharedAlertsFrom } from "./sync-messages.ts";
@@ -145,28 +147,29 @@ export class AlertExchange {
 
   async #pull(id: string, signal: AbortSignal): Promise<void> {
     const before = this.#peers.get(id);
-    // The failure detector reports brokers that do not respond.
-    const after = await this.#fetch(id, before, signal).catch(() => undefined);
+    const peers = alertPeers(this.#deps.cluster, this.#deps.nodeId);
+    // Failures are ignored, because the failure detector reports brokers that do not respond.
+    const { responses } = await callPeers(peers, { ids: [id], timeoutMs, signal }, (peer, { options }) =>
+      this.#fetch(id, peer, options),
+    );
+    const [after] = responses;
     if (after === undefined) this.#peers.delete(id);
     else this.#peers.set(id, after);
     if (after?.alerts !== before?.alerts) this.#deps.changed();
   }
 
   /** Returns undefined if the broker has not loaded its alerting yet. */
-  async #fetch(
-    id: string,
-    before: PeerState | undefined,
-    signal: AbortSignal,
-  ): Promise<PeerState | undefined> {
-    const { nodeId, cluster, log, posted, now } = this.#deps;
+  async #fetch(id: string, peer: AlertPeer, options: CallOptions): Promise<PeerState | undefined> {
+    const { nodeId, log, posted, now } = this.#deps;
     const askedAtMs = now();
+    const before = this.#peers.get(id);
     const request = { nodeId, ...(before && { cursor: before.cursor }) };
     const alerts: OutgoingAlert[] = [];
     const entries: LogEntry[] = [];
     const posts: PostedAlert[] = [];
     const responded = this.#deps.coordinator.asking(id);
     let last: SyncAlertsResponse | undefined;
-    for await (const part of cluster!.alertPeerOf(id).syncAlerts?.(request, { timeoutMs, signal }) ?? []) {
+    for await (const part of peer.syncAlerts?.(request, options) ?? []) {
       alerts.push(...sharedAlertsFrom(part.alerts));
       entries.push(...entriesFrom(part.entries));
       posts.push(...postedAlertsFrom(part.postedAlerts));
