@@ -1,5 +1,6 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import type { Target } from "@mon/prometheus-config";
+import { replaceFile } from "@mon/runtime/internal";
 
 /** One target of a host. */
 export type KnownHost = Pick<Target, "hostId" | "jobName" | "labels">;
@@ -60,7 +61,6 @@ export class KnownHosts {
 
   async #write(): Promise<void> {
     this.#isWriteQueued = false;
-    await writeFile(`${this.#file}.new`, this.#text);
-    await rename(`${this.#file}.new`, this.#file);
+    await replaceFile(this.#file, this.#text, false);
   }
 }

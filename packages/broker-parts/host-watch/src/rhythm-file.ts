@@ -1,6 +1,6 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
 import type { FormerRhythm, KeptRhythm } from "@mon/hostmgr/hosts";
 import { type Logger, Recurring } from "@mon/runtime";
+import { JsonFile } from "@mon/runtime/internal";
 import * as z from "zod";
 
 /** Dependencies of {@link RhythmFile}. */
@@ -35,32 +35,30 @@ const contentSchema = z.object({
  */
 export class RhythmFile {
   readonly #deps: RhythmFileDeps;
+  readonly #file: JsonFile;
   readonly #former = new Map<string, KeptRhythm>();
   readonly #writing: Recurring;
   #formerAtMs = 0;
   /** The start time; undefined unless the writer is running. */
   #startedMs: number | undefined;
   #written = { atMs: 0, hosts: 0 };
-  #hasFailed = false;
 
   constructor(deps: RhythmFileDeps) {
     this.#deps = deps;
+    const { file: path, logger } = deps;
+    this.#file = new JsonFile({ path, content: "how often hosts report", isSynced: false, logger });
     this.#writing = new Recurring(() => this.#writeIfDue(), writeEveryMs);
   }
 
   /** Reads the file. A missing or invalid file counts as empty. */
   async open(): Promise<void> {
-    const { file, logger } = this.#deps;
-    try {
-      const { atMs, hosts } = contentSchema.parse(JSON.parse(await readFile(file, "utf8")));
+    await this.#file.load((json) => {
+      const { atMs, hosts } = contentSchema.parse(json);
       this.#formerAtMs = atMs;
       this.#written = { atMs: 0, hosts: hosts.length };
       for (const [key, intervalMs, silentAfterMs, lastMs] of hosts)
         this.#former.set(key, { intervalMs, silentAfterMs, lastMs });
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ENOENT")
-        logger.warn({ file, err: error }, "could not read how often hosts report: learning it again");
-    }
+    });
   }
 
   /** Removes and returns the rhythm that a host had before the restart. */
@@ -93,7 +91,7 @@ export class RhythmFile {
   }
 
   async #write(): Promise<void> {
-    const { file, rhythms, now, logger } = this.#deps;
+    const { rhythms, now } = this.#deps;
     const hosts = Array.from(new Map([...this.#former, ...rhythms()]), ([key, rhythm]) => [
       key,
       ...[rhythm.intervalMs, rhythm.silentAfterMs, rhythm.lastMs].map(Math.round),
@@ -101,13 +99,6 @@ export class RhythmFile {
     if (hosts.length === 0 && this.#written.hosts === 0) return;
     const atMs = now();
     this.#written = { atMs, hosts: hosts.length };
-    try {
-      await writeFile(`${file}.next`, JSON.stringify({ version: 1, atMs, hosts }));
-      await rename(`${file}.next`, file);
-      this.#hasFailed = false;
-    } catch (error) {
-      if (!this.#hasFailed) logger.warn({ file, err: error }, "could not save how often hosts report");
-      this.#hasFailed = true;
-    }
+    await this.#file.save({ version: 1, atMs, hosts });
   }
 }

@@ -1,4 +1,4 @@
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createClient, createRouterTransport } from "@connectrpc/connect";
 import type { MetricMetadata } from "@mon/intake";
@@ -86,8 +86,8 @@ describe("the descriptions of a broker", () => {
 
   it("are read from a file of version 1", async () => {
     const table = new MetadataTable();
-    await loadMetadata(
-      join(import.meta.dirname, "fixtures/metric-metadata-1.json"),
+    loadMetadata(
+      JSON.parse(await readFile(join(import.meta.dirname, "fixtures/metric-metadata-1.json"), "utf8")),
       table,
       2_000_000_000_000,
     );

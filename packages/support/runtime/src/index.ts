@@ -22,4 +22,4 @@ export { pause } from "./pause.ts";
 export { Recurring } from "./recurring.ts";
 export { RollingLatency } from "./rolling-latency.ts";
 export { RollingRate } from "./rolling-rate.ts";
-export { durableWriter, syncDirectoryOf, writeDurably } from "./write-durably.ts";
+export { syncDirectoryOf, writeDurably } from "./write-durably.ts";

@@ -12,18 +12,26 @@ export function writeDurably(path: string, text: string): void {
 }
 
 /**
- * Returns a function that works like {@link writeDurably}, but off the main thread, which a hung disk would otherwise stop. Use it for
- * periodic writes. The calls take effect in order.
+ * Works like {@link writeDurably}, but off the main thread, which a hung disk would otherwise stop. Calls for one path must not overlap.
+ *
+ * @param isSynced - false for a file that need not survive a power cut
  */
-export function durableWriter(path: string): (text: string) => Promise<void> {
+export async function replaceFile(
+  path: string,
+  content: string | Iterable<string>,
+  isSynced = true,
+): Promise<void> {
   const next = `${path}.pending`;
+  await writeFile(next, content, { flush: isSynced });
+  await rename(next, path);
+  if (isSynced) await syncDirectory(dirname(path));
+}
+
+/** Returns a function that calls {@link replaceFile}. Its calls may overlap, and take effect in order. */
+export function durableWriter(path: string): (text: string) => Promise<void> {
   let previous: Promise<void> = Promise.resolve();
   return (text) => {
-    const written = previous.then(async () => {
-      await writeFile(next, text, { flush: true });
-      await rename(next, path);
-      await syncDirectory(dirname(path));
-    });
+    const written = previous.then(() => replaceFile(path, text));
     previous = written.catch(() => {});
     return written;
   };

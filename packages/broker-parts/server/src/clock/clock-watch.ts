@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { durableWriter, type Logger, makeDirectory, writeDurably } from "@mon/runtime";
+import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
+import { replaceFile } from "@mon/runtime/internal";
 import type { MetricStore } from "@mon/store";
 import * as z from "zod";
 import type { ClockCheck, KnownTime } from "./clock-check.ts";
@@ -83,7 +84,7 @@ export class ClockWatch {
     const { check, file, logger } = this.#deps;
     if (file === undefined || check.known === undefined || this.#isRenewing) return;
     this.#isRenewing = true;
-    await durableWriter(file)(`${JSON.stringify(check.known)}\n`).catch((error: unknown) =>
+    await replaceFile(file, `${JSON.stringify(check.known)}\n`).catch((error: unknown) =>
       logger.warn({ err: error }, "could not write the known time"),
     );
     this.#isRenewing = false;

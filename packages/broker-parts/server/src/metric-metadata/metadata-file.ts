@@ -1,4 +1,3 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
 import { z } from "zod";
 import type { MetadataEntry, MetadataTable } from "./metadata-table.ts";
 
@@ -15,20 +14,13 @@ const fileSchema = z.object({
   ),
 });
 
-/** Adds the descriptions in a file to a table. A missing file has none. @throws when it is unreadable or invalid */
-export async function loadMetadata(path: string, table: MetadataTable, nowMs: number): Promise<void> {
-  const text = await readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== "ENOENT") throw error;
-  });
-  if (text === undefined) return;
-  // An editor may have added a byte order mark.
-  const { metrics } = fileSchema.parse(JSON.parse(text.trimStart()));
-  for (const entry of metrics) table.add(entry, Math.min(entry.seenMs, nowMs));
+/** Adds the descriptions in the content of a file to a table. @throws when it is invalid */
+export function loadMetadata(json: unknown, table: MetadataTable, nowMs: number): void {
+  for (const entry of fileSchema.parse(json).metrics) table.add(entry, Math.min(entry.seenMs, nowMs));
 }
 
-/** Replaces the file atomically. */
-export async function saveMetadata(path: string, entries: readonly MetadataEntry[]): Promise<void> {
+/** Returns the content of the file. */
+export function metadataJson(entries: readonly MetadataEntry[]): object {
   const metrics = entries.map(({ name, type, help, unit, seenMs }) => ({ name, type, help, unit, seenMs }));
-  await writeFile(`${path}.next`, `${JSON.stringify({ version: 1, metrics })}\n`, { flush: true });
-  await rename(`${path}.next`, path);
+  return { version: 1, metrics };
 }

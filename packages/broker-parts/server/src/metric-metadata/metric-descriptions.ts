@@ -3,8 +3,9 @@ import type { DescribeMetrics, MetricMetadata } from "@mon/intake";
 import type { MetadataService } from "@mon/proto";
 import type { MemberGate } from "@mon/rpc/internal";
 import { type Logger, Recurring } from "@mon/runtime";
+import { JsonFile } from "@mon/runtime/internal";
 import { Kind } from "@mon/store";
-import { loadMetadata, saveMetadata } from "./metadata-file.ts";
+import { loadMetadata, metadataJson } from "./metadata-file.ts";
 import { type MetadataCluster, MetadataPeers } from "./metadata-peers.ts";
 import { MetadataTable, type SentMetadata } from "./metadata-table.ts";
 
@@ -30,14 +31,15 @@ const upkeepMs = 5_000;
 /** The type, help text and unit of metrics. Every broker keeps all of them, in memory and in a file. */
 export class MetricDescriptions {
   readonly #deps: MetricDescriptionsDeps;
+  readonly #file: JsonFile;
   readonly #table = new MetadataTable();
   readonly #peers: MetadataPeers | undefined;
   readonly #upkeep = new Recurring((signal) => this.#keepUp(signal), upkeepMs);
   #savedVersion = 0;
-  #isSaveFailing = false;
 
   constructor(deps: MetricDescriptionsDeps) {
     this.#deps = deps;
+    this.#file = new JsonFile({ path: deps.file, content: "the metadata of metrics", logger: deps.logger });
     this.#peers = deps.cluster && new MetadataPeers(deps.brokerId, deps.cluster, this.#table);
   }
 
@@ -67,12 +69,7 @@ export class MetricDescriptions {
 
   /** Reads the file and starts the periodic upkeep. A damaged file does not prevent the broker from starting. */
   async start(): Promise<void> {
-    const { file, now, logger } = this.#deps;
-    try {
-      if (file !== undefined) await loadMetadata(file, this.#table, now());
-    } catch (error) {
-      logger.warn({ err: error, file }, "could not read the metadata of metrics; senders will send it again");
-    }
+    await this.#file.load((json) => loadMetadata(json, this.#table, this.#deps.now()));
     this.#upkeep.wake();
   }
 
@@ -99,16 +96,8 @@ export class MetricDescriptions {
   }
 
   async #save(): Promise<void> {
-    const { file, logger } = this.#deps;
     const { version } = this.#table;
-    if (file === undefined || version === this.#savedVersion) return;
-    try {
-      await saveMetadata(file, this.#table.since(0));
-      this.#savedVersion = version;
-      this.#isSaveFailing = false;
-    } catch (error) {
-      if (!this.#isSaveFailing) logger.warn({ err: error, file }, "could not save the metadata of metrics");
-      this.#isSaveFailing = true;
-    }
+    if (version === this.#savedVersion) return;
+    if (await this.#file.save(metadataJson(this.#table.since(0)))) this.#savedVersion = version;
   }
 }

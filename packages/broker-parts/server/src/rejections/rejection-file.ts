@@ -1,6 +1,6 @@
-import { readFile, rename, writeFile } from "node:fs/promises";
 import type { RejectionLog } from "@mon/intake";
 import type { Logger } from "@mon/runtime";
+import { JsonFile } from "@mon/runtime/internal";
 import { z } from "zod";
 
 /** Dependencies of {@link RejectionFile}. */
@@ -35,30 +35,23 @@ const fileSchema = z.object({
 /** Keeps the rejection log in a file, so that a restart neither hides recent rejections nor ends their alerts. */
 export class RejectionFile {
   readonly #deps: RejectionFileDeps;
+  readonly #file: JsonFile;
   #timer: NodeJS.Timeout | undefined;
   #saving: Promise<void> | undefined;
   /** The log's total count at the last save. */
   #savedCount = 0;
-  #isFailing = false;
 
   constructor(deps: RejectionFileDeps) {
     this.#deps = deps;
+    // The file is not synced, so that a refused sender cannot slow down the writes of others.
+    this.#file = new JsonFile({ ...deps, content: "the recent rejections", isSynced: false });
   }
 
   /** Restores the log. An unreadable file is logged, and replaced after the next rejection. */
   async start(): Promise<void> {
-    const { log, path, logger } = this.#deps;
+    const { log, path } = this.#deps;
     if (path === undefined) return;
-    try {
-      // An editor may have added a byte order mark.
-      log.restore(fileSchema.parse(JSON.parse((await readFile(path, "utf8")).trimStart())));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ENOENT")
-        logger.warn(
-          { err: error, file: path },
-          "could not read the recent rejections: starting without them",
-        );
-    }
+    await this.#file.load((json) => log.restore(fileSchema.parse(json)));
     this.#timer = setInterval(() => {
       this.#saving ??= this.#save().finally(() => {
         this.#saving = undefined;
@@ -74,19 +67,10 @@ export class RejectionFile {
   }
 
   async #save(): Promise<void> {
-    const { log, path, logger } = this.#deps;
+    const { log, path } = this.#deps;
     const count = log.totals().reduce((sum, total) => sum + total.count, 0);
     if (path === undefined || count === this.#savedCount) return;
     const content = { version: 1, summary: log.summary(), entries: log.entries().slice(0, entriesMax) };
-    try {
-      // The file is not synced, so that a refused sender cannot slow down the writes of others.
-      await writeFile(`${path}.next`, `${JSON.stringify(content)}\n`);
-      await rename(`${path}.next`, path);
-      this.#savedCount = count;
-      this.#isFailing = false;
-    } catch (error) {
-      if (!this.#isFailing) logger.warn({ err: error, file: path }, "could not save the recent rejections");
-      this.#isFailing = true;
-    }
+    if (await this.#file.save(content)) this.#savedCount = count;
   }
 }

@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { durableWriter } from "@mon/runtime";
+import { durableWriter } from "@mon/runtime/internal";
 
 /** Where encoded retention records are kept. The methods reject when it cannot be read or written. */
 export interface RecordStorage {
