@@ -49,6 +49,7 @@ const drivers: Readonly<Record<string, readonly string[]>> = {
   "@mon/raft-connect": ["@connectrpc/connect", "@connectrpc/connect-node"],
   "@mon/raft-level": ["level"],
   "@mon/redis-store": ["ioredis"],
+  "@mon/shared-state": ["@connectrpc/connect"],
   "@mon/otlp": ["@connectrpc/connect"],
   "@mon/prometheus": ["@connectrpc/connect", "snappyjs"],
   "@mon/alert-node": ["@connectrpc/connect", "nodemailer", "prom-client"],

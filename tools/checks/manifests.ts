@@ -126,7 +126,9 @@ function packageViolations(folder: string, manifest: Manifest): string[] {
       .filter((name) => !manifest.files?.includes(name))
       .map((name) => `expected ${name} in files`),
     Object.entries(manifest.exports ?? {}).flatMap(([subpath, target]) => exportViolations(subpath, target)),
-    manifest.exports?.["."] === undefined ? ['expected an export "."'] : [],
+    (manifest.exports?.["."] ?? manifest.exports?.["./internal"]) === undefined
+      ? ['expected an export "."']
+      : [],
   ].flat();
 }
 

@@ -87,6 +87,10 @@ export class TestCluster implements AsyncDisposable {
     return node;
   }
 
+  dataDirOf(nodeId: string): string {
+    return join(this.#temp.path, nodeId);
+  }
+
   /** The peer address of the first member. */
   get seed(): string {
     return `127.0.0.1:${this.#peerPort}`;
@@ -98,7 +102,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async #config(nodeId: string, isFirst: boolean, options: TestMemberOptions): Promise<BrokerConfig> {
-    const dataDir = join(this.#temp.path, nodeId);
+    const dataDir = this.dataDirOf(nodeId);
     const files = await this.#tlsFiles(nodeId, options);
     const set = [
       ...[`nodeId=${nodeId}`, `dataDir=${dataDir}`, "cluster.listenPort=0"],

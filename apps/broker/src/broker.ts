@@ -39,7 +39,7 @@ export class Broker {
       await clockWatch.start(created.ownStore);
       await descriptions.start();
       await rejectionFile.start();
-      await haPairs.start();
+      haPairs.start();
       const addresses = await this.#listen();
       // Claim the Redis again: a broker that has just joined did not know its cluster id when it opened the store.
       if (cluster !== undefined) await created.redis?.claim();
@@ -49,6 +49,7 @@ export class Broker {
       replication?.start();
       administration.scaling?.start();
       await hosts.start();
+      this.#parts.unusedFiles.start();
       lifecycle.serve();
       readiness.start();
       await availability.start();
@@ -119,6 +120,7 @@ export class Broker {
       descriptions,
       rejectionFile,
       haPairs,
+      this.#parts.unusedFiles,
       store,
       this.#parts.deletes.ofCluster,
       replication,

@@ -4,10 +4,10 @@ import type { BrokerConfig } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
 import type { CallerPorts } from "@mon/server";
 import type { Canary } from "@mon/server/internal";
+import type { UnusedFiles } from "@mon/shared-state/internal";
 import { type Administration, composeAdministration } from "./compose/administration.ts";
 import { composeAlerts } from "./compose/alerts.ts";
 import { type Backups, composeBackups } from "./compose/backups.ts";
-import { composeBoards } from "./compose/boards.ts";
 import { composeCanary } from "./compose/canary.ts";
 import { composeConfiguration } from "./compose/configuration.ts";
 import { type BrokerDeps, createContext } from "./compose/context.ts";
@@ -32,6 +32,7 @@ export interface BrokerParts extends Core {
   readonly queries: Queries;
   readonly deletes: Deletes;
   readonly canary: Canary;
+  readonly unusedFiles: UnusedFiles;
   readonly backups: Backups;
   readonly alerts: AlertNode;
   readonly configuration: ConfigNode;
@@ -61,12 +62,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     configuration,
     prometheusFile,
   }));
-  const boards = composeBoards(context);
-  const backups: Backups = composeBackups(context, {
-    time,
-    boards,
-    stateful: () => ({ configuration, hosts: hosts.node, alerts }),
-  });
+  const backups: Backups = composeBackups(context, time, () => [configuration.backup, hosts.node.backup]);
   const storage: Storage = composeStorage(context, {
     backups,
     time,
@@ -105,7 +101,6 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     deletes,
     metrics,
     alerts,
-    boards,
     administration,
     reloading,
     fleet: composeFleet(hosts, queries, configuration),
@@ -119,6 +114,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
   const parts: BrokerParts = {
     ...core,
     inForce: context.inForce,
+    unusedFiles: context.unusedFiles,
     backups,
     queries,
     deletes,

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
 import { Code, createClient } from "@connectrpc/connect";
@@ -10,6 +11,7 @@ import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { monctl } from "./support/monctl.ts";
 import { reportOf } from "./support/reports.ts";
 
 const releases = join(import.meta.dirname, "fixtures/released");
@@ -125,6 +127,34 @@ async function samplesOf(broker: BrokerProcess, headers: Record<string, string> 
     }
   }
   return lines.sort();
+}
+
+/** Sends about 50 numbered samples a second to the brokers in turn, and collects the numbers of the acknowledged ones. */
+function writeContinuously(brokers: () => readonly BrokerProcess[]) {
+  const acknowledged = new Set<number>();
+  let isEnded = false;
+  const writing = (async () => {
+    for (let value = 0; !isEnded; value++) {
+      const reports = [reportOf(`live-${value % 20}`, firstMs + value * 1_000, [{ name: "number", value }])];
+      const { monitor } = brokers()[value % brokers().length]!;
+      const [response] = await Promise.all([
+        monitor.push({ reports }, { timeoutMs: 10_000 }).catch(() => {}),
+        delay(20),
+      ]);
+      if (response?.outcome?.reportsStored === 1) acknowledged.add(value);
+    }
+  })();
+  const end = async () => {
+    isEnded = true;
+    await writing;
+    return acknowledged;
+  };
+  return {
+    end,
+    progress: async () =>
+      await expect.poll(() => acknowledged.size, waiting).toBeGreaterThan(acknowledged.size + 20),
+    [Symbol.asyncDispose]: async () => void (await end()),
+  };
 }
 
 describe.each(commits)("what a broker of %s left behind", (commit) => {
@@ -246,16 +276,58 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
     expect(saved.boards.map(({ name }) => name)).toEqual(boards);
   });
 
-  it.runIf(hasDeployments)("a standalone broker keeps its samples and its state", async () => {
-    await using directory = await TempDirectory.create();
-    await promisify(execFile)("tar", ["-xzf", fixture("standalone.tar.gz"), "-C", directory.path]);
-    await using broker = await BrokerProcess.start({
-      dataDir: join(directory.path, "s"),
-      args: [...keepsAll, "--node-id", "s"],
-    });
-    await expectAll(await samplesOf(broker));
-    await vi.waitFor(() => expectDeploymentState(broker), waiting);
-  });
+  it.runIf(hasDeployments)(
+    "a standalone broker keeps its samples and its state, grows into three under writes, and is removed",
+    { timeout: 300_000 },
+    async () => {
+      await using directory = await TempDirectory.create();
+      await promisify(execFile)("tar", ["-xzf", fixture("standalone.tar.gz"), "-C", directory.path]);
+      await using running = new AsyncDisposableStack();
+      const start = async (nodeId: string, ...args: string[]) =>
+        running.use(
+          await BrokerProcess.start({
+            dataDir: join(directory.path, nodeId),
+            args: [...keepsAll, "--node-id", nodeId, ...args],
+          }),
+        );
+      const alone = await start("s");
+      await expectAll(await samplesOf(alone));
+      await vi.waitFor(() => expectDeploymentState(alone), waiting);
+      await alone.hosts.registerHost({ hostId: "spare", labels: { rack: "7" } });
+
+      let brokers = [alone];
+      await using writes = writeContinuously(() => brokers);
+      await writes.progress();
+      await alone.stop();
+      const founder = await start("s", "--bootstrap", "--peer-port", "0");
+      brokers = [founder];
+      await writes.progress();
+      const others = await Promise.all(
+        ["n2", "n3"].map((id) => start(id, "--join", founder.peerAddress, "--peer-port", "0")),
+      );
+      brokers = [founder, ...others];
+      await expect.poll(async () => (await founder.admin.getRing({})).ring?.members, waiting).toHaveLength(3);
+      await writes.progress();
+      await monctl(others[0]!, "cluster", "remove", "s");
+      await founder.kill();
+      await writes.progress();
+      const acknowledged = await writes.end();
+
+      for (const broker of others) {
+        const samples = await vi.waitFor(() => samplesOf(broker), waiting);
+        const { live = [], old = [] } = Object.groupBy(samples, (line) =>
+          line.startsWith("live-") ? "live" : "old",
+        );
+        await expectAll(old);
+        const stored = new Set(live.map((line) => Number(line.split(" ").at(-1))));
+        expect([...acknowledged].filter((value) => !stored.has(value))).toEqual([]);
+        await vi.waitFor(() => expectDeploymentState(broker), waiting);
+        await expect
+          .poll(() => broker.hosts.getHost({ key: "spare" }), waiting)
+          .toMatchObject({ host: { labels: { rack: "7" } } });
+      }
+    },
+  );
 
   it.runIf(hasDeployments)(
     "a cluster of three keeps its samples and its state, accepts writes, and switches to sharding by host",

@@ -1,4 +1,5 @@
 import { Command, CommanderError } from "commander";
+import { addAdopt } from "./commands/adopt.ts";
 import { addAlert } from "./commands/alert.ts";
 import { addBackup } from "./commands/backup.ts";
 import { addBoard } from "./commands/board.ts";
@@ -96,6 +97,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     addRing,
     addRaft,
     addBackup,
+    addAdopt,
     addMigrate,
     addStore,
     addToken,

@@ -11,6 +11,11 @@ const chunkBytes = 131_072;
 /** The least time that a broker gets for one document. A cluster commits thousands of hosts or silences in many steps. */
 const timeoutMsMin = 600_000;
 
+/** Returns the options of a call that adds state to a broker. */
+export function stateCall({ settings, stop }: Context): { signal: AbortSignal; timeoutMs: number } {
+  return { signal: stop, timeoutMs: Math.max(settings.timeoutMs, timeoutMsMin) };
+}
+
 /** Returns those of the names for which a backup has a document. */
 export function documentsIn({ documents }: BackupHeader, names: readonly string[]): string[] {
   return names.filter((name) => documents?.[name] !== undefined);
@@ -23,17 +28,13 @@ export async function restoreDocument(
   name: string,
   dryRun: boolean,
 ): Promise<number> {
-  const { settings, output, stop } = context;
   const bytes = Buffer.from(documents?.[name] ?? "");
   const requests = async function* () {
     for (let offset = 0; offset < bytes.length; offset += chunkBytes)
       yield { name, dryRun, chunk: bytes.subarray(offset, offset + chunkBytes) };
   };
   const { admin } = await context.broker();
-  const { added, warnings } = await admin.restoreState(requests(), {
-    signal: stop,
-    timeoutMs: Math.max(settings.timeoutMs, timeoutMsMin),
-  });
-  for (const warning of warnings) output.note(printable(warning));
+  const { added, warnings } = await admin.restoreState(requests(), stateCall(context));
+  for (const warning of warnings) context.output.note(printable(warning));
   return added;
 }

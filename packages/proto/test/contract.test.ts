@@ -138,6 +138,7 @@ describe("services", () => {
       "mon.v1.AccessService/GetEndpoints unary",
       "mon.v1.AdminService/AbortHandOver unary",
       "mon.v1.AdminService/AcceptLoss unary",
+      "mon.v1.AdminService/AdoptState unary",
       "mon.v1.AdminService/ApplyRetention unary",
       "mon.v1.AdminService/Backup server_streaming",
       "mon.v1.AdminService/BackupCluster unary",

@@ -11,6 +11,7 @@ import type { Scaling } from "@mon/cluster-node/member";
 import { type BrokerConfig, isLoopback } from "@mon/config";
 import type { ConfigNode } from "@mon/config-node";
 import { AccessControl, type CallerServices, createAccessService, createAdminService } from "@mon/server";
+import { tokensPart } from "@mon/shared-state/internal";
 import { memoryBoundsBytes } from "../memory.ts";
 import { composeCapacity } from "./capacity.ts";
 import type { Context } from "./context.ts";
@@ -38,10 +39,9 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
   const { config, inForce, cluster, member, authority, scalingProvider, audit, clock, logger } = context;
   const { storeNode } = deps.storage;
   const now = (): number => clock.now();
-  const standalone = context.standaloneTokens;
   const access = new AccessControl({
     cluster,
-    standalone,
+    standalone: context.local.log.open(tokensPart),
     audit,
     now,
     refused: (operation, address, refusal) =>
@@ -68,13 +68,14 @@ export function composeAdministration(context: Context, deps: AdministrationDeps
         ...createClusterService(cluster),
         ...createTokenService({
           cluster,
-          standalone,
+          tokenStore: context.log.open(tokensPart),
           lastUseOf: (tokenId) => access.lastUseOf(tokenId),
           enrolment,
           lifetimes: () => inForce.config.access,
           isOpen: () => access.isOpen,
           now,
         }),
+        adoptState: (request) => context.unusedFiles.adopt(request),
         listSigners: async () => (context.peerTls === undefined ? {} : await enrolment.listSigners()),
         ...deps.configuration.service,
       },

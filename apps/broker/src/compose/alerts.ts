@@ -3,6 +3,7 @@ import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
 import { openRuleSeries, openSeries } from "@mon/query-node";
 import { evaluateRule } from "@mon/query-node/internal";
+import { agreedAlerts } from "@mon/shared-state/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Metrics } from "./metrics.ts";
@@ -27,7 +28,8 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     clock: time.knownClock,
     draining: health.lifecycle.draining,
     logger,
-    file: fileOf("alerts.json"),
+    agreement: agreedAlerts(context.log, time.knownClock.now),
+    file: undefined,
     notificationsFile: fileOf("notifications.json"),
     // Every start writes `clock.json`, but only after this point, so the file exists only if the broker has run before.
     isRestart: existsSync(fileOf("clock.json") ?? ""),

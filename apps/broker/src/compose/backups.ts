@@ -1,9 +1,5 @@
-import type { AlertNode } from "@mon/alert-node";
-import { TokenBackup } from "@mon/cluster-node";
-import type { ConfigNode } from "@mon/config-node";
-import type { HostNode } from "@mon/host-watch";
+import { backupOf, sharedParts } from "@mon/shared-state/internal";
 import type { BackupDocument, BackupState } from "@mon/store-node";
-import type { Boards } from "./boards.ts";
 import type { Context } from "./context.ts";
 import type { Time } from "./time.ts";
 
@@ -16,32 +12,34 @@ export interface Backups {
   readonly loaded: () => void;
 }
 
-interface BackupsDeps {
-  readonly time: Time;
-  readonly boards: Boards;
-  readonly stateful: () => {
-    readonly configuration: ConfigNode;
-    readonly hosts: HostNode;
-    readonly alerts: AlertNode;
-  };
-}
-
+/**
+ * Gives backups a document for each collection of the shared state.
+ *
+ * @param ofServices - returns the documents that services restore themselves: brokers must validate settings, and only its owner may
+ *   change a host
+ */
 export function composeBackups(
-  { cluster, standaloneTokens: standalone }: Context,
-  { time, boards, stateful }: BackupsDeps,
+  { cluster, log, unusedFiles }: Context,
+  time: Time,
+  ofServices: () => readonly BackupDocument[],
 ): Backups {
   const loading = Promise.withResolvers<void>();
+  const restoredWith = (occasion: "samples" | "state" | "tokens"): BackupDocument[] =>
+    sharedParts.flatMap((part) =>
+      part.collections
+        .filter((collection) => collection.restoredWith === occasion)
+        .map((collection) => backupOf(collection, log.open(part), time.knownClock.now)),
+    );
   return {
-    documents: [boards.backup, new TokenBackup({ cluster, standalone, now: time.knownClock.now })],
+    documents: [...restoredWith("samples"), ...restoredWith("tokens")],
     state: {
-      documents() {
-        const { configuration, hosts, alerts } = stateful();
-        return [configuration.backup, hosts.backup, ...alerts.backups];
-      },
+      documents: () =>
+        restoredWith("state").map((plain) => ofServices().find(({ name }) => name === plain.name) ?? plain),
       membership: () => cluster?.backup.membership(),
       async prepare(signal, waitMs) {
         await loading.promise;
-        return (await cluster?.backup.prepare(signal, waitMs)) ?? { documents: {}, omissions: [] };
+        const { documents = {}, omissions = [] } = (await cluster?.backup.prepare(signal, waitMs)) ?? {};
+        return { documents, omissions: [...omissions, ...unusedFiles.omissions] };
       },
     },
     loaded: loading.resolve,

@@ -1,6 +1,5 @@
-import { join, resolve } from "node:path";
 import type { Authority } from "@mon/certificates";
-import { type PeerTls, StandaloneTokens } from "@mon/cluster-node";
+import type { PeerTls } from "@mon/cluster-node";
 import type { ClusterNode } from "@mon/cluster-node/member";
 import type { BrokerConfig } from "@mon/config";
 import type { LocalConfig } from "@mon/config-node";
@@ -10,6 +9,7 @@ import type { AuditLog, BrokerIdentity } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
 import type { Page, TlsFiles } from "@mon/server";
 import type { OwnAgent } from "@mon/server/internal";
+import { type SharedLog, UnusedFiles } from "@mon/shared-state/internal";
 import type { MetricStore } from "@mon/store";
 import type { CreatedStore, Migrations } from "@mon/store-node";
 import { version } from "../version.ts";
@@ -53,20 +53,29 @@ export interface Context extends BrokerDeps {
   readonly inForce: { config: BrokerConfig };
   /** The store. During a migration it wraps both the source and the target. */
   readonly store: MetricStore;
-  /** The tokens that were created while the broker was standalone. */
-  readonly standaloneTokens: StandaloneTokens;
+  /** Commits the changes of rules, boards, tokens and all other shared state. */
+  readonly log: SharedLog;
+  readonly unusedFiles: UnusedFiles;
   /** Returns the path of a file in the data directory, or undefined for a broker that stores in memory. */
   readonly fileOf: (name: string) => string | undefined;
 }
 
 export function createContext(deps: BrokerDeps): Context {
-  const { config, created, migrations } = deps;
+  const { config, local, cluster, created, migrations, clock, logger } = deps;
+  const log = cluster?.sharedLog ?? local.log;
   return {
     ...deps,
     identity: { brokerId: config.nodeId, version },
     inForce: { config },
-    standaloneTokens: StandaloneTokens.open(config),
+    log,
+    unusedFiles: new UnusedFiles({
+      nodeId: config.nodeId,
+      local: local.log,
+      log,
+      now: () => clock.now(),
+      logger,
+    }),
     store: migrations?.store ?? created.store,
-    fileOf: (name) => (config.store.kind === "memory" ? undefined : join(resolve(config.dataDir), name)),
+    fileOf: local.log.pathOf,
   };
 }

@@ -86,6 +86,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         connectionLimits: connectionRefusals.facts,
         collisions: collisionFactsOf(collisions),
         config: { ...facts, problems: [...facts.problems, ...prometheusFile.reloadProblems] },
+        unusedFiles: context.unusedFiles.files,
         backupFailure: storeNode.backupFailure,
         pendingRetentions: storeNode.pendingRetentions,
         certificates: certificates(),

@@ -1,6 +1,7 @@
 import { HostNode } from "@mon/host-watch";
 import { Liveness } from "@mon/server";
 import { TargetNode } from "@mon/server/internal";
+import { hostsPart } from "@mon/shared-state/internal";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Ingestion } from "./ingestion.ts";
@@ -37,7 +38,8 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     clock: time.knownClock,
     draining: health.lifecycle.draining,
     logger,
-    file: fileOf("hosts.jsonl"),
+    log: context.log.open(hostsPart),
+    file: fileOf(hostsPart.file.name),
     intake: () => ingestion.intake,
   });
   const targets = new TargetNode({ cluster, monotonicNow: time.knownClock.monotonicNow });

@@ -3,6 +3,7 @@ import { ByteBudget, type HistoryIntake, Intake, type ProtocolIntake } from "@mo
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
 import { FailedWrites, HaNode, RejectionFile } from "@mon/server/internal";
+import { agreedElections } from "@mon/shared-state/internal";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
 import { keyedDigest } from "../keyed-digest.ts";
 import type { Context } from "./context.ts";
@@ -81,7 +82,7 @@ export function composeIngestion(
     rejectionFile: new RejectionFile({ log: intake.rejected, path: fileOf("rejections.json"), logger }),
     haPairs: new HaNode({
       cluster,
-      file: fileOf("ha-elections.json"),
+      log: agreedElections(context.log),
       settings: config.ha!,
       now: () => clock.now(),
       monotonicNow: time.knownClock.monotonicNow,

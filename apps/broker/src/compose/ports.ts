@@ -1,7 +1,7 @@
 import type { AlertNode } from "@mon/alert-node";
-import { CallerPorts, httpRoutes } from "@mon/server";
+import { CallerPorts, createBoardService, httpRoutes } from "@mon/server";
+import { agreedBoards } from "@mon/shared-state/internal";
 import type { Administration } from "./administration.ts";
-import type { Boards } from "./boards.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
 import type { Deletes } from "./deletes.ts";
@@ -17,7 +17,6 @@ interface PortsDeps extends Core {
   readonly deletes: Deletes;
   readonly metrics: Metrics;
   readonly alerts: AlertNode;
-  readonly boards: Boards;
   readonly administration: Administration;
   readonly fleet: Fleet;
   readonly reloading: Reloading;
@@ -32,7 +31,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
     services: {
       ...protocols.services,
       ...queries.services,
-      ...deps.boards.services,
+      boards: createBoardService(agreedBoards(context.log), () => context.clock.now()),
       ...administration.services,
       adminByGrpc: { ...administration.services.adminByGrpc, ...deps.deletes.service },
       imports: { ...protocols.services.imports, countSamples: queries.countSamples },

@@ -168,6 +168,8 @@ export const messages: Catalogue<OverviewMessages> = {
       outliers_marked: "样本被标记为异常值",
       samples_collide: "样本冲突",
       ha_pair_unconfigured: "Prometheus 高可用副本未去重，请设置 ha.replicaLabel 和 ha.groupLabels",
+      state_damaged: "状态文件已损坏",
+      state_unadopted: "单机运行时的规则、静默或看板尚未并入集群",
       ha_group_limit: "Prometheus 高可用副本的分组超过上限",
       retention_pending: "保留期变更待生效",
       config_unconfirmed: "配置尚未确认",

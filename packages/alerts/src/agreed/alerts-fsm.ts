@@ -7,6 +7,7 @@ import {
   type AlertsChange,
   agreedLimits,
   decodeAlertsCommand,
+  encodeAlertsCommand,
 } from "./alerts-command.ts";
 
 /** The outcome of a command. A rejected command has no effect. */
@@ -101,18 +102,31 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const parts: Uint8Array[] = [];
     for await (const chunk of chunks) parts.push(chunk);
-    const text = Buffer.concat(parts).toString();
-    const {
-      version,
-      silences,
-      rules,
-      acknowledgements = [],
-    }: Snapshot = text === "" ? { version: snapshotVersion, silences: [], rules: [] } : JSON.parse(text);
-    if (!(version <= snapshotVersion)) {
+    this.#load(Buffer.concat(parts).toString() || new AlertsFsm().text);
+  }
+
+  /** Reads {@link text} from a source without a checksum, and validates each item. @throws {Error} if it is invalid */
+  static fromText(text: string): AlertsFsm {
+    const machine = new AlertsFsm();
+    machine.#load(text);
+    const check = (change: AlertsChange | AcknowledgementChange): void =>
+      void encodeAlertsCommand({ atMs: 0, change });
+    for (const silence of machine.silences) check({ type: "putSilence", silence });
+    for (const [name, rules] of machine.rules) check({ type: "putRules", name, text: rules });
+    for (const each of machine.acknowledgements.values())
+      check({ ...each, type: "acknowledge", alerts: [each] });
+    return machine;
+  }
+
+  #load(text: string): void {
+    const { version, silences, rules, acknowledgements = [] }: Snapshot = Object(JSON.parse(text));
+    if (version > snapshotVersion) {
       throw new RangeError(
         `a newer version wrote this snapshot of alerts (${version}, and this one reads ${snapshotVersion}): upgrade this broker`,
       );
     }
+    if (version !== snapshotVersion || ![silences, rules, acknowledgements].every(Array.isArray))
+      throw new RangeError("expected a version, and lists of silences and rules");
     this.#silences = new Map(silences.map((silence) => [silence.id, silence]));
     this.#rules = new Map(rules);
     this.#acknowledgements = new Map(acknowledgements.map((each) => [each.fingerprint, each]));

@@ -1,11 +1,11 @@
-import { readFile } from "node:fs/promises";
+import type { AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
 import {
-  type AcknowledgementChange,
-  type AlertsChange,
-  AlertsFsm,
-  encodeAlertsCommand,
-} from "@mon/alerts/agreed";
-import { type Logger, writeDurably } from "@mon/runtime";
+  agreedAlerts,
+  alertCollections,
+  backupOf,
+  type CollectionBackup,
+  LocalLog,
+} from "@mon/shared-state/internal";
 
 /** The silences, acknowledgements and rule files that are replicated to all brokers. */
 export interface AlertAgreement {
@@ -19,55 +19,20 @@ export interface AlertAgreement {
   subscribe(listener: () => void): void;
 }
 
-/** The {@link AlertAgreement} of a standalone broker, which stores the state in a file. */
-export class OwnAgreement implements AlertAgreement {
-  readonly machine: AlertsFsm;
-  readonly #file: string | undefined;
-  readonly #now: () => number;
-  #listener: () => void = () => {};
+/** @param file - undefined to keep the state only in memory */
+export function agreementInFile(file: string | undefined, now: () => number): AlertAgreement {
+  return agreedAlerts(new LocalLog(() => file), now);
+}
 
-  /** @param file - undefined to keep the state only in memory */
-  constructor(file: string | undefined, now: () => number) {
-    this.#file = file;
-    this.#now = now;
-    this.machine = new AlertsFsm(() => this.#listener());
-  }
-
-  /** Loads the file. If it is unreadable, the error is logged and the state stays empty. */
-  async open(logger: Logger): Promise<void> {
-    if (this.#file === undefined) return;
-    try {
-      const bytes = await readFile(this.#file);
-      await this.machine.restore(
-        (async function* () {
-          yield bytes;
-        })(),
-      );
-    } catch (error) {
-      if (Object(error).code !== "ENOENT")
-        logger.error(
-          { file: this.#file, err: error },
-          "could not read silences and rules: starting without them",
-        );
-    }
-  }
-
-  proposeAcknowledgement(change: AcknowledgementChange): Promise<void> {
-    return this.propose(change);
-  }
-
-  async propose(change: AlertsChange | AcknowledgementChange): Promise<void> {
-    const data = encodeAlertsCommand({ atMs: this.#now(), change });
-    // The change takes effect only once it is on disk.
-    const next = this.machine.clone();
-    const [outcome] = next.apply([{ data }]);
-    if (outcome?.ok === false) throw new RangeError(outcome.reason);
-    if (this.#file !== undefined) writeDurably(this.#file, next.text);
-    this.machine.apply([{ data }]);
-  }
-
-  subscribe(listener: () => void): void {
-    this.#listener = listener;
-    listener();
-  }
+/** Returns the documents `silences`, `rules` and `acknowledgements`. */
+export function backupsOf(agreement: AlertAgreement, now: () => number): CollectionBackup[] {
+  const part = {
+    get state() {
+      return agreement.machine;
+    },
+    catchUp: async () => {},
+    propose: async ({ change }: { readonly change: AlertsChange | AcknowledgementChange }) =>
+      await ("alerts" in change ? agreement.proposeAcknowledgement?.(change) : agreement.propose(change)),
+  };
+  return alertCollections.map((collection) => backupOf(collection, part, now));
 }

@@ -8,14 +8,9 @@ import { type AlertCursor, AlertPeerService, type AlertService, type SyncAlertsR
 import type { Route, Routes } from "@mon/rpc";
 import { type MemberGate, servePeers } from "@mon/rpc/internal";
 import type { Logger } from "@mon/runtime";
+import type { CollectionBackup } from "@mon/shared-state/internal";
 import type { Registry } from "prom-client";
-import { type AlertAgreement, OwnAgreement } from "./agreement.ts";
-import {
-  type AlertBackup,
-  createAcknowledgementsBackup,
-  createRulesBackup,
-  createSilencesBackup,
-} from "./alert-backups.ts";
+import { type AlertAgreement, agreementInFile, backupsOf } from "./agreement.ts";
 import type { AlertCluster } from "./alert-cluster.ts";
 import {
   type AlertsRequest,
@@ -50,6 +45,8 @@ export interface AlertNodeDeps
   readonly config: Pick<BrokerConfig, "alerts" | "nodeId" | "query">;
   /** Undefined for a standalone broker. */
   readonly cluster: AlertCluster | undefined;
+  /** The silences and applied rules. Default: those of `cluster`, or else those in `file`. */
+  readonly agreement?: AlertAgreement;
   /** Where a standalone broker keeps silences and rules; undefined to keep them in memory. */
   readonly file: string | undefined;
   /** Where the broker keeps the log of what receivers were told. Default: only in memory. */
@@ -96,9 +93,9 @@ export class AlertNode {
   /** The Prometheus-compatible endpoints `/api/v1/rules` and `/api/v1/alerts`, and Alertmanager's `/api/v2`. */
   readonly routes: Routes;
   /** The silences, the applied rules and the acknowledgements, for backups. */
-  readonly backups: readonly AlertBackup[];
+  readonly backups: readonly CollectionBackup[];
   readonly #deps: AlertNodeDeps;
-  readonly #own: OwnAgreement;
+  readonly #agreement: AlertAgreement;
   readonly #coordinator: EvaluationCoordinator;
   #firing: readonly FiringAlert[] = [];
   #deliveryProblems: readonly BrokerDeliveryProblem[] = [];
@@ -127,13 +124,9 @@ export class AlertNode {
       },
     });
     const now = (): number => deps.clock.now();
-    this.#own = new OwnAgreement(deps.file, now);
-    const agreement = deps.cluster?.alerts ?? this.#own;
-    this.backups = [
-      createSilencesBackup(agreement, now),
-      createRulesBackup(agreement),
-      createAcknowledgementsBackup(agreement),
-    ];
+    const agreement = deps.agreement ?? deps.cluster?.alerts ?? agreementInFile(deps.file, now);
+    this.#agreement = agreement;
+    this.backups = backupsOf(agreement, now);
     this.service = createAlertService({
       all: (request) => this.#all(request),
       agreement,
@@ -201,8 +194,7 @@ export class AlertNode {
   }
 
   async start(): Promise<void> {
-    const { clock, logger, cluster } = this.#deps;
-    if (cluster === undefined) await this.#own.open(logger);
+    const { clock, cluster } = this.#deps;
     // The file is loaded at once, so that there is a valid version to keep if it is edited during the startup delay.
     if (this.#config.alertmanagerConfig !== undefined) await this.#loadNotifier();
     this.#coordinator.start();
@@ -345,7 +337,7 @@ export class AlertNode {
   }
 
   async #load(): Promise<void> {
-    const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
+    const { config, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
     const { mutedHosts = () => [] } = this.#deps;
     const { nodeId, query } = config;
     // The query engine is loaded in a separate step, so that requests are served between the two imports.
@@ -401,7 +393,7 @@ export class AlertNode {
       logger,
       store,
       targetLabels: this.#targetLabels,
-      agreement: cluster?.alerts ?? this.#own,
+      agreement: this.#agreement,
       hostStates,
       notifier,
     });

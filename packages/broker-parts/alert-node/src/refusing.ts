@@ -8,7 +8,7 @@ export async function refusing(code: Code, change: () => Promise<void>): Promise
   } catch (error) {
     if (error instanceof RangeError || error instanceof StoreError)
       throw new ConnectError(error.message, code);
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = ConnectError.from(error).rawMessage;
     throw new ConnectError(`the change could not be committed: ${reason}`, Code.Unavailable);
   }
 }

@@ -9,7 +9,7 @@ import { pino } from "pino";
 import { Registry } from "prom-client";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { OwnAgreement } from "../src/agreement.ts";
+import { agreementInFile } from "../src/agreement.ts";
 import { AlertEngine } from "../src/alert-engine.ts";
 import { EvaluationCoordinator } from "../src/evaluation/coordinator.ts";
 import { Notifier } from "../src/routing/notifier.ts";
@@ -98,7 +98,7 @@ it("evaluates rule files, and sends alerts until receivers accept them", async (
     metrics: new Registry(),
     logger,
     coordinator,
-    agreement: new OwnAgreement(undefined, clock.now),
+    agreement: agreementInFile(undefined, clock.now),
   });
   store.add(up, clock.now(), 0);
   statuses = [500, 500];

@@ -5,7 +5,7 @@ import {
   type RunningAlertmanager,
   startAlertmanager,
 } from "../../../../tools/harness/alertmanager.ts";
-import { OwnAgreement } from "../src/agreement.ts";
+import { agreementInFile } from "../src/agreement.ts";
 import { Silences } from "../src/silences.ts";
 import { TestNode } from "./support/test-node.ts";
 
@@ -113,7 +113,7 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
   });
 
   it("alerts can be silenced while the brokers have no majority", async () => {
-    const agreement = new OwnAgreement(undefined, Date.now);
+    const agreement = agreementInFile(undefined, Date.now);
     agreement.propose = () => Promise.reject(new Error("no leader"));
     const silences = new Silences({
       agreement,

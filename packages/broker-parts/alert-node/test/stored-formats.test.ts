@@ -13,8 +13,7 @@ import { pino } from "pino";
 import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { acknowledgementOf } from "../src/acknowledgements.ts";
-import { OwnAgreement } from "../src/agreement.ts";
-import { createAcknowledgementsBackup } from "../src/alert-backups.ts";
+import { agreementInFile, backupsOf } from "../src/agreement.ts";
 import { NotificationFile } from "../src/routing/notification-file.ts";
 import { startMs } from "./support/start-time.ts";
 import { firing, resolved } from "./support/test-receivers.ts";
@@ -53,16 +52,16 @@ it("version 1 of the notification log says what each of two routes has sent", as
 });
 
 it("version 1 of the alerting state keeps its acknowledgements, and is written with the same bytes", async () => {
-  const agreement = new OwnAgreement(fixture("alerts-1.json"), () => laterMs);
-  await agreement.open(logger);
+  const agreement = agreementInFile(fixture("alerts-1.json"), () => laterMs);
   expect(acknowledgementOf(agreement, down("数据库"))).toMatchObject({ createdBy: "ann", comment: "重启" });
   expect(acknowledgementOf(agreement, { ...down("数据库"), activeAtMs: laterMs })).toBeUndefined();
-  expect(agreement.machine.text).toBe(await readFile(fixture("alerts-1.json"), "utf8"));
+  expect(agreement.machine).toHaveProperty("text", await readFile(fixture("alerts-1.json"), "utf8"));
 });
 
 it("a backup restores the missing acknowledgements with their authors and times", async () => {
   const saved = await readFile(fixture("acknowledgements-1.json"), "utf8");
-  const backup = createAcknowledgementsBackup(new OwnAgreement(undefined, () => laterMs));
+  const now = () => laterMs;
+  const backup = backupsOf(agreementInFile(undefined, now), now)[2]!;
   expect([await backup.restore(saved, { dryRun: true }), backup.save()]).toEqual([3, undefined]);
   for (const added of [3, 0])
     expect([await backup.restore(saved, { dryRun: false }), backup.save()]).toEqual([added, saved]);

@@ -31,25 +31,24 @@ import {
 import type { CallOptions, FSM, Status } from "@mon/raft";
 import type { AuditLog } from "@mon/rpc";
 import { type Logger, pause } from "@mon/runtime";
-import type { ChunkVersion, Fragment, WriteFate } from "@mon/store";
-import { AgreedLog, type AgreedPart } from "./agreement/agreed-log.ts";
+import type { SharedLog } from "@mon/shared-state/internal";
 import {
   type AgreedAlerts,
-  type AgreedBoards,
-  type AgreedVersions,
+  type AnyPart,
   agreedAlerts,
   agreedBoards,
   agreedElections,
   agreedVersions,
-} from "./agreement/agreed-views.ts";
-import { agreedChunkVersion, agreedDirectoryFormat } from "./agreement/agreement.ts";
-import {
-  type AnyPart,
-  everyPart,
+  type BoardStore,
+  hostsPart,
   type PartOutcome,
   type ReplicatedPart,
   replicatedParts,
-} from "./agreement/replicated-parts.ts";
+  type VersionLog,
+} from "@mon/shared-state/internal";
+import type { ChunkVersion, Fragment, WriteFate } from "@mon/store";
+import { AgreedLog, type AgreedPart } from "./agreement/agreed-log.ts";
+import { agreedChunkVersion, agreedDirectoryFormat } from "./agreement/agreement.ts";
 import type { IdentityFile } from "./joining/identity-file.ts";
 import { reportedState } from "./members/departures.ts";
 import type { Heartbeats } from "./members/heartbeats.ts";
@@ -121,7 +120,7 @@ export class ClusterNode {
   #participation: Participation | undefined;
 
   constructor(deps: ClusterNodeDeps) {
-    const { tls, audit, logger, identity, config, parts = everyPart, fatal } = deps;
+    const { tls, audit, logger, identity, config, parts = replicatedParts, fatal } = deps;
     this.#deps = deps;
     this.#options = config.cluster;
     this.#clients = new PeerClients(tls);
@@ -186,7 +185,7 @@ export class ClusterNode {
   async start(services: MemberServices): Promise<number> {
     this.#services = services;
     const { hosts } = services;
-    if (hosts !== undefined) this.part(replicatedParts.hosts).subscribe((keys) => hosts.agreedOn(keys));
+    if (hosts !== undefined) this.part(hostsPart).subscribe((keys) => hosts.agreedOn(keys));
     const { config } = this.#deps;
     const peerPort = await this.#server.listen(config.cluster.listenAddress, config.cluster.listenPort);
     this.#peerPort = peerPort;
@@ -285,6 +284,11 @@ export class ClusterNode {
     throw new ClusterRefusal(result.code, result.reason);
   }
 
+  /** The Raft log, for services that also run on standalone brokers. */
+  get sharedLog(): SharedLog {
+    return this.#log.shared(this.#stopped.signal);
+  }
+
   /** One of the {@link replicatedParts}, as this member has it. */
   part<Machine extends FSM<PartOutcome>, Command, Change>(
     part: ReplicatedPart<Machine, Command, Change>,
@@ -294,12 +298,12 @@ export class ClusterNode {
 
   /** The replicated host records. Like {@link state}, they may lag. */
   get hosts(): HostsFsm {
-    return this.part(replicatedParts.hosts).machine;
+    return this.part(hostsPart).machine;
   }
 
   /** Proposes a change of the {@link hosts}. @throws as `AgreedPart.propose` */
   async proposeHosts(command: HostsCommand, options?: CallOptions): Promise<void> {
-    await this.part(replicatedParts.hosts).propose(command, options);
+    await this.part(hostsPart).propose(command, options);
   }
 
   /** Returns this member's Raft status, or undefined while its log cannot be used. */
@@ -365,7 +369,7 @@ export class ClusterNode {
 
   /** The replicated silences and rules. Like {@link state}, they may lag. */
   get alerts(): AgreedAlerts {
-    return agreedAlerts(this.#log);
+    return agreedAlerts(this.sharedLog, Date.now);
   }
 
   /** Returns the client for fetching a member's alerts. @throws {ConnectError} as {@link peer} */
@@ -374,18 +378,18 @@ export class ClusterNode {
   }
 
   /** The replicated boards of the console. Like {@link state}, they may lag. */
-  get boards(): AgreedBoards {
-    return agreedBoards(this.#log, this.#stopped.signal);
+  get boards(): BoardStore {
+    return agreedBoards(this.sharedLog);
   }
 
   /** The replicated elections of HA pairs. Like {@link state}, they may lag. */
   get haElections(): ElectionLog {
-    return agreedElections(this.#log);
+    return agreedElections(this.sharedLog);
   }
 
   /** The replicated configuration versions. Like {@link state}, they may lag. */
-  get configVersions(): AgreedVersions {
-    return agreedVersions(this.#log, this.#stopped.signal);
+  get configVersions(): VersionLog {
+    return agreedVersions(this.sharedLog);
   }
 
   /** Returns the client for validating a configuration on a member. @throws {ConnectError} as {@link peer}, or if it is impaired */

@@ -6,13 +6,12 @@
 
 export { createEnrollPeerService, createEnrollService } from "./access/enroll-service.ts";
 export { Enrolment } from "./access/enrolment.ts";
-export { StandaloneTokens } from "./access/standalone-tokens.ts";
-export { TokenBackup } from "./access/token-backup.ts";
 export { createTokenService } from "./access/token-service.ts";
 export { CopySize } from "./copies/copy-size.ts";
 export { ClusterStartError } from "./joining/cluster-start-error.ts";
 export { configuredRing } from "./joining/configured-ring.ts";
 export { IdentityFile } from "./joining/identity-file.ts";
+export { StandaloneTokens, TokenBackup } from "./legacy/tokens.ts";
 export { createClusterService } from "./members/cluster-service.ts";
 export { type PeerTls, readPeerTls } from "./peers/peer-tls.ts";
 export { OwnLoad } from "./scaling/own-load.ts";

@@ -1,16 +1,16 @@
 import { readFileSync } from "node:fs";
 import { boardLayoutsSince, ClusterFsm } from "@mon/cluster";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
+import {
+  boardsPart,
+  type PartOutcome,
+  type ReplicatedPart,
+  replicatedParts,
+} from "@mon/shared-state/internal";
 import { describe, expect, it, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
 import { Agreement } from "../src/agreement/agreement.ts";
-import {
-  everyPart,
-  type PartOutcome,
-  type ReplicatedPart,
-  replicatedParts,
-} from "../src/agreement/replicated-parts.ts";
 
 /** Notes that members agree on. */
 class Notes implements FSM<PartOutcome> {
@@ -52,12 +52,12 @@ const { knownVersion } = new Agreement();
 
 /** A part that came with the next version of commands. */
 const notes: ReplicatedPart<Notes, string, string> = {
-  number: everyPart.length + 1,
+  number: replicatedParts.length + 1,
   since: knownVersion + 1,
   create: (changed) => new Notes(changed),
   encode: (text) => Buffer.from(text),
 };
-const parts = [...everyPart, notes];
+const parts = [...replicatedParts, notes];
 
 async function snapshotOf(agreement: Agreement): Promise<Buffer> {
   return await joined((await agreement.snapshot()).chunks());
@@ -126,7 +126,7 @@ describe("boards", { timeout: 300_000 }, () => {
   it("wait for the upgrade of the last member, and then accept one of two concurrent updates", async () => {
     await using cluster = await TestCluster.create("shared");
     const a = await cluster.start("a");
-    const older = await cluster.start("b", { parts: everyPart.slice(0, replicatedParts.boards.number - 1) });
+    const older = await cluster.start("b", { parts: replicatedParts.slice(0, boardsPart.number - 1) });
     await vi.waitFor(
       () => expect([a.state.commandVersion, a.state.ring.members.length]).toEqual([7, 2]),
       waiting,
@@ -181,7 +181,7 @@ describe("what version 8 of the commands stored", () => {
 
   function expectLastState(agreement: Agreement): void {
     expect([agreement.cluster.state.commandVersion, agreement.hash()]).toEqual([8, log.at(-1)![0]]);
-    expect(agreement.machineOf(replicatedParts.boards).state.boards).toEqual([
+    expect(agreement.machineOf(boardsPart).state.boards).toEqual([
       { name: "Shop", revision: 3, updatedAtMs: 3, charts: [{ title: "负载", query: 'load1{region="eu"}' }] },
     ]);
   }

@@ -13,12 +13,12 @@ import {
   type VersionsState,
 } from "@mon/config/versions";
 import type { PendingRetentionSchema } from "@mon/proto";
+import type { VersionLog } from "@mon/shared-state/internal";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { type BrokerReport, type ConfigPeers, plainStatus } from "./config-peers.ts";
 import { type Edit, type EditBase, edited, refusal, rollbackEdit } from "./edit.ts";
 import type { LocalConfig } from "./local-config.ts";
 import { ringCommandOf, ringSettingsOf } from "./ring-keys.ts";
-import type { VersionLog } from "./version-log.ts";
 
 type PendingRetentions = readonly MessageInitShape<typeof PendingRetentionSchema>[];
 
@@ -173,10 +173,17 @@ export class ConfigChanges {
     isRollback: boolean,
     confirmByMs: number | undefined,
   ): Promise<void> {
-    const { log } = this.#deps;
+    const { log, local } = this.#deps;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await log.propose({ type: "commit", base, draft, isRollback, confirmByMs });
+        return await log.propose({
+          type: "commit",
+          base,
+          draft,
+          isRollback,
+          confirmByMs,
+          own: local.ownSettings,
+        });
       } catch (error) {
         if (!isUnavailable(error)) assertMayFollow(log.state, base, isRollback);
         if (!isUnavailable(error) || attempt === attemptsMax) throw error;

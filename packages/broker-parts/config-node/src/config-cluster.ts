@@ -1,7 +1,7 @@
 import type { Client } from "@connectrpc/connect";
 import type { ClusterCommand, ClusterState } from "@mon/cluster";
 import type { ConfigPeerService } from "@mon/proto";
-import type { VersionLog } from "./version-log.ts";
+import type { VersionLog } from "@mon/shared-state/internal";
 
 /** What this package needs of the cluster that the broker is a member of. */
 export interface ConfigCluster {

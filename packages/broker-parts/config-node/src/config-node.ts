@@ -5,6 +5,7 @@ import { type ConfigVersion, newestOf, type Settings } from "@mon/config/version
 import { type ConfigFileEdit, ConfigFileEditSchema } from "@mon/proto";
 import type { MemberGate } from "@mon/rpc/internal";
 import { addGauge, type Logger, Recurring } from "@mon/runtime";
+import { agreedVersions, type VersionLog } from "@mon/shared-state/internal";
 import { ConfigChanges, type PreviewRetention } from "./config-changes.ts";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { ConfigFileWatch } from "./config-file-watch.ts";
@@ -13,7 +14,6 @@ import { type ConfigService, createConfigService } from "./config-service.ts";
 import { FileEditLog } from "./file-edit-log.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
 import { SettingsBackup } from "./settings-backup.ts";
-import { StandaloneLog, type VersionLog } from "./version-log.ts";
 import { VersionReconciler } from "./version-reconciler.ts";
 
 /** What the configuration needs of the broker that it runs in. */
@@ -21,6 +21,8 @@ export interface ConfigNodeDeps {
   readonly local: LocalConfig;
   /** Undefined for a standalone broker. */
   readonly cluster: ConfigCluster | undefined;
+  /** Default: the versions of `cluster`, or else those in the data directory. */
+  readonly versions?: VersionLog;
   readonly configure: Configure;
   /** Called after each attempt to apply the newest version, when {@link ConfigNode.isSettled} may have changed. */
   readonly reconciled?: () => void;
@@ -72,8 +74,7 @@ export class ConfigNode {
     this.#deps = deps;
     const { local, cluster, now, previewRetention = async () => [] } = deps;
     const { nodeId } = local.started.config;
-    const own = (): Settings => Object.fromEntries(local.ownValues.map(({ key, value }) => [key, value]));
-    const log = cluster?.configVersions ?? new StandaloneLog(local.file, own);
+    const log = deps.versions ?? cluster?.configVersions ?? agreedVersions(local.log);
     this.#log = log;
     this.#editLog = new FileEditLog(local, deps.logger);
     this.#reconciler = new VersionReconciler({
@@ -173,6 +174,8 @@ export class ConfigNode {
     this.#reconciling.wake();
     if (this.#fileWatch !== undefined) this.#watching.wake();
     await this.#until(() => this.#reconciler.isCaughtUp, catchUpMs);
+    // An edit of the file from before the start may be waiting for the disk.
+    await agreedVersions(this.#deps.local.log).catchUp();
   }
 
   /** Stops scheduling work. A round that is waiting for a majority ends when the log is closed. */
@@ -214,10 +217,9 @@ export class ConfigNode {
   }
 
   #recordFileEdit(): void {
-    const { local, cluster, now } = this.#deps;
     // Once a standalone broker has versions, the reconciler creates one for each edit of these keys.
-    const versioned = cluster === undefined ? local.file.saved.own : undefined;
-    this.#editLog.record(Math.floor(now()), (key) => versioned?.[key] !== undefined);
+    const versioned = this.#log.state.own;
+    this.#editLog.record(Math.floor(this.#deps.now()), (key) => versioned?.[key] !== undefined);
   }
 
   async #refreshPeerEdits(): Promise<void> {

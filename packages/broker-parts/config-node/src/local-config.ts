@@ -7,7 +7,8 @@ import {
   type LoadedConfig,
 } from "@mon/config";
 import { type ConfigVersion, homeOf, newestOf, type Settings, shownValueOf } from "@mon/config/versions";
-import { SavedVersions } from "./saved-versions.ts";
+import { LocalLog } from "@mon/shared-state/internal";
+import { type SavedVersions, savedVersions } from "./saved-versions.ts";
 
 /** A valid configuration of a broker. */
 export type Loaded = LoadedConfig<BrokerConfig>;
@@ -48,6 +49,8 @@ const clusterKeys = brokerSchema.keys.map(({ path }) => path).filter((key) => ho
 
 /** The configuration of one broker: its own flags, variables and file, and over them a version of the cluster's keys. */
 export class LocalConfig {
+  /** The log in the data directory. It is opened here, because the saved version is needed first. */
+  readonly log: LocalLog;
   readonly file: SavedVersions;
   /** What the broker starts with: keys that need a restart keep these values. */
   readonly started: Loaded;
@@ -64,7 +67,8 @@ export class LocalConfig {
     this.#sources = sources;
     const input = sources.read();
     const own = sources.load(input);
-    this.file = new SavedVersions(own.config);
+    this.log = LocalLog.of(own.config);
+    this.file = savedVersions(this.log);
     const version = newestOf(this.file.saved.state);
     let settings = version.settings;
     let loaded = own;
@@ -115,6 +119,11 @@ export class LocalConfig {
       value: shownValueOf(own, key),
       source: own.settings.get(key)!.source,
     }));
+  }
+
+  /** The {@link ownValues} by key. */
+  get ownSettings(): Settings {
+    return Object.fromEntries(this.ownValues.map(({ key, value }) => [key, value]));
   }
 
   /** Values of flags, variables and the file that have no effect, because the version has another one. */

@@ -1,7 +1,8 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { newestOf, type Settings } from "@mon/config/versions";
+import type { VersionLog } from "@mon/shared-state/internal";
+import { decodeSettings, settingsCollection } from "@mon/shared-state/internal";
 import type { ConfigChanges } from "./config-changes.ts";
-import type { VersionLog } from "./version-log.ts";
 
 interface RestoreOptions {
   readonly dryRun: boolean;
@@ -9,7 +10,6 @@ interface RestoreOptions {
   readonly warn?: (text: string) => void;
 }
 
-const format = 1;
 const graceKey = "store.retentionGraceMs";
 
 /** Saves the settings of `monctl config set` in backups, and restores them. Secrets are never among these settings. */
@@ -27,10 +27,7 @@ export class SettingsBackup {
   }
 
   save(): string | undefined {
-    const { versions, confirmByMs } = this.#log.state;
-    // A version that waits for its confirmation may still be rolled back.
-    const settings = versions.at(confirmByMs === undefined ? -1 : -2)?.settings ?? {};
-    return Object.keys(settings).length === 0 ? undefined : JSON.stringify({ format, settings });
+    return settingsCollection.save(this.#log.state, 0);
   }
 
   /**
@@ -40,7 +37,7 @@ export class SettingsBackup {
    * @throws {ConnectError} if a broker cannot use them; nothing has changed then
    */
   async restore(saved: string, { dryRun, author = "backup", warn }: RestoreOptions): Promise<number> {
-    const missing = await this.#missing(decode(saved));
+    const missing = await this.#missing(decodeSettings(saved));
     if (Object.keys(missing).length === 0) return 0;
     const options = { author, comment: "restored from a backup", baseVersion: undefined, confirmWithinMs: 0 };
     const change = (set: Settings, isDryRun: boolean) =>
@@ -70,10 +67,4 @@ export class SettingsBackup {
     ]);
     return Object.fromEntries(Object.entries(saved).filter(([key]) => !changed.has(key)));
   }
-}
-
-function decode(saved: string): Settings {
-  const { format: found, settings } = Object(JSON.parse(saved));
-  if (found !== format) throw new RangeError(`expected settings of format ${format}, got ${found}`);
-  return Object.fromEntries(Object.entries(Object(settings)).map(([key, value]) => [key, String(value)]));
 }

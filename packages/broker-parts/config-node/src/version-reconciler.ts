@@ -6,13 +6,13 @@ import {
   newestOf,
   type Settings,
   type VersionsCommand,
-  type VersionsState,
 } from "@mon/config/versions";
 import type { Logger } from "@mon/runtime";
+import type { VersionLog } from "@mon/shared-state/internal";
+import { additionsOf, type ConfigCommand, type ConfigState, configPart } from "@mon/shared-state/internal";
 import type { ConfigCluster } from "./config-cluster.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
 import { ringCommandOf } from "./ring-keys.ts";
-import type { VersionLog } from "./version-log.ts";
 
 export interface VersionReconcilerDeps {
   readonly nodeId: string;
@@ -112,7 +112,7 @@ export class VersionReconciler {
   }
 
   #apply(version: ConfigVersion): void {
-    const { local, cluster, configure, applied, logger } = this.#deps;
+    const { local, configure, applied, logger } = this.#deps;
     const isNewFailure = this.#failure?.version.id !== version.id;
     this.#failure = undefined;
     if (local.version?.id !== version.id) {
@@ -124,8 +124,7 @@ export class VersionReconciler {
         if (isNewFailure) logger.error({ problems: this.problems }, "could not apply the configuration");
       }
     }
-    if (cluster === undefined || this.#failure !== undefined) return;
-    if (newestOf(local.file.saved.state).id === version.id) return;
+    if (this.#failure !== undefined || newestOf(local.file.saved.state).id === version.id) return;
     try {
       local.file.save({ state: { versions: [version], ringChanges: {} } });
     } catch (error) {
@@ -140,28 +139,19 @@ export class VersionReconciler {
     return { type, version: number, atMs: now(), author: `broker:${nodeId}`, comment };
   }
 
-  /** A broker that forms a cluster proposes its saved settings, because falling back to a shorter retention would delete data. */
+  /** A recovered cluster without settings takes the saved ones, because falling back to a shorter retention would delete data. */
   #foundingVersion(): VersionsCommand | undefined {
     const { nodeId, local, log, cluster, now } = this.#deps;
-    const { settings } = newestOf(local.file.saved.state);
-    if (cluster?.isFounder !== true || newestOf(log.state).number > 0) return undefined;
-    if (Object.keys(settings).length === 0) return undefined;
-    const changes = local.ownValues.flatMap(({ key, value }) =>
-      settings[key] === undefined ? [] : [{ key, before: value, after: settings[key] }],
-    );
-    const origin = {
-      author: `broker:${nodeId}`,
-      comment: "what this broker had before it formed the cluster",
-    };
-    const draft = { id: randomUUID(), atMs: now(), ...origin, settings, changes };
-    return { type: "commit", base: 0, draft, isRollback: false };
+    if (cluster?.isFounder !== true) return undefined;
+    const { state } = local.log.open(configPart);
+    return additionsOf(configPart.collections, { nodeId, state }, log.state, now())[0]?.command;
   }
 
   /** On a standalone broker, editing a key in the file overrides an earlier `monctl config set` and creates a new version. */
-  #fileVersion(state: VersionsState): VersionsCommand | undefined {
-    const { local, cluster, now } = this.#deps;
-    const known = local.file.saved.own;
-    if (cluster !== undefined || known === undefined) return undefined;
+  #fileVersion(state: ConfigState): ConfigCommand | undefined {
+    const { local, now } = this.#deps;
+    const known = state.own;
+    if (known === undefined) return undefined;
     const { number, settings } = newestOf(state);
     const changes = local.ownValues
       .filter(({ key, value }) => (known[key] ?? value) !== value)
@@ -171,7 +161,7 @@ export class VersionReconciler {
       Object.entries(settings).filter(([key]) => !changes.some((change) => change.key === key)),
     );
     const draft = { id: randomUUID(), atMs: now(), author: fileAuthor, comment: "", settings: kept, changes };
-    return { type: "commit", base: number, draft, isRollback: false };
+    return { type: "commit", base: number, draft, isRollback: false, own: local.ownSettings };
   }
 
   /** The leader alone changes the ring: the late proposal of a second broker could undo a newer change. */

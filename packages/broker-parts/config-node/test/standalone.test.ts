@@ -219,10 +219,10 @@ it("starts without saved keys that no longer fit its file, so that they can be c
 it("does not start with a damaged file of versions, and changes nothing when it cannot write one", async () => {
   await using temp = await TempDirectory.create();
   const file = join(temp.path, "data", "config.json");
-  mkdirSync(`${file}.next`, { recursive: true });
+  mkdirSync(`${file}.pending`, { recursive: true });
   {
     using broker = await start(temp.path, "");
-    await expect(broker.set({ "limits.labelsMax": "8" })).rejects.toThrow("could not save the version");
+    await expect(broker.set({ "limits.labelsMax": "8" })).rejects.toThrow(`could not write ${file}`);
     expect([await broker.history(), broker.config.limits.labelsMax]).toEqual([[], 32]);
   }
   writeFileSync(file, '{"format":1,');

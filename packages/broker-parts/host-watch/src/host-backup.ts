@@ -1,17 +1,12 @@
 import type { Clock } from "@mon/base";
-import {
-  decodeHostsCommand,
-  encodeHostsCommand,
-  type Host,
-  type HostRecord,
-  recordOf,
-} from "@mon/hostmgr/hosts";
+import { type Host, type HostRecord, recordOf } from "@mon/hostmgr/hosts";
+import { decodeHosts, encodeHosts } from "@mon/shared-state/internal";
 import type { HostWatch } from "./host-watch.ts";
 
 type Hosts = Pick<HostWatch, "hosts" | "see" | "relabel" | "maintain">;
 type Step = () => Promise<unknown>;
 
-/** The number of hosts in one line of the document, and of those that are restored concurrently. */
+/** The number of hosts that are restored concurrently. */
 const batchSize = 200;
 
 /**
@@ -36,19 +31,14 @@ export class HostBackup {
       if (host.sources.has("api") || isLabelled || host.maintenance !== undefined)
         records.push(recordOf({ ...host, labels, profile: undefined }));
     }
-    const lines = batchesOf(records).map((put) =>
-      Buffer.from(encodeHostsCommand({ atMs: 0, put, forget: [] })),
-    );
-    return lines.length === 0 ? undefined : lines.join("\n");
+    return encodeHosts(records);
   }
 
   /** Adds the registrations, labels and maintenance that hosts lack. @returns the number of such hosts */
   async restore(saved: string, { dryRun }: { readonly dryRun: boolean }): Promise<number> {
     const known = new Map(Array.from(this.#watch.hosts, (host) => [host.key, host]));
     const taken = new Set([...known.values()].flatMap(({ addresses }) => addresses));
-    const changes = saved
-      .split("\n")
-      .flatMap(decodeLine)
+    const changes = decodeHosts(saved)
       .map((record) => this.#stepsFor(record, known.get(record.key), taken))
       .filter((steps) => steps.length > 0);
     const apply = async (steps: readonly Step[]): Promise<void> => {
@@ -92,14 +82,6 @@ export class HostBackup {
 /** Returns a host's labels without those that were derived from its series. */
 function givenLabels({ labels, profile }: Host): ReadonlyMap<string, string> {
   return new Map([...labels].filter(([name]) => !profile?.labelNames.includes(name)));
-}
-
-function decodeLine(line: string): readonly HostRecord[] {
-  const decoded = decodeHostsCommand(Buffer.from(line));
-  if (decoded.is === "command") return decoded.command.put;
-  throw new RangeError(
-    decoded.is === "newer" ? "a newer version saved these hosts: upgrade this broker" : decoded.reason,
-  );
 }
 
 function batchesOf<Item>(items: readonly Item[]): Item[][] {

@@ -9,6 +9,7 @@ import type { HostService } from "@mon/proto";
 import type { QuerySource } from "@mon/query";
 import type { Routes } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
+import { hostsPart, LocalLog } from "@mon/shared-state/internal";
 import type { MetricStore } from "@mon/store";
 import type { Registry } from "prom-client";
 import { AgentVerifier } from "./agent-verifier.ts";
@@ -21,8 +22,7 @@ import { HostHistoryReader } from "./host-history-reader.ts";
 import { HostHistoryWriter } from "./host-history-writer.ts";
 import { addHostMetrics } from "./host-metrics.ts";
 import { createHostService } from "./host-service.ts";
-import { HostWatch } from "./host-watch.ts";
-import { OwnHosts } from "./own-hosts.ts";
+import { type HostLog, HostWatch } from "./host-watch.ts";
 import { hostRoutes } from "./rest/host-routes.ts";
 import { assertScanRanges } from "./scan-ranges.ts";
 import { watchedHostsMax } from "./watched-hosts-max.ts";
@@ -34,6 +34,8 @@ export interface HostNodeDeps {
   readonly version: string;
   /** Undefined for a standalone broker. */
   readonly cluster: HostCluster | undefined;
+  /** The records of hosts. Default: those of `cluster`, or else those in `file`. */
+  readonly log?: HostLog;
   /**
    * The file in which a standalone broker keeps its hosts; undefined to keep them in memory. The hosts' report intervals are
    * saved in the same directory.
@@ -95,7 +97,7 @@ export class HostNode {
       rejected: () => deps.intake().rejected,
       clock,
       logger,
-      own: new OwnHosts({ file: deps.file, logger }),
+      log: deps.log ?? defaultLog(deps),
       rhythmFile: deps.file && join(dirname(deps.file), "host-rhythms.json"),
       heartbeatMs: config.agents.heartbeatIntervalMs,
       lastHeartbeatMs: (hostId) => liveness.lastHeartbeatMs(hostId),
@@ -189,4 +191,16 @@ export class HostNode {
     const { cluster, config } = this.#deps;
     return [...(cluster?.state.members.keys() ?? [config.nodeId])];
   }
+}
+
+function defaultLog({ cluster, file }: HostNodeDeps): HostLog {
+  if (cluster === undefined) return new LocalLog(() => file).open(hostsPart);
+  return {
+    get state() {
+      return cluster.hosts;
+    },
+    propose: (command, options) => cluster.proposeHosts(command, options),
+    // Such a cluster calls `HostWatch.agreedOn` itself.
+    subscribe: () => {},
+  };
 }

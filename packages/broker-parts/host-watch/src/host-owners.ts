@@ -101,7 +101,7 @@ export class HostOwners {
     if (outcome === "unreplicated") {
       const problem = `the change of host ${event.key} could not be replicated`;
       const effect = `it applies only on broker ${owner} for now, and may be lost`;
-      const remedy = "repeat it when a majority of the brokers is reachable";
+      const remedy = "repeat it when a majority of the brokers is reachable and can write to disk";
       throw new ConnectError(`${problem}: ${effect}; ${remedy}`, Code.Unavailable);
     }
     throw new ConnectError("the host is moving to another broker: try again in a second", Code.Unavailable);

@@ -12,6 +12,7 @@ import {
   type HostQuery,
   type HostSighting,
   type HostSource,
+  type HostsCommand,
   isHistoryOnly,
   type Maintenance,
   outagesOf,
@@ -39,19 +40,25 @@ import { createHostPeerService } from "./host-peer-service.ts";
 import { HostPeers } from "./host-peers.ts";
 import type { HostSilence } from "./host-silence.ts";
 import { ListedHosts } from "./listed-hosts.ts";
-import type { OwnHosts } from "./own-hosts.ts";
 import { ReportListener, type Shown } from "./report-listener.ts";
 import { isRequestedChange, replicateChange } from "./requested-changes.ts";
 import { RhythmFile } from "./rhythm-file.ts";
 import { heardHostsMax, watchedHostsMax } from "./watched-hosts-max.ts";
 
+/** Where the records of hosts are committed. */
+export interface HostLog {
+  /** Any change may replace the object. */
+  readonly state: HostCluster["hosts"];
+  readonly propose: HostCluster["proposeHosts"];
+  subscribe(listener: (keys: readonly string[] | undefined) => void): void;
+}
+
 /** Dependencies of {@link HostWatch}. */
 export interface HostWatchDeps {
   readonly nodeId: string;
   /** Undefined for a standalone broker. */
-  readonly cluster: Pick<HostCluster, "hosts" | "proposeHosts" | "hostPeerOf"> | undefined;
-  /** The hosts of a standalone broker. When it joins a cluster, they are imported there. */
-  readonly own: OwnHosts;
+  readonly cluster: Pick<HostCluster, "hostPeerOf"> | undefined;
+  readonly log: HostLog;
   /** The file that saves each host's report interval across restarts; undefined to save none. */
   readonly rhythmFile: string | undefined;
   /** The store, which lists the hosts that reported before this broker started. */
@@ -94,8 +101,6 @@ const sendEveryMs = 500;
 const newsDelayMs = sendEveryMs + 250;
 /** How long the cluster may take to commit a change, in milliseconds; then it is proposed again. */
 const commitMsMax = 10_000;
-/** Hosts per Raft command when a standalone broker joins a cluster and imports its hosts. */
-const importedPerCommand = 500;
 
 /**
  * Watches the hosts that report, are listed or are found, and knows the state of each. A standalone broker watches all hosts. In
@@ -119,7 +124,8 @@ export class HostWatch {
   #silence: { readonly atMs: number; readonly found: HostSilence } | undefined;
   #clockOffsets: ReadonlyMap<string, number> = new Map();
   #logging: Promise<void> = Promise.resolve();
-  #importing: Promise<void> = Promise.resolve();
+  /** Resolves with whether the last command was committed. */
+  #proposing: Promise<boolean> = Promise.resolve(true);
   #loading: Promise<void> = Promise.resolve();
   readonly #polling = new Recurring(async () => this.#reshare((peers) => peers.poll()), pollPeersMs);
   /** The brokers that get no handovers when they return, because they may have watched their hosts all the time. */
@@ -129,7 +135,7 @@ export class HostWatch {
   /** @throws {RangeError} for an invalid range */
   constructor(deps: HostWatchDeps) {
     this.#deps = deps;
-    const { nodeId, cluster, own, config, heartbeatMs, addresses, agents, history, clock, logger } = deps;
+    const { nodeId, cluster, log, config, heartbeatMs, addresses, agents, history, clock, logger } = deps;
     const { file } = config;
     this.#heartbeatMs = heartbeatMs;
     this.#checks = new CheckRules(config);
@@ -155,15 +161,8 @@ export class HostWatch {
         self: nodeId,
         ownerOf: (key) => this.#owners.ownerOf(key),
         checksOf: (host) => this.#checks.of(host),
-        // This is looked up on each call, because the cluster replaces the object when it reopens its log.
-        agreed: {
-          record: (key) => (cluster?.hosts ?? own).record(key),
-          records: () => (cluster?.hosts ?? own).records(),
-        },
-        propose: async (command) => {
-          if (cluster === undefined) await own.take(command);
-          else await cluster.proposeHosts(command, { signal: AbortSignal.timeout(commitMsMax) });
-        },
+        agreed: { record: (key) => log.state.record(key), records: () => log.state.records() },
+        propose: (command) => this.#propose(command),
         confirmer: this.#peers,
         formerRhythm: (key) => this.#rhythms?.take(key),
         checked: (key, result) => history.checked(key, result),
@@ -356,7 +355,7 @@ export class HostWatch {
    */
   async see(sighting: HostSighting): Promise<string | undefined> {
     const event = this.#sightingEvent(sighting);
-    return (await this.#send(event)) ? event.key : undefined;
+    return (await this.#owners.send(event)) ? event.key : undefined;
   }
 
   /** Like {@link see}, but does not wait. The host's owner gets the sighting within about a second. */
@@ -366,29 +365,28 @@ export class HostWatch {
 
   /** Removes a source of a host. @returns whether that source had named it */
   async unsee(key: string, source: HostSource): Promise<boolean> {
-    return await this.#send({ key, is: "unseen", source });
+    return await this.#owners.send({ key, is: "unseen", source });
   }
 
   /** Begins a host's maintenance, or ends it with undefined. @returns whether the host is known */
   async maintain(key: string, maintenance: Maintenance | undefined): Promise<boolean> {
-    return await this.#send({ key, is: "maintenance", maintenance });
+    return await this.#owners.send({ key, is: "maintenance", maintenance });
   }
 
   /** Replaces a host's labels. @returns whether the host is known */
   async relabel(key: string, labels: ReadonlyMap<string, string>): Promise<boolean> {
-    return await this.#send({ key, is: "labels", labels });
+    return await this.#owners.send({ key, is: "labels", labels });
   }
 
   async start(): Promise<void> {
     this.#lag = watchLoopLag();
-    await Promise.all([this.#deps.own.open(), this.#rhythms?.open()]);
+    await this.#rhythms?.open();
     this.#rhythms?.start();
     // In a cluster the monitor starts with the first state of the cluster: see agreedOn.
     if (this.#peers === undefined) {
-      this.#monitor.start();
+      this.#deps.log.subscribe((keys) => this.agreedOn(keys));
       this.#loading = this.#loadFromStore();
     } else {
-      this.#importing = this.#importOwnHosts();
       this.#polling.wake();
     }
     this.#logging = this.#log();
@@ -405,9 +403,8 @@ export class HostWatch {
     await this.#monitor.stop();
     await this.#rhythms?.stop();
     await this.#logging;
-    await this.#importing;
+    await this.#proposing;
     await this.#loading;
-    await this.#deps.own.close();
     this.#lag?.[Symbol.dispose]();
   }
 
@@ -468,33 +465,21 @@ export class HostWatch {
     else this.#monitor.agreedOn(keys);
   }
 
-  /** Sends an event to the host's owner, and waits. On a standalone broker, the change is on disk when this resolves. */
-  async #send(event: HostEvent): Promise<boolean> {
-    const isApplied = await this.#owners.send(event);
-    const { cluster, own } = this.#deps;
-    if (isApplied && cluster === undefined) await own.note(event.key, this.#monitor.host(event.key));
-    return isApplied;
-  }
-
-  /** Adds to the cluster the hosts from the time when this broker was standalone. After a failure the next start tries again. */
-  async #importOwnHosts(): Promise<void> {
-    const { cluster, own, logger } = this.#deps;
-    const kept = [...own.records()];
-    if (cluster === undefined || kept.length === 0) return;
-    try {
-      for (let at = 0; at < kept.length; at += importedPerCommand) {
-        const put = kept.slice(at, at + importedPerCommand);
-        const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(commitMsMax)]);
-        // With the timestamp 0, the command does not overwrite hosts that the cluster already knows.
-        await cluster.proposeHosts({ atMs: 0, put, forget: [] }, { signal });
-      }
-      await own.discard();
-    } catch (error) {
-      logger.warn(
-        { err: error, hosts: kept.length },
-        "could not import the hosts of this broker into the cluster: the next start tries again",
-      );
-    }
+  /** Commits records. The monitor repeats a command that fails, so only the first of consecutive failures is logged. */
+  async #propose(command: HostsCommand): Promise<void> {
+    const { log, logger } = this.#deps;
+    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(commitMsMax)]);
+    const proposal = log.propose(command, { signal });
+    const previous = this.#proposing;
+    this.#proposing = proposal.then(
+      () => true,
+      async (error: Error) => {
+        if ((await previous) && !this.#stopped.signal.aborted)
+          logger.warn({ reason: error.message }, "could not save the records of hosts: trying again");
+        return false;
+      },
+    );
+    await proposal;
   }
 
   /**
@@ -502,9 +487,9 @@ export class HostWatch {
    * this it would not know the hosts that are down at that moment.
    */
   async #loadFromStore(): Promise<void> {
-    const { own, store, clock, logger } = this.#deps;
+    const { log, store, clock, logger } = this.#deps;
     const { signal } = this.#stopped;
-    if ([...own.records()].length > 0) return;
+    if ([...log.state.records()].length > 0) return;
     let after = "";
     while (!signal.aborted) {
       try {
@@ -553,10 +538,10 @@ export class HostWatch {
     return this.#monitor.state === "running" ? applyHostEvent(this.#monitor, event) : "not owner";
   }
 
-  /** Applies an event whose sender waits for the outcome. In a cluster, a requested change is replicated first. */
+  /** Applies an event whose sender waits for the outcome. A requested change is committed first. */
   async #accept(event: HostEvent): Promise<HostEventOutcome> {
     const outcome = this.#apply(event);
-    if (outcome !== "applied" || this.#peers === undefined || !isRequestedChange(event)) return outcome;
+    if (outcome !== "applied" || !isRequestedChange(event)) return outcome;
     return await replicateChange(this.#monitor, event.key, this.#deps.clock);
   }
 

@@ -3,18 +3,18 @@
  *
  * @packageDocumentation
  */
+
+export type { BoardStore } from "@mon/shared-state/internal";
 export { AccessControl } from "./access/access-control.ts";
 export { createAccessService } from "./access/access-service.ts";
-export { BoardBackup } from "./boards/board-backup.ts";
-export { BoardFile } from "./boards/board-file.ts";
 export { createBoardService } from "./boards/board-service.ts";
-export type { BoardStore } from "./boards/board-store.ts";
 export { ClockCheck } from "./clock/clock-check.ts";
 export { ClockWatch } from "./clock/clock-watch.ts";
 export { Senders } from "./clock/senders.ts";
 export { certificateFactsOf } from "./health/certificate-facts.ts";
 export { clusterFactsOf } from "./health/cluster-facts.ts";
 export { httpRoutes } from "./http-routes.ts";
+export { BoardBackup, BoardFile } from "./legacy/boards.ts";
 export { addProtocolMetrics, ProtocolActivity } from "./legacy/protocol-activity.ts";
 export { rehearseQuery } from "./legacy/query-rehearsal.ts";
 export { Lifecycle } from "./lifecycle.ts";

@@ -25,7 +25,7 @@ it("does not overwrite an unreadable file, and works again once it is removed", 
 it("does not apply a change that it could not write", async () => {
   await using temp = await TempDirectory.create();
   const path = join(temp.path, "boards.json");
-  await mkdir(`${path}.next`);
+  await mkdir(`${path}.pending`);
   const file = new BoardFile(path);
   await expect(file.propose(create)).rejects.toThrow(`could not write ${path}`);
   expect(file.state.boards).toEqual([]);

@@ -12,7 +12,7 @@ import {
 import { EnrollPeerService, type EnrollRequest, type EnrollResponse } from "@mon/proto";
 import type { AuditLog } from "@mon/rpc";
 import { callPeers, peersOf } from "@mon/rpc/internal";
-import { answered } from "../agreement/answered.ts";
+import { answered } from "@mon/shared-state/internal";
 import type { ClusterNode } from "../cluster-node.ts";
 import { memberOf } from "../members/cluster-service.ts";
 

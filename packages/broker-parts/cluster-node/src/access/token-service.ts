@@ -12,12 +12,12 @@ import {
 import type { BrokerConfig } from "@mon/config";
 import { AccessRole, type AdminService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
-import { answered } from "../agreement/answered.ts";
+import { answered } from "@mon/shared-state/internal";
 import type { ClusterNode } from "../cluster-node.ts";
+import type { StandaloneTokens } from "../legacy/tokens.ts";
+import { type TokenStore, tokenStoreOf } from "../legacy/tokens.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Enrolment } from "./enrolment.ts";
-import type { StandaloneTokens } from "./standalone-tokens.ts";
-import { type TokenStore, tokenStoreOf } from "./token-store.ts";
 
 /** The methods of `mon.v1.AdminService` that are about tokens. */
 type TokenService = Pick<
@@ -28,7 +28,8 @@ type TokenService = Pick<
 export interface TokenServiceDeps {
   /** Undefined for a standalone broker. */
   readonly cluster: ClusterNode | undefined;
-  /** Holds the tokens of a standalone broker. If there is neither this nor a cluster, all calls are refused. */
+  /** Default: the tokens of `cluster`, or else of `standalone`. Without any of them, all calls are refused. */
+  readonly tokenStore?: TokenStore;
   readonly standalone?: StandaloneTokens;
   /** Returns when this broker last accepted a token, in milliseconds since the Unix epoch. */
   readonly lastUseOf?: (tokenId: string) => number | undefined;
@@ -65,6 +66,7 @@ const noteLengthMax = 200;
 /** Creates the service that manages access tokens and join tokens. */
 export function createTokenService({
   cluster,
+  tokenStore,
   standalone,
   lastUseOf,
   isOpen,
@@ -72,7 +74,7 @@ export function createTokenService({
   lifetimes,
   now,
 }: TokenServiceDeps): TokenService {
-  const store = (): TokenStore => tokenStoreOf(cluster, standalone);
+  const store = (): TokenStore => tokenStore ?? tokenStoreOf(cluster, standalone);
   return {
     async createToken({ role: wanted, hostPattern, ttlMs, note }, { values }) {
       const role = roles[wanted];
@@ -106,7 +108,8 @@ export function createTokenService({
     },
 
     async listTokens() {
-      const { tokens, joinTokens } = await answered(() => store().read());
+      await answered(() => store().catchUp());
+      const { tokens, joinTokens } = store().state;
       return {
         tokens: sorted(tokens).map(([id, token]) => ({
           ...tokenMessage(id, token),

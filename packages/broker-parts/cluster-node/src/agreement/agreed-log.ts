@@ -2,17 +2,19 @@ import {
   assertAgreedVersion,
   type ClusterCommand,
   type ClusterOutcome,
+  ClusterRefusal,
   type ClusterState,
   encodeCommand,
+  type RefusalCode,
 } from "@mon/cluster";
 import { type CallOptions, type FSM, RaftError, RaftNode, RaftSupervisor, type Status } from "@mon/raft";
 import { ConnectTransport } from "@mon/raft-connect";
 import { LevelStorage } from "@mon/raft-level";
 import { type Logger, systemClock } from "@mon/runtime";
+import type { AnyPart, PartOutcome, ReplicatedPart, SharedLog } from "@mon/shared-state/internal";
 import { type ClusterIdentity, raftDirectory } from "../joining/identity-file.ts";
 import { namesBroker, type PeerTls } from "../peers/peer-tls.ts";
 import { Agreement } from "./agreement.ts";
-import type { AnyPart, PartOutcome, ReplicatedPart } from "./replicated-parts.ts";
 
 /** The dependencies of an {@link AgreedLog}. */
 export interface AgreedLogDeps {
@@ -167,9 +169,16 @@ export class AgreedLog {
         return machine();
       },
       propose: async (command, options) => {
-        assertAgreedVersion(this.known.cluster.state, part.since);
-        const outcome = await this.#propose(part.number, part.encode(command), options);
-        if (!outcome.ok) throw new RangeError(outcome.reason);
+        assertAgreedVersion(this.known.cluster.state, part.sinceOf?.(command) ?? part.since);
+        const outcome: PartOutcome & { code?: RefusalCode } = await this.#propose(
+          part.number,
+          part.encode(command),
+          options,
+        );
+        if (outcome.ok) return;
+        throw outcome.code === undefined || part.number > 0
+          ? new RangeError(outcome.reason)
+          : new ClusterRefusal(outcome.code, outcome.reason);
       },
       subscribe: (listener) => {
         const { number } = part;
@@ -177,6 +186,27 @@ export class AgreedLog {
         const known = this.#subscribers.get(number) ?? [];
         this.#subscribers.set(number, [...known, listener as (change: unknown) => void]);
         if (!this.#isReplaying) listener(undefined);
+      },
+    };
+  }
+
+  /** Returns this log with the interface that a standalone broker's log has too. @param signal - ends calls that have no signal */
+  shared(signal: AbortSignal): SharedLog {
+    const isCurrent = (): boolean => !this.#isReplaying && this.status?.leaderId !== undefined;
+    return {
+      open: (part) => {
+        const agreed = this.part(part);
+        return {
+          get state() {
+            return part.stateOf(agreed.machine);
+          },
+          get isCurrent() {
+            return isCurrent();
+          },
+          catchUp: async () => void (await this.read({ signal })),
+          propose: (command, options = { signal }) => agreed.propose(command, options),
+          subscribe: agreed.subscribe,
+        };
       },
     };
   }

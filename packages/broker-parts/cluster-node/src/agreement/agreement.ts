@@ -6,8 +6,13 @@ import {
   shardByHostSince,
 } from "@mon/cluster";
 import { type Entry, type FSM, FsmParts, type FsmSnapshot } from "@mon/raft";
+import {
+  type AnyPart,
+  type PartOutcome,
+  type ReplicatedPart,
+  replicatedParts,
+} from "@mon/shared-state/internal";
 import type { ChunkVersion } from "@mon/store";
-import { type AnyPart, everyPart, type PartOutcome, type ReplicatedPart } from "./replicated-parts.ts";
 
 /** The command version from which brokers read chunks of version 2. It has no commands of its own. */
 const chunkVersion2Since = 5;
@@ -42,7 +47,10 @@ export class Agreement implements FSM<PartOutcome> {
   readonly #machines: readonly FSM<PartOutcome>[];
 
   /** @throws {RangeError} when the numbers of the parts are not 1, 2, 3 and so on */
-  constructor(parts: readonly AnyPart[] = everyPart, { cluster, part: changed }: AgreementListeners = {}) {
+  constructor(
+    parts: readonly AnyPart[] = replicatedParts,
+    { cluster, part: changed }: AgreementListeners = {},
+  ) {
     for (const [index, { number }] of parts.entries())
       if (number !== index + 1) throw new RangeError(`expected part ${index + 1}, got ${number}`);
     this.knownVersion = knownVersionOf(parts);
@@ -114,7 +122,7 @@ export class Agreement implements FSM<PartOutcome> {
 
 /** Each version includes all earlier ones, so a member that lacks a part knows only the versions before that part. */
 function knownVersionOf(parts: readonly AnyPart[]): number {
-  const lacking = everyPart[parts.length];
+  const lacking = replicatedParts[parts.length];
   if (lacking !== undefined) return lacking.since - 1;
   return Math.max(shardByHostSince, ...parts.map(({ since }) => since));
 }

@@ -4,8 +4,8 @@ import { applyCommand, type ClusterCommand, type ClusterState, encodeCommand } f
 import type { CallOptions } from "@mon/raft";
 import { Topology } from "@mon/replication";
 import { type Logger, pause, Recurring } from "@mon/runtime";
+import { answered } from "@mon/shared-state/internal";
 import type { Deletion } from "@mon/store";
-import { answered } from "../agreement/answered.ts";
 
 /** What deletes need of the cluster. */
 export interface DeletingCluster {

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import {
+  agreedCommandVersion,
   type ClusterCommand,
   ClusterRefusal,
   type ClusterState,
@@ -11,7 +12,6 @@ import {
   type Member,
   type MemberFacts,
   nextFormationStep,
-  operatorsSince,
   originOf,
   readToken,
   type StoreScope,
@@ -21,7 +21,7 @@ import type { BrokerConfig } from "@mon/config";
 import { defaults as ringDefaults } from "@mon/hashring";
 import { type CallOptions, RaftError } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
-import { StandaloneTokens } from "../access/standalone-tokens.ts";
+import { adoptOwnFiles, LocalLog } from "@mon/shared-state/internal";
 import type { AgreedLog } from "../agreement/agreed-log.ts";
 import { ClusterStartError, refusedStart } from "./cluster-start-error.ts";
 import type { IdentityFile } from "./identity-file.ts";
@@ -126,7 +126,23 @@ export class Membership {
     }
     logger.info({ clusterId }, "formed a cluster");
     await this.#shareAdminToken();
-    await this.#shareStandaloneTokens();
+    await this.#adopt("forming");
+  }
+
+  /** Adds what a joining broker brings from its time as a standalone one. @throws the signal's reason when it is cancelled */
+  async adoptAfterJoining(): Promise<void> {
+    const { logger, signal } = this.#deps;
+    const attempt = (): Promise<Attempt<void>> =>
+      this.#adopt("joining").then(
+        (result) => ({ result }),
+        (error: Error) => ({ reason: error.message }),
+      );
+    await retry(attempt, {
+      message: "the cluster has yet to adopt this broker's files",
+      quietFirst: quietAttempts,
+      logger,
+      signal,
+    });
   }
 
   /**
@@ -227,15 +243,20 @@ export class Membership {
     await propose({ kind: "addToken", ...token, ...grant, atMs: Date.now() });
   }
 
-  /** Adds the tokens that this broker had before it formed the cluster, so that their callers keep working. */
-  async #shareStandaloneTokens(): Promise<void> {
-    const { config, propose } = this.#deps;
-    const { tokens } = StandaloneTokens.open(config).state;
-    // A new cluster begins with a command version that has no operators.
-    if ([...tokens.values()].some(({ isOperator }) => isOperator))
-      await propose({ kind: "raiseCommandVersion", version: operatorsSince, atMs: Date.now() });
-    for (const [id, { createdAtMs, ...token }] of tokens)
-      if (!this.#state.tokens.has(id)) await propose({ kind: "addToken", id, ...token, atMs: createdAtMs });
+  async #adopt(occasion: "forming" | "joining"): Promise<void> {
+    const { config, facts, log, propose, logger, signal } = this.#deps;
+    await adoptOwnFiles(occasion, {
+      nodeId: facts.nodeId,
+      local: LocalLog.of(config),
+      log: log.shared(signal),
+      // A new cluster may begin with version 1, and its leader raises that only after the start.
+      requireVersion: async (version) => {
+        if (version > agreedCommandVersion(this.#state))
+          await propose({ kind: "raiseCommandVersion", version: log.knownVersion, atMs: Date.now() });
+      },
+      now: Date.now,
+      logger,
+    });
   }
 
   async #tryToEnter(): Promise<Attempt<void>> {

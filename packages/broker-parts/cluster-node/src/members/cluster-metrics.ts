@@ -1,8 +1,8 @@
 import { type CopyCount, countCopies, isLongSilence, type Member, type MemberState } from "@mon/cluster";
 import { isOver } from "@mon/hostmgr/scaling";
 import { addCounter, addGauge, addGauges } from "@mon/runtime";
+import { scalingPart } from "@mon/shared-state/internal";
 import { Gauge, type Registry } from "prom-client";
-import { replicatedParts } from "../agreement/replicated-parts.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import type { Replication } from "../copies/replication.ts";
 import type { Router } from "../shared-store/router.ts";
@@ -110,7 +110,7 @@ export function addClusterMetrics(
   counter("mon_stood_in_reports_total", "Reports stored here because their owner did not answer.", () => {
     return router.counters.stoodIn;
   });
-  const scaling = cluster.part(replicatedParts.scaling);
+  const scaling = cluster.part(scalingPart);
   gauge("mon_scaling_desired_brokers", "The desired number of brokers; 0 while nothing is decided.", () => {
     return scaling.machine.state.decisions.at(-1)?.desired ?? 0;
   });

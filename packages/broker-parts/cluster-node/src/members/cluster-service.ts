@@ -11,7 +11,7 @@ import {
   softwareVersion,
 } from "@mon/cluster";
 import { type AdminService, MemberState, PeerHealth } from "@mon/proto";
-import { answered } from "../agreement/answered.ts";
+import { answered } from "@mon/shared-state/internal";
 import type { ClusterNode } from "../cluster-node.ts";
 import { departureOf, reportedState } from "./departures.ts";
 

@@ -193,7 +193,7 @@ export class Participation {
   async #stay(isNew: boolean): Promise<void> {
     try {
       if (!isNew) await this.#membership.resume();
-      await this.#membership.stay();
+      await Promise.all([this.#membership.stay(), this.#membership.adoptAfterJoining()]);
     } catch (error) {
       if (this.#deps.signal.aborted) return;
       this.#deps.fatal(error instanceof Error ? error : new ClusterStartError("data", String(error)));

@@ -3,8 +3,8 @@ import type { BrokerConfig } from "@mon/config";
 import type { Settings } from "@mon/config/versions";
 import { type ConfState, decodeConfState, emptyConfState, type LogPosition, origin } from "@mon/raft";
 import type { LevelStorage } from "@mon/raft-level";
+import { configPart } from "@mon/shared-state/internal";
 import { Agreement } from "../agreement/agreement.ts";
-import { replicatedParts } from "../agreement/replicated-parts.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 import { findStateBackup } from "./find-state-backup.ts";
 
@@ -87,10 +87,9 @@ export async function readRecoverableStateIn(
 
 /** Commits a backup's settings as the first version. Otherwise a shorter local retention would delete restored data. */
 function restoreSettings(agreement: Agreement, settings: Settings, atMs: number): void {
-  const { config } = replicatedParts;
   const changes = Object.entries(settings).map(([key, after]) => ({ key, before: "", after }));
   const draft = { id: `backup-${atMs}`, atMs, author: "backup", comment: "restored", settings, changes };
   agreement
-    .machineOf(config)
-    .apply([{ data: config.encode({ type: "commit", base: 0, draft, isRollback: false }) }]);
+    .machineOf(configPart)
+    .apply([{ data: configPart.encode({ type: "commit", base: 0, draft, isRollback: false }) }]);
 }

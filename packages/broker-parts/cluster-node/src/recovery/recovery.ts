@@ -9,10 +9,10 @@ import { LevelStorage } from "@mon/raft-level";
 import { Placement } from "@mon/replication";
 import { lossOfMembers } from "@mon/replication/internal";
 import { makeDirectory } from "@mon/runtime";
+import { alertsPart, boardsPart, configPart, hostsPart } from "@mon/shared-state/internal";
 import { allTime, type Loss } from "@mon/store";
 import { lossWithoutCopies } from "@mon/store/internal";
 import type { Agreement } from "../agreement/agreement.ts";
-import { replicatedParts } from "../agreement/replicated-parts.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 import { IdentityFile, newIncarnation, raftDirectory } from "../joining/identity-file.ts";
 import { memberFacts } from "../joining/member-facts.ts";
@@ -197,10 +197,10 @@ function summaryOf({ agreement, conf, last, atMs, hasAllParts }: RecoverableStat
   const what = isBackup ? "a backup" : `entry ${last.index} of term ${last.term}`;
   const when = atMs === undefined ? "" : `, of ${new Date(atMs).toISOString()}`;
   const doubt = isBackup || conf.voters.includes(nodeId) ? "" : `; ${nodeId} had no vote, and may be behind`;
-  const { rules, silences } = agreement.machineOf(replicatedParts.alerts);
-  const hosts = agreement.machineOf(replicatedParts.hosts);
-  const { settings } = newestOf(agreement.machineOf(replicatedParts.config).state);
-  const { boards } = agreement.machineOf(replicatedParts.boards).state;
+  const { rules, silences } = agreement.machineOf(alertsPart);
+  const hosts = agreement.machineOf(hostsPart);
+  const { settings } = newestOf(agreement.machineOf(configPart).state);
+  const { boards } = agreement.machineOf(boardsPart).state;
   const lines = [
     `cluster ${state.clusterId}`,
     `up to:  ${what}${when}${doubt}`,

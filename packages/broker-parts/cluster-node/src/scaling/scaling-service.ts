@@ -14,9 +14,8 @@ import {
   ScalingPause,
   type ScalingService,
 } from "@mon/proto";
+import { answered, scalingPart } from "@mon/shared-state/internal";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
-import { answered } from "../agreement/answered.ts";
-import { replicatedParts } from "../agreement/replicated-parts.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import { memberOf } from "../members/cluster-service.ts";
 import type { Scaling } from "./scaling.ts";
@@ -116,7 +115,7 @@ export function createScalingService({
 }
 
 function scalingOf(member: ClusterNode): AgreedPart<ScalingFsm, ScalingCommand, never> {
-  return member.part(replicatedParts.scaling);
+  return member.part(scalingPart);
 }
 
 async function orphansIn(scaling: Scaling | undefined): Promise<{ orphans?: string[]; problem?: string }> {

@@ -9,8 +9,8 @@ import {
   type ScalingMembers,
 } from "@mon/hostmgr/scaling";
 import { type Logger, systemClock } from "@mon/runtime";
+import { scalingPart } from "@mon/shared-state/internal";
 import type { AgreedPart } from "../agreement/agreed-log.ts";
-import { replicatedParts } from "../agreement/replicated-parts.ts";
 import type { ClusterNode } from "../cluster-node.ts";
 import { scaledCluster, scaledMembers } from "./scaled-members.ts";
 
@@ -47,7 +47,7 @@ export class Scaling {
   constructor(deps: ScalingDeps) {
     this.#deps = deps;
     this.#config = deps.config;
-    this.#agreed = deps.cluster.part(replicatedParts.scaling);
+    this.#agreed = deps.cluster.part(scalingPart);
     this.#members = scaledMembers(deps.cluster);
     this.#provider = deps.provider;
   }

@@ -138,6 +138,7 @@ const allowedRoles = new Map<string, Allowed>([
   ["mon.v1.AdminService/Backup", admins],
   ["mon.v1.AdminService/Restore", admins],
   ["mon.v1.AdminService/RestoreState", admins],
+  ["mon.v1.AdminService/AdoptState", admins],
   ["mon.v1.AdminService/CleanStore", admins],
   ["mon.v1.AdminService/VerifyStore", admins],
   ["mon.v1.AdminService/GetLosses", readers],

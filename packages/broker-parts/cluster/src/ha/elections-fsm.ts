@@ -25,10 +25,10 @@ export function encodeClaims(claims: readonly Claim[]): Uint8Array {
   return Buffer.from(JSON.stringify({ version: 1, claims }));
 }
 
-function decodeClaims(bytes: Uint8Array): Claim[] {
+/** @throws {RangeError} for anything but the result of {@link encodeClaims} */
+export function decodeClaims(encoded: Uint8Array | string): Claim[] {
   try {
-    // An editor may have added a byte order mark to a standalone broker's file.
-    return claimsSchema.parse(JSON.parse(Buffer.from(bytes).toString().trimStart())).claims;
+    return claimsSchema.parse(JSON.parse(Buffer.from(encoded).toString())).claims;
   } catch (cause) {
     throw new RangeError("the elections of HA pairs are malformed, or a newer release wrote them", { cause });
   }
@@ -60,6 +60,14 @@ export class ElectionsFsm implements FSM<Outcome> {
       this.#groups.set(claim.group, withClaim(this.#groups.get(claim.group) ?? [], claim));
       evictGroup(this.#groups);
     }
+  }
+
+  /** Returns a copy that also has these claims. */
+  with(claims: readonly Claim[]): ElectionsFsm {
+    const copy = new ElectionsFsm();
+    for (const [group, terms] of this.#groups) copy.#groups.set(group, terms);
+    copy.add(claims);
+    return copy;
   }
 
   toBytes(): Uint8Array {

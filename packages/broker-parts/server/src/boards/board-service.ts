@@ -11,7 +11,7 @@ import {
 import { parse } from "@mon/promql";
 import type { BoardService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
-import { type BoardStore, stateAfter } from "./board-store.ts";
+import { type BoardStore, boardsPart } from "@mon/shared-state/internal";
 
 /** Creates the handlers of `mon.v1.BoardService`. */
 export function createBoardService(store: BoardStore, now: () => number): ServiceImpl<typeof BoardService> {
@@ -25,7 +25,7 @@ export function createBoardService(store: BoardStore, now: () => number): Servic
     await store.catchUp();
     const command = { atMs: now(), change: changeOf() };
     // Checking first keeps invalid commands out of the Raft log, and gives each refusal its own status code.
-    stateAfter(store.state, command);
+    boardsPart.apply(store.state, command);
     await store.propose(command);
   };
   const find = (name: string): Board | undefined => store.state.boards.find((each) => each.name === name);

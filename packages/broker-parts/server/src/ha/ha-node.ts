@@ -15,15 +15,13 @@ import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } fro
 import { addCounter, addGauges, type Logger, Recurring } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { HaFacts } from "../health/facts.ts";
-import { ElectionFile } from "./election-file.ts";
 
 type HaSettings = NonNullable<BrokerConfig["ha"]>;
 
 interface HaNodeDeps {
   /** Undefined for a standalone broker. */
-  readonly cluster: (PeerCluster<typeof HaPeerService> & { readonly haElections: ElectionLog }) | undefined;
-  /** Where a standalone broker keeps its elections; undefined keeps them in memory. */
-  readonly file: string | undefined;
+  readonly cluster: PeerCluster<typeof HaPeerService> | undefined;
+  readonly log: ElectionLog;
   readonly settings: HaSettings;
   readonly now: () => number;
   readonly monotonicNow: () => number;
@@ -40,7 +38,6 @@ const listedMs = 600_000;
 /** Runs a broker's {@link HaTracker}: records its claims in the background, and reports on HA pairs. */
 export class HaNode {
   readonly #deps: HaNodeDeps;
-  readonly #file: ElectionFile;
   readonly #tracker: HaTracker;
   readonly #sightings: Sightings;
   readonly #flushes = new Recurring(() => this.#flush(), flushIntervalMs);
@@ -54,10 +51,9 @@ export class HaNode {
   constructor(deps: HaNodeDeps) {
     this.#deps = deps;
     this.#settings = deps.settings;
-    this.#file = new ElectionFile(deps.file);
     this.#sightings = new Sightings(deps.monotonicNow);
     this.#tracker = new HaTracker({
-      log: deps.cluster?.haElections ?? this.#file,
+      log: deps.log,
       now: () => Math.round(deps.now()),
       failoverTimeoutMs: () => this.#settings.failoverTimeoutMs,
       claimed: (isUrgent) => {
@@ -77,8 +73,7 @@ export class HaNode {
     });
   }
 
-  async start(): Promise<void> {
-    if (this.#deps.cluster === undefined) await this.#file.load(this.#deps.logger);
+  start(): void {
     this.#flushes.wake();
   }
 

@@ -1,5 +1,6 @@
 import type { CopyCount, IdleSetting, MemberState, StoreScope } from "@mon/cluster";
 import type { Collision, RejectionEntry } from "@mon/intake";
+import type { UnusedFile } from "@mon/shared-state/internal";
 import type { ConnectionRefusal } from "../ports/connection-limiter.ts";
 import type { Severity } from "./finding.ts";
 
@@ -33,6 +34,7 @@ export interface HealthFacts {
   /** The problems of agents with their scrape configuration and its discovery. */
   readonly scrapeProblems?: readonly string[] | undefined;
   readonly config?: ConfigFacts | undefined;
+  readonly unusedFiles?: readonly UnusedFile[] | undefined;
   readonly backupFailure?: BackupFailureFacts | undefined;
   /** Retention reductions that are in their grace period, each with what is reduced, and how much will be deleted and when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;

@@ -20,6 +20,8 @@ export const findingKinds = [
   "broker_impaired",
   "copies_missing",
   "data_damaged",
+  "state_damaged",
+  "state_unadopted",
   "no_leader",
   "log_unusable",
   "ring_change_hangs",

@@ -7,11 +7,13 @@ import { type Finding, type FindingKind, severities } from "./finding.ts";
 import { haFindings } from "./ha-findings.ts";
 import { hostFindings } from "./host-findings.ts";
 import { rejectionFindings } from "./rejection-findings.ts";
+import { unusedFileFinding } from "./state-findings.ts";
 
 /** Maximum number of findings of one kind. Further ones are only counted. */
 const sameKindMax = 3;
 /** Enough for one finding about each kind of receiver. */
 const deliveryFindingsMax = 8;
+const unusedFilesMax = 8;
 const day = 86_400_000;
 const keepLess = "lower store.retentionMs and run monctl store apply-retention";
 const setClock = "set the clock, and have NTP keep it right";
@@ -37,6 +39,7 @@ export function findingsFrom(facts: HealthFacts): Finding[] {
       "correct the file: it is read again within seconds",
     ),
     ...backupFindings(facts),
+    ...(facts.unusedFiles ?? []).slice(0, unusedFilesMax).map(unusedFileFinding),
     ...deliveryFindings(facts),
     ...retentionFindings(facts),
     ...connectionLimitFindings(facts),

@@ -1,0 +1,34 @@
+/**
+ * The state that a cluster replicates and a standalone broker keeps in files. These exports are for the other packages of mon, and may
+ * change in any minor release.
+ *
+ * @packageDocumentation
+ */
+export { additionsOf, adoptOwnFiles } from "./adoption.ts";
+export { answered } from "./answered.ts";
+export { backupOf, type CollectionBackup } from "./backup.ts";
+export { LocalLog, LocalPart } from "./local-log.ts";
+export type { AnyPart, OpenPart, PartOutcome, ReplicatedPart, SharedLog, SharedPart } from "./part.ts";
+export { readPartFile } from "./part-file.ts";
+export { alertCollections, alertsPart } from "./parts/alerts.ts";
+export { boardsPart } from "./parts/boards.ts";
+export {
+  type ConfigCommand,
+  type ConfigState,
+  configPart,
+  decodeSettings,
+  settingsCollection,
+} from "./parts/config.ts";
+export { decodeHosts, encodeHosts, hostsPart } from "./parts/hosts.ts";
+export { type TokenCommand, tokensPart } from "./parts/tokens.ts";
+export { replicatedParts, scalingPart, sharedParts } from "./parts.ts";
+export { type UnusedFile, UnusedFiles } from "./unused-files.ts";
+export {
+  type AgreedAlerts,
+  agreedAlerts,
+  agreedBoards,
+  agreedElections,
+  agreedVersions,
+  type BoardStore,
+  type VersionLog,
+} from "./views.ts";

@@ -1,0 +1,56 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import {
+  applyBoardsCommand,
+  type BoardsCommand,
+  BoardsFsm,
+  type BoardsRefusal,
+  type BoardsState,
+  decodeBoards,
+  encodeBoards,
+  encodeBoardsCommand,
+} from "@mon/boards";
+import { hasLayout } from "@mon/boards/internal";
+import { boardLayoutsSince } from "@mon/cluster";
+import type { Collection, SharedPart } from "../part.ts";
+
+const codes = {
+  BOARD_INVALID: Code.InvalidArgument,
+  BOARD_NOT_FOUND: Code.NotFound,
+  BOARD_EXISTS: Code.AlreadyExists,
+  BOARD_CHANGED: Code.Aborted,
+  BOARDS_FULL: Code.ResourceExhausted,
+} as const satisfies Record<BoardsRefusal["code"], Code>;
+
+const boards: Collection<BoardsState, BoardsCommand> = {
+  name: "boards",
+  restoredWith: "samples",
+  save: (state) => (state.boards.length > 0 ? encodeBoards(state) : undefined),
+  // Trying each command makes a dry run fail at the limits, as the real one does.
+  *additions(saved, state) {
+    let next = state;
+    for (const { name, charts, layout, updatedAtMs: atMs } of decodeBoards(saved).boards) {
+      if (next.boards.some((own) => own.name === name)) continue;
+      const command = { atMs, change: { type: "create", content: { name, charts, layout } } } as const;
+      next = boardsPart.apply(next, command);
+      yield { items: [name], command };
+    }
+  },
+};
+
+/** The boards of the console. */
+export const boardsPart: SharedPart<BoardsFsm, BoardsState, BoardsCommand> = {
+  number: 5,
+  since: 8,
+  sinceOf: ({ change }) => (hasLayout(change) ? boardLayoutsSince : undefined),
+  create: () => new BoardsFsm(),
+  encode: encodeBoardsCommand,
+  stateOf: ({ state }) => state,
+  apply(state, command) {
+    const next = applyBoardsCommand(state, command);
+    if ("code" in next) throw new ConnectError(next.reason, codes[next.code]);
+    return next;
+  },
+  file: { name: "boards.json", encode: (state) => [encodeBoards(state)], decode: decodeBoards },
+  collections: [boards],
+  onJoin: "offer",
+};

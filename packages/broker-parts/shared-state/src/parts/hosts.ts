@@ -1,0 +1,101 @@
+import {
+  decodeHostsCommand,
+  encodeHostsCommand,
+  type HostRecord,
+  type HostsCommand,
+  HostsFsm,
+} from "@mon/hostmgr/hosts";
+import type { Collection, SharedPart } from "../part.ts";
+
+export type HostRecords = Pick<HostsFsm, "record" | "records">;
+
+const hostsPerCommand = 500;
+
+const hosts: Collection<HostRecords, HostsCommand> = {
+  name: "hosts",
+  restoredWith: "state",
+  save: (state) => encodeHosts([...state.records()]),
+  additions: (saved, state) =>
+    commandsFor(decodeHosts(saved).filter(({ key }) => state.record(key) === undefined)).map((command) => ({
+      items: command.put.map(({ key }) => key),
+      command,
+    })),
+};
+
+/** The records of hosts. Each line of the file is a command. */
+export const hostsPart: SharedPart<HostsFsm, HostRecords, HostsCommand, readonly string[]> = {
+  number: 1,
+  since: 1,
+  create: (changed) => new HostsFsm(changed),
+  encode: encodeHostsCommand,
+  stateOf: (machine) => machine,
+  apply: (state, command) => (state instanceof LocalRecords ? state : new LocalRecords()).apply(command),
+  changeOf: ({ put, forget }) => [...put.map(({ key }) => key), ...forget],
+  file: { name: "hosts.jsonl", isJournal: true, encode: (state) => linesOf([...state.records()]), decode },
+  collections: [hosts],
+  onJoin: "adopt",
+};
+
+/** Unlike {@link HostsFsm}, this ignores the times of commands: there is one writer, whose clock may have been set back. */
+class LocalRecords {
+  readonly #records = new Map<string, HostRecord>();
+
+  record(key: string): HostRecord | undefined {
+    return this.#records.get(key);
+  }
+
+  *records(): Generator<HostRecord, void> {
+    yield* this.#records.values();
+  }
+
+  apply({ put, forget }: HostsCommand): this {
+    for (const record of put) this.#records.set(record.key, record);
+    for (const key of forget) this.#records.delete(key);
+    return this;
+  }
+}
+
+/** Returns the document `hosts`, or undefined without records. */
+export function encodeHosts(records: readonly HostRecord[]): string | undefined {
+  return [...linesOf(records)].join("").trimEnd() || undefined;
+}
+
+/** Reads the document `hosts`. @throws {RangeError} if any line is unreadable */
+export function decodeHosts(saved: string): HostRecord[] {
+  return saved.split("\n").flatMap((line) => decodeLine(line).put);
+}
+
+function decode(text: string, skipped: (reason: string) => void): HostRecords {
+  const records = new LocalRecords();
+  const lines = text.split("\n");
+  for (const [index, line] of lines.entries()) {
+    try {
+      if (line.trim() !== "") records.apply(decodeLine(line));
+    } catch (error) {
+      // A broker that was killed may have appended half a line. The first line is never appended.
+      if (index === 0 || index < lines.length - 1) skipped(`line ${index + 1}: ${Object(error).message}`);
+    }
+  }
+  return records;
+}
+
+function decodeLine(line: string): HostsCommand {
+  const decoded = decodeHostsCommand(Buffer.from(line));
+  if (decoded.is === "command") return decoded.command;
+  throw new RangeError(
+    decoded.is === "newer" ? "a newer version saved these hosts: upgrade this broker" : decoded.reason,
+  );
+}
+
+function* linesOf(records: readonly HostRecord[]): Generator<string> {
+  for (const command of commandsFor(records)) yield `${Buffer.from(encodeHostsCommand(command))}\n`;
+}
+
+/** With the timestamp 0, a command does not overwrite a host that the cluster has learned of meanwhile. */
+function commandsFor(records: readonly HostRecord[]): HostsCommand[] {
+  return Array.from({ length: Math.ceil(records.length / hostsPerCommand) }, (_, i) => ({
+    atMs: 0,
+    put: records.slice(i * hostsPerCommand, (i + 1) * hostsPerCommand),
+    forget: [],
+  }));
+}
