@@ -337,7 +337,7 @@ export class AlertNode {
   }
 
   async #load(): Promise<void> {
-    const { config, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
+    const { config, cluster, series, hostStates, submit, metrics, clock, draining, logger } = this.#deps;
     const { mutedHosts = () => [] } = this.#deps;
     const { nodeId, query } = config;
     // The query engine is loaded in a separate step, so that requests are served between the two imports.
