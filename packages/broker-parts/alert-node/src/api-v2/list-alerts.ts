@@ -41,7 +41,11 @@ export function listGroups(listing: AlertListing, parameters: URLSearchParams): 
   const isWanted = receiverFilterOf(parameters) ?? (() => true);
   const members = selectAlerts(listing, parameters)
     .sort(compareAlerts)
-    .flatMap((alert) => alert.routes.filter(isWanted).map((route) => ({ alert, route })));
+    .map((alert) => ({
+      ...alert,
+      routes: alert.routes.filter(isWanted).sort((a, b) => compareStrings(a.receiver, b.receiver)),
+    }))
+    .flatMap((alert) => alert.routes.map((route) => ({ alert, route })));
   const groups = [...Map.groupBy(members, ({ route }) => route)].flatMap(([route, ofRoute]) => {
     const mutedBy = mutingIntervals(route, listing.nowMs);
     if (mutedBy.length > 0 && !flagOf(parameters, "muted")) return [];
