@@ -31,6 +31,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     agreement: agreedAlerts(context.log, time.knownClock.now),
     file: undefined,
     notificationsFile: fileOf("notifications.json"),
+    postedFile: fileOf("posted-alerts.json"),
     // Every start writes `clock.json`, but only after this point, so the file exists only if the broker has run before.
     isRestart: existsSync(fileOf("clock.json") ?? ""),
     writes: {

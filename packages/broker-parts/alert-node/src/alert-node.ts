@@ -51,6 +51,8 @@ export interface AlertNodeDeps
   readonly file: string | undefined;
   /** Where the broker keeps the log of what receivers were told. Default: only in memory. */
   readonly notificationsFile?: string | undefined;
+  /** Where the broker keeps the alerts that other programs have posted. Default: only in memory. */
+  readonly postedFile?: string | undefined;
   /** Whether the broker has run on its data directory before, so that alerts may be firing when it starts. Default: false. */
   readonly isRestart?: boolean;
   /** Rules are held while no samples can be stored, and for a time afterwards. Default: they are never held. */
@@ -402,13 +404,14 @@ export class AlertNode {
 
   /** Loads the receivers separately from the rules, so that a test notification can be sent before the rules are loaded. */
   async #loadNotifier(): Promise<Notifier> {
-    const { config, cluster, notificationsFile, clock, logger } = this.#deps;
+    const { config, cluster, notificationsFile, postedFile, clock, logger } = this.#deps;
     const { Notifier } = await import("./loaded-later.ts");
     const deps = {
       nodeId: config.nodeId,
       cluster,
       coordinator: this.#coordinator,
       notificationsFile,
+      postedFile,
       clock,
       logger,
     };

@@ -1,8 +1,11 @@
 import { once } from "node:events";
+import { copyFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { join } from "node:path";
 import { type Caller, pathOf, routeOf } from "@mon/rpc";
 import { describe, expect, it } from "vitest";
+import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import type { AlertNodeDeps } from "../src/index.ts";
 import { TestNode } from "./support/test-node.ts";
 
@@ -102,6 +105,27 @@ describe.concurrent("Alertmanager's API", () => {
       expect(await api.get("alerts")).toEqual([]);
     },
   );
+
+  it("reads version 1 of its file, and keeps posted alerts over a restart", async () => {
+    await using temp = await TempDirectory.create();
+    const postedFile = join(temp.path, "posted-alerts.json");
+    await copyFile(join(import.meta.dirname, "fixtures/posted-alerts-1.json"), postedFile);
+    {
+      await using first = await start({ postedFile });
+      await first.post("alerts", [{ labels: { alertname: "New" } }]);
+      await first.test.node.stop();
+      expect(await first.post("alerts", [{ labels: { alertname: "Late" } }])).toMatch(/^503/);
+    }
+    await using api = await start({ postedFile });
+    expect(await api.get("alerts/groups")).toMatchObject([
+      {
+        alerts: [
+          { labels: { alertname: "Export" }, annotations: { summary: "失败" }, startsAt: past, endsAt },
+        ],
+      },
+      { labels: { alertname: "New" }, receiver: { name: "mon" } },
+    ]);
+  });
 
   it("forms no loop if a broker is its own Alertmanager", async () => {
     await using api = await start();

@@ -14,7 +14,7 @@ import { expect, it } from "vitest";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { acknowledgementOf } from "../src/acknowledgements.ts";
 import { agreementInFile, backupsOf } from "../src/agreement.ts";
-import { NotificationFile } from "../src/routing/notification-file.ts";
+import { createNotificationFile } from "../src/routing/table-file.ts";
 import { startMs } from "./support/start-time.ts";
 import { firing, resolved } from "./support/test-receivers.ts";
 
@@ -41,7 +41,7 @@ it("version 1 of the notification log says what each of two routes has sent", as
   const path = join(temp.path, "notifications.json");
   await copyFile(fixture("notifications-1.json"), path);
   const log = new NotificationLog();
-  const file = new NotificationFile(path, log, logger);
+  const file = createNotificationFile(path, log, logger);
   await file.open(laterMs);
   await file.close();
   const alerts = [...["数据库", "assumed", "new"].map(down), ...["ended", "ending"].map(down).map(resolved)];

@@ -92,6 +92,11 @@ export class ApiServer {
     const json = await body();
     // Otherwise the renewal of an alert that only other brokers know would count as a new occurrence.
     await caughtUp();
+    if (notifier.hasEnded)
+      throw new ApiError(
+        503,
+        "this broker is stopping or has left its cluster: post the alerts to another one",
+      );
     const resolveTimeoutMs = notifier.file?.resolveTimeoutMs ?? resolveTimeoutMsDefault;
     const { posts, problems } = readPosts(json, { nowMs: now(), resolveTimeoutMs, isForwarded });
     const accepted = await notifier.posted.post(posts);

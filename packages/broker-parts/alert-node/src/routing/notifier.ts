@@ -18,8 +18,8 @@ import type { AlertSettings } from "../prometheus-settings.ts";
 import { AlertExchange, type AlertExchangeDeps } from "./alert-exchange.ts";
 import { HandOver } from "./hand-over.ts";
 import { withholdOutdated } from "./held-alerts.ts";
-import { NotificationFile } from "./notification-file.ts";
 import { type LoadedRouting, RoutingFile } from "./routing-file.ts";
+import { createNotificationFile, createPostedFile, type TableFile } from "./table-file.ts";
 
 /** The dependencies of a {@link Notifier}. */
 export interface NotifierDeps {
@@ -27,6 +27,7 @@ export interface NotifierDeps {
   readonly cluster: AlertCluster | undefined;
   readonly coordinator: AlertExchangeDeps["coordinator"];
   readonly notificationsFile: string | undefined;
+  readonly postedFile?: string | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -45,7 +46,7 @@ export class Notifier {
   readonly handOver: HandOver;
   readonly #deps: NotifierDeps;
   readonly #routingFile: RoutingFile;
-  readonly #notificationFile: NotificationFile | undefined;
+  readonly #files: TableFile[] = [];
   readonly #merged = new MergedAlerts();
   /** The alerts of all brokers' rules at the last {@link notify}. */
   #ofRules: readonly OutgoingAlert[] = [];
@@ -56,7 +57,7 @@ export class Notifier {
   #changed: () => void = () => {};
 
   constructor(config: AlertSettings, deps: NotifierDeps) {
-    const { cluster, notificationsFile, clock, logger } = deps;
+    const { cluster, notificationsFile, postedFile, clock, logger } = deps;
     this.#deps = deps;
     this.#config = config;
     this.posted = new PostedAlerts(deps);
@@ -66,7 +67,8 @@ export class Notifier {
     this.receivers = new Receivers(config, { ...deps, senders });
     const log = this.receivers.notifications;
     if (notificationsFile !== undefined)
-      this.#notificationFile = new NotificationFile(notificationsFile, log, logger);
+      this.#files.push(createNotificationFile(notificationsFile, log, logger));
+    if (postedFile !== undefined) this.#files.push(createPostedFile(postedFile, this.posted.table, logger));
     this.#routingFile = new RoutingFile({
       clock,
       logger,
@@ -105,6 +107,11 @@ export class Notifier {
   /** Returns the alerts with a name that the rules of any broker have recently had. */
   reportedAlerts(name: string): readonly OutgoingAlert[] {
     return this.#merged.named(name);
+  }
+
+  /** Whether this broker will send no more notifications. */
+  get hasEnded(): boolean {
+    return this.#state === "stopped" || this.#deps.cluster?.hasDeparted === true;
   }
 
   /** The `alertmanager.yml` that is in force. */
@@ -185,7 +192,7 @@ export class Notifier {
     this.#state = "stopped";
     await this.handOver.run(successors, this.receivers.idle());
     await Promise.all([this.#opening, this.#routingFile.stop(), this.exchange.stop(), this.receivers.stop()]);
-    await this.#notificationFile?.close();
+    await Promise.all(this.#files.map((file) => file.close()));
   }
 
   get #isSending(): boolean {
@@ -220,7 +227,10 @@ export class Notifier {
   }
 
   async #open(): Promise<void> {
-    await Promise.all([this.#routingFile.read(), this.#notificationFile?.open(this.#deps.clock.now())]);
+    await Promise.all([
+      this.#routingFile.read(),
+      ...this.#files.map((file) => file.open(this.#deps.clock.now())),
+    ]);
     if (this.#state === "opening") this.#state = "open";
     this.#routingFile.poll();
   }
