@@ -84,13 +84,13 @@ export class AvailabilityRecord {
     return { minute, knownMs, availableMs: this.#view.getUint16(place + 2, true) };
   }
 
-  /** Returns the downtime of the last minute in which the service was available, and of all later ones. */
+  /** The downtime since the last whole minute that had none. */
   get lastDowntimeMs(): number {
     let downtimeMs = 0;
     for (let age = 0; age < minutesMax; age++) {
       const { knownMs, availableMs } = this.at(minuteOf(this.notedMs) - age);
       downtimeMs += knownMs - availableMs;
-      if (availableMs > 0) break;
+      if (age > 0 && availableMs === knownMs) break;
     }
     return downtimeMs;
   }
