@@ -28,7 +28,7 @@ function numbered(letter: string, count: number): string[] {
 }
 
 test("docs/guarantees.md has each promise, degraded mode and rule once, and each has a test (P8)", () => {
-  const ids = [...numbered("P", 16), ...numbered("D", 6), ...numbered("R", 37)];
+  const ids = [...numbered("P", 17), ...numbered("D", 6), ...numbered("R", 37)];
   expect(statedIds(page)).toEqual(ids);
   expect([...tested.keys()].sort()).toEqual(ids.sort());
 });
