@@ -219,9 +219,10 @@ export class Notifier {
   #standbyMsOf(message: DueMessage, nowMs: number): number {
     const { nodeId, cluster } = this.#deps;
     const { peers } = this.exchange;
-    if (cluster === undefined || !message.hasPosted) return standbyMsOf(nodeId, peers, message);
-    // The first post makes all brokers of a new cluster start sending, before they know that the others do.
+    if (cluster === undefined) return 0;
+    // The other brokers still send this one's share until they learn that it has started.
     if (nowMs - this.#sendingSinceMs! < exchangeDelayMs) return Number.POSITIVE_INFINITY;
+    if (!message.hasPosted) return standbyMsOf(nodeId, peers, message);
     const upgraded = peers.filter(({ cursor }) => cursor.postedRevision !== undefined);
     return standbyMsOf(nodeId, upgraded, message);
   }
