@@ -37,10 +37,10 @@ export function withAlerts(
   const silentHosts = new Set(silence?.outages.flatMap(({ hosts }) => hosts));
   const isSilence = ({ name, instance }: AlertFacts): boolean =>
     name === "HostDown" && silentHosts.has(instance);
+  const isReported = ({ name }: AlertFacts): boolean =>
+    Object.hasOwn(equivalentKinds, name) && equivalentKinds[name]!.some((kind) => kinds.has(kind));
   const silent = alerts.filter(isSilence);
-  const others = alerts.filter(
-    (alert) => !isSilence(alert) && !equivalentKinds[alert.name]?.some((kind) => kinds.has(kind)),
-  );
+  const others = alerts.filter((alert) => !isSilence(alert) && !isReported(alert));
   return [
     ...findings.map((finding) =>
       finding.kind === "hosts_silent"
