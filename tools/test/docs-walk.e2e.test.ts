@@ -9,6 +9,7 @@ import { type Block, blocksOf, scriptOf } from "../harness/docs-walk/blocks.ts";
 import { ensureTestPrograms, resolveNode, root } from "../setup.mjs";
 
 const pages = [
+  "alertmanager-api",
   "api",
   "backup",
   "clusters",

@@ -173,6 +173,20 @@ it("shows the health of rules, and what a rule would have raised last week", asy
   await page.getByText("It would not have fired").waitFor();
 });
 
+it("lists a posted alert, and links to its sender", async () => {
+  const generatorURL = "http://127.0.0.1/job";
+  await fetch(`${site.broker.httpUrl}/api/v2/alerts`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify([{ labels: { alertname: "ExportFailed" }, generatorURL }]),
+  });
+  const page = await site.open("#/alerts");
+  await page.getByRole("link", { name: "ExportFailed" }).first().click();
+  expect(await page.getByRole("link", { name: "Posted by another program" }).getAttribute("href")).toBe(
+    generatorURL,
+  );
+});
+
 it.runIf(process.env.MON_TEST === "full").each([390, 768, 1440])("fits a window of %i px", async (width) => {
   for (const hash of ["", "/rules", "/silences", "/deliveries", links.get("Hot")!.split("/#/alerts")[1]]) {
     const page = await site.open(`#/alerts${hash}`, {

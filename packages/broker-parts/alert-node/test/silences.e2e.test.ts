@@ -7,7 +7,7 @@ import {
 } from "../../../../tools/harness/alertmanager.ts";
 import { agreementInFile } from "../src/agreement.ts";
 import { Silences } from "../src/silences.ts";
-import { TestNode } from "./support/test-node.ts";
+import { configOf, TestNode } from "./support/test-node.ts";
 
 const hour = 3_600_000;
 
@@ -80,6 +80,30 @@ describe.runIf(hasAlertmanager)("with Alertmanagers", () => {
     await test.client.endSilence({ id: silence!.id });
     for (const one of [first, second])
       expect(await isSilenced(one, { ...labels, instance: "db-8" })).toBe(false);
+  });
+
+  it("an update replaces the copy at an Alertmanager", async () => {
+    const config = { ...configOf({}).alerts, alertmanagers: [first.url] };
+    const silences = new Silences({
+      agreement: agreementInFile(undefined, Date.now),
+      config: () => config,
+      now: Date.now,
+    });
+    const matchers = [{ label: "job", type: "=", value: "updated" }] as const;
+    const silence = {
+      id: crypto.randomUUID(),
+      matchers,
+      startsAtMs: Date.now(),
+      endsAtMs: Date.now() + hour,
+      createdBy: "",
+      comment: "",
+    };
+    await silences.create({ ...silence, endsAtMs: silence.endsAtMs + hour });
+    await silences.update(silence);
+    expect(await call(first.url, "silences?filter=job=updated")).toMatchObject([
+      { status: { state: "active" }, endsAt: new Date(silence.endsAtMs).toISOString() },
+      { status: { state: "expired" } },
+    ]);
   });
 
   it("one that was made at an Alertmanager is listed, and can be ended", async () => {
