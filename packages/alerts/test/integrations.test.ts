@@ -1,5 +1,7 @@
+import { Labels } from "@mon/promql";
 import { describe, expect, it } from "vitest";
-import { origin, TestIntegration } from "./support/test-integration.ts";
+import { applyPost } from "../src/posted/posted-alert.ts";
+import { notificationOf, origin, TestIntegration } from "./support/test-integration.ts";
 import { receiversOf, routingOf } from "./support/test-router.ts";
 
 const entries = {
@@ -45,6 +47,34 @@ it.each<Kind>(["slack", "telegram", "discord", "wechat", "msteams", "msteamsv2"]
     await test.send(["<@U1>"]);
     expect(test.body).toContain("U1");
     expect(test.body).not.toContain("<@");
+  },
+);
+
+it.each<Kind>(["slack", "telegram", "discord", "msteams", "msteamsv2"])(
+  "%s escapes the mentions in all that the sender of a posted alert chooses",
+  async (kind) => {
+    const text = "!channel|a>) <!channel> <@U1> @everyone http://h/<!here>,@here *.gz";
+    const content = {
+      labels: Labels.from([
+        ["alertname", text],
+        [text, text],
+      ]),
+      annotations: new Map([[text, text]]),
+    };
+    const post = {
+      ...content,
+      generatorUrl: text,
+      startsAtMs: 0,
+      endsAtMs: 1,
+      isTimeout: false,
+      isForwarded: false,
+    };
+    const alert = { ...notificationOf(["a"]).alerts[0]!, ...content, posted: applyPost(undefined, post, 0) };
+    const links = '{{ range .Alerts }}<{{ .GeneratorURL }}|source>{{ end }} {{ template "mon.body" . }}';
+    const test = create(kind, kind === "slack" ? { text: links } : {});
+    await test.send([], undefined, { alerts: [alert] });
+    expect(test.body).toContain("*.gz");
+    expect(test.body).not.toMatch(/<[!@]|@(?:everyone|here)/);
   },
 );
 

@@ -96,6 +96,21 @@ it("a starter alert stays apart from a user's alert of the same name, also after
   );
 });
 
+it("of two alerts with the same labels, the user's is sent", async () => {
+  await using test = await startNode({ isUp: false });
+  const own = {
+    alert: "HostDown",
+    expr: "mon_host_up == 0",
+    labels: { severity: "critical" },
+    annotations: { summary: "own" },
+  };
+  await configure(test, [own]);
+  const summaries = () =>
+    test.bodies<WebhookMessage>("pager").map(({ commonAnnotations }) => commonAnnotations.summary);
+  // The starter alert may be sent first, so the clock advances to a repeat.
+  await test.until(() => expect(summaries()).toContain("own"), 3_600_000);
+});
+
 it.each([
   ["gives the labels", 12, false, ['{team="db"}']],
   ["gives none while a member has an older release", 11, false, []],
