@@ -7,16 +7,6 @@ import { scenarios, setups } from "./sim/scenario.ts";
 import { Simulation } from "./sim/simulation.ts";
 import { violationsOf } from "./sim/violations.ts";
 
-vi.mock("../src/routing/table-file.ts", async () => {
-  const { createNotificationFile } = await import("./sim/memory-notification-file.ts");
-  return { createNotificationFile };
-});
-// Queries yield according to the real time that they have used, which would make runs differ.
-vi.mock("@mon/base/internal", async (original) => ({
-  ...(await original<object>()),
-  nextQueryTurn: async () => {},
-}));
-
 beforeAll(
   () =>
     void vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout", "setInterval", "clearInterval"] }),

@@ -1,18 +1,21 @@
 import { create } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
+import { queryVector } from "@mon/alerts";
 import {
   type AcknowledgementChange,
   type AlertsChange,
   AlertsFsm,
   encodeAlertsCommand,
 } from "@mon/alerts/agreed";
+import type { LogEntry } from "@mon/alerts/internal/routing";
 import type { Clock } from "@mon/base";
 import { SyncAlertsRequestSchema } from "@mon/proto";
 import { pino } from "pino";
 import { Registry } from "prom-client";
+import { vi } from "vitest";
 import { type AlertCluster, AlertNode, type AlertNodeDeps } from "../../src/index.ts";
+import { Notifier } from "../../src/routing/notifier.ts";
 import { configOf, storeReports } from "../support/test-node.ts";
-import { notificationFiles } from "./memory-notification-file.ts";
 import { SampleStore } from "./sample-store.ts";
 import { intervalMs, repeatMs, type Setup } from "./scenario.ts";
 
@@ -56,15 +59,15 @@ export class SimulatedCluster {
   /** The broker that reaches no other. It still reaches the receiver and a shared store. */
   cutOff: string | undefined;
   isStoreDown = false;
-  readonly #name: string;
+  /** Returns the notification log that each broker starts with. The timing of real files would make runs differ. */
+  readonly #savedLogs = new Map<string, () => readonly LogEntry[]>();
   readonly #machine = new AlertsFsm(() => {});
   readonly #running = new Map<string, BrokerProcess>();
   /** For each broker, when samples could last be stored through it, and its recent downtime with the time at which that ended. */
   readonly #availability = new Map<string, { storedAtMs: number; downtimeMs: number; endedAtMs: number }>();
   #writes = 0;
 
-  constructor(name: string, setup: Setup) {
-    this.#name = name;
+  constructor(setup: Setup) {
     this.setup = setup;
   }
 
@@ -90,8 +93,8 @@ export class SimulatedCluster {
 
   /** Copies a broker's notification log. The returned function puts the copy in its place. */
   copyLog(nodeId: string): () => void {
-    const entries = notificationFiles.get(this.#fileOf(nodeId))?.() ?? [];
-    return () => void notificationFiles.set(this.#fileOf(nodeId), () => entries);
+    const entries = this.#savedLogs.get(nodeId)?.() ?? [];
+    return () => void this.#savedLogs.set(nodeId, () => entries);
   }
 
   async start(nodeId: string): Promise<void> {
@@ -101,7 +104,11 @@ export class SimulatedCluster {
       config: { ...config, nodeId },
       cluster: this.#clusterOf(nodeId),
       file: undefined,
-      notificationsFile: this.#fileOf(nodeId),
+      // By default queries yield according to the real time that they have used.
+      evaluate: async ({ source, missing }, query, atMs) => ({
+        ...(await queryVector(source, query, atMs)),
+        missing: missing(),
+      }),
       isRestart: true,
       metrics: new Registry(),
       clock,
@@ -113,9 +120,13 @@ export class SimulatedCluster {
     const service = (_: unknown, { syncAlerts }: BrokerProcess) =>
       this.#running.set(nodeId, { node, syncAlerts });
     node.peerRoutes({ service } as unknown as ConnectRouter, { assertMember: () => {} });
+    using opened = vi.spyOn(Notifier.prototype, "open");
     await node.start();
     // This loads the modules and the rules while the clock stands still.
     await node.service.listRuleGroups({} as never, {} as never);
+    const log = (opened.mock.contexts[0] as Notifier).receivers.notifications;
+    log.merge(this.#savedLogs.get(nodeId)?.() ?? [], Date.now());
+    this.#savedLogs.set(nodeId, () => log.since(0));
   }
 
   async stop(nodeId: string): Promise<void> {
@@ -128,10 +139,6 @@ export class SimulatedCluster {
     this.#running.delete(nodeId);
     this.copyLog(nodeId)();
     void node?.stop();
-  }
-
-  #fileOf(nodeId: string): string {
-    return `${this.#name}/${nodeId}`;
   }
 
   #reachedBy(nodeId: string): string[] {

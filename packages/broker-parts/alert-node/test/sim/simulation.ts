@@ -2,7 +2,6 @@ import { fingerprintOf } from "@mon/alerts";
 import { Labels } from "@mon/promql";
 import { vi } from "vitest";
 import { startMs } from "../support/start-time.ts";
-import { notificationFiles } from "./memory-notification-file.ts";
 import { type Fault, hosts, intervalMs, rules, type Scenario, type Setup, setups } from "./scenario.ts";
 import { type Message, SimulatedCluster } from "./simulated-cluster.ts";
 
@@ -29,7 +28,7 @@ const waitMsMax = 30_000 + 4 * intervalMs;
 export class Simulation {
   readonly #scenario: Scenario;
   readonly #cluster: SimulatedCluster;
-  readonly #oracle = new SimulatedCluster("oracle", setups["one broker"]);
+  readonly #oracle = new SimulatedCluster(setups["one broker"]);
   readonly #seconds: Record<"blank" | "held" | "partial" | "split", number[]> = {
     blank: [],
     held: [],
@@ -42,13 +41,12 @@ export class Simulation {
 
   constructor(setup: Setup, scenario: Scenario) {
     this.#scenario = scenario;
-    this.#cluster = new SimulatedCluster("cluster", setup);
+    this.#cluster = new SimulatedCluster(setup);
   }
 
   async run(): Promise<History> {
     vi.clearAllTimers();
     vi.setSystemTime(startMs + 100);
-    notificationFiles.clear();
     const both = [this.#oracle, this.#cluster];
     for (const cluster of both) {
       cluster.agree({ type: "putRules", name: "rules", text: rules });
