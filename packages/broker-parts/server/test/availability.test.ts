@@ -13,6 +13,14 @@ const dayMs = 1_440 * minuteMs;
 const startMs = 30_000_000 * minuteMs;
 
 describe("AvailabilityRecord", () => {
+  it("sums the downtime since the last whole minute without any", () => {
+    const record = new AvailabilityRecord();
+    const seconds = [0, 10, 150, 250, 260, 265];
+    for (let i = 1; i < seconds.length; i++)
+      record.note(startMs + 1_000 * seconds[i - 1]!, startMs + 1_000 * seconds[i]!, i % 2 === 0);
+    expect(record.lastDowntimeMs).toBe(105_000);
+  });
+
   it(`agrees with a list of all periods (SEED=${seed})`, () => {
     const notes = fc.array(
       fc.record({
