@@ -157,9 +157,8 @@ describe("PagerDuty", () => {
     const test = create("pagerduty");
     await test.send(Array.from({ length: 5_000 }, (_, i) => `db-${i}`));
     expect(JSON.parse(test.body).payload.custom_details).toMatchObject({
-      num_firing: 5_000,
-      firing: Array(100).fill({ status: "firing", labels: { alertname: "Down" } }),
-      resolved: [],
+      num_firing: "5000",
+      firing: expect.stringContaining("and 4900 more"),
     });
   });
 

@@ -22,10 +22,15 @@ export function endpointOf(baseUrl: string, path: string, query: Readonly<Record
 }
 
 /**
- * Reads a field of any structure whose keys and values are templates. Numbers and booleans are decoded, and so is the output of a
- * template that calls `toJson` or another template, or is written as a YAML list or mapping.
+ * Reads a field of any structure whose keys and values are templates. The output of a template that calls `toJson` is decoded.
+ *
+ * @param decodesYaml - also decodes numbers, booleans, and the output of templates that are written as YAML lists or mappings
  */
-export function readPayload(entry: ConfigEntry, name: string): (render: Render) => unknown {
+export function readPayload(
+  entry: ConfigEntry,
+  name: string,
+  decodesYaml: boolean,
+): (render: Render) => unknown {
   const read = (value: unknown, path: string, depth: number): ((render: Render) => unknown) => {
     if (depth > depthMax) throw entry.section.error(name, `it is nested more than ${depthMax} levels deep`);
     if (Array.isArray(value)) {
@@ -44,10 +49,11 @@ export function readPayload(entry: ConfigEntry, name: string): (render: Render) 
     const template = entry.parse(path, value);
     // The template decides, so that a label such as `a: b` stays a string.
     const isStructure =
-      /\btoJson\b/.test(value) || /^\s*(?:\[|\{(?!\{)|- )|\n\s*\w+: |\{\{-?\s*template\b/m.test(value);
+      /\btoJson\b/.test(value) ||
+      (decodesYaml && /^\s*(?:\[|\{(?!\{)|- )|\n\s*\w+: |\{\{-?\s*template\b/m.test(value));
     return (render) => {
       const text = render(template);
-      const isScalar = /^(?:true|false|-?(?:0|[1-9]\d{0,14})(?:\.\d+)?)$/.test(text);
+      const isScalar = decodesYaml && /^(?:true|false|-?(?:0|[1-9]\d{0,14})(?:\.\d+)?)$/.test(text);
       return isStructure || isScalar ? decoded(text) : text;
     };
   };

@@ -119,15 +119,8 @@ function fileFor({ origin }: MockService, { port }: MailServer, templateFile: st
   return { global, route, templates: [templateFile], receivers: [receiver] };
 }
 
-/** Alertmanager has added these fields since version 0.25, or has changed their type. */
-const newerFields = [
-  "notification_reason",
-  "routeLabels",
-  "firing",
-  "resolved",
-  "num_firing",
-  "num_resolved",
-];
+/** Alertmanager has added these fields since version 0.25. */
+const newerFields = ["notification_reason", "routeLabels"];
 
 function requestsOf({ requests }: MockService): object[] {
   // The programs have different addresses, and Alertmanager sends WeChat an empty message of the unused type.

@@ -1,15 +1,13 @@
 import { readSecret } from "@mon/config-file/internal";
-import type { WebhookMessage } from "../../notify/webhook-message.ts";
-import type { IntegrationKind } from "../config-entry.ts";
+import type { ConfigEntry, IntegrationKind } from "../config-entry.ts";
 import { resultOf } from "../http-post.ts";
 import { RefusalError } from "../integration.ts";
+import type { Render } from "../notification-templates.ts";
 import { readPayload, withoutEmpty } from "../payload.ts";
 import { truncate } from "../truncate.ts";
 
 const summaryLengthMax = 1_024;
 const eventBytesMax = 512_000;
-/** The number of firing and of resolved alerts in an event that would otherwise be too large. */
-const listedAlertsMax = 100;
 const severities = ["critical", "error", "warning", "info"];
 /** PagerDuty recommends this wait after a rate limit. */
 const pauseMs = 30_000;
@@ -46,9 +44,7 @@ export const pagerduty: IntegrationKind = {
     const classification = entry.fields("class", "component", "group");
     const images = entry.list("images", (image) => image.fields("src", "alt", "href"));
     const links = entry.list("links", (link) => link.fields("href", "text"));
-    // This refuses details that are not a mapping.
-    section.section("details");
-    const details = readPayload(entry, "details");
+    const details = readDetails(entry);
     const timeoutMs = section.durationMs("timeout");
     return async (attempt) => {
       const { render, isFiring, incidentKey } = attempt;
@@ -84,10 +80,8 @@ export const pagerduty: IntegrationKind = {
           ...sender,
         });
       const eventOf = isVersion1 ? version1 : version2;
-      const own = Object(details(render));
-      let event = eventOf({ ...defaultDetails(attempt.message), ...own });
-      if (isTooLarge(event)) event = eventOf({ ...defaultDetails(attempt.message, listedAlertsMax), ...own });
-      if (isTooLarge(event))
+      let event = eventOf(details(render));
+      if (Buffer.byteLength(JSON.stringify(event)) > eventBytesMax)
         event = eventOf({
           error: "The details were removed, because the event exceeded PagerDuty's limit of 512 KB.",
         });
@@ -99,16 +93,20 @@ export const pagerduty: IntegrationKind = {
   },
 };
 
-function defaultDetails({ alerts }: WebhookMessage, alertsMax?: number): object {
-  const { firing = [], resolved = [] } = Object.groupBy(alerts, ({ status }) => status);
-  return {
-    firing: firing.slice(0, alertsMax),
-    resolved: resolved.slice(0, alertsMax),
-    num_firing: firing.length,
-    num_resolved: resolved.length,
-  };
-}
-
-function isTooLarge(event: object): boolean {
-  return Buffer.byteLength(JSON.stringify(event)) > eventBytesMax;
+/** Reads `details`, which add to the default ones. */
+function readDetails(entry: ConfigEntry): (render: Render) => object {
+  const { names } = entry.section.section("details");
+  const defaults = Object.entries({
+    firing: '{{ template "pagerduty.default.instances" .Alerts.Firing }}',
+    resolved: '{{ template "pagerduty.default.instances" .Alerts.Resolved }}',
+    num_firing: "{{ len .Alerts.Firing }}",
+    num_resolved: "{{ len .Alerts.Resolved }}",
+  })
+    .filter(([name]) => !names.includes(name))
+    .map(([name, text]) => [name, entry.parse(`details.${name}`, text)] as const);
+  const own = readPayload(entry, "details", false);
+  return (render) => ({
+    ...Object.fromEntries(defaults.map(([name, template]) => [name, render(template)])),
+    ...Object(own(render)),
+  });
 }

@@ -16,7 +16,7 @@ export const webhook: IntegrationKind = {
     const url = section.string("url").includes("{{") ? entry.secret("url") : entry.secretUrl("url");
     const alertsMax = section.count("max_alerts");
     const timeoutMs = section.durationMs("timeout");
-    const payload = readPayload(entry, "payload");
+    const payload = readPayload(entry, "payload", true);
     return async (whole) => {
       const truncatedAlerts = alertsMax === 0 ? 0 : Math.max(0, whole.message.alerts.length - alertsMax);
       const attempt = truncatedAlerts === 0 ? whole : whole.limitedTo(alertsMax);
