@@ -105,7 +105,7 @@ async function selectAlerts(
   const alerts = matchers.length === 0 ? firing : matchingAlerts(firing, matchersFrom(matchers), relabel);
   if (alerts.length > 0) return { alerts, missingBrokerIds: [...missingBrokerIds] };
   const doubt = missingBrokerIds.map((id) => `; broker ${id} does not answer`).join("");
-  throw new ConnectError(`no firing alert matches${doubt}`, Code.NotFound);
+  throw new ConnectError(`no firing alert matches${doubt}`, doubt === "" ? Code.NotFound : Code.Unavailable);
 }
 
 function storedFor(

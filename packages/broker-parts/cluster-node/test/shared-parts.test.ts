@@ -203,6 +203,27 @@ describe.each(sharedParts.map((part) => [part.file.name, part] as const))("the p
   });
 });
 
+it("says that an interrupted adoption has added items, and lists those as existing", async () => {
+  await using temp = await TempDirectory.create();
+  const alerts = sharedParts.find(({ file }) => file.name === "alerts.json")!;
+  const local = await filled(await filled(logIn(temp.path), [alerts]), [alerts], second);
+  const log = memoryLog();
+  const target = log.open(alerts);
+  const propose = target.propose.bind(target);
+  vi.spyOn(target, "propose")
+    .mockImplementationOnce(propose)
+    .mockRejectedValue(new RaftError("RAFT_STOPPED", "crashed"));
+  const unused = new UnusedFiles({ ...deps, local, log });
+  await expect(unused.adopt({ dryRun: false, without: [] })).rejects.toThrow(
+    /unavailable.*repeat the command/,
+  );
+  const { items } = await unused.adopt({ dryRun: true, without: ["silences"] });
+  expect(items[0]).toMatchObject({
+    existing: [expect.stringContaining(first)],
+    leftOut: [expect.stringContaining(second)],
+  });
+});
+
 describe("brokers that were standalone", () => {
   async function start(cluster: TestCluster, nodeId: string, name: string) {
     const local = await filled(logIn(cluster.dataDirOf(nodeId)), sharedParts, name);
@@ -228,7 +249,7 @@ describe("brokers that were standalone", () => {
     const unused = new UnusedFiles({ ...deps, local, log });
     const preview = await unused.adopt({ dryRun: true, without: ["silences"] });
     expect(
-      preview.items.map(({ kind, added, skipped }) => `${kind} ${added.length} ${skipped.length}`),
+      preview.items.map(({ kind, added, leftOut }) => `${kind} ${added.length} ${leftOut.length}`),
     ).toEqual(["silences 0 1", "rules 1 0", "acknowledgements 1 0", "boards 1 0"]);
     expectAdopted(["adopt"]);
     await unused.adopt({ dryRun: false, without: [] });

@@ -26,8 +26,8 @@ interface AdoptedItems {
   readonly path: string;
   readonly kind: string;
   readonly added: string[];
-  /** The items that exist already, or whose kind is left out. */
-  readonly skipped: string[];
+  readonly leftOut: string[];
+  readonly existing: string[];
 }
 
 interface UnusedFilesDeps {
@@ -97,7 +97,7 @@ export class UnusedFiles {
         `without: expected one of ${kinds.join(", ")}, got "${unknown}"`,
         Code.InvalidArgument,
       );
-    if (this.#isAdopting) throw new ConnectError("another adoption is running", Code.Unavailable);
+    if (this.#isAdopting) throw new ConnectError("another adoption is running", Code.Aborted);
     this.#isAdopting = true;
     try {
       const items = await answered(() => this.#adopt(dryRun, without));
@@ -105,6 +105,10 @@ export class UnusedFiles {
         damage === undefined ? [] : `cannot read ${path}: ${damage}`,
       );
       return { items, problems };
+    } catch (error) {
+      const { rawMessage, code } = ConnectError.from(error);
+      const outcome = dryRun ? "" : "; some items may have been added: repeat the command to add the rest";
+      throw new ConnectError(rawMessage + outcome, code);
     } finally {
       this.#isAdopting = false;
       this.#scan();
@@ -122,12 +126,14 @@ export class UnusedFiles {
       for (const collection of part.collections) {
         const missingIn = (other: unknown): Addition<unknown>[] =>
           additionsOf([collection], { nodeId, state }, other, nowMs);
-        const additions = without.includes(collection.name) ? [] : missingIn(target.state);
-        if (!dryRun) for (const { command } of additions) await target.propose(command);
-        const added = new Set(additions.flatMap(({ items }) => items));
+        const additions = missingIn(target.state);
+        const isWanted = !without.includes(collection.name);
+        if (isWanted && !dryRun) for (const { command } of additions) await target.propose(command);
+        const missing = new Set(additions.flatMap(({ items }) => items));
         const all = missingIn(emptyState(part)).flatMap(({ items }) => items);
-        const skipped = all.filter((item) => !added.has(item));
-        if (all.length > 0) adopted.push({ path, kind: collection.name, added: [...added], skipped });
+        const existing = all.filter((item) => !missing.has(item));
+        const [added, leftOut] = isWanted ? [[...missing], []] : [[], [...missing]];
+        if (all.length > 0) adopted.push({ path, kind: collection.name, added, leftOut, existing });
       }
       if (!dryRun) setAside(path, "adopted");
     }

@@ -14,7 +14,9 @@ export function unusedFileFinding({ path, kinds, damage, isSetAside }: UnusedFil
     kind: isDamaged ? "state_damaged" : "state_unadopted",
     severity: isDamaged ? "warning" : "notice",
     summary: reason === undefined ? `${path} ${origin}` : `${path} is unreadable (${reason})`,
-    meaning: `its ${kinds.join(", ")} may be missing`,
+    meaning: isDamaged
+      ? `its ${kinds.join(", ")} may be missing`
+      : `the cluster has not adopted its ${kinds.join(", ")}`,
     remedy:
       reason === undefined
         ? `${adopt}, or delete the file`

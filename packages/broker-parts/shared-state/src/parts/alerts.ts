@@ -48,7 +48,7 @@ const acknowledgements: Collection<Items, Command> = {
       const { createdAtMs, createdBy, comment } = all[0]!;
       const alerts = all.map(({ fingerprint, activeAtMs }) => ({ fingerprint, activeAtMs }));
       yield {
-        items: all.map(({ fingerprint }) => `${fingerprint} by ${createdBy}`),
+        items: all.map(({ fingerprint }) => `${fingerprint} by ${createdBy} ${comment}`),
         command: { atMs: nowMs, change: { type: "acknowledge", alerts, createdAtMs, createdBy, comment } },
       };
     }

@@ -25,13 +25,13 @@ const boards: Collection<BoardsState, BoardsCommand> = {
   name: "boards",
   restoredWith: "samples",
   save: (state) => (state.boards.length > 0 ? encodeBoards(state) : undefined),
-  // Trying each command makes a dry run fail at the limits, as the real one does.
-  *additions(saved, state) {
+  // A restore tries each command, so that its dry run fails at the limits too. An adoption must list boards that it will leave out.
+  *additions(saved, state, { origin }) {
     let next = state;
     for (const { name, charts, layout, updatedAtMs: atMs } of decodeBoards(saved).boards) {
       if (next.boards.some((own) => own.name === name)) continue;
       const command = { atMs, change: { type: "create", content: { name, charts, layout } } } as const;
-      next = boardsPart.apply(next, command);
+      if (origin === undefined) next = boardsPart.apply(next, command);
       yield { items: [name], command };
     }
   },
