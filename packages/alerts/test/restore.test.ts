@@ -85,3 +85,9 @@ it.each([
   await takeOver(evaluatorOf("1m"), 0);
   expect(await takeOver(evaluatorOf("1m"), 4)).toMatchObject([{ state, activeAtMs: step * stepMs }]);
 });
+
+it("a pending alert whose condition is false ends at once, even after a long outage", async () => {
+  measure([...Array(40).fill(1), 0]);
+  await takeOver(evaluatorOf("1m"), 0);
+  expect(await takeOver(evaluatorOf("1m"), 40)).toEqual([]);
+});

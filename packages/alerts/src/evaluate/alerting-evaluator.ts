@@ -126,6 +126,11 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     const isPartial = result.isPartial || atMs < this.#heldUntilMs;
     this.#states.update(findings, atMs, isPartial);
     if (!isPartial) this.#inherited.clear();
+    // The time to catch up must not let `for` continue through a result that contradicts the alert.
+    else if (!result.isPartial && result.hasData)
+      this.#states.restore(
+        this.alerts.filter(({ state, unconfirmed }) => state !== "pending" || !unconfirmed),
+      );
     const active = this.#states.alerts.filter(({ state }) => state !== "resolved");
     if (this.limit > 0 && active.length > this.limit) {
       this.#states.clear();
