@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import {
   type Alert,
@@ -139,8 +140,13 @@ export class AlertEngine {
     }
     await this.#files.read();
     if (this.#state === "stopped") return;
-    this.#deps.agreement.subscribe(() => {
+    const { agreement } = this.#deps;
+    let followed: ReadonlyMap<string, string> | undefined;
+    agreement.subscribe(() => {
       this.#hasAgreedRules = true;
+      // Most changes are silences, which must not make the broker parse all rules again.
+      if (isDeepStrictEqual(agreement.machine.rules, followed)) return;
+      followed = new Map(agreement.machine.rules);
       this.#follow();
     });
     // A broker that starts without a quorum uses the rules that it has locally.
