@@ -55,7 +55,12 @@ function* wrongMessages({ messages, oracle, held, partial, split }: History): Ge
       const isFrozen =
         (sender !== last?.sender || overlaps(held, fromMs, atMs)) &&
         hadState(oracle, isFiring, frozenMs - boundMs, frozenMs + leadMs);
-      if (!isFiring || !(isFrozen || overlaps(partial, fromMs, atMs))) yield `${at} is false`;
+      const isCutOffRepeat =
+        sender !== last?.sender &&
+        overlaps(split, fromMs, atMs) &&
+        hadState(messages, true, frozenMs, atMs - 1);
+      if (!isFiring || !(isFrozen || isCutOffRepeat || overlaps(partial, fromMs, atMs)))
+        yield `${at} is false`;
     }
   }
 }
