@@ -29,6 +29,8 @@ export interface GroupRunnerDeps<Evaluator extends Evaluated> {
 
 /** After this many failed restores in a row a group is evaluated anyway, because a missed alert is worse than a repeated one. */
 const failedRestoresMax = 3;
+/** An overloaded broker loses contact with the others during every evaluation. After this many in a row, the next one counts anyway. */
+const outdatedRunsMax = 2;
 
 /**
  * Evaluates a group at each interval while this broker owns it. Evaluation times are aligned, so they are the same on every
@@ -45,6 +47,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
   /** The revision at which the group was last restored for an evaluation; undefined before the first one. */
   #revision: number | undefined;
   #failedRestores = 0;
+  #outdatedRuns = 0;
   /** When the run in progress began, by the monotonic clock. */
   #runningSinceMs: number | undefined;
   #lastDurationMs = 0;
@@ -74,8 +77,12 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     return this.#evaluator;
   }
 
-  /** Whether the revision has changed since the group was restored. */
+  /** Whether the group's results must be discarded until it is restored again. */
   get isOutdated(): boolean {
+    return this.#hasNewRevision && this.#outdatedRuns < outdatedRunsMax;
+  }
+
+  get #hasNewRevision(): boolean {
     return this.#revision !== undefined && this.#revision !== (this.#deps.revision?.() ?? 0);
   }
 
@@ -159,7 +166,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
       this.#revision = undefined;
       return;
     }
-    const isFirst = this.#revision === undefined || this.isOutdated;
+    const isFirst = this.#revision === undefined || this.#hasNewRevision;
     if (!isFirst && !isDue) return;
     this.#evaluator ??= create();
     const sinceMs = monotonicNow(clock);
@@ -169,6 +176,7 @@ export class GroupRunner<Evaluator extends Evaluated = GroupEvaluator> {
     } finally {
       this.#lastDurationMs = monotonicNow(clock) - sinceMs;
       this.#runningSinceMs = undefined;
+      this.#outdatedRuns = this.#hasNewRevision && this.isLate ? this.#outdatedRuns + 1 : 0;
     }
     this.#deps.changed();
   }
