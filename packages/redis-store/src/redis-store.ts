@@ -270,10 +270,9 @@ export class RedisStore implements MetricStore {
 
   async *series(selector: SeriesSelector): AsyncGenerator<HostSeries> {
     const { mirror } = this.#usable();
-    await mirror.refreshFor(selector);
     const hosts = selectSeriesInTurns(
       mirror.catalogue,
-      await this.#withHostsInRange(selector),
+      await this.#withHostsInRange(await mirror.refreshFor(selector)),
       () => nextQueryTurn(selector.signal),
       mirror.stored,
     );
@@ -382,10 +381,9 @@ export class RedisStore implements MetricStore {
 
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
     const { mirror } = this.#usable();
-    await mirror.refreshFor(selector);
     return listMetricsInTurns(
       mirror.catalogue,
-      await this.#withHostsInRange(selector),
+      await this.#withHostsInRange(await mirror.refreshFor(selector)),
       () => nextQueryTurn(selector.signal),
       mirror.stored,
     );

@@ -58,6 +58,8 @@ export interface SeriesSelector {
   readonly checksRange?: boolean | undefined;
   /** Lets {@link MetricStore.targets} include targets without samples in the range, if that is faster. */
   readonly isApproximate?: boolean | undefined;
+  /** Lets `series` and `select` omit the hosts on unreachable servers, instead of failing. The result does not say so. A store may ignore it. */
+  readonly skipsUnreachable?: boolean | undefined;
   /** Aborts the search with the signal's reason, even before the first result. */
   readonly signal?: AbortSignal;
 }

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
 import { openRuleSeries, openSeries } from "@mon/query-node";
-import { evaluateRule } from "@mon/query-node/internal";
+import { evaluateRule, withReachableShards } from "@mon/query-node/internal";
 import { agreedAlerts } from "@mon/shared-state/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -21,6 +21,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const { time, health, storage, hosts, queries, metrics, portNames } = deps;
   const { intake, foreign, keepsNames } = deps.ingestion;
   const { submit, submitHistograms } = intake.forProtocol(foreign.rules, false);
+  const source = withReachableShards(storage.source, () => health.readiness.shardOutageMs);
   const node = new AlertNode({
     config,
     cluster,
@@ -42,7 +43,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
       downtimeMs: () => health.availability.own.downtimeBeforeStartMs,
     },
     keepsNames,
-    series: () => openSeries(storage.source),
+    series: () => openSeries(source),
     ruleSeries: () => openRuleSeries(storage.source),
     evaluate: (stored, query, atMs) => evaluateRule(queries.deps, stored, query, atMs),
     queryLimits: queries.deps,

@@ -8,13 +8,15 @@ const periodMs = 1_000;
 export class Readiness {
   readonly #checking: Recurring;
   #isReady = true;
-  #hasUnavailableShard = false;
+  #shardOutageSinceMs: number | undefined;
 
   constructor(lifecycle: Pick<Lifecycle, "health">) {
     this.#checking = new Recurring(async () => {
       const health = await lifecycle.health().catch(() => undefined);
       this.#isReady = health?.isReady ?? false;
-      this.#hasUnavailableShard = health?.hasUnavailableShard ?? false;
+      this.#shardOutageSinceMs = health?.hasUnavailableShard
+        ? (this.#shardOutageSinceMs ?? performance.now())
+        : undefined;
     }, periodMs);
   }
 
@@ -23,7 +25,12 @@ export class Readiness {
   }
 
   get hasUnavailableShard(): boolean {
-    return this.#hasUnavailableShard;
+    return this.#shardOutageSinceMs !== undefined;
+  }
+
+  /** For how long some shard has been unavailable; 0 if none is. */
+  get shardOutageMs(): number {
+    return this.#shardOutageSinceMs === undefined ? 0 : performance.now() - this.#shardOutageSinceMs;
   }
 
   start(): void {

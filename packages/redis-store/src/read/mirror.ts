@@ -9,6 +9,7 @@ import {
 } from "@mon/store";
 import { Catalogue, type CatalogueOptions, type HostState } from "@mon/store/driver";
 import { type KeySpace, registryPartitions } from "../keys/key-space.ts";
+import { registryPartition } from "../keys/registry-partition.ts";
 import type { KnownSeriesLists } from "../series-lists/known-series-lists.ts";
 import { infoFrom } from "../servers/inspection.ts";
 import type { Servers } from "../servers/servers.ts";
@@ -57,6 +58,8 @@ export interface MirrorOptions extends CatalogueOptions {
   /** The approximate memory limit for all hosts, in bytes. */
   readonly hostBytesMax: number;
 }
+
+type SlotFilter = (slot: number) => boolean;
 
 /** The mirror's copy of one registry partition. */
 interface Partition {
@@ -138,12 +141,7 @@ export class Mirror {
    * @throws {StoreError} STORE_UNAVAILABLE
    */
   refresh(): Promise<void> {
-    if (this.#running === undefined) {
-      this.#running = this.#refresh().finally(() => {
-        this.#running = undefined;
-      });
-      return this.#running;
-    }
+    if (this.#running === undefined) return this.#startRefresh(() => true);
     this.#next ??= this.#running
       .catch(() => {
         // The caller of that refresh handles its failure.
@@ -155,17 +153,39 @@ export class Mirror {
     return this.#next;
   }
 
-  async #refresh(): Promise<void> {
-    let partitions = this.#partitions;
+  /** Refreshes the mirror as a selector requires, and returns the ids of the hosts to select; undefined for all. */
+  async #refreshHosts({ hostIds, skipsUnreachable }: SeriesSelector): Promise<readonly string[] | undefined> {
+    if (!skipsUnreachable) {
+      await this.refresh();
+      return hostIds;
+    }
+    const isReachable = (slot: number): boolean => this.#deps.servers.incarnation(slot, "read") !== 0;
+    // Other refreshes are expected to fail now. If they leave no gap, the hosts that are already known must do.
+    for (let attempt = 0; this.#running !== undefined && attempt < attemptsMax; attempt++)
+      await this.#running.catch(() => {});
+    if (this.#running === undefined) await this.#startRefresh(isReachable);
+    const all = hostIds ?? [...this.catalogue.hostIds(), ...this.catalogue.evicted.ids()];
+    return all.filter((hostId) => isReachable(slotOf(hostId)));
+  }
+
+  #startRefresh(isWanted: SlotFilter): Promise<void> {
+    this.#running = this.#refresh(isWanted).finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  async #refresh(isWanted: SlotFilter): Promise<void> {
+    let partitions = this.#partitions.filter(({ slot }) => isWanted(slot));
     for (let attempt = 0; partitions.length > 0; attempt++) {
       if (attempt === attemptsMax)
         throw new StoreError("STORE_UNAVAILABLE", "the registry of hosts changed at each read: try again");
-      partitions = await this.#refreshPartitions(partitions);
+      partitions = await this.#refreshPartitions(partitions, isWanted);
     }
   }
 
   /** Reads the changes of partitions, and returns the partitions that must be read again in full. */
-  async #refreshPartitions(partitions: readonly Partition[]): Promise<Partition[]> {
+  async #refreshPartitions(partitions: readonly Partition[], isWanted: SlotFilter): Promise<Partition[]> {
     const { servers } = this.#deps;
     // Watch the links of all partitions: requests may share one link, and an idle link may notice a lost server only later.
     const links = partitions.map(({ slot }) => servers.incarnation(slot, "read")).join();
@@ -225,8 +245,18 @@ export class Mirror {
       partition.links = links;
     }
     const missing = this.#missingFrom(whole);
+    const { wanted = [], skipped = [] } = Object.groupBy([...changed, ...missing.keys()], (hostId) =>
+      isWanted(slotOf(hostId)) ? "wanted" : "skipped",
+    );
+    // The next refresh reads the changes of these hosts again.
+    for (const hostId of skipped) {
+      const partition = this.#partitions[registryPartition(hostId)]!;
+      partition.change = 0;
+      partition.hosts.set(hostId, -1);
+      missing.delete(hostId);
+    }
     try {
-      await this.load([...changed, ...missing.keys()]);
+      await this.load(wanted);
       // Hosts that still exist were lost from the registry, so register them again. The others have been removed.
       const { catalogue } = this;
       const isThere = (id: string): boolean => catalogue.host(id) !== undefined || catalogue.evicted.has(id);
@@ -422,10 +452,15 @@ export class Mirror {
     );
   }
 
-  /** Refreshes the mirror. If the selector has a range, it also updates the last-seen times and newest values that affect it. */
-  async refreshFor({ hostIds, matchers = [], range }: SeriesSelector): Promise<void> {
-    await this.refresh();
-    if (range === undefined) return;
+  /**
+   * Refreshes the mirror, and returns the selector for its catalogue. If the selector has a range, it also updates the last-seen times
+   * and newest values that affect it.
+   */
+  async refreshFor(asked: SeriesSelector): Promise<SeriesSelector> {
+    const { matchers = [], range } = asked;
+    const hostIds = await this.#refreshHosts(asked);
+    const selector = { ...asked, ...(hostIds && { hostIds }) };
+    if (range === undefined) return selector;
     const { catalogue } = this;
     // Regular expressions are left out, because this check does not yield.
     const { matchesSeries } = compileMatchers(matchers.filter(({ type }) => type === "="));
@@ -447,14 +482,16 @@ export class Mirror {
     }
     // This comes last, because it may evict other hosts, which have to be up to date by then.
     await this.#refreshEvicted(hostIds, range);
+    return selector;
   }
 
   /**
    * Refreshes the mirror for a selection of samples, and returns the selector for its series. That selector has no range, because
    * searching for the samples of an ended series is cheaper than reading the newest values of its host.
    */
-  async refreshForSamples({ hostIds, matchers, range, signal }: SampleSelector): Promise<SeriesSelector> {
-    await this.refresh();
+  async refreshForSamples(asked: SampleSelector): Promise<SeriesSelector> {
+    const { matchers, range, signal } = asked;
+    const hostIds = await this.#refreshHosts(asked);
     const { catalogue } = this;
     const { evicted } = catalogue;
     const selector = {
