@@ -64,9 +64,10 @@ export class EvaluationCoordinator {
     return { state: this.#state, groups: this.#groups.hashes, problems: this.health.problems };
   }
 
-  /** Describes the failing and late rules of all reachable brokers. */
+  /** Describes this broker's hold during an outage, and the failing and late rules of all reachable brokers. */
   get problems(): string[] {
-    return [...new Set([this.health, ...this.#peers.reachable].flatMap(({ problems }) => problems))];
+    const hold = this.health.heldGroups > 0 ? [holdReasons.outage] : [];
+    return [...hold, ...new Set([this.health, ...this.#peers.reachable].flatMap(({ problems }) => problems))];
   }
 
   /** Changes whenever the groups in memory may have become outdated. They must then be restored before they are evaluated. */

@@ -30,6 +30,11 @@ export class RuleHealth {
     return lasting.slice(0, textsMax).map(({ text }) => text.slice(0, textLengthMax).replace(/\p{C}/gu, "?"));
   }
 
+  /** The number of groups that are held because no samples can be stored. */
+  get heldGroups(): number {
+    return this.#heldGroups;
+  }
+
   /** @param isOutage - whether samples cannot be stored. The short holds with other causes are not counted. */
   update(groups: readonly OwnGroup[], isOutage: boolean, nowMs: number): void {
     const before = this.#problems;

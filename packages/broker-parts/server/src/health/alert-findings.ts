@@ -17,6 +17,7 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonSamplesRejected: ["samples_rejected"],
   MonOutliersMarked: ["outliers_marked"],
   MonCanaryFailing: ["reports_refused", "store_unavailable"],
+  MonRulesHeld: ["alert_evaluation"],
   MonRuleFailing: ["alert_evaluation"],
   MonRuleGroupLate: ["alert_evaluation"],
   MonBrokerDown: ["broker_down"],
