@@ -39,7 +39,13 @@ export async function completeLabels(given: Pairs, known: KnownAlerts): Promise<
   const active = known.active.filter((alert) => includesLabels(alert.labels, given));
   const exact = active.find((alert) => alert.labels.key === labels.key);
   if (exact !== undefined) return { ...exact, notes: [] };
-  if (active.length > 0) return merged(given, active, "active alert");
+  if (active.length > 0) {
+    // The common labels alone could match a route that none of these alerts takes.
+    const { notes } = merged(given, active, "active alert");
+    const choice =
+      active.length > 1 ? [`${active.length} active alerts match, and this is the route of the first`] : [];
+    return { ...active[0]!, notes: [...choice, ...notes] };
+  }
   const named = known.rules.filter((rule) => rule.name === name);
   if (named.length > 0) return await fromRules(given, { ...known, rules: named });
   return {
