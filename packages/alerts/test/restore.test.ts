@@ -4,7 +4,13 @@ import { type Alert, GroupEvaluator, MemoryRuleStore, parseRuleFile } from "../s
 
 const stepMs = 15_000;
 let store: MemoryRuleStore;
-let faults: { missing?: string[]; holdReason?: string; losesWrites?: boolean };
+let faults: {
+  missing?: string[];
+  holdReason?: string;
+  losesWrites?: boolean;
+  pausedAtMs?: number;
+  openSinceMs?: number;
+};
 
 beforeEach(() => {
   [store, faults] = [new MemoryRuleStore(), {}];
@@ -23,6 +29,8 @@ function evaluatorOf(forText: string, reported: readonly Alert[] = []): GroupEva
     settings: { externalLabels: Labels.empty, externalUrl: "" },
     monotonicNow: () => 0,
     holdReason: () => faults.holdReason,
+    pausedAtMs: () => faults.pausedAtMs,
+    openSinceMs: () => faults.openSinceMs,
     reportedAlerts: () => reported,
   });
 }
@@ -90,4 +98,27 @@ it("a pending alert whose condition is false ends at once, even after a long out
   measure([...Array(40).fill(1), 0]);
   await takeOver(evaluatorOf("1m"), 0);
   expect(await takeOver(evaluatorOf("1m"), 40)).toEqual([]);
+});
+
+it.each([
+  [0, [0, 1, 1, 1], "firing", 1],
+  [0, [1, 1, 0, 1], "pending", 3],
+  [stepMs, [1, 1, 1, 1], "pending", 2],
+  [undefined, [1, 1, 1, 1], "pending", 3],
+])(
+  "after a pause since %s with the values %j, a new alert is %s since step %d",
+  async (pausedAtMs, values, state, step) => {
+    measure(values);
+    faults = pausedAtMs === undefined ? {} : { pausedAtMs };
+    expect(await takeOver(evaluatorOf("30s"), 3)).toMatchObject([{ state, activeAtMs: step * stepMs }]);
+  },
+);
+
+it("restores the end of an alert that only the notification log knows to be open", async () => {
+  measure([1, 0]);
+  await takeOver(evaluatorOf("0s"), 0);
+  await takeOver(evaluatorOf("0s"), 1);
+  expect(await takeOver(evaluatorOf("0s"), 2)).toEqual([]);
+  faults.openSinceMs = 0;
+  expect(await takeOver(evaluatorOf("0s"), 3)).toMatchObject([{ state: "resolved", activeAtMs: 0 }]);
 });

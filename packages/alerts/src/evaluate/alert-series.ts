@@ -73,12 +73,19 @@ export async function readAlerts(
   name: string,
   afterMs: number,
   untilMs: number,
+  openSinceMs?: (labels: Labels) => number | undefined,
 ): Promise<{ alerts: StoredAlert[]; endedAtMs: ReadonlyMap<string, number | undefined> }> {
   const matchers = [
     { label: "__name__", type: "=~", value: [...alertSeriesNames].join("|") },
     { label: "alertname", type: "=", value: name },
   ] as const;
   const found = await readParts(store, { matchers, afterMs, untilMs, lastOnly: true });
+  // The `notified` series is missing if only some receivers were told, or if the alert ended soon after its group had moved.
+  for (const parts of found) {
+    if (parts.state !== undefined || parts.endedAtMs === undefined) continue;
+    const sinceMs = openSinceMs?.(parts.labels);
+    if (sinceMs !== undefined && sinceMs < parts.endedAtMs) parts.notifiedAtMs ??= sinceMs;
+  }
   const alerts = found.flatMap((parts): StoredAlert[] => {
     const { labels, state, activeAtMs, keptSinceMs, notifiedAtMs, writtenAtMs } = parts;
     if (state === undefined && notifiedAtMs !== undefined)

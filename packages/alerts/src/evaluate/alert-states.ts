@@ -41,13 +41,19 @@ export class AlertStates {
    *
    * @param findings - must have distinct label sets
    * @param isPartial - whether the result may be incomplete, in which case alerts whose series is absent keep their state
+   * @param startsMs - when new alerts became active, by `labels.key`. Default: now.
    */
-  update(findings: readonly Finding[], atMs: number, isPartial: boolean): void {
+  update(
+    findings: readonly Finding[],
+    atMs: number,
+    isPartial: boolean,
+    startsMs?: ReadonlyMap<string, number>,
+  ): void {
     const found = new Set<string>();
     for (const finding of findings) {
       const { key } = finding.labels;
       found.add(key);
-      this.#alerts.set(key, this.#present(this.#alerts.get(key), finding, atMs));
+      this.#alerts.set(key, this.#present(this.#alerts.get(key), finding, atMs, startsMs?.get(key)));
     }
     for (const [key, alert] of this.#alerts) {
       if (found.has(key)) continue;
@@ -85,9 +91,9 @@ export class AlertStates {
       if (notifiedAtMs === undefined && atMs - resolvedAtMs! > surplusKeptMs) this.#alerts.delete(labels.key);
   }
 
-  #present(before: Alert | undefined, finding: Finding, atMs: number): Alert {
+  #present(before: Alert | undefined, finding: Finding, atMs: number, startMs = atMs): Alert {
     const isOn = before !== undefined && before.state !== "resolved";
-    const activeAtMs = isOn ? before.activeAtMs : atMs;
+    const activeAtMs = isOn ? before.activeAtMs : startMs;
     const firedAtMs =
       (isOn ? before.firedAtMs : undefined) ?? (atMs - activeAtMs >= this.#rule.forMs ? atMs : undefined);
     return {

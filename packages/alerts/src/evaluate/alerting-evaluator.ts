@@ -30,6 +30,8 @@ const catchUpIntervals = 4;
 const catchUpMsMax = 120_000;
 /** The most queries with which pending alerts are checked for the time in which the rule was not evaluated. */
 const gapQueriesMax = 8;
+/** The most skipped evaluations that count towards the `for` of a new alert. */
+const pauseQueriesMax = 20;
 
 /** The result of one evaluation of the rule's query. */
 interface Result {
@@ -84,7 +86,8 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
   override async restore(times: RestoreTimes): Promise<number> {
     const { atMs, intervalMs, offsetMs } = times;
     const afterMs = atMs - intervalMs - notifiedOutageMsMax;
-    const { alerts, endedAtMs } = await readAlerts(this.deps.store, this.rule.name, afterMs, atMs);
+    const { store, openSinceMs } = this.deps;
+    const { alerts, endedAtMs } = await readAlerts(store, this.rule.name, afterMs, atMs, openSinceMs);
     const stored = await this.#ownOf(alerts, times);
     const latest = new Map<string, Alert | undefined>(Array.from(stored, ([key, { alert }]) => [key, alert]));
     // The result of an earlier restore is discarded, because it may have read an outdated copy.
@@ -117,6 +120,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     assertDifferent(result.findings, "alert labels");
     if (this.#inherited.size > 0) await this.#dropAlertsOfOtherRules(result, readMs);
     if (this.#restore !== undefined) await this.#checkGap({ ...this.#restore, atMs });
+    const startsMs = this.#restore && (await this.#startsInPause(result, { ...this.#restore, atMs }));
     const findings = await this.#withTargetLabels(result.findings, readMs);
     this.assertNotHeld();
     this.#restore = undefined;
@@ -124,7 +128,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     // With `no_data`, even a complete result may keep the alerts that it lacks.
     if (result.isPartial && result.missing.length === 0) this.#trustRestored();
     const isPartial = result.isPartial || atMs < this.#heldUntilMs;
-    this.#states.update(findings, atMs, isPartial);
+    this.#states.update(findings, atMs, isPartial, startsMs);
     if (!isPartial) this.#inherited.clear();
     // The time to catch up must not let `for` continue through a result that contradicts the alert.
     else if (!result.isPartial && result.hasData)
@@ -217,6 +221,30 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
           : alert,
       );
     }
+  }
+
+  /** Returns since when the conditions of new alerts have held, by `labels.key`, for those that began while rules were paused. */
+  async #startsInPause(
+    { findings }: Result,
+    { atMs, intervalMs, offsetMs }: RestoreTimes,
+  ): Promise<Map<string, number>> {
+    const startsMs = new Map<string, number>();
+    const pausedAtMs = this.deps.pausedAtMs?.();
+    if (pausedAtMs === undefined || isStarterRule(this.rule)) return startsMs;
+    const known = new Map(this.alerts.map(({ labels, resolvedAtMs = atMs }) => [labels.key, resolvedAtMs]));
+    const steps = Math.min(pauseQueriesMax, Math.ceil(this.rule.forMs / intervalMs));
+    let keys = [...keysOf(findings)];
+    for (let step = 1; step <= steps; step++) {
+      const missedMs = atMs - step * intervalMs;
+      keys = keys.filter((key) => missedMs > Math.max(pausedAtMs, known.get(key) ?? pausedAtMs));
+      const result = keys.length > 0 ? await this.#tryQuery(missedMs - offsetMs, missedMs) : undefined;
+      // Samples that a sender could not buffer are absent, which says nothing about that time.
+      if (result === undefined || result.isPartial || !result.hasData) break;
+      const found = keysOf(result.findings);
+      keys = keys.filter((key) => found.has(key));
+      for (const key of keys) startsMs.set(key, missedMs);
+    }
+    return startsMs;
   }
 
   #replace(next: (alert: Alert) => Alert): void {

@@ -24,6 +24,12 @@ export interface RuleEvaluatorDeps {
   readonly holdReason?: (rule: Rule) => string | undefined;
   /** Returns the alerts with a name that any process has recently reported. A restore combines them with the stored ones. */
   readonly reportedAlerts?: (name: string) => readonly Alert[];
+  /** Asked before each evaluation. A reason holds the rule until the next one. It must not reject. Default: never. */
+  readonly waitReason?: (rule: Rule, readMs: number) => Promise<string | undefined>;
+  /** Returns when a recent period without evaluations began. `for` then also counts the samples since that time. Default: none. */
+  readonly pausedAtMs?: () => number | undefined;
+  /** Returns the `activeAtMs` of an alert that some receiver believes to be firing. A restore then keeps its end, to be sent. */
+  readonly openSinceMs?: (labels: Labels) => number | undefined;
 }
 
 /** When a group is restored, and how it is scheduled. */
@@ -54,6 +60,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   protected readonly limit: number;
   protected readonly deps: RuleEvaluatorDeps;
   protected readonly written: WrittenSeries;
+  #waitReason: string | undefined;
   #outcome: Omit<RuleStatus, "alerts" | "rule"> = {
     health: "unknown",
     lastError: "",
@@ -80,8 +87,10 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   }
 
   async evaluate(atMs: number, readMs: number): Promise<void> {
+    const { holdReason, waitReason, monotonicNow } = this.deps;
+    if (waitReason !== undefined && holdReason?.(this.rule) === undefined)
+      this.#waitReason = await waitReason(this.rule, readMs);
     if (this.#holdReason !== undefined) return await this.runHeld(atMs, readMs);
-    const { monotonicNow } = this.deps;
     const begun = monotonicNow();
     let lastError = "";
     let health: RuleStatus["health"] = "ok";
@@ -131,7 +140,7 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
   }
 
   get #holdReason(): string | undefined {
-    return this.deps.holdReason?.(this.rule);
+    return this.deps.holdReason?.(this.rule) ?? this.#waitReason;
   }
 }
 

@@ -68,6 +68,9 @@ export class AlertEngine {
       hasAllRules: () =>
         this.#hasAgreedRules && this.#agreedProblems.length === 0 && this.#files.areAllInForce,
       reportedAlerts: (name) => deps.notifier.reportedAlerts(name),
+      openSinceMs: ({ key }) =>
+        deps.notifier.receivers.notifications.entriesOf(key).find(({ state }) => state === "firing")
+          ?.activeAtMs,
       changed: () => this.#notifySoon(),
     });
     const loaded = (files: readonly LoadedFile[]): void => {

@@ -14,6 +14,7 @@ import type { Labels } from "@mon/promql";
 import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
+import { awaitedRecording, type Recording } from "./evaluation/recorded-inputs.ts";
 import { type Evaluated, GroupRunner } from "./group-runner.ts";
 import { readsOnlyHostStates } from "./host-states.ts";
 import { externalLabelsOf } from "./outgoing-labels.ts";
@@ -42,10 +43,12 @@ export interface RuleGroupsDeps {
   readonly metrics: Pick<Registry, "getMetricsAsJSON">;
   readonly coordinator: Pick<
     EvaluationCoordinator,
-    "addGroups" | "hasDeparted" | "holdReason" | "isOwn" | "revision"
+    "addGroups" | "hasDeparted" | "holdReason" | "recentPause" | "isOwn" | "revision"
   >;
   /** Returns the alerts with a name that any broker has recently reported. */
   readonly reportedAlerts: (name: string) => readonly Alert[];
+  /** Returns the `activeAtMs` of an alert that some receiver believes to be firing. */
+  readonly openSinceMs?: (labels: Labels) => number | undefined;
   /** Returns whether all configured rules are loaded, which is false while any file is unread or invalid. */
   readonly hasAllRules: () => boolean;
   /** Called when alerts may have changed. */
@@ -92,6 +95,7 @@ export class RuleGroups {
   #running = new Map<string, Running>();
   /** Resolves when the runners of replaced groups have stopped. */
   #stopping: Promise<unknown> = Promise.resolve();
+  #recordings: ReadonlyMap<string, Recording> = new Map();
   #rules: readonly Rule[] = [];
   #collectedAtMs: number | undefined;
   /** The time of the first search since the start, or since a group was removed or edited. */
@@ -163,6 +167,7 @@ export class RuleGroups {
       this.#running.set(key, running);
     }
     this.#rules = [...this.#running.values()].flatMap(({ group }) => group.rules);
+    this.#recordings = new Map(wanted.flatMap(({ group }) => this.#recordingsOf(group)));
     if (gone.size > 0) this.#firstCollectedAtMs = undefined;
     for (const evaluator of previous) this.#removed.add(evaluator);
     this.#removedRunner.setInterval(this.#deps.config().everyMs);
@@ -194,6 +199,19 @@ export class RuleGroups {
 
   get #evaluators(): (GroupEvaluator | RemovedRules)[] {
     return [this.#removed, ...this.own.map(({ evaluator }) => evaluator)];
+  }
+
+  /** Rules that read the results of longer periods do not notice a pause. */
+  #recordingsOf(group: RuleGroup): [name: string, Recording][] {
+    const recording = { intervalMs: this.#intervalOf(group), offsetMs: group.queryOffsetMs ?? 0 };
+    if (recording.intervalMs >= lookBackMs) return [];
+    return group.rules.filter(({ kind }) => kind === "recording").map(({ name }) => [name, recording]);
+  }
+
+  async #waitReason(rule: Rule, readMs: number): Promise<string | undefined> {
+    const { coordinator, store } = this.#deps;
+    const pause = coordinator.recentPause;
+    return pause && (await awaitedRecording(rule, this.#recordings, store, { ...pause, readMs }));
   }
 
   #intervalOf({ intervalMs }: RuleGroup): number {
@@ -249,8 +267,16 @@ export class RuleGroups {
         },
       },
       rules: () => this.#rules,
-      ...(scope === "data" && { holdReason, targetLabels: this.#deps.targetLabels }),
-      ...(scope !== "broker" && { reportedAlerts }),
+      ...(scope === "data" && {
+        holdReason,
+        waitReason: (rule, readMs) => this.#waitReason(rule, readMs),
+        pausedAtMs: () => coordinator.recentPause?.beganAtMs,
+        targetLabels: this.#deps.targetLabels,
+      }),
+      ...(scope !== "broker" && {
+        reportedAlerts,
+        openSinceMs: (labels) => this.#deps.openSinceMs?.(labels),
+      }),
       breathe: nextTurn,
       monotonicNow: () => performance.now(),
     });

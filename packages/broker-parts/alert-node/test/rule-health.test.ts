@@ -47,6 +47,7 @@ it("a broker that cannot store samples says that it holds its rules, and still r
       .sort();
   const held = ["firing HostDown", "firing MonRulesHeld"];
   await test.until(() => expect(told()).toEqual(held));
+  expect(test.node.evaluationProblems).toEqual([expect.stringContaining("rules are held")]);
   canStore = true;
   await test.until(() => expect(told()).toEqual(["firing A", ...held, "resolved MonRulesHeld"]));
 });

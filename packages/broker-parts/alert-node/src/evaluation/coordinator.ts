@@ -35,6 +35,7 @@ const checkEveryMs = 500;
 const detectionMs = 2_500;
 /** A partial result indicates a new failure if there was none for this long. */
 const partialMemoryMs = 20_000;
+const pauseMemoryMs = 300_000;
 
 const holdReasons: Readonly<Record<HoldCause, string>> = {
   outage: "rules are held: no samples can be stored through this broker",
@@ -52,6 +53,9 @@ export class EvaluationCoordinator {
   #loggedCause: HoldCause | undefined;
   #timer: Timer | undefined;
   #phase: "starting" | "evaluating" | "stopping" = "starting";
+  /** When this broker, or its previous process, could last evaluate rules. */
+  #workingAtMs: number | undefined;
+  #pause: { readonly fromMs: number; readonly toMs: number } | undefined;
   #partial = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
 
   constructor(deps: EvaluationCoordinatorDeps) {
@@ -75,6 +79,14 @@ export class EvaluationCoordinator {
     return (this.#hold?.ends ?? 0) + this.#peers.reconnections;
   }
 
+  /** The last period in which this broker evaluated no rules because of a restart or a hold, unless it ended long ago. */
+  get recentPause(): { readonly beganAtMs: number; readonly endedMsAgo: number } | undefined {
+    if (this.#pause === undefined) return undefined;
+    const endedMsAgo = this.#nowMs - this.#pause.toMs;
+    const beganAtMs = this.#deps.clock.now() - (this.#nowMs - this.#pause.fromMs);
+    return endedMsAgo < pauseMemoryMs ? { beganAtMs, endedMsAgo } : undefined;
+  }
+
   get hasDeparted(): boolean {
     return this.#deps.cluster?.hasDeparted === true;
   }
@@ -93,7 +105,9 @@ export class EvaluationCoordinator {
       peerReadyAtMs: () => this.#peers.readyAtMs,
       monotonicNow: () => this.#nowMs,
     };
-    this.#hold = new Hold(deps, writes.downtimeMs());
+    const downtimeMs = writes.downtimeMs();
+    if (downtimeMs !== undefined) this.#workingAtMs = this.#nowMs - downtimeMs;
+    this.#hold = new Hold(deps, downtimeMs);
     this.#check(this.#hold);
   }
 
@@ -183,6 +197,8 @@ export class EvaluationCoordinator {
     const { clock, logger } = this.#deps;
     hold.check();
     const { cause } = hold;
+    if (this.#phase === "evaluating" && cause === undefined) this.#workingAtMs = this.#nowMs;
+    else if (this.#workingAtMs !== undefined) this.#pause = { fromMs: this.#workingAtMs, toMs: this.#nowMs };
     if (this.#phase === "evaluating" && cause !== this.#loggedCause) {
       logger.info(cause === undefined ? "rules are evaluated again" : holdReasons[cause]);
       this.#loggedCause = cause;

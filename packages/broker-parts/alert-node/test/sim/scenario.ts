@@ -22,7 +22,9 @@ export const rules: string = JSON.stringify({
     { alert: "Absent", expr: "absent_over_time(level[10s])" },
     { alert: "Repeated", expr: "count(last_over_time(level[10s]))" },
     { alert: "Acknowledged", expr: "count(last_over_time(level[10s]))" },
-  ].map((rule) => ({ name: rule.alert, rules: [rule] })),
+    { alert: "RecordingAbsent", expr: "absent_over_time(level:count[30s]) and on () level offset 30s" },
+    { record: "level:count", expr: "count(last_over_time(level[10s]))" },
+  ].map((rule) => ({ name: rule.alert ?? rule.record, rules: [rule] })),
 });
 
 const faultKinds = ["rolling restart", "crash", "older disk", "partition", "outage", "total crash"] as const;
