@@ -15,6 +15,7 @@ import type { Logger } from "@mon/runtime";
 import type { Registry } from "prom-client";
 import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
 import { awaitedRecording, type Recording } from "./evaluation/recorded-inputs.ts";
+import type { OwnGroup } from "./evaluation/rule-health.ts";
 import { type Evaluated, GroupRunner } from "./group-runner.ts";
 import { readsOnlyHostStates } from "./host-states.ts";
 import { externalLabelsOf } from "./outgoing-labels.ts";
@@ -55,15 +56,6 @@ export interface RuleGroupsDeps {
   readonly changed: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
-}
-
-/** A group that this broker currently evaluates. */
-export interface OwnGroup {
-  readonly file: string;
-  readonly evaluator: GroupEvaluator;
-  readonly intervalMs: number;
-  readonly isHeld: boolean;
-  readonly isLate: boolean;
 }
 
 interface Running {

@@ -10,7 +10,11 @@ export interface Candidate {
 }
 
 /** The states in which a broker takes groups, the least suitable first. A starting broker only lists its groups. */
-const preference: readonly EvaluatorState[] = [EvaluatorState.STARTING, EvaluatorState.HOLDING, EvaluatorState.READY];
+const preference: readonly EvaluatorState[] = [
+  EvaluatorState.STARTING,
+  EvaluatorState.HOLDING,
+  EvaluatorState.READY,
+];
 const cachedRingsMax = 16;
 
 /**

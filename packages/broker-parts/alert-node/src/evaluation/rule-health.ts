@@ -1,6 +1,15 @@
+import type { GroupEvaluator } from "@mon/alerts";
 import { addGauges } from "@mon/runtime";
 import type { Registry } from "prom-client";
-import type { OwnGroup } from "../rule-groups.ts";
+
+/** A group that this broker currently evaluates. */
+export interface OwnGroup {
+  readonly file: string;
+  readonly evaluator: GroupEvaluator;
+  readonly intervalMs: number;
+  readonly isHeld: boolean;
+  readonly isLate: boolean;
+}
 
 interface Problem {
   readonly group: string;
