@@ -42,6 +42,8 @@ export interface Settings {
   readonly scrapeConfigFile: string | undefined;
   /** The same, but the targets get exactly Prometheus's labels and defaults. */
   readonly prometheusConfigFile: string | undefined;
+  /** Agents of the same group divide their targets. If undefined, this agent scrapes all of its own. */
+  readonly scrapeGroup: string | undefined;
   readonly task: "report" | "once" | "print";
   readonly json: boolean;
   readonly collectors: ReadonlySet<CollectorName>;
@@ -70,6 +72,7 @@ interface Flags {
   readonly scrape?: URL[];
   readonly scrapeConfig?: string;
   readonly prometheusConfig?: string;
+  readonly scrapeGroup?: string;
   readonly once?: boolean;
   readonly print?: boolean;
   readonly json?: boolean;
@@ -137,7 +140,7 @@ export function settingsFrom(
         "file that holds the agent's token; or set MON_AGENT_TOKEN to the token itself",
       ).env("MON_AGENT_TOKEN_FILE"),
     )
-    .option("--host-id <id>", "the host to report for (default: the host name)", parseHostId)
+    .option("--host-id <id>", "the host to report for (default: the host name)", parseName)
     .addOption(
       new Option("--interval <duration>", "time between two reports: 500ms, 15s, 1m")
         .argParser(parseInterval)
@@ -158,6 +161,11 @@ export function settingsFrom(
         "--scrape-config <file>",
         "the same, but the label instance names this host instead of localhost",
       ).env("MON_AGENT_SCRAPE_CONFIG"),
+    )
+    .addOption(
+      new Option("--scrape-group <name>", "share the targets with the other agents of this group")
+        .env("MON_AGENT_SCRAPE_GROUP")
+        .argParser(parseName),
     )
     .addOption(
       new Option("--listen <host:port>", "answer scans, so that brokers find this agent (default: off)")
@@ -240,6 +248,8 @@ function resolve(flags: Flags, token: string | undefined): Settings {
   if (flags.json && !flags.print && !flags.once) throw new RangeError("--json requires --print or --once");
   if (flags.bufferSize !== undefined && !flags.dataDir)
     throw new RangeError("--buffer-size requires --data-dir");
+  if (flags.scrapeGroup !== undefined && !(flags.prometheusConfig ?? flags.scrapeConfig ?? flags.scrape))
+    throw new RangeError("--scrape-group requires --prometheus-config, --scrape-config or --scrape");
   const task = flags.print ? "print" : flags.once ? "once" : "report";
   const name = hostname();
   const hostId = flags.hostId ?? hostIdFromName(name);
@@ -264,6 +274,8 @@ function resolve(flags: Flags, token: string | undefined): Settings {
     scrape: flags.scrape ?? [],
     scrapeConfigFile: flags.scrapeConfig,
     prometheusConfigFile: flags.prometheusConfig,
+    // `--once` and `--print` scrape all targets.
+    scrapeGroup: task === "report" ? flags.scrapeGroup : undefined,
     task,
     json: flags.json ?? false,
     collectors: chosenCollectors(flags.include, flags.exclude),
@@ -302,7 +314,7 @@ function collectUrls(value: string, before: readonly URL[] | undefined): URL[] {
   return [...(before ?? []), ...urls];
 }
 
-function parseHostId(value: string): string {
+function parseName(value: string): string {
   if (isHostId(value)) return value;
   throw new InvalidArgumentError("Expected 1 to 128 of A-Z a-z 0-9 . _ -, the first a letter or digit.");
 }
