@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
-import { parseRuleFile } from "@mon/alerts";
+import { parseRuleFile, starterRules } from "@mon/alerts";
 import { NotificationTemplates, undefinedTemplates } from "@mon/alerts/internal/receivers";
 import { readAlertmanagerConfig } from "@mon/alerts/internal/routing";
 import type { ConfigSection, Finding } from "@mon/config-file/internal";
@@ -12,6 +12,13 @@ import {
   type ReadOptions,
   readPrometheusConfig,
 } from "@mon/prometheus-config";
+import {
+  jobWarnings,
+  type ReplacedServers,
+  replacedServers,
+  ruleWarning,
+  type Server,
+} from "./replaced-servers.ts";
 import { problemLines } from "./rule-files.ts";
 
 /** The result of checking one file. */
@@ -22,9 +29,13 @@ export interface CheckedFile {
   /** Why the file is invalid; empty if it is valid. */
   readonly errors: readonly string[];
   readonly findings: readonly Finding[];
+  /** Whether rules or jobs depend on a server that mon replaces. The warnings name them. */
+  readonly watchesReplacedServers?: boolean;
 }
 
-type Outcome = Pick<CheckedFile, "errors" | "findings">;
+type Outcome = Omit<CheckedFile, "file" | "kind">;
+
+const bothServers: readonly Server[] = ["prometheus", "alertmanager"];
 
 const alertmanagerSections = [
   "route",
@@ -54,7 +65,8 @@ function checkFile(file: string, options: ReadOptions): CheckedFile {
   try {
     const root = parseConfigFile(file);
     kind = kindOf(root);
-    if (kind === "rules") return { file, kind, ...checkRules(file, "groups") };
+    if (kind === "rules")
+      return { file, kind, ...checkRules(file, "groups", replacedServers(bothServers, [])) };
     return {
       file,
       kind,
@@ -74,14 +86,33 @@ function kindOf({ names }: ConfigSection): CheckedFile["kind"] {
 }
 
 function checkPrometheus(root: ConfigSection, options: ReadOptions): Outcome {
-  const { findings, ruleFiles } = readPrometheusConfig(root, options);
+  const { findings, ruleFiles, jobs, alertmanagers } = readPrometheusConfig(root, options);
+  // An Alertmanager to which mon forwards alerts keeps running.
+  const replaced = replacedServers(alertmanagers.length > 0 ? ["prometheus"] : bothServers, jobs);
   const rules = Array.from(new Set(ruleFiles.flatMap(matchingFiles)), (file) =>
-    checkRules(file, "rule_files"),
+    checkRules(file, "rule_files", replaced),
   );
+  const warnings = warningsAt("scrape_configs", jobWarnings(replaced));
   return {
     errors: rules.flatMap(({ errors }) => errors),
-    findings: [...findings, ...rules.flatMap((one) => one.findings)],
+    findings: [...findings, starterFinding(), ...warnings, ...rules.flatMap((one) => one.findings)],
+    watchesReplacedServers: warnings.length > 0 || rules.some((one) => one.watchesReplacedServers),
   };
+}
+
+function starterFinding(): Finding {
+  const names = parseRuleFile(starterRules.hosts).groups.flatMap(({ rules }) =>
+    rules.map(({ name }) => name),
+  );
+  const aboutHosts = [...new Set(names)].filter((name) => !name.startsWith("Mon")).join(", ");
+  const message =
+    `mon adds starter rules about itself, named Mon…, and about hosts, such as ${aboutHosts}; ` +
+    "alerts.starterHostRules=false turns the latter off";
+  return { kind: "differs", field: "rule_files", message };
+}
+
+function warningsAt(field: string, messages: readonly string[]): Finding[] {
+  return messages.map((message) => ({ kind: "warning", field, message }));
 }
 
 function checkAlertmanager(root: ConfigSection): Outcome {
@@ -101,7 +132,7 @@ function checkAlertmanager(root: ConfigSection): Outcome {
   return { errors: [], findings: [...root.findings, ...missingFileWarnings(root.references)] };
 }
 
-function checkRules(file: string, field: string): Outcome {
+function checkRules(file: string, field: string, replaced: ReplacedServers): Outcome {
   let text: string;
   try {
     text = textOf(readFileSync(file));
@@ -113,9 +144,15 @@ function checkRules(file: string, field: string): Outcome {
   }
   const { groups, problems } = parseRuleFile(text);
   if (problems.length > 0) return { errors: problemLines(file, problems), findings: [] };
-  const { length } = groups.flatMap(({ rules }) => rules);
+  const rules = groups.flatMap((group) => group.rules);
+  const warnings = rules
+    .flatMap((rule) => ruleWarning(rule, replaced) ?? [])
+    .map((text) => `${file}: ${text}`);
+  const count = rules.length - warnings.length;
+  const message = `${count} ${count === 1 ? "rule" : "rules"} in ${file}`;
   return {
     errors: [],
-    findings: [{ kind: "works", field, message: `${length} ${length === 1 ? "rule" : "rules"} in ${file}` }],
+    findings: [{ kind: "works", field, message }, ...warningsAt(field, warnings)],
+    watchesReplacedServers: warnings.length > 0,
   };
 }

@@ -16,6 +16,14 @@ route: { receiver: ops }
 receivers: [{ name: ops, webhook_configs: [{ url: 'http://localhost/hunter2' }] }]
 `;
 
+function manifest(kind: string): string {
+  return `---\napiVersion: monitoring.coreos.com/v1\nkind: ${kind}\nspec: {}\n`;
+}
+
+function ruleFile(expr: string): string {
+  return JSON.stringify({ groups: [{ name: "meta", rules: [{ alert: "Meta", expr }] }] });
+}
+
 /** Writes the files, and checks those that end with `.yml`. */
 async function check(files: Readonly<Record<string, string>>, ...options: string[]): Promise<Finished> {
   await using temp = await TempDirectory.create();
@@ -29,7 +37,7 @@ it("recognises both kinds of file, and only warns about the files that they miss
   expect(JSON.parse(stdout).files).toMatchObject([
     {
       kind: "prometheus",
-      differs: [{ field: "alerting.alertmanagers" }],
+      differs: [{ field: "alerting.alertmanagers" }, { message: expect.stringContaining("HostDown") }],
       warnings: [{ field: "rule_files[0]" }, { field: "scrape_configs[0].bearer_token_file" }],
     },
     { kind: "alertmanager", warnings: [{ field: "templates[0]" }] },
@@ -46,6 +54,17 @@ it.each([
     { "a.yml": prometheus, "app.rules": "groups: [{ name: g, rules: [{ alert: A, expr: '(' }] }]" },
     /error .*app\.rules:1:/,
   ],
+  ["a PrometheusRule", { "a.yml": manifest("PrometheusRule") }, /PrometheusRule .* its spec is a rule file/],
+  [
+    "one in rule_files",
+    { "a.yml": prometheus, "app.rules": manifest("PrometheusRule") },
+    /app\.rules:1:1: .* its spec/,
+  ],
+  [
+    "several objects",
+    { "a.yml": manifest("Service") + manifest("ServiceMonitor") },
+    /ServiceMonitor .* kubernetes_sd_configs/,
+  ],
   ["an invalid template", { "a.yml": alertmanager, "a.tmpl": "{{ if }" }, /error .*a\.tmpl/],
   ["an unknown receiver", { "a.yml": "route: { receiver: ops }" }, /error +route/],
 ])("exits with 1 for %s, and still checks the next file", async (_, files, message) => {
@@ -53,4 +72,39 @@ it.each([
   expect(stdout).toMatch(message);
   expect(stdout).toContain("next.yml: ok");
   expect(code).toBe(1);
+});
+
+it.each([
+  ["rate(prometheus_rule_evaluation_failures_total[5m]) > 0", "MonRuleFailing"],
+  ['{__name__=~"alertmanager_notifications_.*"} > 0', "alert_delivery"],
+  ['absent(up{job="prometheus-k8s"})', "MonBrokerDown"],
+  ['up{job=~"alertmanager.*"} == 0', "MonBrokerDown"],
+  ["prometheus_remote_storage_shards > 9", "no equivalent"],
+])("names mon's equivalent of a rule on %s", async (expr, equivalent) => {
+  const { code, stdout } = await check({
+    "a.yml": prometheus,
+    "b.yml": alertmanager,
+    "app.rules": ruleFile(expr),
+  });
+  expect(stdout).toContain("a.yml: ok, but");
+  expect(stdout).toMatch(new RegExp(`warning .*app.rules: Meta reads .*${equivalent}`));
+  expect(code).toBe(0);
+});
+
+it.each([
+  'up{job=~".+"}',
+  'up{job!="prometheus"}',
+  'up{job="prometheus-node-exporter"}',
+  "alertmanager_alerts",
+])("accepts a rule on %s if only Prometheus is replaced", async (expr) => {
+  const { stdout } = await check({ "a.yml": prometheus, "app.rules": ruleFile(expr) });
+  expect(stdout).toContain("no feature is lost");
+});
+
+it("recognises the job of Prometheus by its address", async () => {
+  const { stdout } = await check({
+    "a.yml": prometheus.replace("9100", "9090"),
+    "app.rules": ruleFile('up{job="node"}'),
+  });
+  expect(stdout).toMatch(/the job node appears to scrape Prometheus.*Meta reads up/s);
 });

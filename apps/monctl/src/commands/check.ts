@@ -71,18 +71,20 @@ function viewOf(checked: readonly CheckedFile[]): View {
   };
 }
 
+function verdictOf(checked: CheckedFile): string {
+  if (checked.errors.length > 0) return "invalid";
+  if (!passes(checked)) return "some features would be lost";
+  return checked.watchesReplacedServers
+    ? "ok, but some rules or jobs watch the servers that mon replaces"
+    : "ok, no feature is lost";
+}
+
 function textOf(checked: CheckedFile, style: Style): string {
   const { file, errors } = checked;
-  const verdict =
-    errors.length > 0
-      ? "invalid"
-      : passes(checked)
-        ? "ok, no feature is lost"
-        : "some features would be lost";
   const line = (colour: Parameters<Style>[0], label: string, text: string): string =>
     `  ${style(colour, label.padEnd(11))}  ${printable(text)}\n`;
   return [
-    `${printable(file)}: ${verdict}\n`,
+    `${printable(file)}: ${verdictOf(checked)}\n`,
     ...kinds.flatMap(([kind, colour]) =>
       findingsOf(checked, kind).map(({ field, message }) => line(colour, kind, `${field}: ${message}`)),
     ),

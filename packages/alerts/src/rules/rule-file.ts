@@ -1,3 +1,4 @@
+import { kubernetesObjectProblem } from "@mon/config-file/internal";
 import { isUtf8Name, PromqlError, parse } from "@mon/promql";
 import { AlertTemplate } from "../template/alert-template.ts";
 import { TemplateError } from "../template/template-error.ts";
@@ -25,6 +26,8 @@ const ruleFields = ["record", "alert", "expr", "for", "keep_firing_for", "labels
  * @see https://prometheus.io/docs/prometheus/latest/configuration/recording_rules/
  */
 export function parseRuleFile(text: string): RuleFile {
+  const message = kubernetesObjectProblem(text);
+  if (message !== undefined) return { groups: [], problems: [{ line: 1, column: 1, message }] };
   const file = new YamlFile(text);
   const names = new Set<string>();
   const groups: RuleGroup[] = [];

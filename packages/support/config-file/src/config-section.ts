@@ -1,6 +1,7 @@
 import { parseDuration } from "@mon/base";
 import { LineCounter, visit } from "yaml";
 import type { FileReference, Finding, FindingKind } from "./findings.ts";
+import { kubernetesObjectProblem } from "./kubernetes-object.ts";
 import { oddityOf } from "./text.ts";
 import { parseYaml } from "./yaml.ts";
 
@@ -38,6 +39,8 @@ export class ConfigSection {
     text: string,
     { directory = "." }: { readonly directory?: string | undefined } = {},
   ): ConfigSection {
+    const problem = kubernetesObjectProblem(text);
+    if (problem !== undefined) throw new RangeError(problem);
     const lineCounter = new LineCounter();
     const document = parseYaml(text, { lineCounter, merge: true });
     const [error] = document.errors;

@@ -1,0 +1,32 @@
+const jobAdvice =
+  "mon does not read it; write a job with kubernetes_sd_configs in prometheus.yml, or use the file that the operator generates";
+const dataAdvice = "save each entry of its data as a file";
+
+/** What to do with each kind of object that may be mistaken for a file of Prometheus or Alertmanager. */
+const adviceByKind: ReadonlyMap<string, string> = new Map([
+  ["PrometheusRule", "its spec is a rule file, so save that part alone, for example with yq .spec"],
+  ["ServiceMonitor", jobAdvice],
+  ["PodMonitor", jobAdvice],
+  ["Probe", jobAdvice],
+  ["ScrapeConfig", jobAdvice],
+  ["Prometheus", "use the prometheus.yml that the operator generates"],
+  ["Alertmanager", "use the alertmanager.yml that the operator generates"],
+  ["AlertmanagerConfig", "use the alertmanager.yml that the operator generates"],
+  ["ConfigMap", dataAdvice],
+  ["Secret", dataAdvice],
+]);
+
+/**
+ * If a file is a manifest with such an object, returns an error message that says so. It searches the text, because a manifest may
+ * have several documents, a `List`, or the markup of a Helm template.
+ */
+export function kubernetesObjectProblem(text: string): string | undefined {
+  if (!/^apiVersion:/m.test(text) && !/^\s*\{\s*"apiVersion":/.test(text)) return undefined;
+  for (const [, kind] of text.matchAll(/\bkind"?: *["']?(\w+)/g)) {
+    const advice = adviceByKind.get(kind!);
+    if (advice === undefined) continue;
+    const reader = advice === dataAdvice ? "" : " for the Prometheus Operator";
+    return `the file is a Kubernetes ${kind}${reader}: ${advice}`;
+  }
+  return undefined;
+}
