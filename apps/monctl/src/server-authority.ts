@@ -34,7 +34,8 @@ export async function authorityOf(url: URL, fingerprint: string, timeoutMs: numb
     socket.once("error", (error) => fail(error.message));
     socket.once("secureConnect", () => {
       const certificates = chainOf(socket.getPeerCertificate(true));
-      socket.destroy();
+      // The broker has yet to receive the end of the handshake. It would report a destroyed connection as a failed handshake.
+      socket.resume().end();
       resolve(certificates);
     });
   });

@@ -131,6 +131,7 @@ describe("a cluster that was made secure", { timeout }, () => {
       code: 4,
       stderr: expect.stringContaining("the join token for mon-2"),
     });
+    expect((await monctl(["status"], { env: admin })).stdout).not.toMatch(/handshake|were refused/i);
     await using second = await BrokerProcess.start({
       args: ["--config", join(out, "broker.yaml"), ...inMemory],
     });
