@@ -134,8 +134,8 @@ async function main(): Promise<void> {
   const ownAgentToken = process.env.MON_AGENT_OWN_TOKEN;
   // Brokers that the autoscaler starts must not inherit it.
   delete process.env.MON_AGENT_OWN_TOKEN;
-  // `mon start` reloads its agent together with this broker.
-  const notifyLauncher = (event: "reloadable" | "reloaded"): void => {
+  // `mon start` connects its agent to this broker, and reloads both together.
+  const notifyLauncher = (event: "reloadable" | "reloaded" | object): void => {
     if (ownAgentToken && process.connected) process.send?.(event);
   };
   const broker = new Broker({
@@ -173,17 +173,16 @@ async function main(): Promise<void> {
     logger.warn(
       "listening without encryption: until there are tokens, anyone who can reach the ports can read and write all data",
     );
-  logger.info(
-    {
-      ...addresses,
-      dataDir: resolve(config.dataDir),
-      prometheusConfig: config.alerts.prometheusConfig,
-      alertmanagerConfig: config.alerts.alertmanagerConfig,
-      grpc: urlOf(addresses.grpcPort),
-      http: urlOf(addresses.httpPort),
-    },
-    "serving",
-  );
+  const serving = {
+    ...addresses,
+    dataDir: resolve(config.dataDir),
+    prometheusConfig: config.alerts.prometheusConfig,
+    alertmanagerConfig: config.alerts.alertmanagerConfig,
+    grpc: urlOf(addresses.grpcPort),
+    http: urlOf(addresses.httpPort),
+  };
+  logger.info(serving, "serving");
+  notifyLauncher({ ...serving, tls: config.tls });
   notifySystemd();
   tuneGarbageCollection();
   tuneCompiler();

@@ -1,18 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
-import { get as getHttp } from "node:http";
-import { get as getHttps } from "node:https";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ensureConfigFile } from "./config-file.ts";
+import { brokerOnceReady, type LocalBroker, type PrometheusFiles } from "./local-broker.ts";
 import { isCheckout, type RunningProgram, startProgram } from "./programs.ts";
 import { ReloadRelay } from "./reload-relay.ts";
 
-/** How long to wait for the broker to become ready. Replaying a large store can be slow. */
-const readyTimeoutMs = 120_000;
-/** If the broker has not logged its addresses after this time, they are derived from its flags. */
-const quietBrokerMs = 5000;
 /** npm forwards a Ctrl-C that the terminal has already delivered; a repeat this soon is the same one. */
 const repeatedSignalMs = 300;
 /** The delay before a restart of the agent doubles while the agent keeps failing. */
@@ -24,27 +19,11 @@ const homeFolder: string = isCheckout
   : join(process.env.XDG_DATA_HOME || join(homedir(), ".local", "share"), "mon");
 const logFolder = join(homeFolder, "logs");
 
-interface Addresses {
-  readonly http: string;
-  readonly grpc: string;
-  /** These two are unknown if the broker's log level hides them. */
-  readonly dataDir?: string | undefined;
-  readonly files?: PrometheusFiles;
-}
-
-/** The prometheus.yml and alertmanager.yml that the broker uses. */
-interface PrometheusFiles {
-  readonly prometheusConfig: string | undefined;
-  readonly alertmanagerConfig: string | undefined;
-}
-
 /** What the broker is started with. */
 interface BrokerSetup {
   readonly args: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly configFile: string | undefined;
-  /** The data directory, unless the configuration file names another. */
-  readonly dataDir: string;
 }
 
 interface LoggedProgram extends RunningProgram {
@@ -58,7 +37,7 @@ interface LoggedProgram extends RunningProgram {
  * @returns the broker's exit code
  */
 export async function start(brokerArgs: readonly string[]): Promise<number> {
-  const { args, env, configFile, dataDir } = brokerSetup(brokerArgs);
+  const { args, env, configFile } = brokerSetup(brokerArgs);
   // With this token the agent keeps working once the broker requires tokens. It is valid until the broker exits.
   const token = `mon_${randomBytes(8).toString("hex")}_${randomBytes(32).toString("base64url")}`;
   const broker = startLogged("broker", args, { ...env, MON_AGENT_OWN_TOKEN: token });
@@ -79,19 +58,28 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
   // Prometheus and Alertmanager reload on SIGHUP. Without their files, it means that the terminal has closed.
   process.on("SIGHUP", () => (reloads() ? relay.reload() : onStopSignal()));
 
-  const addresses = await addressesOnceReady(broker, brokerArgs);
-  if (addresses === undefined || stopping.signal.aborted) {
+  let ready: LocalBroker | undefined;
+  try {
+    ready = await brokerOnceReady(broker);
+  } catch (error) {
+    broker.child.kill("SIGTERM");
+    await broker.exited;
+    console.error(`${tailOf(broker.log)}mon: ${(error as Error).message}`);
+    return 1;
+  }
+  if (ready === undefined || stopping.signal.aborted) {
     const code = await broker.exited;
     if (!stopping.signal.aborted) process.stderr.write(tailOf(broker.log));
     return code;
   }
 
-  files = addresses.files ?? files;
+  files = ready;
   const { prometheusConfig } = files;
   const scraping = prometheusConfig === undefined ? [] : ["--prometheus-config", prometheusConfig];
-  const agentArgs = ["--interval", "1s", "--broker", addresses.grpc, ...scraping];
+  const trust = ready.caFile === undefined ? [] : ["--ca", ready.caFile];
+  const agentArgs = ["--interval", "1s", "--broker", ready.grpc, ...trust, ...scraping];
   const agentEnv = {
-    MON_AGENT_DATA_DIR: join(addresses.dataDir ?? dataDir, "agent"),
+    MON_AGENT_DATA_DIR: join(ready.dataDir, "agent"),
     ...process.env,
     MON_AGENT_TOKEN: process.env.MON_AGENT_TOKEN || token,
   };
@@ -103,9 +91,9 @@ export async function start(brokerArgs: readonly string[]): Promise<number> {
   };
   const agentEnded = superviseAgent(startAgent, { restarts: scraping.length > 0, signal: stopping.signal });
   printFindings(broker.log);
-  printWelcome(addresses, reloads() ? undefined : configFile);
+  printWelcome(ready, reloads() ? undefined : configFile);
   if (prometheusConfig !== undefined)
-    console.log(`The targets of ${prometheusConfig} are at ${addresses.http}/#/targets.`);
+    console.log(`The targets of ${prometheusConfig} are at ${ready.http}/#/targets.`);
   if (reloads()) console.log(`To reload the configuration, run: kill -HUP ${process.pid}`);
 
   const code = await broker.exited;
@@ -194,74 +182,15 @@ function brokerSetup(args: readonly string[]): BrokerSetup {
     ?.replace(/^.*?dataDir=/, "");
   const dataDir = flagValue(args, "--data-dir") ?? assigned ?? env.MON_DATA_DIR;
   // A default data directory would override the one in that file.
-  if (named !== undefined) return { args, env: process.env, configFile: resolve(named), dataDir };
+  if (named !== undefined) return { args, env: process.env, configFile: resolve(named) };
   try {
     const configFile = ensureConfigFile(dataDir);
-    return { args: ["--config", configFile, ...args], env, configFile, dataDir };
+    return { args: ["--config", configFile, ...args], env, configFile };
   } catch (error) {
     // If the directory is unusable, the broker says so and exits with the code for it.
     console.error(`mon: could not create a configuration file: ${(error as Error).message}`);
-    return { args, env, configFile: undefined, dataDir };
+    return { args, env, configFile: undefined };
   }
-}
-
-/** @returns the broker's addresses once it is ready, or undefined when it exits first */
-async function addressesOnceReady(
-  { log, child, exited }: LoggedProgram,
-  args: readonly string[],
-): Promise<Addresses | undefined> {
-  let isGone = false;
-  void exited.then(() => {
-    isGone = true;
-  });
-  for (const startedMs = performance.now(); !isGone; await sleep(50)) {
-    const waitedMs = performance.now() - startedMs;
-    if (waitedMs > readyTimeoutMs) {
-      child.kill("SIGTERM");
-      await exited;
-      console.error(`the broker was not ready after ${readyTimeoutMs / 1000} s`);
-      return undefined;
-    }
-    const addresses = addressesInLog(log) ?? (waitedMs > quietBrokerMs ? addressesByFlags(args) : undefined);
-    if (addresses !== undefined && (await isReady(addresses.http))) return isGone ? undefined : addresses;
-  }
-  return undefined;
-}
-
-/** This does not use `fetch`, which refuses the ports that browsers block. */
-function isReady(http: string): Promise<boolean> {
-  const get = http.startsWith("https:") ? getHttps : getHttp;
-  return new Promise((resolve) => {
-    get(`${http}/readyz`, { agent: false, signal: AbortSignal.timeout(2000) }, (response) =>
-      resolve(response.resume().statusCode === 200),
-    ).on("error", () => resolve(false)); // The broker is not listening yet.
-  });
-}
-
-/** The addresses that the broker logs once it listens. */
-function addressesInLog(log: string): Addresses | undefined {
-  const line = readFileSync(log, "utf8")
-    .split("\n")
-    .find((candidate) => candidate.includes('"msg":"serving"'));
-  if (line === undefined) return undefined;
-  const { http, grpc, dataDir, prometheusConfig, alertmanagerConfig }: Addresses & PrometheusFiles =
-    JSON.parse(line);
-  // A browser cannot open a wildcard address.
-  const toLoopback = (url: string): string => url.replace(/\/\/(0\.0\.0\.0|\[::\]):/, "//127.0.0.1:");
-  return {
-    http: toLoopback(http),
-    grpc: toLoopback(grpc),
-    dataDir,
-    files: { prometheusConfig, alertmanagerConfig },
-  };
-}
-
-/** Derives the addresses from the flags, for a broker whose log level hides the `serving` line. */
-function addressesByFlags(args: readonly string[]): Addresses {
-  return {
-    http: `http://127.0.0.1:${flagValue(args, "--http-port") ?? 7480}`,
-    grpc: `http://127.0.0.1:${flagValue(args, "--grpc-port") ?? 7400}`,
-  };
 }
 
 /** Returns the files in the flags and the environment. Only the broker knows those in `--set` and its configuration file. */
@@ -290,9 +219,12 @@ function printFindings(log: string): void {
   }
 }
 
-function printWelcome({ http, grpc }: Addresses, configFile: string | undefined): void {
+function printWelcome({ http, grpc, caFile }: LocalBroker, configFile: string | undefined): void {
   const report = `{"reports":[{"hostId":"kitchen","time":"'$(date -u +%FT%TZ)'","samples":[{"name":"temperature_celsius","value":21.5}]}]}`;
   const monctl = `${monctlCommand()}${grpc === "http://127.0.0.1:7400" ? "" : ` --broker ${grpc}`}`;
+  const credentials = http.startsWith("https:")
+    ? `  with TLS         monctl needs ${caFile ? `--ca ${caFile} and ` : ""}--token-file, and curl needs the same credentials\n`
+    : "";
   const receivers =
     configFile === undefined
       ? ""
@@ -304,7 +236,7 @@ mon is running: open ${http} in a browser to see this machine.
                      -d '${report}'
   query it back    ${monctl} query temperature_celsius
   see the hosts    ${monctl} hosts
-${receivers}
+${receivers}${credentials}
 The agent reports to ${grpc} every second. Data and logs are in ${homeFolder}. Ctrl-C stops both.`);
 }
 

@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -45,7 +45,7 @@ function writeNodes(...names: string[]): Promise<void> {
   );
 }
 
-async function startMon(prometheusArgs = ["--prometheus-config", "prometheus.yml"]): Promise<void> {
+async function spawnMon(prometheusArgs: readonly string[]): Promise<void> {
   const files = [...prometheusArgs, "--alertmanager-config", "alertmanager.yml"];
   const options = ["--data-dir=data", "--http-port=0", "--grpc-port=0", "--set=alerts.starterRules=false"];
   const main = resolve(import.meta.dirname, "../src/main.ts");
@@ -59,6 +59,10 @@ async function startMon(prometheusArgs = ["--prometheus-config", "prometheus.yml
       output += chunk;
     });
   await until("mon to start", () => output.includes("kill -HUP") || mon.exitCode !== null, 120_000);
+}
+
+async function startMon(prometheusArgs = ["--prometheus-config", "prometheus.yml"]): Promise<void> {
+  await spawnMon(prometheusArgs);
   expect(output).toContain("mon is running");
   url = /open (\S+)/.exec(output)![1]!;
 }
@@ -199,5 +203,47 @@ describe("mon start with a prometheus.yml and an alertmanager.yml", { timeout: 1
 
   it("has sent nothing to the replaced Alertmanager or to another team", () => {
     expect(new Set(server.posts.map(({ path }) => path))).toEqual(new Set(["/db"]));
+  });
+});
+
+describe("mon start with TLS", { timeout: 180_000 }, () => {
+  function monctl(...words: string[]): string {
+    const { args, env } = appCommand("monctl");
+    return execFileSync(process.execPath, [...args, ...words], {
+      cwd: temp.path,
+      env,
+      stdio: "pipe",
+      encoding: "utf8",
+    });
+  }
+
+  it("connects its agent with the files of monctl tls init, at any log level", async () => {
+    await stopMon();
+    monctl("tls", "init", "--host=127.0.0.1", "--listen=127.0.0.1", "--out=.");
+    await writePrometheusFile(
+      `- { job_name: secured, static_configs: [{ targets: ['localhost:${server.port}'] }] }`,
+    );
+    await startMon([
+      "--config=broker.yaml",
+      "--peer-port=0",
+      "--log-level=error",
+      "--prometheus-config=prometheus.yml",
+    ]);
+    const access = [
+      `--broker=${/reports to (\S+)/.exec(output)![1]}`,
+      "--ca=ca.pem",
+      "--token-file=admin.token",
+    ];
+    await expect.poll(() => monctl(...access, "query", "up"), waiting).toContain("secured");
+  });
+
+  it("stops with a remedy if it cannot find the CA", async () => {
+    await stopMon();
+    const [leaf] = (await readFile(join(temp.path, "broker.pem"), "utf8")).split(/(?=-----BEGIN)/);
+    await write("leaf.pem", leaf!);
+    await rename(join(temp.path, "data"), join(temp.path, "former-data"));
+    await spawnMon(["--set=tls.certFile=leaf.pem", "--set=tls.keyFile=broker.key"]);
+    expect(mon.exitCode).toBe(1);
+    await expect.poll(() => output).toContain("Set MON_AGENT_CA");
   });
 });
