@@ -3,7 +3,7 @@ import { service } from "./service.ts";
 import { start } from "./start.ts";
 
 const usage = `Usage: mon [start] [options of the broker]
-       mon service install <broker|agent>
+       mon service install <broker|agent> [options]
 
 start            run a broker, its console, and an agent that reports this machine, until Ctrl-C; the default.
                  Options are those of mon-broker, for example: mon start --http-port 8480

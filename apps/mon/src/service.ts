@@ -1,108 +1,162 @@
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import {
+  accountOf,
+  prepareServiceFiles,
+  type ServiceName,
+  serviceSettings,
+  unitFileOf,
+} from "@mon/runtime/internal/service-files";
 import { isCheckout } from "./programs.ts";
+import { type Setting, serviceOptions, settingOf, withSetting } from "./service-options.ts";
 
-const services = {
-  broker: {
-    settings: "/etc/mon/broker.yaml",
-    initial: "# All keys: mon-broker --print-config\ndataDir: /var/lib/mon\n",
-  },
-  agent: {
-    settings: "/etc/mon/agent.env",
-    initial: "# All variables: mon-agent --help\nMON_AGENT_BROKER=http://127.0.0.1:7400\n",
-  },
-} as const;
-type ServiceName = keyof typeof services;
+const usage = `Usage: mon service install <broker|agent> [options]
 
-const usage = `Usage: mon service install <broker|agent> [--root <folder>]
-
-Installs a broker or an agent as a systemd service: writes its unit file, and creates its user and settings file if missing.
+Installs a broker or an agent as a systemd service: writes its unit file, creates its user and settings file if missing, and
+lets that user read the files in /etc/mon that the settings name.
+--now            also start or restart the service, and start it at boot
 --root <folder>  write the files under this folder, for example to build an image, and run no commands
+
+These options are saved in the settings file, so a later installation keeps them:
+broker  --prometheus-config <file>  --alertmanager-config <file>  --backup-dir <folder>
+agent   --prometheus-config <file>  --scrape-group <name>  --broker <urls>  --ca <file>  --token-file <file>
 `;
 
 /** Matches paths in home directories, which a service cannot read. */
 const protectedHome = /^\/(?:home|root)\//;
-
-/** `mon service`. @returns the exit code */
-export function service(args: readonly string[]): number {
-  const installation = parseInstallation(args);
-  if (installation === undefined) {
-    process.stderr.write(usage);
-    return 2;
-  }
-  const problem = problemOf(installation);
-  if (problem === undefined) return install(installation);
-  process.stderr.write(`mon: ${problem}\n`);
-  return 1;
-}
+/** Matches the paths that the broker's unit hides, whatever their permissions. */
+const hiddenFromBroker = /^\/(?:home|root|tmp|var\/tmp)(?:\/|$)/;
 
 interface Installation {
   readonly name: ServiceName;
   readonly root: string | undefined;
+  readonly startsNow: boolean;
+  readonly settings: readonly Setting[];
 }
 
-/** Parses the arguments. @returns undefined if they are invalid */
-function parseInstallation(args: readonly string[]): Installation | undefined {
-  const options = { root: { type: "string" } } as const;
+/** `mon service`. @returns the exit code */
+export function service(args: readonly string[]): number {
+  let installation: Installation | undefined;
   try {
-    const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
-    const [action, name = "", ...rest] = positionals;
-    return action === "install" && isService(name) && rest.length === 0
-      ? { name, root: values.root }
-      : undefined;
-  } catch {
-    return undefined;
+    installation = parseInstallation(args);
+    assertInstallable(installation);
+    writeFiles(installation);
+    if (installation.root === undefined) activate(installation);
+    return 0;
+  } catch (error) {
+    const isUsageError = installation === undefined;
+    if (!args.includes("--help")) process.stderr.write(`mon: ${(error as Error).message}\n`);
+    if (isUsageError) process.stderr.write(usage);
+    return isUsageError ? 2 : 1;
   }
 }
 
-function isService(name: string): name is ServiceName {
-  return Object.hasOwn(services, name);
+function parseInstallation(args: readonly string[]): Installation {
+  const flags = Object.keys({ ...serviceOptions.broker, ...serviceOptions.agent });
+  const options = {
+    ...Object.fromEntries(flags.map((flag) => [flag, { type: "string", multiple: true } as const])),
+    root: { type: "string" },
+    now: { type: "boolean" },
+  } as const;
+  const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });
+  const [action, name, ...rest] = positionals;
+  if (action !== "install" || (name !== "broker" && name !== "agent") || rest.length > 0)
+    throw new RangeError(`expected "install broker" or "install agent", got "${positionals.join(" ")}"`);
+  const { root, now: startsNow = false, ...saved } = values;
+  if (root !== undefined && startsNow) throw new RangeError("--now cannot be used with --root");
+  const settings = Object.entries<string[]>(saved).map(([flag, given]) => settingOf(name, flag, given));
+  return { name, root, startsNow, settings };
 }
 
-/** Returns the reason why the service cannot be installed on this machine, if there is one. */
-function problemOf({ name, root }: Installation): string | undefined {
+function assertInstallable({ name, root, settings }: Installation): void {
   if (isCheckout)
-    return "a service cannot run from a checkout; install the package first: npm install --global @mon/broker";
-  if (root !== undefined) return undefined;
-  if (!existsSync("/run/systemd/system")) return "systemd is not running on this machine";
-  if (process.getuid?.() !== 0) return "run this as root";
+    throw new Error(
+      "a service cannot run from a checkout; install the package first: npm install --global @mon/broker",
+    );
+  if (root !== undefined) return;
+  if (!existsSync("/run/systemd/system")) throw new Error("systemd is not running on this machine");
+  if (process.getuid?.() !== 0) throw new Error("run this as root");
   const unreadable = [process.execPath, programOf(name)].find((file) => protectedHome.test(file));
-  return unreadable === undefined
-    ? undefined
-    : `a service cannot read ${unreadable}: install Node and this package for all users, as in /usr/local`;
+  if (unreadable !== undefined)
+    throw new Error(
+      `a service cannot read ${unreadable}: install Node and this package for all users, as in /usr/local`,
+    );
+  for (const { kind, value } of settings) {
+    if (kind === "file" && !existsSync(value)) throw new Error(`${value} does not exist`);
+    if (name === "broker" && hiddenFromBroker.test(value))
+      throw new Error(
+        `the service cannot use ${value}: choose a path outside the home and temporary directories`,
+      );
+  }
 }
 
 function programOf(name: ServiceName): string {
   return fileURLToPath(new URL(`../../bin/mon-${name}.cjs`, import.meta.url));
 }
 
-function install({ name, root }: Installation): number {
-  const { settings, initial } = services[name];
-  const unit = `/etc/systemd/system/mon-${name}.service`;
+function writeFiles({ name, root = "/", settings }: Installation): void {
+  const file = join(root, serviceSettings[name].file);
+  const existing = existsSync(file) ? readFileSync(file, "utf8") : undefined;
+  let text = existing ?? serviceSettings[name].initial;
+  for (const setting of settings) text = withSetting(name, text, setting);
+  if (text !== existing) write(file, text);
+
+  const unit = join(root, unitFileOf(name));
   const template = readFileSync(new URL(`../../systemd/mon-${name}.service`, import.meta.url), "utf8");
   // The paths are absolute because systemd's PATH may not include Node.
   const command = `ExecStart=${process.execPath} ${programOf(name)}`;
   write(
-    join(root ?? "/", unit),
+    unit,
     template.replace(`ExecStart=/usr/bin/mon-${name}`, () => command),
   );
-  if (!existsSync(join(root ?? "/", settings))) write(join(root ?? "/", settings), initial);
-  if (root !== undefined) return 0;
+  // A drop-in outlasts the next installation, which replaces the unit.
+  for (const { key, value } of settings.filter(({ kind }) => kind === "folder"))
+    write(
+      `${unit}.d/${key}.conf`,
+      `[Service]\nReadWritePaths=${JSON.stringify(`-${value.replaceAll("%", "%%")}`)}\n`,
+    );
+}
 
-  execFileSync("systemd-sysusers", ["--inline", `u mon-${name} - "mon ${name}"`], { stdio: "inherit" });
-  execFileSync("systemctl", ["daemon-reload"], { stdio: "inherit" });
-  process.stdout.write(`wrote ${unit}; the settings are in ${settings}
+/** Creates the user, gives it access to its files, and loads the unit. */
+function activate({ name, startsNow, settings }: Installation): void {
+  // The unit, the user and the group have this name.
+  const id = `mon-${name}`;
+  run(["systemd-sysusers", "--inline", `u ${id} - "mon ${name}"`]);
+  run(["systemctl", "daemon-reload"]);
+  console.log(`wrote ${unitFileOf(name)}; the settings are in ${serviceSettings[name].file}`);
+  const account = accountOf(name);
+  if (account !== undefined) for (const note of prepareServiceFiles(name, account)) console.log(note);
+  for (const setting of settings) ensureAccess(id, setting);
+  if (startsNow) {
+    run(["systemctl", "enable", id]);
+    run(["systemctl", "restart", id], `${id} did not start: see journalctl --unit ${id}`);
+  }
+  console.log(startsNow ? `started ${id}\n` : `\n  start it, now and at boot   systemctl enable --now ${id}`);
+  console.log(`  see its log                 journalctl --unit ${id}`);
+}
 
-  start it, now and at boot   systemctl enable --now mon-${name}
-  see its log                 journalctl --unit mon-${name}
-`);
-  return 0;
+/** Creates a missing folder, and checks that the user has access to the path of a setting. */
+function ensureAccess(user: string, { kind, value }: Setting): void {
+  const test = ["runuser", "-u", user, "--", "test"];
+  if (kind === "file")
+    run(
+      [...test, "-r", value],
+      `the user ${user} cannot read ${value}: change the permissions of the file or its folder`,
+    );
+  if (kind !== "folder") return;
+  if (!existsSync(value)) run(["install", "-d", "-o", user, "-g", user, "-m", "700", value]);
+  run([...test, "-w", value], `the user ${user} cannot write to ${value}: run chown ${user} ${value}`);
+}
+
+function run(command: readonly string[], failure = `${command.join(" ")} failed`): void {
+  const { status, error } = spawnSync(command[0]!, command.slice(1), { stdio: "inherit" });
+  if (status !== 0) throw error ?? new Error(failure);
 }
 
 function write(file: string, text: string): void {
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, text);
+  writeFileSync(file, text, { flush: true });
 }

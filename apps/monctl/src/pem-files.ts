@@ -1,6 +1,7 @@
-import { mkdir, open, readFile, rename } from "node:fs/promises";
+import { mkdir, open, readFile, rename, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { MonctlError } from "./errors.ts";
+import { completedSettings } from "./installed-service.ts";
 
 /** The file modes for secrets, which only their owner may read, and for public files. */
 const secretMode = 0o600;
@@ -30,7 +31,7 @@ const replaceable = /\.(pem|key|crt|cer|p12|pfx|token|new)$/;
  * Writes files into a directory. If the directory is missing, it is created with access for its owner only.
  *
  * @param mayReplace - if true, existing certificates, keys and tokens are replaced atomically, and other existing files are kept.
- * If false, nothing is written if any of the files exists.
+ * If false, nothing is written if any of the files exists. In both cases, the settings of a newly installed service are completed.
  * @throws {MonctlError} MONCTL_CONFLICT if a file exists, MONCTL_FAILURE if one cannot be written
  */
 export async function writeFiles(
@@ -46,10 +47,12 @@ export async function writeFiles(
     for (const file of files) {
       const existing = replaceable.test(file.name) ? undefined : await contentOf(join(directory, file.name));
       if (existing?.equals(Buffer.from(file.text))) continue;
-      const name = existing === undefined ? file.name : file.name + newSuffix;
-      await writeWhole(join(directory, name), file);
+      const completed = existing && completedSettings(directory, existing, file.text);
+      const isKept = existing !== undefined && completed === undefined;
+      const name = isKept ? file.name + newSuffix : file.name;
+      await writeWhole(join(directory, name), { ...file, text: completed ?? file.text });
       written.push(name);
-      if (existing !== undefined) kept.push(file.name);
+      if (isKept) kept.push(file.name);
     }
     return { written, kept };
   } catch (error) {
@@ -64,9 +67,9 @@ export async function writeFiles(
 /** @throws {MonctlError} MONCTL_CONFLICT if any of the files exists */
 export async function assertAbsent(
   directory: string,
-  files: readonly Pick<NewFile, "name">[],
+  files: readonly Pick<NewFile, "name" | "text">[],
 ): Promise<void> {
-  for (const { name } of files) await assertNone(join(directory, name));
+  for (const { name, text } of files) await assertNone(join(directory, name), text);
 }
 
 /** @returns undefined when there is no such file */
@@ -77,21 +80,27 @@ function contentOf(path: string): Promise<Buffer | undefined> {
   });
 }
 
-async function assertNone(path: string): Promise<void> {
-  if ((await contentOf(path)) === undefined) return;
+async function assertNone(path: string, text: NewFile["text"]): Promise<void> {
+  const existing = await contentOf(path);
+  if (existing === undefined || completedSettings(dirname(path), existing, text) !== undefined) return;
   const forced = replaceable.test(path) ? "replace it" : "keep it and write the other files";
   throw new MonctlError("MONCTL_CONFLICT", `${path} already exists`, {
     hint: `choose another directory with --out instead of ${dirname(path)}, or ${forced} with --force`,
   });
 }
 
-/** Replaces a file atomically. */
+/** Replaces a file atomically. As root, it keeps the file's owner and group, so that a service can read a renewed key. */
 async function writeWhole(path: string, { text, isSecret }: NewFile): Promise<void> {
   const next = `${path}.next`;
   const file = await open(next, "w", isSecret ? secretMode : publicMode);
   try {
     // `open` does not change the mode of a leftover temporary file.
     await file.chmod(isSecret ? secretMode : publicMode);
+    const previous = process.getuid?.() === 0 ? await stat(path).catch(() => undefined) : undefined;
+    if (previous !== undefined) {
+      await file.chown(previous.uid, previous.gid);
+      await file.chmod(previous.mode & (isSecret ? 0o640 : publicMode));
+    }
     await file.writeFile(text);
     await file.sync();
   } finally {

@@ -1,7 +1,9 @@
 import { createCipheriv, createDecipheriv, randomBytes, type ScryptOptions, scrypt } from "node:crypto";
+import { existsSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
+import { servicePeersFile } from "@mon/runtime/internal/service-files";
 import { MonctlError } from "./errors.ts";
 import { readTextFile } from "./named-file.ts";
 import type { NewFile } from "./pem-files.ts";
@@ -38,17 +40,18 @@ export async function readPassphrase(file: string): Promise<string> {
   throw new MonctlError("MONCTL_USAGE", reason);
 }
 
-/** The files of a directory, without its subdirectories. @throws {MonctlError} when they cannot be read, or are too large */
+/** Reads the files directly in a directory, and the service's peers file. @throws {MonctlError} if they are unreadable or too large */
 export async function readFiles(directory: string): Promise<NewFile[]> {
   const files: NewFile[] = [];
   try {
     const entries = await readdir(directory, { withFileTypes: true });
-    for (const { name } of entries.filter((entry) => !entry.isDirectory())) {
-      const path = join(directory, name);
+    const paths = entries.flatMap((entry) => (entry.isDirectory() ? [] : join(directory, entry.name)));
+    if (existsSync(join(directory, servicePeersFile))) paths.push(join(directory, servicePeersFile));
+    for (const [name, path] of new Map(paths.map((each) => [basename(each), each]))) {
       const { size, mode } = await stat(path);
       if (size > fileBytesMax || files.length === filesMax)
         throw new Error(`${name} is beyond the limit of ${filesMax} files of ${fileBytesMax} bytes each`);
-      files.push({ name, text: await readFile(path), isSecret: (mode & 0o077) === 0 });
+      files.push({ name, text: await readFile(path), isSecret: (mode & 0o007) === 0 });
     }
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);

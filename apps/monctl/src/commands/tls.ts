@@ -19,6 +19,7 @@ import { brokerFile, ownHosts } from "../broker-files.ts";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples, gather } from "../help.ts";
+import { grantToServices } from "../installed-service.ts";
 import { readTextFile } from "../named-file.ts";
 import { assertAbsent, type NewFile, newSuffix, type WrittenFiles, writeFiles } from "../pem-files.ts";
 import { openSealedFiles, readPassphrase } from "../sealed-files.ts";
@@ -97,10 +98,10 @@ async function init(options: BrokerOptions, nowMs: number): Promise<View> {
     { name: "admin.token", text: `${text}\n`, isSecret: true },
     brokerFile({ nodeId, hosts, listen: options.listen, directory, join: [], isFirst: true }),
   ];
-  const result = await writeFiles(directory, files, options.force ?? false);
+  const result = await save(directory, files, options.force ?? false);
   const path = (name: string): string => shellWord(join(directory, name));
   const view = filesView(directory, result, [
-    `mon-broker --config ${path("broker.yaml")}`,
+    result.startCommand,
     `export MON_BROKER=https://${formatHostAndPort({ host: hosts[0]!, port: agentPort })} MON_CA=${path("ca.pem")} MON_TOKEN_FILE=${path("admin.token")}`,
   ]);
   const keep =
@@ -154,7 +155,7 @@ async function issue(role: string, name: string, options: IssueOptions, nowMs: n
   const authority = checked(() => Authority.from(certificate, key));
   const validityMs = parseDuration(options.ttl, "--ttl");
   const files = certified(authority, role, { ...roles[role]!, name, hosts, nowMs, validityMs });
-  const result = await writeFiles(options.out, files, options.force ?? false);
+  const result = await save(options.out, files, options.force ?? false);
   return filesView(options.out, result, []);
 }
 
@@ -189,9 +190,11 @@ async function enroll(
   const ca = await authorityOf(url, options.caHash.toLowerCase(), settings.timeoutMs);
   const { privateKey, publicKey } = createKeyPair();
   const proof = provePossession(privateKey, `mon enroll\n${options.token}`);
-  const names = ["ca.pem", "broker.pem", "broker.key", "broker.yaml"].map((name) => ({ name }));
+  const configOf = (peers: readonly string[]): NewFile =>
+    brokerFile({ nodeId, hosts, listen: options.listen, directory, join: peers, isFirst: false });
+  const planned = ["ca.pem", "broker.pem", "broker.key"].map((name) => ({ name, text: "" }));
   // Check for existing files before the single-use token is spent.
-  if (options.force !== true) await assertAbsent(directory, names);
+  if (options.force !== true) await assertAbsent(directory, [...planned, configOf([])]);
   const broker = await connectBroker(settings, { tls: { ca } }, { stop, now, trace: () => {} });
   try {
     const { certificate, peers } = await broker.enroll.enroll(
@@ -202,10 +205,10 @@ async function enroll(
       { name: "ca.pem", text: ca, isSecret: false },
       { name: "broker.pem", text: certificate, isSecret: false },
       { name: "broker.key", text: privateKey, isSecret: true },
-      brokerFile({ nodeId, hosts, listen: options.listen, directory, join: peers, isFirst: false }),
+      configOf(peers),
     ];
-    const result = await writeFiles(directory, files, options.force ?? false);
-    return filesView(directory, result, [`mon-broker --config ${shellWord(join(directory, "broker.yaml"))}`]);
+    const result = await save(directory, files, options.force ?? false);
+    return filesView(directory, result, [result.startCommand]);
   } finally {
     broker.close();
   }
@@ -266,9 +269,9 @@ async function restore(context: Context, file: string, options: RestoreOptions):
       throw new MonctlError("MONCTL_FAILURE", `cannot decrypt ${file}: ${cause.message}`, { cause });
     },
   );
-  if (nodeId === undefined) return filesView(out, await writeFiles(out, saved, force), []);
-  const result = await writeFiles(out, joiningFiles(saved, options, context.now()), force);
-  return filesView(out, result, [`mon-broker --config ${shellWord(join(out, "broker.yaml"))}`]);
+  if (nodeId === undefined) return filesView(out, await save(out, saved, force), []);
+  const result = await save(out, joiningFiles(saved, options, context.now()), force);
+  return filesView(out, result, [result.startCommand]);
 }
 
 /** Creates the files that `tls join` would write, from the saved CA and the saved addresses of the members. */
@@ -354,7 +357,26 @@ function checked<Result>(run: () => Result): Result {
   }
 }
 
-function filesView(directory: string, { written, kept }: WrittenFiles, commands: readonly string[]): View {
+interface SavedFiles extends WrittenFiles {
+  readonly notes: readonly string[];
+  /** The command that starts a broker with these files. */
+  readonly startCommand: string;
+}
+
+async function save(directory: string, files: readonly NewFile[], mayReplace: boolean): Promise<SavedFiles> {
+  const result = await writeFiles(directory, files, mayReplace);
+  const { notes, hasBroker } = grantToServices(directory);
+  const startCommand = hasBroker
+    ? "mon service install broker --now"
+    : `mon-broker --config ${shellWord(join(directory, "broker.yaml"))}`;
+  return { ...result, notes, startCommand };
+}
+
+function filesView(
+  directory: string,
+  { written, kept, notes }: SavedFiles,
+  commands: readonly string[],
+): View {
   const pathOf = (name: string): string => resolve(join(directory, name));
   const paths = written.map(pathOf);
   return {
@@ -366,6 +388,7 @@ function filesView(directory: string, { written, kept }: WrittenFiles, commands:
       ...kept.map(
         (name) => `kept the existing ${name}: compare it with ${name}${newSuffix}, and copy what you need`,
       ),
+      ...notes,
     ].map(printable),
     table: () => commands.map((line) => `${printable(line)}\n`).join(""),
   };
