@@ -10,6 +10,7 @@ export * from "./gen/mon/v1/admin_pb.ts";
 export * from "./gen/mon/v1/alert_pb.ts";
 export * from "./gen/mon/v1/alert_peer_pb.ts";
 export * from "./gen/mon/v1/availability_peer_pb.ts";
+export * from "./gen/mon/v1/backup_status_pb.ts";
 export * from "./gen/mon/v1/board_pb.ts";
 export * from "./gen/mon/v1/change_pb.ts";
 export * from "./gen/mon/v1/cluster_pb.ts";

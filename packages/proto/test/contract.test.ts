@@ -196,6 +196,7 @@ describe("services", () => {
       "mon.v1.AlertService/SendTestNotification unary",
       "mon.v1.AlertService/UnacknowledgeAlerts unary",
       "mon.v1.AvailabilityPeerService/GetAvailability unary",
+      "mon.v1.BackupPeerService/GetBackupSchedule unary",
       "mon.v1.BoardService/ConvertGrafanaDashboard unary",
       "mon.v1.BoardService/CreateBoard unary",
       "mon.v1.BoardService/DeleteBoard unary",

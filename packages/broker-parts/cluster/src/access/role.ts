@@ -241,6 +241,7 @@ const allowedRoles = new Map<string, Allowed>([
   ["mon.v1.AlertPeerService/GetOwnAlerts", peers],
   ["mon.v1.AlertPeerService/SyncAlerts", peers],
   ["mon.v1.AlertPeerService/SharePostedAlerts", peers],
+  ["mon.v1.BackupPeerService/GetBackupSchedule", peers],
   ["mon.v1.LossPeerService/ExchangeLosses", peers],
   ["mon.v1.LossPeerService/ExchangeStamps", peers],
   ["mon.v1.RetentionPeerService/ExchangeRetention", peers],
