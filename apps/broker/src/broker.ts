@@ -48,6 +48,7 @@ export class Broker {
       store.start();
       replication?.start();
       administration.scaling?.start();
+      this.#parts.hosts.scrapeGroups.start();
       await hosts.start();
       this.#parts.unusedFiles.start();
       lifecycle.serve();
@@ -65,6 +66,7 @@ export class Broker {
       await Promise.all([
         ports.close(),
         hosts.discovery.stop(),
+        this.#parts.hosts.scrapeGroups.stop(),
         this.#parts.prometheusFile.stop(),
         descriptions.stop(),
         rejectionFile.stop(),
@@ -112,6 +114,7 @@ export class Broker {
       load,
       administration.scaling,
       hosts,
+      this.#parts.hosts.scrapeGroups,
       clockWatch,
       availabilityPeers,
       availability,
@@ -179,6 +182,7 @@ export class Broker {
           queries.activity.routes(router, gate);
           queries.parts?.routes(router, gate);
           this.#parts.hosts.targets.peerRoutes(router, gate);
+          this.#parts.hosts.scrapeGroups.peerRoutes(router, gate);
         },
       },
       certificates: {

@@ -58,6 +58,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     storeNode: storage.storeNode,
     replication: storage.replication,
     hosts: hosts.node,
+    scrapeGroups: hosts.scrapeGroups.table,
     alerts,
     configuration,
     prometheusFile,

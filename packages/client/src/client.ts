@@ -8,6 +8,7 @@ import {
   type RegisterResponse,
   type Rejection,
   type ScrapeAgentSchema,
+  ScrapeGroupService,
   TargetService,
 } from "@mon/proto";
 import { BrokerRotation } from "./backoff.ts";
@@ -15,6 +16,7 @@ import { type Clock, systemClock, systemRandom, type Timer } from "./clock.ts";
 import { BrokerConnection } from "./connection.ts";
 import { Descriptions, type MetricDescription } from "./descriptions.ts";
 import { abortError, ClientError } from "./errors.ts";
+import { type ShareRequest, type ShareResponse, sendGroupHeartbeat } from "./group-heartbeat.ts";
 import type { Count, LedgerSnapshot } from "./ledger.ts";
 import { Link, type LinkEnd } from "./link.ts";
 import { machineHeaders } from "./machine.ts";
@@ -100,6 +102,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   #broker: string | undefined;
   #link: Link | undefined;
   #targetCalls: Client<typeof TargetService> | undefined;
+  #groupCalls: Client<typeof ScrapeGroupService> | undefined;
   #followTimer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
   #stopping: Promise<void> | undefined;
@@ -287,6 +290,15 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   }
 
   /**
+   * Asks the connected broker for the agent's share of its scrape group.
+   *
+   * @internal
+   */
+  shareTargets(heartbeat: ShareRequest, timeoutMs: number): Promise<ShareResponse> {
+    return sendGroupHeartbeat(this.#groupCalls, heartbeat, { headers: this.#options.headers, timeoutMs });
+  }
+
+  /**
    * Accepts no more reports, waits up to `stopTimeoutMs` for the outcomes of those in the buffer, drops the rest and closes the
    * connection. Never rejects; safe in every state, and a second call waits for the first.
    */
@@ -340,7 +352,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       this.#broker = undefined;
       this.#presence.disconnect();
       this.#descriptions.disconnect();
-      this.#targetCalls = undefined;
+      this.#targetCalls = this.#groupCalls = undefined;
       this.#followTimer?.clear();
       if (end.why === "failed") this.#placement.shun(broker, monotonicNow(this.#clock));
       const isLast = signal.aborted || (this.#state === "stopping" && this.#session.bufferedReports === 0);
@@ -392,6 +404,7 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
     const options = { headers: this.#options.headers, timeoutMs: this.#options.ackTimeoutMs };
     this.#descriptions.connect((metrics) => calls.describeMetrics({ metrics }, options));
     this.#targetCalls = createCalls(TargetService, connection.transport);
+    this.#groupCalls = createCalls(ScrapeGroupService, connection.transport);
   }
 
   #callsOf(connection: BrokerConnection): PresenceCalls {

@@ -5,5 +5,7 @@
  */
 
 export { writeFieldHeader } from "./batch-frames.ts";
+export type { ShareRequest, ShareResponse } from "./group-heartbeat.ts";
 export { decodeSamples, reportBytes, staleMarkerBits } from "./report-bytes.ts";
 export type { EncodedReport } from "./session.ts";
+export type { ReportOutcome } from "./settlement.ts";

@@ -3,7 +3,7 @@ import { freeBuffer } from "@mon/base";
 import type { Outcome } from "@mon/proto";
 import { Fifo } from "./fifo.ts";
 import { type Count, Ledger, type LedgerSnapshot } from "./ledger.ts";
-import { type Settlement, settlementOf } from "./settlement.ts";
+import { type ReportOutcome, reportOutcomes, type Settlement, settlementOf } from "./settlement.ts";
 
 /** An encoded report and how many samples it has. */
 export interface EncodedReport {
@@ -14,6 +14,8 @@ export interface EncodedReport {
   readonly scraped?: boolean | undefined;
   /** If true, the memory behind `bytes` is freed as soon as a broker has stored or rejected the report. */
   readonly ownsBuffer?: boolean | undefined;
+  /** Called when a broker has stored or rejected the report, if its response shows which. It must not call the client. */
+  readonly onOutcome?: ((outcome: ReportOutcome) => void) | undefined;
 }
 
 /** A numbered batch of reports, as it goes on the stream. */
@@ -180,6 +182,7 @@ export class ReportSession {
       samples: report.samples,
       scraped: report.scraped,
       ownsBuffer: report.ownsBuffer,
+      onOutcome: report.onOutcome,
       order: this.#nextOrder,
       pushedAtMs: nowMs,
       onDone,
@@ -236,10 +239,11 @@ export class ReportSession {
     this.#underWayBytes -= bytesOf(reports);
     this.#unackedSinceMs = this.#underWay.size === 0 ? undefined : nowMs;
 
-    const settlement = settlementOf(
-      reports.map((held) => held.samples),
-      outcome,
-    );
+    const sampleCounts = reports.map((held) => held.samples);
+    const settlement = settlementOf(sampleCounts, outcome);
+    if (reports.some(({ onOutcome }) => onOutcome !== undefined))
+      for (const [index, each] of reportOutcomes(sampleCounts, settlement, outcome.rejectionsOmitted > 0))
+        reports[index]?.onOutcome?.(each);
     this.#ledger.settle(settlement.acked, settlement.rejected);
     const refused = new Set(settlement.refused);
     reports.forEach((held, index) => {

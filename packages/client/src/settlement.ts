@@ -65,6 +65,44 @@ export function settlementOf(sampleCounts: readonly number[], outcome: Outcome):
   };
 }
 
+/** What a broker has done with one report. */
+export interface ReportOutcome {
+  /** The number of samples that are known to be stored. */
+  readonly stored: number;
+  /** Why others were rejected; undefined if none were. */
+  readonly reason: string | undefined;
+}
+
+/**
+ * Yields the outcomes of a batch's reports with their positions. Refused reports have none. Beyond the end of a truncated list of
+ * rejections, a report has one only if the totals show that most of it was rejected.
+ */
+export function* reportOutcomes(
+  sampleCounts: readonly number[],
+  { acked, refused, rejections }: Settlement,
+  isTruncated: boolean,
+): Generator<[index: number, ReportOutcome]> {
+  const rejectedOf = rejectedSamples(sampleCounts, rejections);
+  const reasons = new Map(rejections.map(({ reportIndex, message }) => [reportIndex, message]));
+  const last = rejections.at(-1);
+  const listedCount = rejections.some(isOfBatch)
+    ? 0
+    : isTruncated
+      ? (last?.reportIndex ?? 0)
+      : sampleCounts.length;
+  const skipped = new Set(refused);
+  let storedOfRest = acked.samples;
+  for (const [index, samples] of sampleCounts.entries()) {
+    if (skipped.has(index)) continue;
+    if (index < listedCount) {
+      const rejected = rejectedOf.get(index);
+      const stored = rejected === "all" ? 0 : samples - (rejected?.size ?? 0);
+      storedOfRest -= stored;
+      yield [index, { stored, reason: reasons.get(index) }];
+    } else if (samples > 2 * storedOfRest) yield [index, { stored: 0, reason: last?.message }];
+  }
+}
+
 function isOfBatch(rejection: Rejection): boolean {
   return rejection.reason === Reason.TOO_MANY_SAMPLES || rejection.reason === Reason.MALFORMED;
 }

@@ -45,6 +45,8 @@ export * from "./gen/mon/v1/retention_pb.ts";
 export * from "./gen/mon/v1/retention_peer_pb.ts";
 export * from "./gen/mon/v1/scaling_pb.ts";
 export * from "./gen/mon/v1/scan_peer_pb.ts";
+export * from "./gen/mon/v1/scrape_group_pb.ts";
+export * from "./gen/mon/v1/scrape_group_peer_pb.ts";
 export * from "./gen/mon/v1/target_pb.ts";
 export * from "./gen/mon/v1/target_peer_pb.ts";
 export * from "./gen/mon/v1/usage_pb.ts";

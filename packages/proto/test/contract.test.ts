@@ -120,6 +120,7 @@ describe("enums", () => {
       "RuleKind",
       "ScalingPause",
       "ScanState",
+      "ShareDecision",
       "TargetState",
       "UsageOrder",
     ]);
@@ -285,6 +286,9 @@ describe("services", () => {
       "mon.v1.ScanPeerService/BeginScan unary",
       "mon.v1.ScanPeerService/EndScan unary",
       "mon.v1.ScanPeerService/TellScans unary",
+      "mon.v1.ScrapeGroupPeerService/PullHeartbeats unary",
+      "mon.v1.ScrapeGroupService/ForgetTargets unary",
+      "mon.v1.ScrapeGroupService/ShareTargets unary",
       "mon.v1.TargetPeerService/ListOwnTargets unary",
       "mon.v1.TargetService/ListTargets unary",
       "mon.v1.TargetService/ReportTargets unary",

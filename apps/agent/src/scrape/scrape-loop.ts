@@ -1,5 +1,6 @@
 import { type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Target } from "@mon/prometheus-config";
+import type { ScrapeRejection } from "./rejection-tally.ts";
 import { type ScrapeOutput, type ScrapeResult, TargetScraper } from "./target-scraper.ts";
 
 /** The dependencies of a {@link ScrapeLoop}. */
@@ -10,8 +11,25 @@ export interface ScrapeLoopDeps {
   readonly onResult: (target: Target, result: ScrapeResult, previous: ScrapeResult | undefined) => void;
 }
 
+/** A target, and the outcome of its last scrape. */
+export interface TargetStatus {
+  readonly target: Target;
+  readonly last: ScrapeResult | undefined;
+  readonly rejection: ScrapeRejection | undefined;
+  /** Set if the target is shared in a scrape group. */
+  readonly sharedId?: string;
+}
+
+/** Scrapes one target repeatedly. {@link ScrapeLoop} describes the methods. */
+export interface Loop extends TargetStatus {
+  update(target: Target): void;
+  schedule(dueMs: number): void;
+  scrape(): Promise<void>;
+  stop(cause: "removed" | "shutdown"): Promise<void>;
+}
+
 /** Scrapes one target at its interval. The schedule does not drift. If a scrape overruns the interval, the next one follows at once. */
-export class ScrapeLoop {
+export class ScrapeLoop implements Loop {
   /** The result of the last scrape. */
   last: ScrapeResult | undefined;
   readonly #deps: ScrapeLoopDeps;
@@ -30,6 +48,10 @@ export class ScrapeLoop {
 
   get target(): Target {
     return this.#target;
+  }
+
+  get rejection(): ScrapeRejection | undefined {
+    return this.#scraper?.rejection;
   }
 
   /** Changes the URL or the settings from the next scrape on. The series continue without a gap. */

@@ -48,15 +48,22 @@ export class ReportWriter {
   readonly #hostId: string;
   readonly #keepsNonFinite: boolean;
   readonly #onReport: (report: ScrapeReport) => void;
+  readonly #onOutcome: EncodedReport["onOutcome"];
   #timestampMs = 0;
   #samples = 0;
   #length = 0;
 
   /** @param keepsNonFinite - if false, a stale marker replaces each NaN and infinity, so that the previous value does not stay current */
-  constructor(hostId: string, keepsNonFinite: boolean, onReport: (report: ScrapeReport) => void) {
+  constructor(
+    hostId: string,
+    keepsNonFinite: boolean,
+    onReport: (report: ScrapeReport) => void,
+    onOutcome?: EncodedReport["onOutcome"],
+  ) {
     this.#hostId = hostId;
     this.#keepsNonFinite = keepsNonFinite;
     this.#onReport = onReport;
+    this.#onOutcome = onOutcome;
   }
 
   /** Adds a sample, or a stale marker, whose `value` is ignored. */
@@ -91,7 +98,13 @@ export class ReportWriter {
     if (this.#samples === 0) return;
     const bytes = Buffer.allocUnsafeSlow(this.#length);
     buffer.copy(bytes);
-    const encoded = { bytes, samples: this.#samples, scraped: true, ownsBuffer: true };
+    const encoded = {
+      bytes,
+      samples: this.#samples,
+      scraped: true,
+      ownsBuffer: true,
+      onOutcome: this.#onOutcome,
+    };
     this.#samples = 0;
     this.#onReport(new ScrapeReport(this.#hostId, this.#timestampMs, encoded));
   }

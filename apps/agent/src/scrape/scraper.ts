@@ -10,6 +10,9 @@ import type { Logger } from "pino";
 import { LogLimiter } from "../log-limiter.ts";
 import { wait } from "../rounds.ts";
 import type { Settings } from "../settings.ts";
+import { configDigestOf } from "./group/identity.ts";
+import { Membership } from "./group/membership.ts";
+import { Share } from "./group/share.ts";
 import { KnownHosts } from "./known-hosts.ts";
 import { type LoadedPlan, loadPlan } from "./plan.ts";
 import { ScrapeReport } from "./scrape-reports.ts";
@@ -53,6 +56,10 @@ export class Scraper {
   readonly #manager: TargetManager;
   readonly #reporter: TargetReporter;
   readonly #limiter = new LogLimiter(logKeysMax);
+  readonly #share = new Share(() => performance.now());
+  /** Set while the agent runs in a scrape group. */
+  #membership: Membership | undefined;
+  #configDigest = "";
   #plan: LoadedPlan;
   #reloadProblems: readonly string[] = [];
   #running: Running | undefined;
@@ -68,10 +75,16 @@ export class Scraper {
       keepsNonFinite: () => this.keepsNonFinite,
       onResult: (target, result, previous) => this.#noteResult(target, result, previous),
       onSync: () => this.#noteSync(),
+      group:
+        settings.scrapeGroup === undefined ? undefined : { share: this.#share, ownHostId: settings.hostId },
     });
     this.#reporter = new TargetReporter({
-      hostId: settings.hostId,
-      agentId: agentIdOf(settings),
+      header: () => ({
+        hostId: settings.hostId,
+        agentId: agentIdOf(settings),
+        scrapeGroup: settings.scrapeGroup ?? "",
+        scrapesAll: this.#membership?.refusal !== undefined,
+      }),
       snapshot: () => this.#snapshot(),
       log,
     });
@@ -87,9 +100,9 @@ export class Scraper {
         : new KnownHosts(join(settings.dataDir, "scraped-hosts.json"), onError);
     await knownHosts?.load();
     this.#running = { signal, knownHosts };
-    this.#manager.configure(this.#plan);
+    this.#applyPlan();
     this.#manager.start();
-    await this.#reporter.run(client, signal);
+    await this.#reporter.run(client, this.#joinGroup(client, signal) ?? signal);
     await this.#manager.stop();
     await knownHosts?.flushed();
   }
@@ -121,15 +134,52 @@ export class Scraper {
       return;
     }
     this.#reloadProblems = [];
-    if (this.#running?.signal.aborted === false) this.#manager.configure(this.#plan);
+    if (this.#running?.signal.aborted === false) this.#applyPlan();
     log.info({ jobs: this.#plan.jobs.length }, "configuration reloaded");
   }
 
+  #applyPlan(): void {
+    this.#configDigest = configDigestOf(this.#plan.jobs);
+    this.#manager.configure(this.#plan);
+  }
+
+  /** Takes part in the scrape group, if any, until the signal fires. The returned signal fires when the share is handed over. */
+  #joinGroup(client: MonClient, signal: AbortSignal): AbortSignal | undefined {
+    const { settings, log } = this.#deps;
+    const { scrapeGroup: group, hostId } = settings;
+    if (group === undefined) return undefined;
+    const agentId = agentIdOf(settings);
+    this.#membership = new Membership({
+      share: this.#share,
+      clock: systemClock,
+      identity: () => ({ group, hostId, agentId, configDigest: this.#configDigest }),
+      send: (heartbeat, timeoutMs) => client.shareTargets(heartbeat, timeoutMs),
+      onChange: () => {
+        this.#reporter.noteChange();
+        const { ids } = this.#share.list;
+        const scraped = ids.filter((id) => this.#share.has(id)).length;
+        log.info({ group, scraped, discovered: ids.length }, "the share of targets has changed");
+        for (const problem of this.#groupProblems()) log.warn(problem);
+      },
+    });
+    const left = new AbortController();
+    void this.#membership.run(signal).then(() => left.abort());
+    return left.signal;
+  }
+
+  #groupProblems(): string[] {
+    const refusal = this.#membership?.refusal;
+    return refusal === undefined
+      ? []
+      : [`all targets of the group are scraped here, because the broker does not divide them: ${refusal}`];
+  }
+
   #snapshot(): TargetSnapshot {
-    const { snapshot } = this.#manager;
+    const { active, jobs, problems } = this.#manager.snapshot;
     return {
-      ...snapshot,
-      problems: [...this.#reloadProblems, ...snapshot.problems, ...this.#plan.unsupported],
+      active: active.filter(({ sharedId }) => sharedId === undefined || this.#share.has(sharedId)),
+      jobs,
+      problems: [...this.#reloadProblems, ...this.#groupProblems(), ...problems, ...this.#plan.unsupported],
     };
   }
 

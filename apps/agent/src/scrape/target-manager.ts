@@ -7,9 +7,12 @@ import {
   type SourceSetDeps,
   type Target,
 } from "@mon/prometheus-config";
+import { sharedIdOf } from "./group/identity.ts";
+import type { Share } from "./group/share.ts";
+import { SharedLoop } from "./group/shared-loop.ts";
 import { type ActiveTarget, type Discovered, JobTargets } from "./job-targets.ts";
-import { ScrapeLoop, type ScrapeLoopDeps } from "./scrape-loop.ts";
-import type { ScrapeResult } from "./target-scraper.ts";
+import { type Loop, ScrapeLoop, type ScrapeLoopDeps, type TargetStatus } from "./scrape-loop.ts";
+import { TargetScraper } from "./target-scraper.ts";
 
 /** What an agent scrapes. */
 export interface ScrapePlan {
@@ -22,11 +25,13 @@ export interface ScrapePlan {
 export interface TargetManagerDeps extends ScrapeLoopDeps, Pick<SourceSetDeps, "createSource"> {
   /** Called when the targets or the problems may have changed. */
   readonly onSync: () => void;
+  /** Set if the agent is in a scrape group. */
+  readonly group?: { readonly share: Share; readonly ownHostId: string } | undefined;
 }
 
 /** The current targets. */
 export interface TargetSnapshot {
-  readonly active: readonly { readonly target: ActiveTarget; readonly last: ScrapeResult | undefined }[];
+  readonly active: readonly (TargetStatus & { readonly target: ActiveTarget })[];
   readonly jobs: readonly { readonly job: Job; readonly dropped: readonly Discovered[] }[];
   readonly problems: readonly string[];
 }
@@ -45,8 +50,9 @@ export class TargetManager {
   #named: readonly Target[] = [];
   #jobs: readonly JobTargets[] = [];
   /** The loops by the labels of their targets, so that a loop continues when only the URL or the settings change. */
-  #loops = new Map<string, ScrapeLoop[]>();
-  readonly #ending = new Set<Promise<void>>();
+  #loops = new Map<string, Loop[]>();
+  /** The loops of removed targets that have not ended their series yet. */
+  readonly #ending = new Set<Loop>();
   #resolved: Omit<TargetSnapshot, "active"> = { jobs: [], problems: [] };
   #syncTimer: Timer | undefined;
   #isScheduling = false;
@@ -100,12 +106,11 @@ export class TargetManager {
     this.#syncTimer?.cancel();
     await Promise.all([
       this.#sources.stop(),
-      ...this.#ending,
-      ...this.#allLoops().map((loop) => loop.stop("shutdown")),
+      ...[...this.#ending, ...this.#allLoops()].map((loop) => loop.stop("shutdown")),
     ]);
   }
 
-  #allLoops(): ScrapeLoop[] {
+  #allLoops(): Loop[] {
     return [...this.#loops.values()].flat();
   }
 
@@ -134,15 +139,17 @@ export class TargetManager {
 
   #follow(targets: readonly Target[]): void {
     const removed = new Set(this.#allLoops());
-    const added: ScrapeLoop[] = [];
-    const loops = new Map<string, ScrapeLoop[]>();
-    for (const [key, same] of Map.groupBy(targets, (target) => `${target.hostId} ${labelsKey(target)}`)) {
+    const added: Loop[] = [];
+    const loops = new Map<string, Loop[]>();
+    const keyOf = (target: Target): string =>
+      this.#sharedIdOf(target) ?? `${target.hostId} ${labelsKey(target)}`;
+    for (const [key, same] of Map.groupBy(targets, keyOf)) {
       // Targets with the same labels can have different series, so each keeps the loop of its URL.
       const byUrl = Map.groupBy(this.#loops.get(key) ?? [], ({ target }) => target.url);
       const kept = same.map(({ url }) => byUrl.get(url)?.shift());
       const spare = [...byUrl.values()].flat();
-      const loopOf = (target: Target, i: number): ScrapeLoop => {
-        const loop = kept[i] ?? spare.shift() ?? new ScrapeLoop(target, this.#deps);
+      const loopOf = (target: Target, i: number): Loop => {
+        const loop = kept[i] ?? spare.shift() ?? this.#createLoop(target);
         if (removed.delete(loop)) loop.update(target);
         else added.push(loop);
         return loop;
@@ -151,13 +158,29 @@ export class TargetManager {
     }
     this.#loops = loops;
     for (const loop of removed) {
-      const ending = loop.stop("removed").finally(() => this.#ending.delete(ending));
-      this.#ending.add(ending);
+      this.#ending.add(loop);
+      void loop.stop("removed").then(() => this.#ending.delete(loop));
     }
+    this.#deps.group?.share.discover(this.#allLoops().flatMap(({ sharedId }) => sharedId ?? []));
     if (this.#isScheduling) this.#schedule(added);
   }
 
-  #schedule(loops: readonly ScrapeLoop[]): void {
+  #sharedIdOf(target: Target): string | undefined {
+    return this.#deps.group && sharedIdOf(target, this.#deps.group.ownHostId);
+  }
+
+  #createLoop(target: Target): Loop {
+    const { group, output } = this.#deps;
+    const sharedId = this.#sharedIdOf(target);
+    if (group === undefined || sharedId === undefined) return new ScrapeLoop(target, this.#deps);
+    return new SharedLoop<TargetScraper>(sharedId, target, {
+      ...this.#deps,
+      share: group.share,
+      createScraper: (current, previous) => new TargetScraper(current, output, previous),
+    });
+  }
+
+  #schedule(loops: readonly Loop[]): void {
     const nowMs = monotonicNow(this.#deps.clock);
     for (const [i, loop] of loops.entries()) {
       const offsetMs = i * Math.min(spacingMsMax, loop.target.intervalMs / loops.length);

@@ -3,6 +3,7 @@ import { redactedUrl } from "@mon/http-client";
 import { sortedLabels } from "@mon/prometheus-config";
 import { type ScrapeTarget, TargetState } from "@mon/proto";
 import type { Discovered } from "./job-targets.ts";
+import type { TargetStatus } from "./scrape-loop.ts";
 import type { TargetSnapshot } from "./target-manager.ts";
 
 type TargetMessage = Partial<Omit<ScrapeTarget, "$typeName" | "$unknown">>;
@@ -11,6 +12,8 @@ type TargetMessage = Partial<Omit<ScrapeTarget, "$typeName" | "$unknown">>;
 export interface ReportHeader {
   readonly hostId: string;
   readonly agentId: string;
+  readonly scrapeGroup?: string;
+  readonly scrapesAll?: boolean;
   readonly reportedAtMs: bigint;
 }
 
@@ -50,14 +53,14 @@ export function targetReport(snapshot: TargetSnapshot, header: ReportHeader): Ta
 }
 
 function* targetsOf({ active, jobs }: TargetSnapshot): Generator<[TargetMessage, Discovered | undefined]> {
-  const downFirst = active.toSorted(
-    (a, b) => Number(a.last?.failure === undefined) - Number(b.last?.failure === undefined),
-  );
-  for (const { target, last } of downFirst) {
+  const errorOf = ({ last, rejection }: TargetStatus): string => last?.failure ?? rejection?.message ?? "";
+  const downFirst = active.toSorted((a, b) => Number(errorOf(a) === "") - Number(errorOf(b) === ""));
+  for (const status of downFirst) {
+    const { target, last, rejection, sharedId = "" } = status;
     const { jobName, url, labels, intervalMs, timeoutMs } = target;
     const outcome = last && {
-      state: last.failure === undefined ? TargetState.UP : TargetState.DOWN,
-      lastError: shortened(last.failure ?? ""),
+      state: last.failure === undefined && !rejection?.isTotal ? TargetState.UP : TargetState.DOWN,
+      lastError: shortened(errorOf(status)),
       scrapedAtMs: BigInt(last.startedAtMs),
       durationMs: last.durationSeconds * 1_000,
     };
@@ -68,6 +71,7 @@ function* targetsOf({ active, jobs }: TargetSnapshot): Generator<[TargetMessage,
         labels: shownLabels(Object.entries(labels)),
         intervalMs,
         timeoutMs,
+        sharedId,
         ...outcome,
       },
       target.discovered,
@@ -90,9 +94,18 @@ function shortened(text: string): string {
   return text.slice(0, textLengthMax).toWellFormed();
 }
 
-function sizeOf({ job, url, lastError, labels = {}, discoveredLabels = {} }: TargetMessage): number {
+function sizeOf({
+  job,
+  url,
+  lastError,
+  sharedId,
+  labels = {},
+  discoveredLabels = {},
+}: TargetMessage): number {
   const pairs = [...Object.entries(labels), ...Object.entries(discoveredLabels)];
   return (
-    targetBytes + pairs.length * labelBytes + Buffer.byteLength([job, url, lastError, ...pairs].join(""))
+    targetBytes +
+    pairs.length * labelBytes +
+    Buffer.byteLength([job, url, lastError, sharedId, ...pairs].join(""))
   );
 }

@@ -5,7 +5,8 @@ import type { TargetSnapshot } from "./target-manager.ts";
 import { type ReportHeader, targetReport } from "./target-report.ts";
 
 /** The dependencies of a {@link TargetReporter}. */
-export interface TargetReporterDeps extends Omit<ReportHeader, "reportedAtMs"> {
+export interface TargetReporterDeps {
+  readonly header: () => Omit<ReportHeader, "reportedAtMs">;
   readonly snapshot: () => TargetSnapshot;
   readonly log: Logger;
 }
@@ -36,6 +37,7 @@ export class TargetReporter {
   /** Reports until the signal fires, and then withdraws the targets. */
   async run(client: Client, signal: AbortSignal): Promise<void> {
     client.on("connected", () => this.noteChange());
+    client.on("rejected", () => this.noteChange());
     await everyInterval(checkMs, signal, async () => {
       const { atMs, targets } = this.#sent;
       const waitMs = this.#hasChanged
@@ -48,14 +50,13 @@ export class TargetReporter {
   }
 
   async #send(client: Client, snapshot: TargetSnapshot, signal: AbortSignal): Promise<void> {
-    const { hostId, agentId, log } = this.#deps;
+    const { header, log } = this.#deps;
     this.#hasChanged = false;
     this.#sent = { atMs: performance.now(), targets: snapshot.active.length };
     try {
-      await client.reportTargets(
-        targetReport(snapshot, { hostId, agentId, reportedAtMs: BigInt(Date.now()) }),
-        { signal },
-      );
+      await client.reportTargets(targetReport(snapshot, { ...header(), reportedAtMs: BigInt(Date.now()) }), {
+        signal,
+      });
     } catch (error) {
       // Older brokers do not have the call. After any other failure, the next report replaces this one.
       log.debug({ reason: (error as Error).message }, "cannot report the scrape targets");

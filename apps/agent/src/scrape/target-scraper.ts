@@ -1,8 +1,10 @@
 import type { MetricDescription } from "@mon/client";
+import type { EncodedReport } from "@mon/client/internal";
 import { failureText } from "@mon/http-client";
 import { isOpenMetrics, type Target } from "@mon/prometheus-config";
 import { freeBody } from "./body.ts";
 import { LineReader } from "./lines.ts";
+import { RejectionTally, type ScrapeRejection } from "./rejection-tally.ts";
 import { MetricsEndpoint } from "./request.ts";
 import { ownSeries, Scrape } from "./scrape.ts";
 import { ReportWriter, type ScrapeReport } from "./scrape-reports.ts";
@@ -41,6 +43,8 @@ export class TargetScraper {
   readonly #own: readonly Series[];
   /** When the metrics were last described; undefined if they have changed since. */
   #described: { readonly atMs: number; readonly connections: number | undefined } | undefined;
+  /** The outcomes of the last scrape to which a broker has responded. */
+  #outcomes: RejectionTally | undefined;
 
   /** @param previous - the scraper of the target before its settings changed. It is closed, and its series continue here. */
   constructor(target: Target, output: ScrapeOutput, previous?: TargetScraper) {
@@ -58,17 +62,26 @@ export class TargetScraper {
     this.#own = ownSeries(target, this.#cache);
   }
 
+  get rejection(): ScrapeRejection | undefined {
+    return this.#outcomes?.rejection(this.#own.length);
+  }
+
   /**
    * Scrapes the target and reports its samples. It never rejects.
    *
    * @param keepsNonFinite - see {@link ReportWriter}
+   * @param timestampMs - the timestamp of the samples; by default, the time at which the scrape begins
    * @returns undefined if the signal has fired before the response arrived; nothing is reported then
    */
-  async scrape(signal: AbortSignal, keepsNonFinite: boolean): Promise<ScrapeResult | undefined> {
+  async scrape(
+    signal: AbortSignal,
+    keepsNonFinite: boolean,
+    timestampMs?: number,
+  ): Promise<ScrapeResult | undefined> {
     const { target } = this;
     const startedAtMs = Date.now();
     const startMs = performance.now();
-    const scrape = new Scrape(target, this.#cache, startedAtMs);
+    const scrape = new Scrape(target, this.#cache, timestampMs ?? startedAtMs);
     let reader: LineReader | undefined;
     let failure: string | undefined;
     try {
@@ -82,7 +95,7 @@ export class TargetScraper {
       failure = failureText(error);
     }
     const durationSeconds = (performance.now() - startMs) / 1_000;
-    const writer = new ReportWriter(target.hostId, keepsNonFinite, this.#output.report);
+    const writer = new ReportWriter(target.hostId, keepsNonFinite, this.#output.report, this.#createTally());
     scrape.finish(writer, this.#own, failure === undefined, durationSeconds);
     if (reader?.hasNewMetadata) this.#described = undefined;
     if (reader !== undefined && failure === undefined) this.#describe(reader, startMs);
@@ -90,9 +103,11 @@ export class TargetScraper {
   }
 
   /** Reports a stale marker for each series, including `up`, and closes the scraper. Call this when the target is removed. */
-  end(): void {
+  end(gridPointMs?: number): void {
+    // In a scrape group, another agent may have written these series.
+    if (gridPointMs !== undefined) for (const series of this.#own) series.isLive = true;
     // A marker must not have the timestamp of the last scrape.
-    const timestampMs = Math.max(Date.now(), this.#own[0]!.lastMs + 1);
+    const timestampMs = Math.max(gridPointMs ?? Date.now(), this.#own[0]!.lastMs + 1);
     const writer = new ReportWriter(this.target.hostId, true, this.#output.report);
     new Scrape(this.target, this.#cache, timestampMs).finish(writer, [], false, 0);
     this.close();
@@ -101,6 +116,15 @@ export class TargetScraper {
   /** Releases the connection to the target. */
   close(): void {
     this.#endpoint.close();
+  }
+
+  /** Returns the listener for the outcomes of one scrape's reports. */
+  #createTally(): EncodedReport["onOutcome"] {
+    const tally = new RejectionTally();
+    return (outcome) => {
+      tally.add(outcome);
+      this.#outcomes = tally;
+    };
   }
 
   #describe(reader: LineReader, nowMs: number): void {

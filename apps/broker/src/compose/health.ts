@@ -38,6 +38,7 @@ interface ObservedParts {
   readonly storeNode: StoreNode;
   readonly replication: Replication | undefined;
   readonly hosts: HostNode;
+  readonly scrapeGroups: { hasHost(hostId: string): boolean };
   readonly alerts: AlertNode;
   readonly prometheusFile: PrometheusFile;
   readonly configuration: ConfigNode;
@@ -53,7 +54,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
   const certificates: Health["certificates"] = () => certificateFactsOf({ callers: tls, peers: peerTls });
   const refusedNames = new RefusedNames(monotonicNow);
   const connectionRefusals = new ConnectionRefusals(monotonicNow, logger);
-  const collisions = new Collisions(monotonicNow);
+  const collisions = new Collisions(monotonicNow, (hostId) => observed().scrapeGroups.hasHost(hostId));
   const lifecycle = new Lifecycle(
     {
       async stats() {

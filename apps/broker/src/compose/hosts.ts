@@ -1,6 +1,6 @@
 import { HostNode } from "@mon/host-watch";
 import { Liveness } from "@mon/server";
-import { TargetNode } from "@mon/server/internal";
+import { GroupNode, TargetNode } from "@mon/server/internal";
 import { hostsPart } from "@mon/shared-state/internal";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
@@ -15,6 +15,7 @@ export interface Hosts {
   readonly liveness: Liveness;
   /** The scrape targets of agents. */
   readonly targets: TargetNode;
+  readonly scrapeGroups: GroupNode;
 }
 
 interface HostsDeps {
@@ -27,6 +28,8 @@ interface HostsDeps {
 export function composeHosts(context: Context, { time, health, storage, ingestion }: HostsDeps): Hosts {
   const { config, identity, cluster, store, logger, fileOf } = context;
   const liveness = new Liveness((hostId, nowMs) => node.watch.heartbeat(hostId, nowMs));
+  const { monotonicNow } = time.knownClock;
+  const scrapeGroups = new GroupNode({ cluster, monotonicNow });
   const node: HostNode = new HostNode({
     config,
     version: identity.version,
@@ -35,6 +38,8 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     source: storage.source,
     liveness,
     isReady: () => health.readiness.isReady,
+    isUnscraped: (hostId, overdueMs, intervalMs) =>
+      scrapeGroups.table.isUnscraped(hostId, overdueMs, intervalMs),
     clock: time.knownClock,
     draining: health.lifecycle.draining,
     logger,
@@ -42,6 +47,6 @@ export function composeHosts(context: Context, { time, health, storage, ingestio
     file: fileOf(hostsPart.file.name),
     intake: () => ingestion.intake,
   });
-  const targets = new TargetNode({ cluster, monotonicNow: time.knownClock.monotonicNow });
-  return { node, liveness, targets };
+  const targets = new TargetNode({ cluster, groups: scrapeGroups.table, monotonicNow });
+  return { node, liveness, targets, scrapeGroups };
 }

@@ -45,6 +45,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
   deps.canary.addTo(metrics);
   storeNode.addMetrics(metrics);
   hosts.node.addMetrics(metrics);
+  hosts.scrapeGroups.addMetrics(metrics);
   queries.results.addMetrics(metrics);
   queries.activity.addMetrics(metrics);
   queries.parts?.addMetrics(metrics);

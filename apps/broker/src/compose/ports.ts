@@ -37,6 +37,7 @@ export function composePorts(context: Context, deps: PortsDeps): CallerPorts {
       imports: { ...protocols.services.imports, countSamples: queries.countSamples },
       hosts: hosts.node.service,
       targets: hosts.targets.service,
+      scrapeGroups: hosts.scrapeGroups.service,
       fleet: deps.fleet,
       alerts: alerts.service,
     },

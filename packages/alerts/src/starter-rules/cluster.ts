@@ -68,6 +68,13 @@ export const clusterRules: readonly StarterRule[] = [
     severity: "warning",
     summary: `some data has ${counted("reachable copy", "reachable copies")}, which is fewer than configured`,
   },
+  {
+    alert: "MonTargetsUnscraped",
+    expr: "max without (instance) (mon_targets_unscraped) > 0",
+    for: "15s",
+    severity: "critical",
+    summary: `no agent scrapes ${counted("target", "targets")} of scrape group {{ $labels.scrape_group }}`,
+  },
 ];
 
 /** Returns the end of an expression that leaves the matching brokers to `MonBrokerImpaired`, which also names the cause. */

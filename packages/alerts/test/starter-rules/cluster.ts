@@ -55,4 +55,13 @@ export const clusterScenarios: readonly Scenario[] = [
       [1, "some data has 1 reachable copy, which is fewer than configured"],
     ],
   },
+  {
+    alert: "MonTargetsUnscraped",
+    series: { 'mon_targets_unscraped{scrape_group="main"}': steady(0, 6) },
+    firesMs: 15_000,
+    summaries: [
+      [1, "no agent scrapes 1 target of scrape group main"],
+      [5000, "no agent scrapes 5000 targets of scrape group main"],
+    ],
+  },
 ];

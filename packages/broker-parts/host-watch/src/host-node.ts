@@ -22,13 +22,13 @@ import { HostHistoryReader } from "./host-history-reader.ts";
 import { HostHistoryWriter } from "./host-history-writer.ts";
 import { addHostMetrics } from "./host-metrics.ts";
 import { createHostService } from "./host-service.ts";
-import { type HostLog, HostWatch } from "./host-watch.ts";
+import { type HostLog, HostWatch, type HostWatchDeps } from "./host-watch.ts";
 import { hostRoutes } from "./rest/host-routes.ts";
 import { assertScanRanges } from "./scan-ranges.ts";
 import { watchedHostsMax } from "./watched-hosts-max.ts";
 
 /** Dependencies of {@link HostNode}. */
-export interface HostNodeDeps {
+export interface HostNodeDeps extends Pick<HostWatchDeps, "isUnscraped"> {
   readonly config: Pick<BrokerConfig, "nodeId" | "hosts" | "agents" | "limits">;
   /** The broker's version, as semver. */
   readonly version: string;
@@ -94,6 +94,7 @@ export class HostNode {
       agents,
       history: this.#history,
       isReady: deps.isReady,
+      isUnscraped: deps.isUnscraped,
       rejected: () => deps.intake().rejected,
       clock,
       logger,

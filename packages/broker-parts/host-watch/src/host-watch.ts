@@ -8,6 +8,7 @@ import {
   type FeedItem,
   type Host,
   HostMonitor,
+  type HostMonitorDeps,
   type HostPage,
   type HostQuery,
   type HostSighting,
@@ -54,7 +55,7 @@ export interface HostLog {
 }
 
 /** Dependencies of {@link HostWatch}. */
-export interface HostWatchDeps {
+export interface HostWatchDeps extends Pick<HostMonitorDeps, "isUnscraped"> {
   readonly nodeId: string;
   /** Undefined for a standalone broker. */
   readonly cluster: Pick<HostCluster, "hostPeerOf"> | undefined;
@@ -168,6 +169,7 @@ export class HostWatch {
         checked: (key, result) => history.checked(key, result),
         loopLagMs: () => this.#lag?.read() ?? 0,
         canHear: deps.isReady,
+        isUnscraped: deps.isUnscraped,
         peers: () => this.#peers?.counts ?? { all: 0, reachable: 0 },
         handOver: (to, key, handover) => {
           if (!this.#substituted.includes(to)) this.#owners.enqueue({ key, is: "handover", handover });

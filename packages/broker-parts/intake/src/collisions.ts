@@ -28,6 +28,7 @@ const seriesLengthMax = 200;
  */
 export class Collisions {
   readonly #monotonicNow: () => number;
+  readonly #isShared: (hostId: string) => boolean;
   /** A slot has 16 bytes, so that a lookup touches one cache line. It starts with two hashes of the sample's series and timestamp. */
   readonly #keys = new Int32Array(4 * slots);
   /** The second half of a slot has the first value seen, or NaN once a collision with it has been counted. */
@@ -42,7 +43,9 @@ export class Collisions {
   /** The share of fragments that are compared, from 0 to 1. */
   #share = 1;
 
-  constructor(monotonicNow: () => number) {
+  /** @param isShared - whether several agents write a host's samples on purpose, as those of a scrape group do in a hand-over */
+  constructor(monotonicNow: () => number, isShared: (hostId: string) => boolean = () => false) {
+    this.#isShared = isShared;
     this.#monotonicNow = monotonicNow;
   }
 
@@ -73,6 +76,7 @@ export class Collisions {
       if (mixFirst(mixFirst(0, host), fragment.timestampMs | 0) >>> 0 >= threshold) continue;
       // Two brokers may evaluate a rule at the same time while it moves from one to the other.
       if (this.#bytesCompared > 2 * bytesPerSecond || isUnlistedHost(fragment.hostId)) continue;
+      if (this.#isShared(fragment.hostId)) continue;
       this.#bytesCompared += fragment.bytes.length;
       this.#compare(fragment);
     }

@@ -81,6 +81,11 @@ export class Caller {
     return this.#principal && roleNameOf(this.#principal);
   }
 
+  /** The hosts for which it may report. Unlike {@link mayReportFor}, using it leaves no entry in the audit log. */
+  get hostPattern(): string | undefined {
+    return this.#principal?.hostPattern;
+  }
+
   /** Undefined for a caller without credentials. */
   get role(): Role | undefined {
     return this.#principal?.role;

@@ -8,6 +8,7 @@ import {
   TargetState,
 } from "@mon/proto";
 import { expect, it } from "vitest";
+import { GroupTable } from "../src/targets/group-table.ts";
 import { TargetNode } from "../src/targets/target-node.ts";
 import { TargetTable } from "../src/targets/target-table.ts";
 
@@ -65,7 +66,11 @@ it("lists each agent of a cluster once, and says what is missing", async () => {
   const nodes: Map<string, TargetNode> = new Map(
     ["one", "two"].map((nodeId) => [
       nodeId,
-      new TargetNode({ cluster: { nodeId, state: { members }, peer }, monotonicNow: () => 0 }),
+      new TargetNode({
+        cluster: { nodeId, state: { members }, peer },
+        groups: new GroupTable(() => 0),
+        monotonicNow: () => 0,
+      }),
     ]),
   );
   const [one, two] = [...nodes.values()].map(({ service }) =>

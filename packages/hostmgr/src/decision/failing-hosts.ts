@@ -35,6 +35,7 @@ export interface FailingHostsDeps {
   readonly condition: BrokerCondition;
   readonly checksOf: (host: Host) => readonly CheckSpec[];
   readonly opinions: SecondOpinions | undefined;
+  readonly isUnscraped?: ((key: string, overdueMs: number, intervalMs: number) => boolean) | undefined;
 }
 
 interface HostFailure extends Failure {
@@ -134,6 +135,11 @@ export class FailingHosts {
       this.forget(key);
       return;
     }
+    if (this.#isUnscraped(host, nowMs)) {
+      this.#failures.delete(key);
+      this.#overdue.delete(key);
+      return;
+    }
     const failure = verdict.state === "down" ? this.#failureOf(host, verdict.reason) : undefined;
     if (failure === undefined) this.#failures.delete(key);
     else this.#failures.set(key, failure);
@@ -141,6 +147,16 @@ export class FailingHosts {
     const isOverdue = failure !== undefined || verdict.state === "suspect" || hasUnansweredCheck(host);
     include(this.#standing, key, isCounted);
     include(this.#overdue, key, isCounted && isOverdue);
+  }
+
+  /** Missing reports are no evidence about a host while nothing scrapes it. */
+  #isUnscraped(host: Host, nowMs: number): boolean {
+    const { key, state, sinceMs, reporting, checks } = host;
+    if (reporting === undefined || reporting.is === "regular") return false;
+    if (host.agentVersion !== undefined || host.lastHeartbeatMs !== undefined) return false;
+    if ([...checks.values()].some(({ status }) => status === "critical")) return false;
+    const overdueMs = state === "suspect" ? nowMs - sinceMs : 0;
+    return this.#deps.isUnscraped?.(key, overdueMs, reporting.intervalMs ?? 0) ?? false;
   }
 
   #failureOf(host: Host, reason: string): HostFailure {

@@ -40,6 +40,11 @@ export interface HostMonitorDeps {
   readonly loopLagMs?: (() => number) | undefined;
   /** Whether this broker is able to receive reports. By default, it is assumed to be. */
   readonly canHear?: (() => boolean) | undefined;
+  /**
+   * Returns whether a host's reports may be overdue only because nothing has scraped it. Such a host stays suspect, unless it has an
+   * agent of its own or a failing check. By default, this applies to no host.
+   */
+  readonly isUnscraped?: ((key: string, overdueMs: number, intervalMs: number) => boolean) | undefined;
   /** Returns a host's reporting pattern as saved before this broker restarted; see {@link HostMonitor.rhythms}. */
   readonly formerRhythm?: ((key: string) => FormerRhythm | undefined) | undefined;
   /** Called with each result of a check. Must not throw. */

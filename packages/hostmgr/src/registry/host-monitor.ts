@@ -100,7 +100,7 @@ export class HostMonitor {
     this.#condition = condition;
     this.#opinions = opinions;
     this.#failing = new FailingHosts(
-      { clock, registry, condition, checksOf, opinions },
+      { clock, registry, condition, checksOf, opinions, isUnscraped: deps.isUnscraped },
       silence.silentHostsMin,
     );
     this.#scheduler = new CheckScheduler(

@@ -18,6 +18,7 @@ import {
   QueryActivityService,
   QueryService,
   ScalingService,
+  ScrapeGroupService,
   TargetService,
   UsageService,
 } from "@mon/proto";
@@ -52,6 +53,7 @@ export interface CallerServices {
   readonly usage?: Handlers<typeof UsageService>;
   readonly queryActivity?: Handlers<typeof QueryActivityService>;
   readonly targets?: Handlers<typeof TargetService>;
+  readonly scrapeGroups?: Handlers<typeof ScrapeGroupService>;
   readonly access?: Handlers<typeof AccessService>;
   readonly changes?: Handlers<typeof ChangeService>;
   readonly hosts: Handlers<typeof HostService>;
@@ -143,6 +145,7 @@ const services = [
   UsageService,
   ChangeService,
   QueryActivityService,
+  ScrapeGroupService,
   TargetService,
 ];
 /** Services with small messages. On the HTTP port they are limited by `httpBodyBytesMax`. */
@@ -326,6 +329,7 @@ function addServices(
     usage,
     queryActivity,
     targets,
+    scrapeGroups,
     changes,
     hosts,
     access,
@@ -342,6 +346,7 @@ function addServices(
   if (usage !== undefined) router.service(UsageService, usage);
   if (queryActivity !== undefined) router.service(QueryActivityService, queryActivity);
   if (targets !== undefined) router.service(TargetService, targets);
+  if (scrapeGroups !== undefined) router.service(ScrapeGroupService, scrapeGroups);
   if (changes !== undefined) router.service(ChangeService, changes);
   router.service(HostService, hosts);
   if (fleet !== undefined) router.service(FleetService, fleet);

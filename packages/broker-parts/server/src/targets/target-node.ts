@@ -10,6 +10,8 @@ import {
   peersOf,
   servePeers,
 } from "@mon/rpc/internal";
+import { unscrapedTexts, withGroups } from "./group-listing.ts";
+import type { GroupTable } from "./group-table.ts";
 import { type TargetList, targetRoutes } from "./target-routes.ts";
 import { agentKey, type TargetFilter, TargetTable } from "./target-table.ts";
 
@@ -17,6 +19,7 @@ import { agentKey, type TargetFilter, TargetTable } from "./target-table.ts";
 export interface TargetNodeDeps {
   /** Undefined for a standalone broker. */
   readonly cluster: PeerCluster<typeof TargetPeerService> | undefined;
+  readonly groups: GroupTable;
   readonly monotonicNow: () => number;
 }
 
@@ -26,12 +29,12 @@ const timeoutsMs = { list: 5_000, status: 500 } as const;
 
 /** Receives the scrape targets of this broker's agents, and lists those of the whole cluster. */
 export class TargetNode {
-  readonly #cluster: TargetNodeDeps["cluster"];
+  readonly #deps: TargetNodeDeps;
   readonly #table: TargetTable;
 
-  constructor({ cluster, monotonicNow }: TargetNodeDeps) {
-    this.#cluster = cluster;
-    this.#table = new TargetTable({ monotonicNow, nextTurn });
+  constructor(deps: TargetNodeDeps) {
+    this.#deps = deps;
+    this.#table = new TargetTable({ monotonicNow: deps.monotonicNow, nextTurn });
   }
 
   /** `mon.v1.TargetService`. */
@@ -41,6 +44,8 @@ export class TargetNode {
         if (!agent?.hostId) throw new ConnectError("missing agent.host_id", Code.InvalidArgument);
         values.get(connectionKey).caller?.assertHost(agent.hostId);
         this.#table.add(agent, { part, hasMore });
+        // The agent may have been restarted without its group.
+        if (agent.scrapeGroup === "") this.#deps.groups.forget(({ id }) => id === agentKey(agent));
         return {};
       },
       listTargets: (filter) => this.#list(filter, timeoutsMs.list),
@@ -56,9 +61,10 @@ export class TargetNode {
   async problems(): Promise<string[]> {
     const { agents } = await this.#list(noTargets, timeoutsMs.status);
     // An agent chose these strings, and they are printed on terminals.
-    return agents.flatMap(({ hostId, problems }) =>
+    const reported = agents.flatMap(({ hostId, problems }) =>
       problems.map((problem) => `agent ${hostId}: ${problem}`.slice(0, 1_000).replace(/\p{C}/gu, "?")),
     );
+    return [...unscrapedTexts(this.#deps.groups), ...reported];
   }
 
   /** Adds the service for other members to the peer port. */
@@ -69,9 +75,10 @@ export class TargetNode {
   }
 
   async #list(filter: TargetFilter, timeoutMs: number): Promise<TargetList> {
+    const { cluster, groups, monotonicNow } = this.#deps;
     const [own, { responses, failures }] = await Promise.all([
       this.#table.list(filter),
-      callPeers(peersOf(this.#cluster, TargetPeerService), { timeoutMs }, (peer, { nodeId, options }) =>
+      callPeers(peersOf(cluster, TargetPeerService), { timeoutMs }, (peer, { nodeId, options }) =>
         peer.listOwnTargets({ nodeId, filter }, options),
       ),
     ]);
@@ -86,7 +93,14 @@ export class TargetNode {
       ? 0
       : agents.reduce((sum, agent) => sum + omittedCount(agent, filter.job), 0);
     const cut = omitted > 0 ? [`the list is too long, and lacks ${omitted} of the targets`] : [];
-    return { agents, missing: [...failures.map(describePeerFailure), ...cut] };
+    return {
+      agents: withGroups(agents, groups, monotonicNow()),
+      missing: [
+        ...failures.map(describePeerFailure),
+        ...cut,
+        ...(filter.omitActive ? [] : unscrapedTexts(groups)),
+      ],
+    };
   }
 }
 

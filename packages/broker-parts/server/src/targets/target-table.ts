@@ -38,7 +38,7 @@ const listedBytesMax = 8 * 1_048_576;
 const overheadBytes = 512;
 
 /** Identifies an agent among those of all hosts. */
-export function agentKey({ hostId, agentId }: ScrapeAgent): string {
+export function agentKey({ hostId, agentId }: Pick<ScrapeAgent, "hostId" | "agentId">): string {
   return `${hostId} ${agentId}`;
 }
 

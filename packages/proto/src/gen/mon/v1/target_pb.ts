@@ -10,7 +10,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file mon/v1/target.proto.
  */
 export const file_mon_v1_target: GenFile = /*@__PURE__*/
-  fileDesc("ChNtb24vdjEvdGFyZ2V0LnByb3RvEgZtb24udjEiWgoUUmVwb3J0VGFyZ2V0c1JlcXVlc3QSIgoFYWdlbnQYASABKAsyEy5tb24udjEuU2NyYXBlQWdlbnQSDAoEcGFydBgCIAEoDRIQCghoYXNfbW9yZRgDIAEoCCIXChVSZXBvcnRUYXJnZXRzUmVzcG9uc2UiTAoSTGlzdFRhcmdldHNSZXF1ZXN0EgsKA2pvYhgBIAEoCRITCgtvbWl0X2FjdGl2ZRgCIAEoCBIUCgxvbWl0X2Ryb3BwZWQYAyABKAgiSwoTTGlzdFRhcmdldHNSZXNwb25zZRIjCgZhZ2VudHMYASADKAsyEy5tb24udjEuU2NyYXBlQWdlbnQSDwoHbWlzc2luZxgCIAMoCSKiAQoLU2NyYXBlQWdlbnQSDwoHaG9zdF9pZBgBIAEoCRIQCghhZ2VudF9pZBgCIAEoCRIWCg5yZXBvcnRlZF9hdF9tcxgDIAEoAxIfCgRqb2JzGAQgAygLMhEubW9uLnYxLlNjcmFwZUpvYhIlCgd0YXJnZXRzGAUgAygLMhQubW9uLnYxLlNjcmFwZVRhcmdldBIQCghwcm9ibGVtcxgGIAMoCSJKCglTY3JhcGVKb2ISDAoEbmFtZRgBIAEoCRIWCg5hY3RpdmVfdGFyZ2V0cxgCIAEoDRIXCg9kcm9wcGVkX3RhcmdldHMYAyABKA0ilgMKDFNjcmFwZVRhcmdldBILCgNqb2IYASABKAkSIgoFc3RhdGUYAiABKA4yEy5tb24udjEuVGFyZ2V0U3RhdGUSCwoDdXJsGAMgASgJEjAKBmxhYmVscxgEIAMoCzIgLm1vbi52MS5TY3JhcGVUYXJnZXQuTGFiZWxzRW50cnkSRQoRZGlzY292ZXJlZF9sYWJlbHMYBSADKAsyKi5tb24udjEuU2NyYXBlVGFyZ2V0LkRpc2NvdmVyZWRMYWJlbHNFbnRyeRISCgpsYXN0X2Vycm9yGAYgASgJEhUKDXNjcmFwZWRfYXRfbXMYByABKAMSEwoLZHVyYXRpb25fbXMYCCABKAESEwoLaW50ZXJ2YWxfbXMYCSABKA0SEgoKdGltZW91dF9tcxgKIAEoDRotCgtMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBGjcKFURpc2NvdmVyZWRMYWJlbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBKnEKC1RhcmdldFN0YXRlEhwKGFRBUkdFVF9TVEFURV9VTlNQRUNJRklFRBAAEhMKD1RBUkdFVF9TVEFURV9VUBABEhUKEVRBUkdFVF9TVEFURV9ET1dOEAISGAoUVEFSR0VUX1NUQVRFX0RST1BQRUQQAzKlAQoNVGFyZ2V0U2VydmljZRJMCg1SZXBvcnRUYXJnZXRzEhwubW9uLnYxLlJlcG9ydFRhcmdldHNSZXF1ZXN0Gh0ubW9uLnYxLlJlcG9ydFRhcmdldHNSZXNwb25zZRJGCgtMaXN0VGFyZ2V0cxIaLm1vbi52MS5MaXN0VGFyZ2V0c1JlcXVlc3QaGy5tb24udjEuTGlzdFRhcmdldHNSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("ChNtb24vdjEvdGFyZ2V0LnByb3RvEgZtb24udjEiWgoUUmVwb3J0VGFyZ2V0c1JlcXVlc3QSIgoFYWdlbnQYASABKAsyEy5tb24udjEuU2NyYXBlQWdlbnQSDAoEcGFydBgCIAEoDRIQCghoYXNfbW9yZRgDIAEoCCIXChVSZXBvcnRUYXJnZXRzUmVzcG9uc2UiTAoSTGlzdFRhcmdldHNSZXF1ZXN0EgsKA2pvYhgBIAEoCRITCgtvbWl0X2FjdGl2ZRgCIAEoCBIUCgxvbWl0X2Ryb3BwZWQYAyABKAgiSwoTTGlzdFRhcmdldHNSZXNwb25zZRIjCgZhZ2VudHMYASADKAsyEy5tb24udjEuU2NyYXBlQWdlbnQSDwoHbWlzc2luZxgCIAMoCSLNAQoLU2NyYXBlQWdlbnQSDwoHaG9zdF9pZBgBIAEoCRIQCghhZ2VudF9pZBgCIAEoCRIWCg5yZXBvcnRlZF9hdF9tcxgDIAEoAxIfCgRqb2JzGAQgAygLMhEubW9uLnYxLlNjcmFwZUpvYhIlCgd0YXJnZXRzGAUgAygLMhQubW9uLnYxLlNjcmFwZVRhcmdldBIQCghwcm9ibGVtcxgGIAMoCRIUCgxzY3JhcGVfZ3JvdXAYByABKAkSEwoLc2NyYXBlc19hbGwYCCABKAgiSgoJU2NyYXBlSm9iEgwKBG5hbWUYASABKAkSFgoOYWN0aXZlX3RhcmdldHMYAiABKA0SFwoPZHJvcHBlZF90YXJnZXRzGAMgASgNIqkDCgxTY3JhcGVUYXJnZXQSCwoDam9iGAEgASgJEiIKBXN0YXRlGAIgASgOMhMubW9uLnYxLlRhcmdldFN0YXRlEgsKA3VybBgDIAEoCRIwCgZsYWJlbHMYBCADKAsyIC5tb24udjEuU2NyYXBlVGFyZ2V0LkxhYmVsc0VudHJ5EkUKEWRpc2NvdmVyZWRfbGFiZWxzGAUgAygLMioubW9uLnYxLlNjcmFwZVRhcmdldC5EaXNjb3ZlcmVkTGFiZWxzRW50cnkSEgoKbGFzdF9lcnJvchgGIAEoCRIVCg1zY3JhcGVkX2F0X21zGAcgASgDEhMKC2R1cmF0aW9uX21zGAggASgBEhMKC2ludGVydmFsX21zGAkgASgNEhIKCnRpbWVvdXRfbXMYCiABKA0SEQoJc2hhcmVkX2lkGAsgASgJGi0KC0xhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEaNwoVRGlzY292ZXJlZExhYmVsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEqcQoLVGFyZ2V0U3RhdGUSHAoYVEFSR0VUX1NUQVRFX1VOU1BFQ0lGSUVEEAASEwoPVEFSR0VUX1NUQVRFX1VQEAESFQoRVEFSR0VUX1NUQVRFX0RPV04QAhIYChRUQVJHRVRfU1RBVEVfRFJPUFBFRBADMqUBCg1UYXJnZXRTZXJ2aWNlEkwKDVJlcG9ydFRhcmdldHMSHC5tb24udjEuUmVwb3J0VGFyZ2V0c1JlcXVlc3QaHS5tb24udjEuUmVwb3J0VGFyZ2V0c1Jlc3BvbnNlEkYKC0xpc3RUYXJnZXRzEhoubW9uLnYxLkxpc3RUYXJnZXRzUmVxdWVzdBobLm1vbi52MS5MaXN0VGFyZ2V0c1Jlc3BvbnNlYgZwcm90bzM");
 
 /**
  * One part of an agent's report. The parts are sent in order, and the report takes effect with the last one.
@@ -172,6 +172,20 @@ export type ScrapeAgent = Message<"mon.v1.ScrapeAgent"> & {
    * @generated from field: repeated string problems = 6;
    */
   problems: string[];
+
+  /**
+   * The agent's scrape group, if any. The jobs and targets are then those of its share.
+   *
+   * @generated from field: string scrape_group = 7;
+   */
+  scrapeGroup: string;
+
+  /**
+   * Whether it scrapes all targets of its group, because its broker does not divide them.
+   *
+   * @generated from field: bool scrapes_all = 8;
+   */
+  scrapesAll: boolean;
 };
 
 /**
@@ -258,7 +272,7 @@ export type ScrapeTarget = Message<"mon.v1.ScrapeTarget"> & {
   discoveredLabels: { [key: string]: string };
 
   /**
-   * Why the last scrape failed.
+   * Why the last scrape failed, or why its samples were rejected.
    *
    * @generated from field: string last_error = 6;
    */
@@ -291,6 +305,13 @@ export type ScrapeTarget = Message<"mon.v1.ScrapeTarget"> & {
    * @generated from field: uint32 timeout_ms = 10;
    */
   timeoutMs: number;
+
+  /**
+   * Its line in `GroupHeartbeat.target_ids`; empty if it is not shared.
+   *
+   * @generated from field: string shared_id = 11;
+   */
+  sharedId: string;
 };
 
 /**
@@ -307,7 +328,7 @@ export const ScrapeTargetSchema: GenMessage<ScrapeTarget> = /*@__PURE__*/
  */
 export const TargetState = {
   /**
-   * The target has not been scraped yet.
+   * The target has not been scraped yet, or its agent in a scrape group has stopped.
    *
    * @generated from enum value: TARGET_STATE_UNSPECIFIED = 0;
    */
@@ -321,7 +342,7 @@ export const TargetState = {
   UP: 1,
 
   /**
-   * The last scrape failed.
+   * The last scrape failed, or all of its samples were rejected.
    *
    * @generated from enum value: TARGET_STATE_DOWN = 2;
    */

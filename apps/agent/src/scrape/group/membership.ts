@@ -1,0 +1,64 @@
+import { type Clock, monotonicNow } from "@mon/base";
+import type { ShareRequest, ShareResponse } from "@mon/client/internal";
+import { pause } from "./pause.ts";
+import type { Share } from "./share.ts";
+
+/** The dependencies of a {@link Membership}. */
+export interface MembershipDeps {
+  readonly share: Share;
+  readonly clock: Clock;
+  readonly identity: () => Pick<ShareRequest, "group" | "hostId" | "agentId" | "configDigest">;
+  /** Must not reject. */
+  readonly send: (heartbeat: ShareRequest, timeoutMs: number) => Promise<ShareResponse>;
+  /** Called when the share or the refusal has changed. */
+  readonly onChange: () => void;
+}
+
+const heartbeatMs = 1_000;
+const timeoutMs = 3_000;
+const refusedRetryMs = 10_000;
+/** How long a stopping agent tries to reach a broker, and how long the whole hand-over may take. */
+const leaveMs = { unanswered: 3_000, max: 10_000 } as const;
+
+/** Sends an agent's heartbeats to its scrape group, and applies the responses. Without a response, the share stays as it is. */
+export class Membership {
+  /** Why the connected broker cannot divide the targets. The agent scrapes all of them meanwhile. */
+  refusal: string | undefined;
+  readonly #deps: MembershipDeps;
+
+  constructor(deps: MembershipDeps) {
+    this.#deps = deps;
+  }
+
+  /** Takes part in the group until the signal fires, and resolves when the share is handed over. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { share, clock } = this.#deps;
+    while (!signal.aborted) {
+      await this.#beat(false);
+      await pause(clock, this.refusal === undefined ? heartbeatMs : refusedRetryMs, signal);
+    }
+    const startMs = monotonicNow(clock);
+    let isAnswered = false;
+    while (monotonicNow(clock) - startMs < (isAnswered ? leaveMs.max : leaveMs.unanswered)) {
+      if (await this.#beat(true)) isAnswered = true;
+      if (isAnswered && share.isSettled) return;
+      await pause(clock, heartbeatMs);
+    }
+  }
+
+  /** @returns whether a broker has responded */
+  async #beat(isLeaving: boolean): Promise<boolean> {
+    const { share, identity, send, onChange } = this.#deps;
+    const { list } = share;
+    const heartbeat = { ...identity(), listId: list.listId, isLeaving };
+    let response = await send(heartbeat, timeoutMs);
+    if (response !== undefined && "decisions" in response && response.needsTargetIds)
+      response = await send({ ...heartbeat, targetIds: list.ids.join("\n") }, timeoutMs);
+    if (response === undefined) return false;
+    const before = this.refusal;
+    this.refusal = "refusal" in response ? response.refusal : undefined;
+    if (share.apply(list, "decisions" in response ? response.decisions : []) || this.refusal !== before)
+      onChange();
+    return true;
+  }
+}

@@ -1,0 +1,65 @@
+import { fitsPattern } from "@mon/cluster";
+import { createRing } from "@mon/hashring";
+import { ShareDecision } from "@mon/proto";
+
+/** What the division of targets needs to know about an agent. */
+export interface Candidate {
+  readonly id: string;
+  /** The ids of the targets that it has discovered, in its own order. */
+  readonly targets: ReadonlySet<string>;
+  /** The hosts that it may write. */
+  readonly hostPattern: string;
+  readonly isLeaving: boolean;
+}
+
+/** The agent that scrapes a target, and the monotonic time since which it does. */
+export interface Owner {
+  readonly id: string;
+  readonly sinceMs: number;
+}
+
+/** A target's id is its host, a space, and a hash of its labels. */
+export function hostOf(target: string): string {
+  return target.slice(0, target.indexOf(" "));
+}
+
+export function mayScrape({ targets, hostPattern }: Candidate, target: string): boolean {
+  return targets.has(target) && fitsPattern(hostPattern, hostOf(target));
+}
+
+/**
+ * Divides the targets of one scrape group among its live agents. A target goes to the first agent on the hash ring that may scrape it.
+ * Brokers that know the same agents therefore compute the same plan.
+ */
+export class GroupPlan {
+  readonly owners: ReadonlyMap<string, Owner>;
+  readonly #decisions = new Map<string, Uint8Array>();
+
+  constructor(agents: readonly Candidate[], previous: GroupPlan | undefined, nowMs: number) {
+    const byId = new Map(agents.map((agent) => [agent.id, agent]));
+    const ring = createRing({ members: agents.map(({ id }) => ({ id })) });
+    const choose = (target: string): string | undefined => {
+      const first = byId.get(ring.owner(target)!)!;
+      if (!first.isLeaving && mayScrape(first, target)) return first.id;
+      const eligible = ring.owners(target, ring.size).filter((id) => mayScrape(byId.get(id)!, target));
+      return eligible.find((id) => !byId.get(id)!.isLeaving) ?? eligible[0];
+    };
+    const owners = new Map<string, Owner>();
+    for (const target of new Set(agents.flatMap(({ targets }) => [...targets]))) {
+      const id = choose(target);
+      const before = previous?.owners.get(target);
+      if (id !== undefined) owners.set(target, before?.id === id ? before : { id, sinceMs: nowMs });
+    }
+    this.owners = owners;
+  }
+
+  /** Returns a {@link ShareDecision} for each of an agent's targets. */
+  decisionsFor(agent: Candidate): Uint8Array {
+    const decide = (target: string): ShareDecision => {
+      if (this.owners.get(target)?.id === agent.id) return ShareDecision.SCRAPE;
+      return mayScrape(agent, target) ? ShareDecision.STAND_BY : ShareDecision.FORBIDDEN;
+    };
+    if (!this.#decisions.has(agent.id)) this.#decisions.set(agent.id, Uint8Array.from(agent.targets, decide));
+    return this.#decisions.get(agent.id)!;
+  }
+}

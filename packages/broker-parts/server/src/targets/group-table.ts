@@ -1,0 +1,237 @@
+import { Code, ConnectError } from "@connectrpc/connect";
+import type { GroupHeartbeat } from "@mon/proto";
+import { type Candidate, GroupPlan, hostOf, mayScrape } from "./group-plan.ts";
+import { agentKey } from "./target-table.ts";
+
+type Heartbeat = Omit<GroupHeartbeat, "$typeName" | "$unknown">;
+
+/** An agent's last heartbeat, as brokers pass it on. It has an age instead of a time, so that their clocks need not agree. */
+export interface RelayedRecord {
+  readonly heartbeat?: Heartbeat | undefined;
+  readonly hostPattern: string;
+  readonly ageMs: number;
+}
+
+/** An agent of a scrape group. Its times are monotonic. */
+export interface Member extends Candidate, Omit<Heartbeat, "targetIds" | "isLeaving"> {
+  /** Of a dead agent, only the targets that still need another agent are kept. */
+  readonly isAlive: boolean;
+  readonly heardMs: number;
+  /** Since when its heartbeats have arrived without a pause. */
+  readonly steadyMs: number;
+  /** When its targets last changed. */
+  readonly listedMs: number;
+}
+
+/** The state of a scrape group. */
+export interface Group {
+  readonly plan: GroupPlan;
+  /** The targets whose agents are all dead. */
+  readonly abandoned: ReadonlySet<string>;
+  /** The other targets without an owner. No live agent may write their hosts. */
+  readonly forbidden: ReadonlySet<string>;
+  /** The targets that have an owner or are abandoned, by host. */
+  readonly byHost: ReadonlyMap<string, readonly string[]>;
+}
+
+/** Agents send a heartbeat every second. This leaves them time to move to another broker. */
+const deadAfterMs = 15_000;
+/** A longer time between two heartbeats is a pause, in which scrapes may have been missed or buffered. */
+const pauseMs = 5_000;
+/** How long a dead agent without targets is kept, so that its record replaces the older ones of other brokers. */
+const tombstoneMs = 3_600_000;
+/** Agents that keep restarting do not explain a host's silence for longer than this. */
+const failoverMsMax = 300_000;
+const limits = { members: 1_000, targets: 500_000, relayedCharacters: 8 * 1_048_576 } as const;
+
+/** A broker's view of all scrape groups. It does no I/O. See ADR 88. */
+export class GroupTable {
+  readonly #now: () => number;
+  readonly #members = new Map<string, Member>();
+  readonly #groups = new Map<string, Group>();
+  /** The groups whose plan is out of date. */
+  readonly #changed = new Set<string>();
+  /** When live agents recently dropped targets. An agent that has just died still lists them, but they are not abandoned. */
+  readonly #removed = new Map<string, number>();
+
+  constructor(monotonicNow: () => number) {
+    this.#now = monotonicNow;
+  }
+
+  get members(): Member[] {
+    return [...this.#members.values()];
+  }
+
+  get groups(): ReadonlyMap<string, Group> {
+    for (const name of this.#changed) {
+      this.#changed.delete(name);
+      this.#plan(name);
+    }
+    return this.#groups;
+  }
+
+  /**
+   * Records the heartbeat of an agent that is connected to this broker.
+   *
+   * @returns the decisions about its targets, or undefined if it has to send their ids
+   * @throws {ConnectError} RESOURCE_EXHAUSTED
+   */
+  heartbeat(heartbeat: Heartbeat, hostPattern: string): Uint8Array | undefined {
+    const member = this.#put(heartbeat, hostPattern, this.#now());
+    if (member === "full")
+      throw new ConnectError(
+        `all scrape groups together may have ${limits.members} agents, which may list ${limits.targets} targets`,
+        Code.ResourceExhausted,
+      );
+    return member && this.groups.get(member.group)!.plan.decisionsFor(member);
+  }
+
+  /** Returns all records without their targets, for another broker's {@link newerThan}. */
+  summary(): RelayedRecord[] {
+    return this.members.map((member) => this.#recordOf(member));
+  }
+
+  /** Returns the records that another broker lacks. If their targets exceed one message, later calls return the rest. */
+  newerThan(summary: readonly RelayedRecord[]): RelayedRecord[] {
+    const known = new Map(summary.map((record) => [record.heartbeat && agentKey(record.heartbeat), record]));
+    let characters = 0;
+    return this.members.flatMap((member) => {
+      const other = known.get(member.id);
+      const record = this.#recordOf(member);
+      if (other !== undefined && other.ageMs <= record.ageMs) return [];
+      if (other?.heartbeat?.listId === member.listId) return record;
+      if (characters > limits.relayedCharacters) return [];
+      const targetIds = [...member.targets].join("\n");
+      characters += targetIds.length;
+      return { ...record, heartbeat: { ...record.heartbeat, targetIds } };
+    });
+  }
+
+  /** Adds another broker's records. Ages count from the time of the request, so that relaying never makes a heartbeat newer. */
+  merge(records: readonly RelayedRecord[], requestedMs: number): void {
+    for (const { heartbeat, hostPattern, ageMs } of records) {
+      if (heartbeat === undefined) continue;
+      const knownMs = this.#members.get(agentKey(heartbeat))?.heardMs ?? Number.NEGATIVE_INFINITY;
+      if (requestedMs - ageMs > knownMs) this.#put(heartbeat, hostPattern, requestedMs - ageMs);
+    }
+  }
+
+  /** Finds the agents that have died. Call this every second. */
+  expire(): void {
+    const nowMs = this.#now();
+    for (const member of this.#members.values()) {
+      const ageMs = nowMs - member.heardMs;
+      if (member.isAlive && ageMs >= deadAfterMs) this.#members.set(member.id, { ...member, isAlive: false });
+      else if (member.targets.size === 0 && ageMs >= tombstoneMs) this.#members.delete(member.id);
+      else continue;
+      this.#changed.add(member.group);
+    }
+    for (const [target, atMs] of this.#removed)
+      if (nowMs - atMs > 2 * deadAfterMs) this.#removed.delete(target);
+  }
+
+  /** Forgets the targets of the selected dead agents. Their records become newer, so the other brokers follow. */
+  forget(isSelected: (member: Member) => boolean): void {
+    for (const member of this.#members.values()) {
+      if (member.isAlive || member.targets.size === 0 || !isSelected(member)) continue;
+      this.#members.set(member.id, { ...withOnly(member, []), heardMs: this.#now() - deadAfterMs });
+      this.#changed.add(member.group);
+    }
+  }
+
+  /** Returns whether a group has a target on a host. */
+  hasHost(hostId: string): boolean {
+    for (const { byHost } of this.groups.values()) if (byHost.has(hostId)) return true;
+    return false;
+  }
+
+  /** Returns whether the agents explain why a host is overdue: its targets are abandoned, or one of them is failing over. */
+  isUnscraped(hostId: string, overdueMs: number, intervalMs: number): boolean {
+    const nowMs = this.#now();
+    const all = [...this.groups.values()].flatMap(
+      ({ plan, byHost }) => byHost.get(hostId)?.map((target) => plan.owners.get(target)) ?? [],
+    );
+    const owners = all.filter((owner) => owner !== undefined);
+    if (owners.length === 0) return all.length > 0;
+    return owners.some(({ id, sinceMs }) => {
+      const { heardMs, steadyMs } = this.#members.get(id)!;
+      // The next scrape is due within an interval, and may take another.
+      const isRecent = (atMs: number): boolean => nowMs - atMs < pauseMs + 2 * intervalMs;
+      return (
+        heardMs < nowMs - overdueMs || isRecent(sinceMs) || (isRecent(steadyMs) && overdueMs < failoverMsMax)
+      );
+    });
+  }
+
+  #recordOf(member: Member): RelayedRecord & { readonly heartbeat: Heartbeat } {
+    const { group, hostId, agentId, configDigest, listId, isLeaving, hostPattern, heardMs } = member;
+    const heartbeat = { group, hostId, agentId, configDigest, listId, isLeaving };
+    return { heartbeat, hostPattern, ageMs: this.#now() - heardMs };
+  }
+
+  /** @returns undefined if the heartbeat refers to targets that are not known */
+  #put(
+    { targetIds, ...heartbeat }: Heartbeat,
+    hostPattern: string,
+    heardMs: number,
+  ): Member | "full" | undefined {
+    const id = agentKey(heartbeat);
+    const before = this.#members.get(id);
+    const same = before?.listId === heartbeat.listId ? before : undefined;
+    if (same === undefined && targetIds === undefined) return undefined;
+    const targets = same?.targets ?? new Set(targetIds ? targetIds.split("\n") : []);
+    if (same === undefined && !this.#hasRoom(id, targets.size)) return "full";
+    const member: Member = {
+      ...heartbeat,
+      id,
+      targets,
+      hostPattern,
+      heardMs,
+      isAlive: this.#now() - heardMs < deadAfterMs,
+      steadyMs: before !== undefined && heardMs - before.heardMs <= pauseMs ? before.steadyMs : heardMs,
+      listedMs: same?.listedMs ?? heardMs,
+    };
+    this.#members.set(id, member);
+    if (before !== undefined && same === undefined && member.isAlive) this.#noteRemovals(before, member);
+    const inputs = ["group", "targets", "hostPattern", "isLeaving", "isAlive"] as const;
+    if (inputs.some((key) => before?.[key] !== member[key]))
+      this.#changed.add(member.group).add(before?.group ?? member.group);
+    return member;
+  }
+
+  #hasRoom(id: string, targetCount: number): boolean {
+    const others = this.members.filter((member) => member.id !== id);
+    const total = others.reduce((sum, { targets }) => sum + targets.size, targetCount);
+    return others.length < limits.members && total <= limits.targets;
+  }
+
+  #noteRemovals(before: Member, { targets, heardMs }: Member): void {
+    for (const target of targets) if (!before.targets.has(target)) this.#removed.delete(target);
+    for (const target of before.targets)
+      if (!targets.has(target) && mayScrape(before, target) && this.#removed.size < limits.targets)
+        this.#removed.set(target, heardMs);
+  }
+
+  #plan(name: string): void {
+    const members = this.members.filter(({ group }) => group === name);
+    const live = members.filter(({ isAlive }) => isAlive);
+    const plan = new GroupPlan(live, this.#groups.get(name)?.plan, this.#now());
+    const unowned = ({ targets }: Member): string[] =>
+      [...targets].filter((target) => !plan.owners.has(target));
+    const abandoned = new Set<string>();
+    for (const dead of members.filter(({ isAlive }) => !isAlive)) {
+      const rest = unowned(dead).filter((target) => mayScrape(dead, target) && !this.#removed.has(target));
+      if (rest.length < dead.targets.size) this.#members.set(dead.id, withOnly(dead, rest));
+      for (const target of rest) abandoned.add(target);
+    }
+    const forbidden = new Set(live.flatMap(unowned).filter((target) => !abandoned.has(target)));
+    const byHost = Map.groupBy([...plan.owners.keys(), ...abandoned], hostOf);
+    if (members.length === 0) this.#groups.delete(name);
+    else this.#groups.set(name, { plan, abandoned, forbidden, byHost });
+  }
+}
+
+/** The new list has an id that no agent uses, so an agent that returns has to send its targets again. */
+function withOnly(member: Member, targets: readonly string[]): Member {
+  return { ...member, targets: new Set(targets), listId: `rest of ${targets.length}` };
+}
