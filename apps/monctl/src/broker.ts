@@ -17,6 +17,8 @@ import {
   QueryActivityService,
   QueryService,
   ScalingService,
+  ScrapeGroupService,
+  TargetService,
   UsageService,
 } from "@mon/proto";
 import { MonctlError } from "./errors.ts";
@@ -33,6 +35,8 @@ export interface Broker {
   readonly promql: Client<typeof PromqlService>;
   readonly export: Client<typeof ExportService>;
   readonly usage: Client<typeof UsageService>;
+  readonly targets: Client<typeof TargetService>;
+  readonly scrapeGroups: Client<typeof ScrapeGroupService>;
   readonly fleet: Client<typeof FleetService>;
   readonly queryActivity: Client<typeof QueryActivityService>;
   readonly changes: Client<typeof ChangeService>;
@@ -100,6 +104,8 @@ export async function connectBroker(
     promql: createClient(PromqlService, transport),
     export: createClient(ExportService, transport),
     usage: createClient(UsageService, transport),
+    targets: createClient(TargetService, transport),
+    scrapeGroups: createClient(ScrapeGroupService, transport),
     fleet: createClient(FleetService, transport),
     queryActivity: createClient(QueryActivityService, transport),
     changes: createClient(ChangeService, transport),

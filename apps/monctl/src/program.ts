@@ -23,6 +23,7 @@ import { addRing } from "./commands/ring.ts";
 import { addScale } from "./commands/scale.ts";
 import { addStatus } from "./commands/status.ts";
 import { addStore } from "./commands/store.ts";
+import { addTargets } from "./commands/targets.ts";
 import { addTls } from "./commands/tls.ts";
 import { addToken } from "./commands/token.ts";
 import { addUsage } from "./commands/usage.ts";
@@ -77,6 +78,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
   const adders = [
     addStatus,
     addHosts,
+    addTargets,
     addMetrics,
     addUsage,
     addQuery,
