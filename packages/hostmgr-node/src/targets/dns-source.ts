@@ -1,30 +1,32 @@
-import { NODATA, NOTFOUND, Resolver } from "node:dns/promises";
-import type { Clock } from "@mon/base";
+import type { Resolver } from "node:dns/promises";
+import type { Clock, Timer } from "@mon/base";
 import { type Labels, pollingSource, type TargetSource } from "@mon/hostmgr/targets";
+import { queryNameServers, resolvConfReader, searchNames } from "@mon/http-client/internal";
 import { addressLabel, metaLabels } from "./labels.ts";
-import { readResolvConf, searchNames } from "./resolv-conf.ts";
 import type { DnsSourceConfig } from "./source-config.ts";
 import { SourceParts } from "./source-parts.ts";
 
+const lookupsMax = 128;
+/** After this time, the targets that were found no longer wait for the names without a response. */
+const reportDelayMs = 2_000;
+
 /** Creates the source of `dns_sd_configs`. A name that does not exist has no targets; one whose lookup fails keeps them. */
 export function dnsSource(config: DnsSourceConfig, clock: Clock, resolvConfFile: string): TargetSource {
-  const parts = new SourceParts();
+  const parts = new SourceParts(lookupsMax);
+  const readResolvConf = resolvConfReader(resolvConfFile);
   return pollingSource({ clock, intervalMs: config.refreshIntervalMs ?? 30_000 }, async (sink, signal) => {
-    const resolvConf = await readResolvConf(resolvConfFile);
-    // A new resolver has an empty cache.
-    const resolver = new Resolver({ timeout: 2_000, tries: 2 });
-    if (resolvConf.servers.length > 0) resolver.setServers(resolvConf.servers);
-    const cancel = (): void => resolver.cancel();
-    signal.addEventListener("abort", cancel);
+    const resolvConf = readResolvConf();
+    let timer: Timer | undefined;
     await parts.refresh(config.names, sink, async (name) => {
       const targets = await search(searchNames(name, resolvConf), signal, (each) =>
-        lookUp(resolver, each, config),
+        queryNameServers(resolvConf, signal, (resolver) => lookUp(resolver, each, config)),
       );
+      timer ??= clock.setTimeout(() => parts.report(sink), reportDelayMs);
       // Servers rotate their records, which must not count as a change.
       targets.sort((a, b) => (a.__address__! < b.__address__! ? -1 : 1));
       return [{ id: name, labels: metaLabels("dns", { name }), targets }];
     });
-    signal.removeEventListener("abort", cancel);
+    timer?.cancel();
   });
 }
 
@@ -32,17 +34,16 @@ export function dnsSource(config: DnsSourceConfig, clock: Clock, resolvConfFile:
 async function search(
   names: readonly string[],
   signal: AbortSignal,
-  query: (name: string) => Promise<Labels[]>,
+  query: (name: string) => Promise<Labels[] | undefined>,
 ): Promise<Labels[]> {
   let failure: unknown;
   for (const name of names) {
     signal.throwIfAborted();
     try {
-      return await query(name);
+      const targets = await query(name);
+      if (targets !== undefined) return targets;
     } catch (error) {
-      const code = error instanceof Error && "code" in error && error.code;
-      if (code === NODATA) return [];
-      if (code !== NOTFOUND) failure ??= error;
+      failure ??= error;
     }
   }
   if (failure !== undefined) throw failure;

@@ -1,11 +1,15 @@
 import type { TargetGroup, TargetSink } from "@mon/hostmgr/targets";
 import { failureText } from "@mon/http-client";
 
-const concurrency = 8;
-
 /** The groups of a source whose parts fail independently, such as files or DNS names. A part that fails keeps its last groups. */
 export class SourceParts {
   #groups = new Map<string, readonly TargetGroup[]>();
+  #error = "";
+  readonly #concurrency: number;
+
+  constructor(concurrency = 8) {
+    this.#concurrency = concurrency;
+  }
 
   /** Loads the named parts, forgets all others, and reports the result. */
   async refresh(
@@ -14,6 +18,7 @@ export class SourceParts {
     load: (name: string) => Promise<readonly TargetGroup[]>,
   ): Promise<void> {
     const groups = new Map([...names].map((name) => [name, this.#groups.get(name) ?? []]));
+    this.#groups = groups;
     const errors: string[] = [];
     const queue = groups.keys();
     const work = async (): Promise<void> => {
@@ -25,9 +30,14 @@ export class SourceParts {
         }
       }
     };
-    await Promise.all(Array.from({ length: concurrency }, work));
-    this.#groups = groups;
-    sink.update([...groups.values()].flat(), errorSummary(errors));
+    await Promise.all(Array.from({ length: this.#concurrency }, work));
+    this.#error = errorSummary(errors);
+    this.report(sink);
+  }
+
+  /** Reports the current groups, which include those that a running refresh has loaded. */
+  report(sink: TargetSink): void {
+    sink.update([...this.#groups.values()].flat(), this.#error);
   }
 }
 

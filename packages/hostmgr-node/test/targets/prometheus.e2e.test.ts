@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import { describe, it } from "vitest";
+import { sampleZone, serveDns } from "../../../../tools/harness/dns-server.ts";
 import { folderWith, sendJson } from "../support/discovery.ts";
-import { sampleZone, serveDns } from "../support/dns-server.ts";
 import { mockDocker } from "../support/docker-mock.ts";
 import { expectSameTargets } from "../support/prometheus.ts";
 import { httpServer } from "../support/servers.ts";

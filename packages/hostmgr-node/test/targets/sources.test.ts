@@ -1,9 +1,9 @@
 import { mkdir, rm, symlink } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import { describe, expect, it } from "vitest";
+import { sampleZone, serveDns } from "../../../../tools/harness/dns-server.ts";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { addressesOf, discover, folderWith, replaceFile, sendJson, targetsOf } from "../support/discovery.ts";
-import { sampleZone, serveDns } from "../support/dns-server.ts";
 import { mockDocker } from "../support/docker-mock.ts";
 import { httpServer } from "../support/servers.ts";
 
@@ -113,6 +113,11 @@ describe("DNS discovery", () => {
   it("tries the search domains first for a name with fewer dots than ndots", async () => {
     const discovery = await lookUp({ names: ["_web._tcp"] }, sampleZone().set("_web._tcp", []));
     expect(addressesOf(discovery)).toEqual(["a.localhost:9100", "b.localhost:9101"]);
+  });
+
+  it("does not wait for the timeout of another name", async () => {
+    const discovery = await lookUp({ type: "A", names: ["silent", "db"] });
+    expect([addressesOf(discovery), discovery.status.error]).toEqual([["127.0.0.3:80"], ""]);
   });
 
   it("finds name servers", async () => {

@@ -1,9 +1,10 @@
 import { isIP } from "node:net";
 import { unescape as decodePercent } from "node:querystring";
-import { type ConnectionOptions, checkServerIdentity } from "node:tls";
+import type { ConnectionOptions } from "node:tls";
 import type { Secret, TlsConfig } from "@mon/config-file/http";
 import { pemOf, textOf } from "@mon/config-file/text";
 import { readSmallFile } from "./blocked-pool.ts";
+import { checkName } from "./tls/server-name.ts";
 
 /** Returns the value of a secret, or an empty string for none. A file is read on each call, and trimmed. */
 export async function secretText(secret: Secret | undefined): Promise<string> {
@@ -47,6 +48,6 @@ export async function tlsOptionsOf(tls: TlsConfig = {}): Promise<TlsOptions> {
   if (serverName === undefined) return options;
   // An IP address can be verified, but TLS does not allow it as the server name of the handshake.
   if (isIP(serverName) === 0) options.servername = serverName;
-  else options.checkServerIdentity = (_, certificate) => checkServerIdentity(serverName, certificate);
+  else options.checkServerIdentity = (_, certificate) => checkName(serverName, certificate);
   return options;
 }

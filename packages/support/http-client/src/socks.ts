@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import { connect, type Socket } from "node:net";
-import { lookupHost } from "./blocked-pool.ts";
+import type { Socket } from "node:net";
+import { dial } from "./dial.ts";
 import { endpointOf } from "./proxy.ts";
 import { userOf } from "./secrets.ts";
 
@@ -15,7 +15,7 @@ const addressTypes = { ipv4: 1, name: 3, ipv6: 4 };
  * @see RFC 1928, and RFC 1929 for passwords
  */
 export async function connectSocks(proxy: URL, url: URL, signal: AbortSignal): Promise<Socket> {
-  const socket = connect({ ...endpointOf(proxy), lookup: lookupHost });
+  const socket = await dial(endpointOf(proxy), signal);
   const closed = new AbortController();
   socket.once("close", () => closed.abort());
   const ended = AbortSignal.any([signal, closed.signal]);

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import http, { type RequestListener } from "node:http";
 import https from "node:https";
-import net, { type AddressInfo } from "node:net";
+import net from "node:net";
 import type { Duplex } from "node:stream";
 import { text } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
@@ -12,6 +12,7 @@ import { TestAuthority } from "../../../../tools/harness/certificate.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { HttpClient, type HttpClientOptions, type HttpRequest, readBody } from "../src/index.ts";
+import { listen } from "./listen.ts";
 
 const authority = new TestAuthority();
 const { certificate: cert, key } = authority.issue();
@@ -21,26 +22,14 @@ const trusting = { tls_config: { ca: authority.certificate } };
 const echo: RequestListener = async (request, response) => {
   const { method, url = "", headers, socket } = request;
   const query = new URL(url, "http://localhost").searchParams;
-  response.writeHead(Number(query.get("status") ?? 200), { location: query.get("to") ?? url });
+  response.statusCode = Number(query.get("status") ?? 200);
+  response.setHeader("location", query.get("to") ?? url);
   response.end(
     JSON.stringify({ method, url, ...headers, body: await text(request), port: socket.remotePort }),
   );
 };
 
-async function listen(server: net.Server = http.createServer(echo)) {
-  const sockets = new Set<net.Socket>();
-  server.on("connection", (socket) =>
-    sockets.add(socket.on("error", () => {}).on("close", () => sockets.delete(socket))),
-  );
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => {
-    server.close();
-    for (const socket of sockets) socket.destroy();
-  });
-  const { port } = server.address() as AddressInfo;
-  const host = `127.0.0.1:${port}`;
-  return { sockets, port, host, url: `${server instanceof https.Server ? "https" : "http"}://${host}` };
-}
+const listenEcho = () => listen(http.createServer(echo));
 
 function clientOf(settings: object = {}, options?: HttpClientOptions) {
   const client = new HttpClient(readHttpClientConfig(ConfigSection.parse(JSON.stringify(settings))), options);
@@ -63,7 +52,7 @@ function forward(socket: Duplex, port: number): void {
 describe("credentials", () => {
   it("are read from their files for each request", async () => {
     await using folder = await TempDirectory.create();
-    const [file, { url }] = [`${folder.path}/secret`, await listen()];
+    const [file, { url }] = [`${folder.path}/secret`, await listenEcho()];
     const send = clientOf({
       bearer_token_file: file,
       http_headers: { "X-Key": { values: ["a"], files: [file] } },
@@ -76,7 +65,7 @@ describe("credentials", () => {
   });
 
   it("follow a redirect only on the same host, and not from HTTPS to HTTP", async () => {
-    const [plain, secure] = [await listen(), await listen(https.createServer({ cert, key }, echo))];
+    const [plain, secure] = [await listenEcho(), await listen(https.createServer({ cert, key }, echo))];
     const send = clientOf({
       ...trusting,
       bearer_token: "hunter2",
@@ -108,7 +97,7 @@ describe("credentials", () => {
           else response.writeHead(401).end();
         }),
       );
-      const [clock, { url }] = [new VirtualClock(), await listen()];
+      const [clock, { url }] = [new VirtualClock(), await listenEcho()];
       const oauth2 = {
         client_id: "id",
         client_secret: "s&",
@@ -131,7 +120,7 @@ describe("credentials", () => {
 });
 
 it("redirects as Go's client does", async () => {
-  const [send, { url }] = [clientOf(), await listen()];
+  const [send, { url }] = [clientOf(), await listenEcho()];
   const post = { method: "POST", body: "x" };
   expect(await send(`${url}?status=307&to=/`, post)).toMatchObject({ status: 200, ...post });
   expect(await send(`${url}?status=302&to=/`, post)).toMatchObject({ method: "GET", body: "" });
@@ -149,7 +138,7 @@ it("limits a body after decompression", async () => {
 });
 
 it("reuses a connection, and repeats only a GET that finds it closed", async () => {
-  const [send, { url, sockets }] = [clientOf({}, { keepsAlive: true }), await listen()];
+  const [send, { url, sockets }] = [clientOf({}, { keepsAlive: true }), await listenEcho()];
   const ended = new AbortController();
   const { port } = await send(url, { signal: ended.signal });
   ended.abort();
@@ -163,7 +152,7 @@ it("reuses a connection, and repeats only a GET that finds it closed", async () 
 
 describe("a proxy", () => {
   it("forwards plain HTTP, unless no_proxy excludes the host", async () => {
-    const [proxy, { url, host }] = [await listen(), await listen()];
+    const [proxy, { url, host }] = [await listenEcho(), await listenEcho()];
     expect(await clientOf({ proxy_url: `http://u:p@${proxy.host}` })(`${url}/a?b`)).toMatchObject({
       url: `${url}/a?b`,
       host,
@@ -204,6 +193,8 @@ describe("a proxy", () => {
       "CONNECT with the status 407",
     );
     await expect.poll(() => proxy.sockets.size).toBe(0);
+    const pooled = clientOf(settings, { keepsAlive: true });
+    expect((await pooled(server.url)).port).toBe((await pooled(server.url)).port);
   });
 
   it("can be SOCKS5", async () => {
@@ -218,7 +209,7 @@ describe("a proxy", () => {
         forward(socket, request.readUInt16BE(request.length - 2));
       }),
     );
-    for (const { url, host } of [await listen(), await listen(https.createServer({ cert, key }, echo))]) {
+    for (const { url, host } of [await listenEcho(), await listen(https.createServer({ cert, key }, echo))]) {
       expect((await clientOf({ ...trusting, proxy_url: `socks5://u:p@${proxy.host}` })(url)).host).toBe(host);
       await expect(clientOf({ proxy_url: `socks5://u:x@${proxy.host}` })(url)).rejects.toThrow(
         "rejected the user name or password",

@@ -4,7 +4,7 @@ import { onTestFinished } from "vitest";
 
 type DnsRecord = readonly [type: number, bytes: number[]];
 
-/** The records of each name. Other names do not exist. */
+/** The records of each name. Other names do not exist. A record without bytes makes the server ignore queries for its type. */
 export type Zone = Map<string, readonly DnsRecord[] | "SERVFAIL">;
 
 const types = { A: 1, NS: 2, MX: 15, AAAA: 28, SRV: 33 };
@@ -22,6 +22,20 @@ export function sampleZone(): Zone {
   ];
   return new Map<string, DnsRecord[]>([
     ["_web._tcp.mon.test", [srv("b.localhost", 9_101), srv("a.localhost", 9_100)]],
+    [
+      "silent.mon.test",
+      [
+        [types.A, []],
+        [types.AAAA, []],
+      ],
+    ],
+    [
+      "filtered.mon.test",
+      [
+        [types.A, [127, 0, 0, 4]],
+        [types.AAAA, []],
+      ],
+    ],
     ["db.mon.test", [[types.A, [127, 0, 0, 3]]]],
     [
       "web.mon.test",
@@ -47,6 +61,7 @@ export async function serveDns(zone: Zone, address = "127.0.0.1", port = 0): Pro
     const code = records === "SERVFAIL" ? 2 : records === undefined ? 3 : 0;
     const answers =
       typeof records === "object" ? records.filter(([type]) => type === query.readUInt16BE(end + 1)) : [];
+    if (answers.some(([, bytes]) => bytes.length === 0)) return;
     const header = [...query.subarray(0, 2), 0x85, 0x80 | code, ...[1, answers.length, 0, 0].flatMap(uint16)];
     // Each answer refers to the name of the question, and has the class IN and a TTL of an hour.
     const body = answers.flatMap(([type, bytes]) => [
