@@ -80,7 +80,9 @@ export function baseUrlOf(labels: LabelSet): URL {
     throw new RangeError(
       `expected host:port, got ${address}; put the other parts of a URL in scheme and metrics_path`,
     );
-  const url = /[\s?#\\]/.test(address) ? null : URL.parse(`${scheme}://${address}`);
+  // Go connects to its own machine for an address without a host, such as ":9100".
+  const authority = /^:\d+$/.test(address) ? `localhost${address}` : address;
+  const url = /[\s?#\\]/.test(address) ? null : URL.parse(`${scheme}://${authority}`);
   if (url === null) throw new RangeError(`expected host:port, got ${address || "nothing"}`);
   return url;
 }
