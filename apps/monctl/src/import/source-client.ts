@@ -1,7 +1,9 @@
 import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { pipeline } from "node:stream";
+import { urlToHttpOptions } from "node:url";
 import { createGunzip } from "node:zlib";
+import { handshakeOptions } from "@mon/http-client/internal";
 import { MonctlError } from "../errors.ts";
 
 /** The address and credentials of the source server. */
@@ -88,7 +90,7 @@ export async function requestSource(
     const options = {
       method: body === undefined ? "GET" : "POST",
       headers: { "user-agent": "monctl", ...headers, ...access.headers },
-      ca: access.ca,
+      ...(url.protocol === "https:" && handshakeOptions(urlToHttpOptions(url).hostname!, { ca: access.ca })),
       timeout: silenceMsMax,
       signal,
     };

@@ -1,5 +1,6 @@
 import { backoffMs, type Clock, sleep } from "@mon/base";
 import { S3mini, S3ServiceError } from "s3mini";
+import { s3Fetch } from "./s3-fetch.ts";
 
 /** How to reach S3-compatible storage. */
 export interface S3Options {
@@ -70,13 +71,13 @@ export class S3Bucket {
     }
   }
 
-  /** The client's methods take no signal, so each request gets its own client. Connections are pooled by `fetch`. */
+  /** The client's methods take no signal, so each request gets its own client. Connections are pooled by `s3Fetch`. */
   #client(signal: AbortSignal): S3mini {
     return new S3mini({
       ...this.#options,
       endpoint: this.#url,
       region: this.#options.region || "us-east-1",
-      fetch: (url, init) => fetch(url, { ...init, signal, redirect: "manual" }),
+      fetch: (url, init) => s3Fetch(String(url), { ...init, signal }),
     });
   }
 }
@@ -97,6 +98,6 @@ function reasonOf(error: unknown): string {
     return `status ${error.status}, ${error.code}${message === undefined ? "" : ` (${message})`}`;
   }
   if (!(error instanceof Error)) return String(error);
-  // `fetch` reports the reason of a network error as its cause.
+  // The client reports the reason of a network error as its cause.
   return (error.cause !== undefined && reasonOf(error.cause)) || error.message;
 }

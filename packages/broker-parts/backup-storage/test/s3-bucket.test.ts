@@ -1,3 +1,8 @@
+import { once } from "node:events";
+import { createServer, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
+import { Readable } from "node:stream";
+import { HttpClient } from "@mon/http-client";
 import { afterEach, expect, it, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
@@ -7,17 +12,25 @@ import { S3Bucket } from "../src/s3-bucket.ts";
 
 const s3 = { endpoint: "http://127.0.0.1:9000/", accessKeyId: "id", secretAccessKey: "secret" };
 
-afterEach(() => void vi.unstubAllGlobals());
+afterEach(() => void vi.restoreAllMocks());
 
 it.each([
   [s3.endpoint, "http://127.0.0.1:9000/backups/mon/file"],
   ["http://{bucket}.localhost", "http://backups.localhost/mon/file"],
-])("the endpoint %s gives the URL %s, and a redirect is not followed", async (endpoint, url) => {
-  const fetch = vi.fn(async () => new Response("", { status: 307 }));
-  vi.stubGlobal("fetch", fetch);
+])("the endpoint %s gives the URL %s", async (endpoint, url) => {
+  const response = Object.assign(Readable.from([]), { statusCode: 204, headers: {} }) as IncomingMessage;
+  const request = vi.spyOn(HttpClient.prototype, "request").mockResolvedValue(response);
+  const storage = openBackupStorage("s3://backups/mon", { s3: { ...s3, endpoint } });
+  await storage.remove("file");
+  expect(request.mock.calls).toEqual([[new URL(url), expect.anything()]]);
+});
+
+it("a redirect is not followed", async () => {
+  await using server = createServer((_, response) => response.writeHead(307, { location: "/other" }).end());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const storage = openBackupStorage("s3://backups/mon", { s3: { ...s3, endpoint } });
   await expect(storage.remove("file")).rejects.toThrow("status 307");
-  expect(fetch.mock.calls).toEqual([[url, expect.objectContaining({ redirect: "manual" })]]);
 });
 
 it.each(Object.keys(s3))("%s has no default", (key) => {
@@ -28,11 +41,10 @@ it.each(Object.keys(s3))("%s has no default", (key) => {
 
 it("a request to a server that never responds ends after five attempts", async () => {
   const clock = new VirtualClock(0);
-  const fetch = vi.fn(async (_: string, { signal }: { signal: AbortSignal }) => {
+  const request = vi.spyOn(HttpClient.prototype, "request").mockImplementation(async (_, { signal }) => {
     clock.advanceSync(300_000);
-    signal.throwIfAborted();
+    throw signal.reason;
   });
-  vi.stubGlobal("fetch", fetch);
   const failure = new S3Bucket("backups", s3, clock)
     .request("delete file", undefined, (client) => client.deleteObject("file"))
     .catch(String);
@@ -41,7 +53,7 @@ it("a request to a server that never responds ends after five attempts", async (
     clock.advanceSync(delayMs);
   }
   expect(await failure).toContain("no response within 300 s");
-  expect(fetch).toHaveBeenCalledTimes(5);
+  expect(request).toHaveBeenCalledTimes(5);
 });
 
 it.each([

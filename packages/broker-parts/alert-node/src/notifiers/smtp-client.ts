@@ -1,6 +1,8 @@
 import { once } from "node:events";
+import type { Socket } from "node:net";
 import type { Mail, MailResult, SmtpServer } from "@mon/alerts/internal/receivers";
 import { tlsOptionsOf } from "@mon/http-client";
+import { dial, handshakeOptions } from "@mon/http-client/internal";
 
 const connectTimeoutMs = 15_000;
 
@@ -9,15 +11,18 @@ export async function sendMail(server: SmtpServer, mail: Mail, signal: AbortSign
   // A broker that sends no e-mail never loads the library.
   const { createTransport } = await import("nodemailer");
   const { host, port, encryption, hello, login, timeoutMs = connectTimeoutMs } = server;
-  // nodemailer would use a default port instead.
   if (!(port > 0)) throw new RangeError(`the port of the mail server ${host} is invalid`);
+  const tls = handshakeOptions(host, await tlsOptionsOf(server.tls));
   const transport = createTransport({
+    // nodemailer's own lookup would prefer DNS to /etc/hosts.
+    getSocket: (_, done) =>
+      void connect(server, signal).then((connection) => done(null, { connection }), done),
     host,
     port,
     secure: encryption === "implicit",
     requireTLS: encryption === "required",
     ignoreTLS: encryption === "off",
-    tls: { rejectUnauthorized: true, ...(await tlsOptionsOf(server.tls)) },
+    tls: { rejectUnauthorized: true, ...tls },
     ...(hello !== undefined && { name: hello }),
     ...(login && { auth: { user: login.username, pass: login.password } }),
     ...(login?.method && { authMethod: login.method }),
@@ -37,5 +42,16 @@ export async function sendMail(server: SmtpServer, mail: Mail, signal: AbortSign
   } finally {
     sent.abort();
     transport.close();
+  }
+}
+
+async function connect({ host, port }: SmtpServer, signal: AbortSignal): Promise<Socket> {
+  const timeout = new AbortController();
+  const message = `the connection to ${host} timed out after ${connectTimeoutMs / 1_000} s`;
+  const timer = setTimeout(() => timeout.abort(new Error(message)), connectTimeoutMs);
+  try {
+    return await dial({ host, port }, AbortSignal.any([signal, timeout.signal]));
+  } finally {
+    clearTimeout(timer);
   }
 }

@@ -86,7 +86,7 @@ const emailTlsKeys: Keys<EmailTlsConfig> = {
       "Whether `smtp://` connections use STARTTLS. `auto` uses it if the server offers it, and requires it if there is a password.",
   }),
   caFile: key(path, {
-    optional: "the authorities that Node.js trusts",
+    optional: "the authorities of the system and of Node.js",
     restart: false,
     description:
       "PEM file with the authority that signed the mail server's certificate, or with a self-signed certificate.",
