@@ -11,7 +11,9 @@ export function digestOf(text: string): string {
 export function sharedIdOf(target: Target, ownHostId: string): string | undefined {
   const { instance = "" } = target.labels;
   // `--scrape` and `--scrape-config` replace a loopback address with the agent's host.
-  const isRenamed = loopback.test(target.url.host) && instance.startsWith(`${ownHostId}:`);
+  const { host, port, protocol } = target.url;
+  const isRenamed =
+    loopback.test(host) && instance === `${ownHostId}:${port || (protocol === "https:" ? 443 : 80)}`;
   return isRenamed || loopback.test(instance) ? undefined : `${target.hostId} ${digestOf(labelsKey(target))}`;
 }
 

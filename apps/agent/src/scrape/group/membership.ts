@@ -17,8 +17,8 @@ export interface MembershipDeps {
 const heartbeatMs = 1_000;
 const timeoutMs = 3_000;
 const refusedRetryMs = 10_000;
-/** How long a stopping agent tries to reach a broker, and how long the whole hand-over may take. */
-const leaveMs = { unanswered: 3_000, max: 10_000 } as const;
+/** How long a stopping agent stays. It also waits without a successor, because a broker that has just started may not know one yet. */
+const leaveMs = { min: 4_000, max: 10_000 } as const;
 
 /** Sends an agent's heartbeats to its scrape group, and applies the responses. Without a response, the share stays as it is. */
 export class Membership {
@@ -38,27 +38,25 @@ export class Membership {
       await pause(clock, this.refusal === undefined ? heartbeatMs : refusedRetryMs, signal);
     }
     const startMs = monotonicNow(clock);
-    let isAnswered = false;
-    while (monotonicNow(clock) - startMs < (isAnswered ? leaveMs.max : leaveMs.unanswered)) {
-      if (await this.#beat(true)) isAnswered = true;
-      if (isAnswered && share.isSettled) return;
+    const elapsedMs = (): number => monotonicNow(clock) - startMs;
+    while (elapsedMs() < leaveMs.max) {
+      await this.#beat(true);
+      if (elapsedMs() >= leaveMs.min && share.isSettled) return;
       await pause(clock, heartbeatMs);
     }
   }
 
-  /** @returns whether a broker has responded */
-  async #beat(isLeaving: boolean): Promise<boolean> {
+  async #beat(isLeaving: boolean): Promise<void> {
     const { share, identity, send, onChange } = this.#deps;
     const { list } = share;
     const heartbeat = { ...identity(), listId: list.listId, isLeaving };
     let response = await send(heartbeat, timeoutMs);
     if (response !== undefined && "decisions" in response && response.needsTargetIds)
       response = await send({ ...heartbeat, targetIds: list.ids.join("\n") }, timeoutMs);
-    if (response === undefined) return false;
+    if (response === undefined) return;
     const before = this.refusal;
     this.refusal = "refusal" in response ? response.refusal : undefined;
     if (share.apply(list, "decisions" in response ? response.decisions : []) || this.refusal !== before)
       onChange();
-    return true;
   }
 }

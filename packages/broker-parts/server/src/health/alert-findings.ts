@@ -24,7 +24,6 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonBrokerImpaired: ["broker_impaired"],
   MonNoLeader: ["no_leader"],
   MonCopiesMissing: ["copies_missing"],
-  MonTargetsUnscraped: ["hosts_scraping"],
   MonBrokerIsolated: ["broker_isolated"],
   ManyHostsSilent: ["hosts_suspect", "hosts_silent", "hosts_unheard"],
   ManyHostsDown: ["hosts_silent", "hosts_unheard"],

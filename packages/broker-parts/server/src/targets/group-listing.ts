@@ -70,7 +70,7 @@ export function unscrapedTexts({ groups }: GroupTable): string[] {
     };
     return [
       ...text(abandoned, "the agents that did have stopped"),
-      ...text(forbidden, "their tokens or certificates are for other hosts"),
+      ...text(forbidden, "the agents' tokens or certificates are for other hosts"),
     ];
   });
 }

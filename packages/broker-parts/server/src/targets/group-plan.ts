@@ -12,10 +12,12 @@ export interface Candidate {
   readonly isLeaving: boolean;
 }
 
-/** The agent that scrapes a target, and the monotonic time since which it does. */
+/** The agent that scrapes a target. The times are monotonic. */
 export interface Owner {
   readonly id: string;
+  /** Since when the target has had this owner, and since when it has had any. */
   readonly sinceMs: number;
+  readonly ownedMs: number;
 }
 
 /** A target's id is its host, a space, and a hash of its labels. */
@@ -48,7 +50,11 @@ export class GroupPlan {
     for (const target of new Set(agents.flatMap(({ targets }) => [...targets]))) {
       const id = choose(target);
       const before = previous?.owners.get(target);
-      if (id !== undefined) owners.set(target, before?.id === id ? before : { id, sinceMs: nowMs });
+      if (id !== undefined)
+        owners.set(
+          target,
+          before?.id === id ? before : { id, sinceMs: nowMs, ownedMs: before?.ownedMs ?? nowMs },
+        );
     }
     this.owners = owners;
   }

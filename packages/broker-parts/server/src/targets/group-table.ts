@@ -42,6 +42,7 @@ const pauseMs = 5_000;
 const tombstoneMs = 3_600_000;
 /** Agents that keep restarting do not explain a host's silence for longer than this. */
 const failoverMsMax = 300_000;
+const forgottenList = "forgotten targets";
 const limits = { members: 1_000, targets: 500_000, relayedCharacters: 8 * 1_048_576 } as const;
 
 /** A broker's view of all scrape groups. It does no I/O. See ADR 88. */
@@ -63,10 +64,7 @@ export class GroupTable {
   }
 
   get groups(): ReadonlyMap<string, Group> {
-    for (const name of this.#changed) {
-      this.#changed.delete(name);
-      this.#plan(name);
-    }
+    this.#planChanged();
     return this.#groups;
   }
 
@@ -126,6 +124,7 @@ export class GroupTable {
       else continue;
       this.#changed.add(member.group);
     }
+    this.#planChanged();
     for (const [target, atMs] of this.#removed)
       if (nowMs - atMs > 2 * deadAfterMs) this.#removed.delete(target);
   }
@@ -133,8 +132,13 @@ export class GroupTable {
   /** Forgets the targets of the selected dead agents. Their records become newer, so the other brokers follow. */
   forget(isSelected: (member: Member) => boolean): void {
     for (const member of this.#members.values()) {
-      if (member.isAlive || member.targets.size === 0 || !isSelected(member)) continue;
-      this.#members.set(member.id, { ...withOnly(member, []), heardMs: this.#now() - deadAfterMs });
+      if (member.isAlive || member.listId === forgottenList || !isSelected(member)) continue;
+      this.#members.set(member.id, {
+        ...member,
+        targets: new Set(),
+        listId: forgottenList,
+        heardMs: this.#now() - deadAfterMs,
+      });
       this.#changed.add(member.group);
     }
   }
@@ -153,13 +157,12 @@ export class GroupTable {
     );
     const owners = all.filter((owner) => owner !== undefined);
     if (owners.length === 0) return all.length > 0;
-    return owners.some(({ id, sinceMs }) => {
+    // The next scrape is due within an interval, and may take another.
+    const isRecent = (atMs: number): boolean => nowMs - atMs < pauseMs + 2 * intervalMs;
+    return owners.some(({ id, sinceMs, ownedMs }) => {
       const { heardMs, steadyMs } = this.#members.get(id)!;
-      // The next scrape is due within an interval, and may take another.
-      const isRecent = (atMs: number): boolean => nowMs - atMs < pauseMs + 2 * intervalMs;
-      return (
-        heardMs < nowMs - overdueMs || isRecent(sinceMs) || (isRecent(steadyMs) && overdueMs < failoverMsMax)
-      );
+      if (heardMs < nowMs - overdueMs || isRecent(ownedMs)) return true;
+      return overdueMs < failoverMsMax && isRecent(Math.max(sinceMs, steadyMs));
     });
   }
 
@@ -210,6 +213,13 @@ export class GroupTable {
     for (const target of before.targets)
       if (!targets.has(target) && mayScrape(before, target) && this.#removed.size < limits.targets)
         this.#removed.set(target, heardMs);
+  }
+
+  #planChanged(): void {
+    for (const name of this.#changed) {
+      this.#changed.delete(name);
+      this.#plan(name);
+    }
   }
 
   #plan(name: string): void {
