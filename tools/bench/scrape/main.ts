@@ -10,9 +10,11 @@ import { UsageError } from "../options.ts";
 import { seriesPerHost } from "../queries/fleet/workload.ts";
 import { spread } from "../results.ts";
 import { describeVictoriaMetrics } from "../victoria-metrics.ts";
+import { type AgentCost, measureGroup } from "./group.ts";
 import { type Cost, measure } from "./measure.ts";
 
 const ratioMax = 2.5;
+const groupRatioMax = 0.5;
 const warmUp = 4;
 
 const help = `Lets mon-agent and vmagent scrape the same simulated node_exporters, and checks that all samples are stored. It fails when
@@ -21,15 +23,18 @@ mon-agent takes more than ${ratioMax} times the CPU time of vmagent. One run of 
 usage: npm run bench -- scrape [options]
 
   --only <cases>      with commas: 100 and 1000 targets, and one large target (default 100,1000,large)
+  --group             compares one agent with the busiest of a scrape group of three instead, in about two minutes.
+                      It fails above a ratio of ${groupRatioMax}, and the default case is 1000
   --interval <s>      the scrape interval in seconds (default 5, and 10 for 1000 targets)
   --scrapes <n>       measured scrapes of each target, after ${warmUp} to warm up (default 6)
   --runs <n>          runs of each case, of which the median counts (default 1)
   --profile <folder>  writes CPU profiles of the agent there, which slows it down
-  --write             also writes docs/benchmarks/scrape.md
+  --write             also writes docs/benchmarks/scrape.md, or scrape-group.md
   --help              shows this`;
 
 const options = {
-  only: { type: "string", default: "100,1000,large" },
+  only: { type: "string" },
+  group: { type: "boolean", default: false },
   interval: { type: "string" },
   scrapes: { type: "string", default: "6" },
   runs: { type: "string", default: "1" },
@@ -46,32 +51,26 @@ const workloads = new Map([
 
 const { values } = parseArgs({ options });
 if (values.help) console.log(help);
-else await run();
+else if (values.group) await compareWithGroup();
+else await compareWithVmagent();
 
-async function run(): Promise<void> {
+async function compareWithVmagent(): Promise<void> {
   const [scrapes, runs] = [countOf("scrapes"), countOf("runs")];
-  const chosen = values.only.split(",").map((name) => workloads.get(name));
-  if (!chosen.every((workload) => workload !== undefined))
-    throw new UsageError(`--only: expected 100, 1000 or large, got ${values.only}`);
+  const chosen = chosenWorkloads("100,1000,large");
   const peer = `vmagent of ${describeVictoriaMetrics()}`;
   const machine = describeMachine([peer]);
   const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
-  execFileSync(process.execPath, ["--conditions=@mon/source", "apps/agent/build.ts"], { cwd: root });
-  const profiling = values.profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${values.profile}`];
-  const agent = [...profiling, path.join(root, "apps/agent/dist/bin/mon-agent.cjs")];
+  const agent = buildAgent();
 
   const rows: string[] = [];
   for (const workload of chosen) {
-    const intervalSeconds = values.interval === undefined ? workload.intervalSeconds : countOf("interval");
+    const { intervalSeconds } = workload;
     const results: { mon: Cost; vmagent: Cost }[] = [];
     for (let each = 1; each <= runs; each++) {
       console.error(`bench: ${workload.title}, run ${each} of ${runs}`);
       results.push(await measure(agent, workload, { intervalSeconds, warmUp, scrapes }));
     }
-    const both = (read: (cost: Cost) => number, digits: number): string =>
-      (["mon", "vmagent"] as const)
-        .map((name) => spread(results.map((result) => read(result[name]))).median.toFixed(digits))
-        .join(" / ");
+    const sides = [results.map(({ mon }) => mon), results.map(({ vmagent }) => vmagent)];
     const ratio = spread(
       results.map(({ mon, vmagent }) => mon.cpuSecondsPerSample / vmagent.cpuSecondsPerSample),
     );
@@ -79,9 +78,9 @@ async function run(): Promise<void> {
     const cells = [
       `${workload.title}, every ${intervalSeconds} s`,
       ratio.median.toFixed(2) + (runs > 1 ? ` [${ratio.min.toFixed(2)}–${ratio.max.toFixed(2)}]` : ""),
-      both((cost) => cost.cpuSecondsPerSample * 1e6, 2),
-      both((cost) => cost.warmUpCpuSeconds, 1),
-      both((cost) => cost.residentBytesMax / 2 ** 20, 0),
+      medians(sides, (cost) => cost.cpuSecondsPerSample * 1e6, 2),
+      medians(sides, (cost) => cost.warmUpCpuSeconds, 1),
+      medians(sides, (cost) => cost.residentBytesMax / 2 ** 20, 0),
     ];
     rows.push(`| ${cells.join(" | ")} |`);
     console.error(`bench: ${rows.at(-1)}`);
@@ -99,12 +98,76 @@ The goal is at most ${ratioMax} times the CPU time of vmagent after the warm-up.
 | targets | ratio of CPU time | CPU µs a sample | CPU seconds of start and warm-up | peak resident MiB |
 | --- | --: | --: | --: | --: |
 ${rows.join("\n")}`;
+  show("scrape.md", "Scraping", page);
+}
+
+async function compareWithGroup(): Promise<void> {
+  const [scrapes, runs] = [countOf("scrapes"), countOf("runs")];
+  const chosen = chosenWorkloads("1000");
+  const machine = describeMachine([]);
+  const doubts = machineDoubts(machine).map((doubt) => ` Note that ${doubt}.`);
+  const agent = buildAgent();
+
+  const rows: string[] = [];
+  for (const { title, intervalSeconds, ...workload } of chosen) {
+    const results: { single: AgentCost; busiest: AgentCost }[] = [];
+    for (let each = 1; each <= runs; each++) {
+      console.error(`bench: ${title}, run ${each} of ${runs}`);
+      results.push(await measureGroup(agent, workload, { intervalSeconds, warmUp, scrapes }));
+    }
+    const ratio = spread(results.map(({ single, busiest }) => busiest.cpuSeconds / single.cpuSeconds)).median;
+    if (ratio > groupRatioMax) process.exitCode = 1;
+    const sides = [results.map(({ busiest }) => busiest), results.map(({ single }) => single)];
+    const cells = [
+      `${title}, every ${intervalSeconds} s`,
+      ratio.toFixed(2),
+      medians(sides, (cost) => cost.cpuSeconds, 2),
+      medians(sides, (cost) => cost.residentBytesMax / 2 ** 20, 0),
+    ];
+    rows.push(`| ${cells.join(" | ")} |`);
+  }
+
+  const page = `${machineLine(machine)}${doubts.join("")}
+
+One packed \`mon-agent\` without a group and a [scrape group](../scraping.md#share-the-targets) of three run at the same time. Each side has its
+own broker and [simulated node_exporters](scrape.md). Each target is scraped ${warmUp} times to warm up, and then ${scrapes} times for the measurement.
+
+The goal is that the busiest agent of the group takes at most ${groupRatioMax} times the CPU time of the single one. Pairs of figures are in that order.
+
+| targets | ratio of CPU time | CPU seconds | peak resident MiB |
+| --- | --: | --: | --: |
+${rows.join("\n")}`;
+  show("scrape-group.md", "Scraping in a group", page);
+}
+
+function chosenWorkloads(defaults: string) {
+  return (values.only ?? defaults).split(",").map((name) => {
+    const workload = workloads.get(name);
+    if (workload === undefined)
+      throw new UsageError(`--only: expected 100, 1000 or large, got ${values.only}`);
+    return values.interval === undefined ? workload : { ...workload, intervalSeconds: countOf("interval") };
+  });
+}
+
+/** @returns the arguments of Node that run the packed agent */
+function buildAgent(): string[] {
+  execFileSync(process.execPath, ["--conditions=@mon/source", "apps/agent/build.ts"], { cwd: root });
+  const profiling = values.profile === undefined ? [] : ["--cpu-prof", `--cpu-prof-dir=${values.profile}`];
+  return [...profiling, path.join(root, "apps/agent/dist/bin/mon-agent.cjs")];
+}
+
+/** Formats the median of each side's runs. */
+function medians<T>(sides: readonly T[][], read: (cost: T) => number, digits: number): string {
+  return sides.map((costs) => spread(costs.map(read)).median.toFixed(digits)).join(" / ");
+}
+
+function show(file: string, title: string, page: string): void {
   console.log(page);
   const command = `npm run bench -- scrape ${process.argv.slice(2).join(" ")}`;
   if (values.write)
     fs.writeFileSync(
-      path.join(root, "docs/benchmarks/scrape.md"),
-      `# Scraping\n\nWritten by \`${command}\`.\n\n${page}\n`,
+      path.join(root, "docs/benchmarks", file),
+      `# ${title}\n\nWritten by \`${command}\`.\n\n${page}\n`,
     );
 }
 

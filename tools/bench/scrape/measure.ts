@@ -27,7 +27,7 @@ export interface Cost {
 }
 
 /** The time for the last samples to arrive. vmagent sends once a second. */
-const deliveryMs = 3_000;
+export const deliveryMs = 3_000;
 /** A program must make this share of the scheduled scrapes. */
 const scrapedShareMin = 0.8;
 
@@ -133,7 +133,7 @@ async function verify(
 }
 
 /** Returns the value of an instant query, or NaN if it has none. */
-async function evaluate(port: number, query: string, timeMs: number): Promise<number> {
+export async function evaluate(port: number, query: string, timeMs: number): Promise<number> {
   const search = new URLSearchParams({ query, time: String(timeMs / 1_000), nocache: "1" });
   const response = await fetch(`http://127.0.0.1:${port}/api/v1/query?${search}`);
   const body = await response.text();
