@@ -315,7 +315,13 @@ it("stores OTLP's exponential histograms as native ones by a setting, and record
     ).json();
   };
   const recorded = () => ask(broker.httpUrl, "all:wait", Date.now());
-  expect(await send({ scale: -5 })).toMatchObject({ partialSuccess: { rejectedDataPoints: "1" } });
+  for (const invalid of [
+    { scale: -5 },
+    { count: 2, positive: { bucketCounts: [3] } },
+    { count: 2, zeroCount: 1 },
+    { zeroThreshold: "NaN" },
+  ])
+    expect(await send(invalid)).toMatchObject({ partialSuccess: { rejectedDataPoints: "1" } });
   expect(
     await send({
       count: 6,

@@ -23,7 +23,7 @@ export function nativeHistogramOf(point: ExponentialHistogramDataPoint): Histogr
   return {
     layout: {
       schema: point.scale,
-      zeroThreshold: point.zeroThreshold || defaultZeroThreshold,
+      zeroThreshold: point.zeroThreshold === 0 ? defaultZeroThreshold : point.zeroThreshold,
       customBounds: [],
       positiveIndexes: addPopulated(point.positive),
       negativeIndexes: addPopulated(point.negative),

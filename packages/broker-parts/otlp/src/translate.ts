@@ -5,6 +5,7 @@ import {
   matchesGlob,
   prometheusName,
 } from "@mon/intake";
+import { observationsProblem } from "@mon/promql/internal-parts";
 import {
   AggregationTemporality,
   type ExponentialHistogramDataPoint,
@@ -215,7 +216,11 @@ class MetricTranslator implements NamedMetric {
     if (hasEnded(point))
       return this.#translated(point, [{ ...series, kind: Kind.unspecified, value: 0, flags: 0 }]);
     const translated = this.#translated(point, []);
-    const samples = [{ timestampMs: translated.timestampMs, histogram: nativeHistogramOf(point) }];
+    const histogram = nativeHistogramOf(point);
+    const message = observationsProblem(histogram);
+    const sent =
+      message === undefined ? { histogram } : { fault: { reason: "histogram_invalid", message } as const };
+    const samples = [{ timestampMs: translated.timestampMs, ...sent }];
     return { ...translated, native: { hostId: this.resource.hostId, series, samples } };
   }
 

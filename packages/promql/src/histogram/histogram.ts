@@ -70,3 +70,17 @@ function areEqual(a: readonly number[], b: readonly number[]): boolean {
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
 }
+
+/** Describes the problem if the buckets do not add up to the count. Only a histogram that was sent with integers must pass. */
+export function observationsProblem({
+  count,
+  sum,
+  zeroCount,
+  buckets,
+}: Omit<Histogram, "layout" | "resetHint">): string | undefined {
+  const observed = buckets.reduce((total, bucket) => total + bucket, zeroCount);
+  // An observation of NaN is counted, but is in no bucket.
+  if (!Number.isSafeInteger(count) || (Number.isNaN(sum) ? observed <= count : observed === count))
+    return undefined;
+  return `the buckets hold ${observed} observations, but the count is ${count}`;
+}

@@ -5,6 +5,7 @@
  */
 import type { HistogramFault, SentHistogram } from "@mon/intake";
 import { type HistogramSample, ResetHint } from "@mon/promql/histograms";
+import { observationsProblem } from "@mon/promql/internal-parts";
 import { staleMarkerBits } from "../formats/series-samples.ts";
 import { ProtoReader } from "../proto-reader.ts";
 import { block, number } from "../proto-writer.ts";
@@ -86,10 +87,8 @@ export function readHistogram(fields: ProtoReader): SentHistogram | StaleHistogr
     for (let i = 0; i < values.length; i++)
       buckets.push(isFloat || i === 0 ? values[i]! : buckets[buckets.length - 1]! + values[i]!);
   }
-  const observed = buckets.reduce((total, bucket) => total + bucket, zeroCount);
-  // An observation of NaN is counted, but is in no bucket.
-  if (!isFloat && Number.isSafeInteger(count) && (Number.isNaN(sum) ? observed > count : observed !== count))
-    return faulty(`the buckets hold ${observed} observations, but the count is ${count}`);
+  const problem = isFloat ? undefined : observationsProblem({ count, sum, zeroCount, buckets });
+  if (problem !== undefined) return faulty(problem);
   const layout = {
     schema,
     zeroThreshold,
