@@ -15,8 +15,13 @@ const flagsOf = (...settings: string[]): string[] => settings.flatMap((setting) 
 const slowly = { ...waiting, interval: 250 };
 
 /** Writes a float and a histogram whose values are the replica's number. @returns the status and the written counts */
-async function write({ httpUrl }: BrokerProcess, replica: number, timestampMs = Date.now()): Promise<string> {
-  const labels = { ...target, replica: `${replica}` };
+async function write(
+  { httpUrl }: BrokerProcess,
+  replica: number,
+  timestampMs = Date.now(),
+  own = {},
+): Promise<string> {
+  const labels = { ...target, ...own, replica: `${replica}` };
   const histograms = [{ timestampMs, histogram: histogramOf({ 1: replica }) }];
   const request = encodeWrite2([
     { labels: { __name__: "up", ...labels }, samples: [[timestampMs, replica]] },
@@ -81,6 +86,17 @@ describe("an HA pair (P16)", { timeout: 300_000 }, () => {
       Date.now() / 1_000,
     );
     expect(data.result).toEqual([{ metric: target, value: [expect.any(Number), "6"] }]);
+
+    const lines = ["1", "db-2"].map((replica) =>
+      JSON.stringify({
+        metric: { __name__: "up", ...target, replica },
+        values: [7],
+        timestamps: [coveredMs + 2],
+      }),
+    );
+    await fetch(`${broker.httpUrl}/api/v1/import`, { method: "POST", body: lines.join("\n") });
+    expect([await stored(broker), await electedAt(broker)]).toEqual(["11227", ["2"]]);
+    expect((await ask(broker.httpUrl, 'up{replica="db-2"}', Date.now() / 1_000)).data.result).toHaveLength(1);
   });
 
   it("is noticed and elected across brokers that share Redis, and fails over without a majority (D1)", async () => {
@@ -104,5 +120,24 @@ describe("an HA pair (P16)", { timeout: 300_000 }, () => {
     expect([await write(b, 1), await stored(b)]).toEqual(["204 1 1", "12"]);
     const restarted = await cluster.restart("a");
     await expect.poll(() => electedAt(restarted), waiting).toEqual(["2"]);
+  });
+
+  it("stores and reports a target that only the other replica sends, to another broker", async () => {
+    await using cluster = await BrokerCluster.start(
+      ["a", "b", "c"],
+      flagsOf("ha.replicaLabel=replica", "ha.failoverTimeoutMs=8s"),
+    );
+    await cluster.settled(["a", "b", "c"]);
+    const [a, b, c] = [cluster.broker("a"), cluster.broker("b"), cluster.broker("c")];
+    await expect.poll(() => write(a, 1).then(() => electedAt(b)), slowly).toEqual(["1"]);
+    await expect
+      .poll(async () => {
+        await write(a, 1);
+        await Promise.all([write(b, 2), write(b, 2, Date.now(), { instance: "web-2:80" })]);
+        return await electedAt(c);
+      }, slowly)
+      .toEqual(["1", "2"]);
+    expect(await stored(c)).toMatch(/^(1+2+|2+1+)$/);
+    await expect.poll(() => monctl(c, "status").catch(String), slowly).toMatch(/discarded.*web-2:80/s);
   });
 });

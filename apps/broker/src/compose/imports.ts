@@ -28,7 +28,7 @@ export function composeImports({ inForce }: Context, { time, health, storage, in
   const activity = createProtocolWrites("import", ingestion.history, ingestion.intake.rejected);
   const { submit, submitTables, submitHistograms, rejected } = activity;
   const bufferBytesMax = Math.min(33_554_432, getHeapStatistics().heap_size_limit / 32);
-  const shared = { bufferBytesMax, clock: knownClock, draining };
+  const shared = { bufferBytesMax, clock: knownClock, draining, haPairs: ingestion.haPairs };
   const importer = new Importer({
     submit,
     submitTables,

@@ -117,9 +117,11 @@ export function composeQueries(context: Context, { time, health, storage, ingest
     routes: {
       ...telemetry.queries.measuredRoutes(prometheusRoutes(deps)),
       ...exportRoutes(deps),
-      "POST /api/v1/read": createRemoteRead(Object.assign(readAccess(deps), { budget })),
+      "POST /api/v1/read": createRemoteRead(
+        Object.assign(readAccess(deps), { budget, haPairs: ingestion.haPairs }),
+      ),
     },
-    countSamples: createCountSamples(readAccess(deps)),
+    countSamples: createCountSamples(Object.assign(readAccess(deps), { haPairs: ingestion.haPairs })),
     configure({ query }) {
       deps.limiter.max = query.concurrencyMax;
       deps.samplesMax = unmeteredSamplesMax(query);

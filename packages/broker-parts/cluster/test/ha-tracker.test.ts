@@ -108,6 +108,31 @@ describe("the HA tracker (P16)", () => {
     expect(await two.write("b", 30)).toEqual([30]);
   });
 
+  it("replaces a replica that stays far behind, and still stores its backlog", async () => {
+    const { one, two } = createBrokers();
+    for (const now of [600, 615, 630, 645]) {
+      expect(await one.write("a", now, [now - 600])).toEqual([now - 600]);
+      expect(await two.write("b", now)).toEqual(now < 630 ? [] : [now]);
+    }
+    expect(await one.write("a", 650, [60, 615, 630, 650])).toEqual([60, 615]);
+    expect([...one.events, ...two.events]).toEqual(["a to b"]);
+  });
+
+  it("keeps a replica that catches up in time, however often", async () => {
+    const { one } = createBrokers();
+    for (const [now, sent] of [
+      [100, 0],
+      [120, 120],
+      [140, 121],
+      [165, 122],
+      [190, 123],
+      [210, 210],
+    ] as const) {
+      await one.write("a", now, [sent]);
+      expect(await one.write("b", now)).toEqual([]);
+    }
+  });
+
   it("is not misled by timestamps in the future", async () => {
     const { one } = createBrokers();
     await one.write("a", 0, [0, 1e9]);

@@ -3,6 +3,7 @@ import type { ByteBudget } from "@mon/intake";
 import type { SeriesSource } from "@mon/promql";
 import type { ConcurrencyLimiter, Route } from "@mon/rpc";
 import { readSnappy } from "./body.ts";
+import { asSentByReplicas, type KnownReplicas } from "./ha/stored-labels.ts";
 import { MalformedRequest } from "./proto-reader.ts";
 import { readAnswer } from "./read-answer.ts";
 import { readRequestOf } from "./read-request.ts";
@@ -20,6 +21,8 @@ export interface RemoteReadDeps {
   readonly open: () => Promise<StoredSeries>;
   /** With `wait`, a request waits for its turn. Without, it is refused while too many others run. */
   readonly limiter: Pick<ConcurrencyLimiter, "enter"> & Partial<Pick<ConcurrencyLimiter, "wait">>;
+  /** With it, a replica of an HA pair finds the series that are stored without its label. */
+  readonly haPairs?: KnownReplicas;
   /** Limits the bytes of request bodies in flight. */
   readonly budget: ByteBudget;
   /** Maximum number of samples in one response. */
@@ -53,7 +56,8 @@ export function createRemoteRead(deps: RemoteReadDeps): Route {
       leave = (await deps.limiter.wait?.(signal)) ?? deps.limiter.enter();
       const { source, missing } = await deps.open();
       const { samplesMax } = deps;
-      const answer = await readAnswer(source, wanted, { samplesMax, bytesMax: answerBytesMax, signal });
+      const sent = asSentByReplicas(source, deps.haPairs, samplesMax);
+      const answer = await readAnswer(sent, wanted, { samplesMax, bytesMax: answerBytesMax, signal });
       const [reason] = missing();
       if (reason !== undefined) throw new Refusal(503, `some data cannot be read now: ${reason}`);
       response.writeHead(200, answer.headers);

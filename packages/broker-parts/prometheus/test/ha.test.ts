@@ -1,4 +1,4 @@
-import { pairsAmong, type ReplicaWrite, Sightings } from "@mon/cluster/internal-ha";
+import { pairsAmong, type ReplicaWrite, Sightings, type TargetWrite } from "@mon/cluster/internal-ha";
 import { HostNames } from "@mon/intake";
 import { describe, expect, it } from "vitest";
 import { encodeWrite, encodeWrite2, type SentSeries } from "../../../../tools/harness/encode-write.ts";
@@ -107,6 +107,27 @@ describe.each([1, 2] as const)("remote write %i", (version) => {
     const sentBy = (replica: string) => filter(encode([...exported, floats({ replica })]), [], "replica");
     expect(sentBy("a").parts).toEqual(parse(encode([...exported, floats({})])));
     expect(sentBy("b")).toMatchObject({ writes: [{ replica: "b" }], discarded: { samples: 3 } });
+  });
+
+  it("decides for each target, and gives the series of both replicas the same hashes", () => {
+    const writes: TargetWrite[] = [];
+    const keeping = (isKept: boolean) => ({ keeps: () => isKept, stored() {} });
+    const pairs = {
+      settings: { replicaLabel: "__replica__", groupLabels: ["cluster"] },
+      admit: ({ group }: ReplicaWrite) => keeping(group.includes("eu")),
+      admitTarget: (write: TargetWrite) => keeping(writes.push(write) === 2),
+      discarded() {},
+      sighted() {},
+    };
+    const nodes = { __name__: "nodes", cluster: "search" };
+    const sent = [{ cluster: "eu" }, nodes, { ...nodes, instance: "db:81" }].map((labels) =>
+      floats({ ...labels, __replica__: "a" }),
+    );
+    const request = encode([...sent, floats({ __replica__: "other", ...nodes })]);
+    expect(parse(new ReplicaFilter(pairs, request, version).apply())).toEqual(parse(encode([floats(nodes)])));
+    expect(writes.map(({ isUpKept }) => isUpKept)).toEqual([undefined, true, undefined, undefined]);
+    const hashes = writes.flatMap(({ series }) => series);
+    expect(hashes.map((hash) => hashes.indexOf(hash))).toEqual([0, 1, 2, 1]);
   });
 
   const lag = { __name__: "lag_seconds" };

@@ -2,6 +2,7 @@ import {
   type Claim,
   electionLimits,
   evictGroup,
+  noReplica,
   renewed,
   type Term,
   termIndexAt,
@@ -48,6 +49,8 @@ interface HaTrackerDeps {
 
 /** A group that has been silent for this long is not listed, and may be evicted for a new one. */
 const idleMs = 3_600_000;
+/** The elected replica may be behind another by the timeout, and by as much again up to this margin. */
+const lagMarginMsMax = 60_000;
 const claimsPerCommandMax = 250;
 const keepAll: Admission = { keeps: () => true, stored() {} };
 
@@ -64,6 +67,8 @@ export class HaTracker {
   readonly #pending = new Map<string, readonly Claim[]>();
   /** By term, since when another replica has had newer samples while the term's `writtenAtMs` has not changed. */
   readonly #challenges = new Map<string, { readonly writtenAtMs: number; readonly sinceMs: number }>();
+  /** By group, the newest timestamp of the replicas that are far ahead of the elected one, and since when they have been. */
+  readonly #leads = new Map<string, { readonly newestMs: number; readonly sinceMs: number }>();
   /** When this broker began to defer writes because its log is not current. */
   #outdatedSinceMs: number | undefined;
   #isStarting = true;
@@ -77,8 +82,8 @@ export class HaTracker {
   activeGroups(): { group: string; terms: readonly Term[] }[] {
     const sinceMs = this.#deps.now() - idleMs;
     return [...new Set([...this.#deps.log.groups.keys(), ...this.#pending.keys()])]
-      .map((group) => ({ group, terms: this.#termsOf(group) }))
-      .filter(({ terms }) => terms.at(-1)!.writtenAtMs > sinceMs);
+      .map((group) => ({ group, terms: this.termsOf(group) }))
+      .filter(({ terms }) => terms.at(-1)!.writtenAtMs > sinceMs && terms.at(-1)!.replica !== noReplica);
   }
 
   /** Decides which samples to store. @returns undefined if the sender must retry, because either decision could be wrong */
@@ -93,7 +98,7 @@ export class HaTracker {
     const write = { group, replica, oldestMs: clamp(sent.oldestMs), newestMs: clamp(sent.newestMs) };
     const hasSamples = sent.oldestMs <= sent.newestMs;
     if (hasSamples && (this.#awaitsLog(write) || !this.#elect(write))) return undefined;
-    const terms = this.#termsOf(group);
+    const terms = this.termsOf(group);
     if (terms.length === 0) return keepAll;
     return {
       keeps: (timestampMs) => terms[termIndexAt(terms, timestampMs)]!.replica === replica,
@@ -119,8 +124,14 @@ export class HaTracker {
     }
   }
 
-  #termsOf(group: string): readonly Term[] {
+  /** Returns a group's terms, including those that are not recorded yet. */
+  termsOf(group: string): readonly Term[] {
     return (this.#pending.get(group) ?? []).reduce(withClaim, this.#deps.log.groups.get(group) ?? []);
+  }
+
+  /** Claims a new term. */
+  begin({ group, replica }: Pick<ReplicaWrite, "group" | "replica">, fromMs: number): void {
+    this.#claim({ group, replica, fromMs, newestMs: fromMs, writtenAtMs: this.#deps.now() }, true);
   }
 
   #canTrack({ group, replica }: ReplicaWrite): boolean {
@@ -156,27 +167,47 @@ export class HaTracker {
   /** Begins the terms to which a write entitles its replica. @returns false if the write must be deferred */
   #elect(write: ReplicaWrite): boolean {
     const { group, replica, oldestMs, newestMs } = write;
-    const terms = this.#termsOf(group);
-    if (terms.length === 0) this.#begin(write, oldestMs);
+    const terms = this.termsOf(group);
+    if (terms.length === 0) this.begin(write, oldestMs);
     const gapMsMin = 2 * this.#deps.failoverTimeoutMs();
     for (const term of overlapping(terms, write)) {
       if (newestMs <= term.newestMs) continue;
       const fromMs = Math.max(oldestMs, term.newestMs + 1);
       if (term.replica === replica) {
         // A replica that resumes after a gap begins a new term, so that the backlog of another can still fill the gap.
-        if (fromMs - term.newestMs > gapMsMin) this.#begin(write, fromMs);
+        if (fromMs - term.newestMs > gapMsMin) this.begin(write, fromMs);
         continue;
       }
       const next = terms[terms.indexOf(term) + 1];
       if (next !== undefined && next.fromMs - term.newestMs <= gapMsMin) continue;
       const challengedAtMs = this.#challenge(group, term);
-      if (!this.#isPastTimeout(term.writtenAtMs)) continue;
+      if (!this.#isPastTimeout(term.writtenAtMs)) {
+        if (next === undefined) this.#replaceIfBehind(term, write);
+        continue;
+      }
       // A backlog suggests that mon was unreachable, so the elected replica may be about to send the same range to another broker.
       if (this.#isPastTimeout(fromMs) && this.#isInGracePeriod(challengedAtMs)) return false;
-      this.#begin(write, fromMs);
+      this.begin(write, fromMs);
       if (next === undefined) this.#deps.failedOver({ group, replica, previous: term.replica });
     }
     return true;
+  }
+
+  /** Replaces a replica that still writes, but has been far behind another for the timeout. Its backlog still fills its term. */
+  #replaceIfBehind(term: Term, write: ReplicaWrite): void {
+    const { group, replica, oldestMs, newestMs } = write;
+    const timeoutMs = this.#deps.failoverTimeoutMs();
+    const aheadMs = term.newestMs + timeoutMs + Math.min(timeoutMs, lagMarginMsMax);
+    if (newestMs <= aheadMs) return;
+    const lead = this.#leads.get(group);
+    if (lead === undefined || lead.newestMs <= aheadMs) {
+      if (this.#leads.size > electionLimits.groups) this.#leads.clear();
+      this.#leads.set(group, { newestMs, sinceMs: this.#deps.now() });
+    } else if (newestMs > lead.newestMs && this.#isPastTimeout(lead.sinceMs)) {
+      // The new term must not cover samples that were already discarded.
+      this.begin(write, Math.max(oldestMs, lead.newestMs + 1));
+      this.#deps.failedOver({ group, replica, previous: term.replica });
+    } else this.#leads.set(group, { ...lead, newestMs: Math.max(lead.newestMs, newestMs) });
   }
 
   /** Records that another replica has newer samples than a term. @returns when that first happened since the term's last write */
@@ -188,10 +219,6 @@ export class HaTracker {
     const sinceMs = this.#deps.now();
     this.#challenges.set(key, { writtenAtMs, sinceMs });
     return sinceMs;
-  }
-
-  #begin({ group, replica }: ReplicaWrite, fromMs: number): void {
-    this.#claim({ group, replica, fromMs, newestMs: fromMs, writtenAtMs: this.#deps.now() }, true);
   }
 
   #renew(terms: readonly Term[], write: ReplicaWrite): void {

@@ -1,4 +1,4 @@
-import type { Admission, ReplicaWrite, Sighting } from "@mon/cluster/internal-ha";
+import type { Admission, ReplicaWrite, Sighting, TargetWrite } from "@mon/cluster/internal-ha";
 import { ProtoReader } from "../proto-reader.ts";
 import { putVarint } from "../proto-writer.ts";
 import { Refusal } from "../refusal.ts";
@@ -12,6 +12,8 @@ export interface HaPairs {
   readonly settings: { readonly replicaLabel: string | undefined; readonly groupLabels: readonly string[] };
   /** @returns undefined if the sender must retry */
   admit(write: ReplicaWrite): Admission | undefined;
+  /** Refines the result of `admit` for each target. @returns undefined if the sender must retry */
+  admitTarget?(write: TargetWrite, ofGroup: Admission): Admission | undefined;
   /** Counts samples that were acknowledged and discarded. */
   discarded(count: number): void;
   /** Receives series that may belong to an unconfigured pair. */
@@ -26,11 +28,24 @@ interface Sender extends ReplicaWrite {
   weight: number;
   /** The actual sender, if this value of the label comes from a target. */
   sentBy: Sender | undefined;
+  /** By their labels. */
+  readonly targets: Map<string, Target>;
+}
+
+/** The series of one sender that have the same `job` and `instance`. */
+interface Target {
+  readonly sender: Sender;
+  readonly labels: string;
+  readonly series: number[];
+  oldestMs: number;
+  newestMs: number;
+  hasUp: boolean;
+  admission: Admission | undefined;
 }
 
 /** The offsets of a series that has the replica label. */
 interface ReplicaSeries {
-  readonly sender: Sender;
+  readonly target: Target;
   readonly start: number;
   readonly labelFieldStart: number;
   readonly labelStart: number;
@@ -42,6 +57,9 @@ interface ReplicaSeries {
 const valueBytesMax = 2_048;
 const sendersMax = 20_000;
 const seriesMax = 1_000_000;
+const targetLabels = ["job", "instance"];
+const targetNames = targetLabels.map(encoded);
+const targetValueBytesMax = 256;
 
 /**
  * Removes the replica label, and the samples of replicas that are not elected, from one write request. It compacts the request in
@@ -55,6 +73,7 @@ export class ReplicaFilter {
   readonly #version: WriteVersion;
   readonly #cursor: SeriesCursor;
   readonly #senders = new Map<string, Sender>();
+  readonly #targets: Target[] = [];
   /** The input before `#read` has been compacted to the output before `#written`. */
   #read = 0;
   #written = 0;
@@ -76,14 +95,9 @@ export class ReplicaFilter {
     if (replicaLabel === undefined) return this.#bytes;
     const found = this.#scan(encoded(replicaLabel), groupLabels.toSorted());
     if (!isSendersOwn(replicaLabel)) this.#attributeTargetLabels();
-    for (const sender of this.#senders.values()) {
-      sender.admission = this.#pairs.admit(sender);
-      if (sender.admission === undefined)
-        throw new Refusal(
-          503,
-          `the elected replica of ${sender.group} is not known yet after an interruption: try again`,
-        );
-    }
+    for (const sender of this.#senders.values())
+      sender.admission = this.#pairs.admit(sender) ?? defer(sender);
+    this.#admitTargets();
     for (const series of found) this.#compact(series);
     this.#cut(this.#bytes.length, this.#bytes.length);
     return this.#bytes.subarray(0, this.#written);
@@ -91,7 +105,8 @@ export class ReplicaFilter {
 
   /** Records that the request has a final response. */
   complete(hasStored: boolean): void {
-    if (hasStored) for (const { admission } of this.#senders.values()) admission?.stored();
+    if (hasStored)
+      for (const { admission } of [...this.#senders.values(), ...this.#targets]) admission?.stored();
     this.#pairs.discarded(this.discarded.samples + this.discarded.histograms);
   }
 
@@ -99,17 +114,16 @@ export class ReplicaFilter {
     const cursor = this.#cursor;
     const names = [replicaName, ...groupLabels.map(encoded)];
     const found: ReplicaSeries[] = [];
-    // Consecutive series nearly always have the same sender, so its labels are decoded only when they change.
-    let lastValues = names.map(() => encoded(""));
-    const isUnchanged = (name: DataView, i: number): boolean =>
-      cursor.hasValue(cursor.find(name), lastValues[i]!);
+    // Consecutive series mostly have the same sender and target, so their labels are decoded only when they change.
+    const senderOffsets = new Uint32Array(2 * names.length);
+    const targetOffsets = new Uint32Array(2 * targetNames.length);
     let sender: Sender | undefined;
+    let target: Target | undefined;
     while (cursor.nextSeries()) {
       const label = cursor.find(replicaName);
       if (label === undefined) continue;
-      if (!names.every(isUnchanged)) {
+      if (cursor.haveChanged(names, senderOffsets)) {
         const values = names.map((name) => cursor.decodeValue(cursor.find(name), valueBytesMax));
-        lastValues = values.map(encoded);
         sender = this.#senderOf(groupLabels, values);
       }
       if (sender === undefined) continue;
@@ -118,18 +132,60 @@ export class ReplicaFilter {
           413,
           `expected at most ${seriesMax} series of ${sendersMax} replicas, got more: send smaller requests`,
         );
+      if (cursor.haveChanged(targetNames, targetOffsets) || target?.sender !== sender)
+        target = this.#targetOf(sender);
       found.push({
-        sender,
+        target,
         start: cursor.start,
         labelFieldStart: label.fieldStart,
         labelStart: label.start,
         labelEnd: label.end,
         samplesStart: cursor.fields.position,
       });
-      cursor.extend(sender);
-      sender.weight += cursor.isUp ? seriesMax : 1;
+      const { isUp } = cursor;
+      target.series.push(cursor.hashWithout(label));
+      target.hasUp ||= isUp;
+      cursor.extend(target);
+      extend(sender, target);
+      sender.weight += isUp ? seriesMax : 1;
     }
     return found;
+  }
+
+  #targetOf(sender: Sender): Target {
+    const cursor = this.#cursor;
+    const values = targetNames.map((name) => cursor.decodeValue(cursor.find(name), targetValueBytesMax));
+    const labels = labelsText(targetLabels, values);
+    const known = sender.targets.get(labels);
+    if (known !== undefined) return known;
+    const target: Target = {
+      sender,
+      labels,
+      series: [],
+      oldestMs: Number.POSITIVE_INFINITY,
+      newestMs: Number.NEGATIVE_INFINITY,
+      hasUp: false,
+      admission: undefined,
+    };
+    sender.targets.set(labels, target);
+    this.#targets.push(target);
+    return target;
+  }
+
+  #admitTargets(): void {
+    if (this.#pairs.admitTarget === undefined) return;
+    const sendersOfUp = new Map<string, Sender>();
+    for (const { hasUp, labels, sender } of this.#targets)
+      if (hasUp) sendersOfUp.set(labels + sender.replica, sender);
+    for (const target of this.#targets) {
+      const { labels, series, oldestMs, newestMs, hasUp } = target;
+      const sender = target.sender.sentBy ?? target.sender;
+      const { group, replica } = sender;
+      const ofUp = hasUp ? undefined : sendersOfUp.get(labels + replica);
+      const isUpKept = ofUp === sender ? undefined : ofUp?.admission?.keeps(newestMs);
+      const write = { group, replica, target: labels, series, oldestMs, newestMs, isUpKept };
+      target.admission = this.#pairs.admitTarget(write, sender.admission!) ?? defer(sender);
+    }
   }
 
   /** Returns undefined if all group labels are absent: unrelated senders would otherwise form one group, and lose samples. */
@@ -137,11 +193,8 @@ export class ReplicaFilter {
     groupLabels: readonly string[],
     [replica = "", ...values]: readonly string[],
   ): Sender | undefined {
-    const labels = groupLabels.flatMap((name, i) =>
-      values[i] === "" ? [] : `${name}=${JSON.stringify(values[i])}`,
-    );
-    if (labels.length === 0 && groupLabels.length > 0) return undefined;
-    const group = `{${labels.join(",")}}`.slice(0, valueBytesMax);
+    const group = labelsText(groupLabels, values).slice(0, valueBytesMax);
+    if (group === "{}" && groupLabels.length > 0) return undefined;
     const sender = this.#senders.get(group + replica) ?? {
       group,
       replica,
@@ -150,6 +203,7 @@ export class ReplicaFilter {
       admission: undefined,
       weight: 0,
       sentBy: undefined,
+      targets: new Map(),
     };
     this.#senders.set(group + replica, sender);
     return sender;
@@ -161,21 +215,21 @@ export class ReplicaFilter {
       const sender = values.reduce((a, b) => (b.weight > a.weight ? b : a));
       for (const other of values.filter(({ weight }) => weight < sender.weight)) {
         other.sentBy = sender;
-        sender.oldestMs = Math.min(sender.oldestMs, other.oldestMs);
-        sender.newestMs = Math.max(sender.newestMs, other.newestMs);
+        extend(sender, other);
         this.#senders.delete(other.group + other.replica);
       }
     }
   }
 
-  #compact({ sender, start, labelFieldStart, labelStart, labelEnd, samplesStart }: ReplicaSeries): void {
+  #compact({ target, start, labelFieldStart, labelStart, labelEnd, samplesStart }: ReplicaSeries): void {
     const cursor = this.#cursor;
     const { fields } = cursor;
     const head = new ProtoReader(this.#bytes, start);
     head.varint();
     const contentStart = head.enter(fields).position;
     fields.position = samplesStart;
-    const { admission } = sender.sentBy ?? sender;
+    const { sender } = target;
+    const admission = target.admission ?? (sender.sentBy ?? sender).admission;
     const labelBytes = sender.sentBy === undefined ? labelEnd - labelStart : 0;
     const cuts = [labelStart, labelStart + labelBytes];
     let length = fields.end - contentStart - labelBytes;
@@ -206,6 +260,22 @@ export class ReplicaFilter {
     this.#written += start - this.#read;
     this.#read = end;
   }
+}
+
+function labelsText(names: readonly string[], values: readonly string[]): string {
+  let text = "";
+  for (const [i, name] of names.entries())
+    if (values[i] !== "") text += `${text && ","}${name}=${JSON.stringify(values[i])}`;
+  return `{${text}}`;
+}
+
+function extend(sender: Sender, { oldestMs, newestMs }: Sender | Target): void {
+  sender.oldestMs = Math.min(sender.oldestMs, oldestMs);
+  sender.newestMs = Math.max(sender.newestMs, newestMs);
+}
+
+function defer({ group }: Sender): never {
+  throw new Refusal(503, `the elected replica of ${group} is not known yet after an interruption: try again`);
 }
 
 /** Subtracts from a varint in place. It keeps its size, because Protobuf allows padding. */

@@ -107,6 +107,43 @@ export class SeriesCursor {
     return this.#equals(label?.valueStart ?? 0, label?.valueEnd ?? 0, value);
   }
 
+  /**
+   * Whether the labels with these names have changed since the previous call.
+   *
+   * @param offsets - the start and end of each value at the previous call; this call overwrites them
+   */
+  haveChanged(names: readonly DataView[], offsets: Uint32Array): boolean {
+    let hasChanged = false;
+    for (let i = 0; i < names.length; i++) {
+      const label = this.find(names[i]!);
+      const start = label?.valueStart ?? 0;
+      const end = label?.valueEnd ?? 0;
+      const before = offsets[2 * i]!;
+      hasChanged ||=
+        offsets[2 * i + 1]! - before !== end - start ||
+        !isSameBytes(this.#view, start, this.#view, before, end - start);
+      offsets[2 * i] = start;
+      offsets[2 * i + 1] = end;
+    }
+    return hasChanged;
+  }
+
+  /** Hashes the values of all labels but one to 30 bits, regardless of their order. Brokers compare these hashes with each other. */
+  hashWithout(omitted: LabelOffsets): number {
+    const view = this.#view;
+    let sum = 0;
+    for (let i = 0; i < this.#labelCount; i++) {
+      const label = this.#labels[i]!;
+      if (label === omitted) continue;
+      let hash = mix(label.nameEnd - label.nameStart);
+      let at = label.valueStart;
+      for (; at + 4 <= label.valueEnd; at += 4) hash = mix(hash ^ view.getInt32(at, true));
+      for (; at < label.valueEnd; at++) hash = mix(hash ^ view.getUint8(at));
+      sum = (sum + mix(hash)) | 0;
+    }
+    return sum >>> 2;
+  }
+
   /** Decodes at most `bytesMax` bytes of a label's value. */
   decodeValue(label: LabelOffsets | undefined, bytesMax: number): string {
     return label === undefined ? "" : this.#decode(label.valueStart, label.valueEnd, bytesMax);
@@ -169,4 +206,9 @@ export class SeriesCursor {
   #decode(start: number, end: number, bytesMax: number): string {
     return this.fields.bytes.toString("utf8", start, Math.min(end, start + bytesMax));
   }
+}
+
+function mix(hash: number): number {
+  const product = Math.imul(hash, 0x9e37_79b1);
+  return product ^ (product >>> 15);
 }

@@ -9,7 +9,7 @@ import type { RemoteReadDeps } from "../remote-read.ts";
 /** Counting is subject to the limits of queries, except for the sample limit, because it keeps no samples in memory. */
 export type CountSamplesDeps = Pick<
   RemoteReadDeps,
-  "open" | "limiter" | "timeoutMs" | "draining" | "refusalOf"
+  "open" | "limiter" | "timeoutMs" | "draining" | "refusalOf" | "haPairs"
 >;
 
 /**
@@ -23,7 +23,8 @@ export function createCountSamples(
     const timeout = AbortSignal.timeout(deps.timeoutMs);
     const signal = AbortSignal.any([context.signal, deps.draining, timeout]);
     const request = {
-      matchers: matchersOf(matchers),
+      // The import has removed the replica label by which its series may have been selected.
+      matchers: matchersOf(matchers).filter(({ label }) => label !== deps.haPairs?.settings.replicaLabel),
       afterMs: Number(startMs) - 1,
       untilMs: Number(endMs),
       lastOnly: false,

@@ -12,6 +12,7 @@ import {
 import { submitAsReports } from "@mon/intake/internal";
 import { type Caller, ConcurrencyLimiter, stopping } from "@mon/rpc";
 import { type FamilyMetadata, MalformedInput, type SeriesSamples } from "../formats/series-samples.ts";
+import { type KnownReplicas, replicaLabelRemover } from "../ha/stored-labels.ts";
 import { hostLabelValueOf } from "../host-labels.ts";
 import { HistogramBuffer } from "./histogram-buffer.ts";
 import type { ImportTally } from "./import-tally.ts";
@@ -25,6 +26,8 @@ export interface ImporterDeps {
   readonly submitTables?: ProtocolIntake["submitTables"];
   /** Without it, an import fails at its first native histograms. */
   readonly submitHistograms?: ProtocolIntake["submitHistograms"];
+  /** With it, series lose their replica label as in remote write. An import takes no part in elections. */
+  readonly haPairs?: KnownReplicas;
   readonly describe: DescribeMetrics;
   /** Maximum bytes of series that one import buffers before it stores them. */
   readonly bufferBytesMax: number;
@@ -83,7 +86,10 @@ export class Importer {
     const flush = (): Promise<void> => this.#flush(buffer, caller, tally, signal).then(flushHistograms);
     try {
       let turnSamples = 0;
-      for await (const series of source) {
+      const storedLabels = await replicaLabelRemover(this.#deps.haPairs);
+      for await (const sent of source) {
+        const labels = storedLabels(sent.labels);
+        const series = labels === sent.labels ? sent : { ...sent, labels };
         const hostId = this.hostOf(series, caller);
         buffer.add(hostId, series);
         histograms.add(hostId, series);

@@ -1,12 +1,16 @@
 import type { ConnectRouter } from "@connectrpc/connect";
 import {
   type Admission,
+  type AskBrokers,
   type ElectionLog,
+  electionLimits,
   HaTracker,
   pairsAmong,
   type ReplicaWrite,
   type Sighting,
   Sightings,
+  TargetElections,
+  type TargetWrite,
 } from "@mon/cluster/internal-ha";
 import type { BrokerConfig } from "@mon/config";
 import { HaPeerService } from "@mon/proto";
@@ -34,6 +38,10 @@ const flushIntervalMs = 1_000;
 const peerTimeoutMs = 500;
 /** How long the status mentions a write that had no election. */
 const listedMs = 600_000;
+const checkIntervalMs = 1_000;
+const checkTimeoutMs = 5_000;
+const lossesMax = 3;
+const replicaNamesMax = 2 * electionLimits.groups;
 
 /** Runs a broker's {@link HaTracker}: records its claims in the background, and reports on HA pairs. */
 export class HaNode {
@@ -41,6 +49,13 @@ export class HaNode {
   readonly #tracker: HaTracker;
   readonly #sightings: Sightings;
   readonly #flushes = new Recurring(() => this.#flush(), flushIntervalMs);
+  readonly #checks = new Recurring(
+    (signal) => this.#targets.check(this.#askBrokers(signal)),
+    checkIntervalMs,
+  );
+  /** The replicas that have written to this broker, the most recent last. */
+  readonly #replicaNames = new Set<string>();
+  #targets: TargetElections;
   readonly #counts = { discarded: 0, failovers: 0, untracked: 0 };
   #settings: HaSettings;
   #untrackedAtMs = Number.NEGATIVE_INFINITY;
@@ -71,15 +86,17 @@ export class HaNode {
         this.#untrackedAtMs = deps.monotonicNow();
       },
     });
+    this.#targets = this.#createTargetElections();
   }
 
   start(): void {
+    this.#checks.wake();
     this.#flushes.wake();
   }
 
   /** Records the last claims, unless the log is failing. */
   async stop(): Promise<void> {
-    await this.#flushes.stop();
+    await Promise.all([this.#flushes.stop(), this.#checks.stop()]);
     if (!this.#isFailing) await this.#flush();
   }
 
@@ -88,12 +105,28 @@ export class HaNode {
   }
 
   configure({ ha = this.#settings }: BrokerConfig): void {
-    if (JSON.stringify(ha) !== JSON.stringify(this.#settings)) this.#sightings.clear();
+    if (JSON.stringify(ha) === JSON.stringify(this.#settings)) return;
+    this.#sightings.clear();
+    this.#targets = this.#createTargetElections();
     this.#settings = ha;
   }
 
   admit(write: ReplicaWrite): Admission | undefined {
+    const names = this.#replicaNames;
+    names.delete(write.replica);
+    if (write.replica.length <= electionLimits.replicaLength) names.add(write.replica);
+    if (names.size > replicaNamesMax) names.delete(names.values().next().value!);
     return this.#tracker.admit(write);
+  }
+
+  admitTarget(write: TargetWrite, ofGroup: Admission): Admission | undefined {
+    return this.#targets.admit(write, ofGroup);
+  }
+
+  /** Returns the replicas that were ever elected, and those that any broker has seen. */
+  async replicaNames(): Promise<ReadonlySet<string>> {
+    const elected = [...this.#deps.log.groups.values()].flat().map(({ replica }) => replica);
+    return new Set([...elected, ...(await this.#allSightings()).flatMap(({ replicas }) => replicas)]);
   }
 
   discarded(count: number): void {
@@ -104,16 +137,12 @@ export class HaNode {
     this.#sightings.add(sighting);
   }
 
-  /** Combines what all brokers have seen, because each replica may write to a different one. */
   async facts(): Promise<HaFacts> {
-    const peers = peersOf(this.#deps.cluster, HaPeerService);
-    const { responses } = await callPeers(peers, { timeoutMs: peerTimeoutMs }, (peer, { nodeId, options }) =>
-      peer.listSightings({ nodeId }, options),
-    );
-    const all = [this.#ownSightings(), ...responses];
+    const all = await this.#allSightings();
     return {
       ...this.#settings,
       unconfigured: pairsAmong(all.flatMap(({ sightings }) => sightings)),
+      losses: all.flatMap(({ losses }) => losses),
       hasUntracked: all.some(({ hasUntracked }) => hasUntracked),
     };
   }
@@ -121,6 +150,9 @@ export class HaNode {
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
     servePeers(router, gate, HaPeerService, {
       listSightings: () => this.#ownSightings(),
+      findStoredTargets: ({ questions }) => ({
+        targets: questions.map((question) => this.#targets.respond(question)),
+      }),
     });
   }
 
@@ -177,8 +209,47 @@ export class HaNode {
     );
   }
 
-  #ownSightings(): { sightings: Sighting[]; hasUntracked: boolean } {
+  #createTargetElections(): TargetElections {
+    const { now, monotonicNow } = this.#deps;
+    const failoverTimeoutMs = (): number => this.#settings.failoverTimeoutMs;
+    return new TargetElections(this.#tracker, {
+      now: () => Math.round(now()),
+      monotonicNow,
+      failoverTimeoutMs,
+    });
+  }
+
+  #askBrokers(signal: AbortSignal): AskBrokers {
+    return async (questions) => {
+      // A member that is down is not called, and stores nothing. One that is slow, or runs an older release, may store the target.
+      let calls = 0;
+      const peers = peersOf(this.#deps.cluster, HaPeerService);
+      const { responses } = await callPeers(
+        peers,
+        { timeoutMs: checkTimeoutMs, signal },
+        (peer, { nodeId, options }) => {
+          calls++;
+          return peer.findStoredTargets({ nodeId, questions }, options);
+        },
+      );
+      return responses.length === calls ? responses.map(({ targets }) => targets) : undefined;
+    };
+  }
+
+  /** Combines what all brokers have seen, because each replica may write to a different one. */
+  async #allSightings() {
+    const peers = peersOf(this.#deps.cluster, HaPeerService);
+    const { responses } = await callPeers(peers, { timeoutMs: peerTimeoutMs }, (peer, { nodeId, options }) =>
+      peer.listSightings({ nodeId }, options),
+    );
+    return [this.#ownSightings(), ...responses];
+  }
+
+  #ownSightings() {
+    const losses = this.#targets.losses().sort((a, b) => Number(a.isElected) - Number(b.isElected));
     return {
+      losses: losses.slice(0, lossesMax),
+      replicas: [...this.#replicaNames],
       sightings: this.#sightings.recent(),
       hasUntracked: this.#deps.monotonicNow() - this.#untrackedAtMs < listedMs,
     };

@@ -243,4 +243,6 @@ export interface HaFacts {
   readonly unconfigured: ReadonlyMap<string, readonly string[]>;
   /** Whether a recent write had no election, because of the limits on groups. */
   readonly hasUntracked: boolean;
+  /** Some targets whose discarded samples were no duplicates, and whether each has its own election by now. */
+  readonly losses?: readonly { readonly target: string; readonly isElected: boolean }[];
 }

@@ -55,6 +55,7 @@ export const findingKinds = [
   "samples_collide",
   "ha_pair_unconfigured",
   "ha_group_limit",
+  "ha_series_discarded",
   "retention_pending",
   "config_unconfirmed",
   "restart_needed",

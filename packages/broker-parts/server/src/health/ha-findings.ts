@@ -13,7 +13,7 @@ const untracked: Finding = {
   brokerIds: [],
 };
 
-/** Reports HA pairs of which both replicas are stored. */
+/** Reports HA pairs of which both replicas are stored, and series of which none is. */
 export function haFindings(facts: HaFacts): Finding[] {
   const pairs = [...facts.unconfigured].slice(0, pairsMax).map(([sentLabel, replicas]): Finding => {
     // The sender chose these strings. They are printed on terminals, and the label is part of a command.
@@ -28,7 +28,24 @@ export function haFindings(facts: HaFacts): Finding[] {
       brokerIds: [],
     };
   });
-  return facts.hasUntracked ? [...pairs, untracked] : pairs;
+  return [...pairs, ...(facts.hasUntracked ? [untracked] : []), ...lossFindings(facts)];
+}
+
+function lossFindings({ losses = [], groupLabels }: HaFacts): Finding[] {
+  const loss = losses.find(({ isElected }) => !isElected) ?? losses[0];
+  if (loss === undefined) return [];
+  return [
+    {
+      kind: "ha_series_discarded",
+      severity: "warning",
+      summary: `series that the elected replica of an HA pair does not send were discarded, such as those of ${loss.target.replace(/\p{C}/gu, "?")}`,
+      meaning: loss.isElected
+        ? "their first samples are missing, and the target now has its own election"
+        : "they are not stored",
+      remedy: `give servers that send different series, such as shards, an external label that no target has, and add it to ha.groupLabels (now [${groupLabels.join(", ")}])`,
+      brokerIds: [],
+    },
+  ];
 }
 
 function remedyFor(label: string, { replicaLabel, groupLabels }: HaFacts): string {

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/ha_peer.proto.
  */
 export const file_mon_v1_ha_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvaGFfcGVlci5wcm90bxIGbW9uLnYxIicKFExpc3RTaWdodGluZ3NSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkiWgoVTGlzdFNpZ2h0aW5nc1Jlc3BvbnNlEioKCXNpZ2h0aW5ncxgBIAMoCzIXLm1vbi52MS5SZXBsaWNhU2lnaHRpbmcSFQoNaGFzX3VudHJhY2tlZBgCIAEoCCJkCg9SZXBsaWNhU2lnaHRpbmcSCwoDa2V5GAEgASgJEg0KBWxhYmVsGAIgASgJEg8KB3JlcGxpY2EYAyABKAkSEQoJb2xkZXN0X21zGAQgASgBEhEKCW5ld2VzdF9tcxgFIAEoATJdCg1IYVBlZXJTZXJ2aWNlEkwKDUxpc3RTaWdodGluZ3MSHC5tb24udjEuTGlzdFNpZ2h0aW5nc1JlcXVlc3QaHS5tb24udjEuTGlzdFNpZ2h0aW5nc1Jlc3BvbnNlYgZwcm90bzM");
+  fileDesc("ChRtb24vdjEvaGFfcGVlci5wcm90bxIGbW9uLnYxIicKFExpc3RTaWdodGluZ3NSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkikgEKFUxpc3RTaWdodGluZ3NSZXNwb25zZRIqCglzaWdodGluZ3MYASADKAsyFy5tb24udjEuUmVwbGljYVNpZ2h0aW5nEhUKDWhhc191bnRyYWNrZWQYAiABKAgSJAoGbG9zc2VzGAMgAygLMhQubW9uLnYxLkhhVGFyZ2V0TG9zcxIQCghyZXBsaWNhcxgEIAMoCSJkCg9SZXBsaWNhU2lnaHRpbmcSCwoDa2V5GAEgASgJEg0KBWxhYmVsGAIgASgJEg8KB3JlcGxpY2EYAyABKAkSEQoJb2xkZXN0X21zGAQgASgBEhEKCW5ld2VzdF9tcxgFIAEoASIyCgxIYVRhcmdldExvc3MSDgoGdGFyZ2V0GAEgASgJEhIKCmlzX2VsZWN0ZWQYAiABKAgiWAoYRmluZFN0b3JlZFRhcmdldHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSKwoJcXVlc3Rpb25zGAIgAygLMhgubW9uLnYxLkhhVGFyZ2V0UXVlc3Rpb24iMgoQSGFUYXJnZXRRdWVzdGlvbhIOCgZ0YXJnZXQYASABKAkSDgoGc2VyaWVzGAIgAygHIkQKGUZpbmRTdG9yZWRUYXJnZXRzUmVzcG9uc2USJwoHdGFyZ2V0cxgBIAMoCzIWLm1vbi52MS5IYVN0b3JlZFRhcmdldCJNCg5IYVN0b3JlZFRhcmdldBIRCgluZXdlc3RfbXMYASABKAESEAoIcXVpZXRfbXMYAiABKAESFgoObWlzc2luZ19zZXJpZXMYAyADKAcytwEKDUhhUGVlclNlcnZpY2USTAoNTGlzdFNpZ2h0aW5ncxIcLm1vbi52MS5MaXN0U2lnaHRpbmdzUmVxdWVzdBodLm1vbi52MS5MaXN0U2lnaHRpbmdzUmVzcG9uc2USWAoRRmluZFN0b3JlZFRhcmdldHMSIC5tb24udjEuRmluZFN0b3JlZFRhcmdldHNSZXF1ZXN0GiEubW9uLnYxLkZpbmRTdG9yZWRUYXJnZXRzUmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * The request of ListSightings.
@@ -52,6 +52,20 @@ export type ListSightingsResponse = Message<"mon.v1.ListSightingsResponse"> & {
    * @generated from field: bool has_untracked = 2;
    */
   hasUntracked: boolean;
+
+  /**
+   * A bounded sample of the targets whose discarded samples were no duplicates.
+   *
+   * @generated from field: repeated mon.v1.HaTargetLoss losses = 3;
+   */
+  losses: HaTargetLoss[];
+
+  /**
+   * The names of the replicas that have most recently written to this member.
+   *
+   * @generated from field: repeated string replicas = 4;
+   */
+  replicas: string[];
 };
 
 /**
@@ -111,6 +125,146 @@ export const ReplicaSightingSchema: GenMessage<ReplicaSighting> = /*@__PURE__*/
   messageDesc(file_mon_v1_ha_peer, 2);
 
 /**
+ * A target whose discarded samples were no duplicates.
+ *
+ * @generated from message mon.v1.HaTargetLoss
+ */
+export type HaTargetLoss = Message<"mon.v1.HaTargetLoss"> & {
+  /**
+   * The labels of the group and of the target.
+   *
+   * @generated from field: string target = 1;
+   */
+  target: string;
+
+  /**
+   * Whether the loss has ended, because the target has its own election now.
+   *
+   * @generated from field: bool is_elected = 2;
+   */
+  isElected: boolean;
+};
+
+/**
+ * Describes the message mon.v1.HaTargetLoss.
+ * Use `create(HaTargetLossSchema)` to create a new message.
+ */
+export const HaTargetLossSchema: GenMessage<HaTargetLoss> = /*@__PURE__*/
+  messageDesc(file_mon_v1_ha_peer, 3);
+
+/**
+ * The request of FindStoredTargets.
+ *
+ * @generated from message mon.v1.FindStoredTargetsRequest
+ */
+export type FindStoredTargetsRequest = Message<"mon.v1.FindStoredTargetsRequest"> & {
+  /**
+   * The calling member.
+   *
+   * @generated from field: string node_id = 1;
+   */
+  nodeId: string;
+
+  /**
+   * At most 1,000 questions.
+   *
+   * @generated from field: repeated mon.v1.HaTargetQuestion questions = 2;
+   */
+  questions: HaTargetQuestion[];
+};
+
+/**
+ * Describes the message mon.v1.FindStoredTargetsRequest.
+ * Use `create(FindStoredTargetsRequestSchema)` to create a new message.
+ */
+export const FindStoredTargetsRequestSchema: GenMessage<FindStoredTargetsRequest> = /*@__PURE__*/
+  messageDesc(file_mon_v1_ha_peer, 4);
+
+/**
+ * A target, and a sample of its discarded series.
+ *
+ * @generated from message mon.v1.HaTargetQuestion
+ */
+export type HaTargetQuestion = Message<"mon.v1.HaTargetQuestion"> & {
+  /**
+   * The labels of the group and of the target.
+   *
+   * @generated from field: string target = 1;
+   */
+  target: string;
+
+  /**
+   * The hashes of the series, without the replica label.
+   *
+   * @generated from field: repeated fixed32 series = 2;
+   */
+  series: number[];
+};
+
+/**
+ * Describes the message mon.v1.HaTargetQuestion.
+ * Use `create(HaTargetQuestionSchema)` to create a new message.
+ */
+export const HaTargetQuestionSchema: GenMessage<HaTargetQuestion> = /*@__PURE__*/
+  messageDesc(file_mon_v1_ha_peer, 5);
+
+/**
+ * The response of FindStoredTargets.
+ *
+ * @generated from message mon.v1.FindStoredTargetsResponse
+ */
+export type FindStoredTargetsResponse = Message<"mon.v1.FindStoredTargetsResponse"> & {
+  /**
+   * One entry for each question, in the same order.
+   *
+   * @generated from field: repeated mon.v1.HaStoredTarget targets = 1;
+   */
+  targets: HaStoredTarget[];
+};
+
+/**
+ * Describes the message mon.v1.FindStoredTargetsResponse.
+ * Use `create(FindStoredTargetsResponseSchema)` to create a new message.
+ */
+export const FindStoredTargetsResponseSchema: GenMessage<FindStoredTargetsResponse> = /*@__PURE__*/
+  messageDesc(file_mon_v1_ha_peer, 6);
+
+/**
+ * What a member has stored of a target.
+ *
+ * @generated from message mon.v1.HaStoredTarget
+ */
+export type HaStoredTarget = Message<"mon.v1.HaStoredTarget"> & {
+  /**
+   * The newest timestamp in milliseconds since the Unix epoch, or 0 if it has stored nothing.
+   *
+   * @generated from field: double newest_ms = 1;
+   */
+  newestMs: number;
+
+  /**
+   * For how many milliseconds it is known to have stored nothing.
+   *
+   * @generated from field: double quiet_ms = 2;
+   */
+  quietMs: number;
+
+  /**
+   * The series of the question that it has not stored recently.
+   *
+   * @generated from field: repeated fixed32 missing_series = 3;
+   */
+  missingSeries: number[];
+};
+
+/**
+ * Describes the message mon.v1.HaStoredTarget.
+ * Use `create(HaStoredTargetSchema)` to create a new message.
+ */
+export const HaStoredTargetSchema: GenMessage<HaStoredTarget> = /*@__PURE__*/
+  messageDesc(file_mon_v1_ha_peer, 7);
+
+/**
  * Lets a broker find HA pairs whose replicas write to different members. It is served on the peer port.
  *
  * @generated from service mon.v1.HaPeerService
@@ -125,6 +279,16 @@ export const HaPeerService: GenService<{
     methodKind: "unary";
     input: typeof ListSightingsRequestSchema;
     output: typeof ListSightingsResponseSchema;
+  },
+  /**
+   * Returns what this member has stored of some targets whose samples the caller discards.
+   *
+   * @generated from rpc mon.v1.HaPeerService.FindStoredTargets
+   */
+  findStoredTargets: {
+    methodKind: "unary";
+    input: typeof FindStoredTargetsRequestSchema;
+    output: typeof FindStoredTargetsResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_mon_v1_ha_peer, 0);
