@@ -95,6 +95,8 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   readonly #descriptions: Descriptions;
   readonly #placement = new Placement();
   readonly #halt = new AbortController();
+  /** The running probes, by broker. */
+  readonly #probes = new Map<string, Promise<boolean>>();
   readonly #flushes = new Set<Waiter>();
   readonly #registrations = new Set<RegistrationWaiter>();
   readonly #drops = new Map<DropReason, { reports: number; samples: number }>();
@@ -366,11 +368,9 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
   /** Probes the other brokers while the current one is silent, and moves to the first that answers. */
   async #probeOtherBrokers(link: Link, silence: AbortSignal): Promise<void> {
     const { silenceTimeoutMs } = this.#options;
-    const options = { ...this.#options, connectTimeoutMs: silenceTimeoutMs };
-    const deps = { clock: this.#clock, signal: silence, onGoAway: () => {} };
     while (!silence.aborted) {
       for (const other of this.#rotation.others) {
-        const isAnswered = await BrokerConnection.isAnswered(other, options, deps);
+        const isAnswered = await this.#probe(other);
         if (silence.aborted) return;
         if (!isAnswered) continue;
         this.#rotation.tryNext(other);
@@ -380,6 +380,22 @@ export class MonClient extends EventEmitter<MonClientEvents> implements AsyncDis
       }
       await this.#pause(silenceTimeoutMs, silence);
     }
+  }
+
+  /**
+   * Returns whether a broker answers within the silence timeout. The attempt continues if its result is no longer needed, because a
+   * broker reports an abandoned TLS handshake as a client that does not trust its certificate.
+   */
+  async #probe(broker: string): Promise<boolean> {
+    // A derived signal keeps Node from warning about many listeners on one.
+    const deps = { clock: this.#clock, signal: AbortSignal.any([this.#halt.signal]), onGoAway: () => {} };
+    const probe =
+      this.#probes.get(broker) ??
+      BrokerConnection.isAnswered(broker, this.#options, deps).finally(() => this.#probes.delete(broker));
+    this.#probes.set(broker, probe);
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    const timer = this.#clock.setTimeout(() => resolve(false), this.#options.silenceTimeoutMs);
+    return await Promise.race([probe, promise]).finally(() => timer.clear());
   }
 
   /** Waits, at most until the signal is aborted. */

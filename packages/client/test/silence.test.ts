@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { expect, test } from "vitest";
 import { VirtualClock } from "../../../tools/harness/virtual-clock.ts";
 import { type ClientOptions, createClient, type MonClient } from "../src/index.ts";
@@ -70,6 +71,24 @@ test("a silent broker is not left while no other answers", async () => {
   await client.flush();
   expect(broker.hostIds).toEqual(["a"]);
   expect(broker.connections).toBe(1);
+});
+
+test("a slow probe keeps its connection until the client stops", async () => {
+  await using broker = await TestBroker.start();
+  await using other = await TestBroker.start();
+  await using way = await FrozenWay.to(broker);
+  const sockets: Socket[] = [];
+  await using slow = createServer((socket) => sockets.push(socket.on("error", () => {}).resume()));
+  await once(slow.listen(0, "127.0.0.1"), "listening");
+  way.freeze();
+  await using client = clientOf([
+    way.url,
+    `http://127.0.0.1:${(slow.address() as AddressInfo).port}`,
+    other.url,
+  ]);
+  client.start();
+  await once(client, "connected");
+  expect(sockets.map(({ destroyed }) => destroyed)).toEqual([false]);
 });
 
 test("a broker that is slow to store reports, and answers pings, is not left", async () => {
