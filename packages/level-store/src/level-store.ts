@@ -8,6 +8,7 @@ import {
   type CompiledMatchers,
   type Deletion,
   type Expiry,
+  type ExportedChunk,
   type Fragment,
   type HostEntry,
   type HostLatest,
@@ -48,7 +49,8 @@ import {
   type PieceName,
 } from "@mon/store/driver";
 import type { ChecksumRequest } from "@mon/store/internal";
-import { writeFragments } from "@mon/store/internal";
+import { payloadBytesOf, withDamage, writeFragments } from "@mon/store/internal";
+import { fingerprintsOf } from "./checksums/fingerprints.ts";
 import type { Contents } from "./contents.ts";
 import { type DirectoryFormat, formatVersion } from "./database/version.ts";
 import type { DiskHealth } from "./disk-progress.ts";
@@ -57,6 +59,7 @@ import { failureOf } from "./failure.ts";
 import { isHostId } from "./host-blocks.ts";
 import type { BlockDecoder } from "./legacy/block-decoder.ts";
 import { type LevelStoreOptions, resolveOptions } from "./options.ts";
+import { exportChunks } from "./partitions/chunk-export.ts";
 import { damagedParts, listLosses, lostRanges, partWithLoss } from "./partitions/damaged-parts.ts";
 import {
   type ExportDeps,
@@ -239,6 +242,10 @@ export class LevelStore implements MetricStore {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  get importsColumns(): boolean {
+    return true;
   }
 
   get writesColumns(): boolean {
@@ -478,6 +485,15 @@ export class LevelStore implements MetricStore {
     return this.#export(partition, exportPieces);
   }
 
+  async *exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
+    for (const partition of partitions)
+      yield* withDamage(partition, () => this.#export(partition, exportChunks));
+  }
+
+  fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
+    return fingerprintsOf((request) => this.checksums(request), partitions, this.#deps.expiry?.());
+  }
+
   async *#export<Part>(
     partition: Partition,
     parts: (deps: ExportDeps, partition: Partition) => AsyncGenerator<Part>,
@@ -564,7 +580,7 @@ export class LevelStore implements MetricStore {
     for await (const fragment of fragments) {
       assertBelongs(fragment, partition);
       pending.push(fragment);
-      pendingBytes += fragment.bytes.length;
+      pendingBytes += payloadBytesOf(fragment);
       count++;
       if (pending.length < importFragments && pendingBytes < this.#options.maxBatchBytes) continue;
       await this.#writeAll(pending.splice(0));

@@ -7,6 +7,7 @@ import {
   type ColumnSlice,
   type CompiledMatchers,
   type Deletion,
+  type ExportedChunk,
   type Fragment,
   type HostEntry,
   type HostLatest,
@@ -47,6 +48,8 @@ import { TrimCutoff } from "./delete/trim-cutoff.ts";
 import { isHostId, KeySpace } from "./keys/key-space.ts";
 import * as queueScripts from "./queue/queue-scripts.ts";
 import type { ReportQueue } from "./queue/report-queue.ts";
+import { exportChunks } from "./read/chunk-export.ts";
+import { fingerprintsOf } from "./read/day-listing.ts";
 import { firstTimestamps } from "./read/host-index.ts";
 import { hostsWithoutMatch } from "./read/hosts-without-match.ts";
 import { targetsOf } from "./read/listed-ahead.ts";
@@ -239,6 +242,10 @@ export class RedisStore implements MetricStore {
     if (this.#parts === undefined) return;
     this.#parts.mirror.catalogue.configure(this.#limits);
     this.#parts.writer.limits = this.#limits;
+  }
+
+  get importsColumns(): boolean {
+    return true;
   }
 
   get writesColumns(): boolean {
@@ -470,6 +477,15 @@ export class RedisStore implements MetricStore {
     const parts = this.#usable();
     if (isHostId(partition.hostId))
       yield* unexpiredFragments(exportPartition(parts, partition), this.#deps.expiry?.());
+  }
+
+  async *exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
+    const valid = partitions.filter(({ hostId }) => isHostId(hostId));
+    yield* exportChunks(this.#usable(), valid, this.#deps.expiry?.());
+  }
+
+  async fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
+    return await fingerprintsOf(this.#usable(), partitions, this.#deps.expiry?.());
   }
 
   async importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {

@@ -1,4 +1,6 @@
 import type { ChangeLog } from "./change-log.ts";
+import { exportChunks } from "./chunk/export-chunks.ts";
+import { fingerprintsOf } from "./fragment/fingerprints.ts";
 import type { Fragment } from "./fragment/fragment.ts";
 import type { Loss } from "./loss/loss.ts";
 import type { CompiledMatchers } from "./matcher/matcher.ts";
@@ -8,6 +10,7 @@ import { selectUsage } from "./read/usage.ts";
 import type {
   ColumnSlice,
   Deletion,
+  ExportedChunk,
   HostEntry,
   HostLatest,
   HostRuns,
@@ -87,6 +90,14 @@ export abstract class ForwardingStore implements Required<Omit<MetricStore, Own>
     return this.stream((store) => store.exportPartition(partition));
   }
 
+  exportChunks(partitions: readonly Partition[]): AsyncGenerator<ExportedChunk> {
+    return this.stream((store) => exportChunks(store, partitions));
+  }
+
+  fingerprints(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]> {
+    return this.use((store) => fingerprintsOf(store, partitions));
+  }
+
   stats(): Promise<StoreStats> {
     return this.use((store) => store.stats());
   }
@@ -105,6 +116,10 @@ export abstract class ForwardingStore implements Required<Omit<MetricStore, Own>
 
   get writesColumns(): boolean | undefined {
     return this.current?.writesColumns;
+  }
+
+  get importsColumns(): boolean | undefined {
+    return this.current?.importsColumns;
   }
 
   get selectsFlags(): boolean {

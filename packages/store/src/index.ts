@@ -71,6 +71,7 @@ export type {
   ColumnSlice,
   Deletion,
   Durability,
+  ExportedChunk,
   HostEntry,
   HostLatest,
   HostRuns,

@@ -7,8 +7,10 @@
 export { refusedSamplesOf } from "./catalogue/series-limits.ts";
 export { stretchesMax, stretchMs } from "./change-log.ts";
 export { Decimals, powerOfTen } from "./chunk/decimals.ts";
+export { chunksOfFragments, exportChunks, splitForChunks, withDamage } from "./chunk/export-chunks.ts";
 export { summarize } from "./chunk/summary.ts";
 export { ForwardingStore } from "./forwarding-store.ts";
+export { fingerprintsOf } from "./fragment/fingerprints.ts";
 export {
   ascendingEnd,
   type ColumnFragment,

@@ -279,6 +279,11 @@ export function comparePartitions(a: Partition, b: Partition): number {
   return a.hostId < b.hostId ? -1 : a.hostId > b.hostId ? 1 : 0;
 }
 
+/** An encoded chunk with samples of a partition, or the reason why some of its samples cannot be read. */
+export type ExportedChunk =
+  | { readonly partition: Partition; readonly bytes: Uint8Array }
+  | { readonly partition: Partition; readonly damage: string };
+
 /** What an import has made durable. */
 export interface ImportReceipt {
   readonly fragments: number;
@@ -413,6 +418,8 @@ export interface MetricStore extends AsyncDisposable {
    * the result holds for all rows. Other stores are given a fragment for each row.
    */
   readonly writesColumns?: boolean | undefined;
+  /** Whether {@link MetricStore.importPartition} accepts fragments with `columns`. */
+  readonly importsColumns?: boolean | undefined;
 
   /** @throws {StoreError} STORE_LOCKED, STORE_UNUSABLE, STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE */
   open(): Promise<void>;
@@ -520,6 +527,20 @@ export interface MetricStore extends AsyncDisposable {
    * @throws {StoreError} STORE_CORRUPT if a part is unreadable, after yielding everything else; the message names the loss
    */
   exportPartition(partition: Partition): AsyncIterable<Fragment>;
+  /**
+   * Yields the same samples as chunks, and copies compressed columns without decoding them. The chunks of a partition may overlap, and
+   * its damage follows them.
+   *
+   * @param partitions - of one day of UTC, sorted by host and then by time
+   */
+  exportChunks?(partitions: readonly Partition[]): AsyncIterable<ExportedChunk>;
+  /**
+   * Returns a text for each partition that changes whenever its export does, without reading the samples. It may also change at other
+   * times, and is undefined while the store cannot tell.
+   *
+   * @param partitions - of one day of UTC
+   */
+  fingerprints?(partitions: readonly Partition[]): Promise<readonly (string | undefined)[]>;
   /** Writes fragments of a partition without applying the series limit. It rejects unless all are stored completely. */
   importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt>;
 

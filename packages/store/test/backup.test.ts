@@ -1,8 +1,9 @@
 import { readFile } from "node:fs/promises";
+import { crc32 } from "node:zlib";
 import fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { encodeDocument } from "../src/backup/document.ts";
-import { encodeFrame, type FrameType, firstChecksum, frameType, preamble } from "../src/backup/frame.ts";
+import { encodeFrame, type FrameType, frameType, preambleOf } from "../src/backup/frame.ts";
 import { pack } from "../src/backup/packed.ts";
 import {
   BackupError,
@@ -24,6 +25,8 @@ import {
   StoreError,
   seriesKey,
 } from "../src/index.ts";
+import { hasColumns, rowsOf } from "../src/internal.ts";
+import { encodeRecords, readRecords } from "../src/internal-backup.ts";
 import { arbitrarySamples } from "./support/arbitrary-samples.ts";
 
 /** 2026-01-01T00:00:00Z. */
@@ -214,7 +217,7 @@ describe("a backup", () => {
 
   it("of a newer version is refused as such", async () => {
     const backup = await bytesOf(createBackup(await storeOf(), options));
-    backup[7] = 2;
+    backup[7] = 3;
     expect(await failureOf(backup)).toMatchObject({ code: "STORE_VERSION_UNKNOWN", offset: 6 });
   });
 
@@ -434,8 +437,8 @@ describe("bytes that match their checksums and are no backup all the same", () =
   type Forged = readonly [type: FrameType, payload: Uint8Array];
 
   function bytesOfFrames(frames: readonly Forged[]): Uint8Array {
-    const parts = [preamble];
-    let checksum = firstChecksum;
+    const parts = [preambleOf(1)];
+    let checksum = crc32(preambleOf(1));
     for (const [type, payload] of frames) {
       const frame = encodeFrame(type, payload, checksum);
       checksum = frame.checksum;
@@ -520,3 +523,66 @@ function frameOffsets(backup: Uint8Array): number[] {
   for (let at = 8; at < backup.length; at += 9 + view.getUint32(at + 1)) offsets.push(at);
   return offsets;
 }
+
+describe("version 2", () => {
+  const version2 = { ...options, version: 2 } as const;
+  const fixture = async (name: string) => [await readFile(new URL(`fixtures/${name}`, import.meta.url))];
+
+  it.each(["version-2.backup", "incremental.backup"])(
+    "%s restores, and converts to version 1",
+    async (name) => {
+      const target = await storeOf();
+      await restoreBackup(target, await fixture(name), { ...everything, readPart: fixture });
+      expect(await answersOf(target)).toEqual(await answersOf(await smallStore()));
+      const converted = await bytesOf(
+        encodeRecords(readRecords(await fixture(name), { readPart: fixture }), {}),
+      );
+      expect(converted[7]).toBe(1);
+      expect(await verifyBackup([converted])).toMatchObject({ fragments: 3, partitions: 2, hosts: 2 });
+    },
+  );
+
+  it("is read as fragments, and refused with any changed or missing byte", async () => {
+    const backup = await bytesOf(createBackup(await smallStore(), version2));
+    const read: Fragment[] = [];
+    for await (const part of readBackup([backup]))
+      if (part.kind === "fragments") read.push(...part.fragments);
+    expect(read).toHaveLength(3);
+    expect(read).toContainEqual(report("db-1", t0 + blockMs, { cpu: 1 }));
+    for (const [at, byte] of backup.entries()) {
+      expect(await failureOf(backup.with(at, byte ^ 3))).toBeDefined();
+      expect(await failureOf(backup.subarray(0, at))).toBeDefined();
+    }
+  });
+
+  it.each([false, true])(
+    "restores a large partition from the cutoff on; with columns: %s",
+    async (importsColumns) => {
+      const startMs = blockStart("h", t0);
+      const rows = Array.from({ length: 1_000 }, (_, row) => {
+        const samples = Array.from({ length: row % 2 ? 80 : 78 }, (_, i) => ({
+          name: `m${i}`,
+          value: row * i,
+          flags: Number(i === 1 || (i === 2 && row === 500)),
+        }));
+        return fragmentFromSamples("h", startMs + row, samples);
+      });
+      const target = Object.assign(await storeOf(), { importsColumns });
+      let tables = 0;
+      target.importPartition = async (_, fragments) => {
+        for await (const one of fragments) {
+          tables += Number(hasColumns(one));
+          await target.write(hasColumns(one) ? [...rowsOf(one)] : [one]);
+        }
+        return { fragments: 0, durability: "memory" };
+      };
+      const backup = createBackup(await storeOf(...rows), version2);
+      expect(await restoreBackup(target, backup, { keepFromMs: startMs + 10 })).toMatchObject({
+        fragments: 990,
+        fragmentsPastRetention: 10,
+      });
+      expect(tables).toBe(importsColumns ? 3 : 0);
+      expect(await answersOf(target)).toEqual(await answersOf(await storeOf(...rows.slice(10))));
+    },
+  );
+});

@@ -11,7 +11,7 @@ import type {
   VerifyResult,
   WriteFate,
 } from "@mon/store";
-import { ForwardingStore, writeFragments } from "@mon/store/internal";
+import { ForwardingStore, hasColumns, rowsOf, writeFragments } from "@mon/store/internal";
 import { MigrationError } from "./errors.ts";
 import { HeldStore } from "./held-store.ts";
 import { Mirror, type MirrorOptions } from "./mirror.ts";
@@ -110,7 +110,9 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
 
   importPartition(partition: Partition, fragments: AsyncIterable<Fragment>): Promise<ImportReceipt> {
     return this.#change((store) =>
-      store.importPartition(partition, fragments).finally(() => this.#mirror?.noted.add(partition)),
+      store
+        .importPartition(partition, store.importsColumns ? fragments : inRows(fragments))
+        .finally(() => this.#mirror?.noted.add(partition)),
     );
   }
 
@@ -226,4 +228,9 @@ export class SwitchableStore extends ForwardingStore implements MetricStore {
       this.#changes.delete(done);
     }
   }
+}
+
+/** The store may be switched while columns are on their way to it. */
+async function* inRows(fragments: AsyncIterable<Fragment>): AsyncGenerator<Fragment> {
+  for await (const fragment of fragments) yield* hasColumns(fragment) ? rowsOf(fragment) : [fragment];
 }

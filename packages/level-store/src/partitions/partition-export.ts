@@ -112,7 +112,7 @@ async function partitionInSegments(
   return await HostSegments.find(readable, partition.hostId, rangeOfBlock(partition));
 }
 
-async function mayHave(segment: Segment, partition: Partition): Promise<boolean> {
+export async function mayHave(segment: Segment, partition: Partition): Promise<boolean> {
   const bit = hourBitOf(segment, partition);
   return (
     bit !== 0 && (((await segment.readableDirectory())?.hosts.get(partition.hostId)?.hours ?? 0) & bit) !== 0

@@ -114,7 +114,7 @@ export interface View extends Disposable {
   readonly head: readonly HeadPart[];
 }
 
-export function pinView({ segments, head }: SelectDeps, range: TimeRange): View {
+export function pinView({ segments, head }: Pick<SelectDeps, "segments" | "head">, range: TimeRange): View {
   const pinned = segments.pin(range);
   const pinnedHead = head.pin(range);
   return {

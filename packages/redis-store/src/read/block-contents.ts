@@ -62,7 +62,7 @@ export async function readBlock(
 }
 
 /** Fetches fragments whole, and leaves out those that are gone. */
-async function fetchFragments(
+export async function fetchFragments(
   deps: BucketDeps,
   hostId: string,
   listed: readonly FragmentPlace[],

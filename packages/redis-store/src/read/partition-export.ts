@@ -33,7 +33,7 @@ export async function* exportPartition(deps: BucketDeps, partition: Partition): 
   );
 }
 
-function isWhole({ bytes, idHigh, idLow }: Fragment): boolean {
+export function isWhole({ bytes, idHigh, idLow }: Fragment): boolean {
   const { high, low } = murmur3(bytes);
   return high === idHigh && low === idLow;
 }

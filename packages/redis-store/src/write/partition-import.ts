@@ -1,4 +1,5 @@
 import { blockStart, type Fragment, type Partition, StoreError, type WriteFate } from "@mon/store";
+import { hasColumns, payloadBytesOf, rowsOf } from "@mon/store/internal";
 import { isOlderThanRetention } from "./write-results.ts";
 
 /** The maximum number of fragments, and of bytes, in one write of an import. */
@@ -16,19 +17,26 @@ export async function importPartition(
   fragments: AsyncIterable<Fragment>,
   write: (fragments: readonly Fragment[]) => Promise<readonly WriteFate[]>,
 ): Promise<number> {
+  const writeAll = async (batch: readonly Fragment[]): Promise<void> => {
+    const results = await write(batch);
+    assertStored(results);
+    // Columns are refused as a whole if their first row has expired.
+    const refused = batch.filter((_, i) => results[i]!.status !== "stored").filter(hasColumns);
+    for (const fragment of refused) assertStored(await write([...rowsOf(fragment, 1)]));
+  };
   const pending: Fragment[] = [];
   let pendingBytes = 0;
   let count = 0;
   for await (const fragment of fragments) {
     assertBelongs(fragment, partition);
     pending.push(fragment);
-    pendingBytes += fragment.bytes.length;
+    pendingBytes += payloadBytesOf(fragment);
     count++;
     if (pending.length < importFragments && pendingBytes < importBytes) continue;
-    assertStored(await write(pending.splice(0)));
+    await writeAll(pending.splice(0));
     pendingBytes = 0;
   }
-  assertStored(await write(pending));
+  await writeAll(pending);
   return count;
 }
 

@@ -1,39 +1,38 @@
-import { createHash } from "node:crypto";
+import { Chunk } from "../chunk/chunk.ts";
+import { exportChunks } from "../chunk/export-chunks.ts";
 import { StoreError } from "../errors.ts";
 import type { Loss } from "../loss/loss.ts";
 import type { MetricStore, Partition } from "../store.ts";
 import { lossMarker } from "./backup-losses.ts";
-import { encodeDocument, type HostDocument } from "./document.ts";
-import { BlockWriter } from "./fragment-block.ts";
-import { encodeFrame, type FrameType, firstChecksum, frameType, preamble } from "./frame.ts";
-import { pack } from "./packed.ts";
-import { type BackupCounts, type BackupHeader, BackupTally } from "./summary.ts";
+import type { HostDocument } from "./document.ts";
+import { type EncodeOptions, encodeRecords } from "./encode-records.ts";
+import { PartitionIndex } from "./partition-index.ts";
+import type { BackupRecord, PartitionRecord } from "./record.ts";
+import type { BackupCounts, BackupHeader } from "./summary.ts";
 
 /** The methods of a store that a backup needs. */
-export type BackupSource = Pick<MetricStore, "kind" | "partitions" | "exportPartition" | "hosts"> & {
+export type BackupSource = Pick<
+  MetricStore,
+  "kind" | "partitions" | "exportPartition" | "exportChunks" | "fingerprints" | "hosts"
+> & {
   /** As in `MetricStore`. A source that remembers ended losses also lists those that were found since `foundSinceMs`. */
   lossRecords?(foundSinceMs?: number): Promise<readonly Loss[]>;
 };
 
 /** Options of {@link createBackup}. */
-export interface CreateBackupOptions extends Pick<BackupHeader, "createdAtMs" | "monVersion" | "documents"> {
+export interface CreateBackupOptions
+  extends Pick<BackupHeader, "createdAtMs" | "monVersion" | "documents">,
+    EncodeOptions {
   readonly storeId?: string;
   readonly brokerId?: string;
-  /** Aborts the backup with the signal's reason. */
-  readonly signal?: AbortSignal;
-  /** Called before each frame is yielded, with the counts up to and including that frame. */
-  readonly onProgress?: (counts: BackupCounts) => void;
 }
-
-/** Uncompressed fragment bytes per frame, which take a few milliseconds to process. A larger fragment gets its own frame. */
-const blockBytes = 262_144;
 
 /** The number of hosts whose metadata goes into one frame. */
 const hostsPerFrame = 500;
 
 /**
- * Yields a backup of a store frame by frame. A frame has at most about 256 KiB before compression, and only one is held in
- * memory.
+ * Yields a backup of a store frame by frame. A frame has at most about 1 MiB before compression, and only one is held in
+ * memory. With version 2, some pieces are empty.
  *
  * The store stays in use. The backup contains every fragment whose write had resolved before the first piece was requested,
  * unless it is trimmed meanwhile. A fragment that is written during the backup is included completely or not at all. An
@@ -44,68 +43,63 @@ const hostsPerFrame = 500;
  *
  * @throws {StoreError} any other error of the store; the bytes yielded so far are then not a valid backup
  */
-export async function* createBackup(
+export function createBackup(
   store: BackupSource,
   options: CreateBackupOptions,
 ): AsyncGenerator<Uint8Array, BackupCounts, void> {
-  const { createdAtMs, monVersion, storeId = "", brokerId = "", documents, signal, onProgress } = options;
-  const tally = new BackupTally();
-  const digest = createHash("sha256").update(preamble);
-  let checksum = firstChecksum;
-  const frame = (type: FrameType, payload: Uint8Array): Uint8Array => {
-    signal?.throwIfAborted();
-    const encoded = encodeFrame(type, payload, checksum);
-    checksum = encoded.checksum;
-    if (type !== frameType.trailer) digest.update(encoded.bytes);
-    onProgress?.(tally.counts);
-    return encoded.bytes;
-  };
-
-  const lostBefore = await store.lossRecords?.();
-  yield preamble.slice();
-  const header = { createdAtMs, monVersion, storeKind: store.kind, storeId, brokerId, documents };
-  yield frame(frameType.header, encodeDocument(header));
-  for await (const partition of store.partitions()) {
-    for await (const block of blocksOf(store, partition, tally))
-      yield frame(frameType.fragments, pack(block));
-  }
-  // Reading may have revealed damage, and a repair may have ended a loss after its partitions were read.
-  const lost = [...((await store.lossRecords?.(createdAtMs)) ?? []), ...(lostBefore ?? [])];
-  const losses = [...new Map(lost.map((loss) => [loss.id, loss])).values()];
-  for (const { reason } of losses) {
-    tally.addPartition(true);
-    yield frame(frameType.fragments, pack(new BlockWriter(lossMarker).end(reason)));
-  }
-  for await (const hosts of metadataOf(store)) {
-    tally.hosts += hosts.length;
-    yield frame(frameType.hosts, pack(encodeDocument(hosts)));
-  }
-  const sha256 = digest.digest("hex");
-  yield frame(frameType.trailer, encodeDocument({ ...tally.counts, sha256, ...(lostBefore && { losses }) }));
-  return tally.counts;
+  const samples = options.version === 2 ? allChunks(store) : allFragments(store);
+  return encodeRecords(recordsAround(store, options, samples), options);
 }
 
-/** Yields the encoded blocks of a partition, or none if the partition no longer exists. */
-async function* blocksOf(
+export function headerOf({ kind }: BackupSource, options: CreateBackupOptions): BackupHeader {
+  const { createdAtMs, monVersion, storeId = "", brokerId = "", documents } = options;
+  return { createdAtMs, monVersion, storeKind: kind, storeId, brokerId, documents };
+}
+
+/** Adds the header, the losses and the hosts to the records of a store's samples. */
+export async function* recordsAround(
   store: BackupSource,
-  partition: Partition,
-  tally: BackupTally,
-): AsyncGenerator<Uint8Array> {
-  const writer = new BlockWriter(partition);
-  let damage = "";
-  try {
-    for await (const fragment of store.exportPartition(partition)) {
-      if (writer.bytes > 0 && writer.bytes + fragment.bytes.length > blockBytes) yield writer.take();
-      writer.add(fragment);
-      tally.addFragment(fragment.timestampMs);
+  options: CreateBackupOptions,
+  samples: AsyncIterable<BackupRecord | undefined>,
+): AsyncGenerator<BackupRecord | undefined> {
+  const lostBefore = await store.lossRecords?.();
+  yield { kind: "header", header: headerOf(store, options) };
+  yield* samples;
+  // Reading may have revealed damage, and a repair may have ended a loss after its partitions were read.
+  const lost = [...((await store.lossRecords?.(options.createdAtMs)) ?? []), ...(lostBefore ?? [])];
+  const losses = [...new Map(lost.map((loss) => [loss.id, loss])).values()];
+  for (const { reason } of losses) yield { kind: "damage", partition: lossMarker, reason };
+  for await (const hosts of metadataOf(store)) yield { kind: "hosts", hosts };
+  yield { kind: "end", losses: lostBefore && losses };
+}
+
+async function* allFragments(store: BackupSource): AsyncGenerator<PartitionRecord> {
+  for await (const partition of store.partitions()) {
+    try {
+      for await (const fragment of store.exportPartition(partition))
+        yield { kind: "fragments", partition, fragments: [fragment] };
+    } catch (error) {
+      if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
+      yield { kind: "damage", partition, reason: error.message };
     }
-  } catch (error) {
-    if (!(error instanceof StoreError && error.code === "STORE_CORRUPT")) throw error;
-    damage = error.message;
   }
-  if (writer.fragments === 0 && damage === "") return;
-  tally.addPartition(damage !== "");
-  yield writer.end(damage);
+}
+
+async function* allChunks(store: BackupSource): AsyncGenerator<PartitionRecord | undefined> {
+  const index = new PartitionIndex();
+  yield* index.fill(store.partitions());
+  for (const dayMs of index.daysMs)
+    for (const group of index.groupsOf(dayMs)) yield* chunkRecords(store, group);
+}
+
+export async function* chunkRecords(
+  store: BackupSource,
+  partitions: readonly Partition[],
+): AsyncGenerator<PartitionRecord> {
+  for await (const one of exportChunks(store, partitions))
+    yield "bytes" in one
+      ? { kind: "chunk", ...one, chunk: Chunk.parseLazily(one.bytes) }
+      : { kind: "damage", partition: one.partition, reason: one.damage };
 }
 
 /** The metadata of all hosts, a page at a time. */

@@ -21,9 +21,7 @@ const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder("utf-8", { fatal: true });
 
 /** Encodes the payload of a frame as JSON. */
-export function encodeDocument(
-  document: BackupHeader | TrailerDocument | readonly HostDocument[],
-): Uint8Array {
+export function encodeDocument(document: object): Uint8Array {
   return textEncoder.encode(JSON.stringify(document));
 }
 
@@ -87,7 +85,8 @@ function fieldsOf(bytes: Uint8Array, offset: number): Readonly<Record<string, un
   throw invalidAt(offset, "a document", "something else");
 }
 
-function jsonOf(bytes: Uint8Array, offset: number): unknown {
+/** @throws {BackupError} */
+export function jsonOf(bytes: Uint8Array, offset: number): unknown {
   try {
     return JSON.parse(textDecoder.decode(bytes));
   } catch (cause) {

@@ -1,8 +1,11 @@
 import { murmur3 } from "../bytes/murmur3.ts";
+import { fragmentsOfColumns } from "../fragment/column-fragments.ts";
 import type { Fragment } from "../fragment/fragment.ts";
 import type { Partition } from "../store.ts";
 import { invalidAt } from "./backup-error.ts";
+import { batchBytes } from "./batches.ts";
 import { IdSum } from "./id-sum.ts";
+import { isSamePartition, type PartitionRecord } from "./record.ts";
 
 /** The totals of a partition, which are stored in its last block. */
 export interface PartitionEnd {
@@ -32,9 +35,36 @@ const fixedBytes = 1 + 255 + 8 + 4 + 1 + 4 + 8 + 2 + damageBytesMax;
 /** The maximum overhead of a fragment: the varints for its time offset and its length. */
 const fragmentHeadBytes = 10;
 
+/** Gathers the records of version 1 into blocks, each of one partition. */
+export class FragmentBlocks {
+  #writer: BlockWriter | undefined;
+
+  /** Adds a record, and yields the blocks that it completes. */
+  *add(record: PartitionRecord): Generator<Uint8Array> {
+    const { partition } = record;
+    if (!isSamePartition(this.#writer?.partition, partition)) yield* this.flush();
+    this.#writer ??= new BlockWriter(partition);
+    const writer = this.#writer;
+    if (record.kind === "damage") return yield* this.flush(record.reason);
+    const fragments =
+      record.kind === "chunk"
+        ? fragmentsOfColumns(partition.hostId, [...record.chunk.columns()])
+        : record.fragments;
+    for (const fragment of fragments) {
+      if (writer.bytes > 0 && writer.bytes + fragment.bytes.length > batchBytes) yield writer.take();
+      writer.add(fragment);
+    }
+  }
+
+  *flush(damage = ""): Generator<Uint8Array> {
+    if (this.#writer !== undefined) yield this.#writer.end(damage);
+    this.#writer = undefined;
+  }
+}
+
 /** Gathers fragments of one partition and encodes them. */
 export class BlockWriter {
-  readonly #partition: Partition;
+  readonly partition: Partition;
   readonly #ids = new IdSum();
   #body: Uint8Array = new Uint8Array(65_536);
   #size = 0;
@@ -42,7 +72,7 @@ export class BlockWriter {
   #fragmentsBefore = 0;
 
   constructor(partition: Partition) {
-    this.#partition = partition;
+    this.partition = partition;
   }
 
   /** The bytes gathered for the current block. */
@@ -59,7 +89,7 @@ export class BlockWriter {
   add(fragment: Fragment): void {
     const { timestampMs, bytes } = fragment;
     this.#reserve(fragmentHeadBytes + bytes.length);
-    this.#putVarint(timestampMs - this.#partition.blockStartMs);
+    this.#putVarint(timestampMs - this.partition.blockStartMs);
     this.#putVarint(bytes.length);
     this.#body.set(bytes, this.#size);
     this.#size += bytes.length;
@@ -80,10 +110,10 @@ export class BlockWriter {
   #encode(damage: string | undefined): Uint8Array {
     const block = new Uint8Array(fixedBytes + this.#size);
     const view = new DataView(block.buffer);
-    const host = textEncoder.encodeInto(this.#partition.hostId, block.subarray(1, 256)).written;
+    const host = textEncoder.encodeInto(this.partition.hostId, block.subarray(1, 256)).written;
     block[0] = host;
     let at = 1 + host;
-    view.setBigInt64(at, BigInt(this.#partition.blockStartMs));
+    view.setBigInt64(at, BigInt(this.partition.blockStartMs));
     view.setUint32(at + 8, this.#fragments);
     block[at + 12] = damage === undefined ? 0 : 1;
     at += 13;

@@ -3,14 +3,14 @@ import { crc32 } from "node:zlib";
 import { BackupError, invalidAt } from "./backup-error.ts";
 import { ByteSource, type Pieces } from "./byte-source.ts";
 import {
+  type BackupVersion,
   type FrameType,
-  firstChecksum,
   frameHeadBytes,
   frameTailBytes,
   frameType,
   magicBytes,
   payloadBytesMax,
-  preamble,
+  preambleOf,
 } from "./frame.ts";
 
 /** A frame whose checksum has been verified. */
@@ -27,7 +27,7 @@ const frameTypes: ReadonlySet<number> = new Set(Object.values(frameType));
 export class FrameReader {
   readonly #source: ByteSource;
   readonly #digest = createHash("sha256");
-  #checksum = firstChecksum;
+  #checksum = 0;
 
   constructor(pieces: Pieces) {
     this.#source = new ByteSource(pieces);
@@ -39,18 +39,20 @@ export class FrameReader {
   }
 
   /** Reads and checks the preamble. @throws {BackupError} */
-  async begin(): Promise<void> {
+  async begin(): Promise<BackupVersion> {
+    const preamble = preambleOf(1);
     const bytes = await this.#source.take(preamble.length);
     const isBackup =
       bytes.length === preamble.length && bytes.every((byte, i) => i >= magicBytes || byte === preamble[i]);
     if (!isBackup) throw invalidAt(0, "the beginning of a backup", "something else");
     const version = (bytes[magicBytes]! << 8) | bytes[magicBytes + 1]!;
-    const known = preamble.at(-1)!;
-    if (version !== known) {
-      const message = `expected a backup of version ${known}, got version ${version} at byte ${magicBytes}`;
+    if (version !== 1 && version !== 2) {
+      const message = `expected a backup of version 1 or 2, got version ${version} at byte ${magicBytes}`;
       throw new BackupError("STORE_VERSION_UNKNOWN", magicBytes, message);
     }
     this.#digest.update(bytes);
+    this.#checksum = crc32(bytes);
+    return version;
   }
 
   /** Reads the next frame. @throws {BackupError} also at the end of the input, because a backup must end with a trailer */

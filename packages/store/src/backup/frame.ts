@@ -1,13 +1,18 @@
 import { crc32 } from "node:zlib";
 
-/** The first bytes of every backup: "MONBAK" and the version of the format. */
-export const preamble: Uint8Array = Uint8Array.of(0x4d, 0x4f, 0x4e, 0x42, 0x41, 0x4b, 0, 1);
+/** The version of a backup's format. Version 1 has samples as fragments, and version 2 as chunks. */
+export type BackupVersion = 1 | 2;
+
+/** Returns the first bytes of a backup: "MONBAK" and the version of the format. */
+export function preambleOf(version: BackupVersion): Uint8Array {
+  return Uint8Array.of(0x4d, 0x4f, 0x4e, 0x42, 0x41, 0x4b, 0, version);
+}
 
 /** Bytes of the preamble before the version. */
 export const magicBytes = 6;
 
-/** What a frame holds. A backup is a header, fragments, hosts and a trailer, in this order. */
-export const frameType = { header: 1, fragments: 2, hosts: 3, trailer: 4 } as const;
+/** What a frame holds. */
+export const frameType = { header: 1, fragments: 2, hosts: 3, trailer: 4, chunks: 5, parts: 6 } as const;
 
 export type FrameType = (typeof frameType)[keyof typeof frameType];
 
@@ -17,9 +22,6 @@ export const frameTailBytes = 4;
 
 /** The maximum payload size. It fits a single fragment of 64 MiB, which is more than any port accepts. */
 export const payloadBytesMax = 68_157_440;
-
-/** The initial value of the first frame's checksum. */
-export const firstChecksum: number = crc32(preamble);
 
 /** An encoded frame, and its checksum, which is the initial value of the next frame's checksum. */
 export interface EncodedFrame {

@@ -1,16 +1,25 @@
+import type { Chunk } from "../chunk/chunk.ts";
+import { countDistinct } from "../chunk/time-sets.ts";
+import { fragmentsOfColumns } from "../fragment/column-fragments.ts";
+import { ColumnTables } from "../fragment/column-tables.ts";
 import type { Fragment } from "../fragment/fragment.ts";
 import type { Expiry } from "../retention/expiry.ts";
 import type { Durability, MetricStore, Partition } from "../store.ts";
+import { batchesOf } from "./batches.ts";
 import type { Pieces } from "./byte-source.ts";
 import type { HostDocument } from "./document.ts";
-import { readBackup } from "./read-backup.ts";
+import { type ReadBackupOptions, readRecords } from "./read-records.ts";
+import { isSamePartition } from "./record.ts";
 import type { BackupHeader, BackupSummary } from "./summary.ts";
 
 /** The methods of a store that a restore needs. */
-export type RestoreTarget = Pick<MetricStore, "durability" | "importPartition" | "hosts" | "setMetadata">;
+export type RestoreTarget = Pick<
+  MetricStore,
+  "durability" | "importPartition" | "importsColumns" | "hosts" | "setMetadata"
+>;
 
 /** Options of {@link restoreBackup}. */
-export interface RestoreBackupOptions {
+export interface RestoreBackupOptions extends ReadBackupOptions {
   /**
    * The retention cutoff, in milliseconds since the Unix epoch, by the clock that trims the store. Older data is skipped, so
    * that a restore does not bring back expired samples (R26).
@@ -47,7 +56,7 @@ export interface RestoreResult extends Pick<BackupSummary, "losses" | "tracksLos
   readonly durability: Durability;
 }
 
-/** The maximum number of concurrent imports, of one frame each. Concurrent imports share the store's group commits. */
+/** The maximum number of concurrent imports. Concurrent imports share the store's group commits. */
 const importsMax = 4;
 
 /**
@@ -67,26 +76,20 @@ export async function restoreBackup(
   options: RestoreBackupOptions,
 ): Promise<RestoreResult> {
   const restore = new Restore(store, options);
-  const parts = readBackup(pieces);
-  let summary: BackupSummary;
+  let summary: BackupSummary | undefined;
   try {
-    while (true) {
-      const next = await parts.next();
+    for await (const record of readRecords(pieces, options)) {
       options.signal?.throwIfAborted();
-      if (next.done) {
-        summary = next.value;
-        break;
-      }
-      if (next.value.kind === "fragments")
-        await restore.fragments(next.value.partition, next.value.fragments);
-      else if (next.value.kind === "hosts") await restore.hosts(next.value.hosts);
+      if (record.kind === "fragments") await restore.fragments(record.partition, record.fragments);
+      else if (record.kind === "chunk") await restore.chunk(record.partition, record.chunk);
+      else if (record.kind === "hosts") await restore.hosts(record.hosts);
+      else if (record.kind === "end") summary = record.summary;
     }
     await restore.settled();
   } finally {
-    await parts.return(undefined as never);
     await restore.ended();
   }
-  const { header, bytes, partitionsDamaged, losses, tracksLosses } = summary;
+  const { header, bytes, partitionsDamaged, losses, tracksLosses } = summary!;
   return {
     header,
     bytes,
@@ -103,6 +106,8 @@ class Restore {
   readonly #keepFromMsOf: (hostId: string) => number;
   readonly #expiry: Expiry | undefined;
   readonly #isDry: boolean;
+  readonly #signal: AbortSignal | undefined;
+  readonly #tables = new ColumnTables();
   readonly #open = new Set<Promise<void>>();
   #failure: { readonly error: unknown } | undefined;
   #partition: Partition | undefined;
@@ -118,6 +123,7 @@ class Restore {
     this.#keepFromMsOf = keepFromMsOf;
     this.#expiry = options.expiry;
     this.#isDry = dryRun;
+    this.#signal = options.signal;
   }
 
   get counts() {
@@ -136,13 +142,48 @@ class Restore {
     const expiry = this.#expiry;
     const recent = all.filter(({ timestampMs }) => timestampMs >= keepFromMs);
     const kept = expiry === undefined ? recent : recent.flatMap((fragment) => expiry.restOf(fragment) ?? []);
-    this.#fragmentsPastRetention += all.length - kept.length;
-    if (kept.length === 0) return;
-    this.#fragments += kept.length;
-    if (!isSame(this.#partition, partition)) this.#partitions++;
-    this.#partition = partition;
+    this.#count(partition, all.length, kept.length);
+    if (kept.length > 0 && !this.#isDry) await this.#import(partition, kept);
+  }
+
+  /** Like {@link fragments}. */
+  async chunk(partition: Partition, chunk: Chunk): Promise<void> {
+    const { hostId } = partition;
+    const keepFromMs = this.#keepFromMsOf(hostId);
+    const expiry = chunk.startMs < (this.#expiry?.newestCutoffMs ?? chunk.startMs) ? this.#expiry : undefined;
+    const isWhole = expiry === undefined && chunk.startMs >= keepFromMs;
+    const all = chunk.countTimestamps();
+    if (chunk.endMs < keepFromMs) return this.#count(partition, all, 0);
+    if (isWhole && this.#isDry) return this.#count(partition, all, all);
+    const columns = chunk.series
+      .map((series, index) => {
+        const startMs = Math.max(keepFromMs, expiry?.cutoffOf(hostId, series) ?? keepFromMs);
+        return chunk.column(index, { startMs, endMs: chunk.endMs });
+      })
+      .filter(({ values }) => values.length > 0);
+    this.#count(
+      partition,
+      all,
+      isWhole ? all : countDistinct(columns.map(({ timestampsMs }) => timestampsMs)),
+    );
     if (this.#isDry) return;
-    const importing: Promise<void> = this.#store.importPartition(partition, each(kept)).then(
+    const fragments = this.#store.importsColumns
+      ? this.#tables.fragmentsOf(hostId, columns)
+      : fragmentsOfColumns(hostId, columns);
+    for (const batch of batchesOf(fragments)) await this.#import(partition, batch);
+  }
+
+  #count(partition: Partition, all: number, kept: number): void {
+    this.#fragmentsPastRetention += all - kept;
+    if (kept === 0) return;
+    this.#fragments += kept;
+    if (!isSamePartition(this.#partition, partition)) this.#partitions++;
+    this.#partition = partition;
+  }
+
+  async #import(partition: Partition, fragments: readonly Fragment[]): Promise<void> {
+    this.#signal?.throwIfAborted();
+    const importing: Promise<void> = this.#store.importPartition(partition, each(fragments)).then(
       () => void this.#open.delete(importing),
       (error: unknown) => {
         this.#open.delete(importing);
@@ -192,10 +233,6 @@ class Restore {
   #throwFailure(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
-}
-
-function isSame(a: Partition | undefined, b: Partition): boolean {
-  return a !== undefined && a.hostId === b.hostId && a.blockStartMs === b.blockStartMs;
 }
 
 async function* each<T>(items: readonly T[]): AsyncGenerator<T> {

@@ -25,6 +25,7 @@ export interface BackupCounts {
    * are included. The backup is complete if this is 0.
    */
   readonly partitionsDamaged: number;
+  /** In version 2, each timestamp of a chunk counts as one. */
   readonly fragments: number;
   /** Hosts whose metadata is included. */
   readonly hosts: number;
@@ -36,9 +37,9 @@ export interface BackupCounts {
 /** The result of reading and verifying a complete backup. */
 export interface BackupSummary extends BackupCounts {
   readonly header: BackupHeader;
-  /** The total size of the backup. */
+  /** The total size of the backup, with its parts. */
   readonly bytes: number;
-  /** The uncompressed size of the fragments. */
+  /** The uncompressed size of the fragments, or in version 2 that of the chunks. */
   readonly fragmentBytes: number;
   /** Describes the first hundred damaged partitions. */
   readonly damage: readonly string[];
@@ -48,31 +49,6 @@ export interface BackupSummary extends BackupCounts {
   readonly tracksLosses?: boolean;
   /** SHA-256 of everything before the trailer, in hexadecimal. */
   readonly sha256: string;
-}
-
-/** Adds up what a backup holds, while it is written or read. */
-export class BackupTally implements BackupCounts {
-  partitions = 0;
-  partitionsDamaged = 0;
-  fragments = 0;
-  hosts = 0;
-  startMs: number | null = null;
-  endMs: number | null = null;
-
-  addFragment(timestampMs: number): void {
-    this.fragments++;
-    if (this.startMs === null || timestampMs < this.startMs) this.startMs = timestampMs;
-    if (this.endMs === null || timestampMs > this.endMs) this.endMs = timestampMs;
-  }
-
-  addPartition(isDamaged: boolean): void {
-    this.partitions++;
-    if (isDamaged) this.partitionsDamaged++;
-  }
-
-  /** A snapshot of the counts. */
-  get counts(): BackupCounts {
-    const { partitions, partitionsDamaged, fragments, hosts, startMs, endMs } = this;
-    return { partitions, partitionsDamaged, fragments, hosts, startMs, endMs };
-  }
+  /** The files that have the samples of an incremental backup, with the names of those that are missing or damaged. */
+  readonly parts?: { readonly count: number; readonly unreadable: readonly string[] };
 }

@@ -8,6 +8,7 @@ import { headerBytesMax, headerFlag, inlineBytesMax, newestChunkVersion } from "
 import { readColumn, readValuesInto } from "./read-column.ts";
 import { readSeriesList, visitSeriesList } from "./series-list.ts";
 import { type ColumnSummary, readSummary } from "./summary.ts";
+import { countDistinct } from "./time-sets.ts";
 import { WrittenTimeSets } from "./written-time-sets.ts";
 
 /** The header's entry for a column. */
@@ -125,6 +126,14 @@ export class Chunk {
   #readSeries(): readonly Series[] {
     this.#series = readSeriesList(this.seriesBytes, this.#entries.length);
     return this.#series;
+  }
+
+  /** Counts the timestamps at which any column has a sample. @throws {StoreError} STORE_CHUNK_INVALID */
+  countTimestamps(): number {
+    const sets = this.#timeSets;
+    return sets.count === 1
+      ? sets.lengthOf(0)
+      : countDistinct(Array.from({ length: sets.count }, (_, i) => sets.get(i)));
   }
 
   /** Whether a column is stored outside the header. */

@@ -45,6 +45,13 @@ export class TimeSets {
   }
 }
 
+/** Counts the timestamps that are in any of the sets. */
+export function countDistinct(sets: readonly Instants[]): number {
+  const all = new Set<number>();
+  for (const set of sets) for (const timestampMs of set) all.add(timestampMs);
+  return all.size;
+}
+
 function equals(a: Instants, b: Instants): boolean {
   if (a === b) return true;
   const { length } = a;

@@ -1,4 +1,6 @@
 import { expect, it } from "vitest";
+import { createBackup } from "../backup/create-backup.ts";
+import { restoreBackup } from "../backup/restore-backup.ts";
 import { blockMs, blockStart } from "../fragment/block.ts";
 import { type Fragment, fragmentId } from "../fragment/fragment.ts";
 import type { Matcher, MatchType } from "../matcher/matcher.ts";
@@ -55,6 +57,8 @@ class History {
   /** The trim cutoff. Like a broker, the test writes nothing older. */
   #trimmedMs = t0;
   readonly #written: Fragment[] = [];
+  /** The samples that a partition had under each of its fingerprints. */
+  readonly #fingerprinted = new Map<string, unknown>();
   #hasDeleted = false;
   /** A packed block has one kind for each series. Its export may therefore have the kind of a sample that was deleted. */
   #mayHaveDeletedKinds = false;
@@ -69,9 +73,11 @@ class History {
     this.#store = await this.#subject.open();
     for (let i = 0; i < stepsPerRun; i++) {
       await this.#step();
+      await this.#compareFingerprints();
       if (this.#chance(0.3)) await this.#compare();
     }
     await this.#compare();
+    await this.#compareRestored();
   }
 
   #step(): Promise<void> {
@@ -183,6 +189,31 @@ class History {
   async #reopen(): Promise<void> {
     this.#note("close and open again");
     this.#store = await this.#subject.reopen(this.#store);
+  }
+
+  async #compareFingerprints(): Promise<void> {
+    if (this.#store.fingerprints === undefined) return;
+    for (const partition of await collect(this.#model.partitions())) {
+      const { hostId, blockStartMs: startMs } = partition;
+      const [fingerprint] = await this.#store.fingerprints([partition]);
+      if (fingerprint === undefined) continue;
+      const key = `${hostId} ${startMs} ${fingerprint}`;
+      const samples = await readBits(this.#model, { hostId, startMs, endMs: startMs + blockMs - 1 });
+      expect(samples).toEqual(this.#fingerprinted.get(key) ?? samples);
+      this.#fingerprinted.set(key, samples);
+    }
+  }
+
+  async #compareRestored(): Promise<void> {
+    if (this.#store.exportChunks === undefined) return;
+    this.#note("back up as chunks, restore into a new store");
+    const backup = await collect(createBackup(this.#store, { createdAtMs: t0, monVersion: "", version: 2 }));
+    const store = await this.#subject.open();
+    await restoreBackup(store, backup, { keepFromMs: 0 });
+    for (const hostId of hostIds) {
+      const request = { hostId, startMs: 0, endMs: 2 * t0 };
+      expect(await readBits(store, request)).toEqual(await readBits(this.#model, request));
+    }
   }
 
   async #compare(): Promise<void> {

@@ -56,6 +56,12 @@ export class Expiry {
     return this.cutoffsMs[retention.periodsMs.indexOf(retention.of(hostId, series))] ?? allTime.startMs;
   }
 
+  /** Like {@link id}, for the samples of one block. It is empty if none of them has expired. */
+  idInBlock(blockStartMs: number): string {
+    if (blockStartMs >= this.newestCutoffMs) return "";
+    return `${this.retention.id}/${this.cutoffsMs.map((ms) => Math.max(0, Math.min(ms - blockStartMs, blockMs)))}`;
+  }
+
   /** Whether a sample in a range may have expired under only one of this expiry and another. */
   differsIn({ startMs, endMs }: TimeRange, other: Expiry | undefined): boolean {
     if (other?.retention.id !== this.retention.id)

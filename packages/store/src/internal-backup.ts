@@ -1,0 +1,10 @@
+/**
+ * What brokers and `monctl` need for incremental backups. It is not part of the API, and may change in any minor release.
+ *
+ * @packageDocumentation
+ */
+export { decodeRecords, summaryOf } from "./backup/decode-records.ts";
+export { encodeRecords } from "./backup/encode-records.ts";
+export { createIncrementalBackup, isPartIntact, readPartList } from "./backup/incremental.ts";
+export type { ListedPart } from "./backup/part-list.ts";
+export { readRecords } from "./backup/read-records.ts";
