@@ -9,6 +9,8 @@ export interface BackupMembership {
   readonly appliedIndex: number;
   /** The brokers whose stores hold the cluster's samples; empty if they share a store. */
   readonly brokerIds: readonly string[];
+  /** The epoch of their ring; absent if it was changing, if they share a store, and before release 0.4.0. */
+  readonly ringEpoch?: number | undefined;
 }
 
 /** Reads and verifies only the header of a backup. @throws {BackupError} */
@@ -18,7 +20,9 @@ export async function readBackupHeader(pieces: Pieces): Promise<BackupHeader> {
 }
 
 /** Returns undefined for a backup of a standalone broker, or of an earlier release. */
-export function membershipOf({ documents }: BackupHeader): BackupMembership | undefined {
+export function membershipOf({
+  documents,
+}: BackupHeader | Pick<BackupHeader, "documents">): BackupMembership | undefined {
   return documents?.membership === undefined ? undefined : JSON.parse(documents.membership);
 }
 

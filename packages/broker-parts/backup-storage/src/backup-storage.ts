@@ -8,6 +8,8 @@ export interface StoredFile {
 export interface WriteOptions {
   /** Reads the written bytes to their end. If it rejects, the file is discarded. */
   readonly check?: (written: AsyncIterable<Uint8Array>) => Promise<void>;
+  /** Whether the file has at most 78 GiB. An upload then takes less memory. */
+  readonly isSmall?: boolean;
 }
 
 /** A flat folder of backup files. Its methods reject with an error that names the path or the server. */

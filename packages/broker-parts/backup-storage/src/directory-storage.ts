@@ -60,6 +60,8 @@ export class DirectoryStorage implements BackupStorage {
 
   async remove(name: string): Promise<void> {
     await rm(this.pathOf(name), { force: true });
+    // After a power failure, a backup must not return without the parts that were deleted after it.
+    await unlessMissing(syncDirectory(this.#path));
   }
 
   async removeUnfinished(isOwn: (name: string) => boolean): Promise<void> {

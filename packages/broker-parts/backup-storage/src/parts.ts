@@ -1,24 +1,23 @@
 /**
- * Returns the size of an upload's part, counted from 1. S3 accepts 10,000 parts, and the size of a backup is not known in advance.
- * The first 5,000 parts have 8 MiB, and the size then doubles every 1,000 parts, which allows 523 GiB.
+ * The size of an upload's parts. Cloudflare R2 requires that all but the last are equal, and S3 accepts 10,000 of them. These sizes
+ * allow 78 GiB and 527 GiB.
  */
-export function partBytesOf(partNumber: number): number {
-  return 8 * 2 ** 20 * 2 ** Math.max(0, Math.ceil(partNumber / 1_000) - 5);
-}
+export const partBytes: { readonly small: number; readonly large: number } = {
+  small: 8 * 2 ** 20,
+  large: 54 * 2 ** 20,
+};
 
-/** Regroups bytes into parts of exactly the given sizes. The last part may be shorter, and empty input gives one empty part. */
+/** Regroups bytes into parts of one size, which reuse one buffer. The last part may be shorter, and empty input gives one empty part. */
 export async function* partsOf(
   pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  bytesOf: (partNumber: number) => number,
+  bytes: number,
 ): AsyncGenerator<Buffer> {
-  let partNumber = 1;
-  let part = Buffer.allocUnsafe(bytesOf(partNumber));
+  const part = Buffer.allocUnsafe(bytes);
   let filled = 0;
   for await (const piece of pieces) {
     for (let offset = 0; offset < piece.length; ) {
       if (filled === part.length) {
         yield part;
-        part = Buffer.allocUnsafe(bytesOf(++partNumber));
         filled = 0;
       }
       const taken = piece.subarray(offset, offset + part.length - filled);

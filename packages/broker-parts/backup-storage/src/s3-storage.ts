@@ -2,7 +2,7 @@ import { hash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { S3mini, UploadPart } from "s3mini";
 import type { BackupStorage, StoredFile, WriteOptions } from "./backup-storage.ts";
-import { partBytesOf, partsOf } from "./parts.ts";
+import { partBytes, partsOf } from "./parts.ts";
 import type { S3Bucket } from "./s3-bucket.ts";
 
 /** The size of the pieces that readers get, and of the first download, because many readers need only a file's header. */
@@ -67,7 +67,7 @@ export class S3Storage implements BackupStorage {
   async write(
     name: string,
     pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-    { check }: WriteOptions = {},
+    { check, isSmall }: WriteOptions = {},
   ): Promise<void> {
     const Key = this.#prefix + name;
     const upload = {
@@ -76,7 +76,11 @@ export class S3Storage implements BackupStorage {
     };
     try {
       const parts: UploadPart[] = [];
-      const written = this.#uploadParts(upload, partsOf(pieces, partBytesOf), parts);
+      const written = this.#uploadParts(
+        upload,
+        partsOf(pieces, isSmall ? partBytes.small : partBytes.large),
+        parts,
+      );
       if (check === undefined) for await (const _ of written);
       else await check(written);
       await this.#request(`complete ${Key}`, async (s3) => {
@@ -120,7 +124,7 @@ export class S3Storage implements BackupStorage {
       const headers: Record<string, string> = { "content-md5": hash("md5", part, "base64") };
       const send = (s3: S3mini) => s3.uploadPart(Key, UploadId, part, number, {}, undefined, headers);
       uploaded.push(await this.#request(`write part ${number} of ${Key}`, send));
-      yield* piecesOf(part);
+      for await (const piece of piecesOf(part)) yield Buffer.from(piece);
     }
   }
 

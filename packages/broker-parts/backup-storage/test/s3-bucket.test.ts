@@ -4,10 +4,9 @@ import type { AddressInfo } from "node:net";
 import { Readable } from "node:stream";
 import { HttpClient } from "@mon/http-client";
 import { afterEach, expect, it, vi } from "vitest";
-import { collect } from "../../../../tools/harness/collect.ts";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
 import { openBackupStorage } from "../src/index.ts";
-import { partBytesOf, partsOf } from "../src/parts.ts";
+import { partBytes, partsOf } from "../src/parts.ts";
 import { S3Bucket } from "../src/s3-bucket.ts";
 
 const s3 = { endpoint: "http://127.0.0.1:9000/", accessKeyId: "id", secretAccessKey: "secret" };
@@ -60,15 +59,16 @@ it.each([
   [[], [""]],
   [
     ["a", "", "bcde"],
-    ["ab", "cde"],
+    ["ab", "cd", "e"],
   ],
-  [["abcdef"], ["ab", "cde", "f"]],
+  [["abcdef"], ["ab", "cd", "ef"]],
 ])("the pieces %j become the parts %j", async (pieces, parts) => {
   const bytes = pieces.map((piece) => Buffer.from(piece));
-  expect((await collect(partsOf(bytes, (number) => number + 1))).map(String)).toEqual(parts);
+  const made = [];
+  for await (const part of partsOf(bytes, 2)) made.push(String(part));
+  expect(made).toEqual(parts);
 });
 
-it("10,000 parts hold the documented 523 GiB", () => {
-  const sizes = Array.from({ length: 10_000 }, (_, i) => partBytesOf(i + 1));
-  expect(Math.floor(sizes.reduce((a, b) => a + b) / 2 ** 30)).toBe(523);
+it("10,000 parts hold the documented 527 GiB", () => {
+  expect(Math.floor((10_000 * partBytes.large) / 2 ** 30)).toBe(527);
 });

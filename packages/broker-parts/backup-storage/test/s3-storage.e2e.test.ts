@@ -92,6 +92,7 @@ describe.runIf(hasSeaweedfs)("S3 storage", { timeout }, () => {
     });
     const expected = hash("sha256", large);
     await storage.write("file", [large], {
+      isSmall: true,
       check: async (written) => expect(await digestOf(written)).toBe(expected),
     });
     expect(parts).toEqual(["1", "2", "2", "2", "3"]);
@@ -104,7 +105,9 @@ describe.runIf(hasSeaweedfs)("S3 storage", { timeout }, () => {
       method === "DELETE" || url!.includes("partNumber=2") ? "cut request" : undefined,
     );
     for (const name of ["own", "other"])
-      await expect(faulty.write(name, [large])).rejects.toThrow(`cannot write part 2 of cut/${name}`);
+      await expect(faulty.write(name, [large], { isSmall: true })).rejects.toThrow(
+        `cannot write part 2 of cut/${name}`,
+      );
     const storage = open("s3://backups/cut");
     expect(await storage.list()).toEqual([]);
     expect(await unfinishedIn(storage)).toEqual(["other", "own"]);
