@@ -63,7 +63,11 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     configuration,
     prometheusFile,
   }));
-  const backups: Backups = composeBackups(context, time, () => [configuration.backup, hosts.node.backup]);
+  const backups: Backups = composeBackups(context, time, () => [
+    configuration.backup,
+    hosts.node.backup,
+    ...alerts.backups.filter(({ name }) => name === "acknowledgements"),
+  ]);
   const storage: Storage = composeStorage(context, {
     backups,
     time,

@@ -15,8 +15,8 @@ export interface Backups {
 /**
  * Gives backups a document for each collection of the shared state.
  *
- * @param ofServices - returns the documents that services restore themselves: brokers must validate settings, and only its owner may
- *   change a host
+ * @param ofServices - returns the documents that services restore themselves: brokers must validate settings, only its owner may
+ *   change a host, and acknowledgements depend on the history of their alerts
  */
 export function composeBackups(
   { cluster, log, unusedFiles }: Context,

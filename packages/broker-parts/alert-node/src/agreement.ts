@@ -24,8 +24,16 @@ export function agreementInFile(file: string | undefined, now: () => number): Al
   return agreedAlerts(new LocalLog(() => file), now);
 }
 
-/** Returns the documents `silences`, `rules` and `acknowledgements`. */
-export function backupsOf(agreement: AlertAgreement, now: () => number): CollectionBackup[] {
+/**
+ * Returns the documents `silences`, `rules` and `acknowledgements`.
+ *
+ * @param adapt - changes the saved acknowledgements before they are restored; if it fails, they are restored as they are
+ */
+export function backupsOf(
+  agreement: AlertAgreement,
+  now: () => number,
+  adapt?: (saved: string) => Promise<string>,
+): CollectionBackup[] {
   const part = {
     get state() {
       return agreement.machine;
@@ -34,5 +42,12 @@ export function backupsOf(agreement: AlertAgreement, now: () => number): Collect
     propose: async ({ change }: { readonly change: AlertsChange | AcknowledgementChange }) =>
       await ("alerts" in change ? agreement.proposeAcknowledgement?.(change) : agreement.propose(change)),
   };
-  return alertCollections.map((collection) => backupOf(collection, part, now));
+  return alertCollections.map((collection) => {
+    const backup = backupOf(collection, part, now);
+    if (adapt === undefined || backup.name !== "acknowledgements") return backup;
+    return {
+      ...backup,
+      restore: async (saved, options) => backup.restore(await adapt(saved).catch(() => saved), options),
+    };
+  });
 }

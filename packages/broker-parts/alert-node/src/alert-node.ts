@@ -128,7 +128,15 @@ export class AlertNode {
     const now = (): number => deps.clock.now();
     const agreement = deps.agreement ?? deps.cluster?.alerts ?? agreementInFile(deps.file, now);
     this.#agreement = agreement;
-    this.backups = backupsOf(agreement, now);
+    const reads = {
+      series: deps.series,
+      limits: deps.queryLimits ?? deps.config.query,
+      draining: deps.draining,
+    };
+    this.backups = backupsOf(agreement, now, async (saved) => {
+      const { continueAcknowledgements } = await import("./loaded-later.ts");
+      return await continueAcknowledgements(saved, reads, now());
+    });
     this.service = createAlertService({
       all: (request) => this.#all(request),
       agreement,
@@ -138,7 +146,7 @@ export class AlertNode {
       routingProblems: () => this.routingProblems,
       problems: () => this.problems,
       config: () => withPrometheus(this.#config, this.#prometheus),
-      reads: { series: deps.series, limits: deps.queryLimits ?? deps.config.query, draining: deps.draining },
+      reads,
       targetLabels: async (alerts, atMs) => (await this.#targetLabels?.(alerts, atMs)) ?? [],
       brokerIds: () => [deps.config.nodeId, ...(deps.cluster?.state.members.keys() ?? [])],
       externalUrl: () => this.#effectiveConfig().externalUrl ?? "",

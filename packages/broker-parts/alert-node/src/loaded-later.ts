@@ -14,6 +14,7 @@ export { activeAlerts, identifiedGroups, previewSilence } from "./inspect/presen
 export { replayRule } from "./inspect/replay-rule.ts";
 export { withMutedTargets } from "./muted-targets.ts";
 export { Recorder } from "./recorder.ts";
+export { continueAcknowledgements } from "./restored-acknowledgements.ts";
 export { Notifier } from "./routing/notifier.ts";
 export { StoredRuleStore } from "./stored-rule-store.ts";
 export { createTargetLabels } from "./target-labels.ts";

@@ -10,7 +10,7 @@ export { backupOf, type CollectionBackup } from "./backup.ts";
 export { LocalLog, LocalPart } from "./local-log.ts";
 export type { AnyPart, OpenPart, PartOutcome, ReplicatedPart, SharedLog, SharedPart } from "./part.ts";
 export { readPartFile } from "./part-file.ts";
-export { alertCollections, alertsPart } from "./parts/alerts.ts";
+export { alertCollections, alertsPart, decodeItems, encodeItems } from "./parts/alerts.ts";
 export { boardsPart } from "./parts/boards.ts";
 export {
   type ConfigCommand,

@@ -96,12 +96,12 @@ function describe({ id, matchers, comment }: Silence): string {
   return `${id} {${selector.join(", ")}} ${comment}`;
 }
 
-function encodeItems(items: readonly object[]): string | undefined {
+export function encodeItems(items: readonly object[]): string | undefined {
   return items.length === 0 ? undefined : JSON.stringify({ format, items });
 }
 
 /** The fields of each item are validated when it is proposed. */
-function decodeItems<Item>(saved: string): Item[] {
+export function decodeItems<Item>(saved: string): Item[] {
   const { format: found, items } = Object(JSON.parse(saved));
   if (found !== format || !Array.isArray(items))
     throw new RangeError(`expected a list of format ${format}, got format ${found}`);
