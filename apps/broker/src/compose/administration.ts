@@ -125,6 +125,7 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
     lifecycle,
     availability,
     stored: storeNode,
+    backups: () => storeNode.backups.status(),
     intake,
     budget,
     telemetry,

@@ -89,6 +89,7 @@ export function composeHealth(context: Context, time: Time, observed: () => Obse
         config: { ...facts, problems: [...facts.problems, ...prometheusFile.reloadProblems] },
         unusedFiles: context.unusedFiles.files,
         backupFailure: storeNode.backupFailure,
+        backupCoverage: storeNode.backups.coverage,
         pendingRetentions: storeNode.pendingRetentions,
         certificates: certificates(),
         cluster: cluster && clusterFactsOf(cluster, replication, now()),

@@ -143,6 +143,7 @@ export const messages: Catalogue<OverviewMessages> = {
       log_unusable: "Raft 日志不可用",
       ring_change_hangs: "哈希环变更停滞",
       certificate_ends: "证书即将或已经过期",
+      backup_missing: "部分 Broker 缺少定时备份或备份目录",
       backup_failed: "定时备份失败或不完整",
       not_a_member: "该 Broker 不是集群成员",
       host_list: "主机文件有误",

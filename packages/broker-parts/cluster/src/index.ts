@@ -102,6 +102,7 @@ export {
   agreedCommandVersion,
   alertRoutingSince,
   boardLayoutsSince,
+  columnBackupsSince,
   commandVersion,
   deletesSince,
   evictionsRecordedSince,

@@ -37,6 +37,7 @@ describe("the broker's configuration", () => {
         backup: {
           everyMs: 0,
           keep: 7,
+          incremental: false,
           directory: undefined,
           s3: {
             endpoint: undefined,

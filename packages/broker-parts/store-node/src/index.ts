@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export type { BackupDocument, BackupState } from "./backup-documents.ts";
+export type { BackupDocument, BackupState } from "./backups/backup-documents.ts";
 export { type CreatedStore, createStore } from "./create-store.ts";
 export { scrapeBytesMax } from "./host-memory.ts";
 export { Migrations } from "./migrations.ts";

@@ -18,7 +18,9 @@ import {
 } from "@mon/store";
 import type { RestoreTarget } from "@mon/store/backup";
 import type { Registry } from "prom-client";
-import { type BackupDocument, type BackupState, saveState } from "./backup-documents.ts";
+import { type BackupDocument, type BackupState, saveState } from "./backups/backup-documents.ts";
+import { type BackupCluster, BackupNode } from "./backups/backup-node.ts";
+import type { BackupFailure } from "./backups/scheduled-backups.ts";
 import type { CreatedStore } from "./create-store.ts";
 import { GraceNode, type PendingMessage } from "./grace/grace-node.ts";
 import type { GraceCluster } from "./grace/grace-peers.ts";
@@ -30,7 +32,6 @@ import { addRedisMetrics } from "./redis-metrics.ts";
 import type { RedisPart } from "./redis-part.ts";
 import { redisServers } from "./redis-status.ts";
 import { longestRetentionMs, type Retention } from "./retention.ts";
-import { type BackupFailure, ScheduledBackups } from "./scheduled-backups.ts";
 import { limitsOf } from "./series-limits.ts";
 import { createBackupService } from "./services/backup-service.ts";
 import { createCleanService } from "./services/clean-service.ts";
@@ -55,6 +56,8 @@ export interface StoreNodeDeps {
   /** What backups include in addition to the store. */
   readonly backupDocuments?: readonly BackupDocument[] | undefined;
   readonly backupState?: BackupState | undefined;
+  /** Lets scheduled backups follow the ring and the other members. */
+  readonly backupCluster?: BackupCluster | undefined;
   /** Redirects reports to another store. Resolves when no write to the previous one is in flight. */
   readonly writeTo: (store: Pick<MetricStore, "write">) => Promise<void>;
   /** Stores reports that were queued. */
@@ -125,7 +128,7 @@ export class StoreNode {
   readonly #grace: GraceNode;
   readonly #upkeep: Upkeep;
   readonly #losses: LossNode;
-  readonly #backups: ScheduledBackups;
+  readonly #backups: BackupNode;
   readonly #expiring: Recurring = new Recurring(async () => this.advanceExpiry(), expiryPeriodMs);
   /** Callbacks that run as soon as the store is in Redis. */
   readonly #awaitingRedis: (() => void)[] = [];
@@ -180,7 +183,7 @@ export class StoreNode {
       onIntact: () => losses.ledger.confirmIntact(),
       logger,
     });
-    this.#backups = this.#scheduledBackups();
+    this.#backups = this.#backupNode();
     this.migrationService = createMigrationService(migrations);
     this.streamingService = {
       ...createBackupService({
@@ -263,7 +266,12 @@ export class StoreNode {
 
   /** Undefined unless the last scheduled backup failed or is incomplete. */
   get backupFailure(): BackupFailure | undefined {
-    return this.#backups.failure;
+    return this.#backups.scheduled.failure;
+  }
+
+  /** The scheduled backups of the whole cluster. */
+  get backups(): Pick<BackupNode, "coverage" | "status"> {
+    return this.#backups;
   }
 
   /** Returns the statistics of the store, with the recorded losses among its damage. */
@@ -281,16 +289,17 @@ export class StoreNode {
     return this.#grace.preview(config);
   }
 
-  /** Registers `RetentionPeerService` and `LossPeerService` on the peer port. */
+  /** Registers the services for retention, losses and backups on the peer port. */
   routes(router: ConnectRouter, gate: MemberGate): void {
     this.#grace.routes(router, gate);
     this.#losses.routes(router, gate);
+    this.#backups.routes(router, gate);
   }
 
   addMetrics(registry: Registry): void {
     this.#grace.addMetrics(registry);
     addQueueMetrics(registry, this.queue);
-    this.#backups.addMetrics(registry);
+    this.#backups.scheduled.addMetrics(registry);
     this.#onceInRedis(() => addRedisMetrics(registry, () => this.redis));
   }
 
@@ -415,10 +424,13 @@ export class StoreNode {
     });
   }
 
-  #scheduledBackups(): ScheduledBackups {
+  #backupNode(): BackupNode {
     const { config, identity, clock, clockCheck, isConfigSettled, logger } = this.#deps;
     const { directory = join(config.dataDir, "backups"), s3, ...schedule } = config.store.backup;
-    return new ScheduledBackups({
+    return new BackupNode({
+      cluster: this.#deps.backupCluster,
+      directory: config.store.backup.directory,
+      isStoreShared: this.#deps.backupCluster !== undefined && this.redis !== undefined,
       store: this.#losses.backupSource,
       storeId: () => this.#inUse.storeId(),
       saveState: (signal) =>

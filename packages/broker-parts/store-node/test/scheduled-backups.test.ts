@@ -9,9 +9,9 @@ import { describe, expect, it, vi } from "vitest";
 import { metricValue } from "../../../../tools/harness/metrics-text.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { VirtualClock } from "../../../../tools/harness/virtual-clock.ts";
-import { BackupDirectory } from "../src/backup-directory.ts";
-import { saveState } from "../src/backup-documents.ts";
-import { ScheduledBackups, type ScheduledBackupsDeps } from "../src/scheduled-backups.ts";
+import { BackupDirectory } from "../src/backups/backup-directory.ts";
+import { saveState } from "../src/backups/backup-documents.ts";
+import { ScheduledBackups, type ScheduledBackupsDeps } from "../src/backups/scheduled-backups.ts";
 
 const logger = createLogger("b1", "silent");
 const day = 86_400_000;
@@ -48,6 +48,7 @@ async function setUp(
     brokerId: "b1",
     monVersion: "0.1.0",
     storeId: () => "s",
+    version: () => 2,
     ...deps,
   });
   const registry = new Registry();

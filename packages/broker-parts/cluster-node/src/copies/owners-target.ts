@@ -13,9 +13,19 @@ const triesMax = 30;
 export class OwnersTarget implements RestoreTarget {
   readonly durability = "fsync";
   readonly #replication: Pick<Replication, "copy" | "setMetadata" | "view">;
+  readonly #allowsColumns: () => boolean;
 
-  constructor(replication: Pick<Replication, "copy" | "setMetadata" | "view">) {
+  /** @param allowsColumns - whether all members accept fragments with columns */
+  constructor(
+    replication: Pick<Replication, "copy" | "setMetadata" | "view">,
+    allowsColumns: () => boolean = () => false,
+  ) {
     this.#replication = replication;
+    this.#allowsColumns = allowsColumns;
+  }
+
+  get importsColumns(): boolean {
+    return this.#allowsColumns();
   }
 
   /** @throws {StoreError} STORE_UNAVAILABLE if too few brokers accept the fragments; STORE_UNUSABLE if a host exceeds its series limit */

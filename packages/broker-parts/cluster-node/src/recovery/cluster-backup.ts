@@ -40,11 +40,12 @@ export class ClusterBackup {
 
   /** Returns the document `membership`, or undefined while the cluster is unknown. */
   membership(): string | undefined {
-    const { clusterId, scope, ring } = this.#member.state;
+    const { clusterId, scope, ring, change } = this.#member.state;
     if (clusterId === "") return undefined;
     const brokerIds = scope === "local" ? ring.members.map(({ id }) => id) : [];
     const appliedIndex = this.#member.raftStatus()?.applied ?? 0;
-    return JSON.stringify({ clusterId, appliedIndex, brokerIds } satisfies BackupMembership);
+    const ringEpoch = scope === "local" && change === undefined ? ring.epoch : undefined;
+    return JSON.stringify({ clusterId, appliedIndex, brokerIds, ringEpoch } satisfies BackupMembership);
   }
 
   /** Catches up with the leader, and returns the document `cluster`. Without a majority, it has the last state that is known here. */

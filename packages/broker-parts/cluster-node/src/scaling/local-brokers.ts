@@ -25,13 +25,12 @@ export interface LocalBrokersOptions {
   readonly authority: Authority | undefined;
 }
 
-/** The keys that new brokers do not inherit. With a shared store, only one broker should make scheduled backups. */
+/** The keys that new brokers do not inherit. */
 const ownKeys: ReadonlySet<string> = new Set([
   "nodeId",
   "dataDir",
   "listen.grpcPort",
   "listen.httpPort",
-  "store.backup.everyMs",
   "cluster.bootstrap",
   "cluster.join",
   "cluster.peersFile",
@@ -65,7 +64,7 @@ export class LocalBrokers implements BrokerProvider {
     const isSecured = config.cluster.tls.certFile !== undefined;
     const certificate = isSecured ? await this.#certify(nodeId) : [];
     options.signal.throwIfAborted();
-    const { set, env } = assignmentsOf(brokerSchema, config, (path) => !ownKeys.has(path));
+    const { set, env } = assignmentsOf(brokerSchema, config, (path) => isInherited(path, config));
     const args = [
       ...["--node-id", nodeId, "--data-dir", join(this.#directory, nodeId, "data")],
       ...["--grpc-port", "0", "--http-port", "0", "--peer-port", "0"],
@@ -136,4 +135,10 @@ function ownEnvironment(): Record<string, string> {
     (entry): entry is [string, string] => entry[1] !== undefined && !entry[0].startsWith("MON_"),
   );
   return Object.fromEntries(entries);
+}
+
+function isInherited(key: string, { store }: BrokerConfig): boolean {
+  // Each broker would write a whole file of the same shared store.
+  if (key === "store.backup.everyMs") return store.kind !== "redis" || store.backup.incremental === true;
+  return !ownKeys.has(key);
 }

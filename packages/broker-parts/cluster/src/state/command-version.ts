@@ -33,6 +33,9 @@ export const boardLayoutsSince = 11;
 /** The version from which a ring can keep hosts with their owners. */
 export const shardByHostSince = 12;
 
+/** The version from which brokers restore backups of version 2. It has no commands of its own. */
+export const columnBackupsSince = 12;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

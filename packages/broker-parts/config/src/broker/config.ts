@@ -112,6 +112,8 @@ export interface BrokerConfig {
       /** 0 disables scheduled backups. */
       readonly everyMs: number;
       readonly keep: number;
+      /** The schema always sets it. */
+      readonly incremental?: boolean;
       /** A path or `s3://bucket/prefix`. Undefined: `backups` in `dataDir`. */
       readonly directory: string | undefined;
       /** How to reach the bucket of `directory`. The schema always sets it. */

@@ -22,6 +22,7 @@ const homes: ReadonlyMap<string, KeyHome> = new Map(
     "store.retentionRules": "cluster",
     "store.retentionGraceMs": "cluster",
     "store.backup.everyMs": "cluster",
+    "store.backup.incremental": "cluster",
     "store.backup.keep": "cluster",
     "store.level": "cluster",
     "store.redis.connectionsPerNode": "cluster",

@@ -2,8 +2,33 @@ import { lengthOfTime } from "@mon/runtime";
 import type { BackupFailureFacts, HealthFacts } from "./facts.ts";
 import type { Finding } from "./finding.ts";
 
+export function backupFindings(facts: HealthFacts): Finding[] {
+  return [...failureFindings(facts), ...coverageFindings(facts)];
+}
+
+function coverageFindings({ backupCoverage }: HealthFacts): Finding[] {
+  const { unscheduled = [], withoutDirectory = [] } = backupCoverage ?? {};
+  const gaps = [
+    {
+      brokerIds: unscheduled,
+      summary: `no backups are scheduled on ${unscheduled.toSorted().join(", ")}`,
+      meaning: "the backups of the other brokers may lack some of the cluster's samples",
+      remedy: "give all brokers one schedule: monctl config set store.backup.everyMs=1d",
+    },
+    {
+      brokerIds: withoutDirectory,
+      summary: `the backups of ${withoutDirectory.toSorted().join(", ")} go to the data directory`,
+      meaning: "they would be lost with the disk, unlike those of the other brokers",
+      remedy: "set store.backup.directory in the configuration file there, and restart the broker",
+    },
+  ];
+  return gaps
+    .filter(({ brokerIds }) => brokerIds.length > 0)
+    .map((gap) => ({ kind: "backup_missing", severity: "warning", ...gap }));
+}
+
 /** Reports a scheduled backup that failed or is incomplete, until a complete one is made. */
-export function backupFindings({ backupFailure, nowMs }: HealthFacts): Finding[] {
+function failureFindings({ backupFailure, nowMs }: HealthFacts): Finding[] {
   if (backupFailure === undefined) return [];
   const { isIncomplete, reason, lastCompleteMs } = backupFailure;
   const fallback =

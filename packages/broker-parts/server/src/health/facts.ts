@@ -36,6 +36,10 @@ export interface HealthFacts {
   readonly config?: ConfigFacts | undefined;
   readonly unusedFiles?: readonly UnusedFile[] | undefined;
   readonly backupFailure?: BackupFailureFacts | undefined;
+  /** The brokers that lack the schedule or the directory for backups that others have. */
+  readonly backupCoverage?:
+    | Readonly<Record<"unscheduled" | "withoutDirectory", readonly string[]>>
+    | undefined;
   /** Retention reductions that are in their grace period, each with what is reduced, and how much will be deleted and when. */
   readonly pendingRetentions?: readonly Readonly<Record<"summary" | "consequence", string>>[] | undefined;
   /** Alerts that fire, without silenced ones. */

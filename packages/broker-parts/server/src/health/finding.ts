@@ -27,6 +27,7 @@ export const findingKinds = [
   "ring_change_hangs",
   "certificate_ends",
   "backup_failed",
+  "backup_missing",
   "not_a_member",
   "host_list",
   "broker_isolated",

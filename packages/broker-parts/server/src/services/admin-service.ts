@@ -2,7 +2,13 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
 import type { ByteBudget, Intake, RejectionEntry } from "@mon/intake";
-import { type AdminService, BrokerState, FindingSeverity, type StoreServerSchema } from "@mon/proto";
+import {
+  type AdminService,
+  type BackupStatusSchema,
+  BrokerState,
+  FindingSeverity,
+  type StoreServerSchema,
+} from "@mon/proto";
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
 import type { MetricStore, StoreStats } from "@mon/store";
@@ -46,6 +52,8 @@ export interface AdminDeps {
   /** The problems of all agents that scrape. */
   readonly scrapeProblems?: () => Promise<readonly string[]>;
   readonly ha?: () => Promise<HaFacts>;
+  /** Asks all brokers about their scheduled backups, which also updates the findings about them. */
+  readonly backups?: () => Promise<MessageInitShape<typeof BackupStatusSchema>>;
   readonly stored: StoreStatus;
   readonly intake: Intake;
   /** The collisions that were noticed when samples arrived. */
@@ -79,7 +87,8 @@ export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof Adm
   return {
     async status() {
       const { identity, lifecycle, clock, availability } = deps;
-      const facts = await Promise.all([
+      const [backups, ...facts] = await Promise.all([
+        deps.backups?.(),
         deps.alerts?.(),
         deps.limitedHosts?.(),
         deps.rejections?.(),
@@ -102,6 +111,7 @@ export function createAdminService(deps: AdminDeps): Pick<ServiceImpl<typeof Adm
         refusesReports: !isReady,
         availability: availabilityMessage(availability.own.shares()),
         clusterAvailability: availabilityMessage(availability.cluster?.shares()),
+        backups,
       };
     },
   };

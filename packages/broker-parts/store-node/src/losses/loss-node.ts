@@ -7,7 +7,14 @@ import type { MemberGate } from "@mon/rpc/internal";
 import { type Logger, Recurring } from "@mon/runtime";
 import type { ChangeLog, MetricStore, Partition, StoreStats } from "@mon/store";
 import type { BackupSource } from "@mon/store/backup";
-import { extentOf, LossLedger, type LossRecord, lossWithoutCopies } from "@mon/store/internal";
+import {
+  exportChunks,
+  extentOf,
+  fingerprintsOf,
+  LossLedger,
+  type LossRecord,
+  lossWithoutCopies,
+} from "@mon/store/internal";
 import type { CreatedStore } from "../create-store.ts";
 import type { Migrations } from "../migrations.ts";
 import { StoreIdFile } from "../store-id-file.ts";
@@ -91,6 +98,8 @@ export class LossNode {
       },
       partitions: () => store.partitions(),
       exportPartition: (partition) => store.exportPartition(partition),
+      exportChunks: (partitions) => exportChunks(store, partitions),
+      fingerprints: (partitions) => fingerprintsOf(store, partitions),
       hosts: (request) => store.hosts(request),
       async lossRecords(foundSinceMs) {
         await ledger.refresh();

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from "@connectrpc/connect";
-import type { Clock } from "@mon/base";
+import { type Clock, monotonicNow } from "@mon/base";
 import type { AdminService, RestoreRequest } from "@mon/proto";
 import { type BrokerIdentity, ConcurrencyLimiter, durabilityMessage, stopping } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
@@ -9,11 +9,17 @@ import {
   type BackupCounts,
   BackupError,
   type BackupSource,
+  type BackupVersion,
   createBackup,
   type RestoreTarget,
   restoreBackup,
 } from "@mon/store/backup";
-import { type BackupDocument, type BackupState, restoreDocuments, saveState } from "../backup-documents.ts";
+import {
+  type BackupDocument,
+  type BackupState,
+  restoreDocuments,
+  saveState,
+} from "../backups/backup-documents.ts";
 import type { LossNode } from "../losses/loss-node.ts";
 import type { Retention } from "../retention.ts";
 import { lossMessage } from "./loss-service.ts";
@@ -41,6 +47,8 @@ export interface BackupDeps {
 
 /** A larger frame, such as a header with many hosts, is split over several messages. */
 const chunkBytesMax = 524_288;
+/** While a frame fills, an empty message after this time tells the caller that the work continues. */
+const silenceMsMax = 500;
 
 /** `Backup` and `Restore` of `mon.v1.AdminService`. One of each at a time. */
 export function createBackupService(
@@ -49,10 +57,10 @@ export function createBackupService(
   const backups = new ConcurrencyLimiter(1, "backup");
   const restores = new ConcurrencyLimiter(1, "restore");
   return {
-    async *backup(_request, context) {
+    async *backup({ versionMax }, context) {
       const leave = backups.enter();
       try {
-        yield* piecesOf(deps, context);
+        yield* piecesOf(deps, versionMax >= 2 ? 2 : 1, context);
       } catch (error) {
         throw callError(deps, error);
       } finally {
@@ -62,14 +70,14 @@ export function createBackupService(
 
     async restore(requests, context) {
       const leave = restores.enter();
-      const drained = drain(deps.draining);
+      const aborted = rejectOnAbort(AbortSignal.any([deps.draining, context.signal]));
       try {
-        // A caller that sends nothing must not hold up the stop.
-        return await Promise.race([restored(deps, requests, context), drained.promise]);
+        // A caller that sends nothing must not hold up the stop, and one that has given up must not hold up the next restore.
+        return await Promise.race([restored(deps, requests, context), aborted.promise]);
       } catch (error) {
         throw callError(deps, error);
       } finally {
-        drained.forget();
+        aborted.forget();
         leave();
       }
     },
@@ -78,8 +86,10 @@ export function createBackupService(
 
 async function* piecesOf(
   { identity, store, storeId, documents = [], state, clock, logger, draining }: BackupDeps,
+  version: BackupVersion,
   context: HandlerContext,
 ) {
+  let sentAt = monotonicNow(clock);
   let counts: BackupCounts | undefined;
   let bytes = 0;
   const signal = AbortSignal.any([context.signal, draining]);
@@ -90,15 +100,21 @@ async function* piecesOf(
     storeId: storeId(),
     brokerId: identity.brokerId,
     documents: saved.documents,
+    version,
     signal,
     onProgress: (now) => {
       counts = now;
     },
   });
   for await (const piece of pieces) {
-    for (let offset = 0; offset < piece.length; offset += chunkBytesMax) {
+    for (
+      let offset = 0;
+      offset < piece.length || (offset === 0 && monotonicNow(clock) - sentAt > silenceMsMax);
+      offset += chunkBytesMax
+    ) {
       const chunk = piece.subarray(offset, offset + chunkBytesMax);
       bytes += chunk.length;
+      sentAt = monotonicNow(clock);
       yield { chunk, progress: { bytes: BigInt(bytes), ...progressOf(counts) } };
     }
     // Yield to the event loop, because compressing pieces back to back would delay reports.
@@ -125,7 +141,7 @@ async function restored(
 ) {
   const messages = requests[Symbol.asyncIterator]();
   const first = await messages.next();
-  const { dryRun = false, withTokens = false } = first.done === true ? {} : first.value;
+  const { dryRun = false, withTokens = false, samplesOnly = false } = first.done === true ? {} : first.value;
   const nowMs = clock.now();
   const kept = retention();
   const keepFromMs = nowMs - kept.defaultMs;
@@ -141,7 +157,10 @@ async function restored(
   const ended = losses.ledger.restored(result, dryRun);
   await losses.sync();
   const open = (await losses.list()).filter(({ id }) => !ended.some((record) => record.id === id));
-  const added = await restoreDocuments(documents, header.documents ?? {}, { dryRun, withTokens });
+  const added = await restoreDocuments(samplesOnly ? [] : documents, header.documents ?? {}, {
+    dryRun,
+    withTokens,
+  });
   if (!dryRun) logger.info({ ...counts, added, createdAtMs: header.createdAtMs }, "restored a backup");
   return {
     partitions: BigInt(result.partitions),
@@ -166,20 +185,26 @@ async function* chunksOf(first: IteratorResult<RestoreRequest>, messages: AsyncI
   }
 }
 
-/** Returns a promise that rejects when the broker stops, and a function that removes its listener. */
-function drain(draining: AbortSignal): { readonly promise: Promise<never>; readonly forget: () => void } {
+/** Returns a promise that rejects when a signal aborts, and a function that removes its listener. */
+function rejectOnAbort(signal: AbortSignal): {
+  readonly promise: Promise<never>;
+  readonly forget: () => void;
+} {
   const { promise, reject } = Promise.withResolvers<never>();
-  const onAbort = (): void => reject(stopping());
-  draining.addEventListener("abort", onAbort, { once: true });
-  if (draining.aborted) onAbort();
-  return { promise, forget: () => draining.removeEventListener("abort", onAbort) };
+  const onAbort = (): void => reject(signal.reason);
+  signal.addEventListener("abort", onAbort, { once: true });
+  if (signal.aborted) onAbort();
+  return { promise, forget: () => signal.removeEventListener("abort", onAbort) };
 }
 
 /** Converts an error to the one that the caller should receive. */
 function callError({ draining }: BackupDeps, error: unknown): unknown {
   if (draining.aborted) return stopping();
   if (!(error instanceof StoreError)) return error;
-  const isCallers = error instanceof BackupError || error.code === "STORE_FRAGMENT_INVALID";
+  const isCallers =
+    error instanceof BackupError ||
+    error.code === "STORE_FRAGMENT_INVALID" ||
+    error.code === "STORE_CHUNK_INVALID";
   const code = isCallers ? Code.InvalidArgument : Code.Unavailable;
   return new ConnectError(error.message, code, undefined, undefined, error);
 }

@@ -2,7 +2,7 @@ import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { AdminService, RestoreStateRequest } from "@mon/proto";
 import { ConcurrencyLimiter, connectionKey } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import type { BackupDocument } from "../backup-documents.ts";
+import type { BackupDocument } from "../backups/backup-documents.ts";
 
 /** A document is part of a backup's header, which cannot be larger than this. */
 const documentBytesMax = 65 * 2 ** 20;

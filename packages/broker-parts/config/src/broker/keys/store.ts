@@ -108,14 +108,19 @@ export const storeKeys: Keys<BrokerConfig["store"]> = {
     everyMs: key(duration({ min: 0, max: 365 * day }), {
       default: 0,
       restart: false,
-      description:
-        "Interval of scheduled backups, at least a minute. 0 turns them off. If brokers share a store, set it on only one of them.",
+      description: "Interval of scheduled backups, at least a minute. 0 turns them off.",
     }),
     keep: key(integer({ min: 1, max: 10_000 }), {
       default: 7,
       restart: false,
       description:
         "Number of complete scheduled backups to keep. At most as many incomplete ones are kept in addition.",
+    }),
+    incremental: key(boolean(), {
+      default: false,
+      restart: false,
+      description:
+        "A scheduled backup writes only what has changed, and shares its other parts with earlier backups in the directory.",
     }),
     directory: key(path, {
       optional: "`backups` in `dataDir`",

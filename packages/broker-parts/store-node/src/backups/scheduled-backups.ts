@@ -1,10 +1,9 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
-import type { BackupStorage } from "@mon/backup-storage";
+import { type BackupMembership, type BackupStorage, membershipOf } from "@mon/backup-storage";
 import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
-import { type BackupSource, createBackup } from "@mon/store/backup";
+import { type BackupSource, type BackupVersion, createBackup } from "@mon/store/backup";
 import { Counter, Gauge, type Registry } from "prom-client";
-import { type AddedBackup, BackupDirectory } from "./backup-directory.ts";
+import { type AddedBackup, BackupDirectory, type BackupFacts } from "./backup-directory.ts";
 import type { SavedState } from "./backup-documents.ts";
 
 /** When backups are made, and how many are kept. */
@@ -12,7 +11,12 @@ export interface BackupSchedule {
   /** How often, in milliseconds; 0 for never. */
   readonly everyMs: number;
   readonly keep: number;
+  /** Whether a backup shares its unchanged samples with earlier ones. */
+  readonly incremental?: boolean;
 }
+
+/** Identifies a ring. */
+type Ring = Pick<BackupMembership, "clusterId" | "ringEpoch">;
 
 /** What scheduled backups work with. */
 export interface ScheduledBackupsDeps {
@@ -24,6 +28,8 @@ export interface ScheduledBackupsDeps {
   readonly retentionMs: () => number;
   /** The initial schedule, which {@link ScheduledBackups.configure} changes. */
   readonly schedule: BackupSchedule;
+  /** Returns the version of the format to write. With version 1, backups are never incremental. */
+  readonly version: () => BackupVersion;
   readonly brokerId: string;
   readonly monVersion: string;
   /** Returns the id of the store's content, or "" if it has none. */
@@ -58,10 +64,12 @@ export class ScheduledBackups {
   readonly #directory: BackupDirectory;
   #schedule: BackupSchedule;
   #isStarted = false;
+  /** Undefined while a backup is under way, or none is scheduled. */
   #timer: Timer | undefined;
   #running: Promise<void> = Promise.resolve();
-  #lastMs: number | undefined;
-  #lastBytes = 0;
+  #last: BackupFacts | undefined;
+  /** The ring of the last attempt, or of the newest complete backup if there was none since the start. */
+  #triedRing: Ring | undefined;
   #failures = 0;
   #incompleteInRow = 0;
   #failure: Omit<BackupFailure, "lastCompleteMs"> | undefined;
@@ -75,7 +83,21 @@ export class ScheduledBackups {
   /** Undefined if the last backup was complete, or if none is scheduled. */
   get failure(): BackupFailure | undefined {
     if (this.#failure === undefined || this.#schedule.everyMs === 0) return undefined;
-    return { ...this.#failure, lastCompleteMs: this.#lastMs };
+    return { ...this.#failure, lastCompleteMs: this.#last?.createdAtMs };
+  }
+
+  get lastComplete(): BackupFacts | undefined {
+    return this.#last;
+  }
+
+  /** Starts the next backup now, unless one was tried under this ring. It does nothing while one is under way. */
+  cover(ring: Ring): void {
+    const isTried =
+      this.#triedRing?.clusterId === ring.clusterId && this.#triedRing.ringEpoch === ring.ringEpoch;
+    if (isTried || this.#timer === undefined) return;
+    this.#triedRing = ring;
+    this.#timer.cancel();
+    this.#plan(0);
   }
 
   /** Call it when the store is open. */
@@ -115,14 +137,14 @@ export class ScheduledBackups {
     gauge(
       "mon_backup_age_seconds",
       "Time since the newest complete scheduled backup was started; absent while there is none.",
-      () => (this.#lastMs === undefined ? undefined : (this.#deps.clock.now() - this.#lastMs) / 1_000),
+      () => this.#last && (this.#deps.clock.now() - this.#last.createdAtMs) / 1_000,
     );
     gauge(
       "mon_backup_interval_seconds",
       "The configured interval between backups.",
       () => this.#schedule.everyMs / 1_000,
     );
-    gauge("mon_backup_bytes", "Bytes of the newest complete scheduled backup.", () => this.#lastBytes);
+    gauge("mon_backup_bytes", "Bytes of the newest complete scheduled backup.", () => this.#last?.bytes ?? 0);
     gauge("mon_backup_failed", "1 if the last scheduled backup failed or is incomplete, otherwise 0.", () =>
       Number(this.#failure !== undefined),
     );
@@ -142,20 +164,21 @@ export class ScheduledBackups {
     const { clock, logger } = this.#deps;
     const { everyMs } = this.#schedule;
     this.#timer?.cancel();
+    this.#timer = undefined;
     if (everyMs === 0) return;
     try {
       // Backups dated in the future are ignored, because they would delay the next one until then.
       const past = (await this.#directory.list()).filter(({ createdAtMs }) => createdAtMs <= clock.now());
       const last = past.findLast(({ isComplete }) => isComplete);
-      this.#lastMs = last?.createdAtMs;
-      this.#lastBytes = last?.bytes ?? 0;
+      this.#last = last && (await this.#directory.describe(last));
+      this.#triedRing ??= this.#last?.membership;
       const newest = past.at(-1);
       if (newest?.isComplete === false)
         this.#failure ??= { isIncomplete: true, reason: `${newest.name} lacks some data` };
     } catch (error) {
       logger.warn({ err: error }, "could not look for backups that were made before");
     }
-    const lastMs = this.#failure === undefined ? this.#lastMs : undefined;
+    const lastMs = this.#failure === undefined ? this.#last?.createdAtMs : undefined;
     this.#plan(lastMs === undefined ? 0 : lastMs + everyMs - clock.now());
   }
 
@@ -163,6 +186,7 @@ export class ScheduledBackups {
     if (this.#stopped.signal.aborted) return;
     this.#timer = this.#deps.clock.setTimeout(
       () => {
+        this.#timer = undefined;
         this.#running = this.#running.then(() => this.#make());
       },
       Math.max(0, waitMs),
@@ -172,12 +196,12 @@ export class ScheduledBackups {
   async #make(): Promise<void> {
     const { clock, logger } = this.#deps;
     const { everyMs } = this.#schedule;
-    const createdAtMs = clock.now();
+    const createdAtMs = Math.floor(clock.now());
     const beganAt = monotonicNow(clock);
     const tookMs = (): number => monotonicNow(clock) - beganAt;
     try {
       const { bytes, fragments, partitions, partitionsDamaged, omissions } = await this.#write(createdAtMs);
-      this.#record(createdAtMs, bytes, omissions);
+      await this.#record(createdAtMs, omissions);
       const removed = await this.#prune(createdAtMs);
       const facts = { bytes, fragments, partitions, removed, durationMs: tookMs() };
       if (omissions.length === 0) {
@@ -200,24 +224,31 @@ export class ScheduledBackups {
   }
 
   async #write(createdAtMs: number): Promise<AddedBackup> {
-    const { saveState, logger } = this.#deps;
+    const { store, storeId, brokerId, monVersion, saveState, logger } = this.#deps;
     // Leftovers may take up the space that this backup needs, but failing to remove them must not prevent it.
     await this.#directory
       .removeLeftovers()
       .catch((error: unknown) => logger.warn({ err: error }, "could not remove unfinished backups"));
-    const state = await saveState(this.#stopped.signal);
-    return await this.#directory.add(createdAtMs, this.#pieces(createdAtMs, state), state.omissions);
+    const { signal } = this.#stopped;
+    const { documents, omissions } = await saveState(signal);
+    this.#triedRing = membershipOf({ documents });
+    const version = this.#deps.version();
+    const options = { createdAtMs, monVersion, storeId: storeId(), brokerId, documents, version, signal };
+    return this.#schedule.incremental && version > 1
+      ? await this.#directory.addIncremental(store, options, omissions)
+      : await this.#directory.add(createdAtMs, createBackup(store, options), omissions);
   }
 
-  #record(createdAtMs: number, bytes: number, omissions: readonly string[]): void {
+  async #record(createdAtMs: number, omissions: readonly string[]): Promise<void> {
     if (omissions.length > 0) {
       this.#failures++;
       this.#incompleteInRow++;
       this.#failure = { isIncomplete: true, reason: omissions.join(", and ") };
       return;
     }
-    this.#lastMs = createdAtMs;
-    this.#lastBytes = bytes;
+    const stored = (await this.#directory.list()).find((backup) => backup.createdAtMs === createdAtMs);
+    if (stored === undefined) throw new Error("the new backup is not listed in its directory");
+    this.#last = await this.#directory.describe(stored);
     this.#incompleteInRow = 0;
     this.#failure = undefined;
   }
@@ -235,23 +266,6 @@ export class ScheduledBackups {
     } catch (error) {
       logger.error({ err: error }, "could not delete old backups");
       return 0;
-    }
-  }
-
-  async *#pieces(createdAtMs: number, { documents }: SavedState): AsyncGenerator<Uint8Array> {
-    const { store, storeId, brokerId, monVersion } = this.#deps;
-    const { signal } = this.#stopped;
-    for await (const piece of createBackup(store, {
-      createdAtMs,
-      monVersion,
-      storeId: storeId(),
-      brokerId,
-      documents,
-      signal,
-    })) {
-      yield piece;
-      // Yield to the event loop, so that the backup does not delay reports.
-      await nextTurn();
     }
   }
 }

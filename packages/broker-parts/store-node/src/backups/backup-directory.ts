@@ -1,12 +1,22 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import {
+  type BackupMembership,
   type BackupStorage,
+  membershipOf,
   parseScheduledName,
   readBackupHeader,
   type ScheduledFile,
   scheduledFiles,
   scheduledName,
 } from "@mon/backup-storage";
-import { BackupError, type BackupSummary, verifyBackup } from "@mon/store/backup";
+import {
+  BackupError,
+  type BackupSource,
+  type BackupSummary,
+  type CreateBackupOptions,
+} from "@mon/store/backup";
+import { createIncrementalBackup, decodeRecords, summaryOf } from "@mon/store/internal-backup";
+import { originOfPart, partName, partsOf, removeUnusedParts, usableParts } from "./part-files.ts";
 
 /** A backup file that was written to its end. */
 export interface KeptBackup extends ScheduledFile {
@@ -14,8 +24,16 @@ export interface KeptBackup extends ScheduledFile {
   readonly isComplete: boolean;
 }
 
-/** A new backup. */
-export interface AddedBackup extends BackupSummary {
+/** What a stored backup has. */
+export interface BackupFacts extends Pick<ScheduledFile, "createdAtMs"> {
+  /** The size of its file and of all its parts. */
+  readonly bytes: number;
+  readonly membership: BackupMembership | undefined;
+}
+
+/** What a new backup has written. */
+export interface AddedBackup
+  extends Pick<BackupSummary, "bytes" | "fragments" | "partitions" | "partitionsDamaged"> {
   /** Describes what the backup lacks; empty if it is complete. */
   readonly omissions: readonly string[];
 }
@@ -53,14 +71,28 @@ export class BackupDirectory {
       .reverse();
   }
 
-  /** Removes what interrupted backups have left: partial files or uploads, and markers without a backup. */
+  /** Removes what interrupted backups have left: partial files or uploads, and markers and parts without a backup. */
   async removeLeftovers(): Promise<void> {
     const backupOf = (name: string): string =>
       name.endsWith(markerSuffix) ? name.slice(0, -markerSuffix.length) : name;
     const isOwn = (name: string): boolean => parseScheduledName(backupOf(name))?.brokerId === this.#brokerId;
     const names = new Set((await this.#storage.list()).map(({ name }) => name));
     for (const name of names) if (isOwn(name) && !names.has(backupOf(name))) await this.#storage.remove(name);
-    await this.#storage.removeUnfinished(isOwn);
+    await this.#storage.removeUnfinished(
+      (name) => isOwn(name) || originOfPart(name)?.brokerId === this.#brokerId,
+    );
+    await removeUnusedParts(this.#storage, this.#brokerId);
+  }
+
+  /** @throws the storage's error, or a `BackupError` if the header is damaged */
+  async describe(backup: ScheduledFile): Promise<BackupFacts> {
+    const membership = membershipOf(await readBackupHeader(this.#storage.read(backup.name)));
+    const parts = (await partsOf(this.#storage, backup)) ?? [];
+    return {
+      createdAtMs: backup.createdAtMs,
+      membership,
+      bytes: parts.reduce((sum, part) => sum + part.bytes, backup.bytes),
+    };
   }
 
   /**
@@ -69,21 +101,68 @@ export class BackupDirectory {
    * @param known - what the backup lacks other than unreadable samples
    * @throws errors of `pieces` and of the storage, and a `BackupError` if the file fails verification
    */
-  async add(
+  add(
     createdAtMs: number,
     pieces: AsyncIterable<Uint8Array>,
     known: readonly string[] = [],
   ): Promise<AddedBackup> {
+    return this.#add(scheduledName(this.#brokerId, createdAtMs), pieces, known, []);
+  }
+
+  /** Like {@link add}, but writes only what has changed since the last backup. The file appears after all its parts. */
+  async addIncremental(
+    store: BackupSource,
+    options: CreateBackupOptions & { readonly partBytes?: number },
+    known: readonly string[] = [],
+  ): Promise<AddedBackup> {
+    const { createdAtMs } = options;
     const name = scheduledName(this.#brokerId, createdAtMs);
+    const kept = await this.list();
+    if (kept.some((backup) => backup.name === name))
+      throw new Error(`${this.#storage.pathOf(name)} already exists`);
+    const last = kept.findLast((backup) => backup.createdAtMs < createdAtMs);
+    const parts: BackupSummary[] = [];
+    const pieces = createIncrementalBackup(store, {
+      ...options,
+      previous: last === undefined ? [] : await usableParts(this.#storage, last, createdAtMs),
+      nextName: () => partName(name, parts.length + 1),
+      writePart: async (part, content) => {
+        const check = async (written: AsyncIterable<Uint8Array>): Promise<void> =>
+          void parts.push(await summaryOf(decodeRecords(written)));
+        await this.#storage.write(part, inTurns(content), { check, isSmall: true });
+        return parts.at(-1)!;
+      },
+    });
+    return await this.#add(name, pieces, known, parts);
+  }
+
+  /** @param parts - has the new parts once `pieces` has ended */
+  async #add(
+    name: string,
+    pieces: AsyncIterable<Uint8Array>,
+    known: readonly string[],
+    parts: readonly BackupSummary[],
+  ): Promise<AddedBackup> {
     let added: AddedBackup;
-    await this.#storage.write(name, pieces, {
+    await this.#storage.write(name, inTurns(pieces), {
       check: async (written) => {
-        const summary = await verifyBackup(written);
+        const files = [await summaryOf(decodeRecords(written)), ...parts];
+        const sum = (count: keyof AddedBackup & keyof BackupSummary): number =>
+          files.reduce((total, file) => total + file[count], 0);
+        const partitionsDamaged = sum("partitionsDamaged");
         const omissions =
-          summary.partitionsDamaged === 0 ? known : ["some samples are lost or cannot be read", ...known];
-        added = { ...summary, omissions };
+          partitionsDamaged === 0 ? known : ["some samples are lost or cannot be read", ...known];
+        added = {
+          bytes: sum("bytes"),
+          fragments: sum("fragments"),
+          partitions: sum("partitions"),
+          partitionsDamaged,
+          omissions,
+        };
         if (omissions.length === 0) return;
-        const lines = [...omissions, ...summary.damage].map((line) => Buffer.from(`${line}\n`));
+        const lines = [...omissions, ...files.flatMap(({ damage }) => damage)].map((line) =>
+          Buffer.from(`${line}\n`),
+        );
         await this.#storage.write(name + markerSuffix, lines);
       },
     });
@@ -112,6 +191,7 @@ export class BackupDirectory {
         if (isExpired(backup) || !(await this.#isLastOfStore(backup, complete[i + 1]!))) old.push(backup);
     const errors: unknown[] = [];
     for (const backup of old) await this.#remove(backup).catch((error: unknown) => errors.push(error));
+    if (old.length > 0) await removeUnusedParts(this.#storage, this.#brokerId);
     if (errors.length > 0) throw errors[0];
     return old.length;
   }
@@ -135,5 +215,13 @@ export class BackupDirectory {
   async #remove({ name, isComplete }: KeptBackup): Promise<void> {
     await this.#storage.remove(name);
     if (!isComplete) await this.#storage.remove(name + markerSuffix);
+  }
+}
+
+/** Yields to the event loop after each piece, so that a backup does not delay reports. */
+async function* inTurns(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const piece of pieces) {
+    if (piece.length > 0) yield piece;
+    await nextTurn();
   }
 }

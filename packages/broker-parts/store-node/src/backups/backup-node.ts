@@ -1,0 +1,179 @@
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { ConnectRouter } from "@connectrpc/connect";
+import { agreedCommandVersion, type ClusterState, columnBackupsSince } from "@mon/cluster";
+import {
+  BackupPeerService,
+  type BackupStatusSchema,
+  type BrokerBackups,
+  type BrokerBackupsSchema,
+} from "@mon/proto";
+import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
+import { Recurring } from "@mon/runtime";
+import {
+  type BackupCoverage,
+  type CoveredRing,
+  coverageOf,
+  isLeftToOther,
+  type ScheduleState,
+} from "./coverage.ts";
+import { type BackupSchedule, ScheduledBackups, type ScheduledBackupsDeps } from "./scheduled-backups.ts";
+
+/** What backups need of the cluster that the broker is a member of. */
+export interface BackupCluster extends PeerCluster<typeof BackupPeerService> {
+  readonly state: ClusterState;
+}
+
+interface BackupNodeDeps extends Omit<ScheduledBackupsDeps, "version"> {
+  readonly cluster: BackupCluster | undefined;
+  /** The setting `store.backup.directory`. */
+  readonly directory: string | undefined;
+  /** Whether all members use this broker's store. */
+  readonly isStoreShared: boolean;
+}
+
+/** How often a member looks at the ring and at the others' schedules. It acts on what has lasted for one such period. */
+const periodMs = 5_000;
+/** The status waits for these calls. */
+const timeoutMs = 1_000;
+
+/** Runs a broker's schedule of backups as a part of its cluster's. */
+export class BackupNode {
+  readonly scheduled: ScheduledBackups;
+  readonly #deps: BackupNodeDeps;
+  /** The last response of each other member. Its backups still count while it is down. */
+  readonly #others = new Map<string, ScheduleState & { readonly isResponding: boolean }>();
+  readonly #following: Recurring = new Recurring(() => this.#follow(), periodMs);
+  #schedule: BackupSchedule;
+  #settledEpoch: number | undefined;
+  /** The periods in a row in which no other broker was responsible for the shared store. */
+  #responsiblePeriods = 0;
+
+  constructor(deps: BackupNodeDeps) {
+    const { cluster } = deps;
+    this.#deps = deps;
+    this.#schedule = deps.schedule;
+    this.scheduled = new ScheduledBackups({
+      ...deps,
+      schedule: this.#ownSchedule,
+      // Until all members are upgraded, they may go back to a release that reads only version 1.
+      version: () =>
+        cluster === undefined || agreedCommandVersion(cluster.state) >= columnBackupsSince ? 2 : 1,
+    });
+  }
+
+  start(): void {
+    this.scheduled.start();
+    if (this.#deps.cluster !== undefined) this.#following.wake();
+  }
+
+  configure(schedule: BackupSchedule): void {
+    this.#schedule = schedule;
+    this.scheduled.configure(this.#ownSchedule);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([this.#following.stop(), this.scheduled.stop()]);
+  }
+
+  routes(router: ConnectRouter, gate: MemberGate): void {
+    servePeers(router, gate, BackupPeerService, {
+      getBackupSchedule: () => ({ backups: messageOf(this.#own) }),
+    });
+  }
+
+  /** As of the members' last responses. */
+  get coverage(): BackupCoverage {
+    return coverageOf([this.#own, ...this.#others.values()], this.#ring);
+  }
+
+  /** Asks the other members. Never rejects. */
+  async status(): Promise<MessageInitShape<typeof BackupStatusSchema>> {
+    await this.#askOthers();
+    const states = [this.#own, ...this.#others.values()].sort((a, b) => (a.brokerId < b.brokerId ? -1 : 1));
+    return { restorableUntilMs: BigInt(this.coverage.restorableUntilMs), brokers: states.map(messageOf) };
+  }
+
+  get #ownSchedule(): BackupSchedule {
+    const isStandby = this.#deps.isStoreShared && this.#schedule.incremental && this.#responsiblePeriods < 2;
+    return isStandby ? { ...this.#schedule, everyMs: 0 } : this.#schedule;
+  }
+
+  get #own(): ScheduleState {
+    const { brokerId, directory = "", cluster } = this.#deps;
+    const { lastComplete, failure } = this.scheduled;
+    const membership = lastComplete?.membership;
+    return {
+      brokerId,
+      directory,
+      everyMs: this.#schedule.everyMs,
+      lastCompleteMs: lastComplete?.createdAtMs ?? 0,
+      ringEpoch: membership?.clusterId === cluster?.state.clusterId ? membership?.ringEpoch : undefined,
+      failure: failure?.reason ?? "",
+    };
+  }
+
+  get #ring(): CoveredRing | undefined {
+    const { cluster, isStoreShared } = this.#deps;
+    if (cluster === undefined || isStoreShared) return undefined;
+    const { epoch, members } = cluster.state.ring;
+    return { epoch, brokerIds: members.map(({ id }) => id) };
+  }
+
+  async #follow(): Promise<void> {
+    const { cluster, clock, brokerId } = this.#deps;
+    if (this.#schedule.everyMs === 0) return;
+    await this.#askOthers();
+    const isLeft = isLeftToOther(this.#own, [...this.#others.values()], clock.now());
+    const { clusterId, scope, change, wishes } = cluster!.state;
+    this.#responsiblePeriods = isLeft || clusterId === "" ? 0 : this.#responsiblePeriods + 1;
+    this.scheduled.configure(this.#ownSchedule);
+
+    const ring = scope === "local" && change === undefined && wishes.length === 0 ? this.#ring : undefined;
+    if (ring?.brokerIds.includes(brokerId) && ring.epoch === this.#settledEpoch)
+      this.scheduled.cover({ clusterId, ringEpoch: ring.epoch });
+    this.#settledEpoch = ring?.epoch;
+  }
+
+  async #askOthers(): Promise<void> {
+    const peers = peersOf(this.#deps.cluster, BackupPeerService);
+    const { failures } = await callPeers(peers, { timeoutMs }, async (peer, { nodeId, peerId, options }) => {
+      const { backups } = await peer.getBackupSchedule({ nodeId }, options);
+      this.#others.set(peerId, { ...stateOf(backups!), isResponding: true });
+    });
+    const members = peers.others();
+    for (const [id, state] of this.#others) {
+      if (!members.includes(id)) this.#others.delete(id);
+      else if (failures.some(({ peerId }) => peerId === id))
+        this.#others.set(id, { ...state, isResponding: false });
+    }
+  }
+}
+
+function messageOf({
+  everyMs,
+  lastCompleteMs,
+  ringEpoch,
+  ...texts
+}: ScheduleState): MessageInitShape<typeof BrokerBackupsSchema> {
+  const epoch = ringEpoch === undefined ? undefined : BigInt(ringEpoch);
+  return { ...texts, everyMs: BigInt(everyMs), lastCompleteMs: BigInt(lastCompleteMs), ringEpoch: epoch };
+}
+
+function stateOf({
+  brokerId,
+  directory,
+  failure,
+  everyMs,
+  lastCompleteMs,
+  ringEpoch,
+}: BrokerBackups): ScheduleState {
+  const epoch = ringEpoch === undefined ? undefined : Number(ringEpoch);
+  return {
+    brokerId,
+    directory,
+    failure,
+    everyMs: Number(everyMs),
+    lastCompleteMs: Number(lastCompleteMs),
+    ringEpoch: epoch,
+  };
+}
