@@ -3,6 +3,7 @@ import process from "node:process";
 
 const benchmarks: Readonly<Record<string, { readonly script: string; readonly about: string }>> = {
   alerts: { script: "./alerts/main.ts", about: "the same rules in mon and in vmalert" },
+  backup: { script: "./backup/main.ts", about: "backups and a restore, against loading the same samples" },
   changes: { script: "./changes/main.ts", about: '"What changed?" beside a read of the same samples' },
   cluster: { script: "./cluster/main.ts", about: "migration and slow peers in a cluster" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },

@@ -43,7 +43,8 @@ export class Deployment implements Measured, AsyncDisposable {
   async start({ brokers, store, script, settings }: DeploymentOptions): Promise<void> {
     const stack = this.#stack;
     this.#folder = path.join(stack.use(await TempDirectory.create()).path, "brokers");
-    const all = ["query.cacheBytesMax=0", "store.retentionMs=400d"];
+    const all = ["query.cacheBytesMax=0"];
+    if (!settings.some((one) => one.startsWith("store.retentionMs="))) all.push("store.retentionMs=400d");
     if (store !== "level") {
       // Replicas would add work that the single Redis does not have.
       const options = { clusterReplicas: 0, downAfterMs: 15_000 } as const;
@@ -62,6 +63,10 @@ export class Deployment implements Measured, AsyncDisposable {
 
   get brokerPids(): number[] {
     return this.#brokers.map(({ pid }) => pid);
+  }
+
+  get grpcAddress(): string {
+    return `127.0.0.1:${this.#brokers.at(-1)!.grpcPort}`;
   }
 
   describe(): string {

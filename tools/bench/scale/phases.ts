@@ -44,21 +44,9 @@ export function loadHistory(
 ): Promise<HistoryCost> {
   const startupMs = Math.min(performance.now() - startedMs, packEveryMs);
   const counts = { samples: 0, retries: 0 };
-  async function sendAll(requests: Iterable<Buffer>): Promise<void> {
-    for (const body of requests) {
-      for (let tries = 1; ; tries++) {
-        const reply = await deployment.write(body);
-        if (!("failure" in reply)) break;
-        if (tries === loading.triesMax || /^4(?!29)/.test(reply.failure))
-          throw new Error(`could not load the history: ${reply.failure}`);
-        counts.retries++;
-        await deployment.wait(loading.retryMs);
-      }
-    }
-  }
   return measure(deployment, async () => {
     for (const { samples, requests } of historyOf(sizes, endMs)) {
-      await Promise.all(Array.from({ length: loading.requestsInFlight }, () => sendAll(requests)));
+      counts.retries += await sendAll(deployment, requests);
       counts.samples += samples;
     }
     if (deployment.redisPids.length === 0) {
@@ -71,11 +59,34 @@ export function loadHistory(
     }
     // Each broker packs at a fixed interval from its start, so all have begun after this wait.
     await deployment.wait(packEveryMs - ((performance.now() - startedMs) % packEveryMs) + startupMs);
-    const isQuiet = async (): Promise<boolean> =>
-      (await measureIdle(deployment, quiet.ms)).busiest < quiet.cpuSeconds;
-    await until("the brokers to end their background work", isQuiet, quiet.withinMs);
+    await untilQuiet(deployment);
     return counts;
   });
+}
+
+/** Sends writes, some at a time, and retries them while the brokers are busy. @returns the number of retries */
+export async function sendAll(deployment: Deployment, requests: Generator<Buffer>): Promise<number> {
+  let retries = 0;
+  async function sendInTurn(): Promise<void> {
+    for (const body of requests) {
+      for (let tries = 1; ; tries++) {
+        const reply = await deployment.write(body);
+        if (!("failure" in reply)) break;
+        if (tries === loading.triesMax || /^4(?!29)/.test(reply.failure))
+          throw new Error(`could not load the history: ${reply.failure}`);
+        retries++;
+        await deployment.wait(loading.retryMs);
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: loading.requestsInFlight }, sendInTurn));
+  return retries;
+}
+
+export async function untilQuiet(deployment: Deployment): Promise<void> {
+  const isQuiet = async (): Promise<boolean> =>
+    (await measureIdle(deployment, quiet.ms)).busiest < quiet.cpuSeconds;
+  await until("the brokers to end their background work", isQuiet, quiet.withinMs);
 }
 
 export function measureIdle(deployment: Deployment, ms: number): Promise<Cost> {
