@@ -13,6 +13,7 @@ export function backupView(file: string, summary: BackupSummary): View {
   const { bytes, partitions, partitionsDamaged, fragments, hosts, startMs, endMs, sha256, damage } = summary;
   const { documents, ...header } = summary.header;
   const included = documents && Object.keys(documents).filter((name) => name !== "omissions");
+  const unreadable = summary.parts?.unreadable.length ?? 0;
   const omissions = documents?.omissions;
   const range =
     startMs === null || endMs === null ? "" : `${formatInstant(startMs)} to ${formatInstant(endMs)}`;
@@ -33,11 +34,13 @@ export function backupView(file: string, summary: BackupSummary): View {
       sha256,
       damage,
       ...(summary.losses && { losses: summary.losses }),
+      ...(summary.parts && { parts: summary.parts }),
     },
     id: file,
     rows: [
       ["file", file],
-      ["size", `${formatBytes(bytes)}, ${formatBytes(summary.fragmentBytes)} of reports`],
+      ["size", `${formatBytes(bytes)}, ${formatBytes(summary.fragmentBytes)} unpacked`],
+      ...(summary.parts ? [["parts", `${summary.parts.count}, in the same directory`] as const] : []),
       ["made", formatInstant(header.createdAtMs)],
       ["broker", header.brokerId],
       ["store", store],
@@ -49,12 +52,17 @@ export function backupView(file: string, summary: BackupSummary): View {
       ["sha-256", sha256],
     ],
     notes: [
-      ...(partitionsDamaged > 0
+      ...(partitionsDamaged > unreadable
         ? [
-            `${partitionsDamaged} of ${partitions} partitions could not be read in full when the backup was made`,
+            `${partitionsDamaged - unreadable} of ${partitions} partitions could not be read in full when the backup was made`,
           ]
         : []),
       ...damage.map(printable),
+      ...(unreadable > 0
+        ? [
+            "the other parts can be restored; the next scheduled backup writes the samples of a missing or deleted part again",
+          ]
+        : []),
       ...(omissions ? [printable(omissions)] : []),
     ],
   });

@@ -1,18 +1,32 @@
+import { dirname } from "node:path";
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
 import type { BackupProgress, RestoreRequestSchema, RestoreResponse } from "@mon/proto";
-import { type BackupSummary, verifyBackup } from "@mon/store/backup";
+import {
+  type BackupSummary,
+  type BackupVersion,
+  type ReadBackupOptions,
+  verifyBackup,
+} from "@mon/store/backup";
+import { encodeRecords, readRecords } from "@mon/store/internal-backup";
 import { backupError } from "./backup-file.ts";
-import { fileAt } from "./backup-location.ts";
+import { fileAt, storageAt } from "./backup-location.ts";
 import { type Broker, eachMessageWithin, sendWithin } from "./broker.ts";
 import type { Context } from "./context.ts";
 import { formatBytes } from "./units.ts";
+
+/** The default time for a broker to store what it was sent. The buffers between both can hold many millions of compressed samples. */
+const restoreTimeoutMs = 600_000;
+const chunkBytes = 131_072;
+
+type RestoreOptions = Omit<MessageInitShape<typeof RestoreRequestSchema>, "chunk" | "$typeName">;
 
 /** Backs up a broker's reports to a file, replacing any existing one. @throws {MonctlError} and leaves the file unchanged */
 export async function saveReports(context: Context, broker: Broker, file: string): Promise<BackupSummary> {
   const { settings, output, stop } = context;
   const pieces = async function* (): AsyncGenerator<Uint8Array> {
     const messages = eachMessageWithin(settings.timeoutMs, (silence) =>
-      broker.admin.backup({}, { signal: AbortSignal.any([silence, stop]) }),
+      broker.admin.backup({ versionMax: 2 }, { signal: AbortSignal.any([silence, stop]) }),
     );
     for await (const { chunk, progress } of messages) {
       if (progress !== undefined) output.progress(progressText(progress), context.now());
@@ -25,7 +39,7 @@ export async function saveReports(context: Context, broker: Broker, file: string
 /** Verifies a whole backup file. @throws {MonctlError} with the byte offset if it is not a backup, or is corrupt */
 export async function checkReports(context: Context, file: string): Promise<BackupSummary> {
   const size = await fileAt(context, file).size();
-  return await checked(context, file, () => verifyBackup(withProgress(context, "checked", file, size)));
+  return await checked(context, file, () => verifyBackup(...openBackup(context, "checked", file, size)));
 }
 
 /**
@@ -37,16 +51,39 @@ export async function checkReports(context: Context, file: string): Promise<Back
 export async function restoreReports(
   context: Context,
   file: string,
-  options: { readonly dryRun: boolean; readonly withTokens?: boolean },
+  { bytes, parts }: BackupSummary,
+  options: RestoreOptions,
 ): Promise<RestoreResponse> {
-  const size = await fileAt(context, file).size();
+  const open = () => openBackup(context, "sent", file, bytes);
+  const converted = (version: BackupVersion) => encodeRecords(readRecords(...open()), { version });
+  try {
+    // A broker cannot read the parts of an incremental backup, so they are joined here.
+    return await send(context, parts === undefined ? open()[0] : converted(2), options);
+  } catch (error) {
+    const { code, rawMessage } = ConnectError.from(error);
+    const isOlderBroker =
+      code === Code.InvalidArgument && rawMessage.startsWith("expected a backup of version 1,");
+    if (!isOlderBroker) throw error;
+    return await send(context, converted(1), options);
+  }
+}
+
+async function send(
+  context: Context,
+  pieces: AsyncIterable<Uint8Array>,
+  options: RestoreOptions,
+): Promise<RestoreResponse> {
   const broker = await context.broker();
   const { settings, output, stop } = context;
   const requests = async function* (): AsyncGenerator<MessageInitShape<typeof RestoreRequestSchema>> {
-    for await (const chunk of withProgress(context, "sent", file, size)) yield { ...options, chunk };
+    for await (const piece of pieces)
+      for (let at = 0; at < piece.length; at += chunkBytes)
+        yield { ...options, chunk: piece.subarray(at, at + chunkBytes) };
   };
-  return await sendWithin(settings.timeoutMs, requests(), (messages, silence) =>
-    broker.admin.restore(messages, { signal: AbortSignal.any([silence, stop]) }),
+  return await sendWithin(
+    settings.timeoutChosen ? settings.timeoutMs : restoreTimeoutMs,
+    requests(),
+    (messages, silence) => broker.admin.restore(messages, { signal: AbortSignal.any([silence, stop]) }),
   ).finally(() => output.endProgress());
 }
 
@@ -61,19 +98,33 @@ async function checked<T>({ output }: Context, file: string, run: () => Promise<
   }
 }
 
-async function* withProgress(
-  { output, now, stop, env }: Context,
+/** Returns the bytes of a backup, and the way to its parts. Reading either shows the progress. */
+function openBackup(
+  context: Context,
   done: string,
   file: string,
   size: number,
-): AsyncGenerator<Uint8Array> {
+): [AsyncIterable<Uint8Array>, ReadBackupOptions] {
+  const { output, now, stop } = context;
   let bytes = 0;
-  for await (const piece of fileAt({ env, stop }, file).read()) {
-    stop.throwIfAborted();
-    bytes += piece.length;
-    output.progress(`${done} ${formatBytes(bytes)} of ${formatBytes(size)}`, now());
-    yield piece;
-  }
+  const read = async function* (path: string): AsyncGenerator<Uint8Array> {
+    for await (const piece of fileAt(context, path).read()) {
+      stop.throwIfAborted();
+      bytes += piece.length;
+      output.progress(
+        `${done} ${formatBytes(bytes)}${bytes > size ? "" : ` of ${formatBytes(size)}`}`,
+        now(),
+      );
+      yield piece;
+    }
+  };
+  let names: ReadonlySet<string> | undefined;
+  const readPart: ReadBackupOptions["readPart"] = async (name) => {
+    const folder = storageAt(context, dirname(file));
+    names ??= new Set((await folder.list()).map((one) => one.name));
+    return names.has(name) ? read(folder.pathOf(name)) : undefined;
+  };
+  return [read(file), { readPart }];
 }
 
 function progressText({ bytes, partitions, fragments }: BackupProgress): string {

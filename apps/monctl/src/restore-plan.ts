@@ -1,11 +1,12 @@
 import {
+  type BackupMembership,
   type BackupStorage,
   membershipOf,
   newestStates,
   readBackupHeader,
   scheduledFiles,
 } from "@mon/backup-storage";
-import type { BackupSummary } from "@mon/store/backup";
+import type { BackupHeader, BackupSummary } from "@mon/store/backup";
 import { backupError } from "./backup-file.ts";
 
 /** The names under which `cluster backup --all` saves the reports of a shared store, or of one broker. */
@@ -26,47 +27,145 @@ export interface RestorePlan {
   readonly unreadable: readonly { readonly name: string; readonly error: unknown }[];
   /** The members of the backed-up cluster that have no usable file here. */
   readonly missingBrokers: readonly string[];
+  /** The manual backups, and the newest ones of former members, that newer backups replace. */
+  readonly superseded: readonly string[];
+}
+
+/** What the header of a file says about its origin. */
+interface Candidate extends Partial<BackupMembership> {
+  readonly name: string;
+  readonly brokerId: string;
+  readonly createdAtMs: number;
+  /** Equal for the backups of one store. */
+  readonly store: string;
 }
 
 /**
- * Chooses all manual backups, and for each store the newest complete scheduled backup and the incomplete ones after it. The choice
- * is by store and not by broker, because the newest backup of a broker with a new disk is empty.
+ * Chooses for each store the newest complete backup and the incomplete ones after it. Older ones would bring back what was deleted
+ * since. The choice is by store and not by broker, because the newest backup of a broker with a new disk is empty.
  *
  * @param verify - reads a file to its end
+ * @param untilMs - backups that began later are ignored
  */
 export async function planRestore(
   storage: BackupStorage,
   verify: (name: string) => Promise<BackupSummary>,
+  untilMs: number = Number.POSITIVE_INFINITY,
 ): Promise<RestorePlan> {
-  const files = await storage.list();
-  const chosen: VerifiedBackup[] = [];
-  const unreadable: { name: string; error: unknown }[] = [];
-  const choose = async (name: string): Promise<void> => {
-    try {
-      chosen.push({ name, ...(await verify(name)) });
-    } catch (error) {
-      unreadable.push({ name, error });
-    }
-  };
-
-  for (const { name, brokerId } of scheduledFiles(files)) {
-    const newer = chosen.filter((backup) => backup.header.brokerId === brokerId && isComplete(backup));
-    try {
-      const { storeId } = await readBackupHeader(storage.read(name));
-      if (!newer.some(({ header }) => header.storeId === storeId)) await choose(name);
-    } catch (error) {
-      // Without its header, nothing shows that a newer file replaces this one.
-      unreadable.push({ name, error: backupError(error, storage.pathOf(name)) });
-    }
+  const files = new BackupFiles(verify);
+  const candidates = await files.list(storage, untilMs);
+  const newest = await files.newestOf(candidates);
+  const chosen = new Set(newest);
+  for (const ofCluster of Map.groupBy(candidates, ({ clusterId }) => clusterId).values()) {
+    // Samples move when the ring changes, so only the backups of all members of one ring are sure to have them all.
+    const whole = await newestWholeRing(ofCluster, files);
+    if (whole.length === 0) continue;
+    const sinceMs = Math.min(...whole.map(({ createdAtMs }) => createdAtMs));
+    for (const one of ofCluster)
+      if (one.createdAtMs < sinceMs && one.ringEpoch !== whole[0]!.ringEpoch) chosen.delete(one);
+    for (const one of whole) chosen.add(one);
   }
-  for (const name of files.map((file) => file.name).sort()) if (manualName.test(name)) await choose(name);
 
+  const backups = candidates.filter((one) => chosen.has(one)).map((one) => files.verified(one));
+  const superseded = candidates.filter(
+    (one) => !chosen.has(one) && (newest.includes(one) || manualName.test(one.name)),
+  );
   return {
-    samples: chosen.toSorted((a, b) => Number(isComplete(a)) - Number(isComplete(b))),
-    states: newestStates(chosen),
-    unreadable,
-    missingBrokers: missingBrokersOf(chosen),
+    samples: backups.toSorted((a, b) => Number(isComplete(a)) - Number(isComplete(b))),
+    states: newestStates(backups),
+    unreadable: Array.from(files.errors, ([name, error]) => ({ name, error })),
+    missingBrokers: missingBrokersOf(backups),
+    superseded: superseded.map(({ name }) => name).filter((name) => !files.errors.has(name)),
   };
+}
+
+/** Returns the newest backups of the last ring of which every member has a complete one, or none. */
+async function newestWholeRing(ofCluster: readonly Candidate[], files: BackupFiles): Promise<Candidate[]> {
+  const rings = Map.groupBy(ofCluster, ({ ringEpoch = -1 }) => ringEpoch);
+  rings.delete(-1);
+  for (const [, ofRing] of [...rings].sort(([a], [b]) => b - a)) {
+    const { brokerIds = [] } = ofRing[0]!;
+    const covers = (some: readonly Candidate[]): boolean =>
+      brokerIds.every((id) => some.some(({ brokerId }) => brokerId === id));
+    const newest = covers(ofRing) ? await files.newestOf(ofRing) : [];
+    if (covers(newest.filter((one) => isComplete(files.verified(one))))) return newest;
+  }
+  return [];
+}
+
+/** Reads the backups of a directory, and verifies each at most once. */
+class BackupFiles {
+  readonly errors = new Map<string, unknown>();
+  readonly #verify: (name: string) => Promise<BackupSummary>;
+  readonly #verified = new Map<string, VerifiedBackup | undefined>();
+
+  constructor(verify: (name: string) => Promise<BackupSummary>) {
+    this.#verify = verify;
+  }
+
+  /** Reads all headers. The newest backup comes first. */
+  async list(storage: BackupStorage, untilMs: number): Promise<Candidate[]> {
+    const files = await storage.list();
+    const scheduled = scheduledFiles(files).filter(({ createdAtMs }) => createdAtMs <= untilMs);
+    const candidates: Candidate[] = [];
+    for (const { name } of [...scheduled, ...files.filter((file) => manualName.test(file.name))]) {
+      try {
+        const header = await readBackupHeader(storage.read(name));
+        const { brokerId, createdAtMs } = header;
+        const store = storeOf(name, header);
+        if (createdAtMs <= untilMs)
+          candidates.push({ ...membershipOf(header), name, brokerId, createdAtMs, store });
+      } catch (error) {
+        // Without its header, nothing shows that a newer file replaces this one.
+        this.errors.set(name, backupError(error, storage.pathOf(name)));
+      }
+    }
+    return candidates.sort((a, b) => b.createdAtMs - a.createdAtMs);
+  }
+
+  /** Returns the readable backups of each store, back to its newest complete one. */
+  async newestOf(candidates: readonly Candidate[]): Promise<Candidate[]> {
+    const chosen: Candidate[] = [];
+    for (const ofStore of Map.groupBy(candidates, ({ store }) => store).values()) {
+      let lacking: readonly string[] = [];
+      for (const candidate of ofStore) {
+        const backup = await this.#read(candidate.name);
+        const unreadable = backup?.parts?.unreadable ?? [];
+        // An older backup that shares the unreadable parts cannot replace them.
+        if (
+          backup === undefined ||
+          (lacking.length > 0 && lacking.every((name) => unreadable.includes(name)))
+        )
+          continue;
+        chosen.push(candidate);
+        if (isComplete(backup)) break;
+        lacking = backup.partitionsDamaged === unreadable.length ? unreadable : [];
+      }
+    }
+    return chosen;
+  }
+
+  /** @param candidate - from {@link newestOf} */
+  verified({ name }: Candidate): VerifiedBackup {
+    return this.#verified.get(name)!;
+  }
+
+  async #read(name: string): Promise<VerifiedBackup | undefined> {
+    if (!this.#verified.has(name)) {
+      const summary = await this.#verify(name).catch((error: unknown) => void this.errors.set(name, error));
+      this.#verified.set(name, summary && { name, ...summary });
+      for (const part of summary?.parts?.unreadable ?? [])
+        this.errors.set(part, new Error("the part is missing or damaged"));
+    }
+    return this.#verified.get(name);
+  }
+}
+
+function storeOf(name: string, { brokerId, storeKind, storeId }: BackupHeader): string {
+  // A store without an id is empty after each start, so no later backup replaces a manual one.
+  if (storeId === "") return manualName.test(name) ? name : brokerId;
+  // A copied data directory keeps its id, so only Redis counts as shared.
+  return storeKind === "redis" ? storeId : `${brokerId} ${storeId}`;
 }
 
 /** A recovered cluster is counted separately, because its backups do not have the samples from before the recovery. */

@@ -41,21 +41,25 @@ async function backUp(brokerId: string, createdAtMs: number, content: Content = 
   return name;
 }
 
-async function plan() {
-  const { samples, states, unreadable, missingBrokers } = await planRestore(storage, (name) =>
-    verifyBackup(storage.read(name)),
+async function plan(untilMs?: number) {
+  const { samples, states, unreadable, missingBrokers } = await planRestore(
+    storage,
+    (name) => verifyBackup(storage.read(name)),
+    untilMs,
   );
   const names = (files: readonly { name: string }[]) => files.map(({ name }) => name);
   return { samples: names(samples), states: names(states), unreadable: names(unreadable), missingBrokers };
 }
 
-it("takes each broker's newest complete backup, later incomplete ones, and manual ones", async () => {
+it("takes each broker's newest complete backup, scheduled or manual, and later incomplete ones", async () => {
   await backUp("mon-1", 1, { isDamaged: true });
   await backUp("mon-1", 2);
   const complete = await backUp("mon-1", 3);
   const incomplete = await backUp("mon-1", 4, { isDamaged: true });
   const other = await backUp("mon-2", 5);
-  const manual = await backUp("mon-2", 1, { name: "reports-mon-2.backup" });
+  await backUp("mon-2", 1, { name: "reports-mon-2.backup" });
+  await backUp("mon-3", 1);
+  const manual = await backUp("mon-3", 2, { name: "reports-mon-3.backup" });
   await backUp("mon-2", 6, { name: `${scheduledName("mon-2", 6)}.partial` });
   expect((await plan()).samples).toEqual([incomplete, other, complete, manual]);
 });
@@ -91,4 +95,18 @@ it("takes a cluster's state from the member that was furthest ahead, and names m
     states: [scheduledName("mon-3", 4)],
     missingBrokers: ["mon-3"],
   });
+});
+
+it("takes the backups of an earlier ring only until every member has one of the new ring", async () => {
+  const ring = (ringEpoch: number, ...brokerIds: string[]) => ({
+    membership: { clusterId: "c", appliedIndex: ringEpoch, ringEpoch, brokerIds },
+  });
+  const before = [];
+  for (const [i, id] of ["a", "b", "c"].entries())
+    before.unshift(await backUp(id, 1 + i, ring(1, "a", "b", "c")));
+  const a = await backUp("a", 4, ring(2, "a", "b"));
+  expect((await plan()).samples).toEqual([a, ...before]);
+  const b = await backUp("b", 5, ring(2, "a", "b"));
+  expect((await plan()).samples).toEqual([b, a]);
+  expect((await plan(3)).samples).toEqual(before);
 });

@@ -5,6 +5,7 @@ import { type Choose, type Context, commonFormats, showOnce } from "../context.t
 import { examples } from "../help.ts";
 import { checkReports, restoreReports, saveReports } from "../report-backup.ts";
 import { documentsIn, restoreDocument, stateAfterSamples, stateBeforeSamples } from "../state-restore.ts";
+import { printable } from "../text.ts";
 
 interface RestoreOptions {
   readonly dryRun?: boolean;
@@ -61,7 +62,7 @@ function addVerify(backup: Command, choose: Choose): void {
     .summary("check a backup, without a broker")
     .description(
       "Reads a backup to its end and shows what is in it. Exits 1, and prints the byte offset, when the file is not a backup, or is " +
-        "truncated or corrupt. Needs no broker.",
+        "truncated or corrupt. It also checks the parts of an incremental backup. Needs no broker.",
     )
     .argument("<file>", "the backup: a path or an S3 URL")
     .addHelpText(
@@ -106,12 +107,14 @@ async function create(context: Context, file: string, force: boolean): Promise<n
 
 async function verify(context: Context, file: string): Promise<number> {
   const summary = await checkReports(context, file);
-  return await showOnce(context, async () => backupView(file, summary));
+  await showOnce(context, async () => backupView(file, summary));
+  return summary.parts?.unreadable.length ? 1 : 0;
 }
 
 async function restore(context: Context, file: string, options: RestoreOptions): Promise<number> {
   const { dryRun = false, state = false, tokens = false } = options;
-  const { header } = await checkReports(context, file);
+  const summary = await checkReports(context, file);
+  const { header } = summary;
   const restoreState = async (names: readonly string[]): Promise<Record<string, number>> => {
     const added: Record<string, number> = {};
     if (state)
@@ -121,7 +124,7 @@ async function restore(context: Context, file: string, options: RestoreOptions):
   };
   const before = await restoreState(stateBeforeSamples);
   // Tokens go with the last call, because further calls may need one of them.
-  const answer = await restoreReports(context, file, { dryRun, withTokens: tokens && !state });
+  const answer = await restoreReports(context, file, summary, { dryRun, withTokens: tokens && !state });
   const after = await restoreState([...stateAfterSamples, ...(tokens ? ["tokens"] : [])]);
 
   const omitted = state ? [] : documentsIn(header, [...stateBeforeSamples, ...stateAfterSamples]);
@@ -129,5 +132,8 @@ async function restore(context: Context, file: string, options: RestoreOptions):
   if ("tokens" in answer.added && !tokens)
     context.output.note("the backup also has tokens: --tokens adds them");
   const added = { ...before, ...answer.added, ...after };
-  return await showOnce(context, async () => restoreView(file, dryRun, { ...answer, added }));
+  await showOnce(context, async () => restoreView(file, dryRun, { ...answer, added }));
+  const unreadable = summary.parts?.unreadable ?? [];
+  for (const name of unreadable) context.output.note(printable(`the part ${name} is missing or damaged`));
+  return unreadable.length === 0 ? 0 : 1;
 }

@@ -1,4 +1,4 @@
-import { basename } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import type { LossRecord, RestoreResponse } from "@mon/proto";
 import type { Command } from "commander";
 import { s3Help, storageAt } from "../backup-location.ts";
@@ -6,17 +6,21 @@ import { type Part, runParts } from "../backup-parts.ts";
 import { type Choose, type Context, commonFormats } from "../context.ts";
 import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
+import { parseInstant } from "../instant.ts";
 import { stillLost } from "../loss-view.ts";
 import { checkReports, restoreReports } from "../report-backup.ts";
-import { planRestore } from "../restore-plan.ts";
+import { planRestore, type VerifiedBackup } from "../restore-plan.ts";
 import { documentsIn, restoreDocument, stateAfterSamples, stateBeforeSamples } from "../state-restore.ts";
 import { printable } from "../text.ts";
 
 interface RestoreOptions {
   readonly dryRun?: boolean;
+  readonly until?: string;
   readonly state: boolean;
   readonly tokens?: boolean;
 }
+
+const retryDelaysMs = [1_000, 5_000, 15_000];
 
 /** Adds `cluster restore`. */
 export function addClusterRestore(cluster: Command, choose: Choose): void {
@@ -24,12 +28,13 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
     .command("restore")
     .summary("restore a directory of backups")
     .description(
-      "Restores the newest scheduled backups in a directory, and the files of cluster backup --all, into a cluster or a standalone " +
+      "Restores the newest backup of each store in a directory, from a schedule or from cluster backup --all, into a cluster or a standalone " +
         "broker. It adds the reports, boards, settings, hosts, silences and rules that are missing, so it is safe to repeat. " +
         `Exits 1 when a part could not be restored, and names it. ${s3Help}`,
     )
     .argument("<directory>", "the directory or S3 URL with the backups")
     .option("--dry-run", "say what would be restored, and write nothing")
+    .option("--until <time>", "ignore the backups that began after this time")
     .option("--tokens", "also add the tokens, even those revoked since; callers then need a token")
     .option("--no-state", "leave out settings, hosts, silences and rules")
     .addHelpText(
@@ -37,6 +42,7 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
       examples(
         "monctl cluster restore /backups --dry-run",
         "monctl cluster restore /backups --tokens",
+        "monctl cluster restore /backups --until 2026-11-23T08:00:00Z",
         "monctl cluster restore s3://backups/mon",
       ),
     )
@@ -48,19 +54,25 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
 async function restoreAll(
   context: Context,
   directory: string,
-  { dryRun = false, state, tokens }: RestoreOptions,
+  { dryRun = false, state, tokens, until }: RestoreOptions,
 ): Promise<number> {
   const storage = storageAt(context, directory);
-  const plan = await planRestore(storage, (name) => checkReports(context, storage.pathOf(name))).catch(
-    (cause: Error) => {
-      throw new MonctlError("MONCTL_NOT_FOUND", `cannot read ${directory}: ${cause.message}`, { cause });
-    },
-  );
-  const { samples, states, unreadable, missingBrokers } = plan;
+  const untilMs =
+    until === undefined
+      ? undefined
+      : parseInstant(until, context.now(), "--until", (text) => context.output.note(text));
+  const plan = await planRestore(
+    storage,
+    (name) => checkReports(context, storage.pathOf(name)),
+    untilMs,
+  ).catch((cause: Error) => {
+    throw new MonctlError("MONCTL_NOT_FOUND", `cannot read ${directory}: ${cause.message}`, { cause });
+  });
+  const { samples, states, unreadable, missingBrokers, superseded } = plan;
   if (samples.length + unreadable.length === 0)
     throw new MonctlError(
       "MONCTL_NOT_FOUND",
-      `there is no scheduled backup, reports.backup or reports-<broker>.backup in ${directory}`,
+      `there is no scheduled backup, reports.backup or reports-<broker>.backup in ${directory}${until === undefined ? "" : ` from before ${until}`}`,
     );
 
   const stateParts = (names: readonly string[]): Part[] =>
@@ -73,11 +85,16 @@ async function restoreAll(
       })),
     );
   let lossesOpen: readonly LossRecord[] = [];
-  const reportsPart = (file: string): Part => ({
-    what: basename(file),
-    file,
+  // Older files may have boards that were deleted since. They are needed only if the newest state may lack some.
+  const isStateWhole = states.every(({ header }) => !header.documents?.omissions);
+  const reportsPart = (backup: VerifiedBackup): Part => ({
+    what: backup.name,
+    file: storage.pathOf(backup.name),
     async run() {
-      const response = await restoreReports(context, file, { dryRun });
+      const samplesOnly = isStateWhole && !states.includes(backup);
+      const response = await withRetries(context, () =>
+        restoreReports(context, storage.pathOf(backup.name), backup, { dryRun, samplesOnly }),
+      );
       lossesOpen = response.lossesOpen;
       return resultText(response, dryRun);
     },
@@ -91,11 +108,15 @@ async function restoreAll(
       run: () => Promise.reject(error),
     })),
     ...(state ? stateParts(stateBeforeSamples) : []),
-    ...samples.map(({ name }) => reportsPart(storage.pathOf(name))),
+    ...samples.map(reportsPart),
     ...(state ? stateParts(stateAfterSamples) : []),
     ...(tokens ? tokenParts : []),
   ];
-  const code = await runParts(context, { directory, missingBrokers }, parts);
+  const code = await runParts(context, { directory, missingBrokers, superseded }, parts);
+  if (superseded.length > 0)
+    context.output.note(
+      printable(`newer backups replace ${superseded.join(", ")}: monctl backup restore adds such a file`),
+    );
   if (missingBrokers.length > 0)
     context.output.note(
       printable(
@@ -108,6 +129,24 @@ async function restoreAll(
   if (!dryRun) for (const loss of lossesOpen) context.output.note(stillLost(loss));
   if (!tokens && tokenParts.length > 0) context.output.note("the backup also has tokens: --tokens adds them");
   return code;
+}
+
+/** Repeats a restore after a timeout, or while the broker is unavailable. What the first attempt has stored is not stored twice. */
+async function withRetries(
+  { output, stop }: Context,
+  restore: () => Promise<RestoreResponse>,
+): Promise<RestoreResponse> {
+  for (const delayMs of retryDelaysMs) {
+    try {
+      return await restore();
+    } catch (reason) {
+      const { code, message } = MonctlError.from(reason);
+      if (stop.aborted || (code !== "MONCTL_TIMEOUT" && code !== "MONCTL_UNREACHABLE")) throw reason;
+      output.note(printable(`trying again: ${message}`));
+      await delay(delayMs, undefined, { signal: stop });
+    }
+  }
+  return await restore();
 }
 
 function resultText(response: RestoreResponse, dryRun: boolean): string {

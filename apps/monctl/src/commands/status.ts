@@ -9,6 +9,7 @@ import {
 } from "@mon/proto";
 import type { Command } from "commander";
 import { availabilityDocument, availabilityText } from "../availability.ts";
+import { backupDocument, backupRows } from "../backup-status.ts";
 import { type Choose, commonFormats, showOnce, showRepeatedly } from "../context.ts";
 import {
   findingDocument,
@@ -170,6 +171,7 @@ function statusRows(status: Status): string[][] {
     );
     if (store.servers.length > 0) rows.push(["store", "copies", String(store.copies)]);
   }
+  if (status.backups !== undefined) rows.push(...backupRows(status.backups, status.timeMs));
   if (process !== undefined) {
     rows.push(
       ["process", "pid", String(process.pid)],
@@ -293,6 +295,7 @@ function statusDocument(status: Status): Record<string, unknown> {
         bytesMax: jsonInteger(bytesMax),
       })),
     },
+    backups: status.backups && backupDocument(status.backups),
     process: process && {
       pid: process.pid,
       residentBytes: jsonInteger(process.residentBytes),

@@ -1,0 +1,43 @@
+import type { BackupStatus, BrokerBackups } from "@mon/proto";
+import { jsonInteger } from "./json.ts";
+import { printable } from "./text.ts";
+import { formatDuration, formatInstant } from "./time.ts";
+
+/** Returns the rows of `monctl status` about scheduled backups. */
+export function backupRows({ restorableUntilMs, brokers }: BackupStatus, nowMs: bigint): string[][] {
+  if (brokers.every(({ everyMs }) => everyMs === 0n)) return [["backups", "schedule", "none"]];
+  const ageOf = (ms: bigint): string =>
+    `${formatDuration(Math.max(0, Math.round(Number(nowMs - ms) / 1_000) * 1_000))} ago`;
+  const describe = ({ everyMs, directory, lastCompleteMs, failure }: BrokerBackups): string =>
+    [
+      `every ${formatDuration(Number(everyMs))} to ${directory || "its data directory"}`,
+      lastCompleteMs === 0n ? "none made" : `last complete ${ageOf(lastCompleteMs)}`,
+      ...(failure === "" ? [] : [`failed: ${failure}`]),
+    ].join(", ");
+  const unknown = brokers.some(({ lastCompleteMs }) => lastCompleteMs > 0n)
+    ? "unknown until every broker reports a complete backup since the last ring change"
+    : "there is no complete backup";
+  const until =
+    restorableUntilMs === 0n
+      ? unknown
+      : `${formatInstant(Number(restorableUntilMs))} (${ageOf(restorableUntilMs)})`;
+  return [
+    ["backups", "restorable up to", until],
+    ...brokers.map((one) =>
+      ["backups", one.brokerId, one.everyMs === 0n ? "no schedule" : describe(one)].map(printable),
+    ),
+  ];
+}
+
+export function backupDocument({ restorableUntilMs, brokers }: BackupStatus): Record<string, unknown> {
+  return {
+    restorableUntilMs: jsonInteger(restorableUntilMs) || null,
+    brokers: brokers.map(({ brokerId, everyMs, directory, lastCompleteMs, failure }) => ({
+      brokerId,
+      everyMs: jsonInteger(everyMs),
+      directory: directory || null,
+      lastCompleteMs: jsonInteger(lastCompleteMs) || null,
+      failure: failure || null,
+    })),
+  };
+}
