@@ -102,6 +102,31 @@ describe.runIf(findProgram("helm") !== undefined)("the Helm chart", () => {
     });
   });
 
+  test("gives the scrapers only the rights that their jobs need", async () => {
+    const rightsOf = async (...fields: string[]): Promise<string[]> =>
+      (await renderChart(...fields.map((field) => `prometheus.config.scrape_configs[0].${field}`))).flatMap(
+        ({ metadata, rules = [] }) =>
+          rules.map(({ verbs, resources }) => `${metadata.namespace ?? "cluster"}: ${verbs} ${resources}`),
+      );
+    const source = "kubernetes_sd_configs[0]";
+    const token = "bearer_token_file=/var/run/secrets/kubernetes.io/serviceaccount/token";
+    expect(await rightsOf(`${source}.role=pod`, `${source}.kubeconfig_file=other`)).toEqual([]);
+    expect(await rightsOf(`${source}.role=pod`, `${source}.namespaces.own_namespace=true`)).toEqual([
+      "default: list,watch pods",
+    ]);
+    expect(await rightsOf(`${source}.role=node`, token)).toEqual([
+      "cluster: list,watch nodes",
+      "cluster: get nodes/metrics",
+    ]);
+  });
+
+  test("runs scrapers only with a prometheus.yml, also with the values of an older release", async () => {
+    const older = ["scraper=null", "alertmanager=null"];
+    expect(JSON.stringify(await renderChart(...older, "prometheus=null"))).not.toContain("scraper");
+    const config = "prometheus.config.global.scrape_interval=1m";
+    expect(await renderChart(...older, config)).toEqual(await renderChart(config));
+  });
+
   describe("has pods that, run as processes,", () => {
     let folder: string;
     let secrets: Secrets;

@@ -1,18 +1,51 @@
 import { execFile } from "node:child_process";
-import { cp, mkdtemp, readFile, rm } from "node:fs/promises";
+import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { blocksOf } from "../harness/docs-walk/blocks.ts";
 import { ApiServer } from "../harness/kubernetes/api-server.ts";
 import { BrokerPods } from "../harness/kubernetes/broker-pods.ts";
-import { chartFolder, renderChart } from "../harness/kubernetes/chart.ts";
+import { chartFolder, manifestsOf, renderChart } from "../harness/kubernetes/chart.ts";
 import { makeSecrets } from "../harness/kubernetes/secrets.ts";
+import { startRecordingServer } from "../harness/recording-server.ts";
 import { ensureProgram, root } from "../setup.mjs";
 
 /** The timeout is long, because the awaited changes take several steps on several brokers. */
 const patience = { timeout: 600_000, interval: 1000 };
+
+/** Returns a user's files. They scrape the API server, and an exporter on `port` for each pod in the namespace `shop`. */
+function userFiles(apiServer: string, port: number): Record<string, string> {
+  const account = "/var/run/secrets/kubernetes.io/serviceaccount";
+  return {
+    "prometheus.yml": `
+global: { scrape_interval: 5s, evaluation_interval: 5s }
+rule_files: [rules.yml]
+scrape_configs:
+  - job_name: pods
+    kubernetes_sd_configs:
+      - role: pod
+        namespaces: &shop { names: [shop] }
+        attach_metadata: { namespace: true, deployment: true, cronjob: true }
+    relabel_configs:
+      - &local { target_label: __address__, replacement: "127.0.0.1:${port}" }
+      - { source_labels: [__meta_kubernetes_pod_name], target_label: instance }
+  - job_name: others
+    kubernetes_sd_configs: [${["service", "endpoints", "endpointslice", "ingress"].map((role) => `{ role: ${role}, namespaces: *shop }`)}]
+    relabel_configs: [*local]
+  - job_name: api
+    scheme: https
+    tls_config: { ca_file: ${account}/ca.crt }
+    authorization: { credentials_file: ${account}/token }
+    static_configs: [{ targets: ["${apiServer}:6443"], labels: { instance: api } }]
+    metric_relabel_configs: [{ source_labels: [__name__], regex: kubernetes_build_info, action: keep }]`,
+    "rules.yml": "groups: [{ name: shop, rules: [{ alert: QueueLong, expr: queue_length > 5 }] }]",
+    "alertmanager.yml": `
+route: { receiver: ops, group_by: [alertname], group_wait: 1s }
+receivers: [{ name: ops, webhook_configs: [{ url: "http://127.0.0.1:${port}/" }] }]`,
+  };
+}
 
 // This runs only in the full mode, because its programs are a 130 MB download.
 describe.runIf(process.env.MON_TEST === "full")("an API server of Kubernetes", () => {
@@ -54,6 +87,56 @@ describe.runIf(process.env.MON_TEST === "full")("an API server of Kubernetes", (
     const [block] = blocksOf(page.slice(page.indexOf("## Kubernetes")));
     await run(block!.code);
     expect(await brokers()).toBe("3");
+  });
+
+  test("lets the scrapers discover and scrape with the rights that the chart gives, and no others", async () => {
+    using exporter = await startRecordingServer("queue_length 7\n");
+    for (const [name, text] of Object.entries(userFiles(server.address, exporter.port)))
+      await writeFile(path.join(folder, name), text);
+    await run("kubectl create namespace shop");
+    const page = await readFile(path.join(root, "docs/install.md"), "utf8");
+    await run(blocksOf(page.slice(page.indexOf("### Scrape in Kubernetes")))[0]!.code);
+    await expect.poll(() => run("kubectl get pods --output=name")).toContain("mon-scraper-1");
+    for (const request of ["list pods", "list secrets --namespace shop", "get nodes --subresource proxy"])
+      expect(
+        await run(`kubectl auth can-i ${request} --as system:serviceaccount:default:mon-scraper || true`),
+      ).toBe("no\n");
+
+    await run(
+      `mkdir scraper && kubectl create token mon-scraper > scraper/token && cp server/certificates/apiserver.crt scraper/ca.crt`,
+    );
+    const account = {
+      folder: path.join(folder, "scraper"),
+      env: { KUBERNETES_SERVICE_HOST: server.address, KUBERNETES_SERVICE_PORT: "6443" },
+    };
+    const secrets = { mon: path.join(folder, "mon-tls"), "mon-agent": path.join(folder, "mon-tls") };
+    await using pods = new BrokerPods(
+      path.join(folder, "scraping"),
+      manifestsOf(await run("helm get manifest mon")),
+      secrets,
+    );
+    await pods.scale(3);
+    await pods.untilReady();
+    const scrapers = [0, 1].map((ordinal) => pods.createScraper(ordinal, account));
+    for (const scraper of scrapers) {
+      await scraper.start();
+      onTestFinished(async () => void (await scraper.stop()));
+    }
+    await run(`for pod in web-{1..6}; do
+      kubectl --namespace shop run $pod --image=web
+      kubectl --namespace shop patch pod $pod --subresource=status --type=merge --patch '{"status": {"podIP": "127.0.0.1"}}'
+    done`);
+    const untilAllAreUp = async (): Promise<void> => {
+      const query = `count(up == 1 and timestamp(up) > ${Date.now() / 1000})`;
+      await expect
+        .poll(() => pods.ask(0, "query", query, "--output=jsonl"), { timeout: 120_000, interval: 3000 })
+        .toMatch(/"value":7\b/);
+    };
+    await untilAllAreUp();
+    await expect.poll(() => JSON.stringify(exporter.posts), patience).toContain("QueueLong");
+    expect(await pods.ask(0, "status", "--json")).not.toContain("hosts_scraping");
+    expect(await scrapers[0]!.stop()).toBe(0);
+    await untilAllAreUp();
   });
 
   test("admits the pods of brokers and agents under a ResourceQuota, and charges nothing for the init container", async () => {

@@ -33,6 +33,16 @@ hostNames: []
 # The brokers' configuration: any keys of docs/configuration.md, as nested YAML.
 config: {}
 
+# A prometheus.yml, as a string or as nested YAML. The scrapers scrape its targets, and the brokers evaluate its rules.
+prometheus:
+  config:
+  files: {} # the files beside it in /etc/prometheus, such as rule files, by name
+
+# An alertmanager.yml, by which the brokers route alerts.
+alertmanager:
+  config:
+  files: {} # the files beside it in /etc/alertmanager, such as templates, by name
+
 # Additional environment variables for the brokers, such as MON_STORE_REDIS_PASSWORD from a Secret.
 env: []
 
@@ -78,3 +88,21 @@ agent:
       memory: 256Mi
   tolerations:
     - operator: Exists
+
+# The agents that share the targets of prometheus.config. They run only if that is set, and use the Secret agent.secretName.
+scraper:
+  replicas: 2
+  bufferSize: 1Gi # holds scrapes while no broker responds; it is deleted with its pod
+  createRoles: true # gives their service account the rights that the jobs need; with false, bind your own roles to it
+  extraRules: [] # additional rules for their ClusterRole
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 1Gi
+  env: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  nodeSelector: {}
+  tolerations: []

@@ -11,9 +11,12 @@ import { until } from "../until.ts";
 export class ApiServer implements AsyncDisposable {
   /** For `KUBECONFIG`. */
   readonly kubeconfig: string;
+  /** Its IP address. The port is 6443. */
+  readonly address: string;
   readonly #processes: ChildProcess[];
 
-  private constructor(kubeconfig: string, processes: ChildProcess[]) {
+  private constructor(kubeconfig: string, address: string, processes: ChildProcess[]) {
+    this.address = address;
     this.kubeconfig = kubeconfig;
     this.#processes = processes;
   }
@@ -74,7 +77,7 @@ export class ApiServer implements AsyncDisposable {
       "authorization-mode": "RBAC",
       "service-cluster-ip-range": "10.0.0.0/24",
     });
-    const started = new ApiServer(file("kubeconfig"), [server, etcd]);
+    const started = new ApiServer(file("kubeconfig"), address, [server, etcd]);
     try {
       await until("the API server to be ready", () => {
         if (server.exitCode !== null)

@@ -2,7 +2,7 @@ import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Manifest, objectOf } from "./chart.ts";
 import { PodNetwork } from "./pod-network.ts";
-import { type PodPlace, PodProcess } from "./pod-process.ts";
+import { type PodAccount, type PodPlace, PodProcess } from "./pod-process.ts";
 import { monctl, type Secrets } from "./secrets.ts";
 
 /** Acts as the StatefulSet controller: runs the pods of a rendered chart as local processes. Their volumes are retained. */
@@ -57,6 +57,12 @@ export class BrokerPods implements AsyncDisposable {
   createAgent(node: string): PodProcess {
     const spec = objectOf(this.#manifests, "DaemonSet", "mon-agent").spec!.template!.spec;
     return new PodProcess(spec, this.#placeOf(node, ""));
+  }
+
+  /** Creates the pod of a scraper. */
+  createScraper(ordinal: number, account: PodAccount): PodProcess {
+    const spec = objectOf(this.#manifests, "StatefulSet", "mon-scraper").spec!.template!.spec;
+    return new PodProcess(spec, { ...this.#placeOf(`mon-scraper-${ordinal}`, ""), account });
   }
 
   /**

@@ -29,7 +29,7 @@ export interface Volume {
   readonly name: string;
   readonly configMap?: { readonly name: string };
   readonly secret?: {
-    readonly secretName: "mon" | "mon-agent";
+    readonly secretName: string;
     readonly items?: readonly { readonly key: string; readonly path: string }[];
   };
 }
@@ -44,7 +44,8 @@ export interface PodSpec {
 /** An object of Kubernetes, with the parts that tests read. */
 export interface Manifest {
   readonly kind: string;
-  readonly metadata: { readonly name: string };
+  readonly metadata: { readonly name: string; readonly namespace?: string };
+  readonly rules?: readonly Readonly<Record<string, readonly string[]>>[];
   readonly data?: Readonly<Record<string, string>>;
   readonly spec?: {
     readonly replicas?: number;
@@ -61,8 +62,12 @@ export async function helm(...args: readonly string[]): Promise<string> {
 /** Renders the chart for a release named `mon`. Each value has the form `key=value`. */
 export async function renderChart(...values: readonly string[]): Promise<Manifest[]> {
   const settings = values.flatMap((value) => ["--set", value]);
-  const documents = parseAllDocuments(await helm("template", "mon", chartFolder, ...settings));
-  return documents.flatMap((document) => document.toJS() ?? []);
+  return manifestsOf(await helm("template", "mon", chartFolder, ...settings));
+}
+
+/** Parses the objects that Helm prints. */
+export function manifestsOf(yaml: string): Manifest[] {
+  return parseAllDocuments(yaml).flatMap((document) => document.toJS() ?? []);
 }
 
 /** @throws {Error} if there is no such object */

@@ -20,6 +20,21 @@ export interface PodPlace {
   readonly folder: string;
   readonly manifests: readonly Manifest[];
   readonly secrets: Secrets;
+  readonly account?: PodAccount;
+}
+
+/** What Kubernetes gives a pod to reach the API server. */
+export interface PodAccount {
+  /** The folder with `token`, `ca.crt` and `namespace`. */
+  readonly folder: string;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+/** Prefixes a command so that it finds the account's files at their usual path, in a mount namespace of its own. */
+function withAccount({ folder }: PodAccount): string[] {
+  const parent = "/var/run/secrets/kubernetes.io";
+  const script = `mount -t tmpfs tmpfs /var/run; mkdir -p ${parent}; ln -s "$0" ${parent}/serviceaccount; exec "$@"`;
+  return ["unshare", "--map-root-user", "--mount", "sh", "-ec", script, folder];
 }
 
 interface RunningContainer {
@@ -77,7 +92,8 @@ export class PodProcess {
   }
 
   #run(container: Container): RunningContainer {
-    const env: Record<string, string> = {};
+    const { account } = this.#place;
+    const env: Record<string, string> = { ...account?.env };
     const expand = (text: string): string =>
       this.#localise(
         text.replace(/\$\((\w+)\)/g, (whole, name: string) => env[name] ?? whole),
@@ -89,7 +105,8 @@ export class PodProcess {
     for (const { name } of container.volumeMounts) mkdirSync(this.#folderOf(name), { recursive: true });
     const file = path.join(programs, `${program}.cjs`);
     const log = openSync(this.#log, "a");
-    const child = spawn(process.execPath, ["--import", followParent, file, ...args], {
+    const [command, ...words] = [...(account ? withAccount(account) : []), process.execPath];
+    const child = spawn(command!, [...words, "--import", followParent, file, ...args], {
       stdio: ["ignore", log, log, "ipc"],
       cwd: this.#place.folder,
       env,
@@ -124,11 +141,14 @@ export class PodProcess {
     const folder = this.#folderOf(name);
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(folder, { recursive: true });
-    if (secret !== undefined) {
+    if (secret?.secretName === "mon" || secret?.secretName === "mon-agent") {
       const source = secrets[secret.secretName];
       if (secret.items === undefined) cpSync(source, folder, { recursive: true });
       for (const { key, path: file } of secret.items ?? [])
         cpSync(path.join(source, key), path.join(folder, file));
+    } else if (secret !== undefined) {
+      for (const [file, base64] of Object.entries(objectOf(manifests, "Secret", secret.secretName).data!))
+        writeFileSync(path.join(folder, file), base64, "base64");
     }
     const data = configMap === undefined ? {} : objectOf(manifests, "ConfigMap", configMap.name).data!;
     for (const [file, text] of Object.entries(data))

@@ -5,6 +5,7 @@
 {{- $clusterDomain := dig "clusterDomain" "cluster.local" $values }}
 {{- $minReadySeconds := dig "minReadySeconds" 30 $values }}
 {{- $preStopSeconds := dig "preStopSeconds" 5 $values }}
+{{- $fileSets := include "mon.fileSets" . | fromJsonArray }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -39,6 +40,9 @@ spec:
         app.kubernetes.io/component: broker
       annotations:
         checksum/config: {{ include "mon.config" . | sha256sum }}
+        {{- if has "prometheus" $fileSets }}
+        checksum/prometheus: {{ omit (include "mon.fileText" .Values.prometheus.config | fromYaml) "scrape_configs" | toJson | sha256sum }}
+        {{- end }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -122,6 +126,9 @@ spec:
             - --node-id=$(POD_NAME)
             - --bootstrap
             - --join={{ include "mon.peers" . }}
+            {{- range $fileSets }}
+            - --{{ . }}-config=/etc/{{ . }}/{{ . }}.yml
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -166,6 +173,9 @@ spec:
             - { name: config, mountPath: /etc/mon/config, readOnly: true }
             - { name: secret, mountPath: /etc/mon/secret, readOnly: true }
             - { name: certificate, mountPath: /run/mon, readOnly: true }
+            {{- range $fileSets }}
+            - { name: {{ . }}, mountPath: /etc/{{ . }}, readOnly: true }
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -189,6 +199,12 @@ spec:
               - { key: admin.token, path: admin.token }
         - name: certificate
           emptyDir: { medium: Memory, sizeLimit: 1Mi }
+        {{- range $fileSets }}
+        - name: {{ . }}
+          secret:
+            secretName: {{ $name }}-{{ . }}
+            defaultMode: 0440
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
