@@ -19,16 +19,27 @@ const variable = /^(interval|rate_interval|range)(?:_(m?s))?$/;
 
 /** Replaces `$__interval`, `$__rate_interval` and `$__range` by durations. With the suffix `_s` or `_ms`, they become numbers. */
 export function expandIntervals(query: string, { stepMs, rangeMs, sampleIntervalMs }: Intervals): string {
-  const durationsMs: Readonly<Record<string, number>> = {
+  return expandDurations(query, {
     interval: Math.max(stepMs, sampleIntervalMs),
     rate_interval: Math.max(stepMs + sampleIntervalMs, 4 * sampleIntervalMs),
     range: rangeMs,
-  };
-  return replaceVariables(query, (_, name, unit) => {
-    const seconds = Math.max(1, Math.ceil(durationsMs[name]! / 1_000));
+  });
+}
+
+/** Replaces only the given variables, which are named without `$__`. */
+export function expandDurations(query: string, durationsMs: Readonly<Record<string, number>>): string {
+  return replaceVariables(query, (text, name, unit) => {
+    const durationMs = durationsMs[name];
+    if (durationMs === undefined) return text;
+    const seconds = Math.max(1, Math.ceil(durationMs / 1_000));
     if (unit !== undefined) return `${unit === "s" ? seconds : 1_000 * seconds}`;
     return seconds % 60 === 0 ? `${seconds / 60}m` : `${seconds}s`;
   });
+}
+
+/** Whether a query has a variable, outside of its strings and comments. */
+export function hasVariable(query: string, name: "interval" | "rate_interval" | "range"): boolean {
+  return expandDurations(query, { [name]: 0 }) !== query;
 }
 
 /** Replaces each variable by a placeholder of the same length, so that a syntax check reports the original positions. */

@@ -174,3 +174,17 @@ it("expands variables as Grafana does, except in strings", () => {
   );
   expect(maskIntervals(query)).toHaveLength(query.length);
 });
+
+it.each([
+  ["sum(increase(x[$__interval]))", 120_000, 120],
+  ["increase(x[$__interval] offset 1m)", 15_000, 15],
+  ["increase(x[$__interval]) / $__interval_s", 1_000, 1],
+  ["increase(x[$__rate_interval])", 120_000, 135],
+  ["count_over_time(x[$__interval])", 120_000, 8],
+  ["changes(x[$__interval])", 15_000, 1],
+  ["rate(x[$__interval]) + irate(x[$__interval])", 15_000, 2],
+])("gives %s with steps of %i ms the value %d", async (query, stepMs, expected) => {
+  const { values, warnings } = await chartOf(query, [seriesOf((timeMs) => timeMs / 1_000)], stepMs);
+  expect(warnings).toEqual([]);
+  expect(values).toEqual(Array(241).fill(expect.closeTo(expected)));
+});

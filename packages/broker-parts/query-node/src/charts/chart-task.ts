@@ -8,6 +8,7 @@ import { Peaks, type Statistics } from "./peaks.ts";
 import { withPercentiles } from "./percentile-series.ts";
 import { withRangesByHost } from "./rate-ranges.ts";
 import { type Sampling, samplingOf, withoutEmptyReads } from "./sampling.ts";
+import { isPerStep, withTwoSamples } from "./step-ranges.ts";
 import { widen } from "./widen.ts";
 
 /** In `query`, placeholders replace the variables. */
@@ -101,7 +102,7 @@ async function evaluatePeaks(
   const { endMs } = range;
   // The result of these functions would change with the times of the evaluations.
   const isBoundToRange = /\b(?:start|end|range|step)\s*\(/.test(input.query);
-  const stepMs = isBoundToRange ? range.stepMs : resolutionOf(range, sampling);
+  const stepMs = isBoundToRange || isPerStep(input.template) ? range.stepMs : resolutionOf(range, sampling);
   const queryFor = (intervalMs: number): string => expanded(input, stepMs, intervalMs);
   const query = queryFor(sampleIntervalMs);
   const lookBackMs = lookBackOf(sampling);
@@ -172,7 +173,8 @@ function resolutionOf({ startMs, endMs, stepMs }: QueryRange, { width, intervalM
 }
 
 function expanded({ template, rangeMs }: ChartInput, stepMs: number, intervalMs: number): string {
-  return expandIntervals(template, { stepMs, rangeMs, sampleIntervalMs: intervalMs || assumedIntervalMs });
+  const intervals = { stepMs, rangeMs, sampleIntervalMs: intervalMs || assumedIntervalMs };
+  return expandIntervals(withTwoSamples(template, intervals), intervals);
 }
 
 /** Series that all report rarely keep their values until the next sample is overdue. Beside frequent ones, that would hide outages. */
