@@ -27,6 +27,8 @@ export interface Board extends BoardContent {
   readonly revision: number;
   /** The time of the last change, in milliseconds since the Unix epoch. */
   readonly updatedAtMs: number;
+  /** Its earlier versions, newest first. They have no history of their own. */
+  readonly history?: readonly Board[] | undefined;
 }
 
 /** The limits of boards. They are not options, because members with different limits would diverge. */

@@ -11,6 +11,8 @@ export type BoardsChange =
       readonly name: string;
       readonly revision: number;
       readonly content: BoardContent;
+      /** Whether the replaced version is added to the board's history. */
+      readonly keepsHistory?: boolean | undefined;
     }
   | { readonly type: "delete"; readonly name: string; readonly revision: number };
 
@@ -33,7 +35,12 @@ const commandSchema = z.object({
   atMs: z.int(),
   change: z.discriminatedUnion("type", [
     z.object({ type: z.literal("create"), content: contentSchema }),
-    z.object({ type: z.literal("update"), ...base, content: contentSchema }),
+    z.object({
+      type: z.literal("update"),
+      ...base,
+      content: contentSchema,
+      keepsHistory: z.boolean().optional(),
+    }),
     z.object({ type: z.literal("delete"), ...base }),
   ]),
 });

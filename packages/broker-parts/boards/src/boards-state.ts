@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { type Board, type BoardContent, boardLimits, contentProblem, contentSchema } from "./board.ts";
 import type { BoardsCommand } from "./boards-command.ts";
+import { historyAfter, withBoundedHistory } from "./history.ts";
 import { layoutLimits } from "./layout.ts";
 import { layoutBytes } from "./layout-schema.ts";
 
@@ -35,10 +36,21 @@ export function applyBoardsCommand(
     return { code: "BOARD_CHANGED", reason };
   }
   const others = { ...state, boards: state.boards.filter((other) => other !== board) };
-  return change.type === "delete" ? others : add(others, change.content, atMs);
+  if (change.type === "delete") return others;
+  return add(
+    others,
+    change.content,
+    atMs,
+    change.keepsHistory ? historyAfter(board, change.content) : board.history,
+  );
 }
 
-function add(state: BoardsState, content: BoardContent, atMs: number): BoardsState | BoardsRefusal {
+function add(
+  state: BoardsState,
+  content: BoardContent,
+  atMs: number,
+  history?: Board["history"],
+): BoardsState | BoardsRefusal {
   const { name, charts, layout } = content;
   const problem = contentProblem(content);
   if (problem !== undefined) return { code: "BOARD_INVALID", reason: problem };
@@ -56,16 +68,20 @@ function add(state: BoardsState, content: BoardContent, atMs: number): BoardsSta
       reason: `all boards may take ${layoutLimits.totalBytes} bytes, and would take ${bytes}: delete one first`,
     };
   const revision = state.revision + 1;
-  const boards = [...state.boards, { name, charts, ...(layout && { layout }), revision, updatedAtMs: atMs }];
+  const boards = withBoundedHistory([
+    ...state.boards,
+    { name, charts, ...(layout && { layout }), revision, updatedAtMs: atMs, history },
+  ]);
   return { revision, boards: boards.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
 const formatVersion = 2;
 
+const versionSchema = contentSchema.and(z.object({ revision: z.int().min(1), updatedAtMs: z.int() }));
 const stateSchema = z.object({
   version: z.literal([1, formatVersion]),
   revision: z.int().min(0),
-  boards: z.array(contentSchema.and(z.object({ revision: z.int().min(1), updatedAtMs: z.int() }))),
+  boards: z.array(versionSchema.and(z.object({ history: z.array(versionSchema).optional() }))),
 });
 
 /** Returns the JSON that snapshots, backups and a standalone broker's file contain. Equal states give equal strings. */

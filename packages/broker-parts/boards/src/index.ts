@@ -15,11 +15,14 @@ export {
   noBoards,
 } from "./boards-state.ts";
 export {
+  type BoardDisplay,
   type BoardLayout,
+  type BoardMapping,
   type BoardPanel,
   type BoardQuery,
   type BoardRow,
   type BoardThreshold,
+  type BoardTiming,
   type BoardUnit,
   type BoardVariable,
   boardUnits,

@@ -21,36 +21,95 @@ const expression = text(layoutLimits.queryCharacters);
 const unit = z.enum(boardUnits).default("");
 const flag = z.boolean().default(false);
 
-export const panelSchema: z.ZodType<BoardPanel> = z.object({
-  type: orDefault(z.enum(["timeseries", "stat", "gauge", "table"]), "timeseries"),
-  title,
-  description: text(layoutLimits.descriptionCharacters),
-  width: orDefault(z.int().min(1).max(24), 12),
-  height: orDefault(z.int().min(2).max(24), 7),
-  queries: z
-    .array(
-      z.object({
-        expr: expression.refine((expr) => expr.trim() !== "", "expected a query"),
-        legend: title,
-        filter: title,
-        unit,
-      }),
-    )
-    .min(1)
-    .max(layoutLimits.panelItems),
-  unit,
-  min: z.number().optional(),
-  max: z.number().optional(),
-  thresholds: list(
-    z.object({
-      value: z.number().optional(),
-      tone: orDefault(z.enum(["neutral", "good", "warning", "bad"]), "neutral"),
-    }),
-  ),
-  reducer: orDefault(z.enum(["last", "first", "mean", "min", "max", "sum"]), "last"),
-  valueTexts: list(z.object({ value: z.number(), text: title })),
-  labels: list(title),
-});
+const tones = ["neutral", "good", "warning", "bad"] as const;
+const bound = z.number().optional();
+const threshold = z.object({ value: bound, tone: orDefault(z.enum(tones), "neutral") });
+const mapping = z.object({ from: bound, to: bound, text: title, tone: z.enum(["", ...tones]).default("") });
+
+/** The calculations that a panel can have in place of its reducer. */
+export const calculationPattern: RegExp =
+  /^(?:lastNotNull|delta|diff|diffperc|range|count|changeCount|distinctCount|variance|stdDev|median|p[1-9]\d?)$/;
+/** A duration, the start of a calendar period, both, or a string with a variable. */
+export const relativeTimePattern: RegExp = /^(?:now-)?\d{1,6}[smhdwMy](?:\/[hdwMy])?$|^now\/[hdwMy]$|\$/;
+export const stepPattern: RegExp = /^(?:\d{1,6}[smhdw])+$|\$/;
+
+const optionalText = z.string().max(layoutLimits.titleCharacters);
+const optionalList = <Item extends z.ZodType>(item: Item) =>
+  z.array(item).max(layoutLimits.panelItems).exactOptional();
+const relativeTime = optionalText
+  .regex(relativeTimePattern, "expected a time such as 5m or now/d")
+  .optional();
+
+/** Removes those of some members that are empty lists or objects. A panel that does not use them then has the JSON of release 0.3. */
+function omitEmpty<T extends object>(...keys: (keyof T)[]): (value: T) => T {
+  return (value) => {
+    for (const key of keys)
+      if (Object.values(value[key] ?? {}).every((each) => each === undefined)) delete value[key];
+    return value;
+  };
+}
+
+const display = z
+  .object({
+    decimals: z.int().min(0).max(20).optional(),
+    scale: z.enum(["auto", "none", "decimal"]).optional(),
+    prefix: optionalText.optional(),
+    suffix: optionalText.optional(),
+    text: optionalText.optional(),
+    missing: mapping.optional(),
+    mappings: optionalList(mapping),
+    thresholds: optionalList(threshold),
+    min: bound,
+    max: bound,
+    hidden: z.boolean().optional(),
+  })
+  .overwrite(omitEmpty("mappings", "thresholds"))
+  .optional();
+
+export const panelSchema: z.ZodType<BoardPanel> = z
+  .object({
+    type: orDefault(z.enum(["timeseries", "stat", "gauge", "table"]), "timeseries"),
+    title,
+    description: text(layoutLimits.descriptionCharacters),
+    width: orDefault(z.int().min(1).max(24), 12),
+    height: orDefault(z.int().min(2).max(24), 7),
+    queries: z
+      .array(
+        z
+          .object({
+            expr: expression.refine((expr) => expr.trim() !== "", "expected a query"),
+            legend: title,
+            filter: title,
+            unit,
+            display,
+          })
+          .overwrite(omitEmpty("display")),
+      )
+      .min(1)
+      .max(layoutLimits.panelItems),
+    unit,
+    min: bound,
+    max: bound,
+    thresholds: list(threshold),
+    reducer: orDefault(z.enum(["last", "first", "mean", "min", "max", "sum"]), "last"),
+    valueTexts: list(z.object({ value: z.number(), text: title })),
+    labels: list(title),
+    calculation: z
+      .string()
+      .regex(calculationPattern, "expected a calculation such as delta or p95")
+      .optional(),
+    timing: z
+      .object({
+        range: relativeTime,
+        shift: relativeTime,
+        stepMin: optionalText.regex(stepPattern, "expected a duration such as 1m").optional(),
+        pointsMax: z.int().min(1).optional(),
+      })
+      .optional(),
+    display,
+    differences: optionalList(title),
+  })
+  .overwrite(omitEmpty("timing", "display", "differences"));
 
 export const variableSchema: z.ZodType<BoardVariable> = z
   .object({

@@ -26,6 +26,41 @@ export interface BoardPanel {
   readonly reducer: "last" | "first" | "mean" | "min" | "max" | "sum";
   readonly valueTexts: { readonly value: number; readonly text: string }[];
   readonly labels: string[];
+  readonly calculation?: string | undefined;
+  readonly timing?: BoardTiming | undefined;
+  readonly display?: BoardDisplay | undefined;
+  readonly differences?: string[];
+}
+
+/** The times at which a panel is evaluated. */
+export interface BoardTiming {
+  readonly range?: string | undefined;
+  readonly shift?: string | undefined;
+  readonly stepMin?: string | undefined;
+  readonly pointsMax?: number | undefined;
+}
+
+/** How values are written. */
+export interface BoardDisplay {
+  readonly decimals?: number | undefined;
+  readonly scale?: "auto" | "none" | "decimal" | undefined;
+  readonly prefix?: string | undefined;
+  readonly suffix?: string | undefined;
+  readonly text?: string | undefined;
+  readonly missing?: BoardMapping | undefined;
+  readonly mappings?: BoardMapping[];
+  readonly thresholds?: BoardThreshold[];
+  readonly min?: number | undefined;
+  readonly max?: number | undefined;
+  readonly hidden?: boolean | undefined;
+}
+
+/** The text and the tone of a range of values. */
+export interface BoardMapping {
+  readonly from?: number | undefined;
+  readonly to?: number | undefined;
+  readonly text: string;
+  readonly tone: BoardThreshold["tone"] | "";
 }
 
 /** A query of a panel. */
@@ -34,6 +69,7 @@ export interface BoardQuery {
   readonly legend: string;
   readonly filter: string;
   readonly unit: BoardUnit;
+  readonly display?: BoardDisplay | undefined;
 }
 
 /** The start of a range of values. The lowest range has no value. */

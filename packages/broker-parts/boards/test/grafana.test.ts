@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { convertGrafanaDashboard } from "../src/internal.ts";
+import { convertGrafanaDashboard, isExtended, withoutExtensions } from "../src/internal.ts";
 
 const targets = [{ refId: "A", expr: "up" }];
 
@@ -119,7 +119,7 @@ it.each([
 
 it.each([
   [`on \${__field.labels.instance}`, "on {{instance}}", []],
-  [`\${__series.name}`, "", ["option Up: overrides: displayName"]],
+  [`\${__series.name}`, "", ["style Up: overrides: displayName"]],
 ])("converts or reports the display name %s", (value, legend, expected) => {
   const overrides = [
     { matcher: { id: "byFrameRefID", options: "A" }, properties: [{ id: "displayName", value }] },
@@ -179,7 +179,7 @@ it("lists each panel, query, variable and option that it leaves out, also unknow
       type: "graph",
       title: "G",
       targets: [...targets, { refId: "B", expr: "??" }, { refId: "C", expr: "$gone" }],
-      format: "furlongs",
+      format: "lengthmi",
       stack: true,
       future: { thing: 1 },
       linewidth: 2,
@@ -193,9 +193,9 @@ it("lists each panel, query, variable and option that it leaves out, also unknow
     "query G (C): unknown variable $gone",
     "variable $f: type adhoc",
     "option G: transformations: merge",
-    "option G: unit: furlongs",
-    "option G: stack",
+    "option G: unit: lengthmi",
     "option G: future.thing",
+    "style G: stack",
     "style G: linewidth",
   ]);
 });
@@ -206,4 +206,107 @@ it("tolerates values of the wrong type, and refuses what is not a dashboard", ()
   ).toHaveLength(1);
   expect(() => convert({ spec: { elements: {} } })).toThrow("Classic model");
   expect(() => convertGrafanaDashboard("<html>", () => undefined)).toThrow("not valid JSON");
+});
+
+const panelOf = (options: object) =>
+  convert({ panels: [{ type: "stat", title: "P", targets, ...options }] }).panels[0]!;
+const calcs = (name: string) => ({ options: { reduceOptions: { calcs: [name] } } });
+const withDefaults = (defaults: object) => ({ fieldConfig: { defaults } });
+const override = (id: string, options: string, properties: object) => ({
+  matcher: { id, options },
+  properties: Object.entries(properties).map(([name, value]) => ({ id: name, value })),
+});
+const steps = [{ color: "green" }, { color: "#f00", value: 80 }];
+
+it.each([
+  [
+    { timeFrom: "now/d", timeShift: "1w", interval: ">1m" },
+    { timing: { range: "now/d", shift: "1w", stepMin: "1m" } },
+  ],
+  [calcs("p95"), { calculation: "p95" }],
+  [{ format: "percentunit" }, { unit: "none" }],
+  [
+    { type: "singlestat", postfix: " cores", decimals: 2 },
+    { reducer: "mean", display: { suffix: " cores", decimals: 2 } },
+  ],
+  [
+    withDefaults({ unit: "decbytes", noValue: "0" }),
+    { display: { scale: "decimal", missing: { text: "0" } } },
+  ],
+  [
+    withDefaults({ mappings: [{ type: "range", options: { from: null, to: 5, result: { color: "red" } } }] }),
+    { display: { mappings: [{ from: undefined, to: 5, tone: "bad" }] } },
+  ],
+  [
+    { options: { textMode: "name" }, targets: [{ expr: "a", legendFormat: "{{version}}" }] },
+    { queries: [{ display: { text: "{{version}}" } }] },
+  ],
+  [
+    { type: "table", transformations: [{ id: "reduce", options: { reducers: ["max"] } }] },
+    { reducer: "max" },
+  ],
+])("keeps the meaning of %j", (options, expected) => {
+  expect(panelOf(options)).toMatchObject(expected);
+  expect(panelOf(options).differences).toBeUndefined();
+});
+
+it.each([
+  [calcs("sum"), "depends on the number of steps"],
+  [calcs("logmin"), "logmin"],
+  [{ timeFrom: "now/fy" }, "timeFrom"],
+  [{ transformations: [{ id: "calculateField" }] }, "calculateField"],
+  [{ targets: [...targets, { expr: "??" }] }, "syntax error"],
+  [{ type: "graph", stack: true, percentage: true }, "stacking in percent"],
+  [withDefaults({ thresholds: { mode: "percentage", steps } }), "colours"],
+  [{ fieldConfig: { overrides: [override("byName", "web-1", { unit: "percent" })] } }, "overrides: unit"],
+])("says on the panel that it lacks %j", (options, note) => {
+  expect(panelOf(options).differences).toEqual([expect.stringContaining(note)]);
+});
+
+it("gives each column of a table its own unit and colours, and hides those that Grafana hides", () => {
+  const { queries, thresholds } = panelOf({
+    type: "table",
+    targets: [..."ABC"].map((refId) => ({ refId, expr: "up", format: "table" })),
+    transformations: [
+      {
+        id: "organize",
+        options: { excludeByName: { "Value #C": true }, renameByName: { "Value #B": "CPU used" } },
+      },
+    ],
+    fieldConfig: {
+      defaults: { unit: "percentunit", thresholds: { steps } },
+      overrides: [
+        override("byName", "Value #A", { unit: undefined }),
+        override("byRegexp", "/^(cpu|disk) used/i", {
+          unit: "percent",
+          "custom.cellOptions": { type: "color-text" },
+        }),
+      ],
+    },
+  });
+  expect(thresholds).toEqual([]);
+  expect(queries).toMatchObject([
+    { unit: "none" },
+    { unit: "percent", display: { thresholds: [{ tone: "good" }, { value: 80, tone: "bad" }] } },
+    { display: { hidden: true } },
+  ]);
+});
+
+it("imports into a cluster with release 0.3, and marks the panels that lose their meaning there", () => {
+  const panels = [{ title: "A" }, { title: "B", timeFrom: "5m" }].map((each) => ({
+    type: "stat",
+    targets,
+    ...each,
+  }));
+  const full = convertGrafanaDashboard(JSON.stringify({ panels }), () => undefined);
+  const basic = withoutExtensions(full);
+  expect(
+    [full, basic].map(({ name, layout }) =>
+      isExtended({ type: "create", content: { name, charts: [], layout } }),
+    ),
+  ).toEqual([true, false]);
+  expect(basic.layout.rows[0]!.panels.map(({ title }) => title)).toEqual([
+    "A",
+    "B (differs from the original)",
+  ]);
 });

@@ -23,6 +23,8 @@ function layoutWith(panels: object[], variables: object[] = []): BoardLayout {
 
 it.each([
   [panel, 1],
+  [{ ...panel, differences: [], timing: {}, display: { mappings: [] } }, 1],
+  [{ ...panel, display: { decimals: 0 } }, 2],
   [{ ...panel, unit: "bytes" }, 2],
   [{ queries: [{ expr: "rate(a[$__rate_interval])" }] }, 2],
 ])("stores %j with version %i, and loses nothing", (each, version) => {
@@ -103,3 +105,31 @@ it("limits the size of all boards together", () => {
     code: "BOARDS_FULL",
   });
 });
+
+it.each([
+  [1, 10],
+  [122, 8],
+])(
+  "keeps a bounded history of a board with %i panels, which has the same JSON after a snapshot",
+  (panels, kept) => {
+    const content = (decimals: number) =>
+      contentFromLayout("a", layoutWith(Array(panels).fill({ ...wordy, display: { decimals } })));
+    const fsm = new BoardsFsm();
+    fsm.apply([{ data: encodeBoardsCommand(create(content(0))) }]);
+    for (let revision = 1; revision <= 11; revision++) {
+      const change = {
+        type: "update",
+        name: "a",
+        revision,
+        content: content(revision),
+        keepsHistory: true,
+      } as const;
+      fsm.apply([{ data: encodeBoardsCommand({ atMs: 1, change }) }]);
+    }
+    expect(fsm.state.boards[0]!.history!.map(({ revision }) => revision)).toEqual(
+      Array.from({ length: kept }, (_, age) => 11 - age),
+    );
+    const stored = encodeBoards(fsm.state);
+    expect(encodeBoards(decodeBoards(stored)) === stored).toBe(true);
+  },
+);

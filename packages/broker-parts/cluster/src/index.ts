@@ -101,6 +101,7 @@ export { type ClusterCommand, type CommandOf, encodeCommand, isCompatible } from
 export {
   agreedCommandVersion,
   alertRoutingSince,
+  boardExtensionsSince,
   boardLayoutsSince,
   columnBackupsSince,
   commandVersion,

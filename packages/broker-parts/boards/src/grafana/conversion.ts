@@ -1,3 +1,4 @@
+import type { BoardVariable } from "../layout.ts";
 import type { Fields } from "./fields.ts";
 import type { Omissions } from "./omissions.ts";
 
@@ -6,6 +7,7 @@ export interface Conversion {
   readonly omissions: Omissions;
   /** The types of data sources and the values of constants, by the name of their input or variable. */
   readonly inputs: ReadonlyMap<string, string>;
+  readonly variables: ReadonlyMap<string, BoardVariable>;
   /** Returns why a query cannot be run, or undefined if it can. */
   readonly queryProblem: (expr: string) => string | undefined;
 }

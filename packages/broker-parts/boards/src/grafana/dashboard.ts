@@ -8,7 +8,7 @@ import { convertPanel, titleOf } from "./panel.ts";
 import { convertVariable } from "./variable.ts";
 
 /** See `ConvertGrafanaDashboardResponse` in `board.proto`. */
-interface ConvertedDashboard {
+export interface ConvertedDashboard {
   readonly name: string;
   readonly layout: BoardLayout;
   readonly omissions: Omission[];
@@ -24,9 +24,11 @@ interface GrafanaRow {
   readonly panels: Fields[];
 }
 
-/** Converts a Grafana dashboard to a board. @throws {RangeError} if it is not a dashboard, or too large for a board */
+/** Converts a Grafana dashboard, or reads an exported board. @throws {RangeError} if it is neither, or too large for a board */
 export function convertGrafanaDashboard(json: string, syntaxProblem: SyntaxCheck): ConvertedDashboard {
-  const dashboard = dashboardOf(json);
+  const root = parseJson(json);
+  if (Array.isArray(root.peek("layout.rows"))) return exportedBoard(root);
+  const dashboard = dashboardOf(root);
   const name =
     titleOf(dashboard)
       .slice(0, boardLimits.nameCharacters)
@@ -48,21 +50,26 @@ export function convertGrafanaDashboard(json: string, syntaxProblem: SyntaxCheck
   const conversion: Conversion = {
     omissions,
     inputs,
+    variables,
     queryProblem: (expr) => queryProblem(expr, variables, syntaxProblem),
   };
   const rows = found.map(({ row, panels }) => {
     const collapsed = row.flag("collapsed") || row.flag("collapse");
     const hasHeading = [row.string("type") === "row", row.flag("showTitle"), collapsed].includes(true);
-    const [title, heightPx] = [titleOf(row), row.number("height")];
+    const title = titleOf(row);
+    const inherited = { heightPx: row.number("height") ?? 250, repeat: row.string("repeat") };
     omissions.addUnread(title || name, row);
     return {
       title: hasHeading ? title : "",
       collapsed,
-      panels: panels.flatMap((panel) => convertPanel(panel, heightPx, conversion) ?? []),
+      panels: panels.flatMap((panel) => convertPanel(panel, inherited, conversion) ?? []),
     };
   });
   if (dashboard.objects("annotations.list").some((each) => !each.flag("builtIn")))
     omissions.addOption(name, "annotations");
+  const from = dashboard.string("time.from");
+  if (from !== "" && from !== "now-1h")
+    omissions.add("option", name, `time.from: ${from} (the console's range applies)`);
   omissions.addUnread(name, dashboard);
 
   const layout = parseLayout({
@@ -73,16 +80,25 @@ export function convertGrafanaDashboard(json: string, syntaxProblem: SyntaxCheck
   return { name, layout, omissions: omissions.list(), panelsFound, panelsConverted: panelsOf(layout).length };
 }
 
-function dashboardOf(json: string): Fields {
-  let root: Fields;
+function exportedBoard(root: Fields): ConvertedDashboard {
+  const layout = parseLayout(root.value("layout"));
+  if (typeof layout === "string") throw new RangeError(layout);
+  const { length } = panelsOf(layout);
+  return { name: root.string("name"), layout, omissions: [], panelsFound: length, panelsConverted: length };
+}
+
+function parseJson(json: string): Fields {
   try {
     // Trimming removes a byte order mark.
-    root = new Fields(JSON.parse(json.trimStart()));
+    return new Fields(JSON.parse(json.trimStart()));
   } catch (cause) {
     // The message may quote half of a surrogate pair, which gRPC cannot encode.
     const reason = String(Object(cause).message).toWellFormed();
     throw new RangeError(`the dashboard is not valid JSON: ${reason}`, { cause });
   }
+}
+
+function dashboardOf(root: Fields): Fields {
   // Grafana's HTTP API and its resource format wrap the dashboard.
   const dashboard = [root, ...root.objects("dashboard"), ...root.objects("spec")].find(
     (each) => Array.isArray(each.peek("panels")) || Array.isArray(each.peek("rows")),

@@ -11,7 +11,7 @@ export interface Omission {
 
 /** Fields that hold identifiers or the state of Grafana's editor, and have no effect on what a dashboard shows. */
 const bookkeeping =
-  /^(?:__\w+|\$\$hashKey|id|uid|key|gnetId|(?:plugin|schema)?[vV]ersion|revision|iteration|editable|error|isNew|datasource|scopedVars|repeatIteration|mappingTypes?|renderer|definition|index|state|targets|allFormat|multiFormat)(?:\.|$)/;
+  /^(?:__\w+|\$\$hashKey|id|uid|key|gnetId|(?:plugin|schema)?[vV]ersion|revision|iteration|editable|error|isNew|datasource|scopedVars|repeatIteration|mappingTypes?|renderer|definition|index|state|targets|allFormat|multiFormat|cacheTimeout|queryCachingTTL|libraryPanel|repeatPanelId|repeatedByRow)(?:\.|$)/;
 
 /** Settings that describe what a board does anyway. */
 const equivalents = new Set([
@@ -32,11 +32,40 @@ const equivalents = new Set([
   "xaxis.mode=time",
   "fiscalYearStartMonth=0",
   "timezone=browser",
+  "time.to=now",
 ]);
 
-/** Options that change how values look, but not which values are shown or where they are drawn. */
-const appearance =
-  /colou?r|font|fill|width|size|sizing|height|align|tooltip|crosshair|legend|point(?!Mode|s$)|showPoints|line|dash|gradient|axis|decimals|transparent|style|cell|paceLength|minSpan|maxPerRow|repeatDirection|^options\.(?!reduceOptions|sortBy|footer\.show)/i;
+/** Options that change no value and no warning colour. The conversion itself reports the exceptions, such as stacking in percent. */
+const appearance = [
+  /colou?r|font|fill|width|size|sizing|height|align|tooltip|crosshair|legend|point|line|dash|gradient|axis|transparent|style|cell|link/i,
+  /^(?:overrides: )?(?:custom|options|grid|sort|timepicker|combine)\b/,
+  /^(?:overrides: )?(?:bars|stack|zindex|transform|displayName|description|filterable|fieldMinMax|unitScale|actions|hiddenSeries)$/,
+  /^(?:[hwxy]|s?paceLength|span|minSpan|maxPerRow|repeatDirection|hideTimeOverride|scroll|showHeader|pieType|timeRegions)$/,
+  /^(?:tags|refresh|liveNow|preload|weekStart|timezone|hideControls|annotations|allowCustomValue|tag\w*Query|targets\.\w+)$/,
+];
+
+/** Reports what one panel lacks. */
+export interface PanelReport {
+  /** The changes of meaning so far, which the panel will show to its viewers. */
+  readonly differences: Set<string>;
+  meaning(detail: string): void;
+  style(detail: string): void;
+  /** Reports an option as one or the other. An unknown option counts as a change of meaning. */
+  option(name: string): void;
+}
+
+function isStyle(name: string): boolean {
+  return appearance.some((pattern) => pattern.test(name));
+}
+
+/** Returns the names of the options that have an effect in Grafana, and that the conversion has not read. */
+export function unreadOptions(fields: Fields): string[] {
+  return fields.unread().flatMap(([path, value]) => {
+    const name = path.replace("fieldConfig.defaults.", "").replace(/^(aliasColors|alert)\..*/, "$1");
+    const isEquivalent = typeof value !== "object" && equivalents.has(`${name}=${value}`);
+    return bookkeeping.test(name) || isEquivalent ? [] : name;
+  });
+}
 
 /** Collects what a conversion leaves out, with one entry for all places that lack the same thing. */
 export class Omissions {
@@ -50,15 +79,21 @@ export class Omissions {
   }
 
   addOption(place: string, name: string): void {
-    this.add(appearance.test(name) ? "style" : "option", place, name);
+    this.add(isStyle(name) ? "style" : "option", place, name);
   }
 
   addUnread(place: string, fields: Fields): void {
-    for (const [path, value] of fields.unread()) {
-      const name = path.replace("fieldConfig.defaults.", "").replace(/^(aliasColors)\..*/, "$1");
-      const isEquivalent = typeof value !== "object" && equivalents.has(`${name}=${value}`);
-      if (!bookkeeping.test(name) && !isEquivalent) this.addOption(place, name);
-    }
+    for (const name of unreadOptions(fields)) this.addOption(place, name);
+  }
+
+  ofPanel(place: string): PanelReport {
+    const differences = new Set<string>();
+    const style = (detail: string): void => this.add("style", place, detail);
+    const meaning = (detail: string): void => {
+      differences.add(detail);
+      this.add("option", place, detail);
+    };
+    return { differences, meaning, style, option: (name) => (isStyle(name) ? style : meaning)(name) };
   }
 
   /** Returns the entries, the most serious kind first. */

@@ -1,76 +1,75 @@
 import type { BoardPanel, BoardThreshold } from "../layout.ts";
-import { type Fields, numberOf } from "./fields.ts";
+import type { FieldOptions } from "./field-options.ts";
+import { Fields } from "./fields.ts";
+import type { PanelReport } from "./omissions.ts";
 
-/** Returns the tone that is closest to a colour, which is a name, `#rrggbb` or `rgb(…)`. */
-function toneOf(colour: string): BoardThreshold["tone"] {
+/** Returns the tone that is closest to a colour, which is a name, `#rgb`, `#rrggbb` or `rgb(…)`. */
+export function toneOf(colour: string): BoardThreshold["tone"] {
   if (/red|critical/.test(colour)) return "bad";
   if (/orange|yellow|warning/.test(colour)) return "warning";
   if (/green|^ok$/.test(colour)) return "good";
   const channels = colour.startsWith("#")
-    ? colour.match(/\w\w/g)?.map((hex) => Number.parseInt(hex, 16))
+    ? colour.match(colour.length < 6 ? /\w/g : /\w\w/g)?.map((hex) => Number.parseInt(hex.padEnd(2, hex), 16))
     : colour.match(/[\d.]+/g)?.map(Number);
-  const [red = 0, green = 0, blue = 0] = channels ?? [];
-  if (Math.max(red, green) - blue < 40) return "neutral";
+  const [red = 0, green = 0, blue = 0, alpha] = channels ?? [];
+  if (alpha === 0 || Math.max(red, green) - blue < 40) return "neutral";
   if (green > red) return "good";
   return (green - blue) / (red - blue) < 0.25 ? "bad" : "warning";
 }
 
-/**
- * Returns the thresholds that Grafana shows. It also stores default thresholds in panels that do not use them.
- *
- * @param defaults - the path of the panel's field options
- */
+/** The colour schemes that warn, with the tones of equal parts of the scale. */
+const gradients = new Map<string, BoardThreshold["tone"][]>([
+  ["continuous-GrYlRd", ["good", "warning", "bad"]],
+  ["continuous-RdYlGr", ["bad", "warning", "good"]],
+  ["continuous-BlYlRd", ["neutral", "warning", "bad"]],
+  ["continuous-YlRd", ["warning", "bad"]],
+]);
+
+/** Whether Grafana colours values. It also stores default thresholds in panels that do not use them. */
+export function isColoured(panel: Fields, type: BoardPanel["type"], options: FieldOptions): boolean {
+  const option = (id: string): Fields => new Fields(options.get(id));
+  if (type === "timeseries")
+    return (
+      /line|area|dashed/.test(option("custom.thresholdsStyle").string("mode")) ||
+      (option("color").string("mode") === "thresholds" &&
+        panel.peek("fieldConfig.defaults.custom.gradientMode") === "scheme")
+    );
+  if (type === "table")
+    return /color|gauge|basic/.test(
+      option("custom.cellOptions").string("type") || JSON.stringify(options.get("custom.displayMode") ?? ""),
+    );
+  return type === "gauge" || panel.string("options.colorMode") !== "none";
+}
+
+/** Converts the thresholds or the colour scheme of values that Grafana colours. */
 export function thresholdsOf(
-  panel: Fields,
-  defaults: string,
+  options: FieldOptions,
   {
     type,
     unit,
     min = 0,
-    max = unit === "ratio" ? 1 : 100,
+    max = unit === "ratio" ? 1 : unit === "percent" ? 100 : undefined,
   }: Pick<BoardPanel, "type" | "unit" | "min" | "max">,
+  report: PanelReport,
 ): BoardThreshold[] {
-  const legacy = panel.string("thresholds");
-  if (legacy !== "") {
-    const colours = panel.strings("colors");
-    if (type !== "gauge" && !panel.flag("colorValue") && !panel.flag("colorBackground")) return [];
-    const values = [undefined, ...legacy.split(",").flatMap((each) => numberOf(each) ?? [])];
-    return values.map((value, index) => ({ value, tone: toneOf(colours[index] ?? "") }));
+  const scheme = (type !== "timeseries" && new Fields(options.get("color")).string("mode")) || "thresholds";
+  const gradient = gradients.get(scheme);
+  if (scheme !== "thresholds" && gradient === undefined) return [];
+  const given = options.get("thresholds");
+  const config = new Fields(Array.isArray(given) ? { steps: given } : given);
+  const steps = (
+    gradient?.map((tone, index) => ({ value: (100 * index) / gradient.length, tone })) ??
+    config
+      .objects("steps")
+      .map((step) => ({ value: step.number("value"), tone: toneOf(step.string("color")) }))
+  ).map((step, index) => (index === 0 ? { ...step, value: undefined } : step));
+  if (steps.length < 2 || (gradient === undefined && config.string("mode") !== "percentage")) return steps;
+  if (max === undefined) {
+    report.meaning("colours relative to the highest value");
+    return [];
   }
-  if (panel.string("type") === "graph") {
-    return [
-      ...panel.objects("thresholds").map((each) => ({
-        value: each.number("value"),
-        tone: toneOf(each.string("lineColor") || each.string("colorMode")),
-      })),
-      ...[1, 2].map((index) => ({
-        value: panel.number(`grid.threshold${index}`),
-        tone: toneOf(panel.string(`grid.threshold${index}Color`)),
-      })),
-    ].filter(({ value }) => value !== undefined);
-  }
-  const path = `${defaults}.thresholds`;
-  const steps = panel.objects(Array.isArray(panel.value(path)) ? path : `${path}.steps`);
-  if (!showsThresholds(panel, defaults, type)) return [];
-  const isRelative = panel.string(`${path}.mode`) === "percentage";
-  return steps.map((step, index) => {
-    const value = index === 0 ? undefined : step.number("value");
-    return {
-      value: isRelative && value !== undefined ? min + ((max - min) * value) / 100 : value,
-      tone: toneOf(step.string("color")),
-    };
-  });
-}
-
-function showsThresholds(panel: Fields, defaults: string, type: BoardPanel["type"]): boolean {
-  if (type === "timeseries")
-    return /line|area|dashed/.test(panel.string(`${defaults}.custom.thresholdsStyle.mode`));
-  if (type === "table")
-    return /color|gauge/.test(
-      panel.string(`${defaults}.custom.cellOptions.type`) + panel.string(`${defaults}.custom.displayMode`),
-    );
-  return (
-    (panel.peek(`${defaults}.color.mode`) ?? "thresholds") === "thresholds" &&
-    panel.string("options.colorMode") !== "none"
-  );
+  return steps.map(({ value, tone }) => ({
+    value: value === undefined ? value : min + ((max - min) * value) / 100,
+    tone,
+  }));
 }

@@ -1,4 +1,4 @@
-import type { BoardUnit } from "../layout.ts";
+import type { BoardDisplay, BoardUnit } from "../layout.ts";
 
 /** Grafana's ids for each unit. */
 const ids: readonly (readonly [BoardUnit, ...string[]])[] = [
@@ -39,9 +39,56 @@ const ids: readonly (readonly [BoardUnit, ...string[]])[] = [
   ["joules", "joule"],
 ];
 
-/** Returns the unit for one of Grafana's ids, or undefined if boards have none. */
-export function unitFromGrafana(id: string): BoardUnit | undefined {
+/** Units that are shown as a plain number with a symbol after it. */
+const symbols = new Map(
+  Object.entries({
+    tbytes: "TiB",
+    dectbytes: "TB",
+    pbytes: "PiB",
+    decpbytes: "PB",
+    KiBs: "KiB/s",
+    MiBs: "MiB/s",
+    GiBs: "GiB/s",
+    GBs: "GB/s",
+    Kbits: "kbit/s",
+    Gbits: "Gbit/s",
+    mwatt: "mW",
+    kwatt: "kW",
+    watth: "Wh",
+    kwatth: "kWh",
+    voltamp: "VA",
+    mvolt: "mV",
+    mamp: "mA",
+    fahrenheit: "°F",
+    kelvin: "K",
+    pressurehpa: "hPa",
+    dB: "dB",
+    dBm: "dBm",
+    ppm: "ppm",
+  }),
+);
+const currencies = new Map(Object.entries({ USD: "$", EUR: "€", GBP: "£", JPY: "¥" }));
+
+/** A unit, and how its values are written. */
+export interface UnitFormat extends Pick<BoardDisplay, "scale" | "prefix" | "suffix"> {
+  readonly unit: BoardUnit;
+}
+
+/** Converts one of Grafana's ids. Returns undefined if boards have no such unit. */
+export function unitFromGrafana(id: string): UnitFormat | undefined {
   // Custom units, such as `errors/s`, are free text.
-  if (/^(?:[a-z]{4,} ?)?\/ ?s(?:ec)?$/.test(id)) return "per second";
-  return /^(?:dateTime|time:)/.test(id) ? "timestamp" : ids.find((each) => each.includes(id, 1))?.[0];
+  if (/^(?:[a-z]{4,} ?)?\/ ?s(?:ec)?$/.test(id)) return { unit: "per second" };
+  if (/^(?:dateTime|time:)/.test(id)) return { unit: "timestamp" };
+  if (/^(?:none|locale|string|)$/.test(id)) return { unit: "none", scale: "none" };
+  const unit = ids.find((each) => each.includes(id, 1))?.[0];
+  if (unit !== undefined)
+    return /^(?:dec.?bytes|Bps|[KM]Bs)$/.test(id) ? { unit, scale: "decimal" } : { unit };
+  const [, kind, text = symbols.get(id)] = /^(prefix:|suffix:|count:|currency:?)(.{1,40})$/.exec(id) ?? [];
+  if (text === undefined) return undefined;
+  if (kind?.startsWith("currency")) return { unit: "none", prefix: currencies.get(text) ?? text };
+  return {
+    unit: "none",
+    scale: "none",
+    ...(kind === "prefix:" ? { prefix: text } : { suffix: ` ${text.trim()}` }),
+  };
 }

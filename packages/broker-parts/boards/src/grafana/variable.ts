@@ -28,14 +28,15 @@ export function convertVariable(variable: Fields, context: Context): BoardVariab
           hidden: variable.number("hide") === 2 || type === "constant",
         });
   if (typeof converted === "string") {
-    context.omissions.add("variable", place, converted);
+    context.omissions.add(type === "datasource" ? "style" : "variable", place, converted);
     return undefined;
   }
   if (type === "textbox") context.omissions.add("option", place, "type textbox (shown as a list)");
   if (/\/[gms]*i[gms]*$/.test(variable.string("regex")))
     context.omissions.add("option", place, "regex flag i");
   // Even numbers are descending orders.
-  if ((variable.number("sort") || 1) % 2 === 0) context.omissions.add("option", place, "sort");
+  if ((variable.number("sort") || 1) % 2 === 0) context.omissions.add("style", place, "sort");
+  if (!variable.flag("auto")) for (const path of ["auto_count", "auto_min"]) variable.value(path);
   // These control Grafana's cache of the options.
   for (const path of ["current", "options", "refresh"]) variable.value(path);
   context.omissions.addUnread(place, variable);

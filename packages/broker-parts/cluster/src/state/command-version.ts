@@ -36,6 +36,9 @@ export const shardByHostSince = 12;
 /** The version from which brokers restore backups of version 2. It has no commands of its own. */
 export const columnBackupsSince = 12;
 
+/** The version from which boards keep their history, and panels can have their own timing, display and calculation. */
+export const boardExtensionsSince = 12;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

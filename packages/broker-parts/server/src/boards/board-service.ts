@@ -7,14 +7,23 @@ import {
   layoutOf,
   layoutWithCharts,
   parseLayout,
+  withoutExtensions,
 } from "@mon/boards/internal";
 import { parse } from "@mon/promql";
 import type { BoardService } from "@mon/proto";
 import { connectionKey } from "@mon/rpc";
 import { type BoardStore, boardsPart } from "@mon/shared-state/internal";
 
-/** Creates the handlers of `mon.v1.BoardService`. */
-export function createBoardService(store: BoardStore, now: () => number): ServiceImpl<typeof BoardService> {
+/**
+ * Creates the handlers of `mon.v1.BoardService`.
+ *
+ * @param allowsExtensions - whether all brokers can store the history of boards and the settings that release 0.3 lacks
+ */
+export function createBoardService(
+  store: BoardStore,
+  now: () => number,
+  allowsExtensions: () => boolean = () => false,
+): ServiceImpl<typeof BoardService> {
   /** @param audited - what the audit log records; it has no queries, because they can be long */
   const commit = async (
     context: HandlerContext,
@@ -40,7 +49,19 @@ export function createBoardService(store: BoardStore, now: () => number): Servic
       boards: store.state.boards.map((board) => messageOf(board, omitQueries)),
     }),
 
-    getBoard: ({ name }) => stored(name, true),
+    getBoard({ name, revision }) {
+      const current = find(name);
+      const history = current?.history ?? [];
+      const board = revision ? [current, ...history].find((each) => each?.revision === revision) : current;
+      return {
+        ...(board && { board: { ...messageOf(board, false), layout: layoutOf(board) } }),
+        history: history.map((each) => ({
+          revision: each.revision,
+          updatedAtMs: BigInt(each.updatedAtMs),
+          panels: panelCount(each),
+        })),
+      };
+    },
 
     async createBoard(request, context) {
       const { name, layout } = request;
@@ -59,6 +80,7 @@ export function createBoardService(store: BoardStore, now: () => number): Servic
         name,
         revision,
         content: contentOf(newName, request, find(name)),
+        ...(allowsExtensions() && { keepsHistory: true }),
       }));
       return stored(newName, layout !== undefined);
     },
@@ -71,7 +93,8 @@ export function createBoardService(store: BoardStore, now: () => number): Servic
     convertGrafanaDashboard({ json }, context) {
       context.values.get(connectionKey).caller?.describe({ characters: json.length });
       try {
-        return convertGrafanaDashboard(json, syntaxProblem);
+        const converted = convertGrafanaDashboard(json, syntaxProblem);
+        return allowsExtensions() ? converted : withoutExtensions(converted);
       } catch (error) {
         throw error instanceof RangeError ? ConnectError.from(error, Code.InvalidArgument) : error;
       }

@@ -9,8 +9,8 @@ import {
   encodeBoards,
   encodeBoardsCommand,
 } from "@mon/boards";
-import { hasLayout } from "@mon/boards/internal";
-import { boardLayoutsSince } from "@mon/cluster";
+import { hasLayout, isExtended } from "@mon/boards/internal";
+import { boardExtensionsSince, boardLayoutsSince } from "@mon/cluster";
 import type { Collection, SharedPart } from "../part.ts";
 
 const codes = {
@@ -24,7 +24,10 @@ const codes = {
 const boards: Collection<BoardsState, BoardsCommand> = {
   name: "boards",
   restoredWith: "samples",
-  save: (state) => (state.boards.length > 0 ? encodeBoards(state) : undefined),
+  save: ({ revision, boards: all }) =>
+    all.length > 0
+      ? encodeBoards({ revision, boards: all.map(({ history: _, ...board }) => board) })
+      : undefined,
   // A restore tries each command, so that its dry run fails at the limits too. An adoption must list boards that it will leave out.
   *additions(saved, state, { origin }) {
     let next = state;
@@ -41,7 +44,8 @@ const boards: Collection<BoardsState, BoardsCommand> = {
 export const boardsPart: SharedPart<BoardsFsm, BoardsState, BoardsCommand> = {
   number: 5,
   since: 8,
-  sinceOf: ({ change }) => (hasLayout(change) ? boardLayoutsSince : undefined),
+  sinceOf: ({ change }) =>
+    isExtended(change) ? boardExtensionsSince : hasLayout(change) ? boardLayoutsSince : undefined,
   create: () => new BoardsFsm(),
   encode: encodeBoardsCommand,
   stateOf: ({ state }) => state,

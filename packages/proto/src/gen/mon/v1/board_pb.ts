@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/board.proto.
  */
 export const file_mon_v1_board: GenFile = /*@__PURE__*/
-  fileDesc("ChJtb24vdjEvYm9hcmQucHJvdG8SBm1vbi52MSIqCgpCb2FyZENoYXJ0Eg0KBXRpdGxlGAEgASgJEg0KBXF1ZXJ5GAIgASgJIocBCgVCb2FyZBIMCgRuYW1lGAEgASgJEiIKBmNoYXJ0cxgCIAMoCzISLm1vbi52MS5Cb2FyZENoYXJ0EhAKCHJldmlzaW9uGAMgASgNEhUKDXVwZGF0ZWRfYXRfbXMYBCABKAMSIwoGbGF5b3V0GAUgASgLMhMubW9uLnYxLkJvYXJkTGF5b3V0IikKEUxpc3RCb2FyZHNSZXF1ZXN0EhQKDG9taXRfcXVlcmllcxgBIAEoCCIzChJMaXN0Qm9hcmRzUmVzcG9uc2USHQoGYm9hcmRzGAEgAygLMg0ubW9uLnYxLkJvYXJkImsKEkNyZWF0ZUJvYXJkUmVxdWVzdBIMCgRuYW1lGAEgASgJEiIKBmNoYXJ0cxgCIAMoCzISLm1vbi52MS5Cb2FyZENoYXJ0EiMKBmxheW91dBgDIAEoCzITLm1vbi52MS5Cb2FyZExheW91dCIzChNDcmVhdGVCb2FyZFJlc3BvbnNlEhwKBWJvYXJkGAEgASgLMg0ubW9uLnYxLkJvYXJkIo8BChJVcGRhdGVCb2FyZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoDRIQCghuZXdfbmFtZRgDIAEoCRIiCgZjaGFydHMYBCADKAsyEi5tb24udjEuQm9hcmRDaGFydBIjCgZsYXlvdXQYBSABKAsyEy5tb24udjEuQm9hcmRMYXlvdXQiMwoTVXBkYXRlQm9hcmRSZXNwb25zZRIcCgVib2FyZBgBIAEoCzINLm1vbi52MS5Cb2FyZCI0ChJEZWxldGVCb2FyZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoDSIVChNEZWxldGVCb2FyZFJlc3BvbnNlIh8KD0dldEJvYXJkUmVxdWVzdBIMCgRuYW1lGAEgASgJIjAKEEdldEJvYXJkUmVzcG9uc2USHAoFYm9hcmQYASABKAsyDS5tb24udjEuQm9hcmQiVwoLQm9hcmRMYXlvdXQSHgoEcm93cxgBIAMoCzIQLm1vbi52MS5Cb2FyZFJvdxIoCgl2YXJpYWJsZXMYAiADKAsyFS5tb24udjEuQm9hcmRWYXJpYWJsZSJQCghCb2FyZFJvdxINCgV0aXRsZRgBIAEoCRIRCgljb2xsYXBzZWQYAiABKAgSIgoGcGFuZWxzGAMgAygLMhIubW9uLnYxLkJvYXJkUGFuZWwivgIKCkJvYXJkUGFuZWwSDAoEdHlwZRgBIAEoCRINCgV0aXRsZRgCIAEoCRITCgtkZXNjcmlwdGlvbhgDIAEoCRINCgV3aWR0aBgEIAEoDRIOCgZoZWlnaHQYBSABKA0SIwoHcXVlcmllcxgGIAMoCzISLm1vbi52MS5Cb2FyZFF1ZXJ5EgwKBHVuaXQYByABKAkSEAoDbWluGAggASgBSACIAQESEAoDbWF4GAkgASgBSAGIAQESKgoKdGhyZXNob2xkcxgKIAMoCzIWLm1vbi52MS5Cb2FyZFRocmVzaG9sZBIPCgdyZWR1Y2VyGAsgASgJEisKC3ZhbHVlX3RleHRzGAwgAygLMhYubW9uLnYxLkJvYXJkVmFsdWVUZXh0Eg4KBmxhYmVscxgNIAMoCUIGCgRfbWluQgYKBF9tYXgiSAoKQm9hcmRRdWVyeRIMCgRleHByGAEgASgJEg4KBmxlZ2VuZBgCIAEoCRIOCgZmaWx0ZXIYAyABKAkSDAoEdW5pdBgEIAEoCSI8Cg5Cb2FyZFRocmVzaG9sZBISCgV2YWx1ZRgBIAEoAUgAiAEBEgwKBHRvbmUYAiABKAlCCAoGX3ZhbHVlIi0KDkJvYXJkVmFsdWVUZXh0Eg0KBXZhbHVlGAEgASgBEgwKBHRleHQYAiABKAki2AEKDUJvYXJkVmFyaWFibGUSDAoEbmFtZRgBIAEoCRINCgV0aXRsZRgCIAEoCRIOCgZzb3VyY2UYAyABKAkSDQoFbGFiZWwYBCABKAkSDQoFcXVlcnkYBSABKAkSDgoGdmFsdWVzGAYgAygJEg8KB3BhdHRlcm4YByABKAkSEAoIbXVsdGlwbGUYCCABKAgSEgoKb2ZmZXJzX2FsbBgJIAEoCBITCgthbGxfcGF0dGVybhgKIAEoCRIQCghkZWZhdWx0cxgLIAMoCRIOCgZoaWRkZW4YDCABKAgiLgoeQ29udmVydEdyYWZhbmFEYXNoYm9hcmRSZXF1ZXN0EgwKBGpzb24YASABKAkirgEKH0NvbnZlcnRHcmFmYW5hRGFzaGJvYXJkUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIjCgZsYXlvdXQYAiABKAsyEy5tb24udjEuQm9hcmRMYXlvdXQSKAoJb21pc3Npb25zGAMgAygLMhUubW9uLnYxLkJvYXJkT21pc3Npb24SFAoMcGFuZWxzX2ZvdW5kGAQgASgNEhgKEHBhbmVsc19jb252ZXJ0ZWQYBSABKA0iPQoNQm9hcmRPbWlzc2lvbhIMCgRraW5kGAEgASgJEg4KBmRldGFpbBgCIAEoCRIOCgZwbGFjZXMYAyADKAky1gMKDEJvYXJkU2VydmljZRJDCgpMaXN0Qm9hcmRzEhkubW9uLnYxLkxpc3RCb2FyZHNSZXF1ZXN0GhoubW9uLnYxLkxpc3RCb2FyZHNSZXNwb25zZRI9CghHZXRCb2FyZBIXLm1vbi52MS5HZXRCb2FyZFJlcXVlc3QaGC5tb24udjEuR2V0Qm9hcmRSZXNwb25zZRJqChdDb252ZXJ0R3JhZmFuYURhc2hib2FyZBImLm1vbi52MS5Db252ZXJ0R3JhZmFuYURhc2hib2FyZFJlcXVlc3QaJy5tb24udjEuQ29udmVydEdyYWZhbmFEYXNoYm9hcmRSZXNwb25zZRJGCgtDcmVhdGVCb2FyZBIaLm1vbi52MS5DcmVhdGVCb2FyZFJlcXVlc3QaGy5tb24udjEuQ3JlYXRlQm9hcmRSZXNwb25zZRJGCgtVcGRhdGVCb2FyZBIaLm1vbi52MS5VcGRhdGVCb2FyZFJlcXVlc3QaGy5tb24udjEuVXBkYXRlQm9hcmRSZXNwb25zZRJGCgtEZWxldGVCb2FyZBIaLm1vbi52MS5EZWxldGVCb2FyZFJlcXVlc3QaGy5tb24udjEuRGVsZXRlQm9hcmRSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("ChJtb24vdjEvYm9hcmQucHJvdG8SBm1vbi52MSIqCgpCb2FyZENoYXJ0Eg0KBXRpdGxlGAEgASgJEg0KBXF1ZXJ5GAIgASgJIocBCgVCb2FyZBIMCgRuYW1lGAEgASgJEiIKBmNoYXJ0cxgCIAMoCzISLm1vbi52MS5Cb2FyZENoYXJ0EhAKCHJldmlzaW9uGAMgASgNEhUKDXVwZGF0ZWRfYXRfbXMYBCABKAMSIwoGbGF5b3V0GAUgASgLMhMubW9uLnYxLkJvYXJkTGF5b3V0IikKEUxpc3RCb2FyZHNSZXF1ZXN0EhQKDG9taXRfcXVlcmllcxgBIAEoCCIzChJMaXN0Qm9hcmRzUmVzcG9uc2USHQoGYm9hcmRzGAEgAygLMg0ubW9uLnYxLkJvYXJkImsKEkNyZWF0ZUJvYXJkUmVxdWVzdBIMCgRuYW1lGAEgASgJEiIKBmNoYXJ0cxgCIAMoCzISLm1vbi52MS5Cb2FyZENoYXJ0EiMKBmxheW91dBgDIAEoCzITLm1vbi52MS5Cb2FyZExheW91dCIzChNDcmVhdGVCb2FyZFJlc3BvbnNlEhwKBWJvYXJkGAEgASgLMg0ubW9uLnYxLkJvYXJkIo8BChJVcGRhdGVCb2FyZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoDRIQCghuZXdfbmFtZRgDIAEoCRIiCgZjaGFydHMYBCADKAsyEi5tb24udjEuQm9hcmRDaGFydBIjCgZsYXlvdXQYBSABKAsyEy5tb24udjEuQm9hcmRMYXlvdXQiMwoTVXBkYXRlQm9hcmRSZXNwb25zZRIcCgVib2FyZBgBIAEoCzINLm1vbi52MS5Cb2FyZCI0ChJEZWxldGVCb2FyZFJlcXVlc3QSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoDSIVChNEZWxldGVCb2FyZFJlc3BvbnNlIkMKD0dldEJvYXJkUmVxdWVzdBIMCgRuYW1lGAEgASgJEhUKCHJldmlzaW9uGAIgASgNSACIAQFCCwoJX3JldmlzaW9uIlcKEEdldEJvYXJkUmVzcG9uc2USHAoFYm9hcmQYASABKAsyDS5tb24udjEuQm9hcmQSJQoHaGlzdG9yeRgCIAMoCzIULm1vbi52MS5Cb2FyZFZlcnNpb24iRwoMQm9hcmRWZXJzaW9uEhAKCHJldmlzaW9uGAEgASgNEhUKDXVwZGF0ZWRfYXRfbXMYAiABKAMSDgoGcGFuZWxzGAMgASgNIlcKC0JvYXJkTGF5b3V0Eh4KBHJvd3MYASADKAsyEC5tb24udjEuQm9hcmRSb3cSKAoJdmFyaWFibGVzGAIgAygLMhUubW9uLnYxLkJvYXJkVmFyaWFibGUiUAoIQm9hcmRSb3cSDQoFdGl0bGUYASABKAkSEQoJY29sbGFwc2VkGAIgASgIEiIKBnBhbmVscxgDIAMoCzISLm1vbi52MS5Cb2FyZFBhbmVsIskDCgpCb2FyZFBhbmVsEgwKBHR5cGUYASABKAkSDQoFdGl0bGUYAiABKAkSEwoLZGVzY3JpcHRpb24YAyABKAkSDQoFd2lkdGgYBCABKA0SDgoGaGVpZ2h0GAUgASgNEiMKB3F1ZXJpZXMYBiADKAsyEi5tb24udjEuQm9hcmRRdWVyeRIMCgR1bml0GAcgASgJEhAKA21pbhgIIAEoAUgAiAEBEhAKA21heBgJIAEoAUgBiAEBEioKCnRocmVzaG9sZHMYCiADKAsyFi5tb24udjEuQm9hcmRUaHJlc2hvbGQSDwoHcmVkdWNlchgLIAEoCRIrCgt2YWx1ZV90ZXh0cxgMIAMoCzIWLm1vbi52MS5Cb2FyZFZhbHVlVGV4dBIOCgZsYWJlbHMYDSADKAkSGAoLY2FsY3VsYXRpb24YDiABKAlIAogBARIjCgZ0aW1pbmcYDyABKAsyEy5tb24udjEuQm9hcmRUaW1pbmcSJQoHZGlzcGxheRgQIAEoCzIULm1vbi52MS5Cb2FyZERpc3BsYXkSEwoLZGlmZmVyZW5jZXMYESADKAlCBgoEX21pbkIGCgRfbWF4Qg4KDF9jYWxjdWxhdGlvbiKVAQoLQm9hcmRUaW1pbmcSEgoFcmFuZ2UYASABKAlIAIgBARISCgVzaGlmdBgCIAEoCUgBiAEBEhUKCHN0ZXBfbWluGAMgASgJSAKIAQESFwoKcG9pbnRzX21heBgEIAEoDUgDiAEBQggKBl9yYW5nZUIICgZfc2hpZnRCCwoJX3N0ZXBfbWluQg0KC19wb2ludHNfbWF4IvsCCgxCb2FyZERpc3BsYXkSFQoIZGVjaW1hbHMYASABKA1IAIgBARISCgVzY2FsZRgCIAEoCUgBiAEBEhMKBnByZWZpeBgDIAEoCUgCiAEBEhMKBnN1ZmZpeBgEIAEoCUgDiAEBEhEKBHRleHQYBSABKAlIBIgBARIlCgdtaXNzaW5nGAYgASgLMhQubW9uLnYxLkJvYXJkTWFwcGluZxImCghtYXBwaW5ncxgHIAMoCzIULm1vbi52MS5Cb2FyZE1hcHBpbmcSKgoKdGhyZXNob2xkcxgIIAMoCzIWLm1vbi52MS5Cb2FyZFRocmVzaG9sZBIQCgNtaW4YCSABKAFIBYgBARIQCgNtYXgYCiABKAFIBogBARITCgZoaWRkZW4YCyABKAhIB4gBAUILCglfZGVjaW1hbHNCCAoGX3NjYWxlQgkKB19wcmVmaXhCCQoHX3N1ZmZpeEIHCgVfdGV4dEIGCgRfbWluQgYKBF9tYXhCCQoHX2hpZGRlbiJeCgxCb2FyZE1hcHBpbmcSEQoEZnJvbRgBIAEoAUgAiAEBEg8KAnRvGAIgASgBSAGIAQESDAoEdGV4dBgDIAEoCRIMCgR0b25lGAQgASgJQgcKBV9mcm9tQgUKA190byJvCgpCb2FyZFF1ZXJ5EgwKBGV4cHIYASABKAkSDgoGbGVnZW5kGAIgASgJEg4KBmZpbHRlchgDIAEoCRIMCgR1bml0GAQgASgJEiUKB2Rpc3BsYXkYBSABKAsyFC5tb24udjEuQm9hcmREaXNwbGF5IjwKDkJvYXJkVGhyZXNob2xkEhIKBXZhbHVlGAEgASgBSACIAQESDAoEdG9uZRgCIAEoCUIICgZfdmFsdWUiLQoOQm9hcmRWYWx1ZVRleHQSDQoFdmFsdWUYASABKAESDAoEdGV4dBgCIAEoCSLYAQoNQm9hcmRWYXJpYWJsZRIMCgRuYW1lGAEgASgJEg0KBXRpdGxlGAIgASgJEg4KBnNvdXJjZRgDIAEoCRINCgVsYWJlbBgEIAEoCRINCgVxdWVyeRgFIAEoCRIOCgZ2YWx1ZXMYBiADKAkSDwoHcGF0dGVybhgHIAEoCRIQCghtdWx0aXBsZRgIIAEoCBISCgpvZmZlcnNfYWxsGAkgASgIEhMKC2FsbF9wYXR0ZXJuGAogASgJEhAKCGRlZmF1bHRzGAsgAygJEg4KBmhpZGRlbhgMIAEoCCIuCh5Db252ZXJ0R3JhZmFuYURhc2hib2FyZFJlcXVlc3QSDAoEanNvbhgBIAEoCSKuAQofQ29udmVydEdyYWZhbmFEYXNoYm9hcmRSZXNwb25zZRIMCgRuYW1lGAEgASgJEiMKBmxheW91dBgCIAEoCzITLm1vbi52MS5Cb2FyZExheW91dBIoCglvbWlzc2lvbnMYAyADKAsyFS5tb24udjEuQm9hcmRPbWlzc2lvbhIUCgxwYW5lbHNfZm91bmQYBCABKA0SGAoQcGFuZWxzX2NvbnZlcnRlZBgFIAEoDSI9Cg1Cb2FyZE9taXNzaW9uEgwKBGtpbmQYASABKAkSDgoGZGV0YWlsGAIgASgJEg4KBnBsYWNlcxgDIAMoCTLWAwoMQm9hcmRTZXJ2aWNlEkMKCkxpc3RCb2FyZHMSGS5tb24udjEuTGlzdEJvYXJkc1JlcXVlc3QaGi5tb24udjEuTGlzdEJvYXJkc1Jlc3BvbnNlEj0KCEdldEJvYXJkEhcubW9uLnYxLkdldEJvYXJkUmVxdWVzdBoYLm1vbi52MS5HZXRCb2FyZFJlc3BvbnNlEmoKF0NvbnZlcnRHcmFmYW5hRGFzaGJvYXJkEiYubW9uLnYxLkNvbnZlcnRHcmFmYW5hRGFzaGJvYXJkUmVxdWVzdBonLm1vbi52MS5Db252ZXJ0R3JhZmFuYURhc2hib2FyZFJlc3BvbnNlEkYKC0NyZWF0ZUJvYXJkEhoubW9uLnYxLkNyZWF0ZUJvYXJkUmVxdWVzdBobLm1vbi52MS5DcmVhdGVCb2FyZFJlc3BvbnNlEkYKC1VwZGF0ZUJvYXJkEhoubW9uLnYxLlVwZGF0ZUJvYXJkUmVxdWVzdBobLm1vbi52MS5VcGRhdGVCb2FyZFJlc3BvbnNlEkYKC0RlbGV0ZUJvYXJkEhoubW9uLnYxLkRlbGV0ZUJvYXJkUmVxdWVzdBobLm1vbi52MS5EZWxldGVCb2FyZFJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * A chart on a board.
@@ -312,6 +312,13 @@ export type GetBoardRequest = Message<"mon.v1.GetBoardRequest"> & {
    * @generated from field: string name = 1;
    */
   name: string;
+
+  /**
+   * Selects an earlier version. The default is the current one.
+   *
+   * @generated from field: optional uint32 revision = 2;
+   */
+  revision?: number | undefined;
 };
 
 /**
@@ -328,11 +335,18 @@ export const GetBoardRequestSchema: GenMessage<GetBoardRequest> = /*@__PURE__*/
  */
 export type GetBoardResponse = Message<"mon.v1.GetBoardResponse"> & {
   /**
-   * The board with its layout; absent if there is none of that name.
+   * The board with its layout; absent if there is none of that name and revision.
    *
    * @generated from field: mon.v1.Board board = 1;
    */
   board?: Board | undefined;
+
+  /**
+   * Its earlier versions, newest first. To restore one, read it and pass its layout to `UpdateBoard`.
+   *
+   * @generated from field: repeated mon.v1.BoardVersion history = 2;
+   */
+  history: BoardVersion[];
 };
 
 /**
@@ -341,6 +355,41 @@ export type GetBoardResponse = Message<"mon.v1.GetBoardResponse"> & {
  */
 export const GetBoardResponseSchema: GenMessage<GetBoardResponse> = /*@__PURE__*/
   messageDesc(file_mon_v1_board, 11);
+
+/**
+ * An earlier version of a board.
+ *
+ * @generated from message mon.v1.BoardVersion
+ */
+export type BoardVersion = Message<"mon.v1.BoardVersion"> & {
+  /**
+   * The revision that the board had.
+   *
+   * @generated from field: uint32 revision = 1;
+   */
+  revision: number;
+
+  /**
+   * When it was saved, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: int64 updated_at_ms = 2;
+   */
+  updatedAtMs: bigint;
+
+  /**
+   * Its number of panels.
+   *
+   * @generated from field: uint32 panels = 3;
+   */
+  panels: number;
+};
+
+/**
+ * Describes the message mon.v1.BoardVersion.
+ * Use `create(BoardVersionSchema)` to create a new message.
+ */
+export const BoardVersionSchema: GenMessage<BoardVersion> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 12);
 
 /**
  * What a board shows: at most 400 panels, and 512 KiB as JSON.
@@ -368,7 +417,7 @@ export type BoardLayout = Message<"mon.v1.BoardLayout"> & {
  * Use `create(BoardLayoutSchema)` to create a new message.
  */
 export const BoardLayoutSchema: GenMessage<BoardLayout> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 12);
+  messageDesc(file_mon_v1_board, 13);
 
 /**
  * A group of panels.
@@ -403,7 +452,7 @@ export type BoardRow = Message<"mon.v1.BoardRow"> & {
  * Use `create(BoardRowSchema)` to create a new message.
  */
 export const BoardRowSchema: GenMessage<BoardRow> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 13);
+  messageDesc(file_mon_v1_board, 14);
 
 /**
  * The results of some queries, and how they are shown. All strings are shown as plain text.
@@ -501,6 +550,35 @@ export type BoardPanel = Message<"mon.v1.BoardPanel"> & {
    * @generated from field: repeated string labels = 13;
    */
   labels: string[];
+
+  /**
+   * Replaces `reducer` with Grafana's calculation of that name: `lastNotNull`, `delta`, `diff`, `diffperc`, `range`, `count`,
+   * `changeCount`, `distinctCount`, `variance`, `stdDev`, `median`, or `p1` to `p99`.
+   *
+   * @generated from field: optional string calculation = 14;
+   */
+  calculation?: string | undefined;
+
+  /**
+   * The panel's own time range and step.
+   *
+   * @generated from field: mon.v1.BoardTiming timing = 15;
+   */
+  timing?: BoardTiming | undefined;
+
+  /**
+   * How its values are written.
+   *
+   * @generated from field: mon.v1.BoardDisplay display = 16;
+   */
+  display?: BoardDisplay | undefined;
+
+  /**
+   * How an imported panel differs from the original in what it means. Its viewers see this.
+   *
+   * @generated from field: repeated string differences = 17;
+   */
+  differences: string[];
 };
 
 /**
@@ -508,7 +586,182 @@ export type BoardPanel = Message<"mon.v1.BoardPanel"> & {
  * Use `create(BoardPanelSchema)` to create a new message.
  */
 export const BoardPanelSchema: GenMessage<BoardPanel> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 14);
+  messageDesc(file_mon_v1_board, 15);
+
+/**
+ * The times at which a panel is evaluated. The strings may have variables.
+ *
+ * @generated from message mon.v1.BoardTiming
+ */
+export type BoardTiming = Message<"mon.v1.BoardTiming"> & {
+  /**
+   * The start, relative to the end of the page's range: a duration such as `5m`, or the start of a calendar period such as `now/d`.
+   *
+   * @generated from field: optional string range = 1;
+   */
+  range?: string | undefined;
+
+  /**
+   * Moves the range back, such as `1w`. With `1d/d`, it is also extended to whole days.
+   *
+   * @generated from field: optional string shift = 2;
+   */
+  shift?: string | undefined;
+
+  /**
+   * The shortest step, such as `1m`.
+   *
+   * @generated from field: optional string step_min = 3;
+   */
+  stepMin?: string | undefined;
+
+  /**
+   * The most steps. The default is 300.
+   *
+   * @generated from field: optional uint32 points_max = 4;
+   */
+  pointsMax?: number | undefined;
+};
+
+/**
+ * Describes the message mon.v1.BoardTiming.
+ * Use `create(BoardTimingSchema)` to create a new message.
+ */
+export const BoardTimingSchema: GenMessage<BoardTiming> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 16);
+
+/**
+ * How values are written. Each field that a query sets replaces that of its panel.
+ *
+ * @generated from message mon.v1.BoardDisplay
+ */
+export type BoardDisplay = Message<"mon.v1.BoardDisplay"> & {
+  /**
+   * From 0 to 20. The default is about three significant digits.
+   *
+   * @generated from field: optional uint32 decimals = 1;
+   */
+  decimals?: number | undefined;
+
+  /**
+   * `auto` (the default), `none` for numbers without prefixes such as k and M, or `decimal` for bytes in powers of 1,000.
+   *
+   * @generated from field: optional string scale = 2;
+   */
+  scale?: string | undefined;
+
+  /**
+   * Written before the number.
+   *
+   * @generated from field: optional string prefix = 3;
+   */
+  prefix?: string | undefined;
+
+  /**
+   * Written after the number and its unit.
+   *
+   * @generated from field: optional string suffix = 4;
+   */
+  suffix?: string | undefined;
+
+  /**
+   * Shown instead of the number. `{{label}}` stands for a label's value.
+   *
+   * @generated from field: optional string text = 5;
+   */
+  text?: string | undefined;
+
+  /**
+   * Shown if there is no value. Its bounds are ignored.
+   *
+   * @generated from field: mon.v1.BoardMapping missing = 6;
+   */
+  missing?: BoardMapping | undefined;
+
+  /**
+   * The first one that contains a value applies. They take precedence over `value_texts` and thresholds.
+   *
+   * @generated from field: repeated mon.v1.BoardMapping mappings = 7;
+   */
+  mappings: BoardMapping[];
+
+  /**
+   * Replaces the panel's `thresholds`.
+   *
+   * @generated from field: repeated mon.v1.BoardThreshold thresholds = 8;
+   */
+  thresholds: BoardThreshold[];
+
+  /**
+   * Replaces the panel's `min`.
+   *
+   * @generated from field: optional double min = 9;
+   */
+  min?: number | undefined;
+
+  /**
+   * Replaces the panel's `max`.
+   *
+   * @generated from field: optional double max = 10;
+   */
+  max?: number | undefined;
+
+  /**
+   * Whether the values are left out. A table still shows the labels.
+   *
+   * @generated from field: optional bool hidden = 11;
+   */
+  hidden?: boolean | undefined;
+};
+
+/**
+ * Describes the message mon.v1.BoardDisplay.
+ * Use `create(BoardDisplaySchema)` to create a new message.
+ */
+export const BoardDisplaySchema: GenMessage<BoardDisplay> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 17);
+
+/**
+ * The text and the tone of a range of values.
+ *
+ * @generated from message mon.v1.BoardMapping
+ */
+export type BoardMapping = Message<"mon.v1.BoardMapping"> & {
+  /**
+   * The lowest value, if there is a limit.
+   *
+   * @generated from field: optional double from = 1;
+   */
+  from?: number | undefined;
+
+  /**
+   * The highest value, if there is a limit.
+   *
+   * @generated from field: optional double to = 2;
+   */
+  to?: number | undefined;
+
+  /**
+   * Empty keeps the number.
+   *
+   * @generated from field: string text = 3;
+   */
+  text: string;
+
+  /**
+   * As in `BoardThreshold`. Empty keeps the tone of the thresholds.
+   *
+   * @generated from field: string tone = 4;
+   */
+  tone: string;
+};
+
+/**
+ * Describes the message mon.v1.BoardMapping.
+ * Use `create(BoardMappingSchema)` to create a new message.
+ */
+export const BoardMappingSchema: GenMessage<BoardMapping> = /*@__PURE__*/
+  messageDesc(file_mon_v1_board, 18);
 
 /**
  * A query of a panel.
@@ -543,6 +796,13 @@ export type BoardQuery = Message<"mon.v1.BoardQuery"> & {
    * @generated from field: string unit = 4;
    */
   unit: string;
+
+  /**
+   * Overrides how the panel writes values.
+   *
+   * @generated from field: mon.v1.BoardDisplay display = 5;
+   */
+  display?: BoardDisplay | undefined;
 };
 
 /**
@@ -550,7 +810,7 @@ export type BoardQuery = Message<"mon.v1.BoardQuery"> & {
  * Use `create(BoardQuerySchema)` to create a new message.
  */
 export const BoardQuerySchema: GenMessage<BoardQuery> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 15);
+  messageDesc(file_mon_v1_board, 19);
 
 /**
  * The start of a range of values.
@@ -578,7 +838,7 @@ export type BoardThreshold = Message<"mon.v1.BoardThreshold"> & {
  * Use `create(BoardThresholdSchema)` to create a new message.
  */
 export const BoardThresholdSchema: GenMessage<BoardThreshold> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 16);
+  messageDesc(file_mon_v1_board, 20);
 
 /**
  * A text that is shown instead of a value, such as "Up" for 1.
@@ -606,7 +866,7 @@ export type BoardValueText = Message<"mon.v1.BoardValueText"> & {
  * Use `create(BoardValueTextSchema)` to create a new message.
  */
 export const BoardValueTextSchema: GenMessage<BoardValueText> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 17);
+  messageDesc(file_mon_v1_board, 21);
 
 /**
  * A value that the viewer of a board chooses.
@@ -704,7 +964,7 @@ export type BoardVariable = Message<"mon.v1.BoardVariable"> & {
  * Use `create(BoardVariableSchema)` to create a new message.
  */
 export const BoardVariableSchema: GenMessage<BoardVariable> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 18);
+  messageDesc(file_mon_v1_board, 22);
 
 /**
  * A dashboard to convert.
@@ -713,7 +973,7 @@ export const BoardVariableSchema: GenMessage<BoardVariable> = /*@__PURE__*/
  */
 export type ConvertGrafanaDashboardRequest = Message<"mon.v1.ConvertGrafanaDashboardRequest"> & {
   /**
-   * Its JSON, as Grafana exports it.
+   * Its JSON, as Grafana exports it. An exported board is an object with `name` and `layout`.
    *
    * @generated from field: string json = 1;
    */
@@ -725,7 +985,7 @@ export type ConvertGrafanaDashboardRequest = Message<"mon.v1.ConvertGrafanaDashb
  * Use `create(ConvertGrafanaDashboardRequestSchema)` to create a new message.
  */
 export const ConvertGrafanaDashboardRequestSchema: GenMessage<ConvertGrafanaDashboardRequest> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 19);
+  messageDesc(file_mon_v1_board, 23);
 
 /**
  * A board that can be passed to `CreateBoard`.
@@ -774,7 +1034,7 @@ export type ConvertGrafanaDashboardResponse = Message<"mon.v1.ConvertGrafanaDash
  * Use `create(ConvertGrafanaDashboardResponseSchema)` to create a new message.
  */
 export const ConvertGrafanaDashboardResponseSchema: GenMessage<ConvertGrafanaDashboardResponse> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 20);
+  messageDesc(file_mon_v1_board, 24);
 
 /**
  * A part of a Grafana dashboard that a board does not have.
@@ -783,7 +1043,7 @@ export const ConvertGrafanaDashboardResponseSchema: GenMessage<ConvertGrafanaDas
  */
 export type BoardOmission = Message<"mon.v1.BoardOmission"> & {
   /**
-   * `panel`, `query`, `variable`, `option`, or `style` for an option that only affects the appearance.
+   * `panel`, `query`, `variable` or `option`, which can change the meaning, or `style`, which changes no value and no warning colour.
    *
    * @generated from field: string kind = 1;
    */
@@ -809,7 +1069,7 @@ export type BoardOmission = Message<"mon.v1.BoardOmission"> & {
  * Use `create(BoardOmissionSchema)` to create a new message.
  */
 export const BoardOmissionSchema: GenMessage<BoardOmission> = /*@__PURE__*/
-  messageDesc(file_mon_v1_board, 21);
+  messageDesc(file_mon_v1_board, 25);
 
 /**
  * Stores named boards of charts for all users of the console. In a cluster, a change needs a majority (`UNAVAILABLE` otherwise), and
@@ -839,7 +1099,7 @@ export const BoardService: GenService<{
     output: typeof GetBoardResponseSchema;
   },
   /**
-   * Converts a Grafana dashboard, and stores nothing.
+   * Converts a Grafana dashboard or reads an exported board, and stores nothing.
    *
    * @generated from rpc mon.v1.BoardService.ConvertGrafanaDashboard
    */
