@@ -101,12 +101,17 @@ function scaled(value: number, base: number, prefixes: readonly string[], space:
   let index = 0;
   let rest = value;
   while (Math.abs(Number(rest.toPrecision(4))) >= base && index < prefixes.length - 1) {
-    rest /= base;
+    // A value that was rounded up to the next prefix shows as 1 of it.
+    rest = Math.sign(rest) * Math.max(1, Math.abs(rest) / base);
     index++;
   }
   return significant(rest) + space + prefixes[index]!;
 }
 
+/** Rounds to four digits, or to more if a miss would look like a perfect 1 or 100. */
 function significant(value: number): string {
-  return String(Number(value.toPrecision(4)));
+  const rounded = (digits: number): number => Number(value.toPrecision(digits));
+  let digits = 4;
+  while (digits < 12 && value < rounded(digits) && [1, 100].includes(rounded(digits))) digits++;
+  return String(rounded(digits));
 }

@@ -5,7 +5,7 @@ import { enumWord, jsonInteger, jsonNumber } from "../src/json.ts";
 import { sparkline } from "../src/sparkline.ts";
 import { formatTable } from "../src/table.ts";
 import { displayWidth, printable } from "../src/text.ts";
-import { formatValue, unitFromName } from "../src/units.ts";
+import { formatNumber, formatValue, unitFromName } from "../src/units.ts";
 import { property } from "./support/seed.ts";
 
 describe("a table", () => {
@@ -128,4 +128,8 @@ describe("JSON", () => {
   it("shows an unknown enum value as its number", () => {
     expect([enumWord({ FSYNC: 4 }, 4), enumWord({ FSYNC: 4 }, 9)]).toEqual(["fsync", "9"]);
   });
+});
+
+it("does not round a miss to a perfect score", () => {
+  expect([0.99999, 99.9996, 999_999].map(formatNumber)).toEqual(["0.99999", "99.9996", "1M"]);
 });
