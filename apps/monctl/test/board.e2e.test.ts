@@ -37,6 +37,33 @@ describe("monctl board", { timeout: 120_000 }, () => {
     expect((await board("delete", "Shop")).stderr).toContain('there is no board "Shop"');
   });
 
+  it("undoes an edit, and imports what it has exported", async () => {
+    const file = join(broker.dataDir, "edited.json");
+    const store = (json: string) => {
+      writeFileSync(file, json);
+      return board("import", file, "--replace");
+    };
+    const panel = {
+      type: "singlestat",
+      timeFrom: "5m",
+      valueMaps: [{ value: "0", text: "Down" }],
+      targets: [{ expr: "up" }],
+    };
+    await store(JSON.stringify({ title: "Edited", panels: [panel] }));
+    const { stdout: exported } = await board("export", "Edited");
+    expect((await board("undo", "Edited")).stderr).toContain("no earlier version");
+    await store(JSON.stringify({ title: "Edited", panels: [panel, panel] }));
+    await board("undo", "Edited");
+    expect(JSON.parse((await board("history", "Edited", "--json")).stdout).history).toMatchObject([
+      { panels: 2 },
+      { panels: 1 },
+    ]);
+    expect((await board("export", "Edited")).stdout).toBe(exported);
+    await board("delete", "Edited");
+    await store(exported);
+    expect((await board("export", "Edited")).stdout).toBe(exported);
+  });
+
   it.runIf(existsSync(dashboards))(
     "imports at least 90 % of the panels of each public dashboard",
     async () => {

@@ -1,5 +1,11 @@
+import { toJson } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { Board, ConvertGrafanaDashboardResponse } from "@mon/proto";
+import {
+  type Board,
+  BoardLayoutSchema,
+  type BoardVersion,
+  type ConvertGrafanaDashboardResponse,
+} from "@mon/proto";
 import type { Command } from "commander";
 import { type Choose, type Context, commonFormats, showOnce } from "../context.ts";
 import { MonctlError } from "../errors.ts";
@@ -15,17 +21,17 @@ interface ImportOptions {
   readonly dryRun?: boolean;
 }
 
-/** The table names this many of the places that lack an option. */
+/** The table names this many of the places that lack a style. */
 const placesMax = 3;
 
-/** Adds `board list`, `board import` and `board delete`. */
+/** Adds `board` and its subcommands. */
 export function addBoard(program: Command, choose: Choose): void {
   const show = (view: (context: Context) => Promise<View>) =>
     choose(commonFormats, (context) => showOnce(context, () => view(context)));
   const board = program
     .command("board")
-    .summary("boards: list, import from Grafana, delete")
-    .description("Lists, imports and deletes the boards of the console.")
+    .summary("boards: list, import from Grafana, export, undo, delete")
+    .description("Lists, imports, exports and deletes the boards of the console, and undoes their edits.")
     .addHelpText("after", examples("monctl board list", "monctl board import node-exporter-full.json"));
   board
     .command("list", { isDefault: true })
@@ -40,9 +46,9 @@ export function addBoard(program: Command, choose: Choose): void {
     );
   board
     .command("import")
-    .summary("import a Grafana dashboard")
+    .summary("import a Grafana dashboard or an exported board")
     .description(
-      "Converts a Grafana dashboard to a board, and lists each panel, query, variable and option that was left out.",
+      "Converts a Grafana dashboard to a board, and lists the changes of meaning and of style. It also reads exported boards.",
     )
     .argument("<file>", "the dashboard's JSON")
     .option("--name <name>", "the board's name (default: the dashboard's title)")
@@ -56,6 +62,30 @@ export function addBoard(program: Command, choose: Choose): void {
       ),
     )
     .action((file: string, options: ImportOptions) => show((context) => importBoard(context, file, options)));
+  board
+    .command("export")
+    .summary("print a board as JSON")
+    .description("Prints a board in the form that monctl board import reads.")
+    .argument("<name>", "its name, as monctl board list shows it")
+    .addHelpText("after", examples("monctl board export Redis > redis.json"))
+    .action((name: string) => show(async (context) => exportView((await readBoard(context, name)).board)));
+  board
+    .command("history")
+    .summary("list the earlier versions of a board")
+    .description("Lists the versions of a board that monctl board undo can restore, newest first.")
+    .argument("<name>", "its name, as monctl board list shows it")
+    .addHelpText("after", examples("monctl board history Redis"))
+    .action((name: string) => show(async (context) => historyView((await readBoard(context, name)).history)));
+  board
+    .command("undo")
+    .summary("restore an earlier version of a board")
+    .description(
+      "Saves an earlier version of a board as the current one. The replaced version stays in the history.",
+    )
+    .argument("<name>", "its name, as monctl board list shows it")
+    .option("--to <revision>", "a revision that monctl board history shows (default: the newest)")
+    .addHelpText("after", examples("monctl board undo Redis", "monctl board undo Redis --to 7"))
+    .action((name: string, { to }: { to?: string }) => show((context) => undo(context, name, to)));
   board
     .command("delete")
     .summary("delete a board")
@@ -72,7 +102,7 @@ async function importBoard(context: Context, file: string, options: ImportOption
   const { name = converted.name, dryRun = false } = options;
   const { layout } = converted;
   if (dryRun) return importView(name, converted, true);
-  if (converted.panelsConverted === 0)
+  if (converted.panelsConverted === 0 && converted.omissions.length > 0)
     throw new MonctlError("MONCTL_USAGE", `no panel of ${file} can be converted`, {
       hint: "add --dry-run to see the reasons",
     });
@@ -105,6 +135,76 @@ async function deleteBoard(context: Context, name: string): Promise<View> {
   };
 }
 
+async function readBoard(
+  context: Context,
+  name: string,
+  revision?: number,
+): Promise<{ board: Board; history: BoardVersion[] }> {
+  const { boards, call } = await context.broker();
+  const { board, history } = await boards.getBoard({ name, revision }, call);
+  if (board === undefined) throw new ConnectError(`there is no board ${JSON.stringify(name)}`, Code.NotFound);
+  return { board, history };
+}
+
+async function undo(context: Context, name: string, to: string | undefined): Promise<View> {
+  const { board, history } = await readBoard(context, name);
+  const version = history.find(({ revision }) => to === undefined || `${revision}` === to);
+  if (version === undefined)
+    throw new MonctlError(
+      "MONCTL_USAGE",
+      `the board ${JSON.stringify(name)} has no earlier version ${to ?? ""}`.trim(),
+      {
+        hint: "monctl board history lists the versions that are kept",
+      },
+    );
+  const { layout } = (await readBoard(context, name, version.revision)).board;
+  const { boards, call } = await context.broker();
+  await boards.updateBoard({ name, revision: board.revision, layout }, call);
+  const document = { name, restored: version.revision };
+  return {
+    document,
+    rows: [document],
+    ids: [printable(name)],
+    notes: [],
+    table: () => `${printable(name)}: restored revision ${version.revision}\n`,
+  };
+}
+
+function exportView({ name, layout }: Board): View {
+  const document = { name, layout: toJson(BoardLayoutSchema, layout!, { alwaysEmitImplicit: true }) };
+  return {
+    document,
+    rows: [document],
+    ids: [printable(name)],
+    notes: [],
+    table: () => `${JSON.stringify(document, undefined, 2)}\n`,
+  };
+}
+
+function historyView(history: readonly BoardVersion[]): View {
+  const rows = history.map(({ revision, panels, updatedAtMs }) => ({
+    revision,
+    panels,
+    updatedAtMs: Number(updatedAtMs),
+  }));
+  return {
+    document: { history: rows },
+    rows,
+    ids: rows.map(({ revision }) => `${revision}`),
+    notes: rows.length === 0 ? ["the board has no earlier versions"] : [],
+    table: ({ headers }) =>
+      formatTable(
+        [{ title: "REVISION" }, { title: "PANELS", align: "right" }, { title: "SAVED" }],
+        rows.map(({ revision, panels, updatedAtMs }) => [
+          `${revision}`,
+          `${panels}`,
+          new Date(updatedAtMs).toISOString(),
+        ]),
+        { headers },
+      ),
+  };
+}
+
 function listView(boards: readonly Board[]): View {
   const rows = boards.map(({ name, charts, revision, updatedAtMs }) => ({
     name,
@@ -133,25 +233,36 @@ function listView(boards: readonly Board[]): View {
 function importView(name: string, converted: ConvertGrafanaDashboardResponse, dryRun: boolean): View {
   const { panelsFound, panelsConverted } = converted;
   const omissions = converted.omissions.map(({ kind, detail, places }) => ({ kind, detail, places }));
-  const document = { name, dryRun, panelsFound, panelsConverted, omissions };
+  const panelsDiffering =
+    converted.layout?.rows.flatMap(({ panels }) => panels).filter(({ differences }) => differences.length > 0)
+      .length ?? 0;
+  const differing =
+    panelsDiffering === 0 ? "" : `, ${panelsDiffering} of them marked as different from Grafana`;
+  const document = { name, dryRun, panelsFound, panelsConverted, panelsDiffering, omissions };
   const cells = omissions.flatMap(({ kind, detail, places }) => {
-    if (kind !== "option" && kind !== "style") return places.map((place) => [kind, detail, place]);
+    if (kind !== "style") return places.map((place) => [kind, detail, place]);
     const more = places.length > placesMax ? ` and ${places.length - placesMax} more` : "";
     return [[kind, detail, places.slice(0, placesMax).join(", ") + more]];
   });
-  const summary = `${printable(name)}: ${dryRun ? "would import" : "imported"} ${panelsConverted} of ${panelsFound} panels\n`;
+  const summary = `${printable(name)}: ${dryRun ? "would import" : "imported"} ${panelsConverted} of ${panelsFound} panels${differing}\n`;
   return {
     document,
     rows: [document],
     ids: [printable(name)],
     notes: [],
     table({ headers }) {
-      const table = formatTable(
-        [{ title: "LEFT OUT" }, { title: "DETAIL" }, { title: "WHERE" }],
-        cells.map((row) => row.map((cell) => printable(cell))),
-        { headers },
-      );
-      return table === "" ? summary : `${table}\n${summary}`;
+      const section = (title: string, isStyle: boolean): string => {
+        const table = formatTable(
+          [{ title: "LEFT OUT" }, { title: "DETAIL" }, { title: "WHERE" }],
+          cells
+            .filter(([kind]) => (kind === "style") === isStyle)
+            .map((row) => row.map((cell) => printable(cell))),
+          { headers },
+        );
+        return table === "" ? "" : `${headers ? `${title}:\n` : ""}${table}\n`;
+      };
+      // The list of styles is long, so it comes first and does not push the other off the screen.
+      return section("Changes of style", true) + section("Changes of meaning", false) + summary;
     },
   };
 }
