@@ -112,8 +112,9 @@ it("edits and deletes a rule, but does not overwrite another user's change", asy
   await site.broker.alerts.editRule({ ...place, previous, rule: { ...previous, forMs: 60_000n } }, bearing());
   await click(page, "Save rule");
   await page.getByText("was changed or removed after you opened it").waitFor();
+  await page.getByText("your changes on top of another user's").waitFor();
   await page.reload();
-  await page.getByLabel("Threshold").fill("99");
+  expect(await page.getByLabel("Threshold").inputValue()).toBe("99");
   await click(page, "Save rule");
   await page.getByRole("table", { name: "console" }).getByText("> 99").waitFor();
   expect(await ruleNamed("LoadHigh")).toMatchObject({ forMs: 60_000n, labels: previous.labels });

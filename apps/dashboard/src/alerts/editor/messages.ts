@@ -44,6 +44,9 @@ const en = {
   incomplete: "No preview yet",
   incompleteDetail:
     "Enter an expression and a threshold to see which alerts the rule would have raised in the last 7 days.",
+  conflict: "The rule was changed or removed after you opened it. What you typed is kept.",
+  gone: "Another user has renamed or deleted this rule. Saving creates it again.",
+  rebased: "The form shows your changes on top of another user's. Check it before you save. Their query is:",
 };
 
 export const messages: Catalogue<typeof en> = {
@@ -89,5 +92,8 @@ export const messages: Catalogue<typeof en> = {
     deleted: "规则已删除。",
     incomplete: "暂无预览",
     incompleteDetail: "输入表达式和阈值后，即可查看此规则在最近 7 天会触发哪些告警。",
+    conflict: "打开后，此规则已被修改或删除。你输入的内容已保留。",
+    gone: "其他用户已重命名或删除此规则，保存将重新创建它。",
+    rebased: "表单已在其他用户的修改之上应用你的修改，请检查后再保存。对方的查询为：",
   },
 };

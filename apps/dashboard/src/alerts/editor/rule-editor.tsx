@@ -1,3 +1,4 @@
+import { Code, ConnectError } from "@connectrpc/connect";
 import { expandIntervals } from "@mon/promql/internal-intervals";
 import { type AlertRule, AlertService, type RuleGroup, RuleKind } from "@mon/proto";
 import type { VNode } from "preact";
@@ -63,17 +64,24 @@ export function RuleEditor(props: RuleEditorProps): VNode {
   );
 }
 
-function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
+function RuleForm({ rule: opened, group }: RuleEditorProps): VNode {
   const t = useMessages(messages);
   const ui = useMessages(uiMessages);
   const { params, navigate } = useRoute();
   const client = useClient(AlertService);
   const rules = useRuleGroups();
   const toast = useToast();
-  const [initial] = useState(() =>
-    source ? draftOf(source) : newDraft(expandIntervals(params.get("expr") ?? "", RULE_INTERVALS)),
-  );
-  const { draft, isRestored, change, discard } = useRuleDraft(initial);
+  // After a conflict, the user's changes apply to the current rule.
+  const [hasConflict, setConflict] = useState(false);
+  const current = rules.data?.groups
+    .find(({ file, name }) => file === group?.file && name === group.name)
+    ?.rules.filter(({ name }) => name === opened?.name)[Number(params.get("index"))];
+  const isGone = hasConflict && current === undefined;
+  const source = (hasConflict && current) || opened;
+  const initial = source
+    ? draftOf(source)
+    : newDraft(expandIntervals(params.get("expr") ?? "", RULE_INTERVALS));
+  const { draft, isRestored, isRebased, change, discard } = useRuleDraft(initial);
   const [isDeleting, setDeleting] = useState(false);
   const kind = source?.kind ?? RuleKind.ALERTING;
   const rule = ruleOf(draft, kind);
@@ -82,10 +90,17 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
   const unit = chartUnit ?? (rule ? unitOfRule(rule) : "none");
   const place =
     group && source
-      ? { file: group.file, group: group.name, previous: { ...source, alerts: [] } }
+      ? { file: group.file, group: group.name, ...(!isGone && { previous: { ...source, alerts: [] } }) }
       : NEW_RULES;
   const commit = async (next?: AlertRule): Promise<void> => {
-    await client.editRule({ ...place, ...(next && { rule: next }) });
+    await client.editRule({ ...place, ...(next && { rule: next }) }).catch((thrown: unknown) => {
+      const error = ConnectError.from(thrown);
+      // A cluster that is being upgraded refuses with the same code.
+      if (error.code !== Code.Aborted || !error.rawMessage.includes("changed or removed")) throw error;
+      setConflict(true);
+      rules.reload();
+      throw new ConnectError(t.conflict, error.code);
+    });
     discard();
     toast(next ? t.saved : t.deleted);
     rules.reload();
@@ -120,6 +135,12 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
               onChange={change}
             />
             {saving.error !== undefined && <ActionError error={saving.error} />}
+            {isGone && <Notice tone="warning">{t.gone}</Notice>}
+            {isRebased && !isGone && (
+              <Notice tone="warning">
+                {t.rebased} <code>{source?.query}</code>
+              </Notice>
+            )}
             <div class="ui-row rule-actions">
               <Button
                 type="submit"
@@ -132,7 +153,7 @@ function RuleForm({ rule: source, group }: RuleEditorProps): VNode {
               <ButtonLink to="/alerts/rules" onClick={discard}>
                 {ui.cancel}
               </ButtonLink>
-              {group && (
+              {group && !isGone && (
                 <Button variant="quiet" icon="remove" onClick={() => setDeleting(true)}>
                   {t.delete}
                 </Button>

@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { loadDraft, storeDraft } from "../../shell/draft-storage.ts";
 import { useRoute } from "../../shell/router.ts";
 import type { RuleDraft } from "./rule-draft.ts";
@@ -7,31 +7,45 @@ interface RuleDraftState {
   readonly draft: RuleDraft;
   /** Whether the editor opened with changes that the user had not saved. */
   readonly isRestored: boolean;
+  /** Whether the rule has changed since the user began those changes. */
+  readonly isRebased: boolean;
   readonly change: (part: Partial<RuleDraft>) => void;
   /** Returns to the initial fields. */
   readonly discard: () => void;
 }
 
-/** The editor's fields. The tab keeps the last unsaved ones, and restores them unless the rule has changed since. */
+interface StoredEdits {
+  /** Identifies the editor. */
+  readonly page: string;
+  /** The initial fields as JSON. */
+  readonly base: string;
+  readonly edits: Partial<RuleDraft>;
+}
+
+/** The editor's fields: what the user has typed, over the initial ones. The tab keeps what was typed, even if the rule changes. */
 export function useRuleDraft(initial: RuleDraft): RuleDraftState {
   const { path, params } = useRoute();
-  const [base] = useState(() => JSON.stringify([path, params.get("action"), initial]));
-  const [state, setState] = useState(() => {
-    const stored = loadDraft<{ base: string; draft: RuleDraft }>("rule", JSON.parse);
-    return stored?.base === base
-      ? { draft: stored.draft, isRestored: true }
-      : { draft: initial, isRestored: false };
+  const [page] = useState(() =>
+    JSON.stringify([path, ...["action", "index", "expr"].map((name) => params.get(name))]),
+  );
+  const base = JSON.stringify(initial);
+  const [state, setState] = useState<StoredEdits & { isRestored: boolean }>(() => {
+    const stored = loadDraft<StoredEdits>("rule", JSON.parse);
+    return stored?.page === page
+      ? { ...stored, isRestored: true }
+      : { page, base, edits: {}, isRestored: false };
   });
-  const { draft } = state;
   useLayoutEffect(() => {
-    if (draft !== initial) storeDraft("rule", { base, draft });
-  }, [base, draft, initial]);
+    if (Object.keys(state.edits).length > 0) storeDraft("rule", state);
+  }, [state]);
   return {
-    ...state,
-    change: (part) => setState((before) => ({ ...before, draft: { ...before.draft, ...part } })),
+    draft: useMemo(() => ({ ...initial, ...state.edits }), [base, state]),
+    isRestored: state.isRestored,
+    isRebased: state.base !== base,
+    change: (part) => setState((before) => ({ ...before, edits: { ...before.edits, ...part } })),
     discard: () => {
       storeDraft("rule", undefined);
-      setState({ draft: initial, isRestored: false });
+      setState({ page, base, edits: {}, isRestored: false });
     },
   };
 }
