@@ -130,7 +130,7 @@ describe("tokens", () => {
     await page.getByText("Ask an admin for one").waitFor();
     expect(
       await page.getByRole("navigation", { name: "Settings" }).getByRole("link").allInnerTexts(),
-    ).toEqual(["Storage", "Add a host", "Intake"]);
+    ).toEqual(["Storage", "Add a host", "Intake", "Slow queries"]);
     expect(await page.locator("main button").allInnerTexts()).toEqual(["Copy"]);
     await button(page, "Sign out").click();
     await page.getByText("The broker asks for a token").waitFor();

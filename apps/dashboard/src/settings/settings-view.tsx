@@ -16,6 +16,7 @@ import { PageHeader } from "../ui/page-header.tsx";
 import { Loaded } from "../ui/states.tsx";
 import { Tabs } from "../ui/tabs.tsx";
 import { AddHost } from "./add-host/add-host.tsx";
+import { Queries } from "./queries/queries.tsx";
 import { Storage } from "./storage/storage.tsx";
 import { CreateTokenDialog } from "./tokens/create-token-dialog.tsx";
 import { messages as tokenMessages } from "./tokens/messages.ts";
@@ -25,6 +26,7 @@ const PAGES = [
   { path: "storage", title: "storage", View: Storage, isForAdmins: false },
   { path: "add-host", title: "addHost", View: AddHost, isForAdmins: false },
   { path: "intake", title: "intake", View: Intake, isForAdmins: false },
+  { path: "queries", title: "queries", View: Queries, isForAdmins: false },
   { path: "tokens", title: "tokens", View: Tokens, isForAdmins: true },
   { path: "configuration", title: "configuration", View: Configuration, isForAdmins: true },
 ] as const;

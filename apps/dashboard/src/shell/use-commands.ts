@@ -110,6 +110,7 @@ function usePages(): { path: string; icon: IconName; label: string; alias: strin
     page("addHost", "/settings/add-host", "add"),
     page("storage", "/settings/storage", "settings"),
     page("intake", "/settings/intake", "settings"),
+    page("queries", "/settings/queries", "settings"),
     page("targets", "/targets", "hosts"),
     ...(mayAdminister
       ? [

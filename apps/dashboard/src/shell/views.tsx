@@ -10,6 +10,7 @@ import { useMessages } from "../i18n/language.ts";
 import { OverviewView } from "../overview/overview-view.tsx";
 import { SettingsView } from "../settings/settings-view.tsx";
 import { TargetsView } from "../targets/targets-view.tsx";
+import { RetentionNotice } from "../time/retention-notice.tsx";
 import { Button } from "../ui/button.tsx";
 import { EmptyState } from "../ui/states.tsx";
 import { messages } from "./messages.ts";
@@ -29,10 +30,18 @@ const VIEWS = new Map<string, FunctionComponent>([
   ["settings", SettingsView],
 ]);
 
+/** The views that show stored samples over the page's time range. */
+const RANGE_VIEWS = new Set(["", "hosts", "explore", "boards", "changes", "alerts"]);
+
 /** The view of the current route. */
 export function CurrentView(): VNode {
   const [first = ""] = useRoute().segments;
-  return <GuardedView key={first} view={VIEWS.get(first) ?? NotFound} />;
+  return (
+    <>
+      {RANGE_VIEWS.has(first) && <RetentionNotice />}
+      <GuardedView key={first} view={VIEWS.get(first) ?? NotFound} />
+    </>
+  );
 }
 
 /** Keeps the navigation usable when a view throws. */

@@ -21,6 +21,9 @@ const en = {
   zoomOut: "Zoom out",
   live: "Refreshes automatically",
   backToNow: "Back to now",
+  beyondRetention: (duration: string): string => `This range reaches beyond the retention of ${duration}`,
+  notKept: (time: string): string =>
+    `Samples from before ${time} are not kept, except where a retention rule says otherwise.`,
 };
 
 export const messages: Catalogue<typeof en> = {
@@ -46,5 +49,7 @@ export const messages: Catalogue<typeof en> = {
     zoomOut: "扩大范围",
     live: "自动刷新中",
     backToNow: "回到现在",
+    beyondRetention: (duration) => `此范围超出了 ${duration}的保留时长`,
+    notKept: (time) => `${time} 之前的样本不再保留，保留规则另有规定的除外。`,
   },
 };

@@ -48,6 +48,15 @@ const en = {
   before: "Before",
   added: "Added",
   nothingGrew: "Nothing grew",
+  diskForecast: "Disk forecast",
+  rule: "Retention rule",
+  defaultRule: "Default",
+  perDay: "Per day",
+  forecast: "Forecast",
+  willNeed: (size: string): string => `At the current rate, the selected series will need about ${size}.`,
+  ofCopies: (copies: number, size: string): string => `Their ${copies} copies will need ${size}.`,
+  backup: "Last complete backup",
+  noBackup: "None",
 };
 
 export const messages: Catalogue<typeof en> = {
@@ -98,5 +107,14 @@ export const messages: Catalogue<typeof en> = {
     before: "之前",
     added: "新增",
     nothingGrew: "没有增长",
+    diskForecast: "磁盘用量预测",
+    rule: "保留规则",
+    defaultRule: "默认",
+    perDay: "每日新增",
+    forecast: "预测",
+    willNeed: (size) => `按当前速率，所选序列约需 ${size}。`,
+    ofCopies: (copies, size) => `${copies} 个副本共需 ${size}。`,
+    backup: "最近的完整备份",
+    noBackup: "无",
   },
 };

@@ -17,6 +17,7 @@ import { EmptyState, Loaded, PartialResult } from "../../ui/states.tsx";
 import { type Column, Table } from "../../ui/table.tsx";
 import { Segmented } from "../../ui/tabs.tsx";
 import { DIMENSIONS, type Dimension, drillDown, RULES_HOST } from "./drill-down.ts";
+import { Forecast } from "./forecast.tsx";
 import { messages } from "./messages.ts";
 import { StoreSummary } from "./store-summary.tsx";
 
@@ -81,6 +82,7 @@ export function Storage(): VNode {
               />
               <Grown {...{ usage, dimension, selector }} />
             </div>
+            <Forecast usage={usage} />
           </>
         )}
       </Loaded>

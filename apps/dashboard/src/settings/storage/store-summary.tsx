@@ -4,6 +4,7 @@ import { useRpc } from "../../api/use-rpc.ts";
 import { useMessages } from "../../i18n/language.ts";
 import { useFormat } from "../../i18n/use-format.ts";
 import { usePermissions } from "../../shell/permissions.ts";
+import { Age } from "../../time/time.tsx";
 import { ButtonLink } from "../../ui/button.tsx";
 import { Card, Properties } from "../../ui/card.tsx";
 import { Meter } from "../../ui/meter.tsx";
@@ -12,7 +13,7 @@ import { messages } from "./messages.ts";
 
 /** The size and the retention of the responding broker's store, and the space that is left for it. */
 export function StoreSummary({
-  status: { brokerId, store, findings },
+  status: { brokerId, store, findings, backups },
 }: {
   status: StatusResponse;
 }): VNode | null {
@@ -42,6 +43,18 @@ export function StoreSummary({
     [t.hosts, format.count(store.hosts)],
     [t.kind, [store.kind, t.durabilities[store.durability]].filter(Boolean).join(" · ")],
   );
+  if (backups !== undefined) {
+    const atMs = Number(backups.restorableUntilMs);
+    const time = (
+      <>
+        {format.dateTime(atMs)}
+        <small class="settings-note">
+          <Age atMs={atMs} />
+        </small>
+      </>
+    );
+    items.push([t.backup, atMs === 0 ? t.noBackup : time]);
+  }
   const writable = store.servers.filter(({ problem }) => problem === "");
   if (store.servers.length > 0) items.push([t.servers, t.serversUp(writable.length, store.servers.length)]);
 
@@ -58,7 +71,7 @@ export function StoreSummary({
     >
       <div class="ui-stack">
         {findings
-          .filter(({ kind }) => kind === "retention_pending")
+          .filter(({ kind }) => kind === "retention_pending" || kind.startsWith("backup_"))
           .map(({ summary, meaning, remedy }) => (
             <Notice key={summary} tone="warning" title={summary}>
               {[meaning, remedy].filter(Boolean).join("; ")}
