@@ -3,7 +3,7 @@ import { BoardService } from "@mon/proto";
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
 import { waiting } from "../../../tools/harness/waiting.ts";
-import { accessibilityProblems, chartValues, overflowPx, routeOf } from "./support/inspection.ts";
+import { accessibilityProblems, chartValues, figureOf, overflowPx, routeOf } from "./support/inspection.ts";
 import { setUpSite } from "./support/site.ts";
 
 const site = setUpSite({ args: ["--set", "alerts.starterRules=false"] });
@@ -168,4 +168,73 @@ it("shows a short peak in a week, and the rate of a rarely reported counter in 2
   const rates = (await chartValues(await site.open("#/boards/Rare?from=now-20m"), "Jobs")).get("Jobs")!;
   expect(rates.size).toBeGreaterThan(15);
   for (const rate of rates.values()) expect(rate).toBeCloseTo(2);
+});
+
+it("shows the numbers that imported stats ask for, and the one target of many that is down", async () => {
+  const endMs = Math.floor(Date.now() / 1_000) * 1_000 - 5_000;
+  const sites = Array.from({ length: 60 }, (_, index) => ({
+    name: "site_up",
+    value: Number(index !== 58),
+    labels: [{ name: "site", value: `s${index + 10}` }],
+  }));
+  const reports = Array.from({ length: 90 }, (_, index) => ({
+    hostId: "shop",
+    timestampMs: BigInt(endMs - (89 - index) * 60_000),
+    samples: [
+      { name: "orders_total", value: 1_000 + index * 60 },
+      { name: "slots", value: index < 80 ? 900 : 2 },
+      ...(index === 89 ? sites : []),
+    ],
+  }));
+  await site.broker.monitor.push({ reports });
+  const stat = (title: string, calc: string, expr: string, more = {}) => ({
+    type: "stat",
+    title,
+    targets: [{ expr }],
+    options: { reduceOptions: { calcs: [calc] } },
+    ...more,
+  });
+  const panels = [
+    stat("Free", "mean", "slots", { timeFrom: "5m" }),
+    stat("Fixed", "sum", "increase(orders_total[5m])", { interval: "5m" }),
+    stat("Steps", "sum", "increase(orders_total[$__interval])"),
+    stat("Growth", "delta", "orders_total"),
+    stat("Past", "lastNotNull", "slots > 2"),
+    stat("Sites", "logmin", "site_up"),
+  ];
+  const { name, layout } = await client().convertGrafanaDashboard({
+    json: JSON.stringify({ title: "Shop", panels }),
+  });
+  await client().createBoard({ name, layout });
+  const page = await site.open(`#/boards/Shop?from=${endMs - 3_600_000}&to=${endMs}`);
+  for (const [title, value] of Object.entries({
+    Free: 2,
+    Fixed: 3_600,
+    Steps: 3_600,
+    Growth: 3_600,
+    Past: 900,
+  }))
+    expect(await figureOf(panel(page, title).locator("data")), title).toBeCloseTo(value);
+  await panel(page, "Past").getByText("No value since").waitFor();
+  await panel(page, "Sites").getByText("s68").waitFor();
+  expect(await accessibilityProblems(page)).toEqual([]);
+  await press(page, "Show all", "Differs from Grafana");
+  await page.getByRole("dialog").getByText("logmin").waitFor();
+  expect(await page.locator(".board-stats data").count()).toBe(60);
+});
+
+it("undoes a saved edit, imports an export, and says that a range exceeds the retention", async () => {
+  const charts = ["One", "Two"].map((title) => ({ title, query: "vector(1)" }));
+  const { name, revision } = (await client().createBoard({ name: "Edited", charts })).board!;
+  await client().updateBoard({ name, revision, charts: charts.slice(1) });
+  const page = await site.open("#/boards/Edited?from=now-90d");
+  await page.getByText("beyond the retention").waitFor();
+  await press(page, "History", "Restore");
+  await panel(page, "One").waitFor();
+  const [file] = await Promise.all([page.waitForEvent("download"), press(page, "Export")]);
+  await press(page, "Delete", "Delete board", "Import board");
+  await page.locator("[type=file]").setInputFiles(await file.path());
+  await press(page, "Import");
+  await panel(page, "One").waitFor();
+  expect(await stored(name)).toMatchObject({ charts });
 });

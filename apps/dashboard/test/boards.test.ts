@@ -1,7 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { BoardLayoutSchema, BoardPanelSchema } from "@mon/proto";
 import { describe, expect, it } from "vitest";
+import { calculate } from "../src/boards/panels/calculation.ts";
 import { panelSeries } from "../src/boards/panels/panel-series.ts";
+import { panelInterval } from "../src/boards/panels/panel-time.ts";
 import { tableRows } from "../src/boards/panels/table-rows.ts";
 import { interpolateQuery } from "../src/boards/variables/interpolation.ts";
 import { dependentsOf, resolveVariables } from "../src/boards/variables/resolution.ts";
@@ -83,4 +85,33 @@ describe("the series of a panel", () => {
       ["a", "y", 2, 4],
     ]);
   });
+});
+
+it.each(
+  Object.entries({
+    delta: 9,
+    diff: 1,
+    diffperc: 25,
+    range: 6,
+    count: 5,
+    changeCount: 3,
+    distinctCount: 4,
+    median: 5,
+    p25: 4,
+    first: 4,
+  }),
+)("calculates %s as %d", (name, expected) => {
+  expect(calculate({ labels: {}, timesMs: [], values: [4, 8, 8, 2, 5, Number.NaN] }, name)).toBe(expected);
+});
+
+it.each([
+  [{ range: "5m" }, "03-31T11:55", "03-31T12:00"],
+  [{ range: "now/w" }, "03-30T00:00", "03-31T12:00"],
+  [{ shift: "1d" }, "03-30T11:00", "03-30T12:00"],
+  [{ range: "now/M", shift: "1M/M" }, "02-01T00:00", "03-01T00:00"],
+])("gives a panel with %j the range from %s to %s", (timing, start, end) => {
+  const at = (time: string): number => Date.parse(`2026-${time}+08:00`);
+  expect(
+    panelInterval({ startMs: at("03-31T11:00"), endMs: at("03-31T12:00") }, timing, "Asia/Shanghai"),
+  ).toEqual({ startMs: at(start), endMs: at(end) });
 });

@@ -16,13 +16,25 @@ it("names lines by the labels that tell them apart", () => {
   expect(all.map(({ labels }) => nameOf(labels))).toEqual(["web-1 · sda", "web-1 · sdb", "web-2 · sda"]);
 });
 
-it("keeps the lines with the highest peaks when there are too many", () => {
-  const lines = [
-    { name: "spike", values: [9, 0] },
-    { name: "low", values: [1, 1] },
-    { name: "high", values: [5, 5] },
-  ];
-  expect(styledLines(lines, 2).map(({ name }) => name)).toEqual(["spike", "high"]);
+it("keeps the highest, the lowest and the unusual lines when there are too many", () => {
+  const lines = Array.from({ length: 200 }, (_, level) => ({
+    name: `${level}`,
+    values: Array<number | null>(5).fill(level),
+  }));
+  lines[90]!.values[2] = 50;
+  lines[100]!.values[2] = 150;
+  lines[110]!.values[4] = null;
+  expect(styledLines(lines, 24).map(({ name }) => name)).toEqual(
+    expect.arrayContaining(["0", "90", "100", "110", "199"]),
+  );
+});
+
+it("gives all lines but one to the targets that are down", () => {
+  const lines = Array.from({ length: 62 }, (_, index) => ({
+    name: `${index}`,
+    values: [Number(index < 35)],
+  }));
+  expect(styledLines(lines, 24).filter(({ values }) => values[0] === 0)).toHaveLength(23);
 });
 
 it("leaves gaps out of the statistics of a line", () => {

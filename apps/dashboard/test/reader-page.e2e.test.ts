@@ -8,7 +8,7 @@ import { setUpSite } from "./support/site.ts";
 const site = setUpSite({ args: ["--set", "alerts.everyMs=1s", "--set", "alerts.starterRules=false"] });
 
 /** The buttons that change nothing on the broker. A new button fails the test until it is listed here or hidden from readers. */
-const READ_ONLY = /^(Copy|CSV|Refresh|Replay|Run|Show more.*|Sign in|Zoom to the alert)$/;
+const READ_ONLY = /^(Copy|CSV|Export|Refresh|Replay|Run|Show all|Show more.*|Sign in|Zoom to the alert)$/;
 
 /** Creates what the views offer changes for: two firing alerts, a silence of one, and a board. @returns the other's fingerprint */
 async function createChangeables(): Promise<string> {

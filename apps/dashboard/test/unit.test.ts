@@ -55,11 +55,26 @@ describe("a formatted value", () => {
     [21.5, "celsius", "21.5 °C"],
     [-4, "celsius", "-4 °C"],
     [0.464, "none", "0.464"],
+    [0.9997, "ratio", "99.97 %"],
+    [99.9996, "percent", "99.9996 %"],
+    [0.0002, "ratio", "0.02 %"],
+    [0.9999, "none", "0.9999"],
+    [1 - 1e-16, "ratio", "100.0 %"],
+    [1_999, "none", "1,999"],
     [7, "none", "7"],
     [0, "none", "0"],
   ];
   it.each(cases)("%d in %s is %s", (value, unit, text) => {
     expect(plain(formatValue(value, unit))).toBe(text);
+  });
+
+  it.each([
+    [0.996, "ratio", { decimals: 0 }, "99.6 %"],
+    [0.9989, "ratio", { thresholds: [{ value: 0.999 }] }, "99.89 %"],
+    [12_345, "none", { scale: "none", decimals: 2, prefix: "$" }, "$12,345.00"],
+    [2e9, "bytes", { scale: "decimal" }, "2 GB"],
+  ] as const)("%d in %s with %j is %s", (value, unit, notation, text) => {
+    expect(plain(formatValue(value, unit, notation))).toBe(text);
   });
 
   it("is a dash when there is none", () => {

@@ -33,7 +33,9 @@ interface Instant {
   readonly interval: Interval;
 }
 
-function stepsOf(when: number | Instant | Steps): Steps {
+export type When = number | Instant | Steps;
+
+function stepsOf(when: When): Steps {
   if (typeof when === "number") return { startMs: when, endMs: when, stepMs: 0 };
   return "atMs" in when ? { startMs: when.interval.startMs, endMs: when.atMs, stepMs: 0 } : when;
 }
@@ -50,7 +52,7 @@ const QUERY_TIMEOUT_MS = 120_000;
 export async function evaluate(
   transport: Transport,
   query: string,
-  when: number | Instant | Steps,
+  when: When,
   signal: AbortSignal,
 ): Promise<PromqlResult> {
   const { startMs, endMs, stepMs, keepsPeaks = false } = stepsOf(when);

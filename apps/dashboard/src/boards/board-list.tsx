@@ -24,7 +24,7 @@ export function BoardList(): VNode {
   const { mayOperate } = usePermissions();
   const list = useRpc(BoardService.method.listBoards, { omitQueries: true });
   const boards = list.data?.boards ?? [];
-  const [dialog, setDialog] = useState<"new" | "import">();
+  const [dialog, setDialog] = useState<"new" | "importGrafana" | "importBoard">();
   const close = (): void => setDialog(undefined);
   const columns: Column<Board>[] = [
     {
@@ -65,7 +65,8 @@ export function BoardList(): VNode {
   );
   const actions = mayOperate && (
     <>
-      <Button icon="download" onClick={() => setDialog("import")}>
+      <Button onClick={() => setDialog("importBoard")}>{t.importBoard}</Button>
+      <Button icon="download" onClick={() => setDialog("importGrafana")}>
         {t.importGrafana}
       </Button>
       <Button variant="primary" icon="add" onClick={() => setDialog("new")}>
@@ -90,7 +91,9 @@ export function BoardList(): VNode {
         )}
       </Loaded>
       {dialog === "new" && <NewBoardDialog names={boards.map(({ name }) => name)} onClose={close} />}
-      {dialog === "import" && <ImportDialog boards={boards} onClose={close} />}
+      {dialog !== undefined && dialog !== "new" && (
+        <ImportDialog title={t[dialog]} boards={boards} onClose={close} />
+      )}
     </>
   );
 }

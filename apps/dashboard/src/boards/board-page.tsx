@@ -1,4 +1,5 @@
-import { type Board, type BoardLayout, BoardService } from "@mon/proto";
+import { toJson } from "@bufbuild/protobuf";
+import { type Board, type BoardLayout, BoardLayoutSchema, BoardService } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { useClient, useRpc } from "../api/use-rpc.ts";
@@ -7,6 +8,7 @@ import { usePermissions } from "../shell/permissions.ts";
 import { useRoute } from "../shell/router.ts";
 import { Button, ButtonLink } from "../ui/button.tsx";
 import { ConfirmDialog } from "../ui/dialog.tsx";
+import { download } from "../ui/download.ts";
 import { Checkbox } from "../ui/fields.tsx";
 import { PageHeader } from "../ui/page-header.tsx";
 import { EmptyState, Loaded, Loading } from "../ui/states.tsx";
@@ -15,6 +17,7 @@ import { boardPath } from "./board.ts";
 import { Row } from "./board-row.tsx";
 import { BoardEditor } from "./editor/board-editor.tsx";
 import { draftOf, useDraft } from "./editor/use-draft.ts";
+import { HistoryDialog } from "./history-dialog.tsx";
 import { messages } from "./messages.ts";
 import { useVariables } from "./variables/use-variables.ts";
 import { VariableBar } from "./variables/variable-bar.tsx";
@@ -33,6 +36,7 @@ export function BoardPage({ name }: { name: string }): VNode {
   const [saved, setSaved] = useState<Board>();
   // The dialog keeps the revision that the user saw when it opened, so that another user's later change is not deleted unseen.
   const [deleting, setDeleting] = useState<Board | null>(null);
+  const [showsHistory, setShowsHistory] = useState(false);
   const loaded = query.data?.board;
   const newest =
     loaded !== undefined && saved !== undefined && saved.revision > loaded.revision ? saved : loaded;
@@ -65,8 +69,12 @@ export function BoardPage({ name }: { name: string }): VNode {
         checked={params.get("compare") === "1d"}
         onChecked={(on) => setParams({ compare: on ? "1d" : null })}
       />
+      <Button icon="download" onClick={() => exportBoard(board)}>
+        {t.export}
+      </Button>
       {mayOperate && (
         <>
+          <Button onClick={() => setShowsHistory(true)}>{t.history}</Button>
           <Button icon="edit" onClick={() => setDraft(draftOf(board))}>
             {t.edit}
           </Button>
@@ -96,6 +104,9 @@ export function BoardPage({ name }: { name: string }): VNode {
     <>
       <PageHeader title={name} parents={[{ label: t.boards, to: "/boards" }]} actions={actions} />
       <Loaded query={query}>{content}</Loaded>
+      {showsHistory && (
+        <HistoryDialog name={name} onRestored={finishEditing} onClose={() => setShowsHistory(false)} />
+      )}
       {deleting !== null && (
         <ConfirmDialog
           title={t.deleteBoard}
@@ -109,6 +120,11 @@ export function BoardPage({ name }: { name: string }): VNode {
       )}
     </>
   );
+}
+
+function exportBoard({ name, layout }: Board): void {
+  const exported = { name, layout: toJson(BoardLayoutSchema, layout!, { alwaysEmitImplicit: true }) };
+  download(`${name}.json`, "application/json", JSON.stringify(exported, undefined, 2));
 }
 
 function BoardContent({ layout: { rows, variables } }: { layout: BoardLayout }): VNode {

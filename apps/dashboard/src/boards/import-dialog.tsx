@@ -12,8 +12,16 @@ import { Loading, Notice } from "../ui/states.tsx";
 import { boardPath, NAME_LENGTH_MAX } from "./board.ts";
 import { messages } from "./messages.ts";
 
-/** Converts a Grafana dashboard, shows what would be left out, and then stores the board. */
-export function ImportDialog({ boards, onClose }: { boards: readonly Board[]; onClose: () => void }): VNode {
+/** Reads a Grafana dashboard or an exported board, shows what would be left out, and then stores the board. */
+export function ImportDialog({
+  title: heading,
+  boards,
+  onClose,
+}: {
+  title: string;
+  boards: readonly Board[];
+  onClose: () => void;
+}): VNode {
   const t = useMessages(messages);
   const { navigate } = useRoute();
   const client = useClient(BoardService);
@@ -37,11 +45,15 @@ export function ImportDialog({ boards, onClose }: { boards: readonly Board[]; on
       : client.updateBoard({ ...content, revision }));
     navigate(boardPath(name));
   };
+  const changesMeaning = data?.omissions.some(({ kind }) => kind !== "style");
   const canConfirm =
-    name !== "" && Boolean(data?.panelsConverted) && (revision === undefined || revision === replaced);
+    name !== "" &&
+    data !== undefined &&
+    (data.panelsConverted > 0 || data.omissions.length === 0) &&
+    (revision === undefined || revision === replaced);
   return (
     <ConfirmDialog
-      title={t.importGrafana}
+      title={heading}
       isWide
       confirmLabel={t.import}
       canConfirm={canConfirm}
@@ -84,17 +96,23 @@ export function ImportDialog({ boards, onClose }: { boards: readonly Board[]; on
             />
           )}
           <Notice
-            tone={data.panelsConverted === data.panelsFound ? "good" : "warning"}
+            tone={changesMeaning ? "warning" : "good"}
             title={t.converted(data.panelsConverted, data.panelsFound)}
           />
+          {changesMeaning && <h3>{t.meaningChanges}</h3>}
           {Object.entries(t.omitted).map(([kind, title]) => (
             <OmissionList
               key={kind}
               title={title}
-              isOpen={kind !== "style"}
+              isOpen
               omissions={data.omissions.filter((each) => each.kind === kind)}
             />
           ))}
+          <OmissionList
+            title={t.styleChanges}
+            isOpen={false}
+            omissions={data.omissions.filter(({ kind }) => kind === "style")}
+          />
         </>
       )}
     </ConfirmDialog>

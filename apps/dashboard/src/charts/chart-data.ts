@@ -1,5 +1,7 @@
 import type { PromqlResult, ResultSeries, Statistics } from "../api/promql.ts";
+import type { Notation } from "../i18n/unit.ts";
 import type { Interval } from "../time/time-range.ts";
+import { notableLines } from "./notable.ts";
 import { type LineStyle, lineStyle } from "./palette.ts";
 import type { Grid } from "./step.ts";
 
@@ -14,6 +16,7 @@ export interface ChartLine {
   readonly statistics?: Statistics | undefined;
   /** The name of the line with which this one is compared. It is drawn faint and dashed in that line's colour. */
   readonly comparedWith?: string;
+  readonly notation?: Notation;
 }
 
 export interface ChartData {
@@ -72,20 +75,11 @@ export function emptyReasonOf(
   return { kind: intervalMs === 0 && rangesMs.length > 0 ? "oneSample" : "noResult" };
 }
 
-/** Gives each line a style. Of more than `linesMax` lines, those with the highest peaks remain, with their comparisons. */
+/** Gives each line a style. Of more than `linesMax` lines, the most notable remain, with their comparisons. */
 export function styledLines(lines: readonly ChartLine[], linesMax: number): StyledLine[] {
-  let own = lines.filter(({ comparedWith }) => comparedWith === undefined);
-  const names = new Set(own.map(({ name }) => name));
-  if (own.length > linesMax) {
-    const peaks = own.map((line) => ({ line, peak: statisticsOf(line.values).max ?? -Number.MAX_VALUE }));
-    const kept = new Set(
-      peaks
-        .sort((a, b) => b.peak - a.peak)
-        .slice(0, linesMax)
-        .map(({ line }) => line),
-    );
-    own = own.filter((line) => kept.has(line));
-  }
+  const all = lines.filter(({ comparedWith }) => comparedWith === undefined);
+  const names = new Set(all.map(({ name }) => name));
+  const own = notableLines(all, linesMax);
   const compared = (line: ChartLine, index: number): StyledLine => ({
     ...line,
     style: { ...lineStyle(index), dash: [4, 4] },

@@ -28,7 +28,9 @@ export function ChartLegend({
   const t = useMessages(messages);
   const rows = lines.map((line, index) => ({ line, index, statistics: figuresOf(line) }));
   type Row = (typeof rows)[number];
-  const figure = (value: number | undefined): VNode => <data value={value}>{formatValue(value, unit)}</data>;
+  const figure = (value: number | undefined, { notation }: StyledLine): VNode => (
+    <data value={value}>{formatValue(value, unit, notation)}</data>
+  );
   const toggle = ({ line }: Row): VNode => {
     const name = line.comparedWith ?? line.name;
     return (
@@ -54,7 +56,7 @@ export function ChartLegend({
         title: t.statistics[id],
         isNumeric: true,
         ...((id === "min" || id === "mean") && { shownFrom: "tablet" as const }),
-        cell: ({ statistics }: Row) => figure(statistics[id]),
+        cell: ({ statistics, line }: Row) => figure(statistics[id], line),
       })),
     ];
     return <Table label={t.legend} columns={columns} rows={rows} rowKey={({ index }) => `${index}`} />;
@@ -64,7 +66,7 @@ export function ChartLegend({
       {rows.map((row) => (
         <li key={row.index}>
           {toggle(row)}
-          {figure(row.statistics.last)}
+          {figure(row.statistics.last, row.line)}
         </li>
       ))}
     </ul>

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { messages } from "./messages.ts";
+import { extremes, notable } from "./notable.ts";
 import type { PlotModel } from "./plot-options.ts";
 import { Swatch } from "./swatch.tsx";
 
@@ -23,6 +24,10 @@ export function ChartTooltip({ model, index, x, y }: ChartTooltipProps): VNode |
   const rows = lines
     .flatMap((line) => (typeof line.values[index] === "number" ? { line, value: line.values[index] } : []))
     .sort((a, b) => b.value - a.value);
+  const shown = notable(rows, ROWS_MAX, () => [
+    [...rows.keys()],
+    ...extremes(rows.map(({ value }) => value)),
+  ]);
   const { clientWidth, clientHeight } = document.documentElement;
   const position = {
     ...(x < clientWidth / 2 ? { left: `${x + 14}px` } : { right: `${clientWidth - x + 14}px` }),
@@ -36,10 +41,10 @@ export function ChartTooltip({ model, index, x, y }: ChartTooltipProps): VNode |
   return (
     <div class="ui-chart-tooltip" style={position}>
       <p class="muted">{[format.dateTime(atMs, true), ...labels].join(" · ")}</p>
-      {rows.slice(0, ROWS_MAX).map(({ line, value }) => (
+      {shown.map(({ line, value }) => (
         <p key={line}>
           <Swatch style={line.style} />
-          <span>{line.name}</span> <strong>{format.value(value, unit)}</strong>
+          <span>{line.name}</span> <strong>{format.value(value, unit, line.notation)}</strong>
         </p>
       ))}
       {rows.length > ROWS_MAX && <p class="muted">{t.more(rows.length - ROWS_MAX)}</p>}

@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { statisticsOf } from "./chart-data.ts";
 import { messages } from "./messages.ts";
+import { notableLines } from "./notable.ts";
 import type { PlotModel } from "./plot-options.ts";
 
 const ROWS_MAX = 24;
@@ -15,7 +16,7 @@ export function ChartValues({ title, model }: { title: string; model: PlotModel 
   );
   const stride = Math.ceil(filled.length / ROWS_MAX);
   const extremes = new Set(
-    lines.flatMap(({ values }) => {
+    notableLines(lines, ROWS_MAX).flatMap(({ values }) => {
       const { min, max } = statisticsOf(values);
       return [values.lastIndexOf(min), values.lastIndexOf(max)];
     }),
@@ -45,9 +46,11 @@ export function ChartValues({ title, model }: { title: string; model: PlotModel 
                   {format.dateTime(timesMs[index]!, true)}
                 </time>
               </th>
-              {lines.map(({ values }, column) => (
+              {lines.map(({ values, notation }, column) => (
                 <td key={column}>
-                  <data value={values[index] ?? undefined}>{format.value(values[index], unit)}</data>
+                  <data value={values[index] ?? undefined}>
+                    {format.value(values[index], unit, notation)}
+                  </data>
                 </td>
               ))}
             </tr>

@@ -11,6 +11,10 @@ import { ChartPlot } from "./chart-plot.tsx";
 import { ChartValues } from "./chart-values.tsx";
 import { messages } from "./messages.ts";
 import type { PlotModel, PlotStyle } from "./plot-options.ts";
+import { useLimit } from "./use-limit.tsx";
+
+/** There are this many line styles. */
+const LINES_FIRST = 24;
 
 /** How a chart looks, wherever its data comes from. */
 export interface ChartAppearance extends PlotStyle {
@@ -19,8 +23,6 @@ export interface ChartAppearance extends PlotStyle {
   readonly heightPx?: number;
   /** The default is a list, or for a single line its last value beside the title. */
   readonly legend?: "list" | "table" | "none";
-  /** Of more lines, only the highest are drawn. The default is 24. */
-  readonly linesMax?: number;
   /** Whether the chart has no card and no visible title, for use within another card. */
   readonly isBare?: boolean;
   /** Buttons beside the title. */
@@ -42,13 +44,14 @@ interface ChartProps extends ChartAppearance {
 
 /** Lines over time, with a legend, a tooltip, and a selection that offers "Zoom" and "What changed?". */
 export function Chart(props: ChartProps): VNode {
-  const { title, data, error, unit = "none", heightPx = 180, linesMax = 24, isBare = false, legend } = props;
-  const t = useMessages(messages);
+  const { title, data, error, unit = "none", heightPx = 180, isBare = false, legend } = props;
   const format = useFormat();
   const { zone } = useTimeRange();
   const [chosen, setChosen] = useState<string | null>(null);
   const [highlighted, setHighlighted] = useState<StyledLine | null>(null);
 
+  const total = data?.lines.filter(({ comparedWith }) => comparedWith === undefined).length ?? 0;
+  const [linesMax, rest] = useLimit(LINES_FIRST, total);
   const lines = useMemo(() => styledLines(data?.lines ?? [], linesMax), [data, linesMax]);
   const isolated = lines.some((line) => (line.comparedWith ?? line.name) === chosen) ? chosen : null;
   const shown = useMemo(
@@ -64,7 +67,6 @@ export function Chart(props: ChartProps): VNode {
   const hasValues = lines.some((line) => line.values.some((value) => typeof value === "number"));
   const hasHeadline = legend === undefined && lines.length === 1 && !isBare;
   const last = hasHeadline ? figuresOf(lines[0]!).last : undefined;
-  const total = data?.lines.filter(({ comparedWith }) => comparedWith === undefined).length ?? 0;
   return (
     <figure
       class={isBare ? "ui-chart is-bare" : "ui-chart ui-card"}
@@ -98,7 +100,7 @@ export function Chart(props: ChartProps): VNode {
               onHighlight={setHighlighted}
             />
           )}
-          {total > linesMax && <p class="ui-chart-note">{t.omitted(linesMax, total)}</p>}
+          {rest}
           {values}
         </>
       ) : (

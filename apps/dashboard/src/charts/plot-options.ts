@@ -1,6 +1,6 @@
 import uPlot from "uplot";
 import type { Format } from "../i18n/format.ts";
-import { formatTicks, isBinary, type Unit } from "../i18n/unit.ts";
+import { formatTicks, isBinary, type Notation, type Unit } from "../i18n/unit.ts";
 import type { Interval } from "../time/time-range.ts";
 import { type StyledLine, varies } from "./chart-data.ts";
 
@@ -25,6 +25,7 @@ export interface Band extends Interval {
 /** How the values of a chart are drawn. */
 export interface PlotStyle {
   readonly unit?: Unit;
+  readonly notation?: Notation | undefined;
   /** The value axis reaches at least this far, such as 1 for a ratio. */
   readonly axisMax?: number | null;
   /** Whether the value axis starts at zero even if all values are close together and far from it. */
@@ -86,7 +87,7 @@ export function plotOptions(
   width: number,
   height: number,
 ): uPlot.Options {
-  const { lines, unit = "none", isStepped, bands = [], format, zone } = model.current;
+  const { lines, unit = "none", notation, isStepped, bands = [], format, zone } = model.current;
   const sheet = getComputedStyle(document.body);
   const colour = (name: string): string => sheet.getPropertyValue(name).trim();
   const axis = { stroke: colour("--muted"), font: `11px ${sheet.fontFamily}`, ticks: { show: false } };
@@ -118,7 +119,8 @@ export function plotOptions(
     ctx.lineWidth = 4 * px;
     ctx.lineJoin = "round";
     ctx.setLineDash([]);
-    for (const { value, label = format.value(value, unit), tone = "bad" } of model.current.thresholds ?? []) {
+    for (const { value, label = format.value(value, unit, notation), tone = "bad" } of model.current
+      .thresholds ?? []) {
       const y = Math.round(plot.valToPos(value, "y", true));
       ctx.fillStyle = colour(TONE_COLOURS[tone]);
       for (let x = 0; x < bbox.width; x += 8 * px) ctx.fillRect(bbox.left + x, y, 5 * px, px);
@@ -170,8 +172,8 @@ export function plotOptions(
         gap: 6,
         space: 30,
         grid: { stroke: colour("--grid"), width: 1 },
-        ...(isBinary(unit) && { incrs: BINARY_INCREMENTS }),
-        values: (_, ticks) => formatTicks(ticks, unit),
+        ...(isBinary(unit, notation) && { incrs: BINARY_INCREMENTS }),
+        values: (_, ticks) => formatTicks(ticks, unit, notation),
       },
     ],
     series: [

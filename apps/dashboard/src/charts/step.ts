@@ -18,10 +18,18 @@ const STEPS_MS = [
  * Returns at most about `pointsMax` steps within an interval, up to the present. They lie on multiples of the step, so that lines do
  * not jitter as time passes.
  */
-export function gridOver({ startMs, endMs }: Interval, pointsMax: number, nowMs: number): Grid {
+export function gridOver(
+  { startMs, endMs }: Interval,
+  pointsMax: number,
+  nowMs: number,
+  stepMsMin = 0,
+): Grid {
   const wantedMs = (endMs - startMs) / pointsMax;
-  const stepMs = STEPS_MS.find((each) => each >= wantedMs) ?? Math.ceil(wantedMs / 3_600_000) * 3_600_000;
-  const firstMs = Math.ceil(startMs / stepMs) * stepMs;
+  const readableMs = STEPS_MS.find((each) => each >= wantedMs) ?? Math.ceil(wantedMs / 3_600_000) * 3_600_000;
+  const stepMs = Math.max(readableMs, stepMsMin);
+  const nextMs = Math.ceil(startMs / stepMs) * stepMs;
+  // An interval that contains no multiple of a long step gets one value, at its end.
+  const firstMs = Math.min(nextMs, Math.max(startMs, Math.floor(Math.min(endMs, nowMs))));
   const alignmentMs = stepMs > LAG_MS_MAX ? 1 : stepMs;
   const lastMs = Math.floor(Math.min(endMs, nowMs) / alignmentMs) * alignmentMs;
   return { startMs: firstMs, endMs: Math.max(firstMs, lastMs), stepMs };

@@ -24,6 +24,7 @@ export function usePlot(
   const shape = JSON.stringify([
     theme,
     model.unit,
+    model.notation,
     model.isStepped,
     lines.map(({ style }) => style),
     widthPx > 0,

@@ -1,3 +1,5 @@
+import { download } from "../ui/download.ts";
+
 /** A number that is not finite, and an absent value, become an empty cell. */
 export type CsvCell = string | number | null | undefined;
 
@@ -15,7 +17,5 @@ function cellText(cell: CsvCell): string {
 
 /** Makes the browser save a CSV file. Without the byte order mark, Excel would not read it as UTF-8. */
 export function downloadCsv(name: string, text: string): void {
-  const href = URL.createObjectURL(new Blob(["\ufeff", text], { type: "text/csv" }));
-  Object.assign(document.createElement("a"), { href, download: `${name}.csv` }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+  download(`${name}.csv`, "text/csv", `\ufeff${text}`);
 }

@@ -1,10 +1,11 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { extremes, missing, notable } from "../charts/notable.ts";
+import { useLimit } from "../charts/use-limit.tsx";
 import { useMessages } from "../i18n/language.ts";
 import type { Unit } from "../i18n/unit.ts";
 import { useFormat } from "../i18n/use-format.ts";
 import { LabelList } from "../ui/badge.tsx";
-import { Button } from "../ui/button.tsx";
 import { EmptyState } from "../ui/states.tsx";
 import { type Column, Table, type TableSort } from "../ui/table.tsx";
 import { messages } from "./messages.ts";
@@ -27,11 +28,20 @@ export function ResultTable({ rows, figures, unit, isOrdered }: ResultTableProps
   const format = useFormat();
   const [chosen, setSort] = useState<TableSort>();
   const sort = chosen ?? (isOrdered ? undefined : HIGHEST_FIRST);
-  const [shown, setShown] = useState(PAGE_SIZE);
+  const [count, rest] = useLimit(PAGE_SIZE, rows.length);
   const sorted = useMemo(
     () => (sort === undefined ? rows : sortRows(rows, figures, sort)),
     [rows, figures, sort],
   );
+  const shown = useMemo(() => {
+    const column = (figure: Figure) => sorted.map((row) => row[figure]);
+    return notable(sorted, count, () => [
+      [...sorted.keys()],
+      ...extremes(column("value")),
+      ...extremes(column("max"), column("min")),
+      missing(column("value")),
+    ]);
+  }, [sorted, count]);
   const first = rows[0]?.labels ?? {};
   const names = labelNamesOf(rows);
   const shared =
@@ -77,17 +87,13 @@ export function ResultTable({ rows, figures, unit, isOrdered }: ResultTableProps
       <Table
         label={t.result}
         columns={columns}
-        rows={sorted.slice(0, shown)}
+        rows={shown}
         rowKey={({ key }) => key}
         sort={sort}
         onSort={setSort}
         empty={<EmptyState title={t.noSeries} />}
       />
-      {rows.length > shown && (
-        <div class="explore-toolbar">
-          <Button onClick={() => setShown(shown + 4 * PAGE_SIZE)}>{t.showMore}</Button>
-        </div>
-      )}
+      {rest}
     </>
   );
 }

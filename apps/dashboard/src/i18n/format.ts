@@ -1,7 +1,7 @@
 import type { Interval } from "../time/time-range.ts";
 import { type WallClock, wallClockAt } from "../time/zone.ts";
 import type { Language } from "./language.ts";
-import { formatCount, formatDuration, formatValue, type Unit } from "./unit.ts";
+import { formatCount, formatDuration, formatValue, type Notation, type Unit } from "./unit.ts";
 
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 const CHINESE_UNITS: Readonly<Record<string, string>> = {
@@ -29,8 +29,8 @@ export class Format {
   }
 
   /** `12.3 %`, `1.50 GiB`, or a dash for a missing value. */
-  value(value: number | null | undefined, unit: Unit = "none"): string {
-    return formatValue(value, unit);
+  value(value: number | null | undefined, unit: Unit = "none", notation?: Notation): string {
+    return formatValue(value, unit, notation);
   }
 
   /** `9,999`, `12.3 k`. */

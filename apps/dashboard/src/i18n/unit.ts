@@ -91,12 +91,23 @@ export function unitOfMetric(name: string, rate = false): Unit {
   return "per second";
 }
 
+/** How the author of a panel wants its numbers written. See `BoardDisplay` in `board.proto`. */
+export interface Notation {
+  readonly decimals?: number | undefined;
+  readonly scale?: string | undefined;
+  readonly prefix?: string | undefined;
+  readonly suffix?: string | undefined;
+  /** A value is never rounded across one of these. */
+  readonly thresholds?: readonly { readonly value?: number | undefined }[];
+}
+
 interface Scale {
   readonly factor: number;
   readonly symbol: string;
 }
 
 const BYTES = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+const DECIMAL_BYTES = ["B", "kB", "MB", "GB", "TB", "PB"];
 const THOUSANDS = ["", "k", "M", "G", "T", "P"];
 const SYMBOLS: Partial<Record<Unit, string>> = {
   celsius: "°C",
@@ -121,10 +132,10 @@ function stepped(magnitude: number, base: number, symbols: readonly string[]): S
 }
 
 /** Returns the divisor and the symbol for values of about `magnitude`. */
-function scaleOf(magnitude: number, unit: Unit): Scale {
+function scaleOf(magnitude: number, unit: Unit, notation: Notation): Scale {
   if (isMultiple(unit)) {
     const [size, base] = MULTIPLES[unit];
-    const { factor, symbol } = scaleOf(magnitude * size, base);
+    const { factor, symbol } = scaleOf(magnitude * size, base, notation);
     // Rounding removes the error of the division, which would give whole values decimals.
     return { factor: Number((factor / size).toPrecision(15)), symbol };
   }
@@ -134,9 +145,11 @@ function scaleOf(magnitude: number, unit: Unit): Scale {
     case "percent":
       return { factor: 1, symbol: "%" };
     case "bytes":
-      return stepped(magnitude, 1024, BYTES);
+      return notation.scale === "decimal"
+        ? stepped(magnitude, 1000, DECIMAL_BYTES)
+        : stepped(magnitude, 1024, BYTES);
     case "bytes/s": {
-      const scale = stepped(magnitude, 1024, BYTES);
+      const scale = scaleOf(magnitude, "bytes", notation);
       return { factor: scale.factor, symbol: `${scale.symbol}/s` };
     }
     case "seconds":
@@ -148,7 +161,10 @@ function scaleOf(magnitude: number, unit: Unit): Scale {
       return { factor: scale.factor, symbol: `${scale.symbol}/s` };
     }
     case "none":
-      return stepped(magnitude, 1000, THOUSANDS);
+      // As `2.00 k`, a count of 1,999 targets would hide that one is missing.
+      return notation.scale === "none" || (magnitude < 10_000 && notation.decimals === undefined)
+        ? { factor: 1, symbol: "" }
+        : stepped(magnitude, 1000, THOUSANDS);
     case "rpm":
       return { factor: 1, symbol: "rpm" };
     case "celsius":
@@ -172,41 +188,64 @@ function secondsScale(magnitude: number): Scale {
 /** Separates a number from its unit. */
 const NBSP = "\u00a0";
 
-function joined(digits: string, symbol: string): string {
-  return symbol === "" ? digits : `${digits}${NBSP}${symbol}`;
+/** The values that mean "all" in each unit that a score can have. */
+const PERFECT: Partial<Record<Unit, readonly number[]>> = { ratio: [1], percent: [100], none: [1, 100] };
+/** A smaller difference is taken for an error of floating-point arithmetic. */
+const DECIMALS_MAX = 10;
+
+function joined(digits: string, symbol: string, { prefix = "", suffix = "" }: Notation): string {
+  return prefix + (symbol === "" ? digits : `${digits}${NBSP}${symbol}`) + suffix;
 }
 
-/**
- * Formats a number with three significant digits and no exponent: 0.0123, 1.20, 12.3, 123, 1,234. Trailing zeros stay, so that a
- * changing value keeps its width.
- */
-function threeDigits(value: number): string {
-  // Rounding comes first, so that 0.9999 prints as 1.00 and not as 1.000.
-  const magnitude = Math.abs(Number(value.toPrecision(3)));
-  if (magnitude === 0) return "0";
-  const decimals = Math.min(6, Math.max(0, 2 - Math.floor(Math.log10(magnitude) + 1e-9)));
-  return value.toLocaleString("en", { minimumFractionDigits: decimals, maximumFractionDigits: decimals });
+/** Returns the decimals for three significant digits: 0.0123, 1.20, 12.3, 123. Trailing zeros stay, so that a changing value keeps its width. */
+function usualDecimals(value: number): number {
+  if (Number.isInteger(value)) return 0;
+  // Rounding comes first, so that 9.999 prints as 10.0 and not as 10.00.
+  return Math.min(6, Math.max(0, 2 - Math.floor(Math.log10(Math.abs(Number(value.toPrecision(3)))) + 1e-9)));
+}
+
+/** Adds decimals until rounding neither turns a value into zero nor moves it to the other side of a limit. */
+function sufficientDecimals(value: number, wanted: number, limits: readonly number[]): number {
+  for (let decimals = wanted; decimals <= DECIMALS_MAX; decimals++) {
+    const rounded = Number(value.toFixed(decimals));
+    if ((rounded !== 0 || value === 0) && limits.every((limit) => rounded < limit === value < limit))
+      return decimals;
+  }
+  return wanted;
 }
 
 /**
  * Formats a value with its unit: `12.3 %`, `1.50 GiB`, `48 ms`, `3.20 k/s`. Percentages have one decimal, so that they line up in a
- * column. A missing value or NaN is a dash.
+ * column. A miss never looks perfect: 99.97 % keeps its decimals. A missing value or NaN is a dash.
  */
-export function formatValue(value: number | null | undefined, unit: Unit): string {
+export function formatValue(value: number | null | undefined, unit: Unit, notation: Notation = {}): string {
   if (value === null || value === undefined || Number.isNaN(value)) return "–";
   if (!Number.isFinite(value)) return value > 0 ? "∞" : "−∞";
-  const { factor, symbol } = scaleOf(Math.abs(value), unit);
+  const { factor, symbol } = scaleOf(Math.abs(value), unit, notation);
   const scaled = value / factor;
-  if (unit === "ratio" || unit === "percent")
-    return joined(scaled.toFixed(Math.abs(scaled) >= 1000 ? 0 : 1), symbol);
-  const whole = Number.isInteger(scaled) && Math.abs(scaled) < 10_000;
-  return joined(whole ? scaled.toLocaleString("en") : threeDigits(scaled), symbol);
+  const isPercent = symbol === "%";
+  const usual = isPercent ? Number(Math.abs(scaled) < 1_000) : usualDecimals(scaled);
+  const limits = [
+    ...(PERFECT[unit] ?? []),
+    ...(notation.thresholds ?? []).flatMap((each) => each.value ?? []),
+  ];
+  const decimals = sufficientDecimals(
+    scaled,
+    notation.decimals ?? usual,
+    limits.map((limit) => Number((limit / factor).toPrecision(15))),
+  );
+  const digits = scaled.toFixed(decimals);
+  return joined(
+    isPercent ? digits : digits.replace(/\d+/, (whole) => whole.replace(/\B(?=(?:\d{3})+$)/g, ",")),
+    symbol,
+    notation,
+  );
 }
 
 /** Formats the ticks of an axis with a common scale, and with the fewest decimals that distinguish them. */
-export function formatTicks(ticks: readonly number[], unit: Unit): string[] {
+export function formatTicks(ticks: readonly number[], unit: Unit, notation: Notation = {}): string[] {
   const largest = ticks.reduce((max, tick) => Math.max(max, Math.abs(tick)), 0);
-  const { factor, symbol } = scaleOf(largest, unit);
+  const { factor, symbol } = scaleOf(largest, unit, notation);
   const distance = ticks.length > 1 ? Math.abs(ticks[1]! - ticks[0]!) / factor : 1;
   // Ticks that are round in the value's unit may not be in the one that is shown, as 500 s in minutes.
   const decimalsMax = Math.min(6, 2 - Math.floor(Math.log10(distance)));
@@ -223,13 +262,14 @@ export function formatTicks(ticks: readonly number[], unit: Unit): string[] {
         maximumFractionDigits: decimals,
       }),
       symbol,
+      notation,
     ),
   );
 }
 
 /** Whether a unit counts in powers of 1,024, so that an axis should be divided by those. */
-export function isBinary(unit: Unit): boolean {
-  return unit.includes("bytes");
+export function isBinary(unit: Unit, notation?: Notation): boolean {
+  return unit.includes("bytes") && notation?.scale !== "decimal";
 }
 
 /** Formats an integer, abbreviated from 10,000 on: 9,999, 12.3 k, 4.56 M. */

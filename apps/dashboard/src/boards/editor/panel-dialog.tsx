@@ -15,6 +15,7 @@ import { DESCRIPTION_LENGTH_MAX, TITLE_LENGTH_MAX } from "../board.ts";
 import { messages as boardMessages } from "../messages.ts";
 import { Panel } from "../panels/panel.tsx";
 import type { Bindings } from "../variables/interpolation.ts";
+import { DisplayFields, type FieldsProps } from "./display-fields.tsx";
 import { ItemList, NumberField, optionsOf, StringsField } from "./editor-fields.tsx";
 import { messages } from "./messages.ts";
 
@@ -27,11 +28,6 @@ interface PanelDialogProps {
   readonly onClose: () => void;
 }
 
-interface FieldsProps {
-  readonly panel: BoardPanel;
-  readonly change: (fields: Partial<BoardPanel>) => void;
-}
-
 const PREVIEW_DELAY_MS = 500;
 const SIZES = Array.from({ length: 24 }, (_, index) => ({ value: `${index + 1}`, label: `${index + 1}` }));
 
@@ -41,6 +37,7 @@ function completed(panel: BoardPanel): BoardPanel | undefined {
   const numbers = [
     panel.min,
     panel.max,
+    ...(panel.display?.mappings ?? []).flatMap(({ from, to }) => [from, to]),
     ...[...panel.thresholds, ...panel.valueTexts].map(({ value }) => value),
   ];
   return queries.length > 0 && numbers.every((value) => Number.isFinite(value ?? 0))
@@ -95,6 +92,7 @@ export function PanelDialog({ rows, bindings, onApply, onClose, ...initial }: Pa
         </div>
         <div class="ui-stack">
           <ValueFields panel={panel} change={change} />
+          <DisplayFields panel={panel} change={change} />
           <div class="board-fields">
             <SelectField
               label={t.width}
@@ -194,9 +192,19 @@ function ValueFields({ panel, change }: FieldsProps): VNode {
         {!isChart && (
           <SelectField
             label={t.reducer}
-            value={panel.reducer}
-            options={optionsOf(t.reducers)}
-            onValue={(reducer) => change({ reducer })}
+            value={panel.calculation ?? panel.reducer}
+            options={optionsOf({
+              ...t.reducers,
+              ...(panel.calculation && { [panel.calculation]: panel.calculation }),
+              ...t.calculations,
+            })}
+            onValue={(name) =>
+              change(
+                name in t.reducers
+                  ? { reducer: name, calculation: undefined }
+                  : { reducer: "last", calculation: name },
+              )
+            }
           />
         )}
       </div>

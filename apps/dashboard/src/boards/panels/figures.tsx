@@ -1,10 +1,13 @@
 import type { BoardPanel } from "@mon/proto";
 import type { VNode } from "preact";
+import { notable } from "../../charts/notable.ts";
+import { useLimit } from "../../charts/use-limit.tsx";
 import { useMessages } from "../../i18n/language.ts";
 import { useFormat } from "../../i18n/use-format.ts";
 import { Icon } from "../../ui/icon.tsx";
 import { messages } from "../messages.ts";
-import { type PanelSeries, reduce, textOf, toneOf } from "./panel-series.ts";
+import { textOf, toneOf } from "./display.ts";
+import { type PanelSeries, rankingsOf } from "./panel-series.ts";
 
 export interface FiguresProps {
   readonly panel: BoardPanel;
@@ -15,13 +18,15 @@ const FIGURES_MAX = 48;
 const ARC = "M8 50a42 42 0 0184 0";
 
 /** The value of a series with its unit. A symbol goes with the colour of a warning or a critical value. */
-export function Figure({ panel, series }: { panel: BoardPanel; series: PanelSeries }): VNode {
+export function Figure({ value, unit, display }: Pick<PanelSeries, "value" | "unit" | "display">): VNode {
   const t = useMessages(messages);
   const format = useFormat();
-  const value = reduce(series, panel.reducer);
-  const tone = toneOf(value, panel.thresholds);
+  const tone = toneOf(value, display);
   return (
-    <span class={`board-figure is-${tone}`} title={value === undefined ? t.notANumber : `${value}`}>
+    <span
+      class={`board-figure is-${tone}`}
+      title={value === undefined ? (display.missing ? t.noSeries : t.notANumber) : `${value}`}
+    >
       {(tone === "warning" || tone === "bad") && (
         <>
           {/* Before a number, the usual cross would read as a multiplication. */}
@@ -29,7 +34,7 @@ export function Figure({ panel, series }: { panel: BoardPanel; series: PanelSeri
           <span class="hidden">{t.tones[tone]}</span>
         </>
       )}
-      <data value={value}>{textOf(value, series.unit, panel, format)}</data>
+      <data value={value}>{textOf(value, unit, display, format)}</data>
     </span>
   );
 }
@@ -38,7 +43,7 @@ export function Stats({ panel, series }: FiguresProps): VNode {
   if (series.length === 1 && panel.queries.length === 1)
     return (
       <p class="board-stat">
-        <Figure panel={panel} series={series[0]!} />
+        <Figure {...series[0]!} />
       </p>
     );
   return <FigureList panel={panel} series={series} />;
@@ -47,15 +52,14 @@ export function Stats({ panel, series }: FiguresProps): VNode {
 /** An arc for a single series, and bars for several. */
 export function Gauges({ panel, series }: FiguresProps): VNode {
   const highest = series.reduce(
-    (max, each) => Math.max(max, reduce(each, panel.reducer) ?? 0),
+    (max, each) => Math.max(max, each.value ?? 0),
     Math.max(0, ...panel.thresholds.map(({ value = 0 }) => value)),
   );
-  const fillOf = (each: PanelSeries): { percent: number; tone: string } => {
-    const { min = 0, max = each.unit === "ratio" ? 1 : each.unit === "percent" ? 100 : highest } = panel;
-    const value = reduce(each, panel.reducer);
+  const fillOf = ({ value, unit, display }: PanelSeries): { percent: number; tone: string } => {
+    const { min = 0, max = unit === "ratio" ? 1 : unit === "percent" ? 100 : highest } = display;
     return {
       percent: 100 * Math.min(1, Math.max(0, ((value ?? min) - min) / (max - min) || 0)),
-      tone: toneOf(value, panel.thresholds),
+      tone: toneOf(value, display),
     };
   };
   if (series.length > 1 || panel.queries.length > 1) {
@@ -76,26 +80,33 @@ export function Gauges({ panel, series }: FiguresProps): VNode {
         <path d={ARC} />
         <path d={ARC} pathLength={100} stroke-dasharray={`${percent} 100`} />
       </svg>
-      <Figure panel={panel} series={series[0]!} />
+      <Figure {...series[0]!} />
     </div>
   );
 }
 
 function FigureList({ panel, series, bar }: FiguresProps & { bar?: (series: PanelSeries) => VNode }): VNode {
-  const t = useMessages(messages);
+  const [count, rest] = useLimit(FIGURES_MAX, series.length);
+  const shown = notable(series, count, () =>
+    panel.queries.flatMap((_, index) =>
+      rankingsOf(series.map((each) => (each.queryIndex === index ? each : undefined))),
+    ),
+  );
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
-    <ul class={bar === undefined ? "board-stats" : "board-bars"} tabIndex={0} aria-label={panel.title}>
-      {series.slice(0, FIGURES_MAX).map((each, index) => (
-        <li key={index}>
-          <span class="muted" title={each.name}>
-            {each.name}
-          </span>
-          <Figure panel={panel} series={each} />
-          {bar?.(each)}
-        </li>
-      ))}
-      {series.length > FIGURES_MAX && <li class="muted">{t.shown(FIGURES_MAX, series.length)}</li>}
-    </ul>
+    <>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
+      <ul class={bar === undefined ? "board-stats" : "board-bars"} tabIndex={0} aria-label={panel.title}>
+        {shown.map((each, index) => (
+          <li key={index}>
+            <span class="muted" title={each.name}>
+              {each.name}
+            </span>
+            <Figure {...each} />
+            {bar?.(each)}
+          </li>
+        ))}
+      </ul>
+      {rest}
+    </>
   );
 }

@@ -1,4 +1,4 @@
-import type { BoardPanel } from "@mon/proto";
+import type { BoardPanel, BoardThreshold } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { Chart } from "../../charts/chart.tsx";
@@ -8,6 +8,8 @@ import type { Threshold } from "../../charts/plot-options.ts";
 import { DAY_MS } from "../../explore/result-rows.ts";
 import { useMessages } from "../../i18n/language.ts";
 import { useFormat } from "../../i18n/use-format.ts";
+import { displayOf } from "./display.ts";
+import { groupBy } from "./group-by.ts";
 import { type PanelSeries, unitOf } from "./panel-series.ts";
 import type { PanelData } from "./use-panel-data.ts";
 
@@ -33,27 +35,45 @@ export function PanelChart({ panel, data, series, earlier }: PanelChartProps): V
     : unitOf(panel, 0, data.results[0]?.series);
   const charts = useMemo(() => {
     const { grid, interval } = data;
-    const units = new Set([...series, ...earlier].map(({ unit }) => unit));
-    return (units.size > 0 ? [...units] : [unitOf(panel, 0)]).map((unit) => {
+    const axes = groupBy([...series, ...earlier], axisOf);
+    if (axes.size === 0) axes.set("", []);
+    return [...axes].map(([axis, [first]]) => {
+      const { unit, display, queryIndex } = first ?? {
+        unit: unitOf(panel, 0),
+        display: displayOf(panel, 0),
+        queryIndex: 0,
+      };
       // Colours follow the order of the lines, which must not change between refreshes.
       const linesOf = (all: readonly PanelSeries[]) =>
         all
-          .filter((each) => each.unit === unit)
+          .filter((each) => axisOf(each) === axis)
           .sort(
             (a, b) => a.queryIndex - b.queryIndex || a.name.localeCompare(b.name, "en", { numeric: true }),
           )
-          .map((each) => lineOf(each.name, grid, each));
+          .map((each) => ({ ...lineOf(each.name, grid, each), notation: each.display }));
       const compared = linesOf(earlier).map(({ name, ...line }) => ({
         name: t.earlier(name, format.duration(DAY_MS)),
         ...line,
         comparedWith: name,
       }));
-      return { unit, data: { timesMs: timesOf(grid), lines: [...linesOf(series), ...compared], interval } };
+      // The panel's thresholds and bounds are in its main unit.
+      const limits = unit === mainUnit ? display : panel.queries[queryIndex]!.display;
+      const own = new Set(
+        axes.get(axis)!.flatMap((each) => panel.queries[each.queryIndex]!.display?.thresholds ?? []),
+      );
+      const thresholds = [...new Set([...(unit === mainUnit ? panel.thresholds : []), ...own])].flatMap(
+        thresholdLine,
+      );
+      return {
+        axis,
+        unit,
+        display,
+        limits,
+        thresholds,
+        data: { timesMs: timesOf(grid), lines: [...linesOf(series), ...compared], interval },
+      };
     });
   }, [series, earlier, format]);
-  const thresholds = panel.thresholds.flatMap(({ value, tone }): Threshold | [] =>
-    value === undefined ? [] : { value, tone: tone === "bad" || tone === "warning" ? tone : "neutral" },
-  );
   const heightPx = Math.max(
     PLOT_PX_MIN,
     Math.floor((panel.height * LINE_PX - TITLE_PX) / charts.length) - LEGEND_PX,
@@ -62,20 +82,27 @@ export function PanelChart({ panel, data, series, earlier }: PanelChartProps): V
     <>
       {charts.map((chart) => (
         <Chart
-          key={chart.unit}
+          key={chart.axis}
           title={panel.title}
           isBare
           data={chart.data}
           unit={chart.unit === "timestamp" ? "none" : chart.unit}
           heightPx={heightPx}
           emptyReason={emptyReasonOf({ ...data.results[0]!, interval: data.interval })}
-          {...(chart.unit === mainUnit && {
-            thresholds,
-            axisMax: panel.max ?? null,
-            fromZero: panel.min === 0,
-          })}
+          notation={chart.display}
+          thresholds={chart.thresholds}
+          axisMax={chart.limits?.max ?? null}
+          fromZero={chart.limits?.min === 0}
         />
       ))}
     </>
   );
+}
+
+function axisOf({ unit, display }: PanelSeries): string {
+  return [unit, display.prefix, display.suffix].join();
+}
+
+function thresholdLine({ value, tone }: BoardThreshold): Threshold | [] {
+  return value === undefined ? [] : { value, tone: tone === "bad" || tone === "warning" ? tone : "neutral" };
 }

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useMessages } from "../../i18n/language.ts";
 import { ButtonLink } from "../../ui/button.tsx";
 import { Dialog } from "../../ui/dialog.tsx";
+import { Notice } from "../../ui/states.tsx";
 import { messages } from "../messages.ts";
 import { type Bindings, interpolateQuery } from "../variables/interpolation.ts";
 
@@ -27,6 +28,11 @@ export function PanelDetails({
   };
   return (
     <Dialog title={panel.title} isWide onClose={onClose}>
+      {panel.differences.length > 0 && (
+        <Notice tone="warning" title={t.differs}>
+          {t.notImported} {panel.differences.join("; ")}
+        </Notice>
+      )}
       {panel.description !== "" && <p class="board-description">{panel.description}</p>}
       <ul class="board-items" aria-label={t.queries}>
         {panel.queries.map(({ expr, legend, filter, unit }, index) => (

@@ -1,19 +1,20 @@
-import type { BoardPanel, BoardThreshold } from "@mon/proto";
+import type { BoardPanel } from "@mon/proto";
 import type { ResultSeries } from "../../api/promql.ts";
-import { figuresOf, seriesNamer } from "../../charts/chart-data.ts";
+import { seriesNamer } from "../../charts/chart-data.ts";
+import { above, extremes, missing, type Ranking } from "../../charts/notable.ts";
 import { metricsInQuery, unitOfResult } from "../../explore/query-outline.ts";
 import { filterSeries } from "../../explore/result-rows.ts";
-import type { Format } from "../../i18n/format.ts";
-import type { Unit } from "../../i18n/unit.ts";
+import { calculate } from "./calculation.ts";
+import { type Display, displayOf, type PanelUnit, toneOf } from "./display.ts";
 import { groupBy } from "./group-by.ts";
-
-/** A timestamp is in milliseconds since the Unix epoch. */
-export type PanelUnit = Unit | "timestamp";
 
 export interface PanelSeries extends ResultSeries {
   readonly name: string;
   readonly unit: PanelUnit;
   readonly queryIndex: number;
+  readonly display: Display;
+  /** The result of the panel's calculation. */
+  readonly value: number | undefined;
 }
 
 export const LEGEND_LABEL: RegExp = /\{\{\s*([^{}]*?)\s*\}\}/g;
@@ -37,49 +38,37 @@ export function panelSeries(
   const isAlone = panel.queries.length === 1;
   return panel.queries.flatMap(({ expr, legend, filter }, queryIndex) => {
     const fallback = isAlone ? "" : (metricsInQuery(expr)[0] ?? expr);
-    const stemOf = ({ labels }: ResultSeries): string =>
-      legend
-        .replace(LEGEND_LABEL, (_, label) => (Object.hasOwn(labels, label) ? labels[label]! : ""))
-        .trim() || fallback;
+    const stemOf = ({ labels }: ResultSeries): string => withLabels(legend, labels) || fallback;
     const own = filterSeries(results[queryIndex] ?? [], filter);
     const groups = groupBy([...own, ...filterSeries(others[queryIndex] ?? [], filter)], stemOf);
     const namers = new Map([...groups].map(([stem, group]) => [stem, seriesNamer(group, "")]));
     const unit = unitOf(panel, queryIndex, results[queryIndex]);
+    const shared = displayOf(panel, queryIndex);
+    if (shared.hidden && panel.type !== "table") return [];
+    const calculation = panel.calculation ?? panel.reducer;
+    // Old versions of Grafana give this calculation as a ratio, and new ones in percent. The unit tells which one was meant.
+    const divisor = calculation === "diffperc" && unit === "ratio" ? 100 : 1;
     return own.map((series) => {
       const stem = stemOf(series);
       const name = [stem, namers.get(stem)!(series.labels)].filter(Boolean).join(" · ") || panel.title;
-      return { ...series, name, unit, queryIndex };
+      const display = shared.text ? { ...shared, text: withLabels(shared.text, series.labels) } : shared;
+      const value = panel.type === "timeseries" ? undefined : calculate(series, calculation);
+      return { ...series, name, unit, queryIndex, display, value: value && value / divisor };
     });
   });
 }
 
-/** Returns the one value that a stat, a gauge or a table shows for a series. */
-export function reduce({ values, statistics }: ResultSeries, reducer: string): number | undefined {
-  const numbers = values.filter((value) => !Number.isNaN(value));
-  if (reducer === "first" || numbers.length === 0) return numbers[0];
-  if (reducer === "sum") return numbers.reduce((a, b) => a + b);
-  return figuresOf({ values, statistics })[
-    reducer === "min" || reducer === "mean" || reducer === "max" ? reducer : "last"
-  ];
+function withLabels(template: string, labels: ResultSeries["labels"]): string {
+  return template
+    .replace(LEGEND_LABEL, (_, label) => (Object.hasOwn(labels, label) ? labels[label]! : ""))
+    .trim();
 }
 
-/** Returns the tone of the highest threshold that a value reaches. */
-export function toneOf(value: number | undefined, thresholds: readonly BoardThreshold[]): string {
-  const start = (threshold: BoardThreshold): number => threshold.value ?? -Number.MAX_VALUE;
-  const reached = thresholds.filter((each) => value !== undefined && value >= start(each));
-  return reached.sort((a, b) => start(a) - start(b)).at(-1)?.tone ?? "neutral";
-}
-
-export function textOf(
-  value: number | undefined,
-  unit: PanelUnit,
-  { valueTexts }: BoardPanel,
-  format: Format,
-): string {
-  const mapped = valueTexts.find((each) => each.value === value);
-  if (mapped !== undefined) return mapped.text;
-  if (unit !== "timestamp") return format.value(value, unit);
-  return value === undefined || Number.isNaN(new Date(value).getTime())
-    ? format.value(value)
-    : format.dateTime(value);
+/** Ranks the values of one query: those with a warning colour, the extremes, and those that are missing. */
+export function rankingsOf(column: readonly (PanelSeries | undefined)[]): Ranking[] {
+  const values = column.map((each) => each?.value);
+  const severities = column.map(
+    (each) => each && ["warning", "bad"].indexOf(toneOf(each.value, each.display)),
+  );
+  return [above(severities, -1), ...extremes(values), missing(values)];
 }

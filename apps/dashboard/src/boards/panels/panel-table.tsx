@@ -1,10 +1,13 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { notable } from "../../charts/notable.ts";
+import { useLimit } from "../../charts/use-limit.tsx";
 import { useMessages } from "../../i18n/language.ts";
 import { type Column, Table, type TableSort } from "../../ui/table.tsx";
 import { messages } from "../messages.ts";
+import { displayOf } from "./display.ts";
 import { Figure, type FiguresProps } from "./figures.tsx";
-import { LEGEND_LABEL, reduce } from "./panel-series.ts";
+import { LEGEND_LABEL, rankingsOf } from "./panel-series.ts";
 import { labelNames, type TableRow, tableRows } from "./table-rows.ts";
 
 const ROWS_MAX = 200;
@@ -35,16 +38,17 @@ export function PanelTable({ panel, series }: FiguresProps): VNode {
         compare: (a, b) => collator.compare(cell(a), cell(b)),
       };
     }),
-    ...panel.queries.map(({ legend }, index): SortedColumn => {
-      const rank = ({ cells }: TableRow): number =>
-        (cells[index] && reduce(cells[index], panel.reducer)) ?? -Number.MAX_VALUE;
+    ...panel.queries.flatMap(({ legend }, index): SortedColumn | [] => {
+      const display = displayOf(panel, index);
+      if (display.hidden) return [];
+      const absent = display.missing ? <Figure value={undefined} unit="none" display={display} /> : "–";
+      const rank = ({ cells }: TableRow): number => cells[index]?.value ?? -Number.MAX_VALUE;
       return {
         id: `query ${index}`,
         title: legend.replace(LEGEND_LABEL, "").trim() || (isAlone ? t.value : `${t.value} ${index + 1}`),
         isNumeric: true,
         sorts: "descending",
-        cell: ({ cells }) =>
-          cells[index] === undefined ? "–" : <Figure panel={panel} series={cells[index]} />,
+        cell: ({ cells }) => (cells[index] === undefined ? absent : <Figure {...cells[index]} />),
         compare: (a, b) => rank(a) - rank(b),
       };
     }),
@@ -54,17 +58,22 @@ export function PanelTable({ panel, series }: FiguresProps): VNode {
     compare === undefined
       ? rows
       : [...rows].sort((a, b) => (sort?.isDescending ? compare(b, a) : compare(a, b)));
+  const [count, rest] = useLimit(ROWS_MAX, rows.length);
+  const shown = notable(sorted, count, () => [
+    compare === undefined ? [] : [...sorted.keys()],
+    ...panel.queries.flatMap((_, index) => rankingsOf(sorted.map(({ cells }) => cells[index]))),
+  ]);
   return (
     <>
       <Table
         label={panel.title}
         columns={columns}
-        rows={sorted.slice(0, ROWS_MAX)}
+        rows={shown}
         rowKey={({ id }) => `${id}`}
         sort={sort}
         onSort={setSort}
       />
-      {rows.length > ROWS_MAX && <p class="ui-chart-note">{t.shown(ROWS_MAX, rows.length)}</p>}
+      {rest}
     </>
   );
 }
