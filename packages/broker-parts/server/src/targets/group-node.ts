@@ -42,6 +42,7 @@ export class GroupNode {
         caller?.assertHost(heartbeat.hostId);
         // Unknown fields have no size limit, so they are not kept.
         const { $unknown, ...known } = heartbeat;
+        if (this.table.groups.size === 0) this.#pullNow();
         const decisions = this.table.heartbeat(known, caller?.hostPattern ?? "*");
         return decisions === undefined ? { needsTargetIds: true } : { decisions };
       },
@@ -62,7 +63,10 @@ export class GroupNode {
   /** Adds the service for other members to the peer port. */
   peerRoutes(router: ConnectRouter, gate: MemberGate): void {
     servePeers(router, gate, ScrapeGroupPeerService, {
-      pullHeartbeats: ({ known }) => ({ records: this.table.newerThan(known) }),
+      pullHeartbeats: ({ known }) => {
+        if (known.length > 0 && this.table.groups.size === 0) this.#pullNow();
+        return { records: this.table.newerThan(known) };
+      },
     });
   }
 
@@ -87,6 +91,12 @@ export class GroupNode {
 
   async stop(): Promise<void> {
     await this.#ticking.stop();
+  }
+
+  /** Ends the wait of a broker that has known of no group. */
+  #pullNow(): void {
+    this.#ticks = 0;
+    this.#ticking.wake();
   }
 
   #tick(signal: AbortSignal): void {
