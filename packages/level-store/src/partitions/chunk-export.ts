@@ -25,7 +25,8 @@ export async function* exportChunks(deps: ExportDeps, partition: Partition): Asy
 
   for (const segment of view.segments) {
     if (!(await mayHave(segment, partition))) continue;
-    for await (const { bytes } of piecesInSegments(deps, [segment], partition)) yield bytes;
+    for await (const { bytes } of piecesInSegments(deps, [segment], partition, { isSorted: false }))
+      yield bytes;
   }
   const stored =
     snapshot === undefined ? [] : await chunksOfPartition(database, partition, snapshot, onDamage);

@@ -28,8 +28,8 @@ interface Extent extends Encoded, Pick<FoundExtent, "deleted"> {
  */
 export class HostPages {
   readonly memoryBytes: number;
-  /** In order of series key. */
   readonly #extents: readonly Extent[];
+  #inKeyOrder: readonly Extent[] | undefined;
   /** The host's time sets, indexed by the hour within the segment's window. */
   readonly #times: readonly (BlockTimes | undefined)[];
 
@@ -39,15 +39,34 @@ export class HostPages {
     this.memoryBytes = bytes;
   }
 
-  /** Reads hosts in one pass. Those that are too large together, or cannot be read in full, are left out. */
-  static async load(segment: Segment, hostIds: readonly string[]): Promise<Map<string, HostPages>> {
-    const loaded = new Map<string, HostPages>();
-    const search = new Search({ hostIds, range: rangeOfWindow(segment.info) });
+  /** Finds all extents of some hosts. @param hold - called with the memory that the result takes */
+  static async find(
+    segment: Segment,
+    hostIds: readonly string[],
+    hold?: (bytes: number) => void,
+  ): Promise<Search> {
+    const search = new Search({ hostIds, range: rangeOfWindow(segment.info) }, hold && { hold });
     await search.addSegments([segment]);
+    return search;
+  }
+
+  /**
+   * Reads hosts in one pass. Those that are too large together, or cannot be read in full, are left out.
+   *
+   * @param finding - may have further hosts
+   */
+  static async load(
+    segment: Segment,
+    hostIds: readonly string[],
+    finding: Promise<Search> = HostPages.find(segment, hostIds),
+  ): Promise<Map<string, HostPages>> {
+    const loaded = new Map<string, HostPages>();
+    const search = await finding;
     if (search.missing.size > 0) return loaded;
     const spans = new Set<Span>();
     let bytesLeft = memoryBytesMax;
     const fitting = search.hosts().filter((found) => {
+      if (!hostIds.includes(found.hostId)) return false;
       const extents = search.extentsOf(found);
       const bytes = sizeOf(extents) + extentBytes * extents.length;
       if (bytes > bytesLeft) return false;
@@ -80,29 +99,31 @@ export class HostPages {
     };
     const times = bytesAt(place, blocks.get(place.block.at));
     if (times === undefined) return undefined;
-    const keyed: (readonly [string, Extent])[] = [];
+    const kept: Extent[] = [];
     for (const { shape, target, extents } of search.seriesOf(found)) {
       for (const extent of extents) {
         const source = bytesAt(extent, blocks.get(extent.block.at));
         if (source === undefined) return undefined;
         const series = seriesOf(shape, target, extent.kind);
-        keyed.push([
-          seriesKey(series),
-          { ...keep(source), series, hours: extent.hours, deleted: extent.deleted },
-        ]);
+        const { start } = keep(source);
+        kept.push({ memory, start, end, series, hours: extent.hours, deleted: extent.deleted });
       }
     }
-    const extents = keyed.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, extent]) => extent);
     return new HostPages(
-      extents,
+      kept,
       readTimes(place.host, keep(times), place.hours),
-      size + extentBytes * extents.length,
+      size + extentBytes * kept.length,
     );
   }
 
-  /** Makes the chunk of an hour of the window by copying its pages. @returns undefined when it needs several chunks */
-  piece(hour: number): Piece | undefined {
-    const pages = this.#pagesOf(hour);
+  /**
+   * Makes the chunk of an hour of the window by copying its pages.
+   *
+   * @param isSorted - whether the series must be in order of key, so that all brokers compute the same id
+   * @returns undefined when it needs several chunks
+   */
+  piece(hour: number, isSorted: boolean): Piece | undefined {
+    const pages = this.#pagesOf(hour, isSorted ? this.#sorted() : this.#extents);
     const samples = pages.reduce((sum, { page }) => sum + page.times.count, 0);
     if (pages.length === 0 || pages.length > pieceMax.series || samples > pieceMax.samples) return undefined;
     const { idHigh, idLow, joined } = chunkFromEncoded(
@@ -119,7 +140,7 @@ export class HostPages {
   *columns(hour: number): Generator<SeriesColumn> {
     let values = new Float64Array(0);
     let noFlags = new Uint32Array(0);
-    for (const { series, page } of this.#pagesOf(hour)) {
+    for (const { series, page } of this.#pagesOf(hour, this.#extents)) {
       const { count, timestampsMs } = page.times;
       if (values.length !== count) [values, noFlags] = [new Float64Array(count), new Uint32Array(count)];
       const flags = decodeColumn(page.memory, page.start, page.end, count, values, 0);
@@ -127,11 +148,22 @@ export class HostPages {
     }
   }
 
-  #pagesOf(hour: number): { readonly series: Extent["series"]; readonly page: Page }[] {
+  #sorted(): readonly Extent[] {
+    this.#inKeyOrder ??= this.#extents
+      .map((extent) => [seriesKey(extent.series), extent] as const)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([, extent]) => extent);
+    return this.#inKeyOrder;
+  }
+
+  #pagesOf(
+    hour: number,
+    extents: readonly Extent[],
+  ): { readonly series: Extent["series"]; readonly page: Page }[] {
     const times = this.#times.map((block, index) => (index === hour ? block : undefined));
     const found = [];
     const pages: Page[] = [];
-    for (const extent of this.#extents) {
+    for (const extent of extents) {
       if (((extent.hours >>> hour) & 1) === 0) continue;
       readPages(extent, extent.series.kind, times, pages);
       if (extent.deleted !== undefined) cutPages(pages, 0, extent.deleted);

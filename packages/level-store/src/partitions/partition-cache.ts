@@ -1,5 +1,6 @@
 import { blockStart, type Expiry, FoldedSum, type Partition } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
+import type { Search } from "../query/search.ts";
 import { FifoCache } from "../segments/fifo-cache.ts";
 import { hourOf, rangeOfWindow } from "../segments/format.ts";
 import { hourBitOf, type Segment } from "../segments/segment-list.ts";
@@ -10,6 +11,8 @@ import { HostPages } from "./host-pages.ts";
 const pagesBytesMax = 32 * 1024 * 1024;
 /** Neighbouring hosts share blocks, so they are read together, up to this many hosts and bytes of the file. */
 const neighboursMax = { hosts: 8, bytes: 3 * 1024 * 1024 } as const;
+/** A search decodes all indexes of a segment, which in a large fleet exceed their cache. One search therefore serves many reads. */
+const searches = { reads: 8, bytesMax: 16 * 1024 * 1024 } as const;
 /** Checksums of later hours are precomputed up to this many samples. A peer waits for up to twenty checksums at a time. */
 const checksumSamplesMax = 500_000;
 /** The fixed size of a cache entry, which also counts if no host could be loaded. */
@@ -26,22 +29,31 @@ export class PartitionCache {
   readonly #checksums = new WeakMap<Segment, BigUint64Array>();
   /** The loaded groups of neighbouring hosts, by the index of each group's first host. */
   #pages = new WeakMap<Segment, Map<number, Promise<Neighbours>>>();
+  /** Likewise, for larger groups. */
+  #searches = new WeakMap<Segment, Map<number, Promise<Search>>>();
   /** The expiry under which the entries of each segment were computed. */
   readonly #expiries = new WeakMap<Segment, Expiry | undefined>();
   #limit = new FifoCache(pagesBytesMax);
+  #searchLimit = new FifoCache(searches.bytesMax);
 
   /** Frees the memory of the pages, which are only of use while a copy is under way. */
   dropPages(): void {
     this.#pages = new WeakMap();
+    this.#searches = new WeakMap();
+    this.#searchLimit = new FifoCache(searches.bytesMax);
     this.#limit = new FifoCache(pagesBytesMax);
   }
 
   /** Returns the only piece that some pinned segments have of a partition. The other hours of its host cost no further reads. */
-  async piece(segments: readonly Segment[], partition: Partition): Promise<Piece | undefined> {
+  async piece(
+    segments: readonly Segment[],
+    partition: Partition,
+    isSorted = true,
+  ): Promise<Piece | undefined> {
     const place = await onlyPlaceOf(segments, partition);
     if (place === undefined) return undefined;
     this.#followExpiry(place.segment);
-    return (await this.#neighboursOf(place)).get(partition.hostId)?.piece(place.hour);
+    return (await this.#neighboursOf(place)).get(partition.hostId)?.piece(place.hour, isSorted);
   }
 
   /**
@@ -84,6 +96,7 @@ export class PartitionCache {
     if (expiry === previous) return;
     this.#expiries.set(segment, expiry);
     this.#pages.delete(segment);
+    this.#searches.delete(segment);
     const isStale = Array.from(
       { length: info.hours },
       (_, hour) =>
@@ -94,25 +107,47 @@ export class PartitionCache {
     if (kept !== undefined) this.#checksums.set(segment, kept);
   }
 
-  #neighboursOf({ segment, hostIndex, hosts }: Place): Promise<Neighbours> {
+  #neighboursOf(place: Place): Promise<Neighbours> {
+    const { segment, hosts } = place;
     const fitting = Math.floor((neighboursMax.bytes * hosts.size) / segment.info.bytes);
     const count = Math.max(1, Math.min(fitting, neighboursMax.hosts));
-    const first = hostIndex - (hostIndex % count);
-    const known = this.#pages.get(segment) ?? new Map<number, Promise<Neighbours>>();
-    this.#pages.set(segment, known);
-    let loading = known.get(first);
-    if (loading === undefined) {
-      loading = HostPages.load(segment, [...hosts.keys()].slice(first, first + count));
-      known.set(first, loading);
-      const forget = (): void => void known.delete(first);
-      const keep = (loaded: Neighbours): void => {
-        const bytes = [...loaded.values()].reduce((sum, { memoryBytes }) => sum + memoryBytes, entryBytes);
-        this.#limit.add(bytes, forget);
-      };
-      loading.then(keep, forget);
-    }
-    return loading;
+    return cachedGroup(this.#pages, this.#limit, place, count, async (hostIds, hold) => {
+      const finding = cachedGroup(
+        this.#searches,
+        this.#searchLimit,
+        place,
+        count * searches.reads,
+        (...group) => HostPages.find(segment, ...group),
+      );
+      const loaded = await HostPages.load(segment, hostIds, finding);
+      for (const { memoryBytes } of loaded.values()) hold(memoryBytes);
+      return loaded;
+    });
   }
+}
+
+/** Returns the entry for the `count` neighbouring hosts around a place. @param load - reports its memory to `hold` */
+function cachedGroup<Entry>(
+  cache: WeakMap<Segment, Map<number, Promise<Entry>>>,
+  limit: FifoCache,
+  { segment, hostIndex, hosts }: Place,
+  count: number,
+  load: (hostIds: readonly string[], hold: (bytes: number) => void) => Promise<Entry>,
+): Promise<Entry> {
+  const first = hostIndex - (hostIndex % count);
+  const known = cache.get(segment) ?? new Map<number, Promise<Entry>>();
+  cache.set(segment, known);
+  let loading = known.get(first);
+  if (loading === undefined) {
+    let bytes = entryBytes;
+    loading = load([...hosts.keys()].slice(first, first + count), (more) => {
+      bytes += more;
+    });
+    known.set(first, loading);
+    const forget = (): void => void known.delete(first);
+    loading.then(() => limit.add(bytes, forget), forget);
+  }
+  return loading;
 }
 
 interface Place {

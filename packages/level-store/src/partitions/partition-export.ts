@@ -72,13 +72,14 @@ export async function* exportPieces(deps: ExportDeps, partition: Partition): Asy
   }
 }
 
-/** The pieces that some pinned segments have of a partition. */
+/** The pieces that some pinned segments have of a partition. Unless they are sorted, their ids may differ between brokers. */
 export async function* piecesInSegments(
   { partitionCache, onDamage }: Pick<ExportDeps, "partitionCache" | "onDamage">,
   segments: readonly Segment[],
   partition: Partition,
+  { isSorted = true }: { readonly isSorted?: boolean } = {},
 ): AsyncGenerator<Piece> {
-  const only = await partitionCache.piece(segments, partition);
+  const only = await partitionCache.piece(segments, partition, isSorted);
   if (only !== undefined) {
     yield only;
     return;
