@@ -57,6 +57,15 @@ it("shows what fills the storage after one action, and which label causes it aft
   expect(await overflowPx(page)).toBe(0);
 });
 
+it("shows the disk forecast, the last backup and the slow queries", async () => {
+  const page = await site.open("#/settings");
+  await page.getByRole("table", { name: "Disk forecast" }).getByText("Default").waitFor();
+  await page.getByText("Last complete backup").waitFor();
+  await page.getByRole("link", { name: "Slow queries" }).click();
+  await page.getByRole("region", { name: "Slow queries" }).waitFor();
+  expect(await accessibilityProblems(page)).toEqual([]);
+});
+
 it("adds a host within three actions, through a proxy with a path, and links to it", async () => {
   using proxy = await startPrefixingProxy(site.broker.httpUrl, "/mon");
   const page = await site.visitor.open(`${proxy.origin}/mon`, "#/");

@@ -110,7 +110,9 @@ function QueryText({
 }): VNode {
   return (
     <div class="settings-name">
-      <code>{text}</code>
+      <code class="settings-query" title={text}>
+        {text}
+      </code>
       <small class="settings-note">
         {[brokerId, api, caller && `${caller}@${address}`, error].filter(Boolean).join(" · ")}
       </small>

@@ -56,7 +56,7 @@ const en = {
   willNeed: (size: string): string => `At the current rate, the selected series will need about ${size}.`,
   ofCopies: (copies: number, size: string): string => `Their ${copies} copies will need ${size}.`,
   backup: "Last complete backup",
-  noBackup: "None",
+  noBackup: "No scheduled backup yet",
 };
 
 export const messages: Catalogue<typeof en> = {
@@ -115,6 +115,6 @@ export const messages: Catalogue<typeof en> = {
     willNeed: (size) => `按当前速率，所选序列约需 ${size}。`,
     ofCopies: (copies, size) => `${copies} 个副本共需 ${size}。`,
     backup: "最近的完整备份",
-    noBackup: "无",
+    noBackup: "尚无定时备份",
   },
 };

@@ -75,6 +75,7 @@ export function Storage(): VNode {
         {(usage) => (
           <>
             <PartialResult warnings={usage.missing} />
+            <Forecast usage={usage} />
             <div class="settings-columns" aria-busy={query.isLoading}>
               <Largest
                 {...{ usage, dimension, selector, sort }}
@@ -82,7 +83,6 @@ export function Storage(): VNode {
               />
               <Grown {...{ usage, dimension, selector }} />
             </div>
-            <Forecast usage={usage} />
           </>
         )}
       </Loaded>
