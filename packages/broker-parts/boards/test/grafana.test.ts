@@ -223,6 +223,7 @@ it.each([
     { timeFrom: "now/d", timeShift: "1w", interval: ">1m" },
     { timing: { range: "now/d", shift: "1w", stepMin: "1m" } },
   ],
+  [{ type: "graph", thresholds: [{ value: 70, yaxis: "right" }] }, { thresholds: [] }],
   [calcs("p95"), { calculation: "p95" }],
   [{ format: "percentunit" }, { unit: "none" }],
   [

@@ -2,7 +2,7 @@ import type { BoardPanel, BoardThreshold } from "@mon/proto";
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { Chart } from "../../charts/chart.tsx";
-import { emptyReasonOf, lineOf, timesOf } from "../../charts/chart-data.ts";
+import { emptyReasonOf, figuresOf, lineOf, timesOf } from "../../charts/chart-data.ts";
 import { messages } from "../../charts/messages.ts";
 import type { Threshold } from "../../charts/plot-options.ts";
 import { DAY_MS } from "../../explore/result-rows.ts";
@@ -61,9 +61,12 @@ export function PanelChart({ panel, data, series, earlier }: PanelChartProps): V
       const own = new Set(
         axes.get(axis)!.flatMap((each) => panel.queries[each.queryIndex]!.display?.thresholds ?? []),
       );
-      const thresholds = [...new Set([...(unit === mainUnit ? panel.thresholds : []), ...own])].flatMap(
-        thresholdLine,
-      );
+      const peak = axes.get(axis)!.reduce((max, each) => Math.max(max, figuresOf(each).max ?? 0), 0);
+      // A threshold beyond the scale, such as 70 for a ratio, would stretch the axis and flatten the lines.
+      const top = Math.max(2 * peak, limits?.max ?? (unit === "ratio" ? 1 : Number.POSITIVE_INFINITY));
+      const thresholds = [...new Set([...(unit === mainUnit ? panel.thresholds : []), ...own])]
+        .flatMap(thresholdLine)
+        .filter(({ value }) => value <= top);
       return {
         axis,
         unit,

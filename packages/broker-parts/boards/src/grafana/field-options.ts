@@ -50,7 +50,7 @@ export function defaultsOf(panel: Fields): FieldOptions {
   const type = panel.string("type");
   if (type === "graph")
     return new Map([
-      ...Object.entries(graphOptions(panel)),
+      ...Object.entries({ ...axisOptions(panel, 0), decimals: panel.value("decimals") }),
       ...current.filter(([id]) => id === "unit" || id === "displayName"),
     ]);
   return new Map(/singlestat|piechart-panel/.test(type) ? Object.entries(singlestatOptions(panel)) : current);
@@ -63,6 +63,7 @@ export function axisOptions(panel: Fields, index: 0 | 1): Record<string, unknown
     unit: axis.string("format") || panel.strings("y_formats")[index] || panel.string("format") || "short",
     min: axis.number("min"),
     max: axis.number("max"),
+    ...graphThresholds(panel, index),
   };
 }
 
@@ -84,25 +85,21 @@ export function legacyMappings(fields: Fields): unknown {
   return fields.value(fields.number("mappingType") === 2 ? "rangeMaps" : "valueMaps");
 }
 
-function graphOptions(panel: Fields): Record<string, unknown> {
-  const lines = [
-    ...panel.objects("thresholds").map((each) => ({
+/** Converts the horizontal lines on a graph's left or right axis. */
+function graphThresholds(panel: Fields, index: 0 | 1): object {
+  const lines = panel
+    .objects("thresholds")
+    .filter((each) => Number(each.string("yaxis") === "right") === index)
+    .map((each) => ({
       value: each.number("value"),
       color: each.string("lineColor") || each.string("colorMode"),
-    })),
-    ...[1, 2].map((index) => ({
-      value: panel.number(`grid.threshold${index}`),
-      color: panel.string(`grid.threshold${index}Color`),
-    })),
-  ].filter(({ value }) => value !== undefined);
-  return {
-    ...axisOptions(panel, 0),
-    decimals: panel.value("decimals"),
-    ...(lines.length > 0 && {
-      thresholds: { steps: [{}, ...lines] },
-      "custom.thresholdsStyle": { mode: "line" },
-    }),
-  };
+    }));
+  for (const name of index === 0 ? ["grid.threshold1", "grid.threshold2"] : [])
+    lines.push({ value: panel.number(name), color: panel.string(`${name}Color`) });
+  const steps = lines.filter(({ value }) => value !== undefined);
+  return steps.length === 0
+    ? { thresholds: undefined }
+    : { thresholds: { steps: [{}, ...steps] }, "custom.thresholdsStyle": { mode: "line" } };
 }
 
 function singlestatOptions(panel: Fields): Record<string, unknown> {

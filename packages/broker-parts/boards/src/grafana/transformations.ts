@@ -17,9 +17,11 @@ export function reducesSeries(transformation: Fields): boolean {
   return transformation.string("id") === "reduce" && transformation.string("options.mode") !== "reduceFields";
 }
 
-/** Whether Grafana shows a computed value instead of the results. The panel's unit and thresholds then do not fit the results. */
+/** Whether Grafana shows arithmetic on the results instead of them. The panel's unit and thresholds then do not fit the results. */
 export function replacesResults(panel: Fields): boolean {
-  return transformationsOf(panel).some((each) => each.flag("options.replaceFields"));
+  return transformationsOf(panel).some(
+    (each) => each.flag("options.replaceFields") && /binary|unary/.test(each.string("options.mode")),
+  );
 }
 
 export function reportTransformations({ panel, type, report }: PanelSource): void {
