@@ -1,9 +1,11 @@
-import type { AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
+import type { Acknowledgement, AcknowledgementChange, AlertsChange, AlertsFsm } from "@mon/alerts/agreed";
 import {
   agreedAlerts,
   alertCollections,
   backupOf,
   type CollectionBackup,
+  decodeItems,
+  encodeItems,
   LocalLog,
 } from "@mon/shared-state/internal";
 
@@ -32,7 +34,7 @@ export function agreementInFile(file: string | undefined, now: () => number): Al
 export function backupsOf(
   agreement: AlertAgreement,
   now: () => number,
-  adapt?: (saved: string) => Promise<string>,
+  adapt?: (saved: readonly Acknowledgement[]) => Promise<Acknowledgement[]>,
 ): CollectionBackup[] {
   const part = {
     get state() {
@@ -45,9 +47,11 @@ export function backupsOf(
   return alertCollections.map((collection) => {
     const backup = backupOf(collection, part, now);
     if (adapt === undefined || backup.name !== "acknowledgements") return backup;
+    const adapted = async (saved: string): Promise<string> =>
+      encodeItems(await adapt(decodeItems(saved))) ?? saved;
     return {
       ...backup,
-      restore: async (saved, options) => backup.restore(await adapt(saved).catch(() => saved), options),
+      restore: async (saved, options) => backup.restore(await adapted(saved).catch(() => saved), options),
     };
   });
 }

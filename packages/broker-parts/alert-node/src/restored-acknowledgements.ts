@@ -1,7 +1,6 @@
 import { fingerprintOf } from "@mon/alerts";
 import type { Acknowledgement } from "@mon/alerts/agreed";
 import type { SeriesSource } from "@mon/promql";
-import { decodeItems, encodeItems } from "@mon/shared-state/internal";
 import { type ReadLimits, withRead } from "./inspect/limited-read.ts";
 
 /** The acknowledgements of an older backup are restored as they are. */
@@ -16,18 +15,14 @@ const startMsMax = 300_000;
  * @throws {ConnectError} if the history cannot be read
  */
 export async function continueAcknowledgements(
-  saved: string,
+  all: readonly Acknowledgement[],
   reads: ReadLimits,
   nowMs: number,
-): Promise<string> {
-  const all = decodeItems<Acknowledgement>(saved);
+): Promise<Acknowledgement[]> {
   const unresolved = await withRead(reads, reads.draining, ({ alertSource }) =>
     unresolvedOf(all, alertSource, nowMs),
   );
-  return (
-    encodeItems(all.map((one) => (unresolved.has(one) ? { ...one, activeAtMs: nowMs + startMsMax } : one))) ??
-    saved
-  );
+  return all.map((one) => (unresolved.has(one) ? { ...one, activeAtMs: nowMs + startMsMax } : one));
 }
 
 /** Returns the acknowledgements whose occurrence is in the history, and whose alert has not resolved since. */

@@ -22,7 +22,15 @@ it.each([
     limits: { samplesMax: 100, timeoutMs: 60_000 },
     draining: new AbortController().signal,
   };
-  const items = [{ fingerprint: fingerprintOf(labels), activeAtMs: 10_000, createdAtMs: 20_000 }];
-  const restored = await continueAcknowledgements(JSON.stringify({ format: 1, items }), reads, 100_000);
-  expect(JSON.parse(restored).items[0].activeAtMs).toBe(stays ? 400_000 : 10_000);
+  const items = [
+    {
+      fingerprint: fingerprintOf(labels),
+      activeAtMs: 10_000,
+      createdAtMs: 20_000,
+      createdBy: "ann",
+      comment: "",
+    },
+  ];
+  const restored = await continueAcknowledgements(items, reads, 100_000);
+  expect(restored[0]!.activeAtMs).toBe(stays ? 400_000 : 10_000);
 });
