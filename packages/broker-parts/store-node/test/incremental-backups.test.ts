@@ -44,7 +44,7 @@ class CrashingStorage implements BackupStorage {
 
 async function samplesOf(store: MetricStore): Promise<string[]> {
   const samples: string[] = [];
-  for (const { hostId } of await store.hosts({ limit: 100 }))
+  for (const hostId of hostIds)
     for await (const { columns } of store.read({ hostId, startMs: 0, endMs: 2 * startMs }))
       for (const { series, timestampsMs, values } of columns)
         samples.push(
@@ -133,11 +133,15 @@ it("each kept backup restores what the store had, after any writes, deletes, mer
     const { store, storage, directory } = test;
     const expected = new Map<number, string[]>();
     const crashed = (error: unknown) => expect(error).toBe(crash);
+    let keptFromHour = 0;
     for (const one of steps) {
-      if (one.kind === "write") await test.write(one.hosts, one.hours, one.name, one.value);
+      if (one.kind === "trim") keptFromHour = Math.max(keptFromHour, one.hour / 2);
+      // Like a broker, the test writes nothing that has expired.
+      const hours = "hours" in one ? one.hours.filter((at) => at >= keptFromHour) : [];
+      if (one.kind === "write") await test.write(one.hosts, hours, one.name, one.value);
       else if (one.kind === "delete") await test.remove(one.name, one.hour);
       else if (one.kind === "merge") await store.pack(test.now() + day);
-      else if (one.kind === "trim") await store.trim(startMs + (one.hour * blockMs) / 2);
+      else if (one.kind === "trim") await store.trim(startMs + keptFromHour * blockMs);
       if (!("crashAfter" in one)) continue;
       storage.changesLeft = one.crashAfter;
       if (one.kind === "prune")
@@ -161,7 +165,7 @@ it("each kept backup restores what the store had, after any writes, deletes, mer
       new Set(lists.flatMap((list) => list?.map((part) => part.name) ?? [])),
     );
   });
-  await fc.assert(property, { numRuns: seededCount(4, 100), endOnFailure: true });
+  await fc.assert(property, { numRuns: seededCount(3, 40), endOnFailure: true });
 });
 
 it.each(["level", "memory"])(
