@@ -1,4 +1,5 @@
 import type { RE2JS } from "re2js";
+import type { WordList } from "./word-list.ts";
 
 /** An instruction of a compiled expression, as `re2js` has it. */
 interface Instruction {
@@ -15,6 +16,8 @@ interface Instruction {
 /** Kinds of instructions, and assertions, by the numbers that `re2js` gives them. */
 const [choice, choiceOfMatch, capture, assertion, match, nothing] = [1, 2, 3, 4, 6, 7];
 const [firstOfCharacters, oneCharacter, anyCharacter, anyButNewline] = [8, 9, 10, 11];
+/** The kind of an instruction that accepts any word of a list. `re2js` has no such kind. */
+const wordOfList = 255;
 const [beginsLine, endsLine, beginsText, endsText, isBoundary, isNoBoundary] = [1, 2, 4, 8, 16, 32];
 
 const newline = 10;
@@ -33,7 +36,7 @@ class Program {
   readonly characters: Int32Array;
   readonly instructions: readonly Instruction[];
 
-  constructor(pattern: RE2JS) {
+  constructor(pattern: RE2JS, lists: ReadonlyMap<number, WordList>) {
     const { inst, start }: { inst: Instruction[]; start: number } = pattern.re2().prog;
     const after = (index: number): number => {
       let next = index;
@@ -43,7 +46,9 @@ class Program {
     this.instructions = inst;
     this.size = inst.length;
     this.start = after(start);
-    this.kinds = Uint8Array.from(inst, ({ op }) => op);
+    this.kinds = Uint8Array.from(inst, ({ op, runes }) =>
+      op === oneCharacter && lists.has(runes[0]!) ? wordOfList : op,
+    );
     this.outs = Uint32Array.from(inst, ({ out }) => after(out));
     this.args = Uint32Array.from(inst, ({ op, arg }) => (isChoice(op) ? after(arg) : arg));
     this.characters = Int32Array.from(inst, ({ op, runes }) => (op === oneCharacter ? runes[0]! : outside));
@@ -52,7 +57,7 @@ class Program {
   /** Whether the instruction at an index accepts a character. */
   takes(index: number, character: number): boolean {
     const only = this.characters[index]!;
-    if (only !== outside) return only === character;
+    if (only !== outside) return only === character && this.kinds[index] !== wordOfList;
     const kind = this.kinds[index]!;
     if (kind === anyCharacter) return true;
     if (kind === anyButNewline) return character !== newline;
@@ -103,13 +108,18 @@ class States {
  */
 export class Automaton {
   readonly #program: Program;
+  readonly #lists: ReadonlyMap<number, WordList>;
+  /** The states that follow the words found so far, by the offset at which each word ends. */
+  readonly #afterWords = new Map<number, number[]>();
   readonly #stack: number[] = [];
   #now: States;
   #next: States;
   #steps = 0;
 
-  constructor(pattern: RE2JS) {
-    this.#program = new Program(pattern);
+  /** @param lists - the words for which some characters of the pattern stand */
+  constructor(pattern: RE2JS, lists: ReadonlyMap<number, WordList> = new Map()) {
+    this.#program = new Program(pattern, lists);
+    this.#lists = lists;
     this.#now = new States(this.size);
     this.#next = new States(this.size);
   }
@@ -136,21 +146,49 @@ export class Automaton {
 
   #run(text: string, stepsMax: number, isWhole: boolean): boolean | undefined {
     this.#steps = 0;
+    const hasLists = this.#lists.size > 0;
+    if (hasLists) this.#afterWords.clear();
     let before = outside;
     let after = text.codePointAt(0) ?? outside;
     this.#now.clear();
     this.#add(this.#now, this.#program.start, before, after);
     for (let i = 0; after !== outside; ) {
+      if (hasLists) this.#beginWords(text, i, stepsMax);
       i += after > 0xffff ? 2 : 1;
       before = after;
       after = text.codePointAt(i) ?? outside;
       if (!isWhole && this.#now.isAccepting) return true;
       this.#advance(before, after);
+      if (hasLists) this.#endWords(i, before, after);
       if (!isWhole) this.#add(this.#now, this.#program.start, before, after);
       if (this.#steps > stepsMax) return undefined;
-      if (isWhole && this.#now.count === 0 && !this.#now.isAccepting) return false;
+      if (isWhole && this.#now.count === 0 && !this.#now.isAccepting && this.#afterWords.size === 0)
+        return false;
     }
     return this.#now.isAccepting;
+  }
+
+  /** Searches the list of each active state that has one, at an offset of the text. */
+  #beginWords(text: string, offset: number, stepsMax: number): void {
+    const { kinds, characters, outs } = this.#program;
+    const { waiting, count } = this.#now;
+    for (let i = 0; i < count && this.#steps <= stepsMax; i++) {
+      const index = waiting[i]!;
+      if (kinds[index] !== wordOfList) continue;
+      this.#steps += this.#lists.get(characters[index]!)!.search(text, offset, (end) => {
+        const states = this.#afterWords.get(end) ?? [];
+        states.push(outs[index]!);
+        this.#afterWords.set(end, states);
+      });
+    }
+  }
+
+  /** Activates the states that follow the words which end at an offset. */
+  #endWords(offset: number, before: number, after: number): void {
+    const states = this.#afterWords.get(offset);
+    if (states === undefined) return;
+    this.#afterWords.delete(offset);
+    for (const state of states) this.#add(this.#now, state, before, after);
   }
 
   /** Advances all active states over one character. */

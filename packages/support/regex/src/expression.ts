@@ -1,6 +1,7 @@
 import { RE2JS } from "re2js";
 import { Automaton } from "./automaton.ts";
 import { expressionSize } from "./expression-size.ts";
+import { type ExtractedLists, extractLists } from "./extract-lists.ts";
 
 /**
  * An RE2 expression that must match a whole string. Most expressions on labels list names or give a prefix, and these are
@@ -33,7 +34,35 @@ export function compileExpression(
   instructionsMax: number = expressionLimits.instructions,
 ): Expression {
   const branches = branchesOf(expression);
-  if (branches === undefined) return compiled(expression, instructionsMax);
+  return branches === undefined ? compiled(expression, instructionsMax) : compared(branches);
+}
+
+/** Up to this many prefixes are compared one by one. */
+const prefixesMax = 64;
+/** Bounds the time of parsing, since a long class or name is only one instruction. */
+const restLengthMax = 16_384;
+
+/**
+ * As {@link compileExpression}, for an expression that may list thousands of names, such as `(a|b|c):9100`. Each list counts as a few
+ * instructions. Compiling takes time in proportion to the length, which the caller must limit.
+ */
+export function compileListExpression(
+  expression: string,
+  instructionsMax: number = expressionLimits.instructions,
+): Expression {
+  const branches = branchesOf(expression);
+  if (branches !== undefined && branches.filter(({ rest }) => rest !== "").length <= prefixesMax)
+    return compared(branches);
+  const { rest, lists } = extractLists(expression);
+  if (rest.length > restLengthMax) {
+    throw new RangeError(
+      `it has ${rest.length} characters outside of well-formed lists such as (a|b|c), more than ${restLengthMax}: check its brackets, or shorten it`,
+    );
+  }
+  return compiled(rest, instructionsMax, lists);
+}
+
+function compared(branches: readonly Branch[]): Expression {
   const literals = new Set(branches.filter(({ rest }) => rest === "").map(({ start }) => start));
   const beginnings = branches.filter(({ rest }) => rest !== "");
   if (beginnings.length === 0) {
@@ -47,9 +76,9 @@ export function compileExpression(
   };
 }
 
-function compiled(expression: string, instructionsMax: number): Expression {
+function compiled(expression: string, instructionsMax: number, lists?: ExtractedLists["lists"]): Expression {
   assertSize(expression, instructionsMax);
-  return new RunExpression(expression);
+  return new RunExpression(expression, lists);
 }
 
 /** @throws {RangeError} for an expression that is too large: compiling it to find out would take seconds */
@@ -74,8 +103,8 @@ class RunExpression implements Expression {
   readonly #beginning: string;
   readonly #verdicts = new Map<string, boolean>();
 
-  constructor(expression: string) {
-    this.#automaton = new Automaton(RE2JS.compile(expression, RE2JS.DOTALL));
+  constructor(expression: string, lists: ExtractedLists["lists"] | undefined) {
+    this.#automaton = new Automaton(RE2JS.compile(expression, RE2JS.DOTALL), lists);
     this.#beginning = beginningOf(expression);
   }
 
@@ -130,14 +159,8 @@ function beginsWith(text: string, { start, rest }: Branch): boolean {
 
 const metacharacters = new Set("\\.+*?()|[]{}^$");
 
-function unescaped(character: string): string | undefined {
-  return metacharacters.has(character) ? undefined : character;
-}
-
-/** Returns the literal that a backslash and this character stand for; undefined for special sequences such as `\d`. */
-function escaped(character: string | undefined): string | undefined {
-  return character !== undefined && /[!-/:-@[-^`{-~]/.test(character) ? character : undefined;
-}
+/** A run of literal characters, an escaped literal, `.*` or `.+`, or any other character. */
+const branchToken = /([^\\.+*?()|[\]{}^$]+)|\\([!-/:-@[-^`{-~])|\.[*+]|./gs;
 
 /** The alternatives of an expression such as `a|b.*`, `(a|b)` or `^a.+$`; undefined for any other. */
 function branchesOf(expression: string): Branch[] | undefined {
@@ -145,21 +168,16 @@ function branchesOf(expression: string): Branch[] | undefined {
   const branches: Branch[] = [];
   let start = "";
   let rest: Branch["rest"] = "";
-  for (let i = 0; i < text.length; i++) {
-    const character = text[i]!;
-    if (character === "|") {
+  for (const { 0: token, 1: plain, 2: escaped } of text.matchAll(branchToken)) {
+    const literal = plain ?? escaped;
+    if (token === "|") {
       branches.push({ start, rest });
       start = "";
       rest = "";
     } else if (rest !== "") return undefined;
-    else if (character === "." && text[i + 1] === "*") rest = ".*";
-    else if (character === "." && text[i + 1] === "+") rest = ".+";
-    else {
-      const plain = character === "\\" ? escaped(text[++i]) : unescaped(character);
-      if (plain === undefined) return undefined;
-      start += plain;
-    }
-    if (rest !== "") i++;
+    else if (token === ".*" || token === ".+") rest = token;
+    else if (literal === undefined) return undefined;
+    else start += literal;
   }
   return [...branches, { start, rest }];
 }

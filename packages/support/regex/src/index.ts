@@ -3,4 +3,10 @@
  *
  * @packageDocumentation
  */
-export { compileExpression, type Expression, expressionLimits, findsExpression } from "./expression.ts";
+export {
+  compileExpression,
+  compileListExpression,
+  type Expression,
+  expressionLimits,
+  findsExpression,
+} from "./expression.ts";
