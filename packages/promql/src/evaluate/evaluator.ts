@@ -17,7 +17,7 @@ import { isComparison, isSetOperator, unwrapped } from "../syntax/expression-kin
 import { aggregate, sizeOf } from "./aggregate.ts";
 import type { Annotations } from "./annotations.ts";
 import { combinerOf, type PartResult, type QueryPart } from "./division.ts";
-import { endOf, type Grid, instantAt, shiftedGrid, stepAt, subqueryGrid } from "./grid.ts";
+import { endOf, type Grid, instantAt, type QueryGrid, shiftedGrid, stepAt, subqueryGrid } from "./grid.ts";
 import {
   estimateAll,
   fractionEstimate,
@@ -71,7 +71,7 @@ export interface EvaluationContext {
   readonly budget: Budget;
   readonly annotations: Annotations;
   /** The evaluation timestamps of the whole query. Subqueries and shifted selectors use other grids. */
-  readonly query: Grid;
+  readonly query: QueryGrid;
   readonly lookBackMs: number;
   /** The step of subqueries that do not specify one. */
   readonly subqueryStepMs: number;
@@ -629,11 +629,11 @@ export class Evaluator {
     const { query } = this.#context;
     switch (name) {
       case "end":
-        return numbers.fill(endOf(query) / 1_000);
+        return numbers.fill(query.requestedEndMs / 1_000);
       case "pi":
         return numbers.fill(Math.PI);
       case "range":
-        return numbers.fill((endOf(query) - query.startMs) / 1_000);
+        return numbers.fill((query.requestedEndMs - query.startMs) / 1_000);
       case "scalar":
         return await this.#only(all[0]!, grid, numbers);
       case "start":

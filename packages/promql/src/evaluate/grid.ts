@@ -10,6 +10,12 @@ export interface Grid {
   readonly count: number;
 }
 
+/** The steps of a whole query. */
+export interface QueryGrid extends Grid {
+  /** The end that was requested. It is after the last step unless the range is a whole number of steps. */
+  readonly requestedEndMs: number;
+}
+
 /** The steps of a range query, in milliseconds since the Unix epoch: start, start + step, and so on up to the end. */
 export interface QueryRange {
   readonly startMs: number;
@@ -19,10 +25,10 @@ export interface QueryRange {
 }
 
 /** @throws {RangeError} for a range that ends before it starts, or a step below 1 ms */
-export function gridOf({ startMs, endMs, stepMs }: QueryRange): Grid {
+export function gridOf({ startMs, endMs, stepMs }: QueryRange): QueryGrid {
   if (!(stepMs >= 1)) throw new RangeError(`expected stepMs to be at least 1, got ${stepMs}`);
   if (!(endMs >= startMs)) throw new RangeError(`expected endMs ≥ startMs ${startMs}, got ${endMs}`);
-  return { startMs, stepMs, count: Math.floor((endMs - startMs) / stepMs) + 1 };
+  return { startMs, stepMs, count: Math.floor((endMs - startMs) / stepMs) + 1, requestedEndMs: endMs };
 }
 
 export function instantAt({ startMs, stepMs }: Grid, index: number): number {
@@ -54,9 +60,9 @@ export function endOf(grid: Grid): number {
  *
  * @param query - the grid of the whole query, which defines `@ start()` and `@ end()`
  */
-export function shiftedGrid(grid: Grid, { offsetMs, at }: TimeShift, query: Grid): Grid {
+export function shiftedGrid(grid: Grid, { offsetMs, at }: TimeShift, query: QueryGrid): Grid {
   if (at === undefined) return { ...grid, startMs: grid.startMs - offsetMs };
-  const fixedMs = at === "start" ? query.startMs : at === "end" ? endOf(query) : at;
+  const fixedMs = at === "start" ? query.startMs : at === "end" ? query.requestedEndMs : at;
   return { ...grid, startMs: fixedMs - offsetMs, stepMs: 0 };
 }
 

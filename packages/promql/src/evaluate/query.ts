@@ -13,7 +13,7 @@ import { Annotations } from "./annotations.ts";
 import { type DividedSource, divisibleExpressions, type PartResult, type QueryPart } from "./division.ts";
 import type { Division } from "./evaluator.ts";
 import { Evaluator } from "./evaluator.ts";
-import { type Grid, gridOf, instantsOf, type QueryRange, timesOf } from "./grid.ts";
+import { type Grid, gridOf, instantsOf, type QueryGrid, type QueryRange, timesOf } from "./grid.ts";
 import { readsOf } from "./selector-reads.ts";
 import { type SteppedSeries, seriesBytes, takeRuns, workOf } from "./series.ts";
 import { sorted } from "./sort.ts";
@@ -188,12 +188,12 @@ export async function queryPart(
 
 interface ParsedQuery extends Pick<QueryPart, "query" | "at"> {
   readonly expression: Expression;
-  readonly grid: Grid;
+  readonly grid: QueryGrid;
 }
 
 function parseAt(query: string, at: QueryPart["at"]): ParsedQuery {
   const isInstant = typeof at === "number";
-  const grid = isInstant ? { startMs: at, stepMs: 0, count: 1 } : gridOf(at);
+  const grid = isInstant ? { startMs: at, stepMs: 0, count: 1, requestedEndMs: at } : gridOf(at);
   return { query, at, grid, expression: parse(query, isInstant ? { stepMs: 0, rangeMs: 0 } : timesOf(at)) };
 }
 

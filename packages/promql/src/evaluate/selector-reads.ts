@@ -1,10 +1,10 @@
 import type { SelectRequest } from "../source.ts";
 import type { Expression } from "../syntax/expression.ts";
-import { type Grid, shiftedGrid, subqueryGrid } from "./grid.ts";
+import { type Grid, type QueryGrid, shiftedGrid, subqueryGrid } from "./grid.ts";
 import { requestFor } from "./read.ts";
 
 interface ReadContext {
-  readonly query: Grid;
+  readonly query: QueryGrid;
   readonly lookBackMs: number;
   readonly subqueryStepMs: number;
 }
