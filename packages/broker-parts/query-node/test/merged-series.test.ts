@@ -60,13 +60,32 @@ it("gives windows and ranges the samples of both hours", async () => {
   expect([...series[0]!.values]).toEqual([2, 1, 1]);
 });
 
-it("refuses to hold more than eight million samples", () => {
+describe("held samples", () => {
   const numbers = new Float64Array(1_000_000);
   const piece = { labels: Labels.from([["__name__", "ALERTS"]]), timestampsMs: numbers, values: numbers };
-  const merger = new SeriesMerger({ instances: new Set([""]) });
-  const add = (): unknown => [...merger.add({ position: undefined, series: [piece] })];
-  for (let i = 0; i < 8; i++) add();
-  expect(add).toThrow("more than 8000000 samples of ALERTS");
+  const batch = { position: undefined, series: Array.from({ length: 51 }, () => piece) };
+  const split = { instances: new Set([""]) };
+
+  it("are limited only by the query's memory", () => {
+    let held = 0;
+    const merger = new SeriesMerger(split, {
+      hold(bytes) {
+        if (held + bytes > 1e9) throw new Error("out of memory");
+        held += bytes;
+      },
+      release(bytes) {
+        held -= bytes;
+      },
+    });
+    expect([[...merger.add(batch)], held]).toEqual([[[]], 816e6]);
+    expect(() => [...merger.add(batch)]).toThrow("out of memory");
+    merger.close();
+    expect(held).toBe(0);
+  });
+
+  it("are limited in number for a reader without a memory account", () => {
+    expect(() => [...new SeriesMerger(split).add(batch)]).toThrow("more than 50000000 samples of ALERTS");
+  });
 });
 
 describe("series with equal labels", () => {

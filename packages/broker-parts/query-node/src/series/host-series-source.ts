@@ -196,6 +196,7 @@ export class HostSeriesSource implements SeriesSource {
     const size = { series: 0, samples: 0 };
     let samplesAtTurn = 0;
     let merger: SeriesMerger | undefined;
+    using _ = { [Symbol.dispose]: () => merger?.close() };
     for await (const batch of this.#stored(request, shared)) {
       if (shared.isComplete && shared.values.size === 0) {
         loan.release = batch.release;
@@ -216,10 +217,11 @@ export class HostSeriesSource implements SeriesSource {
       if (size.series <= readAheadMax.series && size.samples <= readAheadMax.samples) continue;
       merger = new SeriesMerger(
         await this.#splitSeries(request, shared.isComplete ? shared : known, shared.hasLabels),
+        request.memory,
       );
       yield* mergedBy(merger, ahead.splice(0));
     }
-    merger ??= new SeriesMerger({ instances: shared.values });
+    merger ??= new SeriesMerger({ instances: shared.values }, request.memory);
     yield* mergedBy(merger, ahead);
     yield* merger.finish();
     if (merger.unmerged.ends.size > 0) yield* this.#unreduced(request, merger.unmerged);
@@ -242,7 +244,8 @@ export class HostSeriesSource implements SeriesSource {
 
   /** Reads some series again, with all their samples. */
   async *#unreduced(request: SelectRequest, split: UnmergedSeries): AsyncGenerator<readonly SeriesSamples[]> {
-    const merger = new SeriesMerger(split);
+    const merger = new SeriesMerger(split, request.memory);
+    using _ = { [Symbol.dispose]: () => merger.close() };
     const isSplit = ({ labels }: SeriesSamples): boolean =>
       split.instances.has(labels.get("instance")) && split.ends.has(labels.key);
     const whole = { ...request, reduction: undefined };

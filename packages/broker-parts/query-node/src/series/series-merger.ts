@@ -1,5 +1,6 @@
 import { mergeSeries, overlap, PromqlError, type SeriesSamples } from "@mon/promql";
 import { valueCountOf } from "@mon/promql/internal-parts";
+import type { MemoryAccount } from "@mon/store";
 
 /** The position of a read. Selectors are read in turn and stores return hosts in order, so positions only increase. */
 export interface Position {
@@ -33,14 +34,17 @@ export interface UnmergedSeries extends Required<SplitSeries> {
   readonly hostIds: ReadonlySet<string>;
 }
 
-/** Maximum number of samples held while waiting for other pieces of their series, which is 128 MB. */
-const heldSamplesMax = 8_000_000;
+/** A timestamp and a value. */
+const sampleBytes = 16;
+/** The limit for readers without a memory account, such as remote read. By default they may not read more samples anyway. */
+const unmeteredSamplesMax = 50_000_000;
 
 /**
  * Merges split series. One PromQL series is split if its pieces are stored under several hosts. The merger holds such pieces
  * until the last one has been read, and passes all other series through.
  */
 export class SeriesMerger {
+  readonly #memory: MemoryAccount | undefined;
   readonly #split: SplitSeries;
   readonly #held = new Map<string, { readonly pieces: SeriesSamples[]; readonly positions: Position[] }>();
   #heldSamples = 0;
@@ -52,7 +56,9 @@ export class SeriesMerger {
     hostIds: new Set<string>(),
   };
 
-  constructor(split: SplitSeries) {
+  /** @param memory - is charged for the pieces until they are merged, or the merger is closed */
+  constructor(split: SplitSeries, memory?: MemoryAccount) {
+    this.#memory = memory;
     this.#split = split;
     this.#ahead = [...(split.ends ?? [])].sort(([, a], [, b]) => comparePositions(b, a));
   }
@@ -64,7 +70,7 @@ export class SeriesMerger {
 
   /**
    * @returns the series that are whole now
-   * @throws {PromqlError} PROMQL_TOO_LARGE
+   * @throws the error of the memory account; without one, a {@link PromqlError} PROMQL_TOO_LARGE
    */
   *add({ position, series }: StoredBatch): Generator<readonly SeriesSamples[]> {
     const { instances, ends } = this.#split;
@@ -92,13 +98,26 @@ export class SeriesMerger {
     for (const key of this.#held.keys()) yield this.#release(key);
   }
 
+  /** Drops the pieces of a read that has ended early. */
+  close(): void {
+    this.#held.clear();
+    this.#releaseSamples(this.#heldSamples);
+  }
+
+  #releaseSamples(count: number): void {
+    this.#heldSamples -= count;
+    this.#memory?.release(sampleBytes * count);
+  }
+
   #hold(piece: SeriesSamples, position: Position | undefined): void {
     const { labels } = piece;
-    this.#heldSamples += valueCountOf(piece);
-    if (this.#heldSamples > heldSamplesMax) {
+    const count = valueCountOf(piece);
+    this.#memory?.hold(sampleBytes * count);
+    this.#heldSamples += count;
+    if (this.#memory === undefined && this.#heldSamples > unmeteredSamplesMax) {
       throw new PromqlError(
         "PROMQL_TOO_LARGE",
-        `the query holds more than ${heldSamplesMax} samples of ${labels.get("__name__")} at once: ask for a shorter range or fewer series`,
+        `the query holds more than ${unmeteredSamplesMax} samples of ${labels.get("__name__")} at once: ask for a shorter range or fewer series`,
       );
     }
     const held = this.#held.get(labels.key) ?? { pieces: [], positions: [] };
@@ -112,7 +131,7 @@ export class SeriesMerger {
     if (held === undefined) return [];
     const { pieces, positions } = held;
     this.#held.delete(key);
-    for (const piece of pieces) this.#heldSamples -= valueCountOf(piece);
+    for (const piece of pieces) this.#releaseSamples(valueCountOf(piece));
     const isReduced = pieces.some(({ skipped }) => skipped !== undefined);
     if (!isReduced || (pieces.every(({ histograms }) => histograms === undefined) && !overlap(pieces)))
       return [mergeSeries(pieces)];
