@@ -191,3 +191,31 @@ describe("Prometheus's stale marker", { timeout }, () => {
     expect(latest.includes(marker)).toBe(true);
   });
 });
+
+describe("a list of all values of a variable", { timeout }, () => {
+  const podOf = (i: number): string => `checkout-api-7d9f8b6c5-${i}`;
+  const selectorOf = (length: number): string =>
+    `restarts{pod=~"(${Array.from({ length }, (_, i) => podOf(i)).join("|")})(-canary)?"}`;
+  const post = (path: string, form: Record<string, string>): Promise<Response> =>
+    fetch(`${broker.httpUrl}/api/v1/${path}`, { method: "POST", body: new URLSearchParams(form) });
+
+  beforeAll(async () => {
+    const samples = [999, 9_999, 10_000].map((i) => ({
+      name: "restarts",
+      value: 1,
+      labels: { pod: podOf(i) },
+    }));
+    await broker.monitor.push({ reports: [reportOf("node", Date.now() - 1_000, samples)] });
+  }, timeout);
+
+  it("may have 10,000 values by POST", async () => {
+    const response = await post("query", { query: `sum(${selectorOf(10_000)} + ${selectorOf(10_000)})` });
+    expect(await response.json()).toMatchObject({ data: { result: [{ value: [expect.any(Number), "4"] }] } });
+  });
+
+  it("may have 1,000 values by GET", async () => {
+    const search = new URLSearchParams({ "match[]": selectorOf(1_000) });
+    const response = await fetch(`${broker.httpUrl}/api/v1/label/pod/values?${search}`);
+    expect(await response.json()).toMatchObject({ data: [podOf(999)] });
+  });
+});

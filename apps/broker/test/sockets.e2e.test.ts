@@ -427,7 +427,7 @@ describe("the ports of a broker", { timeout }, () => {
     ["a path that nothing has", { path: "/none" }, 404],
     ["a POST to a path that nothing has", { path: "/api/v1/import/none", method: "POST" }, 404],
     ["a path that climbs", { path: "/../package.json" }, 404],
-    ["headers of more than 8 KiB", { headers: { "x-large": "x".repeat(8_200) } }, 431],
+    ["headers of more than 32 KiB", { headers: { "x-large": "x".repeat(33_000) } }, 431],
     ["localhost", { path: "/healthz", headers: { host: "localhost:1" } }, 200],
     ["Prometheus's health check", { path: "/-/healthy" }, 200],
     ["Prometheus's readiness check", { path: "/-/ready" }, 200],

@@ -75,12 +75,14 @@ describe("a query that is too large", () => {
 
   it.each([
     ["characters", "a".repeat(70_000)],
+    ["strings outside of matchers", `label_join(a, "b", "${"c".repeat(70_000)}")`],
+    ["matchers", `a{b=~"${"c".repeat(4_194_304)}"}`],
     ["parentheses", "(".repeat(30_000)],
     ["operators", `1${"+1".repeat(30_000)}`],
     ["operators that the grammar still takes", `1${"+1".repeat(300)}`],
     ["signs", `${"-".repeat(30_000)}1`],
     ["functions", `${"abs(".repeat(2_000)}x${")".repeat(2_000)}`],
   ])("is refused for its %s", (_, query) => {
-    expect(errorOf(query).message).toMatch(/more than (?:250 levels|65536)/);
+    expect(errorOf(query).message).toMatch(/more than (?:250 levels|65536|4194304)/);
   });
 });

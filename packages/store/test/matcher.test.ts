@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { compileMatchers, type Matcher, type MatchType, matcherLimits } from "../src/index.ts";
+import { compileShortMatchers } from "../src/internal.ts";
 import { check } from "./support/check.ts";
 
 const series = {
@@ -141,10 +142,10 @@ describe("matchers", () => {
     const many = (count: number): Matcher[] => Array.from({ length: count }, () => matcher);
     const long = (length: number): Matcher[] => [{ ...matcher, value: "a".repeat(length) }];
     expect(compileMatchers(many(matcherLimits.matchers)).matchesSeries(series)).toBe(true);
-    expect(compileMatchers(long(matcherLimits.valueLength)).matchesSeries(series)).toBe(false);
+    expect(compileMatchers(long(2_097_152)).matchesSeries(series)).toBe(false);
     for (const [matchers, message] of [
       [many(matcherLimits.matchers + 1), "expected at most 65 matchers, got 66"],
-      [long(matcherLimits.valueLength + 1), "expected a value of at most 4096 characters for mode, got 4097"],
+      [long(2_097_153), "expected a value of at most 2097152 characters for mode, got 2097153"],
     ] as const) {
       expect(() => compileMatchers(matchers)).toThrow(
         expect.objectContaining({ code: "STORE_MATCHER_INVALID", message }),
@@ -160,5 +161,27 @@ describe("matchers", () => {
     const compiled = compileMatchers([{ label: "x", type: "=~", value: "(a+)+|(a|a)*|(a*)*b" }]);
     // A backtracking engine would take 2^2048 steps here.
     expect(compiled.matchesSeries(of(2_048))).toBe(false);
+  });
+});
+
+describe("a long list", () => {
+  const list = Array.from({ length: 2_000 }, (_, i) => `pod-${i}`).join("|");
+  const matching = (value: string): Matcher[] => [{ label: "pod", type: "=~", value }];
+
+  it("is compiled once, until others replace it", () => {
+    const literals = (value: string) => compileMatchers(matching(value)).onSeries[0]!.literals;
+    const first = literals(list);
+    expect(first?.size).toBe(2_000);
+    expect(literals(list)).toBe(first);
+    for (let i = 0; i < 64; i++) literals("a".repeat(300 + i));
+    expect(literals(list) === first).toBe(false);
+  });
+
+  it("is not accepted for storage", () => {
+    expect(() => compileShortMatchers(matching(list))).toThrow("at most 4096 characters");
+  });
+
+  it("is not quoted whole in an error", () => {
+    expect(() => compileMatchers(matching(`(${list}`))).toThrow(/^.{1,700}$/);
   });
 });

@@ -1,6 +1,6 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type AlertsChange, encodeAlertsCommand, type Silence } from "@mon/alerts/agreed";
-import { compileMatchers } from "@mon/store";
+import { compileShortMatchers } from "@mon/store/internal";
 import type { AlertAgreement } from "./agreement.ts";
 import { AlertmanagerSilences } from "./alertmanager-silences.ts";
 import { reasonOf } from "./notifiers/receiver.ts";
@@ -75,7 +75,7 @@ export class Silences {
   async #put(method: "create" | "update", silence: Silence): Promise<Answered<Silence>> {
     const change = { type: "putSilence", silence } as const;
     await refusing(Code.InvalidArgument, async () => {
-      compileMatchers(silence.matchers);
+      compileShortMatchers(silence.matchers);
       encodeAlertsCommand({ atMs: this.#deps.now(), change });
     });
     const { value: taken, problems } = await this.#ask("did not accept the silence", (one) =>

@@ -34,7 +34,8 @@ export interface RemoteReadDeps {
   readonly refusalOf: (error: unknown) => { readonly status: number; readonly message: string } | undefined;
 }
 
-const requestBytesMax = 262_144;
+/** A matcher may list 10,000 names. */
+const requestBytesMax = 4_194_304;
 /** Maximum size of a response. It is held in memory, because it must be sorted before it is sent. */
 const answerBytesMax = 67_108_864;
 

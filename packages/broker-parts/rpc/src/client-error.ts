@@ -3,7 +3,7 @@ import type { Socket } from "node:net";
 
 /** The responses to errors of Node's HTTP parser, by error code. */
 const answers: Readonly<Record<string, readonly [status: number, reason: string]>> = {
-  HPE_HEADER_OVERFLOW: [431, "the headers are too large"],
+  HPE_HEADER_OVERFLOW: [431, "the URL and the headers are too large: send a long query by POST"],
   HPE_CHUNK_EXTENSIONS_OVERFLOW: [413, "the extensions of a chunk are too large"],
   ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not arrive in time"],
 };

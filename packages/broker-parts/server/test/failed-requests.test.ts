@@ -85,7 +85,7 @@ it.each([
   ["/v1/logs", 404, []],
 ])("records JSON for %s that ends in %i as %j", async (path, status, expected) => {
   const { post, recorded } = await openPorts();
-  expect(await text(post(path, "{}", status === 431 ? 9_000 : 1))).toContain(`HTTP/1.1 ${status} `);
+  expect(await text(post(path, "{}", status === 431 ? 33_000 : 1))).toContain(`HTTP/1.1 ${status} `);
   expect(recorded()).toEqual(expected);
 });
 

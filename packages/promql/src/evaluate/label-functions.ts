@@ -1,4 +1,5 @@
-import { compileMatchers, StoreError } from "@mon/store";
+import { StoreError } from "@mon/store";
+import { compileShortMatchers } from "@mon/store/internal";
 import { RE2JS } from "re2js";
 import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
@@ -21,7 +22,7 @@ export function labelReplace(parameters: readonly string[]): (labels: Labels) =>
   try {
     // The compiled matcher limits the cost of the regular expression and tests values. Groups are captured only for
     // matches.
-    const matchers = compileMatchers([{ label: source, type: "=~", value: expression }]);
+    const matchers = compileShortMatchers([{ label: source, type: "=~", value: expression }]);
     const pattern = RE2JS.compile(expression, RE2JS.DOTALL);
     return (labels) => {
       const value = labels.get(source);

@@ -1,4 +1,6 @@
 /// <reference path="./grammar.d.ts" />
+
+import { excerptOf } from "@mon/store/internal";
 import type { SyntaxNode } from "@prometheus-io/lezer-promql";
 import { invalidAt, type PromqlError } from "../errors.ts";
 import { checkTypes } from "./check-types.ts";
@@ -19,11 +21,9 @@ import type {
   VectorSelector,
 } from "./expression.ts";
 import { parseNumber, parseString } from "./literals.ts";
+import { assertLength } from "./query-length.ts";
 import { levelsMax, newerSyntaxError, syntaxError, tooManyLevels } from "./syntax-error.ts";
 import { childrenOf, syntaxTree } from "./syntax-tree.ts";
-
-/** Maximum length of a query in characters. Parsing that many takes a few milliseconds. */
-const queryLengthMax = 65_536;
 
 /**
  * Parses PromQL and checks its types.
@@ -53,17 +53,11 @@ export function parseSelector(text: string): readonly LabelMatcher[] {
   const expression = read(text, undefined);
   if (expression.kind === "vectorSelector" && expression.offsetMs === 0 && expression.at === undefined)
     return expression.matchers;
-  throw invalidAt(text, 0, `expected a selector such as up{job="api"}, got ${text}`);
+  throw invalidAt(text, 0, `expected a selector such as up{job="api"}, got ${excerptOf(text)}`);
 }
 
 function read(text: string, times: QueryTimes | undefined): Expression {
-  if (text.length > queryLengthMax) {
-    throw invalidAt(
-      text,
-      0,
-      `the query has ${text.length} characters, more than ${queryLengthMax}: shorten it`,
-    );
-  }
+  assertLength(text);
   return new Reader(text, times).expression(syntaxTree(text), 0);
 }
 

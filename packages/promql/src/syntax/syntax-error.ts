@@ -1,4 +1,5 @@
 import { closestNames } from "@mon/base";
+import { excerptOf } from "@mon/store/internal";
 import { invalidAt, type PromqlError } from "../errors.ts";
 import { signatures } from "./signatures.ts";
 
@@ -9,8 +10,9 @@ export function tooManyLevels(text: string, offset: number): PromqlError {
   return invalidAt(text, offset, `the expression has more than ${levelsMax} levels: split it`);
 }
 
-const tokenPattern =
-  /"(?:[^\\"\n]|\\.)*(?:"|$)|'(?:[^\\'\n]|\\.)*(?:'|$)|`[^`]*(?:`|$)|#.*|[\w:.]+|[=!<>]=|[=!]~|&&|\|\||\s+|[\s\S]/g;
+/** Splits a query roughly into tokens. A string that is not closed ends with its line. */
+export const tokenPattern: RegExp =
+  /"[^\\"\n]*(?:\\.[^\\"\n]*)*"?|'[^\\'\n]*(?:\\.[^\\'\n]*)*'?|`[^`]*(?:`|$)|#.*|[\w:.]+|[=!<>]=|[=!]~|&&|\|\||\s+|[\s\S]/g;
 
 const closing: Readonly<Record<string, string>> = { "(": ")", "[": "]", "{": "}" };
 const bracketNames: Readonly<Record<string, string>> = {
@@ -84,7 +86,7 @@ function unexpectedToken(text: string, { token, offset, word, open }: Unexpected
       : needed !== undefined && needed !== token
         ? `: the ${bracketNames[open!.bracket]} before it needs a closing ${needed}`
         : "";
-  return invalidAt(text, offset, `unexpected ${JSON.stringify(token)}${remedy}`);
+  return invalidAt(text, offset, `unexpected ${JSON.stringify(excerptOf(token))}${remedy}`);
 }
 
 /** Functions of newer Prometheus versions that are not supported. */

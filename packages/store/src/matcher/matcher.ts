@@ -1,6 +1,7 @@
 import { compileExpression, type Expression, expressionLimits } from "@mon/regex";
 import { StoreError } from "../errors.ts";
 import type { Series } from "../sample/sample.ts";
+import { cachedExpression } from "./expression-cache.ts";
 
 /** How a matcher compares, in Prometheus's spelling. */
 export type MatchType = "=" | "!=" | "=~" | "!~";
@@ -14,8 +15,21 @@ export interface Matcher {
   readonly value: string;
 }
 
-/** Limits on a set of matchers. The count allows for 64 from the caller, plus one for a metric name that is given separately. */
+/**
+ * Limits on a set of matchers. The count allows for 64 from the caller, plus one for a metric name that is given separately.
+ * `valueLength` applies to matchers that are stored, such as those of a deletion. A read accepts values of 2,097,152 characters.
+ */
 export const matcherLimits = { matchers: 65, valueLength: 4_096 } as const;
+
+/** How the values of matchers are limited and compiled. */
+interface ValueRules {
+  readonly lengthMax: number;
+  readonly compile: (expression: string, instructionsMax: number) => Expression;
+}
+
+/** The length allows for a list of 10,000 names of 200 characters. */
+const longValues: ValueRules = { lengthMax: 2_097_152, compile: cachedExpression };
+const shortValues: ValueRules = { lengthMax: matcherLimits.valueLength, compile: compileExpression };
 
 /** A compiled matcher. */
 export interface Condition {
@@ -67,6 +81,18 @@ export interface CompiledMatchers {
  * @throws {StoreError} STORE_MATCHER_INVALID
  */
 export function compileMatchers(matchers: readonly Matcher[]): CompiledMatchers {
+  return compileWith(longValues, matchers);
+}
+
+/**
+ * As {@link compileMatchers}, without the allowance for long lists. It accepts only what every release can compile, so use it to
+ * validate matchers before they are stored or replicated.
+ */
+export function compileShortMatchers(matchers: readonly Matcher[]): CompiledMatchers {
+  return compileWith(shortValues, matchers);
+}
+
+function compileWith(rules: ValueRules, matchers: readonly Matcher[]): CompiledMatchers {
   if (matchers.length > matcherLimits.matchers) {
     throw new StoreError(
       "STORE_MATCHER_INVALID",
@@ -76,7 +102,7 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatchers 
   const [onHost, onSeries]: [Condition[], Condition[]] = [[], []];
   let instructionsLeft: number = expressionLimits.instructions;
   for (const matcher of matchers) {
-    const condition = conditionOf(matcher, instructionsLeft);
+    const condition = conditionOf(matcher, rules, instructionsLeft);
     instructionsLeft -= condition.size;
     (matcher.label === "__host__" ? onHost : onSeries).push(condition);
   }
@@ -112,11 +138,15 @@ export function textOf(series: Pick<Series, "name" | "labels">, label: string): 
   return "";
 }
 
-function conditionOf({ label, type, value }: Matcher, instructionsMax: number): Condition {
-  if (value.length > matcherLimits.valueLength) {
+function conditionOf(
+  { label, type, value }: Matcher,
+  { lengthMax, compile }: ValueRules,
+  instructionsMax: number,
+): Condition {
+  if (value.length > lengthMax) {
     throw new StoreError(
       "STORE_MATCHER_INVALID",
-      `expected a value of at most ${matcherLimits.valueLength} characters for ${label}, got ${value.length}`,
+      `expected a value of at most ${lengthMax} characters for ${label}, got ${value.length}`,
     );
   }
   switch (type) {
@@ -136,7 +166,12 @@ function conditionOf({ label, type, value }: Matcher, instructionsMax: number): 
     }
     case "=~":
     case "!~":
-      return new ExpressionCondition({ label, value, isNegated: type === "!~", instructionsMax });
+      return new ExpressionCondition({
+        label,
+        value,
+        isNegated: type === "!~",
+        compile: () => compile(value, instructionsMax),
+      });
     default:
       throw new StoreError(
         "STORE_MATCHER_INVALID",
@@ -154,7 +189,7 @@ interface ExpressionConditionOptions {
   readonly label: string;
   readonly value: string;
   readonly isNegated: boolean;
-  readonly instructionsMax: number;
+  readonly compile: () => Expression;
 }
 
 /** A condition that a string matches an expression, or that it does not. */
@@ -165,11 +200,11 @@ class ExpressionCondition implements Condition {
   readonly #expression: Expression;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
-  constructor({ label, value, isNegated, instructionsMax }: ExpressionConditionOptions) {
+  constructor({ label, value, isNegated, compile }: ExpressionConditionOptions) {
     this.label = label;
     this.isNegated = isNegated;
     this.#value = value;
-    this.#expression = this.#checked(() => compileExpression(value, instructionsMax));
+    this.#expression = this.#checked(compile);
   }
 
   get literals(): ReadonlySet<string> | undefined {
@@ -199,9 +234,17 @@ class ExpressionCondition implements Condition {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new StoreError(
         "STORE_MATCHER_INVALID",
-        `expected a regular expression of RE2 for ${this.label}, got ${this.#value}: ${reason}`,
+        `expected a regular expression of RE2 for ${this.label}, got ${excerptOf(this.#value)}: ${excerptOf(reason)}`,
         { cause },
       );
     }
   }
+}
+
+const excerptLengthMax = 256;
+
+/** Shortens a text for an error message. */
+export function excerptOf(text: string): string {
+  if (text.length <= excerptLengthMax) return text;
+  return `${text.slice(0, excerptLengthMax).toWellFormed()}… (${text.length} characters)`;
 }

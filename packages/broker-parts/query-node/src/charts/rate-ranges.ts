@@ -11,6 +11,7 @@ import {
   type QueryTimes,
   type VectorSelector,
 } from "@mon/promql";
+import { matcherLimits } from "@mon/store";
 import type { Sampling } from "./sampling.ts";
 
 /** Hosts with similar sample intervals. */
@@ -72,6 +73,8 @@ function groupsOf({ intervalMsByInstance, intervalMsMax, width }: Sampling): Hos
   // The largest group is selected by excluding the others.
   const largest = groups.reduce((a, b) => (b.instances.length > a.instances.length ? b : a));
   const others = patternOf(groups.flatMap((group) => (group === largest ? [] : group.instances)));
+  // Members of earlier releases would refuse a longer list.
+  if (others.length > matcherLimits.valueLength) return [];
   return groups.map((group): HostGroup => {
     const { intervalMs, instances } = group;
     // Hosts that were not measured may need the longest range too.

@@ -105,6 +105,6 @@ function createResults(bytesMax: number): LRUCache<string, KnownResult> {
   return new LRUCache({
     maxSize: Math.max(1, bytesMax),
     maxEntrySize,
-    sizeCalculation: ({ series }) => resultBytes(series),
+    sizeCalculation: ({ series }, key) => key.length + resultBytes(series),
   });
 }

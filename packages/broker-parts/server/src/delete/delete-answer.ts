@@ -16,7 +16,7 @@ export async function answerDelete(
   caller: Caller,
 ): Promise<void> {
   await answerWithoutContent(deps, response, async () => {
-    const parameters = await Parameters.of(request);
+    using parameters = await Parameters.of(request);
     const asked = {
       selectors: parameters.texts("match[]"),
       hosts: [],

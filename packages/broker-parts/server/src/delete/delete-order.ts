@@ -1,6 +1,7 @@
 import { ApiError } from "@mon/query-node/internal";
 import { parseSelectors, SeriesSelection } from "@mon/query-node/internal-engine";
-import { allTime, compileMatchers, type Deletion, type Matcher, type TimeRange } from "@mon/store";
+import { allTime, type Deletion, type Matcher, type TimeRange } from "@mon/store";
+import { compileShortMatchers } from "@mon/store/internal";
 import type { DeleteDeps } from "./delete-deps.ts";
 
 /** What a caller wants to delete, in the form that the audit log records. */
@@ -41,6 +42,7 @@ export function orderOf({
   for (const [i, matchers] of parsed.entries()) assertNotEmpty(matchers, selectors[i]!);
   const selection = new SeriesSelection([...parsed, ...hosts.flatMap(selectorsOfHost)]);
   const range = { startMs: Math.max(startMs, allTime.startMs), endMs: Math.min(endMs, allTime.endMs) };
+  for (const { matchers } of selection.branches) compileShortMatchers(matchers);
   // The parser's matchers have further fields, which must not be stored.
   const stored = selection.branches.map(({ matchers }) =>
     matchers.map(({ label, type, value }) => ({ label, type, value })),
@@ -53,7 +55,7 @@ export function orderOf({
 
 /** A selector such as `{job=""}` usually comes from an unset variable, and would match nearly everything. */
 function assertNotEmpty(matchers: readonly Matcher[], text: string): void {
-  const compiled = compileMatchers(matchers);
+  const compiled = compileShortMatchers(matchers);
   if (!compiled.matchesHost("") || !compiled.matchesSeries({ name: "", labels: [] })) return;
   throw new ApiError(
     "bad_data",

@@ -23,7 +23,8 @@ export async function answerExport(
 ): Promise<void> {
   const body = new StreamedBody(request, response, "application/stream+json; charset=utf-8");
   try {
-    const order = orderOf(await Parameters.of(request), deps.clock.now(), body.closed);
+    using parameters = await Parameters.of(request);
+    const order = orderOf(parameters, deps.clock.now(), body.closed);
     for await (const { bytes } of streamExport(deps, order)) {
       caller.assertAllowed();
       await body.write(bytes);

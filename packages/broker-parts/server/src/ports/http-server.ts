@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
-import { Server as NetServer } from "node:net";
+import { Server as NetServer, type Socket } from "node:net";
 import { finished } from "node:stream/promises";
 import { type AccessRefusal, audiences } from "@mon/cluster";
 import {
@@ -25,6 +25,7 @@ import {
 import { watchHandshakes, watchHttp1 } from "./failed-connections.ts";
 import { OwnNames } from "./own-names.ts";
 import type { Page } from "./page.ts";
+import { headBytesMax, headerRefusal, IncompleteHeads } from "./request-heads.ts";
 import type { RpcHandler } from "./rpc-handler.ts";
 import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls.ts";
 
@@ -62,6 +63,7 @@ const hostNamesHint = "names of proxies and services go into listen.hostNames";
  * that closes its connection.
  */
 const noticeMs = 1_000;
+const headSweepIntervalMs = 250;
 
 /** Each request in flight needs a connection, so they come in bursts, and the thresholds are a tenth of the limit apart. */
 const stepOf = (max: number): number => Math.floor(max / 10);
@@ -73,6 +75,7 @@ export class HttpServer {
   readonly #names: OwnNames;
   readonly #limiter: ConnectionLimiter;
   readonly #pendingResponses = new Set<ServerResponse>();
+  readonly #heads = new IncompleteHeads();
   #isClosing = false;
 
   constructor(deps: HttpServerDeps, limits: ConnectionLimits, tls: TlsFiles | undefined) {
@@ -87,7 +90,7 @@ export class HttpServer {
       requestTimeout: 30_000,
       connectionsCheckingInterval: 5_000,
       keepAliveTimeout: 10_000,
-      maxHeaderSize: 8_192,
+      maxHeaderSize: headBytesMax,
       // `#respond` handles requests without a Host itself.
       requireHostHeader: false,
     };
@@ -102,6 +105,9 @@ export class HttpServer {
         ? createServer(options, listener)
         : createSecureServer({ ...options, ...tlsServerOptions(tls) }, listener);
     this.#server.maxRequestsPerSocket = 1_000;
+    this.#server.on(tls === undefined ? "connection" : "secureConnection", (socket: Socket) =>
+      this.#heads.addConnection(socket),
+    );
     answerClientErrors(this.#server, ({ status, reason, address, request, rawPacket }) => {
       if (request !== undefined) return failedWrites?.addStatus(attemptOf(request), status, reason);
       // Browsers open connections in advance, which time out without a request.
@@ -134,6 +140,8 @@ export class HttpServer {
   async listen(address: string, port: number): Promise<number> {
     const taken = await listen(this.#server, { address, port }, this.#deps.logger);
     this.#deps.rpc.start();
+    const sweep = setInterval(() => this.#heads.sweep(), headSweepIntervalMs).unref();
+    this.#server.once("close", () => clearInterval(sweep));
     return taken;
   }
 
@@ -177,6 +185,7 @@ export class HttpServer {
     for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
     if (this.#isClosing || !this.#limiter.mayKeepAlive(request.socket))
       response.setHeader("connection", "close");
+    this.#heads.addRequest(request, response);
     this.#pendingResponses.add(response);
     try {
       await this.#respond(request, response);
@@ -187,6 +196,13 @@ export class HttpServer {
 
   async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { rpc, page, routes, admit } = this.#deps;
+    const path = pathOf(request);
+    const tooLarge = headerRefusal(request, path);
+    if (tooLarge !== undefined) {
+      rpc.failedWrites?.addStatus(attemptOf(request), 431, tooLarge);
+      refuse(response.setHeader("connection", "close"), 431, tooLarge);
+      return;
+    }
     const { host, origin } = request.headers;
     // Load balancers send health checks in HTTP/1.0 without a Host. Browsers always send one.
     if (host === undefined && request.httpVersion !== "1.0") {
@@ -207,7 +223,6 @@ export class HttpServer {
       refuse(response, 403, `expected an Origin that is this broker's, got ${origin}; ${hostNamesHint}`);
       return;
     }
-    const path = pathOf(request);
     const isCall = rpc.serves(path);
     const found = isCall ? undefined : routeOf(routes, request.method ?? "", path);
     const overload = this.#limiter.refusalOf(found?.operation ?? path.slice(1), request.socket);

@@ -44,7 +44,7 @@ export async function answerFederation(
     `text/plain; version=0.0.4; charset=utf-8; escaping=${escaping}`,
   );
   try {
-    const parameters = await Parameters.of(request);
+    using parameters = await Parameters.of(request);
     using query = runnerOf(deps).begin({
       api: "/federate",
       text: parameters.texts("match[]").join(", "),

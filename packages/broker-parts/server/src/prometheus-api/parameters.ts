@@ -1,10 +1,16 @@
 import type { IncomingMessage } from "node:http";
+import { ByteBudget } from "@mon/intake";
 import { parseDuration } from "@mon/promql";
 import { ApiError } from "@mon/query-node/internal";
-import { mediaTypeOf, readBody } from "@mon/rpc";
+import { isOutOfRoom, mediaTypeOf, Reservation, readBody } from "@mon/rpc";
 
-/** Maximum size of a form body. Real queries are far smaller. */
-const bodyBytesMax = 262_144;
+/** Maximum size of a form body, as in Prometheus. */
+const bodyBytesMax = 10 * 1_048_576;
+const fieldsMax = 32_768;
+/** A body up to this size never waits for room. The limit on connections bounds their total. */
+const smallBodyBytesMax = 262_144;
+/** The larger bodies of all requests that the process is reading or answering. */
+const largeBodies = new ByteBudget(64 * 1_048_576);
 
 /** Later and earlier times are clamped to the range of `Date`. No sample lies outside of it. */
 export const timeMsMax = 8_640_000_000_000_000;
@@ -14,9 +20,10 @@ const boundaryTimes: ReadonlyMap<string, number> = new Map([
   ["292277025-08-18T07:12:54.999999999Z", timeMsMax],
 ]);
 
-/** The parameters of a request, from its URL and its form body. */
-export class Parameters {
+/** The parameters of a request, from its URL and its form body. Dispose of them when the request is answered. */
+export class Parameters implements Disposable {
   readonly #values: URLSearchParams;
+  readonly #reservation = new Reservation(largeBodies);
 
   private constructor(values: URLSearchParams) {
     this.#values = values;
@@ -24,12 +31,28 @@ export class Parameters {
 
   /** @throws {ApiError} */
   static async of(request: IncomingMessage): Promise<Parameters> {
-    const values = new URL(request.url ?? "", "http://localhost").searchParams;
-    if (request.method !== "POST" && request.method !== "PUT") return new Parameters(values);
-    const body = await readBody(request, bodyBytesMax);
+    const parameters = new Parameters(new URL(request.url ?? "", "http://localhost").searchParams);
+    try {
+      if (request.method === "POST" || request.method === "PUT") await parameters.#readForm(request);
+      return parameters;
+    } catch (cause) {
+      parameters[Symbol.dispose]();
+      // Discarding the rest of the body lets a client that is still sending read the error.
+      request.resume();
+      throw isOutOfRoom(cause) ? new ApiError("unavailable", cause.rawMessage, { cause }) : cause;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#reservation[Symbol.dispose]();
+  }
+
+  async #readForm(request: IncomingMessage): Promise<void> {
+    const isSmall = Number(request.headers["content-length"]) <= smallBodyBytesMax;
+    const body = await readBody(request, bodyBytesMax, undefined, isSmall ? undefined : this.#reservation);
     if (body === undefined) throw new ApiError("bad_data", `the body is larger than ${bodyBytesMax} bytes`);
     // vmalert sends a POST with an empty body of any content type, and puts all parameters in the URL.
-    if (body.length === 0) return new Parameters(values);
+    if (body.length === 0) return;
     const type = mediaTypeOf(request.headers);
     if (type !== "application/x-www-form-urlencoded") {
       throw new ApiError(
@@ -37,8 +60,10 @@ export class Parameters {
         `expected a body of type application/x-www-form-urlencoded, got ${type || "none"}`,
       );
     }
-    for (const [name, value] of new URLSearchParams(body.toString())) values.append(name, value);
-    return new Parameters(values);
+    const form = body.toString();
+    if (form.split("&", fieldsMax + 1).length > fieldsMax)
+      throw new ApiError("bad_data", `the body has more than ${fieldsMax} parameters: send several requests`);
+    for (const [name, value] of new URLSearchParams(form)) this.#values.append(name, value);
   }
 
   text(name: string): string {

@@ -1,6 +1,7 @@
 import type { RetentionRule } from "@mon/config";
 import { hostMatchers, parseSelector } from "@mon/promql/internal-selector";
 import { type Condition, compileMatchers, type Matcher } from "@mon/store";
+import { compileShortMatchers } from "@mon/store/internal";
 
 /** A matcher of a rule's selector, on the labels that PromQL shows. */
 export interface Term extends Matcher {
@@ -35,7 +36,7 @@ export function selectorsOf({ hosts, match }: RetentionRule): Matcher[][] {
 /** Returns why a rule's selector is invalid, or undefined if it is valid. */
 export function selectorProblemOf(rule: RetentionRule): string | undefined {
   try {
-    if (rule.match !== undefined) for (const matchers of selectorsOf(rule)) compileMatchers(matchers);
+    if (rule.match !== undefined) for (const matchers of selectorsOf(rule)) compileShortMatchers(matchers);
     return undefined;
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
