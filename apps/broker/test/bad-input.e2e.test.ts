@@ -138,11 +138,11 @@ const rejections: readonly [
     /[Ii]nf/,
   ],
   [
-    "33 labels",
-    () => report({ samples: [{ name: "m", value: 1, labels: labels(33) }] }),
+    "129 labels",
+    () => report({ samples: [{ name: "m", value: 1, labels: labels(129) }] }),
     Reason.TOO_MANY_LABELS,
     "reports[1].samples[0].labels",
-    /32.*33/,
+    /128.*129/,
   ],
   [
     "a name of 1,025 bytes",
@@ -215,7 +215,7 @@ describe("what can never be stored", { timeout }, () => {
       const samples: { name: string; value: number; labels?: { name: string; value: string }[] }[] =
         Array.from({ length: 1_000 }, (_, i) => ({ name: `m${i}`, value: i }));
       samples[10]!.value = Number.NaN;
-      samples[500]!.labels = labels(33);
+      samples[500]!.labels = labels(129);
       samples[999]!.name = "no name";
       const outcome = await send([{ hostId: "thousand", timestampMs: BigInt(timestampMs), samples }]);
       expect(outcome).toMatchObject({ reportsStored: 1, samplesStored: 997 });

@@ -84,7 +84,7 @@ describe("the configuration of three brokers", () => {
     );
     const taken = results[0].status === "fulfilled" ? "40" : "50";
     expect([refused.code, others]).toEqual([Code.Aborted, []]);
-    expect(refused.rawMessage).toContain(`limits.labelsMax: 32 → ${taken}`);
+    expect(refused.rawMessage).toContain(`limits.labelsMax: 128 → ${taken}`);
     expect(await valuesAt(ids, "limits.labelsMax")).toEqual([taken, taken, taken]);
   });
 

@@ -149,7 +149,7 @@ describe("/api/v1/hosts", { timeout }, () => {
       body,
       headers: { ...headers, origin: "http://evil.test" },
     });
-    const large = await fetch(url, { method: "POST", headers, body: `"${"x".repeat(300_000)}"` });
+    const large = await fetch(url, { method: "POST", headers, body: `"${"x".repeat(4_194_304)}"` });
     expect([plain.status, foreign.status, large.status]).toEqual([415, 403, 413]);
     expect((await ask("GET", "/api/v1/hosts/sent-by-a-page")).status).toBe(404);
   });

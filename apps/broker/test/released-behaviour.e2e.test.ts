@@ -13,6 +13,12 @@ interface Difference {
 /** A difference is permitted only if it corrects a wrong result. Empty this list when `lastRelease` changes. */
 const permitted: readonly (Difference & { readonly corrects: string })[] = [
   {
+    path: "setting.json.version.changes.0.before",
+    released: "32",
+    current: "128",
+    corrects: "The default of limits.labelsMax rejected ordinary series of Kubernetes.",
+  },
+  {
     path: "webhook gets Digest",
     released: undefined,
     current: { labels: { alertname: "Digest" }, annotations: { summarizes: "First" } },

@@ -59,8 +59,8 @@ it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_0
 
   await edit(page, "limits.labelsMax", "64");
   await click(page, "Review");
-  await shows(page, "dialog", /Nothing has changed yet.*limits.labelsMax: 32 → 64/);
-  expect(await settingOf("limits.labelsMax")).toEqual(["32", "default"]);
+  await shows(page, "dialog", /Nothing has changed yet.*limits.labelsMax: 128 → 64/);
+  expect(await settingOf("limits.labelsMax")).toEqual(["128", "default"]);
   expect(await accessibilityProblems(page)).toEqual([]);
   await click(page, "Cancel");
 
@@ -71,7 +71,7 @@ it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_0
   await shows(
     page,
     ".config-history li",
-    /Version 1.*by anonymous<b>more<\/b> labelslimits.labelsMax: 32 → 64/,
+    /Version 1.*by anonymous<b>more<\/b> labelslimits.labelsMax: 128 → 64/,
   );
   await shows(page, "tr", /n11Up to date/);
   await click(page, "Confirm");
@@ -80,7 +80,7 @@ it("finds, checks, sets, confirms, unsets and rolls back keys", { timeout: 120_0
 
   await click(page, "Unset limits.labelsMax");
   await apply(page);
-  await shows(page, ".config-history li", "limits.labelsMax: 64 → 32 (unset)");
+  await shows(page, ".config-history li", "limits.labelsMax: 64 → 128 (unset)");
   await click(page, "Roll back to version 1");
   await apply(page);
   await shows(page, ".config-keys tr", /64cluster/);

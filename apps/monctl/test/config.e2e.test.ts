@@ -95,7 +95,7 @@ it.each(deployments)(
 
 it("exits 1 when a change was rolled back, and names brokers that do not answer", async () => {
   const outcome = {
-    version: { version: 4, changes: [{ key: "limits.labelsMax", before: "32", after: "8" }] },
+    version: { version: 4, changes: [{ key: "limits.labelsMax", before: "128", after: "8" }] },
     rollback: { version: 5, comment: "version 4 rolled back: b could not apply it: why" },
     brokers: [
       ...["a", "b"].map((brokerId) => ({ brokerId, hasResponded: true, version: 5 })),

@@ -95,7 +95,7 @@ describe("files", () => {
         "counted.jsonl",
         lineOf({ __name__: "counted" }, [nowMs - 2, nowMs - 1, nowMs - 2, nowMs + 1]),
       ),
-      await fileOf("counted.prom", `counted 2 ${nowMs - 1}\ncounted{a="${"x".repeat(3_000)}"} 1 ${nowMs}\n`),
+      await fileOf("counted.prom", `counted 2 ${nowMs - 1}\ncounted{a="${"x".repeat(17_000)}"} 1 ${nowMs}\n`),
       // This time is in January 1970. It would be accepted if its milliseconds were read as seconds.
       await fileOf("counted.csv", `time,counted\n${new Date(nowMs / 1_000).toISOString()},1\n`),
     ];

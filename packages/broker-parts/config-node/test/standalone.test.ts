@@ -223,7 +223,7 @@ it("does not start with a damaged file of versions, and changes nothing when it 
   {
     using broker = await start(temp.path, "");
     await expect(broker.set({ "limits.labelsMax": "8" })).rejects.toThrow(`could not write ${file}`);
-    expect([await broker.history(), broker.config.limits.labelsMax]).toEqual([[], 32]);
+    expect([await broker.history(), broker.config.limits.labelsMax]).toEqual([[], 128]);
   }
   writeFileSync(file, '{"format":1,');
   await expect(start(temp.path)).rejects.toThrow(`cannot read ${file}`);

@@ -29,7 +29,7 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
       "Replaces `limits.seriesPerHostMax` for series with an `instance` label, such as those of remote write and OTLP, because one exporter may report for a whole cluster.",
   }),
   labelsMax: key(integer({ min: 1, max: 256 }), {
-    default: 32,
+    default: 128,
     restart: false,
     description: "Maximum number of labels of a series.",
   }),
@@ -39,7 +39,7 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
     description: "Maximum length of a metric name or label name.",
   }),
   labelValueBytesMax: key(bytes({ min: 16, max: 64 * KiB }), {
-    default: 2 * KiB,
+    default: 16 * KiB,
     restart: false,
     description: "Maximum length of a label value.",
   }),
@@ -73,9 +73,10 @@ export const limitsKeys: Keys<BrokerConfig["limits"]> = {
       "Maximum size of the reports that are received from one connection but not yet stored. At this limit the broker stops reading from the connection.",
   }),
   httpBodyBytesMax: key(bytes({ min: KiB, max: 32 * MiB }), {
-    default: 256 * KiB,
+    default: 4 * MiB,
     restart: false,
-    description: "Maximum size of a request body on the HTTP port.",
+    description:
+      "Maximum size of a request body of mon's own API on the HTTP port. Prometheus's query API accepts 10 MiB.",
   }),
 };
 

@@ -580,7 +580,7 @@ export const Reason = {
   NAME_TOO_LONG: 10,
 
   /**
-   * More than 32 labels.
+   * More labels than limits.labelsMax.
    *
    * @generated from enum value: REASON_TOO_MANY_LABELS = 11;
    */
@@ -594,7 +594,7 @@ export const Reason = {
   LABEL_NAME_INVALID: 12,
 
   /**
-   * A label value is longer than 2,048 bytes or not UTF-8.
+   * A label value is longer than limits.labelValueBytesMax or not UTF-8.
    *
    * @generated from enum value: REASON_LABEL_VALUE_INVALID = 13;
    */

@@ -82,7 +82,7 @@ export type Sample = Message<"mon.v1.Sample"> & {
   value: number;
 
   /**
-   * Labels that tell this series from others of the same name and host; at most 32, names unique.
+   * Labels that tell this series from others of the same name and host; at most 128, names unique.
    *
    * @generated from field: repeated mon.v1.Label labels = 3;
    */
@@ -124,7 +124,7 @@ export type Label = Message<"mon.v1.Label"> & {
   name: string;
 
   /**
-   * Any UTF-8 text, at most 2,048 bytes.
+   * Any UTF-8 text, by default at most 16 KiB.
    *
    * @generated from field: string value = 2;
    */
