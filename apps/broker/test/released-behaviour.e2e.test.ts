@@ -13,7 +13,7 @@ interface Difference {
 /** A difference is permitted only if it corrects a wrong result. Empty this list when `lastRelease` changes. */
 const permitted: readonly (Difference & { readonly corrects: string })[] = [
   {
-    path: "setting.json.version.changes.0.before",
+    path: "setting.json.changes.0.before",
     released: "32",
     current: "128",
     corrects: "The default of limits.labelsMax rejected ordinary series of Kubernetes.",
