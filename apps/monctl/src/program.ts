@@ -31,6 +31,7 @@ import { addWatch } from "./commands/watch.ts";
 import type { Choose } from "./context.ts";
 import { MonctlError } from "./errors.ts";
 import { examples, watchDefault } from "./help.ts";
+import { formatHelp } from "./help-layout.ts";
 import { defaults } from "./settings.ts";
 
 const exitCodesHelp = `
@@ -64,7 +65,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
     .option("--no-headers", "omit the header line of tables")
     .option("--no-color", "no colours (env: NO_COLOR)")
     .option("--trace", "show requests on stderr")
-    .configureHelp({ showGlobalOptions: true })
+    .configureHelp({ showGlobalOptions: true, formatHelp })
     .configureOutput({ writeOut: write, writeErr: () => {} })
     .exitOverride();
   program.addHelpText(
