@@ -2,9 +2,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ReportTemplate } from "./corpus.ts";
 import { HostCycle } from "./host-cycle.ts";
 import type { ClosedLoad, FixedLoad, LoadJob, LoadOutcome } from "./job.ts";
-import type { Lanes, Slot } from "./lane.ts";
+import type { Slot } from "./lane.ts";
+import { LoadStreams } from "./load-stream.ts";
 import { Meter } from "./meter.ts";
-import { openLanes } from "./open-lanes.ts";
 
 /** How long to wait for outstanding responses after the last batch was sent. */
 export const drainTimeoutMs = 15_000;
@@ -52,7 +52,7 @@ function clockOf({ history }: LoadJob): () => number {
 }
 
 class ClosedLoop {
-  readonly lanes: Lanes;
+  readonly lanes: LoadStreams;
   readonly meter: Meter;
   readonly #finished = Promise.withResolvers<void>();
   readonly #cycle: HostCycle;
@@ -64,7 +64,7 @@ class ClosedLoop {
     this.#left = batches;
     this.#cycle = new HostCycle(job.hosts, clockOf(job));
     this.meter = new Meter(job);
-    this.lanes = openLanes(job, template, (slot, isTaken) => this.#settled(slot, isTaken));
+    this.lanes = new LoadStreams(job, template, (slot, isTaken) => this.#settled(slot, isTaken));
   }
 
   /** Resolves when the last batch is answered. */

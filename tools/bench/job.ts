@@ -3,9 +3,9 @@ import type { TemplateName } from "./corpus.ts";
 /**
  * How a server acknowledges a batch. On a gRPC stream, `outcome` must confirm that everything was synced to disk, and
  * `outcome-process` that it reached another process. `sequence` is only the batch's number, and `empty` is an empty message,
- * in the order of the batches. `no-content` is HTTP 204 for a request of Influx lines.
+ * in the order of the batches.
  */
-export type AckForm = "outcome" | "outcome-process" | "sequence" | "empty" | "no-content";
+export type AckForm = "outcome" | "outcome-process" | "sequence" | "empty";
 
 /** The concurrency of a load. */
 export interface Shape {

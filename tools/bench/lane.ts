@@ -20,19 +20,13 @@ export interface Slot {
 /** Called for each response, with whether the whole batch was accepted. */
 export type Settled = (slot: Slot, isTaken: boolean) => void;
 
-/** One stream or connection to a server, with its preallocated batches. */
+/** One stream to a server, with its preallocated batches. */
 export interface Lane {
   readonly slots: readonly Slot[];
-  /** Buffers all sends until {@link uncork}, if the protocol allows it. */
+  /** Buffers all sends until {@link uncork}. */
   cork(): void;
   uncork(): void;
   /** Sends a slot's batch unchanged. The slot's previous send must have been answered. */
   send(slot: Slot): void;
-}
-
-/** The lanes of a load, over all its connections. Disposing of them ends the connections. */
-export interface Lanes extends AsyncDisposable {
-  readonly lanes: readonly Lane[];
-  /** Rejects if the server closes a connection or sends an invalid response. It never resolves. */
-  readonly failure: Promise<never>;
+  end(): Promise<void>;
 }

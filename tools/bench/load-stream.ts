@@ -3,7 +3,7 @@ import { AckReader } from "./ack-reader.ts";
 import { BatchFrame } from "./batch-frame.ts";
 import type { ReportTemplate } from "./corpus.ts";
 import type { AckForm, LoadJob } from "./job.ts";
-import type { Lane, Lanes, Settled, Slot } from "./lane.ts";
+import type { Lane, Settled, Slot } from "./lane.ts";
 
 interface StreamSlot extends Slot {
   readonly batch: BatchFrame;
@@ -129,8 +129,9 @@ class LoadStream implements Lane {
 }
 
 /** The streams of a load, over all its connections. */
-export class LoadStreams implements Lanes {
-  readonly lanes: readonly LoadStream[];
+export class LoadStreams implements AsyncDisposable {
+  readonly lanes: readonly Lane[];
+  /** Rejects if the server closes a connection or sends an invalid response. It never resolves. */
   readonly failure: Promise<never>;
   readonly #sessions: readonly ClientHttp2Session[];
 

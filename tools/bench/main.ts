@@ -4,8 +4,7 @@ import process from "node:process";
 const benchmarks: Readonly<Record<string, { readonly script: string; readonly about: string }>> = {
   alerts: { script: "./alerts/main.ts", about: "the same rules in mon and in vmalert" },
   backup: { script: "./backup/main.ts", about: "backups and a restore, against loading the same samples" },
-  changes: { script: "./changes/main.ts", about: '"What changed?" beside a read of the same samples' },
-  cluster: { script: "./cluster/main.ts", about: "migration and slow peers in a cluster" },
+  cluster: { script: "./cluster/main.ts", about: "the latency of reports while a broker joins" },
   compare: { script: "./compare.ts", about: "the packages' benchmarks beside those of another commit" },
   console: { script: "../../apps/dashboard/bench/main.ts", about: "the console with 10,000 hosts" },
   healing: {
@@ -18,7 +17,6 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
   install: { script: "./install/main.ts", about: "size, start and memory of the packed product" },
   libraries: { script: "./libraries.ts", about: "the short benchmark of each library" },
   long: { script: "./long/main.ts", about: "a month and a year of history in mon and VictoriaMetrics" },
-  messages: { script: "./messages/main.ts", about: "large messages, and their effect on other callers" },
   raft: { script: "./raft/main.ts", about: "@mon/raft beside etcd and HashiCorp's Raft" },
   refresh: {
     script: "./refresh/main.ts",

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type CorpusName, createReportTemplate } from "./corpus.ts";
+import type { CorpusName } from "./corpus.ts";
 import { cpuSeconds } from "./cpu-time.ts";
 import type { LoadJob, LoadResult, Shape } from "./job.ts";
 import { LoadProcess } from "./load-process.ts";
@@ -26,19 +26,11 @@ export const shapes: Readonly<Record<BatchSize, readonly Shape[]>> = {
   ],
 };
 
-/** Like {@link shapes}, for a server that handles one batch at a time on each connection. */
-const requestShapes: readonly Shape[] = [
-  { connections: 2, streams: 1, window: 1 },
-  { connections: 4, streams: 1, window: 1 },
-  { connections: 8, streams: 1, window: 1 },
-];
-
 /** The shapes for a fixed rate. Their windows are large, so that batches queue in the server and not in the client. */
 const openShapes: Readonly<Record<BatchSize, Shape>> = {
   100: { connections: 2, streams: 4, window: 64 },
   1: { connections: 2, streams: 4, window: 256 },
 };
-const openRequestShape: Shape = { connections: 16, streams: 1, window: 1 };
 
 const settleCheckMs = 200;
 /** The benchmark waits at most five seconds for a server to become idle. */
@@ -69,7 +61,7 @@ export interface Visit {
 export async function findShape(one: Case, { warmMs, measureMs }: Durations): Promise<Shape> {
   await using server = await one.target.start();
   await using client = new LoadProcess();
-  const tried = takesRequests(one) ? requestShapes : shapes[one.batchSize];
+  const tried = shapes[one.batchSize];
   let best = { shape: tried[0]!, rate: 0 };
   for (const shape of tried) {
     const result = await client.run(
@@ -89,26 +81,8 @@ export async function visit(one: Case, shape: Shape, { warmMs, measureMs }: Dura
   if (batchesPerSecond === 0) throw new Error(`${one.name}: no report was accepted`);
   await settle(server);
   const open = { kind: "open", batchesPerSecond, warmMs: warmMs / 2, measureMs } as const;
-  const openShape = takesRequests(one) ? openRequestShape : openShapes[one.batchSize];
-  const half = await client.run(jobOf(one, server, openShape, open));
-  await assertHeld(one, server, full.reportsTaken + half.reportsTaken);
+  const half = await client.run(jobOf(one, server, openShapes[one.batchSize], open));
   return { full, half };
-}
-
-function takesRequests({ target }: Case): boolean {
-  return target.ack === "no-content";
-}
-
-/**
- * Counts the stored samples of a server whose responses do not confirm them.
- *
- * @throws if the count differs from what was acknowledged
- */
-async function assertHeld(one: Case, server: RunningServer, reports: number): Promise<void> {
-  const samples = reports * createReportTemplate(one.corpus).samples;
-  const held = await server.countSamples?.();
-  if (held === undefined || held === samples) return;
-  throw new Error(`${one.name}: only ${held} of ${samples} acknowledged samples are stored`);
 }
 
 /** Waits until a server has finished background work such as compaction, which shows as 200 ms of almost no CPU usage. */

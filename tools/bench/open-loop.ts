@@ -4,9 +4,9 @@ import { drainTimeoutMs } from "./closed-loop.ts";
 import type { ReportTemplate } from "./corpus.ts";
 import { HostCycle } from "./host-cycle.ts";
 import type { LatencySummary, LoadJob, LoadOutcome, OpenLoad } from "./job.ts";
-import type { Lanes, Slot } from "./lane.ts";
+import type { Slot } from "./lane.ts";
+import { LoadStreams } from "./load-stream.ts";
 import { Meter } from "./meter.ts";
-import { openLanes } from "./open-lanes.ts";
 import { percentile } from "./percentile.ts";
 
 /** Timers have a resolution of 1 ms and fire late, so the loop polls when the next arrival is closer than this. */
@@ -35,7 +35,7 @@ export async function runOpenLoop(
 }
 
 class OpenLoop {
-  readonly lanes: Lanes;
+  readonly lanes: LoadStreams;
   readonly meter: Meter;
   /** All acknowledged reports, including those of the warm-up, which the meter excludes. */
   reportsTaken = 0;
@@ -57,7 +57,7 @@ class OpenLoop {
     const { batchesPerSecond: perSecond, warmMs, measureMs } = load;
     this.#cycle = new HostCycle(job.hosts, Date.now);
     this.meter = new Meter(job);
-    this.lanes = openLanes(job, template, (slot, isTaken) => this.#settled(slot, isTaken));
+    this.lanes = new LoadStreams(job, template, (slot, isTaken) => this.#settled(slot, isTaken));
     // The slots start interleaved by lane. Later they are reused in the order of their responses.
     this.#free = Array.from({ length: job.shape.window }).flatMap((_, index) =>
       this.lanes.lanes.map((lane) => lane.slots[index]!),

@@ -22,7 +22,7 @@ export interface BenchOptions {
   readonly write: boolean;
 }
 
-export const help = `Measures reports from end to end on this machine: the broker beside bare servers and VictoriaMetrics, in one run.
+export const help = `Measures reports from end to end on this machine: the broker beside bare servers, in one run.
 
 usage: npm run bench -- [options]
        npm run bench -- queries [options]   the same queries in mon and VictoriaMetrics; see queries --help
@@ -32,8 +32,7 @@ usage: npm run bench -- [options]
   --corpus <name>   what a report holds: compact (545 bytes, default) or agent (as the reference agent reports)
   --only <regexp>   cases to run, by name:
                       batch-<1|100>/<broker|connect|grpc-js|raw-http2>   rate, processor time, latency
-                      batch-100/redis-<broker|ioredis>                   likewise, on a Redis; needs redis-server
-                      batch-100/victoria-metrics                         likewise; needs Debian's victoria-metrics
+                      batch-100/redis-broker                             likewise, on a Redis; needs redis-server
                       memory                                             of the broker, 10,000 hosts
                       loop                                               delay of the broker's main loop, with a week of
                                                                          20 hosts in it, while it packs and answers
@@ -51,8 +50,8 @@ examples:
   npm run bench                                            all of it, about 20 minutes
   npm run bench -- --quick                                 about 3 minutes
   npm run bench -- --only 'batch-100/(broker|connect)'     two servers, one size of batch
-  npm run bench -- --only redis                            the broker on Redis, and the usual stack
-  npm run bench -- --only batch-100/                       all servers, VictoriaMetrics among them
+  npm run bench -- --only redis                            the broker on Redis
+  npm run bench -- --only batch-100/                       all servers
   npm run bench -- --only 'batch|memory' --rounds 3        all but the case loop
   npm run bench -- --only loop                             only that, about 4 minutes
   npm run bench -- --rounds 9 --json bench.json --write    for the record

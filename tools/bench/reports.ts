@@ -22,7 +22,6 @@ import { runRemoteWrite } from "./remote-write/main.ts";
 import type { BenchResults, CaseResult } from "./results.ts";
 import { targets } from "./server.ts";
 import { renderResults } from "./table.ts";
-import { describeVictoriaMetrics, findVictoriaMetrics } from "./victoria-metrics.ts";
 
 const resultFile = path.join(root, "docs", "benchmarks", "end-to-end.md");
 
@@ -62,11 +61,9 @@ try {
 async function run(options: BenchOptions): Promise<void> {
   const selection = select(options);
   // Check for the required programs before anything is measured.
-  const hasVictoria = selection.cases.some(({ target }) => target.name === "victoria-metrics");
-  if (hasVictoria && !options.profile) findVictoriaMetrics();
-  if (selection.cases.some(({ target }) => target.name.startsWith("redis-")))
+  if (selection.cases.some(({ target }) => target.name === "redis-broker"))
     await ensureSystemPackages(["redis"]);
-  const machine = describeMachine(hasVictoria ? [describeVictoriaMetrics()] : []);
+  const machine = describeMachine();
   for (const doubt of machineDoubts(machine)) progress(doubt);
   if (options.profile) await profile(selection.cases, options);
   else report(await measure(machine, selection, options), options);

@@ -46,25 +46,17 @@ export interface CaseSummary {
   readonly reportsFailed: number;
   /** The median ratios to the bare Connect server, or undefined if that was not measured. */
   readonly ratios: { readonly rate: number; readonly cpu: number } | undefined;
-  /** The median ratio of the rate to that of VictoriaMetrics. */
-  readonly rateToVictoria: number | undefined;
-  /** The median ratio of the rate to that of the ioredis baseline. */
-  readonly rateToIoredis: number | undefined;
 }
 
 /**
  * Summarises the rounds of a case.
  *
  * @param baseline - the same rounds of the bare Connect server with the same batches
- * @param victoria - the same rounds of VictoriaMetrics
- * @param ioredis - the same rounds of the ioredis baseline
  */
 export function summarize(
   { visits }: CaseResult,
   baseline: CaseResult | undefined,
   samplesPerReport: number,
-  victoria?: CaseResult,
-  ioredis?: CaseResult,
 ): CaseSummary {
   const reportsPerSecond = spread(visits.map(({ full }) => rateOf(full)));
   const latencies = visits.map(({ half }) => half.latency!);
@@ -85,9 +77,6 @@ export function summarize(
             rate: ratio(visits, baseline.visits, rateOf),
             cpu: ratio(visits, baseline.visits, cpuUsPerReport),
           },
-    // All servers get the same reports, so that the ratio of samples is that of reports.
-    rateToVictoria: victoria === undefined ? undefined : ratio(visits, victoria.visits, rateOf),
-    rateToIoredis: ioredis === undefined ? undefined : ratio(visits, ioredis.visits, rateOf),
   };
 }
 

@@ -11,14 +11,11 @@ import { Child } from "./child.ts";
 import type { AckForm } from "./job.ts";
 import { LoopDelayProbe } from "./loop-delay-probe.ts";
 import type { BatchSize } from "./measure.ts";
-import { countSamples, findVictoriaMetrics } from "./victoria-metrics.ts";
 
 /** A server under load, in a process of its own. */
 export interface RunningServer extends AsyncDisposable {
   readonly pid: number;
   readonly port: number;
-  /** Counts the stored samples. Only servers whose responses do not confirm storage have this method. */
-  countSamples?(): Promise<number>;
 }
 
 /** A running broker. */
@@ -49,12 +46,9 @@ export interface LogLine {
   readonly [fact: string]: unknown;
 }
 
-/** The broker on Redis, and the ioredis baseline that it is compared with. */
-type RedisTargetName = "redis-broker" | "redis-ioredis";
-
 /** A server to measure: the broker or one of its baselines. */
 export interface Target {
-  readonly name: "broker" | "connect" | "grpc-js" | "raw-http2" | "victoria-metrics" | RedisTargetName;
+  readonly name: "broker" | "connect" | "grpc-js" | "raw-http2" | "redis-broker";
   readonly title: string;
   readonly ack: AckForm;
   /** The batch sizes with which it is measured. The default is all of them. */
@@ -84,13 +78,6 @@ export const targets: readonly Target[] = [
     start: () => startBare(new URL("./servers/raw-http2.ts", import.meta.url)),
   },
   {
-    name: "victoria-metrics",
-    title: "VictoriaMetrics, single node, Influx lines",
-    ack: "no-content",
-    batchSizes: [100],
-    start: () => startVictoriaMetrics(),
-  },
-  {
     name: "redis-broker",
     title: "mon broker, Redis",
     ack: "outcome-process",
@@ -99,17 +86,6 @@ export const targets: readonly Target[] = [
       withRedis(async (deployment) => {
         const args = redisSettings(deployment).flatMap((setting) => ["--set", setting]);
         return await startBroker({ args });
-      }),
-  },
-  {
-    name: "redis-ioredis",
-    title: "Connect + protobuf-es + ioredis pipelines",
-    ack: "outcome-process",
-    batchSizes: [100],
-    start: () =>
-      withRedis(async ({ servers }) => {
-        const script = new URL("./servers/redis-ioredis.ts", import.meta.url);
-        return await startBare(script, [String(servers[0]!.port)]);
       }),
   },
 ];
@@ -127,8 +103,8 @@ async function withRedis(
 
 const loopDelayPreload = fileURLToPath(new URL("./loop-delay-preload.ts", import.meta.url));
 
-async function startBare(script: URL, args: readonly string[] = []): Promise<RunningServer> {
-  const child = new Child(path.basename(script.pathname, ".ts"), fileURLToPath(script), { args });
+async function startBare(script: URL): Promise<RunningServer> {
+  const child = new Child(path.basename(script.pathname, ".ts"), fileURLToPath(script));
   const { port } = await child.message<{ port: number }>();
   return { pid: child.pid, port, [Symbol.asyncDispose]: () => child[Symbol.asyncDispose]() };
 }
@@ -152,18 +128,6 @@ export async function startBroker(start: BrokerStart = {}): Promise<RunningBroke
       ended: () => child.ended(),
     }),
     start.dataDir,
-  );
-}
-
-async function startVictoriaMetrics(): Promise<RunningServer> {
-  const command = findVictoriaMetrics();
-  const script = fileURLToPath(new URL("./servers/victoria-metrics.ts", import.meta.url));
-  return await withDataDirectory(
-    (dataDir) => new Child("VictoriaMetrics", script, { args: [command, dataDir] }),
-    async (child) => {
-      const { port, pid } = await child.message<{ port: number; pid: number }>();
-      return { port, pid, countSamples: () => countSamples(port) };
-    },
   );
 }
 

@@ -1,5 +1,4 @@
 import { ranged, whole } from "./figures.ts";
-import { goalsOf } from "./goals.ts";
 import { longest, longTurnMs } from "./long-turn.ts";
 import type { ExplainedTurn, LoopPhase, LoopVisit, LoopWindow } from "./loop.ts";
 import { stallMs } from "./loop-delay.ts";
@@ -25,24 +24,12 @@ export function renderResults(results: BenchResults): string {
     `Reports: ${corpus.samples} samples, ${corpus.reportBytes} bytes each (corpus "${corpus.name}"), ${hostsReporting} hosts in turn.`,
     `Figures are medians of n = ${rounds} rounds of ${seconds} s, the range in brackets; each round visits every server in turn.`,
     "",
-    ...goalSection(results),
     ...sections.flat(),
     ...(results.cases.length > 0 ? [legend, ""] : []),
-    ...(results.cases.some(isVictoria) ? [victoriaLegend, ""] : []),
-    ...(results.cases.some(isIoredis) ? [ioredisLegend, ""] : []),
+    ...(results.cases.some(isOnRedis) ? [redisLegend, ""] : []),
     ...memorySection(results),
     ...loopSection(results),
   ].join("\n");
-}
-
-function goalSection(results: BenchResults): string[] {
-  const rows = goalsOf(results).map(({ what, aim, found, isMet }) => [
-    what,
-    aim,
-    found,
-    isMet ? "yes" : "no",
-  ]);
-  return rows.length === 0 ? [] : [markdownTable(["goal", "aim", "found", "met"], rows), ""];
 }
 
 const legend = `Client and server are two processes on this machine. The broker responds when the reports are on disk. The bare servers store nothing:
@@ -52,18 +39,10 @@ they decode the reports, or only count bytes (node:http2).
 - **p50, p99**: at half of that rate, from when a batch was due until its response. **Sent late**: the part of p99 that the client itself caused.
 - **× rate, × CPU**: against the bare Connect server. **≥**: the client was the limit.`;
 
-const victoriaLegend =
-  "VictoriaMetrics gets the same samples as Influx lines, and responds from memory before it writes to disk.";
+const redisLegend = "Redis runs without persistence, and its CPU time is not counted.";
 
-function isVictoria({ case: { target } }: CaseResult): boolean {
-  return target.name === "victoria-metrics";
-}
-
-const ioredisLegend = `The two on Redis use a server each, without persistence, whose CPU is not counted. The one with ioredis writes a key for each report, with
-index, expiry and registry, in one pipeline a batch.`;
-
-function isIoredis({ case: { target } }: CaseResult): boolean {
-  return target.name === "redis-ioredis";
+function isOnRedis({ case: { target } }: CaseResult): boolean {
+  return target.name === "redis-broker";
 }
 
 function caseTable(cases: readonly CaseResult[], samplesPerReport: number): string {

@@ -5,8 +5,6 @@ import process from "node:process";
 import { findProgram, SetupError } from "../setup.mjs";
 
 const command = "victoria-metrics";
-/** Queries are evaluated this far in the future, to include samples whose timestamps are ahead of the clock. */
-const hourSeconds = 3_600;
 
 /**
  * Finds VictoriaMetrics on PATH, or next to the vmagent that `npm test` has unpacked. It is not installed automatically,
@@ -41,24 +39,4 @@ export function describeVictoriaMetrics(): string {
   } catch {
     return `${command} of unknown version`; // Not from Debian's package.
   }
-}
-
-/** Counts the samples of all series that VictoriaMetrics has stored for the last day. */
-export async function countSamples(port: number): Promise<number> {
-  const base = `http://127.0.0.1:${port}`;
-  // The newest samples are not searchable until they are flushed.
-  await text(`${base}/internal/force_flush`);
-  const url = new URL("/api/v1/query", base);
-  url.searchParams.set("query", `sum(count_over_time({__name__!=""}[1d]))`);
-  url.searchParams.set("time", String(Math.floor(Date.now() / 1_000) + hourSeconds));
-  url.searchParams.set("nocache", "1");
-  const { data } = JSON.parse(await text(url));
-  return Number(data.result[0]?.value[1] ?? 0);
-}
-
-async function text(url: URL | string): Promise<string> {
-  const response = await fetch(url);
-  const body = await response.text();
-  if (response.ok) return body;
-  throw new Error(`${url} failed: ${response.status} ${body}`);
 }

@@ -94,7 +94,7 @@ function limitsOf(unexplained: readonly string[]): string {
   return `
 ## Limits
 
-These rounds failed, and their cause is not known. Each stays in the JSON file until it is explained, even if later runs pass.
+These rounds failed, and their cause is not known.
 
 ${unexplained.map((failure) => `- ${failure}\n`).join("")}`;
 }

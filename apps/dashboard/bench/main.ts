@@ -65,7 +65,10 @@ async function run(hosts: number): Promise<void> {
       .finally(() => done.abort()),
     fleet.run(done.signal),
   ]);
-  if (!results.isMet) process.exitCode = 1;
+  if (!results.isMet) {
+    console.error(`a figure is above its limit: ${JSON.stringify(goals)}`);
+    process.exitCode = 1;
+  }
   const page = `${machineLine(machine)}${doubts.join("")}
 
 ${hosts.toLocaleString("en")} hosts report every ${reportIntervalMs / 1_000} s, a third each under the metric names of mon-agent, node_exporter and the OpenTelemetry Collector.
@@ -120,9 +123,7 @@ request. The first load of the Overview waits while the broker computes them, an
 for ${openSeconds} s after a view has loaded.
 
 The list of hosts was scrolled by ${scroll.stepPx} pixels in each of ${scroll.frames} frames. A frame took ${median} ms at the median, ${p95} ms at the 95th percentile,
-and ${longest} ms at most.
-
-The goals are every first view within ${goals.firstViewMs} ms, 95 % of the frames within ${goals.frameMsP95} ms, and at most ${goals.requestsPerSecond} requests in any second. ${isMet ? "All were met." : "Not all were met."}`;
+and ${longest} ms at most.`;
   return { text, isMet };
 }
 

@@ -1,4 +1,4 @@
-import type { Goal } from "../../../tools/bench/goal.ts";
+import type { Goal } from "./goal.ts";
 
 /** The results of one part of the benchmark. */
 export interface Findings {

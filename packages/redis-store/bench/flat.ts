@@ -1,5 +1,5 @@
-import { atMost } from "../../../tools/bench/goal.ts";
 import type { Findings } from "./findings.ts";
+import { atMost } from "./goal.ts";
 import { table } from "./measure.ts";
 import { type Extent, interleaved, median, spread } from "./rounds.ts";
 import type { BenchServer } from "./server.ts";

@@ -1,7 +1,7 @@
 import { blockMs } from "@mon/store";
-import { atMost, type Goal } from "../../../tools/bench/goal.ts";
 import type { RedisStore } from "../src/index.ts";
 import type { Findings } from "./findings.ts";
+import { atMost, type Goal } from "./goal.ts";
 import { table } from "./measure.ts";
 import { RecordedReports, reportsPerBlock } from "./recorded-reports.ts";
 import type { Extent } from "./rounds.ts";

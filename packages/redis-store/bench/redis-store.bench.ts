@@ -14,9 +14,9 @@ import { writeFileSync } from "node:fs";
 import os from "node:os";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import type { Goal } from "../../../tools/bench/goal.ts";
 import type { Findings } from "./findings.ts";
 import { benchFlat } from "./flat.ts";
+import type { Goal } from "./goal.ts";
 import { table } from "./measure.ts";
 import { benchMemory } from "./memory.ts";
 import { benchLatest, benchReads } from "./reads.ts";
@@ -74,9 +74,9 @@ if (values.write) {
 ${date}, commit ${commit}, \`npm run bench:goals -w packages/redis-store -- --write\`: ${machine}, client and server on the same machine.
 Medians of ${extent.rounds} rounds in which what is compared takes turns. The command prints all figures.
 
-\`\`\`text
-${goalTable}
-\`\`\`
+| figure | result |
+| --- | --: |
+${goals.map(({ what, found }) => `| ${what} | ${found} |`).join("\n")}
 
 "Live" writes begin on an empty server, "full" ones beside three million reports. The floor sends the same bytes, encoded before. ioredis
 writes a hash for each instant, with expiry and index, in pipelines of 100 reports.

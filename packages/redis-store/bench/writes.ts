@@ -1,7 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { blockMs, blockStart, type Fragment } from "@mon/store";
 import { Redis } from "ioredis";
-import { atLeast, type Goal } from "../../../tools/bench/goal.ts";
 import type { RedisStore, RedisStoreOptions } from "../src/index.ts";
 import { fragmentFieldBytes, putFragmentField } from "../src/keys/fragment-field.ts";
 import type { SlotBatch } from "../src/servers/servers.ts";
@@ -10,6 +9,7 @@ import { CommandWriter } from "../src/wire/command-writer.ts";
 import type { Reply } from "../src/wire/reply.ts";
 import { Corpus } from "./corpus.ts";
 import type { Findings } from "./findings.ts";
+import { atLeast, type Goal } from "./goal.ts";
 import { type Cost, measure, table } from "./measure.ts";
 import { type RawBatch, RawSocket } from "./raw-socket.ts";
 import { type Extent, interleaved, median } from "./rounds.ts";

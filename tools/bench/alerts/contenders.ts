@@ -2,8 +2,8 @@ import { writeFile } from "node:fs/promises";
 import path from "node:path";
 import { startNeighbour } from "../../harness/neighbour.ts";
 import { ensureProgram } from "../../setup.mjs";
-import { corpusSeries, intervalMs } from "../queries/corpus.ts";
 import { startBroker } from "../server.ts";
+import { corpusSeries, intervalMs } from "./corpus.ts";
 
 /** The values of a host, in the order of the corpus. */
 export interface HostReport {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { cpuSeconds } from "../cpu-time.ts";
-import { HostValues, hostName, intervalMs } from "../queries/corpus.ts";
 import type { Running } from "./contenders.ts";
+import { HostValues, hostName, intervalMs } from "./corpus.ts";
 import { ruleFileOf } from "./rules.ts";
 
 export interface Load {

@@ -1,4 +1,4 @@
-import { corpusSeries } from "../queries/corpus.ts";
+import { corpusSeries } from "./corpus.ts";
 
 const rulesPerGroup = 10;
 const gauges = corpusSeries.filter(({ labels }) => labels.length === 0).map(({ name }) => name);

@@ -15,38 +15,25 @@ export interface Measured extends Pick<Variant, "kind" | "title"> {
 /** A figure that is compared with that of VictoriaMetrics. */
 interface Ratio {
   readonly title: string;
-  /** The goals with the embedded store and with Redis, where there are any. */
-  readonly goals: Readonly<Partial<Record<"mon" | "redis", string>>>;
   /** Returns undefined if its phase did not run. */
   readonly figure: (run: RunResult) => number | undefined;
 }
 
 const ratios: readonly Ratio[] = [
-  ratioIn("warm-up", "p99 of writes", { redis: "≤ 5" }, ({ writes }) => writes.p99Ms),
-  ratioIn("fleet dashboards", "p99 of writes", { mon: "≤ 1.5" }, ({ writes }) => writes.p99Ms),
-  ratioIn(
-    "fleet dashboards",
-    "queries completed",
-    { mon: "≥ 1.0", redis: "≥ 0.5" },
-    ({ queries }) => queries.done,
-  ),
-  ratioIn("fleet dashboards", "p99 of panels", { mon: "≤ 0.25" }, ({ panels }) => panels.p99Ms),
-  ratioIn("calm", "median of panels", { mon: "≤ 1.5" }, ({ panels }) => panels.p50Ms),
-  ratioIn("calm", "CPU", { mon: "≤ 1.2" }, ({ cores }) => cores),
+  ratioIn("warm-up", "p99 of writes", ({ writes }) => writes.p99Ms),
+  ratioIn("fleet dashboards", "p99 of writes", ({ writes }) => writes.p99Ms),
+  ratioIn("fleet dashboards", "queries completed", ({ queries }) => queries.done),
+  ratioIn("fleet dashboards", "p99 of panels", ({ panels }) => panels.p99Ms),
+  ratioIn("calm", "median of panels", ({ panels }) => panels.p50Ms),
+  ratioIn("calm", "CPU", ({ cores }) => cores),
   {
     title: "highest private memory",
-    goals: { mon: "≤ 1.5" },
     figure: ({ phases }) => Math.max(...Object.values(phases).map((phase) => phase.privateBytesMax)),
   },
 ];
 
-function ratioIn(
-  phase: Phase,
-  title: string,
-  goals: Ratio["goals"],
-  of: (result: PhaseResult) => number,
-): Ratio {
-  return { title: `${phase}: ${title}`, goals, figure: ({ phases }) => phases[phase] && of(phases[phase]) };
+function ratioIn(phase: Phase, title: string, of: (result: PhaseResult) => number): Ratio {
+  return { title: `${phase}: ${title}`, figure: ({ phases }) => phases[phase] && of(phases[phase]) };
 }
 
 /** Returns the results as Markdown. */
@@ -65,7 +52,7 @@ lasts ${seconds} s. ${durability}`,
       ? "The figures are from one round."
       : `Figures are medians of ${rounds} rounds, with their range. Failures are totals.`,
     "## Failures",
-    `An empty or partial response counts as failed, and latencies leave failed requests out. The goal is that none fails. Only the last
+    `An empty or partial response counts as failed, and latencies leave failed requests out. Only the last
 column covers the warm-up, during which the panels of new hosts are still empty.`,
     failureTable(servers, phases),
     ...ratioSection(servers),
@@ -110,14 +97,9 @@ function ratioSection(servers: readonly Measured[]): string[] {
   const peer = servers.find(({ kind }) => kind === "victoria-metrics");
   const others = servers.filter(({ kind }) => kind !== "victoria-metrics" && kind !== "cluster");
   if (peer === undefined || others.length === 0) return [];
-  const withGoals = (["mon", "redis"] as const).flatMap((store) => {
-    const server = others.find(({ kind }) => kind === store);
-    return server === undefined ? [] : [{ store, heading: `goal of ${server.title}` }];
-  });
   const measured = ratios.filter(({ figure }) => figure(peer.runs[0]!) !== undefined);
-  const rows = measured.map(({ title, goals, figure }) => [
+  const rows = measured.map(({ title, figure }) => [
     title,
-    ...withGoals.map(({ store }) => goals[store] ?? ""),
     ...others.map(({ runs }) =>
       cell(
         runs.map((run, round) => figure(run)! / figure(peer.runs[round]!)!),
@@ -127,10 +109,7 @@ function ratioSection(servers: readonly Measured[]): string[] {
   ]);
   return [
     "## Ratios to VictoriaMetrics",
-    markdownTable(
-      ["figure", ...withGoals.map(({ heading }) => heading), ...others.map(({ title }) => title)],
-      rows,
-    ),
+    markdownTable(["figure", ...others.map(({ title }) => title)], rows),
   ];
 }
 
@@ -139,14 +118,14 @@ function clusterSection(runs: readonly RunResult[], hosts: number): string[] {
     ({ phases }) => Number(phases["fleet dashboards"]?.writes.p50Ms) / Number(phases.calm?.writes.p50Ms),
   );
   const rows = [
-    ["median of writes: fleet dashboards / calm", "≤ 5", cell(slowdowns, twoDigits)],
-    ["elections", "0", total(runs, (run) => run.elections)],
-    ["hosts falsely down", "0", total(runs, (run) => run.hostsFalselyDown)],
+    ["median of writes: fleet dashboards / calm", cell(slowdowns, twoDigits)],
+    ["elections", total(runs, (run) => run.elections)],
+    ["hosts falsely down", total(runs, (run) => run.hostsFalselyDown)],
   ];
   return [
     "## Three brokers",
     `The cluster has ${whole(hosts)} live hosts. One broker gets all requests, and CPU and memory are sums over all three.`,
-    markdownTable(["figure", "goal", "result"], rows),
+    markdownTable(["figure", "result"], rows),
   ];
 }
 

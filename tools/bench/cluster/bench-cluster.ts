@@ -3,16 +3,7 @@ import { type Client, createClient } from "@connectrpc/connect";
 import { createGrpcTransport } from "@connectrpc/connect-node";
 import { createRing, type HashRing } from "@mon/hashring";
 import { AdminService, type GetRingResponse } from "@mon/proto";
-import { hostDigits } from "../corpus.ts";
-import type { AckForm } from "../job.ts";
 import { type RunningBroker, startBroker } from "../server.ts";
-
-/** A store configuration, and the acknowledgement that it gives. */
-export interface Scope {
-  readonly name: string;
-  readonly args: readonly string[];
-  readonly ack: AckForm;
-}
 
 /** A broker of a cluster. */
 export interface Member extends RunningBroker {
@@ -96,14 +87,6 @@ export class BenchCluster implements AsyncDisposable {
         return;
     }
     throw new Error(`expected ${this.members.length} brokers with a share each, waited ${settleMs} ms`);
-  }
-
-  /** Returns a function that lists the owners of a host at a timestamp, in order of preference. Owners change every hour. */
-  async placement(): Promise<(host: number, atMs: number) => readonly string[]> {
-    const { ring } = await this.ring();
-    const hashRing = ringOf(ring);
-    const copies = Math.min(this.members.length, hashRing.parameters.replicationFactor);
-    return (host, atMs) => hashRing.ownersOf(`web-${String(host).padStart(hostDigits, "0")}`, atMs, copies);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

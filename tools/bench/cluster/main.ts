@@ -1,91 +1,59 @@
-/** `npm run bench:cluster` measures how a paused or joining broker affects reports. `--help` shows the options. */
+/** `npm run bench:cluster` measures how a joining broker affects reports. `--help` shows the options. */
 import { writeFileSync } from "node:fs";
 import path from "node:path";
 import process from "node:process";
+import { parseArgs } from "node:util";
 import { onStopSignal } from "../../harness/children.mjs";
-import { startDeployment } from "../../harness/redis/deployment.ts";
-import { redisSettings } from "../../harness/redis/settings.ts";
-import { ensureSystemPackages, root } from "../../setup.mjs";
+import { root } from "../../setup.mjs";
 import { stopChildren } from "../child.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
-import { readSections } from "../sections.ts";
-import type { Scope } from "./bench-cluster.ts";
 import { type MigrationVisit, watchMigration } from "./migration.ts";
-import { migrationSection, slowPeerSection } from "./report.ts";
-import { type SlowPeerPair, watchSlowPeer } from "./slow-peer.ts";
+import { migrationSection } from "./report.ts";
 
-const sections = ["slow-peer", "migration"] as const;
 const resultFile = path.join(root, "docs", "benchmarks", "cluster.md");
 
-const help = `npm run bench:cluster -- [${sections.join("|")}]... [--quick] [--write]
+const help = `npm run bench:cluster -- [--quick] [--write]
 
-  slow-peer   latency of reports that do not involve a paused broker
-  migration   a broker joins under load: transfer rate, report latency and event loop delay
-              (all of them, unless some are named)
+Adds a fourth broker under load, and measures the transfer rate, the latency of reports and the delay of the event loop.
 
-  --quick     a smoke test of about two minutes; its figures are unreliable
+  --quick     a smoke test; its figures are unreliable
   --write     writes docs/benchmarks/cluster.md, too`;
 
 /** The size of a full run. */
-const full = { rounds: 3, pairs: 5, reports: 96_000 };
-const quick: typeof full = { rounds: 1, pairs: 1, reports: 24_000 };
+const full = { rounds: 3, reports: 96_000 };
+const quick: typeof full = { rounds: 1, reports: 24_000 };
 
 onStopSignal(stopChildren);
 await main();
 
 async function main(): Promise<void> {
-  const options = readSections(sections, help);
-  if (options === undefined) return;
-  await ensureSystemPackages(["redis"]);
+  const flag = { type: "boolean" } as const;
+  const { values } = parseArgs({ options: { quick: flag, write: flag, help: flag } });
+  if (values.help) {
+    console.log(help);
+    return;
+  }
+  if (values.quick && values.write) throw new Error("--write: expected a whole run, without --quick");
   const machine = describeMachine();
   for (const doubt of machineDoubts(machine)) progress(doubt);
-  await using redis = await startDeployment("standalone");
-  const disks: Scope = { name: "embedded stores", args: [], ack: "outcome" };
-  const shared: Scope = {
-    name: "a shared Redis",
-    args: redisSettings(redis).flatMap((setting) => ["--set", setting]),
-    ack: "outcome-process",
-  };
-  const effort = options.quick ? quick : full;
-  const parts = [
-    `# Clusters\n\nWritten by \`npm run bench:cluster -- --write\`. The code is in \`tools/bench/cluster\`.\n\n${machineLine(machine)}\nFigures are medians, with the range in brackets. All brokers and the client share these cores.\n`,
-  ];
-  for (const section of sections) {
-    if (!options.wanted.has(section)) continue;
-    const text = await measure(section, [disks, shared], effort);
-    console.log(text);
-    parts.push(text);
+  const { rounds, reports } = values.quick ? quick : full;
+  const visits: MigrationVisit[] = [];
+  for (let round = 1; round <= rounds; round++) {
+    visits.push(await watchMigration(reports));
+    progress(`round ${round} of ${rounds}: done`);
   }
-  if (!options.write) return;
-  writeFileSync(resultFile, `${parts.join("\n").trimEnd()}\n`);
-  progress(`written to ${path.relative(root, resultFile)}`);
-}
+  const page = `# A fourth broker joins
 
-async function measure(
-  section: (typeof sections)[number],
-  scopes: readonly Scope[],
-  { rounds, pairs, reports }: typeof full,
-): Promise<string> {
-  switch (section) {
-    case "slow-peer": {
-      const seen = new Map<string, readonly SlowPeerPair[]>();
-      for (const scope of scopes) {
-        seen.set(scope.name, await watchSlowPeer(scope, pairs));
-        progress(`slow peer, ${scope.name}: done`);
-      }
-      return slowPeerSection(seen);
-    }
-    case "migration": {
-      const visits: MigrationVisit[] = [];
-      for (let round = 1; round <= rounds; round++) {
-        visits.push(await watchMigration(scopes[0]!, reports));
-        progress(`round ${round} of ${rounds}, migration: done`);
-      }
-      return migrationSection(visits);
-    }
-    default:
-      return section satisfies never;
-  }
+Written by \`npm run bench:cluster -- --write\`. The code is in \`tools/bench/cluster\`.
+
+${machineLine(machine)}
+Figures are medians, with the range in brackets. All brokers and the client share these cores.
+
+${migrationSection(visits)}`;
+  console.log(page);
+  if (!values.write) return;
+  writeFileSync(resultFile, page);
+  progress(`written to ${path.relative(root, resultFile)}`);
 }
 
 function progress(text: string): void {

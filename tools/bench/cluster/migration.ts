@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LatencySummary, LoadJob } from "../job.ts";
 import { LoadProcess } from "../load-process.ts";
 import type { LoopDelayReading } from "../loop-delay.ts";
-import { BenchCluster, type Scope } from "./bench-cluster.ts";
+import { BenchCluster } from "./bench-cluster.ts";
 
 /** How much data a joining broker receives, and how the transfer affects live reports. */
 export interface MigrationVisit {
@@ -24,13 +24,13 @@ const samplesPerReport = 100;
 const windowMs = 8_000;
 
 /** Fills three brokers with packed past hours, and then adds a fourth while reports arrive. */
-export async function watchMigration(scope: Scope, reports: number): Promise<MigrationVisit> {
+export async function watchMigration(reports: number): Promise<MigrationVisit> {
   // A short generation age flushes the journal at once, which would otherwise happen half an hour later.
-  const args = [...scope.args, "--set", "store.level.generationAgeMs=1s"];
+  const args = ["--set", "store.level.generationAgeMs=1s"];
   await using cluster = await BenchCluster.start(3, args);
   await using client = new LoadProcess();
   const [taker] = cluster.members;
-  const common = { port: taker!.port, serverPid: taker!.pid, ack: scope.ack, hosts } as const;
+  const common = { port: taker!.port, serverPid: taker!.pid, ack: "outcome", hosts } as const;
   const passes = Math.ceil(reports / hosts);
   await client.run({
     ...common,

@@ -19,21 +19,22 @@ export function renderHistograms(
   runs: number,
 ): string {
   const { instances, handlers, services, buckets, intervalMs, spanMs } = workload;
-  const row = (title: string, [own, other]: readonly number[], ratioMax?: number): string[] => {
-    const ratio = own! / other!;
-    const goal = ratioMax === undefined ? "" : `at most ${ratioMax}: ${ratio <= ratioMax ? "met" : "missed"}`;
-    return [title, whole(own!), whole(other!), twoDigits(ratio), goal];
-  };
+  const row = (title: string, [own, other]: readonly number[]): string[] => [
+    title,
+    whole(own!),
+    whole(other!),
+    twoDigits(own! / other!),
+  ];
   const ofLoads = (field: keyof Load, unit: number): number[] => loads.map((load) => load[field] / unit);
   const total = (field: keyof Difference): string =>
     whole(comparisons.reduce((sum, one) => sum + one[field], 0));
   const table = markdownTable(
-    ["", "mon", "Prometheus", "ratio", "goal"],
+    ["", "mon", "Prometheus", "ratio"],
     [
-      ...comparisons.map(({ name, mediansMs }) => row(`${name}, ms`, mediansMs, 1)),
+      ...comparisons.map(({ name, mediansMs }) => row(`${name}, ms`, mediansMs)),
       ...comparisons.map(({ name, cpuMs }) => row(`${name}, CPU ms`, cpuMs)),
-      row("disk, MiB", ofLoads("diskBytes", MiB), 1.5),
-      row("disk without write-ahead logs, MiB", ofLoads("compactedBytes", MiB), 1.5),
+      row("disk, MiB", ofLoads("diskBytes", MiB)),
+      row("disk without write-ahead logs, MiB", ofLoads("compactedBytes", MiB)),
       row("loading, CPU seconds", ofLoads("cpuSeconds", 1)),
       row("loading, peak resident MiB", ofLoads("residentBytesMax", MiB)),
     ],

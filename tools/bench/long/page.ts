@@ -15,50 +15,42 @@ export interface HistoryResults {
   readonly footprints: readonly Footprint[];
 }
 
-/** A figure of mon, the figure that it is compared with, and the highest ratio that meets the target. */
-type Row = readonly [title: string, figures: readonly number[], ratioMax?: number];
+/** A figure of mon, and the figure that it is compared with. */
+type Row = readonly [title: string, figures: readonly number[]];
 
 const MiB = 1_048_576;
 
 export function renderLong(all: readonly HistoryResults[], rounds: number): string {
-  const targets = all.flatMap(targetsOf).map((row) => {
-    const [, [own, other], ratioMax] = row;
-    return [...cellsOf(row), `≤ ${ratioMax}`, own! / other! <= ratioMax! ? "met" : "missed"];
-  });
   return [
     `Both servers get the same history by remote write, in requests of about 17,000 samples of one host. They have their default limits and
 no cache of results. Times are medians of ${rounds} rounds after a restart, each of which asks both servers in turn.`,
-    markdownTable(["", "mon", "compared with", "ratio", "target", ""], targets),
+    markdownTable(["", "mon", "compared with", "ratio"], all.flatMap(summaryOf).map(cellsOf)),
     `mon is compared with VictoriaMetrics, except for start-up time and idle memory, which are compared with a broker that has one day of the
 same hosts. Brokers run from their sources. Idle memory is the resident size ${idleMs / 1_000} s after the broker has verified its data.`,
     ...all.flatMap(sectionOf),
   ].join("\n\n");
 }
 
-function targetsOf({ name, loads, queries, footprints }: HistoryResults): Row[] {
-  if (name === "day") return [["the day: disk, MiB", loads.map(({ diskBytes }) => diskBytes / MiB), 0.9]];
+function summaryOf({ name, loads, queries, footprints }: HistoryResults): Row[] {
+  if (name === "day") return [["the day: disk, MiB", loads.map(({ diskBytes }) => diskBytes / MiB)]];
   const means = (["mon", "peer"] as const).map((server) =>
     Math.exp(queries.reduce((sum, query) => sum + Math.log(query[server].medianMs), 0) / queries.length),
   );
   if (name === "year") {
     return [
-      ["the year: geometric mean of the queries, ms", means, 0.4],
-      ["the year: start-up time, ms", footprints.map(({ startMs }) => startMs), 2],
-      ["the year: idle memory, MiB", footprints.map(({ idleBytes }) => idleBytes / MiB), 2],
+      ["the year: geometric mean of the queries, ms", means],
+      ["the year: start-up time, ms", footprints.map(({ startMs }) => startMs)],
+      ["the year: idle memory, MiB", footprints.map(({ idleBytes }) => idleBytes / MiB)],
     ];
   }
   return [
-    ["the month: geometric mean of the queries, ms", means, 0.8],
+    ["the month: geometric mean of the queries, ms", means],
     ...queries
       .filter(({ isInstant }) => isInstant)
       .map(
-        ({ name, mon, peer }): Row => [
-          `the month: ${name} over 29 days, ms`,
-          [mon.medianMs, peer.medianMs],
-          0.25,
-        ],
+        ({ name, mon, peer }): Row => [`the month: ${name} over 29 days, ms`, [mon.medianMs, peer.medianMs]],
       ),
-    ["the month: loading, CPU seconds", loads.map(({ cpuSeconds }) => cpuSeconds), 2],
+    ["the month: loading, CPU seconds", loads.map(({ cpuSeconds }) => cpuSeconds)],
   ];
 }
 

@@ -9,19 +9,10 @@ import { copyHistory } from "../busy/history.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
-import { runCardinality } from "./fleet/cardinality.ts";
-import { type GrowthRun, isGrowth, runGrowth } from "./fleet/growth.ts";
 import { renderFleet } from "./fleet/page.ts";
 import { redisContender, startRedisIn } from "./fleet/redis.ts";
 import { allTimings, type Contender, type FleetResults, runFleet } from "./fleet/run.ts";
-import { runNarrow } from "./narrow.ts";
-import {
-  describePrometheus,
-  queryTargets,
-  startMon,
-  startPrometheus,
-  startVictoriaMetrics,
-} from "./servers.ts";
+import { describePrometheus, startMon, startPrometheus, startVictoriaMetrics } from "./servers.ts";
 
 const queriesHelp = `Loads the history of a fleet of node_exporters into mon and VictoriaMetrics by remote write, and asks both nine ordinary
 questions: after loading, after a restart, and while samples arrive. It fails when mon returns a wrong value.
@@ -35,9 +26,7 @@ usage: npm run bench -- queries [options]
   --store <kind>    where mon keeps the data: level, or redis on a server of its own (default level)
   --rounds <n>      times that each question is asked, of which the median counts (default 5)
   --set <key=value> a setting of the broker; may be repeated
-  --cardinality     times /api/v1/status/tsdb instead of the questions
-  --grow <names>    compares a broker with brokers that hold more data, with commas: days,hosts (ten times as many), unrelated
-  --keep <folder>   keeps the loaded data there for later commands, also for busy. Without --grow, each run starts on a copy,
+  --keep <folder>   keeps the loaded data there for later commands, also for busy. Each run starts on a copy,
                     and only the phases after the restart are measured
   --max-age <n>     a kept history that is older than n minutes is first extended to the present (default 15)
   --runs <n>        repeats the whole comparison, and prints medians and ranges (default 1)
@@ -46,26 +35,16 @@ usage: npm run bench -- queries [options]
 
 example: npm run bench -- queries --store redis --runs 3 --keep /var/tmp/fleet
 
-With --series or --only it runs the narrow case instead: few series a host, every 15 s, with and without the caches of results. It
-writes docs/benchmarks/queries.md. --hosts is 100 by default, and --rounds counts starts of each server, 3 by default.
-
-  --series <n>      series of each host, from 20 (default 20)
-  --only <names>    servers, with commas: mon,mon-redis,prometheus,victoria-metrics
-
 Needs Debian's victoria-metrics; Prometheus is set up. The temporary directory (TMPDIR) holds the data.`;
 
 const options = {
-  hosts: { type: "string" },
+  hosts: { type: "string", default: "200" },
   hours: { type: "string", default: "24" },
   unrelated: { type: "string", default: "0" },
   peer: { type: "string", default: "victoria-metrics" },
   store: { type: "string", default: "level" },
-  rounds: { type: "string" },
+  rounds: { type: "string", default: "5" },
   set: { type: "string", multiple: true },
-  series: { type: "string" },
-  only: { type: "string" },
-  cardinality: { type: "boolean", default: false },
-  grow: { type: "string" },
   keep: { type: "string" },
   "max-age": { type: "string", default: "15" },
   runs: { type: "string", default: "1" },
@@ -81,33 +60,24 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
     console.log(queriesHelp);
     return;
   }
-  const isNarrow = values.series !== undefined || values.only !== undefined;
   const hasPrometheus = values.peer === "prometheus";
   if (!hasPrometheus && values.peer !== "victoria-metrics")
     throw new UsageError(`--peer: expected victoria-metrics or prometheus, got ${values.peer}`);
-  const hasPeer = values.grow === undefined;
-  if (
-    hasPrometheus &&
-    (isNarrow || !hasPeer || values.cardinality || values.unrelated !== "0" || values.store !== "level")
-  )
+  if (hasPrometheus && (values.unrelated !== "0" || values.store !== "level"))
     throw new UsageError(
       "--peer prometheus: expected only --hosts, --hours, --rounds, --set and --write with it",
     );
-  const hasVictoria = values.only?.includes("victoria-metrics") ?? (hasPeer && !hasPrometheus);
-  if (hasVictoria) findVictoriaMetrics();
-  const peers = hasVictoria ? [describeVictoriaMetrics()] : [];
-  if (hasPrometheus) peers.push(await describePrometheus());
+  if (!hasPrometheus) findVictoriaMetrics();
+  const peers = [hasPrometheus ? await describePrometheus() : describeVictoriaMetrics()];
   const machine = describeMachine(peers);
   for (const doubt of machineDoubts(machine)) progress(doubt);
 
   const parent = await mkdtemp(path.join(os.tmpdir(), "mon-queries-"));
-  const results = await (isNarrow ? narrowCase : fleetCase)(values, parent).finally(() =>
-    rm(parent, { recursive: true }),
-  );
+  const results = await compare(values, parent).finally(() => rm(parent, { recursive: true }));
   const text = `${[machineLine(machine).slice(0, -1), ...peers].join(", ")}.\n\n${results}`;
   console.log(text);
   if (!values.write) return;
-  const [title, name] = isNarrow ? ["Queries", "queries"] : fleetPageOf(values);
+  const [title, name] = pageOf(values);
   const file = path.join("docs", "benchmarks", `${name}.md`);
   // The page must not name a folder of the machine.
   const given = argv.join(" ");
@@ -116,25 +86,21 @@ export async function runQueries(argv: readonly string[]): Promise<void> {
   progress(`written to ${file}`);
 }
 
-function fleetPageOf({ grow, cardinality, store, peer }: Values): [title: string, name: string] {
+function pageOf({ store, peer }: Values): [title: string, name: string] {
   if (peer === "prometheus") return ["Queries of a fleet, compared with Prometheus", "fleet-prometheus"];
-  if (grow !== undefined) return ["Queries of a growing fleet", "fleet-growth"];
-  if (cardinality) return ["Cardinality", "cardinality"];
   return store === "redis" ? ["Queries of a fleet in Redis", "fleet-redis"] : ["Queries of a fleet", "fleet"];
 }
 
-async function fleetCase(values: Values, parent: string): Promise<string> {
+async function compare(values: Values, parent: string): Promise<string> {
   const [hosts, hours, unrelatedCopies, rounds] = [
-    values.hosts ?? 200,
+    values.hosts,
     values.hours,
     values.unrelated,
-    values.rounds ?? 5,
+    values.rounds,
   ].map(Number) as [number, number, number, number];
   if (!(hosts >= 8 && hours >= 2 && unrelatedCopies >= 0 && rounds >= 1))
     throw new UsageError("queries: expected at least 8 hosts, 2 hours, 0 unrelated copies and 1 round");
   const fleet = { hosts, scrapes: Math.round(hours * 60), intervalMs: 60_000, endMs: Date.now(), prefix: "" };
-  if (values.grow !== undefined)
-    return await growthCase(values, { fleet, rounds, parent: values.keep ?? parent });
   const runs = positiveInteger(values, "runs");
   const results: FleetResults[] = [];
   for (;;) {
@@ -143,7 +109,6 @@ async function fleetCase(values: Values, parent: string): Promise<string> {
     stack.defer(() => rm(folder, { recursive: true }));
     const contenders = await contendersIn(folder, values, { hosts, hours }, stack);
     const run = { fleet, unrelatedCopies, rounds, contenders, progress };
-    if (values.cardinality) return await runCardinality(run);
     const result = await runFleet(run);
     if (allTimings(result).some(([mon]) => mon!.difference.different > 0)) {
       progress("mon returned wrong values");
@@ -185,8 +150,7 @@ async function contendersIn(
     throw new UsageError(`--store: expected level or redis, got ${values.store}`);
   const histories: Pick<Contender, "history">[] = [];
   if (values.keep !== undefined) {
-    if (values.unrelated !== "0" || values.cardinality)
-      throw new UsageError("--keep: expected neither --unrelated nor --cardinality");
+    if (values.unrelated !== "0") throw new UsageError("--keep: expected no --unrelated with it");
     const kept = {
       ...size,
       parent: path.resolve(values.keep),
@@ -207,36 +171,6 @@ function positiveInteger(values: Values, name: "runs" | "max-age"): number {
   const value = Number(values[name]);
   if (Number.isInteger(value) && value >= 1) return value;
   throw new UsageError(`--${name}: expected an integer of at least 1, got ${values[name]}`);
-}
-
-async function growthCase(
-  values: Values,
-  run: Pick<GrowthRun, "fleet" | "rounds" | "parent">,
-): Promise<string> {
-  const growths = [...new Set(values.grow?.split(","))];
-  if (!growths.every(isGrowth))
-    throw new UsageError(`--grow: expected days, hosts or unrelated, got ${values.grow}`);
-  if (values.store !== "level" || values.unrelated !== "0" || values.cardinality)
-    throw new UsageError("--grow: expected none of --store, --unrelated and --cardinality");
-  // Data that is kept must not expire between runs.
-  const settings = ["query.cacheBytesMax=0", "store.retentionMs=365d", ...(values.set ?? [])];
-  return await runGrowth({ ...run, growths, settings, progress });
-}
-
-async function narrowCase(values: Values, parent: string): Promise<string> {
-  const [hosts, series, hours, rounds] = [
-    values.hosts ?? 100,
-    values.series ?? 20,
-    values.hours,
-    values.rounds ?? 3,
-  ].map(Number) as [number, number, number, number];
-  if (!(hosts >= 8 && series >= 20 && hours >= 0.1 && rounds >= 1))
-    throw new UsageError("queries: expected at least 8 hosts, 20 series, 0.1 hours and 1 round");
-  const names = values.only?.split(",") ?? queryTargets.map(({ name }) => name);
-  const targets = queryTargets.filter(({ name }) => names.includes(name));
-  if (targets.length !== names.length)
-    throw new UsageError(`--only: expected names of servers, got ${values.only}`);
-  return await runNarrow({ hosts, series, hours, rounds, targets, parent, progress });
 }
 
 function progress(text: string): void {

@@ -3,17 +3,11 @@ import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { LevelStore } from "@mon/level-store";
-import { RedisStore } from "@mon/redis-store";
-import { newestChunkVersion } from "@mon/store";
 import { startChild } from "../../harness/children.mjs";
 import { freePort } from "../../harness/free-port.ts";
-import { type RedisDeployment, serversOf, startDeployment } from "../../harness/redis/deployment.ts";
-import { redisSettings } from "../../harness/redis/settings.ts";
 import { ensureProgram } from "../../setup.mjs";
 import { type BrokerStart, startBroker } from "../server.ts";
 import { findVictoriaMetrics } from "../victoria-metrics.ts";
-import { fillStore, fillVictoriaMetrics, type QueryData, reportAgain, writeOpenMetrics } from "./data.ts";
 
 /** A server that answers queries. */
 export interface QueryServer extends AsyncDisposable {
@@ -25,70 +19,11 @@ export interface QueryServer extends AsyncDisposable {
   verified?(): Promise<void>;
 }
 
-/** A kind of server, which is filled once and can then be started repeatedly on that data. */
-export interface QueryTarget {
-  readonly name: "mon" | "mon-redis" | "prometheus" | "victoria-metrics";
-  /** @param folder - an empty folder for this target alone */
-  fill(folder: string, data: QueryData): Promise<void>;
-  start(folder: string): Promise<QueryServer>;
-  /** Sends a report of each host after the start, for servers whose query speed depends on it. */
-  report?(port: number, data: QueryData): Promise<void>;
-  /** Ends what `fill` has left running. */
-  end?(): Promise<void>;
-}
-
 /** Prometheus replays its write-ahead log before it is ready. */
 const startTimeoutMs = 300_000;
 /** What a broker logs at the end of a verification. */
 const verifiedMessage = "verified the stored data";
 const notVerifiedMessages = ["stored data is damaged", "could not verify what is stored"];
-const storeDeps = { now: Date.now, chunkVersion: () => newestChunkVersion };
-
-export const queryTargets: readonly QueryTarget[] = [
-  {
-    name: "mon",
-    async fill(folder, data) {
-      await using store = new LevelStore({ directory: path.join(folder, "store"), ...storeDeps });
-      await fillStore(store, data);
-    },
-    report: reportAgain,
-    start: (folder) => startMon(folder, []),
-  },
-  monOnRedis(),
-  {
-    name: "prometheus",
-    async fill(folder, data) {
-      const samples = path.join(folder, "samples.txt");
-      await writeOpenMetrics(samples, data);
-      const importing = ["tsdb", "create-blocks-from", "openmetrics", samples, path.join(folder, "storage")];
-      execFileSync(await ensureProgram("promtool"), importing, { stdio: "ignore" });
-      fs.rmSync(samples);
-    },
-    start: (folder) => startPrometheus(folder, []),
-  },
-  {
-    name: "victoria-metrics",
-    async fill(folder, data) {
-      await using server = await this.start(folder);
-      await fillVictoriaMetrics(server.port, data);
-    },
-    start: (folder) => startVictoriaMetrics(folder, []),
-  },
-];
-
-function monOnRedis(): QueryTarget {
-  let redis: RedisDeployment | undefined;
-  return {
-    name: "mon-redis",
-    async fill(_folder, data) {
-      redis = await startDeployment("standalone");
-      await using store = new RedisStore({ servers: serversOf(redis), ...storeDeps });
-      await fillStore(store, data);
-    },
-    start: (folder) => startMon(folder, redisSettings(redis!)),
-    end: async () => await redis?.stop(),
-  };
-}
 
 export async function startPrometheus(folder: string, flags: readonly string[]): Promise<QueryServer> {
   const program = await findPrometheus();

@@ -11,9 +11,19 @@ import { twoDigits, whole } from "../figures.ts";
 import { cpuSecondsUntilIdle } from "../idle.ts";
 import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
 import { UsageError } from "../options.ts";
-import { type QueryTarget, queryTargets } from "../queries/servers.ts";
+import { type QueryServer, startMon, startVictoriaMetrics } from "../queries/servers.ts";
 import { describeVictoriaMetrics, findVictoriaMetrics } from "../victoria-metrics.ts";
 import { createRequests, intervalMs, type Sender, senders, type WriteRequest } from "./requests.ts";
+
+interface Target {
+  readonly name: string;
+  start(folder: string): Promise<QueryServer>;
+}
+
+const allTargets: readonly Target[] = [
+  { name: "mon", start: (folder) => startMon(folder, []) },
+  { name: "victoria-metrics", start: (folder) => startVictoriaMetrics(folder, []) },
+];
 
 const help = `Sends mon and VictoriaMetrics the same scrapes by remote write, 1,000 series a host, as fast as each accepts them.
 
@@ -71,9 +81,7 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
   if (!chosen.every((name): name is Sender => name in senders))
     throw new UsageError(`--sender: expected vmagent or prometheus, got ${values.sender}`);
   const names = values.only.split(",");
-  const targets = queryTargets.filter(
-    ({ name }) => ["mon", "victoria-metrics"].includes(name) && names.includes(name),
-  );
+  const targets = allTargets.filter(({ name }) => names.includes(name));
   if (targets.length !== names.length)
     throw new UsageError(`--only: expected names of servers, got ${values.only}`);
   const hasVictoria = names.includes("victoria-metrics");
@@ -98,7 +106,7 @@ export async function runRemoteWrite(argv: readonly string[]): Promise<void> {
   if (values.write) fs.writeFileSync(resultFile, page);
 }
 
-async function measure(target: QueryTarget, [first, ...others]: readonly WriteRequest[][]): Promise<Result> {
+async function measure(target: Target, [first, ...others]: readonly WriteRequest[][]): Promise<Result> {
   const folder = await mkdtemp(path.join(os.tmpdir(), "mon-remote-write-"));
   try {
     await using server = await target.start(folder);

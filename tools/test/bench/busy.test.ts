@@ -84,7 +84,7 @@ it("the page has the median of each round's ratio, and all failures after the wa
     { kind: "mon", title: "mon", runs: [10, 40, 90].map(runOf) },
     { kind: "victoria-metrics", title: "VictoriaMetrics", runs: [10, 10, 30].map(runOf) },
   ]).replace(/ +/g, " ");
-  expect(page).toContain("p99 of writes | ≤ 1.5 | 3.00 [1.00–4.00] |");
+  expect(page).toContain("p99 of writes | 3.00 [1.00–4.00] |");
   expect(page).toContain("| mon | 9 of 90 | 9 of 90 | 9 of 90 | 0 of 3 | 3 of 30 |");
 });
 

@@ -10,7 +10,6 @@ import {
   sourceOf,
   valuesOfResponse,
 } from "../../bench/queries/fleet/answers.ts";
-import { checkedQuestionsOf } from "../../bench/queries/fleet/growth.ts";
 import { load, requestsOf } from "../../bench/queries/fleet/load.ts";
 import { questionsOf } from "../../bench/queries/fleet/questions.ts";
 import { seriesOf, timestampsOf } from "../../bench/queries/fleet/workload.ts";
@@ -49,12 +48,6 @@ it("a wrong, a missing and an additional value each count as a difference", asyn
   }));
   const got = valuesOfResponse(JSON.stringify({ data: { result } }));
   expect(differenceOf(reference, got, 1e-9)).toEqual({ values: 6, different: 3 });
-});
-
-it("counts the samples that a question selects", async () => {
-  const questions = await checkedQuestionsOf({ ...fleet, hosts: 2 });
-  // Two hosts have eight processors each, and the window covers five scrapes.
-  expect(questions.find(({ name }) => name === "rule: CPU now")?.samples).toBe(2 * 8 * 5);
 });
 
 it("loading repeats requests after an overload and after a closed connection, and stops at a refusal", async () => {

@@ -7,7 +7,7 @@ it("the histories have their full size", () => {
   expect(samples).toEqual([89_856_000, 136_656_000, 163_584_000]);
 });
 
-it("the page compares each figure with its target", () => {
+it("the page compares each figure with that of VictoriaMetrics", () => {
   const timing = (medianMs: number) => ({ medianMs, firstMs: 0, difference: { values: 1, different: 0 } });
   const loads = [30, 10].map((cpuSeconds) => ({
     cpuSeconds,
@@ -20,7 +20,7 @@ it("the page compares each figure with its target", () => {
     { name: "instant", isInstant: true, mon: timing(10), peer: timing(100) },
   ];
   const page = renderLong([{ name: "month", loads, queries, footprints: [] }], 3);
-  expect(page).toMatch(/geometric mean.* 0\.40 .* met /);
-  expect(page).toMatch(/instant over 29 days.* 0\.10 .* met /);
-  expect(page).toMatch(/loading, CPU seconds.* 3\.00 .* missed /);
+  expect(page).toMatch(/geometric mean.* 0\.40 /);
+  expect(page).toMatch(/instant over 29 days.* 0\.10 /);
+  expect(page).toMatch(/loading, CPU seconds.* 3\.00 /);
 });

@@ -67,21 +67,13 @@ function rowsOf(text: string): Map<string, Map<string, string>> {
   );
 }
 
-test("says which goals are met, of those that were measured", () => {
-  const cases = [caseOf("broker", 3_000), caseOf("connect", 2_000), caseOf("victoria-metrics", 3_500)];
-  const goals = renderResults(results({ cases })).split("\n## ")[0]!;
-  expect(goals).toMatch(/CPU of a report .* \| +≤ 0\.80 \| +0\.67 \| +yes \|/);
-  expect(goals).toMatch(/VictoriaMetrics .* \| +≥ 1\.00 \| +0\.86 \| +no \|/);
-  expect(goals).not.toMatch(/ioredis|loop/);
-});
-
-test("servers are compared with the bare one, and VictoriaMetrics is explained where it took part", () => {
-  const cases = [caseOf("broker", 3_000), caseOf("connect", 2_000), caseOf("victoria-metrics", 1_500)];
+test("servers are compared with the bare one, and Redis is explained where it took part", () => {
+  const cases = [caseOf("broker", 3_000), caseOf("connect", 2_000), caseOf("redis-broker", 1_500)];
   const text = renderResults(results({ cases }));
   const broker = rowsOf(text).get("mon broker, LevelDB, fsync")!;
   expect([broker.get("× rate"), broker.get("samples/s")]).toEqual(["1.50", "60,000"]);
-  expect(text).toContain("from memory");
-  expect(renderResults(results({ cases: cases.slice(0, 2) }))).not.toContain("from memory");
+  expect(text).toContain("without persistence");
+  expect(renderResults(results({ cases: cases.slice(0, 2) }))).not.toContain("without persistence");
 });
 
 test("the loop's table shows the worst window of each kind, and sums what was asked", () => {

@@ -80,11 +80,6 @@ export function renderFleet(run: FleetRun, results: readonly FleetResults[]): st
     "",
     `The very first query after a restart takes ${ratioText(first.runs.map((pairs) => ratioOf(pairs[0]!)))} times as long in ${mon}. It is sent as soon as ${mon} is ready, which takes`,
     `${monStart} ms from its TypeScript sources, against ${peerStart} ms for ${peer}.`,
-    ...(contenders[0]!.redisMemory === undefined
-      ? []
-      : [
-          "The goals with Redis are ratios of at most 10 for that query, 2 for the mean, and 2.5 for the mean while samples arrive.",
-        ]),
     "",
     ...(loaded === undefined ? [] : loadLines([mon, peer], loaded)),
     "The responses are compared with those of the PromQL engine on the generated samples, without a store. Relative to these,",

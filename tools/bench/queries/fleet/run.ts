@@ -173,7 +173,7 @@ async function loadAndAsk(
   return { costs, redisMemory, timings: await ask("after loading", servers) };
 }
 
-export async function startAll(
+async function startAll(
   contenders: readonly Contender[],
   stack: AsyncDisposableStack,
 ): Promise<QueryServer[]> {

@@ -1,4 +1,4 @@
-import { type Fragment, fragmentFromSamples, Kind, type Label, type Sample } from "@mon/store";
+import { Kind, type Label } from "@mon/store";
 import { createRandom } from "../random.ts";
 
 /** The interval between the reports of a host. */
@@ -36,16 +36,6 @@ export const corpusSeries: readonly CorpusSeries[] = [
   ...gauges.map((name) => ({ name, labels: [], kind: Kind.gauge })),
 ];
 
-/** Returns `count` series: {@link corpusSeries}, followed by additional counters with ten devices each. */
-export function seriesOf(count: number): CorpusSeries[] {
-  const further = Array.from({ length: count - corpusSeries.length }, (_, i) => ({
-    name: `node_part${Math.floor(i / 10)}_total`,
-    labels: [{ name: "device", value: `dev${i % 10}` }],
-    kind: Kind.counter,
-  }));
-  return [...corpusSeries, ...further];
-}
-
 export function hostName(host: number): string {
   return `web-${String(host).padStart(5, "0")}`;
 }
@@ -53,12 +43,9 @@ export function hostName(host: number): string {
 /** The values of one host, report by report: the same for every run. */
 export class HostValues {
   readonly #random: () => number;
-  readonly #series: readonly CorpusSeries[];
-  readonly #last: Float64Array;
+  readonly #last = new Float64Array(corpusSeries.length);
 
-  constructor(host: number, series: readonly CorpusSeries[] = corpusSeries) {
-    this.#series = series;
-    this.#last = new Float64Array(series.length);
+  constructor(host: number) {
     this.#random = createRandom(host + 1);
     for (let i = 0; i < this.#last.length; i++) this.#last[i] = Math.floor(1e4 * this.#random());
   }
@@ -73,12 +60,5 @@ export class HostValues {
       else if (random < 0.7) values[i] = Math.max(0, values[i]! + Math.floor(200 * random) - 70);
     }
     return values;
-  }
-
-  /** The next report. */
-  report(host: number, timestampMs: number): Fragment {
-    const values = this.next();
-    const samples = this.#series.map((series, i): Sample => ({ ...series, value: values[i]!, flags: 0 }));
-    return fragmentFromSamples(hostName(host), timestampMs, samples);
   }
 }
