@@ -29,6 +29,8 @@ export interface RestorePlan {
   readonly missingBrokers: readonly string[];
   /** The manual backups, and the newest ones of former members, that newer backups replace. */
   readonly superseded: readonly string[];
+  /** The chosen files whose store has a newer backup, which may lack samples. */
+  readonly fallbacks: readonly string[];
 }
 
 /** What the header of a file says about its origin. */
@@ -62,11 +64,13 @@ export async function planRestore(
     if (whole.length === 0) continue;
     const sinceMs = Math.min(...whole.map(({ createdAtMs }) => createdAtMs));
     for (const one of ofCluster)
-      if (one.createdAtMs < sinceMs && one.ringEpoch !== whole[0]!.ringEpoch) chosen.delete(one);
+      if (one.createdAtMs < sinceMs && one.ringId !== whole[0]!.ringId) chosen.delete(one);
     for (const one of whole) chosen.add(one);
   }
 
   const backups = candidates.filter((one) => chosen.has(one)).map((one) => files.verified(one));
+  for (const part of backups.flatMap(({ parts }) => parts?.unreadable ?? []))
+    files.errors.set(part, new Error("the part is missing or damaged"));
   const superseded = candidates.filter(
     (one) => !chosen.has(one) && (newest.includes(one) || manualName.test(one.name)),
   );
@@ -75,15 +79,18 @@ export async function planRestore(
     states: newestStates(backups),
     unreadable: Array.from(files.errors, ([name, error]) => ({ name, error })),
     missingBrokers: missingBrokersOf(backups),
+    fallbacks: [...chosen]
+      .filter((one) => one !== candidates.find(({ store }) => store === one.store))
+      .map(({ name }) => name),
     superseded: superseded.map(({ name }) => name).filter((name) => !files.errors.has(name)),
   };
 }
 
 /** Returns the newest backups of the last ring of which every member has a complete one, or none. */
 async function newestWholeRing(ofCluster: readonly Candidate[], files: BackupFiles): Promise<Candidate[]> {
-  const rings = Map.groupBy(ofCluster, ({ ringEpoch = -1 }) => ringEpoch);
-  rings.delete(-1);
-  for (const [, ofRing] of [...rings].sort(([a], [b]) => b - a)) {
+  const rings = Map.groupBy(ofCluster, ({ ringId }) => ringId);
+  rings.delete(undefined);
+  for (const ofRing of rings.values()) {
     const { brokerIds = [] } = ofRing[0]!;
     const covers = (some: readonly Candidate[]): boolean =>
       brokerIds.every((id) => some.some(({ brokerId }) => brokerId === id));
@@ -154,8 +161,6 @@ class BackupFiles {
     if (!this.#verified.has(name)) {
       const summary = await this.#verify(name).catch((error: unknown) => void this.errors.set(name, error));
       this.#verified.set(name, summary && { name, ...summary });
-      for (const part of summary?.parts?.unreadable ?? [])
-        this.errors.set(part, new Error("the part is missing or damaged"));
     }
     return this.#verified.get(name);
   }

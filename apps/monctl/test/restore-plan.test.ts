@@ -98,8 +98,8 @@ it("takes a cluster's state from the member that was furthest ahead, and names m
 });
 
 it("takes the backups of an earlier ring only until every member has one of the new ring", async () => {
-  const ring = (ringEpoch: number, ...brokerIds: string[]) => ({
-    membership: { clusterId: "c", appliedIndex: ringEpoch, ringEpoch, brokerIds },
+  const ring = (appliedIndex: number, ...brokerIds: string[]) => ({
+    membership: { clusterId: "c", appliedIndex, ringId: brokerIds.join(), brokerIds },
   });
   const before = [];
   for (const [i, id] of ["a", "b", "c"].entries())

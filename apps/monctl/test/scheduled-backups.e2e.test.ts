@@ -223,6 +223,9 @@ it("one setting covers a cluster that grows, and a restore brings back nothing t
   await expect
     .poll(async () => (await status()).backups.restorableUntilMs ?? 0, waiting)
     .toBeGreaterThan(deletedMs);
+  // A delete raises the epoch of the ring. It must not start backups, which would evict those from before it.
+  await monctl(env, "delete", "kept", "--yes");
+  expect((await status()).backups.restorableUntilMs).toBeGreaterThan(deletedMs);
 
   await using target = await BrokerProcess.start();
   await restore({ MON_BROKER: target.address }, temp.path, "--no-state");

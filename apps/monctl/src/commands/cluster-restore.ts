@@ -112,6 +112,12 @@ async function restoreAll(
     ...(state ? stateParts(stateAfterSamples) : []),
     ...(tokens ? tokenParts : []),
   ];
+  if (plan.fallbacks.length > 0)
+    context.output.note(
+      printable(
+        `newer backups may lack samples, so these are used too, with what was deleted since: ${plan.fallbacks.join(", ")}`,
+      ),
+    );
   const code = await runParts(context, { directory, missingBrokers, superseded }, parts);
   if (superseded.length > 0)
     context.output.note(

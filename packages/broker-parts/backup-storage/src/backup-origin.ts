@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { originOf } from "@mon/cluster";
+import { hash } from "node:crypto";
+import { type ClusterState, originOf } from "@mon/cluster";
 import { type BackupHeader, type Pieces, readBackup } from "@mon/store/backup";
 
 /** The document `membership` of a backup that a cluster member has made. */
@@ -9,8 +10,15 @@ export interface BackupMembership {
   readonly appliedIndex: number;
   /** The brokers whose stores hold the cluster's samples; empty if they share a store. */
   readonly brokerIds: readonly string[];
-  /** The epoch of their ring; absent if it was changing, if they share a store, and before release 0.4.0. */
-  readonly ringEpoch?: number | undefined;
+  /** Identifies their ring; absent if it was changing, if they share a store, and before release 0.4.0. */
+  readonly ringId?: string | undefined;
+}
+
+/** Returns a hash of all that decides which broker has which samples. Unlike the epoch of the ring, it does not change with a delete. */
+export function ringIdOf({ clusterId, ring: { members, parameters } }: ClusterState): string {
+  const settings = Object.entries(parameters).filter(([, value]) => value !== undefined);
+  const placement = [clusterId, members.map(({ id, weight, zone }) => [id, weight, zone]), settings.sort()];
+  return hash("sha256", JSON.stringify(placement)).slice(0, 16);
 }
 
 /** Reads and verifies only the header of a backup. @throws {BackupError} */

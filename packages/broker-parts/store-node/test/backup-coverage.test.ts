@@ -7,7 +7,7 @@ function state(brokerId: string, more: Partial<ScheduleState> = {}): ScheduleSta
     everyMs: 100,
     directory: "/backups",
     lastCompleteMs: 50,
-    ringEpoch: 3,
+    ringId: "r3",
     failure: "",
     ...more,
   };
@@ -19,7 +19,7 @@ it.each([
     [state("b", { lastCompleteMs: 40 })],
     { restorableUntilMs: 40, unscheduled: [], withoutDirectory: [] },
   ],
-  ["is from another ring", [state("b", { ringEpoch: 2 })], { restorableUntilMs: 0 }],
+  ["is from another ring", [state("b", { ringId: "r2" })], { restorableUntilMs: 0 }],
   ["is unknown", [state("joining", { everyMs: 0 })], { restorableUntilMs: 0, unscheduled: [] }],
   [
     "is not scheduled",
@@ -28,7 +28,7 @@ it.each([
   ],
   ["is on the data disk", [state("b", { directory: "" })], { withoutDirectory: ["b"] }],
 ])("the coverage if the second member's backup %s", (_, others, coverage) => {
-  expect(coverageOf([state("a"), ...others], { epoch: 3, brokerIds: ["a", "b"] })).toMatchObject(coverage);
+  expect(coverageOf([state("a"), ...others], { id: "r3", brokerIds: ["a", "b"] })).toMatchObject(coverage);
 });
 
 it("any broker's backup covers a shared store", () => {

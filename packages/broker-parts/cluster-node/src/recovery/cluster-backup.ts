@@ -1,6 +1,7 @@
 import { promisify } from "node:util";
 import { zstdCompress, zstdDecompressSync } from "node:zlib";
 import type { BackupMembership } from "@mon/backup-storage";
+import { ringIdOf } from "@mon/backup-storage/internal";
 import type { ClusterState } from "@mon/cluster";
 import { encodeStateBackup } from "@mon/cluster";
 import type { VersionsState } from "@mon/config/versions";
@@ -44,8 +45,8 @@ export class ClusterBackup {
     if (clusterId === "") return undefined;
     const brokerIds = scope === "local" ? ring.members.map(({ id }) => id) : [];
     const appliedIndex = this.#member.raftStatus()?.applied ?? 0;
-    const ringEpoch = scope === "local" && change === undefined ? ring.epoch : undefined;
-    return JSON.stringify({ clusterId, appliedIndex, brokerIds, ringEpoch } satisfies BackupMembership);
+    const ringId = scope === "local" && change === undefined ? ringIdOf(this.#member.state) : undefined;
+    return JSON.stringify({ clusterId, appliedIndex, brokerIds, ringId } satisfies BackupMembership);
   }
 
   /** Catches up with the leader, and returns the document `cluster`. Without a majority, it has the last state that is known here. */

@@ -1,5 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
+import { ringIdOf } from "@mon/backup-storage/internal";
 import { agreedCommandVersion, type ClusterState, columnBackupsSince } from "@mon/cluster";
 import {
   BackupPeerService,
@@ -44,7 +45,7 @@ export class BackupNode {
   readonly #others = new Map<string, ScheduleState & { readonly isResponding: boolean }>();
   readonly #following: Recurring = new Recurring(() => this.#follow(), periodMs);
   #schedule: BackupSchedule;
-  #settledEpoch: number | undefined;
+  #settledRingId: string | undefined;
   /** The periods in a row in which no other broker was responsible for the shared store. */
   #responsiblePeriods = 0;
 
@@ -99,15 +100,14 @@ export class BackupNode {
   }
 
   get #own(): ScheduleState {
-    const { brokerId, directory = "", cluster } = this.#deps;
+    const { brokerId, directory = "" } = this.#deps;
     const { lastComplete, failure } = this.scheduled;
-    const membership = lastComplete?.membership;
     return {
       brokerId,
       directory,
       everyMs: this.#schedule.everyMs,
       lastCompleteMs: lastComplete?.createdAtMs ?? 0,
-      ringEpoch: membership?.clusterId === cluster?.state.clusterId ? membership?.ringEpoch : undefined,
+      ringId: lastComplete?.membership?.ringId ?? "",
       failure: failure?.reason ?? "",
     };
   }
@@ -115,8 +115,7 @@ export class BackupNode {
   get #ring(): CoveredRing | undefined {
     const { cluster, isStoreShared } = this.#deps;
     if (cluster === undefined || isStoreShared) return undefined;
-    const { epoch, members } = cluster.state.ring;
-    return { epoch, brokerIds: members.map(({ id }) => id) };
+    return { id: ringIdOf(cluster.state), brokerIds: cluster.state.ring.members.map(({ id }) => id) };
   }
 
   async #follow(): Promise<void> {
@@ -129,9 +128,8 @@ export class BackupNode {
     this.scheduled.configure(this.#ownSchedule);
 
     const ring = scope === "local" && change === undefined && wishes.length === 0 ? this.#ring : undefined;
-    if (ring?.brokerIds.includes(brokerId) && ring.epoch === this.#settledEpoch)
-      this.scheduled.cover({ clusterId, ringEpoch: ring.epoch });
-    this.#settledEpoch = ring?.epoch;
+    if (ring?.brokerIds.includes(brokerId) && ring.id === this.#settledRingId) this.scheduled.cover(ring.id);
+    this.#settledRingId = ring?.id;
   }
 
   async #askOthers(): Promise<void> {
@@ -149,31 +147,10 @@ export class BackupNode {
   }
 }
 
-function messageOf({
-  everyMs,
-  lastCompleteMs,
-  ringEpoch,
-  ...texts
-}: ScheduleState): MessageInitShape<typeof BrokerBackupsSchema> {
-  const epoch = ringEpoch === undefined ? undefined : BigInt(ringEpoch);
-  return { ...texts, everyMs: BigInt(everyMs), lastCompleteMs: BigInt(lastCompleteMs), ringEpoch: epoch };
+function messageOf(state: ScheduleState): MessageInitShape<typeof BrokerBackupsSchema> {
+  return { ...state, everyMs: BigInt(state.everyMs), lastCompleteMs: BigInt(state.lastCompleteMs) };
 }
 
-function stateOf({
-  brokerId,
-  directory,
-  failure,
-  everyMs,
-  lastCompleteMs,
-  ringEpoch,
-}: BrokerBackups): ScheduleState {
-  const epoch = ringEpoch === undefined ? undefined : Number(ringEpoch);
-  return {
-    brokerId,
-    directory,
-    failure,
-    everyMs: Number(everyMs),
-    lastCompleteMs: Number(lastCompleteMs),
-    ringEpoch: epoch,
-  };
+function stateOf(message: BrokerBackups): ScheduleState {
+  return { ...message, everyMs: Number(message.everyMs), lastCompleteMs: Number(message.lastCompleteMs) };
 }

@@ -4,13 +4,13 @@ export interface ScheduleState {
   readonly everyMs: number;
   readonly directory: string;
   readonly lastCompleteMs: number;
-  readonly ringEpoch: number | undefined;
+  readonly ringId: string;
   readonly failure: string;
 }
 
 /** The ring of a cluster whose brokers have their own stores. */
 export interface CoveredRing {
-  readonly epoch: number;
+  readonly id: string;
   readonly brokerIds: readonly string[];
 }
 
@@ -36,9 +36,7 @@ export function coverageOf(states: readonly ScheduleState[], ring: CoveredRing |
   }
   const holders = states.filter(({ brokerId }) => ring.brokerIds.includes(brokerId));
   // Samples that moved between two backups may be in neither, so only backups of one ring add up.
-  const times = holders.map(({ lastCompleteMs, ringEpoch }) =>
-    ringEpoch === ring.epoch ? lastCompleteMs : 0,
-  );
+  const times = holders.map(({ lastCompleteMs, ringId }) => (ringId === ring.id ? lastCompleteMs : 0));
   return {
     restorableUntilMs: times.length > 0 && times.length === ring.brokerIds.length ? Math.min(...times) : 0,
     unscheduled: scheduled.length === 0 ? [] : idsOf(holders.filter(({ everyMs }) => everyMs === 0)),

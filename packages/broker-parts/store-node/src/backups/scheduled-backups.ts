@@ -1,4 +1,4 @@
-import { type BackupMembership, type BackupStorage, membershipOf } from "@mon/backup-storage";
+import { type BackupStorage, membershipOf } from "@mon/backup-storage";
 import { backoffMs, type Clock, monotonicNow, type Timer } from "@mon/base";
 import type { Logger } from "@mon/runtime";
 import { type BackupSource, type BackupVersion, createBackup } from "@mon/store/backup";
@@ -14,9 +14,6 @@ export interface BackupSchedule {
   /** Whether a backup shares its unchanged samples with earlier ones. */
   readonly incremental?: boolean;
 }
-
-/** Identifies a ring. */
-type Ring = Pick<BackupMembership, "clusterId" | "ringEpoch">;
 
 /** What scheduled backups work with. */
 export interface ScheduledBackupsDeps {
@@ -69,7 +66,7 @@ export class ScheduledBackups {
   #running: Promise<void> = Promise.resolve();
   #last: BackupFacts | undefined;
   /** The ring of the last attempt, or of the newest complete backup if there was none since the start. */
-  #triedRing: Ring | undefined;
+  #triedRingId: string | undefined;
   #failures = 0;
   #incompleteInRow = 0;
   #failure: Omit<BackupFailure, "lastCompleteMs"> | undefined;
@@ -91,11 +88,9 @@ export class ScheduledBackups {
   }
 
   /** Starts the next backup now, unless one was tried under this ring. It does nothing while one is under way. */
-  cover(ring: Ring): void {
-    const isTried =
-      this.#triedRing?.clusterId === ring.clusterId && this.#triedRing.ringEpoch === ring.ringEpoch;
-    if (isTried || this.#timer === undefined) return;
-    this.#triedRing = ring;
+  cover(ringId: string): void {
+    if (this.#triedRingId === ringId || this.#timer === undefined) return;
+    this.#triedRingId = ringId;
     this.#timer.cancel();
     this.#plan(0);
   }
@@ -171,7 +166,7 @@ export class ScheduledBackups {
       const past = (await this.#directory.list()).filter(({ createdAtMs }) => createdAtMs <= clock.now());
       const last = past.findLast(({ isComplete }) => isComplete);
       this.#last = last && (await this.#directory.describe(last));
-      this.#triedRing ??= this.#last?.membership;
+      this.#triedRingId ??= this.#last?.membership?.ringId;
       const newest = past.at(-1);
       if (newest?.isComplete === false)
         this.#failure ??= { isIncomplete: true, reason: `${newest.name} lacks some data` };
@@ -231,7 +226,7 @@ export class ScheduledBackups {
       .catch((error: unknown) => logger.warn({ err: error }, "could not remove unfinished backups"));
     const { signal } = this.#stopped;
     const { documents, omissions } = await saveState(signal);
-    this.#triedRing = membershipOf({ documents });
+    this.#triedRingId = membershipOf({ documents })?.ringId;
     const version = this.#deps.version();
     const options = { createdAtMs, monVersion, storeId: storeId(), brokerId, documents, version, signal };
     return this.#schedule.incremental && version > 1

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/backup_status.proto.
  */
 export const file_mon_v1_backup_status: GenFile = /*@__PURE__*/
-  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIkMKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzIlMKDEJhY2t1cFN0YXR1cxIbChNyZXN0b3JhYmxlX3VudGlsX21zGAEgASgDEiYKB2Jyb2tlcnMYAiADKAsyFS5tb24udjEuQnJva2VyQmFja3VwcyKaAQoNQnJva2VyQmFja3VwcxIRCglicm9rZXJfaWQYASABKAkSEAoIZXZlcnlfbXMYAiABKAQSEQoJZGlyZWN0b3J5GAMgASgJEhgKEGxhc3RfY29tcGxldGVfbXMYBCABKAMSFwoKcmluZ19lcG9jaBgFIAEoBEgAiAEBEg8KB2ZhaWx1cmUYBiABKAlCDQoLX3JpbmdfZXBvY2gybQoRQmFja3VwUGVlclNlcnZpY2USWAoRR2V0QmFja3VwU2NoZWR1bGUSIC5tb24udjEuR2V0QmFja3VwU2NoZWR1bGVSZXF1ZXN0GiEubW9uLnYxLkdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIkMKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzIlMKDEJhY2t1cFN0YXR1cxIbChNyZXN0b3JhYmxlX3VudGlsX21zGAEgASgDEiYKB2Jyb2tlcnMYAiADKAsyFS5tb24udjEuQnJva2VyQmFja3VwcyKDAQoNQnJva2VyQmFja3VwcxIRCglicm9rZXJfaWQYASABKAkSEAoIZXZlcnlfbXMYAiABKAQSEQoJZGlyZWN0b3J5GAMgASgJEhgKEGxhc3RfY29tcGxldGVfbXMYBCABKAMSDwoHcmluZ19pZBgFIAEoCRIPCgdmYWlsdXJlGAYgASgJMm0KEUJhY2t1cFBlZXJTZXJ2aWNlElgKEUdldEJhY2t1cFNjaGVkdWxlEiAubW9uLnYxLkdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBohLm1vbi52MS5HZXRCYWNrdXBTY2hlZHVsZVJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * A request for the state of a member's schedule.
@@ -118,11 +118,11 @@ export type BrokerBackups = Message<"mon.v1.BrokerBackups"> & {
   lastCompleteMs: bigint;
 
   /**
-   * The epoch of the ring during that backup; absent if the ring was changing, or does not decide what the store has.
+   * Identifies the ring during that backup; empty if the ring was changing, or does not decide what the store has.
    *
-   * @generated from field: optional uint64 ring_epoch = 5;
+   * @generated from field: string ring_id = 5;
    */
-  ringEpoch?: bigint | undefined;
+  ringId: string;
 
   /**
    * Why its last backup failed or is incomplete; empty if it is complete.

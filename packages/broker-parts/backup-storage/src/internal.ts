@@ -1,0 +1,2 @@
+/** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
+export { ringIdOf } from "./backup-origin.ts";
