@@ -11,11 +11,11 @@ export function backupRows({ restorableUntilMs, brokers }: BackupStatus, nowMs: 
   const describe = ({ everyMs, directory, lastCompleteMs, failure }: BrokerBackups): string =>
     [
       `every ${formatDuration(Number(everyMs))} to ${directory || "its data directory"}`,
-      lastCompleteMs === 0n ? "none made" : `last complete ${ageOf(lastCompleteMs)}`,
+      lastCompleteMs === 0n ? "none of its own yet" : `last complete ${ageOf(lastCompleteMs)}`,
       ...(failure === "" ? [] : [`failed: ${failure}`]),
     ].join(", ");
   const unknown = brokers.some(({ lastCompleteMs }) => lastCompleteMs > 0n)
-    ? "unknown until every broker reports a complete backup since the last ring change"
+    ? "unknown: not every broker reports a complete backup of the current ring"
     : "there is no complete backup";
   const until =
     restorableUntilMs === 0n

@@ -93,7 +93,7 @@ vmagent to VictoriaMetrics. A simulated node_exporter has the ${seriesPerHost} s
 with gzip. Each target is scraped ${warmUp} times to warm up, and then ${scrapes} times for the measurement. Afterwards, the number and the sum
 of each metric's samples in both servers matched what the targets had served.
 
-The goal is at most ${ratioMax} times the CPU time of vmagent after the warm-up. Pairs of figures are \`mon-agent\` / vmagent.
+Pairs of figures are \`mon-agent\` / vmagent.
 
 | targets | ratio of CPU time | CPU µs a sample | CPU seconds of start and warm-up | peak resident MiB |
 | --- | --: | --: | --: | --: |
@@ -132,7 +132,7 @@ async function compareWithGroup(): Promise<void> {
 One packed \`mon-agent\` without a group and a [scrape group](../scraping.md#share-the-targets) of three run at the same time. Each side has its
 own broker and [simulated node_exporters](scrape.md). Each target is scraped ${warmUp} times to warm up, and then ${scrapes} times for the measurement.
 
-The goal is that the busiest agent of the group takes at most ${groupRatioMax} times the CPU time of the single one. Pairs of figures are in that order.
+Ratios and pairs of figures are the busiest agent of the group / the single agent.
 
 | targets | ratio of CPU time | CPU seconds | peak resident MiB |
 | --- | --: | --: | --: |

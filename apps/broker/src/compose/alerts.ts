@@ -43,6 +43,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
       downtimeMs: () => health.availability.own.downtimeBeforeStartMs,
     },
     keepsNames,
+    isRestoring: () => storage.storeNode.backups.isRestoring(),
     series: () => openSeries(source),
     ruleSeries: () => openRuleSeries(storage.source),
     evaluate: (stored, query, atMs) => evaluateRule(queries.deps, stored, query, atMs),

@@ -21,6 +21,8 @@ interface RestoreOptions {
 }
 
 const retryDelaysMs = [1_000, 5_000, 15_000];
+/** Connect reports a connection that was reset as a conflict. */
+const retriedCodes: readonly string[] = ["MONCTL_TIMEOUT", "MONCTL_UNREACHABLE", "MONCTL_CONFLICT"];
 
 /** Adds `cluster restore`. */
 export function addClusterRestore(cluster: Command, choose: Choose): void {
@@ -29,7 +31,7 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
     .summary("restore a directory of backups")
     .description(
       "Restores the newest backup of each store in a directory, from a schedule or from cluster backup --all, into a cluster or a standalone " +
-        "broker. It adds the reports, boards, settings, hosts, silences and rules that are missing, so it is safe to repeat. " +
+        "broker. It adds the reports, boards, settings, hosts, silences, acknowledgements and rules that are missing, so it is safe to repeat. " +
         `Exits 1 when a part could not be restored, and names it. ${s3Help}`,
     )
     .argument("<directory>", "the directory or S3 URL with the backups")
@@ -118,6 +120,12 @@ async function restoreAll(
         `newer backups may lack samples, so these are used too, with what was deleted since: ${plan.fallbacks.join(", ")}`,
       ),
     );
+  if (states.length > 1)
+    context.output.note(
+      printable(
+        `${directory} has backups of ${states.length} clusters or standalone stores, and all are restored`,
+      ),
+    );
   const code = await runParts(context, { directory, missingBrokers, superseded }, parts);
   if (superseded.length > 0)
     context.output.note(
@@ -134,6 +142,7 @@ async function restoreAll(
   // A dry run considers each file alone, so it cannot tell which losses would remain after all of them.
   if (!dryRun) for (const loss of lossesOpen) context.output.note(stillLost(loss));
   if (!tokens && tokenParts.length > 0) context.output.note("the backup also has tokens: --tokens adds them");
+  if (code !== 0) context.output.note("it is safe to run the command again: it adds only what is missing");
   return code;
 }
 
@@ -147,7 +156,7 @@ async function withRetries(
       return await restore();
     } catch (reason) {
       const { code, message } = MonctlError.from(reason);
-      if (stop.aborted || (code !== "MONCTL_TIMEOUT" && code !== "MONCTL_UNREACHABLE")) throw reason;
+      if (stop.aborted || !retriedCodes.includes(code)) throw reason;
       output.note(printable(`trying again: ${message}`));
       await delay(delayMs, undefined, { signal: stop });
     }

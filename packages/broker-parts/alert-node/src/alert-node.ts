@@ -62,6 +62,8 @@ export interface AlertNodeDeps
   readonly hostStates: HostStates;
   /** The ids of the hosts whose failed scrapes raise no alert. Default: none. */
   readonly mutedHosts?: () => Iterable<string>;
+  /** Whether a backup is being restored into the cluster. Its alerts then arrive before their rules. */
+  readonly isRestoring?: (() => Promise<boolean>) | undefined;
   /** The clock offsets and dropped reports of the hosts that send their heartbeats to this broker. */
   readonly senders: Senders;
   /**
@@ -405,6 +407,7 @@ export class AlertNode {
       targetLabels: this.#targetLabels,
       agreement: this.#agreement,
       hostStates,
+      isRestoring: this.#deps.isRestoring,
       notifier,
     });
     await this.#engine.start();

@@ -52,6 +52,8 @@ export interface RuleGroupsDeps {
   readonly openSinceMs?: (labels: Labels) => number | undefined;
   /** Returns whether all configured rules are loaded, which is false while any file is unread or invalid. */
   readonly hasAllRules: () => boolean;
+  /** Whether a backup is being restored into the cluster. Its alerts then arrive before their rules. */
+  readonly isRestoring?: (() => Promise<boolean>) | undefined;
   /** Called when alerts may have changed. */
   readonly changed: () => void;
   readonly clock: Clock;
@@ -281,6 +283,7 @@ export class RuleGroups {
     const isDue = this.#collectedAtMs === undefined || atMs - this.#collectedAtMs >= idleMs;
     if (!isDue || coordinator.holdReason() !== undefined || !coordinator.isOwn(removedKey) || !hasAllRules())
       return;
+    if (await this.#deps.isRestoring?.()) return;
     this.#firstCollectedAtMs ??= atMs;
     const backMs = searchBackMs(atMs, this.#firstCollectedAtMs, this.#collectedAtMs);
     await this.#removed.collect({ afterMs: atMs - idleMs - backMs, untilMs: atMs - idleMs }, atMs);

@@ -195,6 +195,7 @@ export class StoreNode {
         state: deps.backupState,
         storeId: () => this.#inUse.storeId(),
         retention: () => this.retention,
+        onRestoring: () => this.#backups.noteRestore(),
         clock,
         logger,
         draining,
@@ -270,7 +271,7 @@ export class StoreNode {
   }
 
   /** The scheduled backups of the whole cluster. */
-  get backups(): Pick<BackupNode, "coverage" | "status"> {
+  get backups(): Pick<BackupNode, "coverage" | "status" | "isRestoring"> {
     return this.#backups;
   }
 

@@ -248,6 +248,21 @@ describe("scheduled backups", () => {
     await backups.stop();
   });
 
+  it("start early for a new ring, and evict the older ones only at the next interval", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new VirtualClock(startMs);
+    const { backups, directory } = await setUp(temp.path, clock, store, 1);
+    await turn(clock);
+    clock.advanceSync(1_000);
+    backups.cover("new");
+    expect(await turn(clock)).toBe(startMs + 1_000 + day);
+    expect(await directory.list()).toHaveLength(2);
+    await turn(clock);
+    expect(await directory.list()).toHaveLength(1);
+    await backups.stop();
+  });
+
   it("follow another schedule, and end with one of 0", async () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();

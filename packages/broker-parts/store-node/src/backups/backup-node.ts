@@ -1,12 +1,14 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ConnectRouter } from "@connectrpc/connect";
 import { ringIdOf } from "@mon/backup-storage/internal";
+import { monotonicNow } from "@mon/base";
 import { agreedCommandVersion, type ClusterState, columnBackupsSince } from "@mon/cluster";
 import {
   BackupPeerService,
   type BackupStatusSchema,
   type BrokerBackups,
   type BrokerBackupsSchema,
+  type GetBackupScheduleResponse,
 } from "@mon/proto";
 import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
 import { Recurring } from "@mon/runtime";
@@ -36,6 +38,8 @@ interface BackupNodeDeps extends Omit<ScheduledBackupsDeps, "version"> {
 const periodMs = 5_000;
 /** The status waits for these calls. */
 const timeoutMs = 1_000;
+/** A restore consists of many calls, and ends with the rules. It counts as running for this long after its last samples. */
+const restoreTailMs = 300_000;
 
 /** Runs a broker's schedule of backups as a part of its cluster's. */
 export class BackupNode {
@@ -44,6 +48,9 @@ export class BackupNode {
   /** The last response of each other member. Its backups still count while it is down. */
   readonly #others = new Map<string, ScheduleState & { readonly isResponding: boolean }>();
   readonly #following: Recurring = new Recurring(() => this.#follow(), periodMs);
+  /** When this broker last received samples of a restore, by the monotonic clock. */
+  #restoredAt = Number.NEGATIVE_INFINITY;
+  #isRestoreUnsaved = false;
   #schedule: BackupSchedule;
   #settledRingId: string | undefined;
   /** The periods in a row in which no other broker was responsible for the shared store. */
@@ -64,7 +71,7 @@ export class BackupNode {
 
   start(): void {
     this.scheduled.start();
-    if (this.#deps.cluster !== undefined) this.#following.wake();
+    this.#following.wake();
   }
 
   configure(schedule: BackupSchedule): void {
@@ -78,7 +85,7 @@ export class BackupNode {
 
   routes(router: ConnectRouter, gate: MemberGate): void {
     servePeers(router, gate, BackupPeerService, {
-      getBackupSchedule: () => ({ backups: messageOf(this.#own) }),
+      getBackupSchedule: () => ({ backups: messageOf(this.#own), isRestoring: this.#isRestoringHere }),
     });
   }
 
@@ -92,6 +99,19 @@ export class BackupNode {
     await this.#askOthers();
     const states = [this.#own, ...this.#others.values()].sort((a, b) => (a.brokerId < b.brokerId ? -1 : 1));
     return { restorableUntilMs: BigInt(this.coverage.restorableUntilMs), brokers: states.map(messageOf) };
+  }
+
+  noteRestore(): void {
+    this.#restoredAt = monotonicNow(this.#deps.clock);
+  }
+
+  /** Whether any broker that responds is restoring a backup. Never rejects. */
+  async isRestoring(): Promise<boolean> {
+    return (await this.#askOthers()).some(({ isRestoring }) => isRestoring) || this.#isRestoringHere;
+  }
+
+  get #isRestoringHere(): boolean {
+    return monotonicNow(this.#deps.clock) - this.#restoredAt < restoreTailMs;
   }
 
   get #ownSchedule(): BackupSchedule {
@@ -121,9 +141,13 @@ export class BackupNode {
   async #follow(): Promise<void> {
     const { cluster, clock, brokerId } = this.#deps;
     if (this.#schedule.everyMs === 0) return;
-    await this.#askOthers();
+    // The last backup of a new cluster would otherwise lack what was restored, until the next is due.
+    if (await this.isRestoring()) this.#isRestoreUnsaved = true;
+    else if (this.#isRestoreUnsaved) this.#isRestoreUnsaved = !this.scheduled.startEarly();
+    if (cluster === undefined) return;
+
     const isLeft = isLeftToOther(this.#own, [...this.#others.values()], clock.now());
-    const { clusterId, scope, change, wishes } = cluster!.state;
+    const { clusterId, scope, change, wishes } = cluster.state;
     this.#responsiblePeriods = isLeft || clusterId === "" ? 0 : this.#responsiblePeriods + 1;
     this.scheduled.configure(this.#ownSchedule);
 
@@ -132,18 +156,24 @@ export class BackupNode {
     this.#settledRingId = ring?.id;
   }
 
-  async #askOthers(): Promise<void> {
+  async #askOthers(): Promise<GetBackupScheduleResponse[]> {
     const peers = peersOf(this.#deps.cluster, BackupPeerService);
-    const { failures } = await callPeers(peers, { timeoutMs }, async (peer, { nodeId, peerId, options }) => {
-      const { backups } = await peer.getBackupSchedule({ nodeId }, options);
-      this.#others.set(peerId, { ...stateOf(backups!), isResponding: true });
-    });
+    const { responses, failures } = await callPeers(
+      peers,
+      { timeoutMs },
+      async (peer, { nodeId, peerId, options }) => {
+        const response = await peer.getBackupSchedule({ nodeId }, options);
+        this.#others.set(peerId, { ...stateOf(response.backups!), isResponding: true });
+        return response;
+      },
+    );
     const members = peers.others();
     for (const [id, state] of this.#others) {
       if (!members.includes(id)) this.#others.delete(id);
       else if (failures.some(({ peerId }) => peerId === id))
         this.#others.set(id, { ...state, isResponding: false });
     }
+    return responses;
   }
 }
 

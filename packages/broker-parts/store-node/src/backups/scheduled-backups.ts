@@ -89,10 +89,15 @@ export class ScheduledBackups {
 
   /** Starts the next backup now, unless one was tried under this ring. It does nothing while one is under way. */
   cover(ringId: string): void {
-    if (this.#triedRingId === ringId || this.#timer === undefined) return;
-    this.#triedRingId = ringId;
+    if (this.#triedRingId !== ringId && this.startEarly()) this.#triedRingId = ringId;
+  }
+
+  /** Starts the next backup now. @returns false if one is under way, or none is scheduled */
+  startEarly(): boolean {
+    if (this.#timer === undefined) return false;
     this.#timer.cancel();
-    this.#plan(0);
+    this.#plan(0, true);
+    return true;
   }
 
   /** Call it when the store is open. */
@@ -177,18 +182,18 @@ export class ScheduledBackups {
     this.#plan(lastMs === undefined ? 0 : lastMs + everyMs - clock.now());
   }
 
-  #plan(waitMs: number): void {
+  #plan(waitMs: number, isEarly = false): void {
     if (this.#stopped.signal.aborted) return;
     this.#timer = this.#deps.clock.setTimeout(
       () => {
         this.#timer = undefined;
-        this.#running = this.#running.then(() => this.#make());
+        this.#running = this.#running.then(() => this.#make(isEarly));
       },
       Math.max(0, waitMs),
     );
   }
 
-  async #make(): Promise<void> {
+  async #make(isEarly: boolean): Promise<void> {
     const { clock, logger } = this.#deps;
     const { everyMs } = this.#schedule;
     const createdAtMs = Math.floor(clock.now());
@@ -197,7 +202,8 @@ export class ScheduledBackups {
     try {
       const { bytes, fragments, partitions, partitionsDamaged, omissions } = await this.#write(createdAtMs);
       await this.#record(createdAtMs, omissions);
-      const removed = await this.#prune(createdAtMs);
+      // The older backups may still be needed: by a restore, or until all members have one of the new ring.
+      const removed = await this.#prune(createdAtMs, this.#schedule.keep * (isEarly ? 2 : 1));
       const facts = { bytes, fragments, partitions, removed, durationMs: tookMs() };
       if (omissions.length === 0) {
         logger.info(facts, "made a scheduled backup");
@@ -249,12 +255,12 @@ export class ScheduledBackups {
   }
 
   /** Deletes old backups. It never rejects, because the new backup is stored and the next run retries. */
-  async #prune(createdAtMs: number): Promise<number> {
+  async #prune(createdAtMs: number, keep: number): Promise<number> {
     const { mayDelete, retentionMs, logger } = this.#deps;
     if (mayDelete?.() === false) return 0;
     try {
       return await this.#directory.prune({
-        keep: this.#schedule.keep,
+        keep,
         lastMs: createdAtMs,
         retentionMs: retentionMs(),
       });

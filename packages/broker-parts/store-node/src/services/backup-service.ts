@@ -39,6 +39,8 @@ export interface BackupDeps {
   readonly storeId: () => string;
   /** Returns the store's retention. Older data is not restored. */
   readonly retention: () => Retention;
+  /** Called for each message of a restore that is not a dry run. */
+  readonly onRestoring: () => void;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Aborted when the broker stops. */
@@ -135,7 +137,7 @@ function progressOf(counts: BackupCounts | undefined) {
 }
 
 async function restored(
-  { target, losses, documents = [], retention, clock, logger, draining }: BackupDeps,
+  { target, losses, documents = [], retention, onRestoring, clock, logger, draining }: BackupDeps,
   requests: AsyncIterable<RestoreRequest>,
   context: HandlerContext,
 ) {
@@ -145,7 +147,7 @@ async function restored(
   const nowMs = clock.now();
   const kept = retention();
   const keepFromMs = nowMs - kept.defaultMs;
-  const result = await restoreBackup(target, chunksOf(first, messages), {
+  const result = await restoreBackup(target, chunksOf(first, messages, dryRun ? undefined : onRestoring), {
     keepFromMs,
     ...(kept.hasRules && { keepFromMsOf: (hostId: string) => nowMs - kept.of(hostId) }),
     expiry: kept.hasSelectors ? new Expiry(kept.bySeries, nowMs) : undefined,
@@ -178,8 +180,13 @@ async function restored(
   };
 }
 
-async function* chunksOf(first: IteratorResult<RestoreRequest>, messages: AsyncIterator<RestoreRequest>) {
+async function* chunksOf(
+  first: IteratorResult<RestoreRequest>,
+  messages: AsyncIterator<RestoreRequest>,
+  onMessage?: () => void,
+) {
   for (let next = first; !next.done; next = await messages.next()) {
+    onMessage?.();
     yield next.value.chunk;
     await nextTurn();
   }

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/backup_status.proto.
  */
 export const file_mon_v1_backup_status: GenFile = /*@__PURE__*/
-  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIkMKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzIlMKDEJhY2t1cFN0YXR1cxIbChNyZXN0b3JhYmxlX3VudGlsX21zGAEgASgDEiYKB2Jyb2tlcnMYAiADKAsyFS5tb24udjEuQnJva2VyQmFja3VwcyKDAQoNQnJva2VyQmFja3VwcxIRCglicm9rZXJfaWQYASABKAkSEAoIZXZlcnlfbXMYAiABKAQSEQoJZGlyZWN0b3J5GAMgASgJEhgKEGxhc3RfY29tcGxldGVfbXMYBCABKAMSDwoHcmluZ19pZBgFIAEoCRIPCgdmYWlsdXJlGAYgASgJMm0KEUJhY2t1cFBlZXJTZXJ2aWNlElgKEUdldEJhY2t1cFNjaGVkdWxlEiAubW9uLnYxLkdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBohLm1vbi52MS5HZXRCYWNrdXBTY2hlZHVsZVJlc3BvbnNlYgZwcm90bzM");
+  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIlkKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzEhQKDGlzX3Jlc3RvcmluZxgCIAEoCCJTCgxCYWNrdXBTdGF0dXMSGwoTcmVzdG9yYWJsZV91bnRpbF9tcxgBIAEoAxImCgdicm9rZXJzGAIgAygLMhUubW9uLnYxLkJyb2tlckJhY2t1cHMigwEKDUJyb2tlckJhY2t1cHMSEQoJYnJva2VyX2lkGAEgASgJEhAKCGV2ZXJ5X21zGAIgASgEEhEKCWRpcmVjdG9yeRgDIAEoCRIYChBsYXN0X2NvbXBsZXRlX21zGAQgASgDEg8KB3JpbmdfaWQYBSABKAkSDwoHZmFpbHVyZRgGIAEoCTJtChFCYWNrdXBQZWVyU2VydmljZRJYChFHZXRCYWNrdXBTY2hlZHVsZRIgLm1vbi52MS5HZXRCYWNrdXBTY2hlZHVsZVJlcXVlc3QaIS5tb24udjEuR2V0QmFja3VwU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * A request for the state of a member's schedule.
@@ -45,6 +45,13 @@ export type GetBackupScheduleResponse = Message<"mon.v1.GetBackupScheduleRespons
    * @generated from field: mon.v1.BrokerBackups backups = 1;
    */
   backups?: BrokerBackups | undefined;
+
+  /**
+   * Whether it restores a backup, or did so in the last minutes.
+   *
+   * @generated from field: bool is_restoring = 2;
+   */
+  isRestoring: boolean;
 };
 
 /**
