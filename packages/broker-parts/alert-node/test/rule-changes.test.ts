@@ -48,8 +48,8 @@ async function stored(query: string, atMs: number) {
 }
 
 /** Runs a broker on the shared store. After `work`, the broker stores its notification state and stops. */
-async function run(rules: string, work: (test: TestNode) => Promise<unknown>, settings = {}) {
-  await using test = await TestNode.start({}, store);
+async function run(rules: string, work: (test: TestNode) => Promise<unknown>, settings = {}, deps = {}) {
+  await using test = await TestNode.start(deps, store);
   test.clock.set(nowMs);
   const ruleFiles = [await test.file("rules.yaml", rules)];
   test.set({ ruleFiles, webhook: { url: test.url("hook") }, ...settings });
@@ -203,6 +203,20 @@ it("the search for orphaned alerts reads a whole hour only after a start or an e
     await pass(5 * minute);
     expect(searchedMs()).toBeGreaterThan(hour);
   });
+});
+
+it("a stored alert without a rule is resolved only after a restore has ended", async () => {
+  setQueue("a", 99);
+  await run(file(group("g", rule("a"))), (test) => untilTold(test, ["firing Long"]));
+  nowMs += minute;
+  let isRestoring = true;
+  const restore = async (test: TestNode) => {
+    await steps(test, 20);
+    expect(told(test)).toEqual(["firing Long"]);
+    isRestoring = false;
+    await untilTold(test, ["firing Long", "resolved Long"]);
+  };
+  await run("groups: []", restore, {}, { isRestoring: async () => isRestoring });
 });
 
 it("a rule file that is broken at the start resolves nothing", async () => {
