@@ -26,7 +26,7 @@ const pages = [
   "redis",
   "scaling",
   "security",
-  "tutorial",
+  "guides/tutorial",
   "upgrade",
   "usage",
 ]

@@ -91,7 +91,7 @@ describe.runIf(canRun)("the page on production", { timeout: 600_000 }, () => {
   }
 
   test("has commands that run as they are written", async () => {
-    const blocks = blocksOf(await readFile(path.join(root, "docs/production.md"), "utf8"));
+    const blocks = blocksOf(await readFile(path.join(root, "docs/guides/production.md"), "utf8"));
     let printed = "";
     for (const { code, preparation } of blocks.filter(({ reason }) => reason === "")) {
       const place = /^# On (.*):/.exec(code)![1]!;
