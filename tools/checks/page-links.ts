@@ -8,18 +8,20 @@ function linksOf(page: string): string[] {
     .filter((target) => target.startsWith(repositoryUrl) || !/^[a-z]+:/.test(target));
 }
 
-/** Returns the anchors of a page's headings, as GitHub generates them. */
+/** Returns the anchors of a page's headings, as GitHub generates them, and those of its `<a id>` tags. */
 function anchorsOf(page: string): Set<string> {
   const headings = withoutCode(page).matchAll(/^#+ (.+)$/gm);
-  return new Set(
-    [...headings].map(([, text]) =>
+  const tags = withoutCode(page).matchAll(/<a id="([^"]+)">/g);
+  return new Set([
+    ...[...tags].map(([, id]) => id!),
+    ...[...headings].map(([, text]) =>
       text!
         .replace(/\]\([^)]*\)/g, "")
         .toLowerCase()
         .replace(/[^\p{L}\p{N} _-]/gu, "")
         .replaceAll(" ", "-"),
     ),
-  );
+  ]);
 }
 
 /**

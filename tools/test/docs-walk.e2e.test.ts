@@ -1,4 +1,5 @@
 import { execFile } from "node:child_process";
+import { globSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import os from "node:os";
 import path from "node:path";
@@ -8,6 +9,8 @@ import { packFolders } from "../build/tarballs.ts";
 import { type Block, blocksOf, scriptOf } from "../harness/docs-walk/blocks.ts";
 import { ensureTestPrograms, resolveNode, root } from "../setup.mjs";
 
+/** `production.e2e.test.ts` runs the guide that needs three machines. */
+const guides = globSync("docs/guides/*.md", { cwd: root }).filter((page) => !page.endsWith("/production.md"));
 const pages = [
   "alertmanager-api",
   "api",
@@ -17,21 +20,19 @@ const pages = [
   "discovery",
   "export",
   "hosts",
+  "import",
   "install",
   "migration",
-  "moving",
   "operations",
   "promql",
   "recovery",
   "redis",
   "scaling",
   "security",
-  "guides/tutorial",
-  "upgrade",
   "usage",
 ]
   .map((name) => `docs/${name}.md`)
-  .concat("README.md", "README.zh-CN.md");
+  .concat(guides, "README.md", "README.zh-CN.md");
 const sandbox = path.join(root, "tools/harness/docs-walk/sandbox.sh");
 
 /** The folder with the product's tarball, its unpacked contents, and their compile cache. */

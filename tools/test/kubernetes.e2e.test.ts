@@ -83,8 +83,8 @@ describe.runIf(process.env.MON_TEST === "full")("an API server of Kubernetes", (
   }
 
   test("takes what the page on installation says", async () => {
-    const page = await readFile(path.join(root, "docs/install.md"), "utf8");
-    const [block] = blocksOf(page.slice(page.indexOf("## Kubernetes")));
+    const page = await readFile(path.join(root, "docs/guides/kubernetes.md"), "utf8");
+    const [block] = blocksOf(page.slice(page.indexOf("## Install the chart")));
     await run(block!.code);
     expect(await brokers()).toBe("3");
   });
@@ -94,8 +94,8 @@ describe.runIf(process.env.MON_TEST === "full")("an API server of Kubernetes", (
     for (const [name, text] of Object.entries(userFiles(server.address, exporter.port)))
       await writeFile(path.join(folder, name), text);
     await run("kubectl create namespace shop");
-    const page = await readFile(path.join(root, "docs/install.md"), "utf8");
-    await run(blocksOf(page.slice(page.indexOf("### Scrape in Kubernetes")))[0]!.code);
+    const page = await readFile(path.join(root, "docs/guides/kubernetes.md"), "utf8");
+    await run(blocksOf(page.slice(page.indexOf("## Scrape and notify")))[0]!.code);
     await expect.poll(() => run("kubectl get pods --output=name")).toContain("mon-scraper-1");
     for (const request of ["list pods", "list secrets --namespace shop", "get nodes --subresource proxy"])
       expect(

@@ -5,13 +5,32 @@ import { repositoryUrl, withAbsoluteLinks } from "../build/absolute-links.ts";
 import { brokenLinks } from "../checks/page-links.ts";
 import { root } from "../setup.mjs";
 
+const read = (file: string): string => fs.readFileSync(path.join(root, file), "utf8");
+const exists = (file: string): boolean => fs.existsSync(path.join(root, file));
+
+function readPages(...patterns: string[]): Map<string, string> {
+  return new Map(fs.globSync(patterns, { cwd: root }).map((file) => [file, read(file)]));
+}
+
 test("every link of the pages leads to a file and a heading that exist", () => {
-  const files = fs.globSync(
-    ["*.md", "docs/**/*.md", "{packages,packages/broker-parts,packages/support,apps}/*/README.md"],
-    { cwd: root },
+  const pages = readPages(
+    "*.md",
+    "docs/**/*.md",
+    "{packages,packages/broker-parts,packages/support,apps}/*/{README,CHANGELOG}.md",
   );
-  const pages = new Map(files.map((file) => [file, fs.readFileSync(path.join(root, file), "utf8")]));
-  expect(brokenLinks(pages, (file) => fs.existsSync(path.join(root, file)))).toEqual([]);
+  expect(brokenLinks(pages, exists)).toEqual([]);
+});
+
+test("the links into the manual from released programs, READMEs and changelogs still work", () => {
+  const links = read("tools/test/fixtures/released-links.txt").replace(/^.+$/gm, "[link]($&)");
+  const pages = readPages("*.md", "docs/**/*.md").set("released", links);
+  expect(brokenLinks(pages, exists).filter((link) => link.startsWith("released:"))).toEqual([]);
+});
+
+test("the manual's index lists every guide and reference page", () => {
+  const index = read("docs/README.md");
+  const pages = fs.globSync(["*.md", "guides/*.md"], { cwd: path.join(root, "docs") });
+  expect(pages.filter((page) => page !== "README.md" && !index.includes(`](${page})`))).toEqual([]);
 });
 
 test("a link to a missing file or heading is found", () => {
@@ -31,7 +50,7 @@ test("a link to a missing file or heading is found", () => {
 test("the pages that libraries publish have no links that work only in the repository", () => {
   const pattern = "{packages,packages/broker-parts,packages/support}/*/{README,CHANGELOG}.md";
   for (const file of fs.globSync(pattern, { cwd: root })) {
-    const page = fs.readFileSync(path.join(root, file), "utf8");
+    const page = read(file);
     expect(page, file).toBe(withAbsoluteLinks(page, path.dirname(file)));
   }
 });

@@ -16,7 +16,7 @@ const reports = Array.from({ length: 60 }, (_, i) =>
   reportOf(`web-${i % 12}`, startMs + i * 180_000, [{ name: "load", value: i }]),
 );
 
-/** A cluster of real processes with reports, and the steps of docs/clusters.md. */
+/** A cluster of real processes with reports, and the steps of docs/guides/remove-a-broker.md. */
 class Operated implements AsyncDisposable {
   readonly cluster: BrokerCluster;
 
