@@ -8,9 +8,15 @@ import {
   type BackupStatusSchema,
   type BrokerBackups,
   type BrokerBackupsSchema,
-  type GetBackupScheduleResponse,
 } from "@mon/proto";
-import { callPeers, type MemberGate, type PeerCluster, peersOf, servePeers } from "@mon/rpc/internal";
+import {
+  callPeers,
+  type MemberGate,
+  type PeerCluster,
+  type PeerFailure,
+  peersOf,
+  servePeers,
+} from "@mon/rpc/internal";
 import { Recurring } from "@mon/runtime";
 import {
   type BackupCoverage,
@@ -24,6 +30,8 @@ import { type BackupSchedule, ScheduledBackups, type ScheduledBackupsDeps } from
 /** What backups need of the cluster that the broker is a member of. */
 export interface BackupCluster extends PeerCluster<typeof BackupPeerService> {
   readonly state: ClusterState;
+  /** Whether another member answers heartbeats. */
+  isHeard(nodeId: string): boolean;
 }
 
 interface BackupNodeDeps extends Omit<ScheduledBackupsDeps, "version"> {
@@ -48,8 +56,8 @@ export class BackupNode {
   /** The last response of each other member. Its backups still count while it is down. */
   readonly #others = new Map<string, ScheduleState & { readonly isResponding: boolean }>();
   readonly #following: Recurring = new Recurring(() => this.#follow(), periodMs);
-  /** When this broker last received samples of a restore, by the monotonic clock. */
-  #restoredAt = Number.NEGATIVE_INFINITY;
+  /** Until when a restore through this broker, or through any, counts as running, by the monotonic clock. */
+  readonly #restoringUntil = { own: Number.NEGATIVE_INFINITY, any: Number.NEGATIVE_INFINITY };
   #isRestoreUnsaved = false;
   #schedule: BackupSchedule;
   #settledRingId: string | undefined;
@@ -85,7 +93,7 @@ export class BackupNode {
 
   routes(router: ConnectRouter, gate: MemberGate): void {
     servePeers(router, gate, BackupPeerService, {
-      getBackupSchedule: () => ({ backups: messageOf(this.#own), isRestoring: this.#isRestoringHere }),
+      getBackupSchedule: () => ({ backups: messageOf(this.#own), restoringMs: this.#restoringMs("own") }),
     });
   }
 
@@ -102,16 +110,20 @@ export class BackupNode {
   }
 
   noteRestore(): void {
-    this.#restoredAt = monotonicNow(this.#deps.clock);
+    this.#restoringUntil.own = monotonicNow(this.#deps.clock) + restoreTailMs;
+    this.#restoringUntil.any = this.#restoringUntil.own;
   }
 
-  /** Whether any broker that responds is restoring a backup. Never rejects. */
+  /** Whether any broker may be restoring a backup. That includes a live one that is too busy to respond. Never rejects. */
   async isRestoring(): Promise<boolean> {
-    return (await this.#askOthers()).some(({ isRestoring }) => isRestoring) || this.#isRestoringHere;
+    const failures = await this.#askOthers();
+    const isBusy = ({ peerId, isOlderRelease }: PeerFailure): boolean =>
+      !isOlderRelease && this.#deps.cluster!.isHeard(peerId);
+    return this.#restoringMs("any") > 0 || failures.some(isBusy);
   }
 
-  get #isRestoringHere(): boolean {
-    return monotonicNow(this.#deps.clock) - this.#restoredAt < restoreTailMs;
+  #restoringMs(broker: "own" | "any"): number {
+    return Math.max(0, Math.ceil(this.#restoringUntil[broker] - monotonicNow(this.#deps.clock)));
   }
 
   get #ownSchedule(): BackupSchedule {
@@ -141,8 +153,9 @@ export class BackupNode {
   async #follow(): Promise<void> {
     const { cluster, clock, brokerId } = this.#deps;
     if (this.#schedule.everyMs === 0) return;
+    await this.#askOthers();
     // The last backup of a new cluster would otherwise lack what was restored, until the next is due.
-    if (await this.isRestoring()) this.#isRestoreUnsaved = true;
+    if (this.#restoringMs("any") > 0) this.#isRestoreUnsaved = true;
     else if (this.#isRestoreUnsaved) this.#isRestoreUnsaved = !this.scheduled.startEarly();
     if (cluster === undefined) return;
 
@@ -156,24 +169,21 @@ export class BackupNode {
     this.#settledRingId = ring?.id;
   }
 
-  async #askOthers(): Promise<GetBackupScheduleResponse[]> {
+  async #askOthers(): Promise<PeerFailure[]> {
     const peers = peersOf(this.#deps.cluster, BackupPeerService);
-    const { responses, failures } = await callPeers(
-      peers,
-      { timeoutMs },
-      async (peer, { nodeId, peerId, options }) => {
-        const response = await peer.getBackupSchedule({ nodeId }, options);
-        this.#others.set(peerId, { ...stateOf(response.backups!), isResponding: true });
-        return response;
-      },
-    );
+    const { failures } = await callPeers(peers, { timeoutMs }, async (peer, { nodeId, peerId, options }) => {
+      const response = await peer.getBackupSchedule({ nodeId }, options);
+      this.#others.set(peerId, { ...stateOf(response.backups!), isResponding: true });
+      const until = monotonicNow(this.#deps.clock) + response.restoringMs;
+      this.#restoringUntil.any = Math.max(this.#restoringUntil.any, until);
+    });
     const members = peers.others();
     for (const [id, state] of this.#others) {
       if (!members.includes(id)) this.#others.delete(id);
       else if (failures.some(({ peerId }) => peerId === id))
         this.#others.set(id, { ...state, isResponding: false });
     }
-    return responses;
+    return failures;
   }
 }
 

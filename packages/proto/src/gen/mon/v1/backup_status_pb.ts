@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/backup_status.proto.
  */
 export const file_mon_v1_backup_status: GenFile = /*@__PURE__*/
-  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIlkKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzEhQKDGlzX3Jlc3RvcmluZxgCIAEoCCJTCgxCYWNrdXBTdGF0dXMSGwoTcmVzdG9yYWJsZV91bnRpbF9tcxgBIAEoAxImCgdicm9rZXJzGAIgAygLMhUubW9uLnYxLkJyb2tlckJhY2t1cHMigwEKDUJyb2tlckJhY2t1cHMSEQoJYnJva2VyX2lkGAEgASgJEhAKCGV2ZXJ5X21zGAIgASgEEhEKCWRpcmVjdG9yeRgDIAEoCRIYChBsYXN0X2NvbXBsZXRlX21zGAQgASgDEg8KB3JpbmdfaWQYBSABKAkSDwoHZmFpbHVyZRgGIAEoCTJtChFCYWNrdXBQZWVyU2VydmljZRJYChFHZXRCYWNrdXBTY2hlZHVsZRIgLm1vbi52MS5HZXRCYWNrdXBTY2hlZHVsZVJlcXVlc3QaIS5tb24udjEuR2V0QmFja3VwU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIlkKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzEhQKDHJlc3RvcmluZ19tcxgCIAEoDSJTCgxCYWNrdXBTdGF0dXMSGwoTcmVzdG9yYWJsZV91bnRpbF9tcxgBIAEoAxImCgdicm9rZXJzGAIgAygLMhUubW9uLnYxLkJyb2tlckJhY2t1cHMigwEKDUJyb2tlckJhY2t1cHMSEQoJYnJva2VyX2lkGAEgASgJEhAKCGV2ZXJ5X21zGAIgASgEEhEKCWRpcmVjdG9yeRgDIAEoCRIYChBsYXN0X2NvbXBsZXRlX21zGAQgASgDEg8KB3JpbmdfaWQYBSABKAkSDwoHZmFpbHVyZRgGIAEoCTJtChFCYWNrdXBQZWVyU2VydmljZRJYChFHZXRCYWNrdXBTY2hlZHVsZRIgLm1vbi52MS5HZXRCYWNrdXBTY2hlZHVsZVJlcXVlc3QaIS5tb24udjEuR2V0QmFja3VwU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * A request for the state of a member's schedule.
@@ -47,11 +47,11 @@ export type GetBackupScheduleResponse = Message<"mon.v1.GetBackupScheduleRespons
   backups?: BrokerBackups | undefined;
 
   /**
-   * Whether it restores a backup, or did so in the last minutes.
+   * For how many more milliseconds its last restore counts as running; 0 if it has ended.
    *
-   * @generated from field: bool is_restoring = 2;
+   * @generated from field: uint32 restoring_ms = 2;
    */
-  isRestoring: boolean;
+  restoringMs: number;
 };
 
 /**
