@@ -11,7 +11,7 @@ import { gzipSync } from "node:zlib";
 import type { MetricDescription, ReportInput, SampleInput } from "@mon/client";
 import { ConfigSection } from "@mon/config-file/internal";
 import { readPrometheusConfig, staticTargets } from "@mon/prometheus-config";
-import { describe, expect, it, onTestFinished, test } from "vitest";
+import { describe, expect, it, onTestFinished, test, vi } from "vitest";
 import { TestAuthority } from "../../../tools/harness/certificate.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { TargetScraper } from "../src/scrape/target-scraper.ts";
@@ -130,6 +130,33 @@ it("keeps the first of duplicate samples, and discards timestamps that are out o
   const ms = Date.now();
   const body = `a 1\na 2\nb 1 ${ms}\nb 2 ${ms - 1}\nc 1 1700000000\nd 1 99999999999999999999999\nup 7`;
   expect(await (await scraperFor([body])).scrape()).toEqual(["b 1", "a 1", "up 7"]);
+});
+
+it.each([
+  ["a 1 1700000000", true, "drops its samples: the timestamp 1700000000 is too small"],
+  ["a 1 99000000000000", true, "in the future"],
+  ["a 1 1700000000000", true, "before that of the previous sample"],
+  ["a 1 1700000000\nb 1", false, "drops some of its samples"],
+])("says why it drops the samples of %j, until the exporter is corrected", async (body, isTotal, text) => {
+  const valid = `a 1 ${Date.now()}`;
+  const target = await scraperFor([valid, body, valid]);
+  await target.scrape();
+  await target.scrape();
+  expect(target.scraper.rejection).toEqual({ isTotal, message: expect.stringContaining(text) });
+  await target.scrape();
+  expect(target.scraper.rejection).toBeUndefined();
+});
+
+it("reports nothing for a request that fails after the agent was paused", async () => {
+  const pauseAgent: RequestListener = (_, response) => {
+    const now = vi.spyOn(performance, "now").mockReturnValue(performance.now() + 75_000);
+    onTestFinished(() => now.mockRestore());
+    response.writeHead(408).end();
+  };
+  const target = await scraperFor(["a 1\nb 1", pauseAgent, "a 2"]);
+  await target.scrape();
+  expect(await target.scrape()).toEqual([]);
+  expect(await target.scrape()).toEqual(["a 2", "b stale", "up 1"]);
 });
 
 it("reports UTF-8 names without a kind, so that translating them adds no suffix, and describes their families", async () => {

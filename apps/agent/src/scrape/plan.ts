@@ -24,7 +24,7 @@ export function loadPlan(settings: Settings, log: Logger): LoadedPlan {
   for (const { kind, field, message } of findings)
     if (kind !== "works") log.warn({ file, field, kind }, message);
   if (ruleFiles.length + alertmanagers.length > 0)
-    log.warn(
+    log.info(
       { file },
       "rule_files and alerting apply only if the broker also has --prometheus-config, as with mon start",
     );

@@ -1,9 +1,9 @@
 import type { ReportOutcome } from "@mon/client/internal";
 
-/** Why a broker has rejected samples of a scrape. */
+/** Why the agent or a broker has rejected samples of a scrape. */
 export interface ScrapeRejection {
   readonly message: string;
-  /** Whether it has stored none of the exporter's samples. */
+  /** Whether none of the exporter's samples were stored. */
   readonly isTotal: boolean;
 }
 

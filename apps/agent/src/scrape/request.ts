@@ -17,6 +17,12 @@ interface SharedClient {
   readonly users: Set<MetricsEndpoint>;
 }
 
+/** The agent did not run while a request was open, so its failure says nothing about the target. */
+export class AgentPausedError extends Error {}
+
+/** A timeout that is overdue by more than this shows that the process was paused. */
+const overdueMsMax = 5_000;
+
 const clients = new WeakMap<Target["http"], SharedClient>();
 
 /** Requests a target's metrics over a connection that stays open, and follows redirects on the same host. */
@@ -47,7 +53,12 @@ export class MetricsEndpoint {
     const { url, timeoutMs, limits } = this.#target;
     if (this.#abort.signal.aborted) this.#abort = new AbortController();
     const { signal } = this.#abort;
-    const timer = setTimeout(this.#cancel, timeoutMs);
+    const dueMs = performance.now() + timeoutMs;
+    let timedOutMs: number | undefined;
+    const timer = setTimeout(() => {
+      timedOutMs = performance.now();
+      this.#cancel();
+    }, timeoutMs);
     stopped.addEventListener("abort", this.#cancel);
     try {
       const response = await this.#shared.client.request(url, { headers: this.#headers, signal });
@@ -58,6 +69,7 @@ export class MetricsEndpoint {
       const body = await receiveBody(response, limits.body_size_limit);
       return { contentType: response.headers["content-type"] ?? "", body };
     } catch (error) {
+      if ((timedOutMs ?? performance.now()) - dueMs > overdueMsMax) throw new AgentPausedError();
       throw signal.aborted
         ? new Error(`the target did not respond within ${formatDuration(timeoutMs)}`)
         : error;

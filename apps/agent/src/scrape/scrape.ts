@@ -1,5 +1,6 @@
 import { type PrintedSample, parseSeries } from "@mon/base/exposition";
 import type { Target } from "@mon/prometheus-config";
+import type { ScrapeRejection } from "./rejection-tally.ts";
 import type { ReportWriter } from "./scrape-reports.ts";
 import type { Line, Series, SeriesCache } from "./series-cache.ts";
 import { compareKeys, seriesKey } from "./series-key.ts";
@@ -28,6 +29,8 @@ export class Scrape {
   discarded = 0;
   /** The number of samples in the response. */
   scraped = 0;
+  /** Set by {@link finish} if samples were left out because of their timestamps. */
+  rejection: ScrapeRejection | undefined;
   readonly #target: Target;
   readonly #cache: SeriesCache;
   readonly #timestampMs: number;
@@ -140,14 +143,15 @@ export class Scrape {
   }
 
   #writeTimedSamples(writer: ReportWriter): void {
+    let dropped = 0;
+    let reason: string | undefined;
     const accepted = this.#timed.filter(({ series, timestampMs }) => {
       // An exporter repeats a sample until it has a newer one.
       if (timestampMs === series.lastMs) return false;
-      if (
-        timestampMs < Math.max(series.lastMs, timestampMsMin) ||
-        timestampMs > this.#timestampMs + aheadMsMax
-      ) {
-        this.discarded++;
+      const problem = this.#timestampProblem(series, timestampMs);
+      if (problem !== undefined) {
+        dropped++;
+        reason ??= `the timestamp ${timestampMs} ${problem}; correct the exporter, or set honor_timestamps to false`;
         return false;
       }
       series.lastMs = timestampMs;
@@ -156,6 +160,19 @@ export class Scrape {
     accepted.sort((a, b) => a.timestampMs - b.timestampMs || compareKeys(a.series.key, b.series.key));
     for (const { series, timestampMs, value } of accepted) writer.add(series, timestampMs, value, false);
     writer.flush();
+    if (dropped === 0) return;
+    this.discarded += dropped;
+    const isTotal = dropped === this.#kept;
+    this.rejection = {
+      isTotal,
+      message: `the agent drops ${isTotal ? "its" : "some of its"} samples: ${reason}`,
+    };
+  }
+
+  #timestampProblem({ lastMs }: Series, timestampMs: number): string | undefined {
+    if (timestampMs < timestampMsMin) return "is too small to be in milliseconds";
+    if (timestampMs > this.#timestampMs + aheadMsMax) return "is too far in the future";
+    return timestampMs < lastMs ? "is before that of the previous sample" : undefined;
   }
 }
 

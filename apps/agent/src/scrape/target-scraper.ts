@@ -5,7 +5,7 @@ import { isOpenMetrics, type Target } from "@mon/prometheus-config";
 import { freeBody } from "./body.ts";
 import { LineReader } from "./lines.ts";
 import { RejectionTally, type ScrapeRejection } from "./rejection-tally.ts";
-import { MetricsEndpoint } from "./request.ts";
+import { AgentPausedError, MetricsEndpoint } from "./request.ts";
 import { ownSeries, Scrape } from "./scrape.ts";
 import { ReportWriter, type ScrapeReport } from "./scrape-reports.ts";
 import { type Series, SeriesCache } from "./series-cache.ts";
@@ -45,6 +45,8 @@ export class TargetScraper {
   #described: { readonly atMs: number; readonly connections: number | undefined } | undefined;
   /** The outcomes of the last scrape to which a broker has responded. */
   #outcomes: RejectionTally | undefined;
+  /** Why samples of the last scrape were not sent. */
+  #dropped: ScrapeRejection | undefined;
 
   /** @param previous - the scraper of the target before its settings changed. It is closed, and its series continue here. */
   constructor(target: Target, output: ScrapeOutput, previous?: TargetScraper) {
@@ -63,7 +65,7 @@ export class TargetScraper {
   }
 
   get rejection(): ScrapeRejection | undefined {
-    return this.#outcomes?.rejection(this.#own.length);
+    return this.#outcomes?.rejection(this.#own.length) ?? this.#dropped;
   }
 
   /**
@@ -71,7 +73,7 @@ export class TargetScraper {
    *
    * @param keepsNonFinite - see {@link ReportWriter}
    * @param timestampMs - the timestamp of the samples; by default, the time at which the scrape begins
-   * @returns undefined if the signal has fired before the response arrived; nothing is reported then
+   * @returns undefined if the signal has fired or the agent was paused before the response arrived; nothing is reported then
    */
   async scrape(
     signal: AbortSignal,
@@ -91,12 +93,13 @@ export class TargetScraper {
       freeBody(body);
       scrape.checkSampleLimit();
     } catch (error) {
-      if (reader === undefined && signal.aborted) return undefined;
+      if (error instanceof AgentPausedError || (reader === undefined && signal.aborted)) return undefined;
       failure = failureText(error);
     }
     const durationSeconds = (performance.now() - startMs) / 1_000;
     const writer = new ReportWriter(target.hostId, keepsNonFinite, this.#output.report, this.#createTally());
     scrape.finish(writer, this.#own, failure === undefined, durationSeconds);
+    this.#dropped = scrape.rejection;
     if (reader?.hasNewMetadata) this.#described = undefined;
     if (reader !== undefined && failure === undefined) this.#describe(reader, startMs);
     return { startedAtMs, durationSeconds, samples: scrape.scraped, discarded: scrape.discarded, failure };
