@@ -145,3 +145,29 @@ it.runIf(process.env.MON_TEST === "full")(
     await sharedBy(["agent-b"], broker);
   },
 );
+
+it.runIf(process.env.MON_TEST === "full")(
+  "the alerts of hosts keep firing when the last agent dies",
+  { timeout },
+  async () => {
+    const startAgent = await setUp();
+    await using inbox = await AlertInbox.start();
+    await using temp = await TempDirectory.create();
+    const rules = [
+      { alert: "OfHost", expr: "max_over_time(node_load1[25s])" },
+      { alert: "OfAll", expr: "max(max_over_time(node_load1[30s]))" },
+    ];
+    const file = join(temp.path, "rules.yml");
+    await writeFile(file, JSON.stringify({ groups: [{ name: "load", rules }] }));
+    await using broker = await BrokerProcess.start({
+      args: [...inbox.args, `--set=alerts.ruleFiles=["${file}"]`],
+    });
+    const agent = await startAgent("only", broker);
+    await inbox.fires("OfAll");
+    await agent.stop("SIGKILL");
+    await inbox.ends("OfAll");
+    expect(inbox.firing).toContain("OfHost");
+    await monctl(broker, "", "targets", "forget", "main");
+    await inbox.ends("OfHost");
+  },
+);

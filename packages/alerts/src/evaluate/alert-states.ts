@@ -19,10 +19,16 @@ const surplusKeptMs = 120_000;
  */
 export class AlertStates {
   readonly #rule: Pick<AlertingRule, "forMs" | "keepFiringForMs">;
+  readonly #lacksSamples: ((alert: Alert) => boolean) | undefined;
   /** The alerts by `labels.key`. */
   #alerts = new Map<string, Alert>();
 
-  constructor(rule: Pick<AlertingRule, "forMs" | "keepFiringForMs">) {
+  /** @param lacksSamples - whether a firing alert is held although a complete result does not have its series */
+  constructor(
+    rule: Pick<AlertingRule, "forMs" | "keepFiringForMs">,
+    lacksSamples?: (alert: Alert) => boolean,
+  ) {
+    this.#lacksSamples = lacksSamples;
     this.#rule = rule;
   }
 
@@ -114,6 +120,7 @@ export class AlertStates {
       case "resolved":
         return atMs - alert.resolvedAtMs! > resolvedKeptMs ? undefined : alert;
       case "firing": {
+        if (this.#lacksSamples?.(alert)) return asHeld(alert);
         const keepFiringSinceMs = alert.keepFiringSinceMs ?? atMs;
         return atMs - keepFiringSinceMs < this.#rule.keepFiringForMs
           ? { ...alert, keepFiringSinceMs }

@@ -64,7 +64,7 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
 
   constructor(rule: AlertingRule, limit: number, deps: RuleEvaluatorDeps) {
     super(rule, limit, deps);
-    this.#states = new AlertStates(rule);
+    this.#states = new AlertStates(rule, ({ labels }) => deps.lacksSamples?.(rule, labels) ?? false);
     this.#labels = rule.labels.map(([name, text]) => [name, new AlertTemplate(text)]);
     this.#annotations = rule.annotations.map(([name, text]) => [name, new AlertTemplate(text)]);
   }
@@ -129,7 +129,11 @@ export class AlertingEvaluator extends RuleEvaluator<AlertingRule> {
     if (result.isPartial && result.missing.length === 0) this.#trustRestored();
     const isPartial = result.isPartial || atMs < this.#heldUntilMs;
     this.#states.update(findings, atMs, isPartial, startsMs);
-    if (!isPartial) this.#inherited.clear();
+    // An alert that is held for its lack of samples may still belong to another rule.
+    if (!isPartial)
+      this.#inherited = keysOf(
+        this.alerts.filter(({ labels, unconfirmed }) => unconfirmed && this.#inherited.has(labels.key)),
+      );
     // The time to catch up must not let `for` continue through a result that contradicts the alert.
     else if (!result.isPartial && result.hasData)
       this.#states.restore(

@@ -22,6 +22,8 @@ export interface RuleEvaluatorDeps {
     | undefined;
   /** Returns why a rule's results cannot be trusted now. It then records nothing, and its alerts keep their states. Default: never. */
   readonly holdReason?: (rule: Rule) => string | undefined;
+  /** Returns whether the samples behind a firing alert are not being collected. It then does not resolve. Default: never. */
+  readonly lacksSamples?: (rule: Rule, alert: Labels) => boolean;
   /** Returns the alerts with a name that any process has recently reported. A restore combines them with the stored ones. */
   readonly reportedAlerts?: (name: string) => readonly Alert[];
   /** Asked before each evaluation. A reason holds the rule until the next one. It must not reject. Default: never. */

@@ -62,6 +62,8 @@ export interface AlertNodeDeps
   readonly hostStates: HostStates;
   /** The ids of the hosts whose failed scrapes raise no alert. Default: none. */
   readonly mutedHosts?: () => Iterable<string>;
+  /** Whether a host lacks recent samples because no agent scraped it. Its alerts then do not resolve. */
+  readonly hasScrapeGap?: ((hostId: string) => boolean) | undefined;
   /** Whether a backup is being restored into the cluster. Its alerts then arrive before their rules. */
   readonly isRestoring?: (() => Promise<boolean>) | undefined;
   /** The clock offsets and dropped reports of the hosts that send their heartbeats to this broker. */
@@ -407,6 +409,7 @@ export class AlertNode {
       targetLabels: this.#targetLabels,
       agreement: this.#agreement,
       hostStates,
+      hasScrapeGap: this.#deps.hasScrapeGap,
       isRestoring: this.#deps.isRestoring,
       notifier,
     });

@@ -17,6 +17,7 @@ import type { EvaluationCoordinator } from "./evaluation/coordinator.ts";
 import { awaitedRecording, type Recording } from "./evaluation/recorded-inputs.ts";
 import type { OwnGroup } from "./evaluation/rule-health.ts";
 import { type Evaluated, GroupRunner } from "./group-runner.ts";
+import { hostIdOf } from "./host-id.ts";
 import { readsOnlyHostStates } from "./host-states.ts";
 import { externalLabelsOf } from "./outgoing-labels.ts";
 import { OwnMetrics } from "./own-metrics.ts";
@@ -52,6 +53,8 @@ export interface RuleGroupsDeps {
   readonly openSinceMs?: (labels: Labels) => number | undefined;
   /** Returns whether all configured rules are loaded, which is false while any file is unread or invalid. */
   readonly hasAllRules: () => boolean;
+  /** Whether a host lacks recent samples because no agent scraped it. Its alerts then do not resolve. */
+  readonly hasScrapeGap?: ((hostId: string) => boolean) | undefined;
   /** Whether a backup is being restored into the cluster. Its alerts then arrive before their rules. */
   readonly isRestoring?: (() => Promise<boolean>) | undefined;
   /** Called when alerts may have changed. */
@@ -263,6 +266,8 @@ export class RuleGroups {
       rules: () => this.#rules,
       ...(scope === "data" && {
         holdReason,
+        lacksSamples: (rule, alert) =>
+          !hostRules.has(rule) && this.#deps.hasScrapeGap?.(hostIdOf(alert)) === true,
         waitReason: (rule, readMs) => this.#waitReason(rule, readMs),
         pausedAtMs: () => coordinator.recentPause?.beganAtMs,
         targetLabels: this.#deps.targetLabels,

@@ -219,6 +219,29 @@ it("a stored alert without a rule is resolved only after a restore has ended", a
   await run("groups: []", restore, {}, { isRestoring: async () => isRestoring });
 });
 
+it("an alert keeps firing while no agent scrapes its host, also across a restart", async () => {
+  const rules = file(
+    group(
+      "g",
+      ["db", "web"].map((name) => rule("a", { name, more: `labels: {instance: '${name}:9100'}` })),
+    ),
+  );
+  const gaps = new Set(["db"]);
+  const deps = { hasScrapeGap: (hostId: string) => gaps.has(hostId) };
+  const firing = ["firing db", "firing web"];
+  setQueue("a", 99);
+  await run(rules, (test) => untilTold(test, firing), {}, deps);
+  setQueue("a", 0);
+  const recover = async (test: TestNode) => {
+    await test.pass(5_000);
+    await untilTold(test, [...firing, "resolved web"]);
+    expect(await listed(test)).toHaveLength(1);
+    gaps.clear();
+    await untilTold(test, [...firing, "resolved web", "resolved db"]);
+  };
+  await run(rules, recover, {}, deps);
+});
+
 it("a rule file that is broken at the start resolves nothing", async () => {
   setQueue("a", 99);
   await run(file(group("g", rule("a"))), (test) => untilTold(test, ["firing Long"]));

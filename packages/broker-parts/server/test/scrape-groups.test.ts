@@ -77,3 +77,22 @@ it("asks for an unknown list, and refuses invalid heartbeats", async () => {
   await expect(beat("a", { group: "a b" })).rejects.toThrow("expected group to be");
   await expect(beat("a", { targetIds: "web" })).rejects.toThrow("a host and a hash");
 });
+
+it("a host has a gap while it has no agent and shortly after, unless its targets are forgotten", async () => {
+  const { time, table, beat } = setUp();
+  const hasGapAfter = async (ms: number, agent?: string) => {
+    time.nowMs += ms;
+    if (agent !== undefined) await beat(agent);
+    table.expire();
+    return table.hasGap("web");
+  };
+  expect(await hasGapAfter(0, "a")).toBe(false);
+  expect(await hasGapAfter(20_000, "b")).toBe(false);
+  expect(await hasGapAfter(20_000)).toBe(true);
+  expect(await hasGapAfter(7_200_000)).toBe(true);
+  expect(await hasGapAfter(120_000, "a")).toBe(true);
+  expect(await hasGapAfter(60_000, "a")).toBe(false);
+  expect(await hasGapAfter(20_000)).toBe(true);
+  table.forget(() => true);
+  expect(table.hasGap("web")).toBe(false);
+});

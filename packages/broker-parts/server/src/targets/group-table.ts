@@ -42,6 +42,8 @@ const pauseMs = 5_000;
 const tombstoneMs = 3_600_000;
 /** Agents that keep restarting do not explain a host's silence for longer than this. */
 const failoverMsMax = 300_000;
+/** After a gap, `rate` needs two scrapes. This allows for them at the default interval of a minute. */
+const recoveryMs = 150_000;
 const forgottenList = "forgotten targets";
 const limits = { members: 1_000, targets: 500_000, relayedCharacters: 8 * 1_048_576 } as const;
 
@@ -54,6 +56,8 @@ export class GroupTable {
   readonly #changed = new Set<string>();
   /** When live agents recently dropped targets. An agent that has just died still lists them, but they are not abandoned. */
   readonly #removed = new Map<string, number>();
+  /** When hosts last had only abandoned targets in a group, for up to `recoveryMs`. */
+  readonly #gaps = new Map<string, number>();
 
   constructor(monotonicNow: () => number) {
     this.#now = monotonicNow;
@@ -127,6 +131,7 @@ export class GroupTable {
     this.#planChanged();
     for (const [target, atMs] of this.#removed)
       if (nowMs - atMs > 2 * deadAfterMs) this.#removed.delete(target);
+    this.#updateGaps(nowMs);
   }
 
   /** Forgets the targets of the selected dead agents. Their records become newer, so the other brokers follow. */
@@ -164,6 +169,20 @@ export class GroupTable {
       if (heardMs < nowMs - overdueMs || isRecent(ownedMs)) return true;
       return overdueMs < failoverMsMax && isRecent(Math.max(sinceMs, steadyMs));
     });
+  }
+
+  /** Returns whether a host's targets are abandoned, or were so recently that rules may still lack their samples. */
+  hasGap(hostId: string): boolean {
+    return this.#gaps.has(hostId) && this.hasHost(hostId);
+  }
+
+  #updateGaps(nowMs: number): void {
+    for (const { abandoned, byHost } of this.#groups.values()) {
+      if (abandoned.size === 0) continue;
+      for (const [hostId, targets] of byHost)
+        if (targets.every((target) => abandoned.has(target))) this.#gaps.set(hostId, nowMs);
+    }
+    for (const [hostId, atMs] of this.#gaps) if (nowMs - atMs > recoveryMs) this.#gaps.delete(hostId);
   }
 
   #recordOf(member: Member): RelayedRecord & { readonly heartbeat: Heartbeat } {
