@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
-import { parseRuleFile, starterRules } from "@mon/alerts";
+import { parseRuleFile, type Rule, starterRules } from "@mon/alerts";
 import { NotificationTemplates, undefinedTemplates } from "@mon/alerts/internal/receivers";
 import { readAlertmanagerConfig } from "@mon/alerts/internal/routing";
 import type { ConfigSection, Finding } from "@mon/config-file/internal";
-import { textOf } from "@mon/config-file/text";
+import { pemOf, textOf } from "@mon/config-file/text";
 import {
   matchingFiles,
   missingFileWarnings,
@@ -16,7 +16,7 @@ import {
   jobWarnings,
   type ReplacedServers,
   replacedServers,
-  ruleWarning,
+  ruleWarnings,
   type Server,
 } from "./replaced-servers.ts";
 import { problemLines } from "./rule-files.ts";
@@ -66,7 +66,7 @@ function checkFile(file: string, options: ReadOptions): CheckedFile {
     const root = parseConfigFile(file);
     kind = kindOf(root);
     if (kind === "rules")
-      return { file, kind, ...checkRules(file, "groups", replacedServers(bothServers, [])) };
+      return { file, kind, ...checkRules([file], "groups", replacedServers(bothServers, [])) };
     return {
       file,
       kind,
@@ -89,14 +89,12 @@ function checkPrometheus(root: ConfigSection, options: ReadOptions): Outcome {
   const { findings, ruleFiles, jobs, alertmanagers } = readPrometheusConfig(root, options);
   // An Alertmanager to which mon forwards alerts keeps running.
   const replaced = replacedServers(alertmanagers.length > 0 ? ["prometheus"] : bothServers, jobs);
-  const rules = Array.from(new Set(ruleFiles.flatMap(matchingFiles)), (file) =>
-    checkRules(file, "rule_files", replaced),
-  );
+  const rules = checkRules([...new Set(ruleFiles.flatMap(matchingFiles))], "rule_files", replaced);
   const warnings = warningsAt("scrape_configs", jobWarnings(replaced));
   return {
-    errors: rules.flatMap(({ errors }) => errors),
-    findings: [...findings, starterFinding(), ...warnings, ...rules.flatMap((one) => one.findings)],
-    watchesReplacedServers: warnings.length > 0 || rules.some((one) => one.watchesReplacedServers),
+    errors: rules.errors,
+    findings: [...findings, starterFinding(), ...warnings, ...authorityWarnings(root), ...rules.findings],
+    watchesReplacedServers: warnings.length > 0 || rules.watchesReplacedServers,
   };
 }
 
@@ -129,30 +127,56 @@ function checkAlertmanager(root: ConfigSection): Outcome {
   }
   for (const { field, message } of undefinedTemplates(config, templates))
     root.note("warning", field, message);
-  return { errors: [], findings: [...root.findings, ...missingFileWarnings(root.references)] };
-}
-
-function checkRules(file: string, field: string, replaced: ReplacedServers): Outcome {
-  let text: string;
-  try {
-    text = textOf(readFileSync(file));
-  } catch (error) {
-    return {
-      errors: [],
-      findings: [{ kind: "warning", field, message: `cannot read ${file}: ${(error as Error).message}` }],
-    };
-  }
-  const { groups, problems } = parseRuleFile(text);
-  if (problems.length > 0) return { errors: problemLines(file, problems), findings: [] };
-  const rules = groups.flatMap((group) => group.rules);
-  const warnings = rules
-    .flatMap((rule) => ruleWarning(rule, replaced) ?? [])
-    .map((text) => `${file}: ${text}`);
-  const count = rules.length - warnings.length;
-  const message = `${count} ${count === 1 ? "rule" : "rules"} in ${file}`;
   return {
     errors: [],
-    findings: [{ kind: "works", field, message }, ...warningsAt(field, warnings)],
-    watchesReplacedServers: warnings.length > 0,
+    findings: [...root.findings, ...missingFileWarnings(root.references), ...authorityWarnings(root)],
   };
+}
+
+function authorityWarnings({ references }: ConfigSection): Finding[] {
+  return references
+    .filter(({ field, file }) => field.endsWith(".ca_file") && lacksCertificates(file))
+    .flatMap(({ field, file }) => warningsAt(field, [`${file} has no certificate in PEM format`]));
+}
+
+function lacksCertificates(file: string): boolean {
+  try {
+    return !String(pemOf(readFileSync(file))).includes("CERTIFICATE-----");
+  } catch {
+    // A missing file has its own warning, and the service's user may be able to read what this one cannot.
+    return false;
+  }
+}
+
+/** Checks the files together, because a rule may read what another file records. */
+function checkRules(files: readonly string[], field: string, replaced: ReplacedServers): Required<Outcome> {
+  const errors: string[] = [];
+  const findings: Finding[] = [];
+  const valid = new Map<string, Rule[]>();
+  for (const file of files) {
+    let text: string;
+    try {
+      text = textOf(readFileSync(file));
+    } catch (error) {
+      findings.push({ kind: "warning", field, message: `cannot read ${file}: ${(error as Error).message}` });
+      continue;
+    }
+    const { groups, problems } = parseRuleFile(text);
+    if (problems.length > 0) errors.push(...problemLines(file, problems));
+    else
+      valid.set(
+        file,
+        groups.flatMap((group) => group.rules),
+      );
+  }
+  const warningsByRule = ruleWarnings([...valid.values()].flat(), replaced);
+  for (const [file, rules] of valid) {
+    const warnings = rules
+      .flatMap((rule) => warningsByRule.get(rule) ?? [])
+      .map((text) => `${file}: ${text}`);
+    const count = rules.length - warnings.length;
+    const message = `${count} ${count === 1 ? "rule" : "rules"} in ${file}`;
+    findings.push({ kind: "works", field, message }, ...warningsAt(field, warnings));
+  }
+  return { errors, findings, watchesReplacedServers: warningsByRule.size > 0 };
 }

@@ -9,6 +9,14 @@ export type Server = "prometheus" | "alertmanager";
 /** The servers that mon replaces, each with the jobs that scrape it. */
 export type ReplacedServers = ReadonlyMap<Server, readonly string[]>;
 
+/** A metric of a replaced server on which a rule depends. */
+interface LostInput {
+  readonly server: Server;
+  readonly metric: string;
+  /** The recording rule through which it is read, if any. */
+  readonly recording?: string;
+}
+
 const titles = { prometheus: "Prometheus", alertmanager: "Alertmanager" } as const;
 const ports = { prometheus: "9090", alertmanager: "9093" } as const;
 
@@ -58,21 +66,51 @@ export function jobWarnings(replaced: ReplacedServers): string[] {
   );
 }
 
-/** Returns a warning if a rule reads the series of a replaced server. */
-export function ruleWarning({ kind, name, query }: Rule, replaced: ReplacedServers): string | undefined {
-  for (const matchers of selectorsOf(parse(query))) {
-    const metric = matchers.find((matcher) => selects(matcher, "__name__"))?.value ?? "the series";
+/** Returns a warning for each rule that reads the series of a replaced server, directly or through recording rules. */
+export function ruleWarnings(rules: readonly Rule[], replaced: ReplacedServers): Map<Rule, string> {
+  const selectors = new Map(rules.map((rule) => [rule, selectorsOf(parse(rule.query))]));
+  const inputs = new Map<Rule, LostInput>();
+  for (const [rule, own] of selectors) {
+    const input = lostInputOf(own, replaced);
+    if (input !== undefined) inputs.set(rule, input);
+  }
+  // The loop also visits the entries that it adds, so it follows chains of any length.
+  for (const [{ name }, input] of inputs) {
+    const writers = rules.filter((rule) => rule.kind === "recording" && rule.name === name);
+    if (writers.length === 0 || !writers.every((rule) => inputs.has(rule))) continue;
+    for (const [rule, own] of selectors)
+      if (!inputs.has(rule) && own.some((matchers) => metricOf(matchers) === name))
+        inputs.set(rule, { ...input, recording: name });
+  }
+  return new Map(Array.from(inputs, ([rule, input]) => [rule, ruleWarning(rule, input)]));
+}
+
+function lostInputOf(
+  selectors: readonly (readonly LabelMatcher[])[],
+  replaced: ReplacedServers,
+): LostInput | undefined {
+  for (const matchers of selectors) {
+    const metric = metricOf(matchers) ?? "the series";
     for (const [server, jobs] of replaced) {
       // A name with a colon belongs to a recording rule.
       const isOwnMetric = metric.startsWith(`${server}_`) && !metric.includes(":");
-      if (!isOwnMetric && !matchers.some((matcher) => selectsJob(matcher, server, jobs))) continue;
-      const effect = kind === "recording" ? "records no useful value" : "fires never or forever";
-      const equivalent = equivalents.find(([pattern]) => pattern.test(metric))?.[1];
-      const advice = equivalent === undefined ? "mon has no equivalent" : `mon has ${equivalent}`;
-      return `${name} reads ${metric} of ${titles[server]}, so it ${effect} once that server is stopped; ${advice}`;
+      if (isOwnMetric || matchers.some((matcher) => selectsJob(matcher, server, jobs)))
+        return { server, metric };
     }
   }
   return undefined;
+}
+
+function ruleWarning({ kind, name }: Rule, { server, metric, recording }: LostInput): string {
+  const path = recording === undefined ? "" : ` through ${recording}`;
+  const effect = kind === "recording" ? "records no useful value" : "fires never or forever";
+  const equivalent = equivalents.find(([pattern]) => pattern.test(metric))?.[1];
+  const advice = equivalent === undefined ? "mon has no equivalent" : `mon has ${equivalent}`;
+  return `${name} reads ${metric} of ${titles[server]}${path}, so it ${effect} once that server is stopped; ${advice}`;
+}
+
+function metricOf(matchers: readonly LabelMatcher[]): string | undefined {
+  return matchers.find((matcher) => selects(matcher, "__name__"))?.value;
 }
 
 function selectsJob(matcher: LabelMatcher, server: Server, jobs: readonly string[]): boolean {

@@ -65,6 +65,12 @@ it.each([
     { "a.yml": manifest("Service") + manifest("ServiceMonitor") },
     /ServiceMonitor .* kubernetes_sd_configs/,
   ],
+  ["an empty List", { "a.yml": "apiVersion: v1\nkind: List\nitems: []" }, /Kubernetes List without rules/],
+  [
+    "a List of rules",
+    { "a.yml": "apiVersion: v1\nkind: List\nitems: [{ kind: PrometheusRule }]" },
+    /its spec/,
+  ],
   ["an invalid template", { "a.yml": alertmanager, "a.tmpl": "{{ if }" }, /error .*a\.tmpl/],
   ["an unknown receiver", { "a.yml": "route: { receiver: ops }" }, /error +route/],
 ])("exits with 1 for %s, and still checks the next file", async (_, files, message) => {
@@ -107,4 +113,29 @@ it("recognises the job of Prometheus by its address", async () => {
     "app.rules": ruleFile('up{job="node"}'),
   });
   expect(stdout).toMatch(/the job node appears to scrape Prometheus.*Meta reads up/s);
+});
+
+it("follows recording rules, also in other files and in cycles", async () => {
+  const rules = [
+    { record: "b:sum", expr: "sum(a:rate) or b:sum" },
+    { record: "a:rate", expr: "rate(prometheus_rule_evaluation_failures_total[5m])" },
+  ];
+  const { stdout } = await check({
+    "a.yml": "rule_files: ['*.rules']",
+    "app.rules": ruleFile("b:sum > 0"),
+    "recorded.rules": JSON.stringify({ groups: [{ name: "g", rules }] }),
+  });
+  expect(stdout).toMatch(/Meta reads prometheus_rule_.* through b:sum, .*MonRuleFailing/);
+});
+
+it.each([
+  ["", true],
+  ["0\x82\x01\0", true],
+  ["-----BEGIN CERTIFICATE-----", false],
+])("warns if a ca_file is not PEM: %j", async (ca, warns) => {
+  const { stdout } = await check({
+    "a.yml": "scrape_configs: [{ job_name: j, tls_config: { ca_file: ca } }]",
+    ca,
+  });
+  expect(/warning .*ca_file: .* no certificate in PEM/.test(stdout)).toBe(warns);
 });

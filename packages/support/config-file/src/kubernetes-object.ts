@@ -28,5 +28,7 @@ export function kubernetesObjectProblem(text: string): string | undefined {
     const reader = advice === dataAdvice ? "" : " for the Prometheus Operator";
     return `the file is a Kubernetes ${kind}${reader}: ${advice}`;
   }
-  return undefined;
+  // Other kinds are not refused, because a kubeconfig has one too.
+  if (!/\bkind"?: *["']?List\b/.test(text)) return undefined;
+  return "the file is a Kubernetes List without rules or configuration of Prometheus or Alertmanager";
 }
