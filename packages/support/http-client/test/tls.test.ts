@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { copyFileSync, mkdirSync, readFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, get as nodeGet, type ServerOptions } from "node:https";
 import type { TlsConfig } from "@mon/config-file/http";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
@@ -73,6 +74,16 @@ it.each(["sibling", "installed", "server.key"])(
     await expect(get(await serve(), trusting(name))).rejects.toThrow("certificate");
   },
 );
+
+it.each([
+  ["empty", ""],
+  ["DER", new X509Certificate(read("root")).raw],
+])("says so if ca_file is %s, unless it is not needed", async (name, content) => {
+  writeFileSync(pathOf(name), content);
+  const url = await serve();
+  await expect(get(url, trusting(name))).rejects.toThrow("no certificate in PEM format");
+  expect(await get(url, { ...trusting(name), skipsVerification: true })).toBe("ok");
+});
 
 it("a trusted certificate of a server cannot issue others", async () => {
   await expect(get(await serve(["forged", "server"]), trusting("server"))).rejects.toThrow("certificate");

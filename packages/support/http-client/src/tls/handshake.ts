@@ -77,6 +77,12 @@ function createContext({
   maxVersion,
   rejectUnauthorized,
 }: TlsOptions): SecureContext {
+  const verifies = rejectUnauthorized !== false;
+  const authorities = ca ? certificatesOf(String(ca)) : verifies ? defaultAuthorities() : [];
+  if (ca && verifies && authorities.length === 0)
+    throw new Error(
+      "the CA file has no certificate in PEM format; if it is DER, convert it with openssl x509 -inform der",
+    );
   // Level 1 allows RSA keys of 1,024 bits, which newer releases of Node refuse. TLS before 1.2 works only at level 0.
   const securityLevel = minVersion === "TLSv1" || minVersion === "TLSv1.1" ? 0 : 1;
   return tls.createSecureContext({
@@ -84,7 +90,7 @@ function createContext({
     key,
     minVersion,
     maxVersion,
-    ca: ca ? certificatesOf(String(ca)) : rejectUnauthorized === false ? [] : defaultAuthorities(),
+    ca: authorities,
     // A trusted certificate ends the chain, even if it is an intermediate or the server's own.
     allowPartialTrustChain: true,
     // A level in Node's `--tls-cipher-list` takes precedence.
