@@ -77,7 +77,8 @@ function assertInstallable({ name, root, settings }: Installation): void {
       "a service cannot run from a checkout; install the package first: npm install --global @mon/broker",
     );
   if (root !== undefined) return;
-  if (!existsSync("/run/systemd/system")) throw new Error("systemd is not running on this machine");
+  if (!existsSync("/run/systemd/system"))
+    throw new Error("systemd is not running on this machine; to build an image, add --root <folder>");
   if (process.getuid?.() !== 0) throw new Error("run this as root");
   const unreadable = [process.execPath, programOf(name)].find((file) => protectedHome.test(file));
   if (unreadable !== undefined)
