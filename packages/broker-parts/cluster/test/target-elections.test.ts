@@ -5,7 +5,7 @@ const epochMs = 1_800_000_000_000;
 
 /** A replica that scrapes a target. All times are in seconds. */
 interface Scraper extends Pick<TargetWrite, "replica" | "target" | "isUpKept"> {
-  readonly series?: number[];
+  readonly series?: number[] | ((second: number) => number[]);
   readonly interval?: number;
   readonly offset?: number;
   readonly delay?: number;
@@ -38,28 +38,30 @@ describe.each<[string, (replica: string, request: number) => number]>([
       });
       return { tracker, targets: new TargetElections(tracker, deps) };
     });
-    async function send({ delay = 0, series = [1], ...scraper }: Scraper): Promise<boolean> {
+    async function send({ delay = 0, series: sent = [1], ...scraper }: Scraper): Promise<number> {
+      const series = Array.isArray(sent) ? sent : sent(now - delay);
       const { tracker, targets } = brokers[route(scraper.replica, requests++)]!;
       const timestampMs = deps.now() - 1_000 * delay;
       const write = { ...scraper, series, group: "{}", oldestMs: timestampMs, newestMs: timestampMs };
       const ofGroup = tracker.admit(write)!;
       const admission = targets.admit(write, ofGroup)!;
-      if (!admission.keeps(timestampMs)) return false;
+      const kept = series.filter((hash) => (admission.ofSeries?.(hash) ?? admission).keeps(timestampMs));
+      if (kept.length === 0) return 0;
       for (const each of [ofGroup, admission]) each.stored();
       await tracker.flush();
-      return true;
+      return kept.length;
     }
     return {
       machine,
       losses: () => brokers.flatMap(({ targets }) => targets.losses()),
       groups: () => brokers[0]!.tracker.activeGroups().length,
-      /** Replica a stays elected for the group. @returns how many scrapes of each scraper were kept */
+      /** Replica a stays elected for the group. @returns how many samples of each scraper were kept */
       async run(seconds: number, ...scrapers: Scraper[]): Promise<number[]> {
         const kept = scrapers.map(() => 0);
         for (const end = now + seconds; now < end; now += 5) {
           await send({ replica: "a", target: "other" });
           for (const [i, scraper] of scrapers.entries())
-            if (now % (scraper.interval ?? 10) === (scraper.offset ?? 0) && (await send(scraper))) kept[i]!++;
+            if (now % (scraper.interval ?? 10) === (scraper.offset ?? 0)) kept[i]! += await send(scraper);
           for (const { tracker, targets } of brokers) {
             await tracker.flush();
             await targets.check(async (all) =>
@@ -133,12 +135,56 @@ describe.each<[string, (replica: string, request: number) => number]>([
     expect([await run(300, { ...b, delay: 300 }), losses()]).toEqual([[0], []]);
   });
 
-  it("other series of the same target are listed, unless they are few", async () => {
+  const range = (from: number, length: number) =>
+    Array.from({ length }, (_, i) => Math.imul(from + i, 0x9e37_79b1) >>> 2);
+  const pair = (names: string, series: number[]) =>
+    [...names].map((replica) => ({ replica, target: "db", series }));
+
+  it("three pairs with different series of one target are each stored once, and fail over", async () => {
     const { run, losses } = createCluster();
-    await run(200, { ...a, series: [1, 2] }, { ...b, series: [1, 3, 4] });
-    expect(losses()).toContainEqual({ target: "{} db", isElected: false });
-    await run(300, { ...a, series: [1, 2] }, { ...b, series: [1, 2, 3] });
+    const all = ["ab", "cd", "ef"].flatMap((names, i) => pair(names, range(100 * i, 30)));
+    await run(900, ...all);
+    const kept = await run(700, ...all);
+    expect([0, 2, 4].map((i) => kept.slice(i, i + 2).sort())).toEqual(Array(3).fill([0, 2_100]));
     expect(losses()).toEqual([]);
+    const survivors = all.filter((_, i) => i === 0 || kept[i] === 0);
+    await run(600, ...survivors);
+    expect(await run(100, ...survivors)).toEqual([300, 0, 300, 300]);
+  });
+
+  it("a pair fails over and back although another has the same target and replica names", async () => {
+    const { run } = createCluster();
+    const all = [...pair("ab", [1]), ...pair("ba", [2])];
+    await run(100, ...all);
+    await run(300, ...all.slice(0, 3));
+    expect(await run(100, ...all.slice(0, 3))).toEqual([10, 0, 10]);
+    await run(100, ...all);
+    expect(await run(100, ...all)).toEqual([10, 0, 0, 10]);
+  });
+
+  it.each([
+    [10, true],
+    [1, false],
+  ])("%i series beside 20 common ones are stored (listed: %s)", async (count, isListed) => {
+    const { run, losses } = createCluster();
+    const shards = [...pair("a", range(100, 20)), ...pair("b", [...range(100, 20), ...range(0, count)])];
+    await run(500, ...shards);
+    expect(await run(100, ...shards)).toEqual([200, 10 * count]);
+    expect(losses()[0]).toEqual(isListed ? { target: "{} db", isElected: true } : undefined);
+  });
+
+  it.each([
+    [5, 0, 0],
+    [60, 0, 0],
+    [100, 55, 0],
+    [100, 0, 200],
+  ])("series that live for %i s are duplicates, with delays of %i s and %i s", async (life, ofA, ofB) => {
+    const { run, losses, machine } = createCluster();
+    const series = (second: number) => [1, ...range(5 * Math.floor(second / life), 5)];
+    for (let i = 0; i < 15; i++) {
+      const [, kept] = await run(60, { ...a, series, delay: ofA }, { ...b, series, delay: ofB, offset: 5 });
+      expect([kept, losses(), machine.groups.size]).toEqual([0, [], 1]);
+    }
   });
 
   it("targets leave room for pairs, and stay listed without an election", async () => {

@@ -130,6 +130,24 @@ describe.each([1, 2] as const)("remote write %i", (version) => {
     expect(hashes.map((hash) => hashes.indexOf(hash))).toEqual([0, 1, 2, 1]);
   });
 
+  it("applies the decision for a single series", () => {
+    const discard = { keeps: () => false, stored() {} };
+    const pairs = {
+      settings: { replicaLabel: "__replica__", groupLabels: [] },
+      admit: () => discard,
+      admitTarget: ({ series }: TargetWrite) => ({
+        ...discard,
+        ofSeries: (hash: number) => ({ keeps: () => hash === series[1] }),
+      }),
+      discarded() {},
+      sighted() {},
+    };
+    const request = encode(["eu", "us"].map((region) => floats({ region, __replica__: "a" })));
+    expect(parse(new ReplicaFilter(pairs, request, version).apply())).toEqual(
+      parse(encode([floats({ region: "us" })])),
+    );
+  });
+
   const lag = { __name__: "lag_seconds" };
   const [a, b] = [{ replica: "a" }, { replica: "b" }];
   it.each<[string, string[], SentSeries[][]]>([

@@ -1,4 +1,4 @@
-import { RecentHashes } from "./recent-hashes.ts";
+import { type SeriesBudget, unwatched } from "./series-evidence.ts";
 import { type StoredTarget, TargetEvidence } from "./target-evidence.ts";
 
 /** Asks what a broker has stored of a target, and of some of its series. */
@@ -23,6 +23,10 @@ export interface DuplicateCheckDeps {
 /** Further targets are not checked. */
 const targetsMax = 50_000;
 const questionsMax = 1_000;
+/** A request takes no further question once it has this many series. */
+const askedSeriesMax = 20_000;
+/** Bounds the discarded series that a broker follows, and also those that it watches. */
+const seriesMax = 1_000_000;
 const recentMs = 600_000;
 
 /** Verifies in the background that discarded samples are duplicates. Any broker may have stored the other replica's. */
@@ -31,7 +35,10 @@ export class DuplicateCheck {
   readonly #targets = new Map<string, TargetEvidence>();
   /** The targets with samples that were discarded after their last check, oldest first. */
   readonly #unchecked = new Set<string>();
-  readonly #storedSeries = new RecentHashes();
+  /** By target, the newest stored timestamp of each series that a broker has asked about. */
+  readonly #watched = new Map<string, Map<number, number>>();
+  #watchedCount = 0;
+  readonly #budget: SeriesBudget = { left: seriesMax };
   /** Since when this broker has recorded every target that it has stored. */
   #watchingAtMs: number;
   #rotatedAtMs: number;
@@ -47,7 +54,10 @@ export class DuplicateCheck {
 
   stored(target: string, timestampMs: number, series: readonly number[]): void {
     this.#track(target)?.stored(timestampMs, this.#deps.monotonicNow());
-    for (const hash of series) this.#storedSeries.add(hash);
+    const watched = this.#watched.get(target);
+    if (watched === undefined) return;
+    for (const hash of series)
+      if (timestampMs > (watched.get(hash) ?? timestampMs)) watched.set(hash, timestampMs);
   }
 
   discarded(target: string, timestampMs: number, series: readonly number[]): void {
@@ -55,7 +65,8 @@ export class DuplicateCheck {
     // The duplicates of an old backlog may be forgotten already.
     const evidence = timestampMs > now() - recentMs ? this.#track(target) : undefined;
     if (evidence === undefined) return;
-    evidence.discarded(timestampMs, series, monotonicNow(), failoverTimeoutMs());
+    evidence.discarded(timestampMs, monotonicNow(), failoverTimeoutMs());
+    evidence.series.discarded(timestampMs, series, this.#budget);
     this.#unchecked.add(target);
   }
 
@@ -65,7 +76,7 @@ export class DuplicateCheck {
     return {
       newestMs: hasStored ? storedMs : 0,
       quietMs: this.#deps.monotonicNow() - (hasStored ? storedAtMs : this.#watchingAtMs),
-      missingSeries: series.filter((hash) => !this.#storedSeries.has(hash)),
+      seriesNewestMs: this.#watch(target, series),
     };
   }
 
@@ -74,10 +85,13 @@ export class DuplicateCheck {
     this.#expire();
     const timeoutMs = this.#deps.failoverTimeoutMs();
     const questions: TargetQuestion[] = [];
+    let seriesCount = 0;
     for (const target of this.#unchecked) {
       this.#unchecked.delete(target);
       const series = this.#targets.get(target)?.question(timeoutMs);
-      if (series !== undefined && questions.push({ target, series }) === questionsMax) break;
+      if (series === undefined) continue;
+      seriesCount += series.length;
+      if (questions.push({ target, series }) === questionsMax || seriesCount >= askedSeriesMax) break;
     }
     const others = questions.length > 0 ? await ask(questions) : undefined;
     if (others === undefined) return [];
@@ -93,6 +107,16 @@ export class DuplicateCheck {
     return questions.map(({ target }) => target);
   }
 
+  /** Returns what is known of some series, and watches them from now on. */
+  #watch(target: string, series: readonly number[]): number[] {
+    const watched = this.#watched.get(target) ?? new Map<number, number>();
+    const timestamps = series.map((hash) => watched.get(hash) ?? unwatched);
+    for (const hash of series)
+      if (!watched.has(hash) && this.#watchedCount++ < seriesMax) watched.set(hash, 0);
+    if (watched.size > 0) this.#watched.set(target, watched);
+    return timestamps;
+  }
+
   #track(target: string): TargetEvidence | undefined {
     if (!this.#targets.has(target)) {
       if (this.#targets.size < targetsMax) this.#targets.set(target, new TargetEvidence());
@@ -106,8 +130,16 @@ export class DuplicateCheck {
     const oldestAtMs = atMs - recentMs - 2 * this.#deps.failoverTimeoutMs();
     if (this.#rotatedAtMs > oldestAtMs) return;
     this.#rotatedAtMs = atMs;
-    this.#storedSeries.rotate();
-    for (const [target, { storedAtMs, discardedAtMs }] of this.#targets)
+    this.#watched.clear();
+    this.#watchedCount = 0;
+    this.#budget.left = seriesMax;
+    const nowMs = this.#deps.now();
+    // Brokers with the same salt ask about the same series, so that fewer are watched.
+    const salt = Math.imul(Math.floor(nowMs / recentMs), 0x9e37_79b1);
+    for (const [target, { storedAtMs, discardedAtMs, series }] of this.#targets) {
+      series.renew(nowMs - recentMs, salt);
       if (Math.max(storedAtMs, discardedAtMs) < oldestAtMs) this.#targets.delete(target);
+      else this.#budget.left -= series.size;
+    }
   }
 }

@@ -31,6 +31,8 @@ export interface ReplicaWrite {
 /** Which samples of a {@link ReplicaWrite} to store. */
 export interface Admission {
   keeps(timestampMs: number): boolean;
+  /** Returns the decision for a series, by its hash, if the series of the write are not all treated alike. */
+  ofSeries?(hash: number): Pick<Admission, "keeps">;
   /** Renews the replica's terms. It must be called only after a successful write, so that a failing replica is replaced. */
   stored(): void;
 }

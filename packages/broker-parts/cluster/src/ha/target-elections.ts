@@ -4,6 +4,9 @@
  *
  * Therefore a target that the group's elected replica does not send gets an election of its own, which is recorded like that of any
  * group. It ends when the group's replica sends the target again.
+ *
+ * Two pairs may also send different series of one target. The extra series, which the target's elected replica does not send, form
+ * part 2 of the target. A part is elected and checked like a target, so the series of a third pair move on to part 3.
  */
 import {
   type AskBrokers,
@@ -29,7 +32,7 @@ export interface TargetWrite extends ReplicaWrite {
 interface TargetLoss {
   /** The labels of the group and of the target. */
   readonly target: string;
-  /** Whether the loss has ended, because the target has its own election now. */
+  /** Whether the loss has ended, because the discarded series have their own election now. */
   readonly isElected: boolean;
 }
 
@@ -37,6 +40,8 @@ interface TargetLoss {
 const groupsMax = electionLimits.groups / 2;
 /** Applies until a scrape interval is known. With a longer one, series would be stale between scrapes. */
 const assumedIntervalMs = 300_000;
+const partsMax = 32;
+const partSuffix = / part (\d+)$/;
 const lossesMax = 1_000;
 const listedMs = 600_000;
 
@@ -59,22 +64,12 @@ export class TargetElections {
   /** @returns undefined if the sender must retry */
   admit(sent: TargetWrite, ofGroup: Admission): Admission | undefined {
     const target = `${sent.group} ${sent.target}`.slice(0, electionLimits.groupLength);
-    if (sent.oldestMs > sent.newestMs) return this.#admission(target, sent, ofGroup);
+    if (sent.oldestMs > sent.newestMs) return this.#admitPart(target, sent, ofGroup);
     const write = { ...sent, newestMs: Math.min(sent.newestMs, this.#deps.now()) };
     write.oldestMs = Math.min(write.oldestMs, write.newestMs);
     if (ofGroup.keeps(write.newestMs)) this.#endElection(target, write);
     else this.#beginElection(target, write);
-    const admission = this.#admission(target, write, ofGroup);
-    if (admission === undefined) return undefined;
-    const isKept = admission.keeps(write.newestMs);
-    if (!isKept) this.#check.discarded(target, write.newestMs, write.series);
-    return {
-      keeps: admission.keeps,
-      stored: () => {
-        admission.stored();
-        if (isKept) this.#check.stored(target, write.newestMs, write.series);
-      },
-    };
+    return this.#admitPart(target, write, ofGroup);
   }
 
   respond(question: TargetQuestion): StoredTarget {
@@ -87,9 +82,10 @@ export class TargetElections {
     const checked = await this.#check.run(ask);
     this.#expireLosses();
     for (const target of checked) {
-      const { isUnstored, hasOtherSeries, storedMs, discardedAtMs } = this.#check.evidenceOf(target)!;
+      const { isUnstored, series, storedMs, discardedAtMs } = this.#check.evidenceOf(target)!;
       // A target that was stored before, and is about to get an election, has only the gap of a failover.
-      const isLost = hasOtherSeries || (isUnstored && (storedMs === 0 || !this.#hasRoom()));
+      const isLost =
+        (isUnstored && (storedMs === 0 || !this.#hasRoom())) || series.hasNewLoss || this.#lacksPart(target);
       if (isLost && (this.#losses.size < lossesMax || this.#losses.has(target)))
         this.#losses.set(target, discardedAtMs);
     }
@@ -100,17 +96,67 @@ export class TargetElections {
     this.#expireLosses();
     return Array.from(this.#losses.keys(), (target) => ({
       target,
-      isElected: this.#hasElection(target) && !this.#check.evidenceOf(target)?.hasOtherSeries,
+      isElected: this.#hasExtra(target) ? !this.#lacksPart(target) : this.#hasElection(target),
     }));
   }
 
   #expireLosses(): void {
     const oldestAtMs = this.#deps.monotonicNow() - listedMs;
     for (const [target, atMs] of this.#losses) {
-      const { isUnstored, hasOtherSeries } = this.#check.evidenceOf(target) ?? {};
-      if (atMs < oldestAtMs || !(isUnstored || hasOtherSeries || this.#hasElection(target)))
+      const { isUnstored } = this.#check.evidenceOf(target) ?? {};
+      if (atMs < oldestAtMs || !(isUnstored || this.#hasExtra(target) || this.#hasElection(target)))
         this.#losses.delete(target);
     }
+  }
+
+  /** Applies the election of a target or of a part, and passes its extra series on to the next part. */
+  #admitPart(target: string, write: TargetWrite, inherited: Admission): Admission | undefined {
+    const admission = this.#admission(target, write, inherited);
+    if (admission === undefined) return undefined;
+    const hasSamples = write.oldestMs <= write.newestMs;
+    if (hasSamples && admission.keeps(write.newestMs))
+      return {
+        keeps: admission.keeps,
+        stored: () => {
+          admission.stored();
+          this.#check.stored(target, write.newestMs, write.series);
+        },
+      };
+    if (hasSamples) this.#check.discarded(target, write.newestMs, write.series);
+    return this.#hasExtra(target) ? this.#admitExtra(target, write, admission) : admission;
+  }
+
+  #admitExtra(target: string, write: TargetWrite, ofTarget: Admission): Admission | undefined {
+    const { extra } = this.#check.evidenceOf(target)!.series;
+    const series = write.series.filter((hash) => extra.has(hash));
+    const part = nextPart(target);
+    if (part === undefined || series.length === 0) return ofTarget;
+    if (!this.#hasElection(part)) {
+      if (write.oldestMs > write.newestMs || !this.#hasRoom()) return ofTarget;
+      this.#room!--;
+      this.#tracker.begin({ group: part, replica: write.replica }, write.oldestMs);
+    }
+    const ofPart = this.#admitPart(part, { ...write, series, isUpKept: undefined }, ofTarget);
+    if (ofPart === undefined) return undefined;
+    return {
+      keeps: ofTarget.keeps,
+      ofSeries: (hash) => (extra.has(hash) ? (ofPart.ofSeries?.(hash) ?? ofPart) : ofTarget),
+      stored() {
+        ofTarget.stored();
+        ofPart.stored();
+      },
+    };
+  }
+
+  #hasExtra(target: string): boolean {
+    return (this.#check.evidenceOf(target)?.series.extra.size ?? 0) > 0;
+  }
+
+  /** Whether a limit leaves the extra series of a target without an election. */
+  #lacksPart(target: string): boolean {
+    if (!this.#hasExtra(target)) return false;
+    const part = nextPart(target);
+    return part === undefined || !(this.#hasElection(part) || this.#hasRoom());
   }
 
   #admission(target: string, write: TargetWrite, ofGroup: Admission): Admission | undefined {
@@ -170,6 +216,13 @@ export class TargetElections {
     this.#room ??= groupsMax - this.#tracker.activeGroups().length;
     return this.#room > 0;
   }
+}
+
+/** Names the election for the extra series of a target or of a part. @returns undefined beyond the limits */
+function nextPart(target: string): string | undefined {
+  const number = Number(partSuffix.exec(target)?.[1] ?? 1) + 1;
+  const part = `${target.replace(partSuffix, "")} part ${number}`;
+  return number <= partsMax && part.length <= electionLimits.groupLength ? part : undefined;
 }
 
 /** Unlike that of a group, the first term of a target does not cover earlier timestamps. */

@@ -1,15 +1,14 @@
+import { SeriesEvidence } from "./series-evidence.ts";
+
 /** What one broker has stored of a target. */
 export interface StoredTarget {
   /** The newest timestamp, or 0 if it has stored nothing. */
   readonly newestMs: number;
   /** For how long it has stored nothing. This is at most the time for which it has been watching. */
   readonly quietMs: number;
-  /** Those of the series in question that it has not stored recently. */
-  readonly missingSeries: number[];
+  /** For each series in question, the newest timestamp that it has stored while watching it, or 0, or `unwatched`. */
+  readonly seriesNewestMs: number[];
 }
-
-/** The series with the lowest hashes are a uniform sample of a target's series. */
-const sampleSize = 16;
 
 /**
  * Decides whether the discarded samples of one target are duplicates. Names that end in `AtMs` are monotonic times of arrival, and
@@ -18,8 +17,7 @@ const sampleSize = 16;
 export class TargetEvidence {
   /** Whether no replica of the target is being stored, although one sends it. */
   isUnstored = false;
-  /** Whether the target is being stored, but at least half of its discarded series are not. */
-  hasOtherSeries = false;
+  readonly series: SeriesEvidence = new SeriesEvidence();
   /** The newest stored timestamp, or 0. */
   storedMs = 0;
   storedAtMs: number = Number.NEGATIVE_INFINITY;
@@ -29,9 +27,7 @@ export class TargetEvidence {
   #discardedMs = 0;
   /** Since when samples were discarded without interruption, and none were stored. */
   #quietAtMs = 0;
-  #sampledAtMs = Number.POSITIVE_INFINITY;
-  /** Ascending hashes of the series that were discarded around `#sampledAtMs`. */
-  #sample: number[] = [];
+  #askedAtMs = Number.NEGATIVE_INFINITY;
 
   stored(timestampMs: number, atMs: number): void {
     this.storedMs = Math.max(this.storedMs, timestampMs);
@@ -39,25 +35,21 @@ export class TargetEvidence {
     this.isUnstored = false;
   }
 
-  discarded(timestampMs: number, series: readonly number[], atMs: number, timeoutMs: number): void {
+  discarded(timestampMs: number, atMs: number, timeoutMs: number): void {
     if (this.#discardedMs > 0 && timestampMs > this.#discardedMs)
       this.intervalMs = Math.max(timestampMs - this.#discardedMs, this.intervalMs / 2);
     // After an outage of mon, the elected replica needs time to resume too.
-    if (atMs - this.discardedAtMs >= this.intervalMs + timeoutMs) this.#quietAtMs = this.#sampledAtMs = atMs;
+    if (atMs - this.discardedAtMs >= this.intervalMs + timeoutMs) this.#quietAtMs = atMs;
     this.#discardedMs = Math.max(this.#discardedMs, timestampMs);
     this.discardedAtMs = atMs;
-    this.#sampledAtMs = Math.min(this.#sampledAtMs, atMs);
-    if (atMs - this.#sampledAtMs > timeoutMs / 3) return;
-    for (const hash of series) {
-      if (hash >= (this.#sample[sampleSize - 1] ?? Number.POSITIVE_INFINITY) || this.#sample.includes(hash))
-        continue;
-      this.#sample = [...this.#sample, hash].sort((a, b) => a - b).slice(0, sampleSize);
-    }
   }
 
   /** Returns the series to ask all brokers about, or undefined if there is no reason to ask. */
   question(timeoutMs: number): number[] | undefined {
-    if (this.#isOverdue(this.#sampledAtMs, timeoutMs)) return this.#sample;
+    if (this.discardedAtMs - this.#askedAtMs >= timeoutMs / 2) {
+      this.#askedAtMs = this.discardedAtMs;
+      return this.series.question();
+    }
     return this.#looksUnstored(timeoutMs) ? [] : undefined;
   }
 
@@ -74,16 +66,8 @@ export class TargetEvidence {
     }
     this.isUnstored = this.#looksUnstored(timeoutMs);
     if (series.length === 0) return;
-    const missing = series.filter((hash) =>
-      responses.every(({ missingSeries }) => missingSeries.includes(hash)),
-    );
-    const wasStoredSince = responses.some(
-      ({ newestMs, quietMs }) => newestMs > 0 && atMs - quietMs > this.#sampledAtMs,
-    );
-    // Replicas that scrape themselves differ in a few series.
-    this.hasOtherSeries = wasStoredSince && missing.length >= series.length / 2;
-    this.#sample = [];
-    this.#sampledAtMs = Number.POSITIVE_INFINITY;
+    const timestamps = responses.map(({ seriesNewestMs }) => seriesNewestMs);
+    this.series.judge(series, timestamps, this.storedMs, this.intervalMs + timeoutMs);
   }
 
   #looksUnstored(timeoutMs: number): boolean {

@@ -46,6 +46,7 @@ interface Target {
 /** The offsets of a series that has the replica label. */
 interface ReplicaSeries {
   readonly target: Target;
+  readonly hash: number;
   readonly start: number;
   readonly labelFieldStart: number;
   readonly labelStart: number;
@@ -134,8 +135,10 @@ export class ReplicaFilter {
         );
       if (cursor.haveChanged(targetNames, targetOffsets) || target?.sender !== sender)
         target = this.#targetOf(sender);
+      const hash = cursor.hashWithout(label);
       found.push({
         target,
+        hash,
         start: cursor.start,
         labelFieldStart: label.fieldStart,
         labelStart: label.start,
@@ -143,7 +146,7 @@ export class ReplicaFilter {
         samplesStart: cursor.fields.position,
       });
       const { isUp } = cursor;
-      target.series.push(cursor.hashWithout(label));
+      target.series.push(hash);
       target.hasUp ||= isUp;
       cursor.extend(target);
       extend(sender, target);
@@ -221,7 +224,15 @@ export class ReplicaFilter {
     }
   }
 
-  #compact({ target, start, labelFieldStart, labelStart, labelEnd, samplesStart }: ReplicaSeries): void {
+  #compact({
+    target,
+    hash,
+    start,
+    labelFieldStart,
+    labelStart,
+    labelEnd,
+    samplesStart,
+  }: ReplicaSeries): void {
     const cursor = this.#cursor;
     const { fields } = cursor;
     const head = new ProtoReader(this.#bytes, start);
@@ -229,7 +240,8 @@ export class ReplicaFilter {
     const contentStart = head.enter(fields).position;
     fields.position = samplesStart;
     const { sender } = target;
-    const admission = target.admission ?? (sender.sentBy ?? sender).admission;
+    const admission =
+      target.admission?.ofSeries?.(hash) ?? target.admission ?? (sender.sentBy ?? sender).admission;
     const labelBytes = sender.sentBy === undefined ? labelEnd - labelStart : 0;
     const cuts = [labelStart, labelStart + labelBytes];
     let length = fields.end - contentStart - labelBytes;

@@ -3,6 +3,7 @@ import type { HaFacts } from "./facts.ts";
 import type { Finding } from "./finding.ts";
 
 const pairsMax = 3;
+const targetsMax = 3;
 
 const untracked: Finding = {
   kind: "ha_group_limit",
@@ -34,13 +35,15 @@ export function haFindings(facts: HaFacts): Finding[] {
 function lossFindings({ losses = [], groupLabels }: HaFacts): Finding[] {
   const loss = losses.find(({ isElected }) => !isElected) ?? losses[0];
   if (loss === undefined) return [];
+  const alike = losses.filter(({ isElected }) => isElected === loss.isElected);
+  const targets = [...new Set(alike.map(({ target }) => target))].slice(0, targetsMax).join(" and ");
   return [
     {
       kind: "ha_series_discarded",
       severity: "warning",
-      summary: `series that the elected replica of an HA pair does not send were discarded, such as those of ${loss.target.replace(/\p{C}/gu, "?")}`,
+      summary: `series that the elected replica of an HA pair does not send were discarded, such as those of ${targets.replace(/\p{C}/gu, "?")}`,
       meaning: loss.isElected
-        ? "their first samples are missing, and the target now has its own election"
+        ? "their first samples are missing, and they now have their own election"
         : "they are not stored",
       remedy: `give servers that send different series, such as shards, an external label that no target has, and add it to ha.groupLabels (now [${groupLabels.join(", ")}])`,
       brokerIds: [],

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/ha_peer.proto.
  */
 export const file_mon_v1_ha_peer: GenFile = /*@__PURE__*/
-  fileDesc("ChRtb24vdjEvaGFfcGVlci5wcm90bxIGbW9uLnYxIicKFExpc3RTaWdodGluZ3NSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkikgEKFUxpc3RTaWdodGluZ3NSZXNwb25zZRIqCglzaWdodGluZ3MYASADKAsyFy5tb24udjEuUmVwbGljYVNpZ2h0aW5nEhUKDWhhc191bnRyYWNrZWQYAiABKAgSJAoGbG9zc2VzGAMgAygLMhQubW9uLnYxLkhhVGFyZ2V0TG9zcxIQCghyZXBsaWNhcxgEIAMoCSJkCg9SZXBsaWNhU2lnaHRpbmcSCwoDa2V5GAEgASgJEg0KBWxhYmVsGAIgASgJEg8KB3JlcGxpY2EYAyABKAkSEQoJb2xkZXN0X21zGAQgASgBEhEKCW5ld2VzdF9tcxgFIAEoASIyCgxIYVRhcmdldExvc3MSDgoGdGFyZ2V0GAEgASgJEhIKCmlzX2VsZWN0ZWQYAiABKAgiWAoYRmluZFN0b3JlZFRhcmdldHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSKwoJcXVlc3Rpb25zGAIgAygLMhgubW9uLnYxLkhhVGFyZ2V0UXVlc3Rpb24iMgoQSGFUYXJnZXRRdWVzdGlvbhIOCgZ0YXJnZXQYASABKAkSDgoGc2VyaWVzGAIgAygHIkQKGUZpbmRTdG9yZWRUYXJnZXRzUmVzcG9uc2USJwoHdGFyZ2V0cxgBIAMoCzIWLm1vbi52MS5IYVN0b3JlZFRhcmdldCJNCg5IYVN0b3JlZFRhcmdldBIRCgluZXdlc3RfbXMYASABKAESEAoIcXVpZXRfbXMYAiABKAESFgoObWlzc2luZ19zZXJpZXMYAyADKAcytwEKDUhhUGVlclNlcnZpY2USTAoNTGlzdFNpZ2h0aW5ncxIcLm1vbi52MS5MaXN0U2lnaHRpbmdzUmVxdWVzdBodLm1vbi52MS5MaXN0U2lnaHRpbmdzUmVzcG9uc2USWAoRRmluZFN0b3JlZFRhcmdldHMSIC5tb24udjEuRmluZFN0b3JlZFRhcmdldHNSZXF1ZXN0GiEubW9uLnYxLkZpbmRTdG9yZWRUYXJnZXRzUmVzcG9uc2ViBnByb3RvMw");
+  fileDesc("ChRtb24vdjEvaGFfcGVlci5wcm90bxIGbW9uLnYxIicKFExpc3RTaWdodGluZ3NSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkikgEKFUxpc3RTaWdodGluZ3NSZXNwb25zZRIqCglzaWdodGluZ3MYASADKAsyFy5tb24udjEuUmVwbGljYVNpZ2h0aW5nEhUKDWhhc191bnRyYWNrZWQYAiABKAgSJAoGbG9zc2VzGAMgAygLMhQubW9uLnYxLkhhVGFyZ2V0TG9zcxIQCghyZXBsaWNhcxgEIAMoCSJkCg9SZXBsaWNhU2lnaHRpbmcSCwoDa2V5GAEgASgJEg0KBWxhYmVsGAIgASgJEg8KB3JlcGxpY2EYAyABKAkSEQoJb2xkZXN0X21zGAQgASgBEhEKCW5ld2VzdF9tcxgFIAEoASIyCgxIYVRhcmdldExvc3MSDgoGdGFyZ2V0GAEgASgJEhIKCmlzX2VsZWN0ZWQYAiABKAgiWAoYRmluZFN0b3JlZFRhcmdldHNSZXF1ZXN0Eg8KB25vZGVfaWQYASABKAkSKwoJcXVlc3Rpb25zGAIgAygLMhgubW9uLnYxLkhhVGFyZ2V0UXVlc3Rpb24iMgoQSGFUYXJnZXRRdWVzdGlvbhIOCgZ0YXJnZXQYASABKAkSDgoGc2VyaWVzGAIgAygHIkQKGUZpbmRTdG9yZWRUYXJnZXRzUmVzcG9uc2USJwoHdGFyZ2V0cxgBIAMoCzIWLm1vbi52MS5IYVN0b3JlZFRhcmdldCJlCg5IYVN0b3JlZFRhcmdldBIRCgluZXdlc3RfbXMYASABKAESEAoIcXVpZXRfbXMYAiABKAESGAoQc2VyaWVzX25ld2VzdF9tcxgEIAMoAUoECAMQBFIObWlzc2luZ19zZXJpZXMytwEKDUhhUGVlclNlcnZpY2USTAoNTGlzdFNpZ2h0aW5ncxIcLm1vbi52MS5MaXN0U2lnaHRpbmdzUmVxdWVzdBodLm1vbi52MS5MaXN0U2lnaHRpbmdzUmVzcG9uc2USWAoRRmluZFN0b3JlZFRhcmdldHMSIC5tb24udjEuRmluZFN0b3JlZFRhcmdldHNSZXF1ZXN0GiEubW9uLnYxLkZpbmRTdG9yZWRUYXJnZXRzUmVzcG9uc2ViBnByb3RvMw");
 
 /**
  * The request of ListSightings.
@@ -138,7 +138,7 @@ export type HaTargetLoss = Message<"mon.v1.HaTargetLoss"> & {
   target: string;
 
   /**
-   * Whether the loss has ended, because the target has its own election now.
+   * Whether the loss has ended, because the discarded series have their own election now.
    *
    * @generated from field: bool is_elected = 2;
    */
@@ -250,11 +250,12 @@ export type HaStoredTarget = Message<"mon.v1.HaStoredTarget"> & {
   quietMs: number;
 
   /**
-   * The series of the question that it has not stored recently.
+   * For each series of the question, the newest timestamp that it has stored while watching it, or 0. A question makes it watch the
+   * series, and the value is -1 if it did not before.
    *
-   * @generated from field: repeated fixed32 missing_series = 3;
+   * @generated from field: repeated double series_newest_ms = 4;
    */
-  missingSeries: number[];
+  seriesNewestMs: number[];
 };
 
 /**
