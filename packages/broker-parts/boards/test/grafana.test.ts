@@ -311,3 +311,11 @@ it("imports into a cluster with release 0.3, and marks the panels that lose thei
     "B (differs from the original)",
   ]);
 });
+
+it("keeps the fixed colour of a value, but not that of a line or a slice", () => {
+  const fieldConfig = { defaults: { color: { mode: "fixed", fixedColor: "red" } } };
+  const { panels } = convert({
+    panels: ["stat", "bargauge", "timeseries", "piechart"].map((type) => ({ type, targets, fieldConfig })),
+  });
+  expect(panels.map(({ thresholds }) => thresholds)).toEqual([[{ tone: "bad" }], [{ tone: "bad" }], [], []]);
+});

@@ -25,6 +25,10 @@ const gradients = new Map<string, BoardThreshold["tone"][]>([
   ["continuous-YlRd", ["warning", "bad"]],
 ]);
 
+function isFixed(options: FieldOptions): boolean {
+  return ["fixed", "shades"].includes(new Fields(options.get("color")).string("mode"));
+}
+
 /** Whether Grafana colours values. It also stores default thresholds in panels that do not use them. */
 export function isColoured(panel: Fields, type: BoardPanel["type"], options: FieldOptions): boolean {
   const option = (id: string): Fields => new Fields(options.get(id));
@@ -38,6 +42,8 @@ export function isColoured(panel: Fields, type: BoardPanel["type"], options: Fie
     return /color|gauge|basic/.test(
       option("custom.cellOptions").string("type") || JSON.stringify(options.get("custom.displayMode") ?? ""),
     );
+  // The colours of slices only tell them apart.
+  if (panel.string("type") === "piechart" && isFixed(options)) return false;
   return type === "gauge" || panel.string("options.colorMode") !== "none";
 }
 
@@ -53,6 +59,10 @@ export function thresholdsOf(
   report: PanelReport,
 ): BoardThreshold[] {
   const scheme = (type !== "timeseries" && new Fields(options.get("color")).string("mode")) || "thresholds";
+  if (isFixed(options) && type !== "timeseries") {
+    const tone = toneOf(new Fields(options.get("color")).string("fixedColor"));
+    return tone === "neutral" ? [] : [{ value: undefined, tone }];
+  }
   const gradient = gradients.get(scheme);
   if (scheme !== "thresholds" && gradient === undefined) return [];
   const given = options.get("thresholds");
