@@ -78,6 +78,10 @@ describe("the verdict", () => {
     );
   });
 
+  it("says in a cluster which figures are those of one broker", () => {
+    expect(verdict({ status: status({ clusterId: "c" }) })).toContain("firing · this broker: 412 samples/s");
+  });
+
   it("says that no data arrives, unless hosts report as often as usual", () => {
     const idle = status({ intake: { samplesPerSecond: 0 } });
     const fleet = fleetOf(hostOf("a", { state: "registered" }));

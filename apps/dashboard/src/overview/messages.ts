@@ -32,6 +32,7 @@ const en = {
   firing: (count: number): string => `${counted(count, "alert")} firing`,
   stored: (rate: string): string => `${rate} samples/s stored`,
   acks: (latency: string): string => `acknowledged in ${latency} (p99)`,
+  onThisBroker: (figures: string): string => `this broker: ${figures}`,
   areas: { hosts: "Hosts", alerts: "Alerts", data: "Incoming data", broker: "Broker" },
   since: (time: string): string => `since ${time}`,
   list: (names: readonly string[], more: number): string =>
@@ -112,6 +113,7 @@ export const messages: Catalogue<OverviewMessages> = {
     firing: (count) => `${n(count)} 条告警触发中`,
     stored: (rate) => `每秒写入 ${rate} 个样本`,
     acks: (latency) => `确认延迟 ${latency}（p99）`,
+    onThisBroker: (figures) => `当前 Broker：${figures}`,
     areas: { hosts: "主机", alerts: "告警", data: "数据接入", broker: "Broker" },
     since: (time) => `自 ${time} 起`,
     list: (names, more) => `${names.join("、")}${more > 0 ? ` 及另外 ${n(more)} 个` : ""}`,

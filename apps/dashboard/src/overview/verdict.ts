@@ -47,13 +47,19 @@ export function verdictOf(inputs: VerdictInputs, wording: Wording): Verdict {
 function figures({ status, history, fleet, alerts }: VerdictInputs, { t, format }: Wording): string {
   const ackLatency = status?.intake?.ackLatency;
   const rate = meanSampleRate(history);
-  return [
-    fleet && t.healthy(fleet.hosts.filter((host) => conditionOf(host) === "healthy").length, fleet.total),
-    t.firing(alerts.length),
+  const intake = [
     rate > 0 && t.stored(format.value(rate)),
     ackLatency !== undefined &&
       ackLatency.count > 0n &&
       t.acks(format.value(ackLatency.p99Ms, "milliseconds")),
+  ]
+    .filter(Boolean)
+    .join(" · ");
+  return [
+    fleet && t.healthy(fleet.hosts.filter((host) => conditionOf(host) === "healthy").length, fleet.total),
+    t.firing(alerts.length),
+    // Hosts and alerts are those of the whole cluster, but each broker measures only its own intake.
+    intake && status?.clusterId ? t.onThisBroker(intake) : intake,
   ]
     .filter(Boolean)
     .join(" · ");
