@@ -223,6 +223,49 @@ it("shows the numbers that imported stats ask for, and the one target of many th
   expect(await page.locator(".board-stats data").count()).toBe(60);
 });
 
+it("puts urgent values first in panels that scroll, and marks a line that has ended", async () => {
+  const states = new Map([
+    [35, 0],
+    [36, 2],
+    [37, 3],
+  ]);
+  const samples = Array.from({ length: 40 }, (_, index) => ({
+    name: "pump_state",
+    value: states.get(index) ?? 1,
+    labels: [{ name: "pump", value: `p${index + 10}` }],
+  }));
+  const reports = Array.from({ length: 30 }, (_, index) => ({
+    hostId: "plant",
+    timestampMs: BigInt(Date.now() - 5_000 - (29 - index) * 60_000),
+    samples: index < 10 ? samples : samples.slice(0, -1),
+  }));
+  await site.broker.monitor.push({ reports });
+  const thresholds = [{ tone: "good" }, { value: 2, tone: "warning" }, { value: 3, tone: "bad" }];
+  const pumps = (type: string, title = type, pattern = ".+") => ({
+    type,
+    title,
+    thresholds,
+    width: 8,
+    height: 8,
+    queries: [{ expr: `sum by (pump) (pump_state{pump=~"${pattern}"})` }],
+  });
+  const lists = ["stat", "gauge", "table"];
+  const panels = [...lists.map((type) => pumps(type)), pumps("timeseries"), pumps("stat", "few", "p4[5-7]")];
+  await client().createBoard({ name: "Pumps", layout: { rows: [{ panels }] } });
+  const page = await site.open("#/boards/Pumps");
+  const first = async (title: string) =>
+    (await panel(page, title).locator("data").allTextContents()).slice(0, 4).join();
+  for (const title of lists) {
+    await panel(page, title).getByText("Critical: 1 · Warning: 1").waitFor();
+    expect(await first(title), title).toBe("3,2,0,1");
+  }
+  await expect.poll(() => first("few"), waiting).toBe("0,2,3");
+  expect(await panel(page, "timeseries").getByRole("listitem").first().textContent()).toMatch(/^p49.*until/);
+  expect(await panel(page, "timeseries").getByText("until").count()).toBe(1);
+  await press(page, "pump");
+  await expect.poll(() => first("table"), waiting).toBe("1,1,1,1");
+});
+
 it("undoes a saved edit, imports an export, and says that a range exceeds the retention", async () => {
   const charts = ["One", "Two"].map((title) => ({ title, query: "vector(1)" }));
   const { name, revision } = (await client().createBoard({ name: "Edited", charts })).board!;

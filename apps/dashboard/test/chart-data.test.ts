@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { seriesNamer, statisticsOf, styledLines, valuesOn } from "../src/charts/chart-data.ts";
+import { endOf, seriesNamer, statisticsOf, styledLines, valuesOn } from "../src/charts/chart-data.ts";
 
 it("places samples on the grid, with gaps for missing and infinite values", () => {
   const series = { labels: {}, timesMs: [0, 20, 30], values: [1, 3, Number.POSITIVE_INFINITY] };
@@ -39,4 +39,13 @@ it("gives all lines but one to the targets that are down", () => {
 
 it("leaves gaps out of the statistics of a line", () => {
   expect(statisticsOf([4, null, 1, undefined, 7, null])).toEqual({ last: 7, min: 1, mean: 4, max: 7 });
+});
+
+it.each([
+  [[1, null, null], 10],
+  [[1, 1, null], undefined],
+  [[null, null, 1], undefined],
+  [[1, undefined, undefined], undefined],
+])("finds the early end of the line %j at %s", (values, endMs) => {
+  expect(endOf({ name: "a", values }, [10, 20, 30])).toBe(endMs);
 });

@@ -49,6 +49,13 @@ export function figuresOf({ values, statistics }: Pick<ChartLine, "values" | "st
   return statistics ?? statisticsOf(values);
 }
 
+/** Returns the time of a line's last value if it ends before its chart. One empty step may only be a late sample. */
+export function endOf({ values, comparedWith }: ChartLine, timesMs: readonly number[]): number | undefined {
+  const last = values.findLastIndex((value) => typeof value === "number");
+  const gaps = values.slice(last + 1).filter((value) => value === null).length;
+  return gaps > 1 && comparedWith === undefined ? timesMs[last] : undefined;
+}
+
 /** Why a chart has no values. */
 export type EmptyReason =
   | { readonly kind: "noSeries" | "notFinite" | "noResult" | "filtered" | "oneSample" | "notRead" }

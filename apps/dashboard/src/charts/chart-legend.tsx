@@ -2,12 +2,14 @@ import type { VNode } from "preact";
 import { useMessages } from "../i18n/language.ts";
 import { formatValue, type Unit } from "../i18n/unit.ts";
 import { type Column, Table } from "../ui/table.tsx";
-import { figuresOf, type StyledLine } from "./chart-data.ts";
+import { endOf, figuresOf, type StyledLine } from "./chart-data.ts";
+import { LineEnd } from "./line-end.tsx";
 import { messages } from "./messages.ts";
 import { Swatch } from "./swatch.tsx";
 
 interface ChartLegendProps {
   readonly lines: readonly StyledLine[];
+  readonly timesMs: readonly number[];
   readonly unit: Unit;
   readonly isTable: boolean;
   /** The name of the only line that is shown. */
@@ -19,6 +21,7 @@ interface ChartLegendProps {
 /** The names of the lines with their last values, or as a table with their statistics. A click shows one line alone. */
 export function ChartLegend({
   lines,
+  timesMs,
   unit,
   isTable,
   isolated,
@@ -50,7 +53,16 @@ export function ChartLegend({
   };
   if (isTable) {
     const columns: Column<Row>[] = [
-      { id: "name", title: t.legend, isRowHeader: true, cell: toggle },
+      {
+        id: "name",
+        title: t.legend,
+        isRowHeader: true,
+        cell: (row) => (
+          <>
+            {toggle(row)} <LineEnd line={row.line} timesMs={timesMs} />
+          </>
+        ),
+      },
       ...(["last", "min", "mean", "max"] as const).map((id) => ({
         id,
         title: t.statistics[id],
@@ -61,12 +73,16 @@ export function ChartLegend({
     ];
     return <Table label={t.legend} columns={columns} rows={rows} rowKey={({ index }) => `${index}`} />;
   }
+  // The list scrolls, so lines that have ended come first, unless most have.
+  const ended = rows.filter(({ line }) => endOf(line, timesMs) !== undefined);
+  const listed = 2 * ended.length < rows.length ? [...new Set([...ended, ...rows])] : rows;
   return (
     <ul class="ui-chart-legend" aria-label={t.legend}>
-      {rows.map((row) => (
+      {listed.map((row) => (
         <li key={row.index}>
           {toggle(row)}
           {figure(row.statistics.last, row.line)}
+          <LineEnd line={row.line} timesMs={timesMs} />
         </li>
       ))}
     </ul>

@@ -9,6 +9,7 @@ import { type ChartData, type EmptyReason, figuresOf, type StyledLine, styledLin
 import { ChartLegend } from "./chart-legend.tsx";
 import { ChartPlot } from "./chart-plot.tsx";
 import { ChartValues } from "./chart-values.tsx";
+import { LineEnd } from "./line-end.tsx";
 import { messages } from "./messages.ts";
 import type { PlotModel, PlotStyle } from "./plot-options.ts";
 import { useLimit } from "./use-limit.tsx";
@@ -77,6 +78,7 @@ export function Chart(props: ChartProps): VNode {
         <div class="ui-chart-head">
           <h2 title={title}>{title}</h2>
           {last !== undefined && <data value={last}>{format.value(last, unit)}</data>}
+          {hasHeadline && <LineEnd line={lines[0]!} timesMs={timesMs} />}
           {props.actions}
         </div>
       )}
@@ -93,6 +95,7 @@ export function Chart(props: ChartProps): VNode {
           {legend !== "none" && !hasHeadline && (
             <ChartLegend
               lines={lines}
+              timesMs={timesMs}
               unit={unit}
               isTable={legend === "table"}
               isolated={isolated}

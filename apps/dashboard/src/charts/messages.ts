@@ -23,6 +23,7 @@ const en = {
   isolate: "Click to show only this series",
   omitted: (shown: number, total: number): string =>
     `Showing ${shown} of ${total} series, with the highest, lowest and most unusual.`,
+  until: (time: string): string => `until ${time}`,
   showMore: "Show more",
   showAll: "Show all",
   more: (count: number): string => `and ${count} more`,
@@ -56,6 +57,7 @@ export const messages: Catalogue<typeof en> = {
     legend: "序列",
     isolate: "点击仅显示此序列",
     omitted: (shown, total) => `共 ${total} 条序列，显示其中 ${shown} 条，包括最高、最低和最异常的序列。`,
+    until: (time) => `止于 ${time}`,
     showMore: "显示更多",
     showAll: "显示全部",
     more: (count) => `另有 ${count} 条`,

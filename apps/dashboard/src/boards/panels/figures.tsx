@@ -8,6 +8,8 @@ import { Icon } from "../../ui/icon.tsx";
 import { messages } from "../messages.ts";
 import { textOf, toneOf } from "./display.ts";
 import { type PanelSeries, rankingsOf } from "./panel-series.ts";
+import { ScrollingValues } from "./scrolling-values.tsx";
+import { urgentFirst } from "./urgency.ts";
 
 export interface FiguresProps {
   readonly panel: BoardPanel;
@@ -94,18 +96,22 @@ function FigureList({ panel, series, bar }: FiguresProps & { bar?: (series: Pane
   );
   return (
     <>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
-      <ul class={bar === undefined ? "board-stats" : "board-bars"} tabIndex={0} aria-label={panel.title}>
-        {shown.map((each, index) => (
-          <li key={index}>
-            <span class="muted" title={each.name}>
-              {each.name}
-            </span>
-            <Figure {...each} />
-            {bar?.(each)}
-          </li>
-        ))}
-      </ul>
+      <ScrollingValues cells={series}>
+        {(isTooLong) => (
+          // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
+          <ul class={bar === undefined ? "board-stats" : "board-bars"} tabIndex={0} aria-label={panel.title}>
+            {(isTooLong ? urgentFirst(shown, (each) => [each], series) : shown).map((each, index) => (
+              <li key={index}>
+                <span class="muted" title={each.name}>
+                  {each.name}
+                </span>
+                <Figure {...each} />
+                {bar?.(each)}
+              </li>
+            ))}
+          </ul>
+        )}
+      </ScrollingValues>
       {rest}
     </>
   );

@@ -8,7 +8,9 @@ import { messages } from "../messages.ts";
 import { displayOf } from "./display.ts";
 import { Figure, type FiguresProps } from "./figures.tsx";
 import { LEGEND_LABEL, rankingsOf } from "./panel-series.ts";
+import { ScrollingValues } from "./scrolling-values.tsx";
 import { labelNames, type TableRow, tableRows } from "./table-rows.ts";
+import { type Cell, urgentFirst } from "./urgency.ts";
 
 const ROWS_MAX = 200;
 const collator = new Intl.Collator("en", { numeric: true });
@@ -17,11 +19,14 @@ interface SortedColumn extends Column<TableRow> {
   readonly compare: (a: TableRow, b: TableRow) => number;
 }
 
-/** A column for each label and each query. Rows are in the order of the results until the user sorts them. */
+/** A column for each label and each query. If the rows do not fit, the urgent ones come first until the user sorts them. */
 export function PanelTable({ panel, series }: FiguresProps): VNode {
   const t = useMessages(messages);
   const [sort, setSort] = useState<TableSort>();
   const rows = useMemo(() => tableRows(series), [series]);
+  // An empty cell can have a colour too.
+  const blanks = panel.queries.map((_, index) => ({ value: undefined, display: displayOf(panel, index) }));
+  const cellsOf = ({ cells }: TableRow): Cell[] => blanks.map((blank, index) => cells[index] ?? blank);
   const isAlone = panel.queries.length === 1;
   const hasSeveralMetrics =
     isAlone && series.some(({ labels }) => labels.__name__ !== series[0]!.labels.__name__);
@@ -39,7 +44,7 @@ export function PanelTable({ panel, series }: FiguresProps): VNode {
       };
     }),
     ...panel.queries.flatMap(({ legend }, index): SortedColumn | [] => {
-      const display = displayOf(panel, index);
+      const { display } = blanks[index]!;
       if (display.hidden) return [];
       const absent = display.missing ? <Figure value={undefined} unit="none" display={display} /> : "–";
       const rank = ({ cells }: TableRow): number => cells[index]?.value ?? -Number.MAX_VALUE;
@@ -65,14 +70,18 @@ export function PanelTable({ panel, series }: FiguresProps): VNode {
   ]);
   return (
     <>
-      <Table
-        label={panel.title}
-        columns={columns}
-        rows={shown}
-        rowKey={({ id }) => `${id}`}
-        sort={sort}
-        onSort={setSort}
-      />
+      <ScrollingValues cells={rows.flatMap(cellsOf)}>
+        {(isTooLong) => (
+          <Table
+            label={panel.title}
+            columns={columns}
+            rows={isTooLong && compare === undefined ? urgentFirst(shown, cellsOf, series) : shown}
+            rowKey={({ id }) => `${id}`}
+            sort={sort}
+            onSort={setSort}
+          />
+        )}
+      </ScrollingValues>
       {rest}
     </>
   );
