@@ -223,18 +223,19 @@ export class ReportDeadlines {
     const timestampMs = atMs - delayMs;
     host.timestampMs = timestampMs;
     const wasKnown = host.isKnown;
-    // A gap is not learned from if this broker may have caused it, or if too few others are known to recognize it as an outage. A
-    // second one in a row is, since the interval may have changed.
-    host.isGapSkipped =
-      !host.isGapSkipped &&
+    // A gap is not learned from if this broker may have caused it, or if too few others are known to recognize it as an outage.
+    // Further ones in a row are, since the interval may have changed.
+    const isGapDoubtful =
       !host.isExpected &&
       atMs - host.lastMs > lostIntervals * (host.intervalMs ?? Number.POSITIVE_INFINITY) &&
       (host.rhythm.intervalMs === undefined || this.#deps.mayHaveMissed(host.lastMs));
+    const isGapSkipped = isGapDoubtful && !host.wasGapDoubtful;
+    host.wasGapDoubtful = isGapDoubtful;
     // The host was wrongly taken for silent, so its saved interval no longer applies.
-    if (isDown && !host.isExpected && !host.isGapSkipped) host.former = undefined;
+    if (isDown && !host.isExpected && !isGapSkipped) host.former = undefined;
     if (host.isExpected || (known !== undefined && host.rhythm.intervalMs === undefined))
       host.rhythm = new ReportRhythm(atMs, delayMs, known, host.former?.intervalMs);
-    else if (host.isGapSkipped) host.rhythm.skipTo(atMs, delayMs);
+    else if (isGapSkipped) host.rhythm.skipTo(atMs, delayMs);
     else host.rhythm.heard(atMs, delayMs);
     if (atMs > host.lastMs) host.lastMs = atMs;
     if (timestampMs > host.endMs) host.endMs = Number.POSITIVE_INFINITY;
@@ -334,8 +335,8 @@ class TrackedHost {
   endMs: number = Number.POSITIVE_INFINITY;
   /** Whether the host was taken over by `expect`, and has not reported since. */
   isExpected = false;
-  /** Whether the gap before the last report was left out of the rhythm. */
-  isGapSkipped = false;
+  /** Whether the gap before the last report may have been an outage that the rhythm cannot recognize. */
+  wasGapDoubtful = false;
   /** Follows the old reports that have arrived since the last fresh one. */
   pace: ReportPace | undefined;
   behindMs: number | undefined;

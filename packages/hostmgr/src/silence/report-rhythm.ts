@@ -165,8 +165,11 @@ export class ReportRhythm {
     if (wasSilent) {
       this.#silentGapMs = gapMs;
       this.#returnedMs = atMs;
-      // A single outage is ignored. Two in close succession indicate a longer interval, so learning starts again.
-      if (!isRepeated) return;
+      // A single outage counts only towards a run. Two in close succession indicate a longer interval, so learning starts again.
+      if (!isRepeated) {
+        this.#followRun(gapMs);
+        return;
+      }
       this.#weight = 0;
       this.#gaps = 0;
     }
