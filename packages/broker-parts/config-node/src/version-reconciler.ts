@@ -14,6 +14,13 @@ import type { ConfigCluster } from "./config-cluster.ts";
 import { type Configure, type LocalConfig, problemLines } from "./local-config.ts";
 import { ringCommandOf } from "./ring-keys.ts";
 
+/** The defaults that earlier releases had. The change of a default is not an edit, and must not undo `monctl config set`. */
+const formerDefaults: Settings = {
+  "limits.labelsMax": "32",
+  "limits.labelValueBytesMax": "2KiB",
+  "limits.httpBodyBytesMax": "256KiB",
+};
+
 export interface VersionReconcilerDeps {
   readonly nodeId: string;
   readonly local: LocalConfig;
@@ -155,6 +162,9 @@ export class VersionReconciler {
     const { number, settings } = newestOf(state);
     const changes = local.ownValues
       .filter(({ key, value }) => (known[key] ?? value) !== value)
+      .filter(
+        ({ key }) => local.own.settings.get(key)!.origin !== "default" || known[key] !== formerDefaults[key],
+      )
       .map(({ key, value }) => ({ key, before: settings[key] ?? known[key]!, after: value }));
     if (changes.length === 0) return undefined;
     const kept: Settings = Object.fromEntries(
