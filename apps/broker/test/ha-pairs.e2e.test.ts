@@ -122,29 +122,32 @@ describe("an HA pair (P16)", { timeout: 300_000 }, () => {
     await expect.poll(() => electedAt(restarted), waiting).toEqual(["2"]);
   });
 
-  it("stores and reports a target and series that only other replicas send, to another broker", async () => {
-    await using cluster = await BrokerCluster.start(
-      ["a", "b", "c"],
-      flagsOf("ha.replicaLabel=replica", "ha.failoverTimeoutMs=8s"),
-    );
-    await cluster.settled(["a", "b", "c"]);
-    const [a, b, c] = [cluster.broker("a"), cluster.broker("b"), cluster.broker("c")];
-    await expect.poll(() => write(a, 1).then(() => electedAt(b)), slowly).toEqual(["1"]);
-    await expect
-      .poll(async () => {
-        await write(a, 1);
-        await Promise.all([write(b, 2), write(b, 2, Date.now(), { instance: "web-2:80" })]);
-        return await electedAt(c);
-      }, slowly)
-      .toEqual(["1", "2"]);
-    expect(await stored(c)).toMatch(/^(1+2+|2+1+)$/);
-    await expect.poll(() => monctl(c, "status").catch(String), slowly).toMatch(/discarded.*web-2:80/s);
+  it.runIf(process.env.MON_TEST === "full")(
+    "stores and reports a target and series that only other replicas send, to another broker",
+    async () => {
+      await using cluster = await BrokerCluster.start(
+        ["a", "b", "c"],
+        flagsOf("ha.replicaLabel=replica", "ha.failoverTimeoutMs=8s"),
+      );
+      await cluster.settled(["a", "b", "c"]);
+      const [a, b, c] = [cluster.broker("a"), cluster.broker("b"), cluster.broker("c")];
+      await expect.poll(() => write(a, 1).then(() => electedAt(b)), slowly).toEqual(["1"]);
+      await expect
+        .poll(async () => {
+          await write(a, 1);
+          await Promise.all([write(b, 2), write(b, 2, Date.now(), { instance: "web-2:80" })]);
+          return await electedAt(c);
+        }, slowly)
+        .toEqual(["1", "2"]);
+      expect(await stored(c)).toMatch(/^(1+2+|2+1+)$/);
+      await expect.poll(() => monctl(c, "status").catch(String), slowly).toMatch(/discarded.*web-2:80/s);
 
-    await expect
-      .poll(async () => {
-        await Promise.all([write(a, 1), write(b, 3, Date.now(), { region: "us" })]);
-        return (await ask(c.httpUrl, 'up{region="us"}', Date.now() / 1_000)).data.result;
-      }, slowly)
-      .toHaveLength(1);
-  });
+      await expect
+        .poll(async () => {
+          await Promise.all([write(a, 1), write(b, 3, Date.now(), { region: "us" })]);
+          return (await ask(c.httpUrl, 'up{region="us"}', Date.now() / 1_000)).data.result;
+        }, slowly)
+        .toHaveLength(1);
+    },
+  );
 });

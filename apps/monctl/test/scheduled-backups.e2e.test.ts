@@ -117,33 +117,37 @@ it.each([
   });
 });
 
-it("an acknowledgement applies although the new broker has raised its alert before the restore", {
-  timeout,
-}, async () => {
-  await using temp = await TempDirectory.create();
-  const file = join(temp.path, "reports.backup");
-  const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
-  const startFiring = async () => {
-    const broker = await BrokerProcess.start({ args: set("alerts.everyMs=1s") });
-    await broker.alerts.applyRules({
-      name: "mine",
-      text: "groups: [{name: g, rules: [{alert: Mine, expr: vector(1)}]}]",
-    });
-    await expect
-      .poll(
-        async () => (await fetch(`${broker.httpUrl}/api/v1/query?query=ALERTS_FOR_STATE`)).text(),
-        waiting,
-      )
-      .toContain("Mine");
-    return broker;
-  };
-  await using lost = await startFiring();
-  await vi.waitFor(() => lost.alerts.acknowledgeAlerts({ matchers, createdBy: "ann" }), waiting);
-  await monctl({ MON_BROKER: lost.address }, "backup", "create", file);
-  await using next = await startFiring();
-  await restore({ MON_BROKER: next.address }, temp.path);
-  expect(await monctl({ MON_BROKER: next.address }, "alert", "ls", "--json")).toContain('"ann"');
-});
+it.runIf(process.env.MON_TEST === "full")(
+  "an acknowledgement applies although the new broker has raised its alert before the restore",
+  {
+    timeout,
+  },
+  async () => {
+    await using temp = await TempDirectory.create();
+    const file = join(temp.path, "reports.backup");
+    const matchers = [{ label: "alertname", type: "=", value: "Mine" }];
+    const startFiring = async () => {
+      const broker = await BrokerProcess.start({ args: set("alerts.everyMs=1s") });
+      await broker.alerts.applyRules({
+        name: "mine",
+        text: "groups: [{name: g, rules: [{alert: Mine, expr: vector(1)}]}]",
+      });
+      await expect
+        .poll(
+          async () => (await fetch(`${broker.httpUrl}/api/v1/query?query=ALERTS_FOR_STATE`)).text(),
+          waiting,
+        )
+        .toContain("Mine");
+      return broker;
+    };
+    await using lost = await startFiring();
+    await vi.waitFor(() => lost.alerts.acknowledgeAlerts({ matchers, createdBy: "ann" }), waiting);
+    await monctl({ MON_BROKER: lost.address }, "backup", "create", file);
+    await using next = await startFiring();
+    await restore({ MON_BROKER: next.address }, temp.path);
+    expect(await monctl({ MON_BROKER: next.address }, "alert", "ls", "--json")).toContain('"ann"');
+  },
+);
 
 it("restored settings neither replace later changes nor delete samples at once", { timeout }, async () => {
   await using source = await BrokerProcess.start();
@@ -188,51 +192,57 @@ it("the status names a failed backup at once, until one succeeds", { timeout }, 
   expect(await status()).not.toContain("scheduled backup");
 });
 
-it("one setting covers a cluster that grows, and a restore brings back nothing that was deleted", {
-  timeout,
-}, async () => {
-  await using temp = await TempDirectory.create();
-  const [port] = await freePorts(1);
-  const common = set(`store.backup.directory=${temp.path}`, "store.backup.incremental=true");
-  await using a = await BrokerProcess.start({
-    args: [
-      "--node-id",
-      "a",
-      "--bootstrap",
-      "--peer-port",
-      `${port}`,
-      ...common,
-      ...set("store.backup.everyMs=1d"),
-    ],
-  });
-  const env = { MON_BROKER: a.address };
-  const status = async () => JSON.parse(await monctl(env, "status", "--json"));
-  await vi.waitFor(() => createClient(BoardService, a.transport).createBoard({ name: "Shop" }), waiting);
-  await vi.waitFor(() => monctl(env, "push", "--host", "web-1", "kept=1", "deleted=2"), waiting);
-  await monctl(env, "cluster", "backup", "--all", temp.path);
-  await monctl(env, "board", "delete", "Shop");
-  await monctl(env, "delete", "deleted", "--yes");
-  const deletedMs = Date.now();
+it.runIf(process.env.MON_TEST === "full")(
+  "one setting covers a cluster that grows, and a restore brings back nothing that was deleted",
+  {
+    timeout,
+  },
+  async () => {
+    await using temp = await TempDirectory.create();
+    const [port] = await freePorts(1);
+    const common = set(`store.backup.directory=${temp.path}`, "store.backup.incremental=true");
+    await using a = await BrokerProcess.start({
+      args: [
+        "--node-id",
+        "a",
+        "--bootstrap",
+        "--peer-port",
+        `${port}`,
+        ...common,
+        ...set("store.backup.everyMs=1d"),
+      ],
+    });
+    const env = { MON_BROKER: a.address };
+    const status = async () => JSON.parse(await monctl(env, "status", "--json"));
+    await vi.waitFor(() => createClient(BoardService, a.transport).createBoard({ name: "Shop" }), waiting);
+    await vi.waitFor(() => monctl(env, "push", "--host", "web-1", "kept=1", "deleted=2"), waiting);
+    await monctl(env, "cluster", "backup", "--all", temp.path);
+    await monctl(env, "board", "delete", "Shop");
+    await monctl(env, "delete", "deleted", "--yes");
+    const deletedMs = Date.now();
 
-  await using _b = await BrokerProcess.start({
-    args: ["--node-id", "b", "--join", `127.0.0.1:${port}`, "--peer-port", "0", ...common],
-  });
-  await expect.poll(() => monctl(env, "status"), waiting).toContain("warning: no backups are scheduled on b");
-  expect((await status()).backups.restorableUntilMs).toBeNull();
-  await monctl(env, "config", "set", "store.backup.everyMs=1d");
-  await expect
-    .poll(async () => (await status()).backups.restorableUntilMs ?? 0, waiting)
-    .toBeGreaterThan(deletedMs);
-  // A delete raises the epoch of the ring. It must not start backups, which would evict those from before it.
-  await monctl(env, "delete", "kept", "--yes");
-  expect((await status()).backups.restorableUntilMs).toBeGreaterThan(deletedMs);
+    await using _b = await BrokerProcess.start({
+      args: ["--node-id", "b", "--join", `127.0.0.1:${port}`, "--peer-port", "0", ...common],
+    });
+    await expect
+      .poll(() => monctl(env, "status"), waiting)
+      .toContain("warning: no backups are scheduled on b");
+    expect((await status()).backups.restorableUntilMs).toBeNull();
+    await monctl(env, "config", "set", "store.backup.everyMs=1d");
+    await expect
+      .poll(async () => (await status()).backups.restorableUntilMs ?? 0, waiting)
+      .toBeGreaterThan(deletedMs);
+    // A delete raises the epoch of the ring. It must not start backups, which would evict those from before it.
+    await monctl(env, "delete", "kept", "--yes");
+    expect((await status()).backups.restorableUntilMs).toBeGreaterThan(deletedMs);
 
-  await using target = await BrokerProcess.start();
-  await restore({ MON_BROKER: target.address }, temp.path, "--no-state");
-  const names = await (await fetch(`${target.httpUrl}/api/v1/label/__name__/values`)).text();
-  expect(names.match(/"(kept|deleted)"/g)).toEqual(['"kept"']);
-  expect((await createClient(BoardService, target.transport).listBoards({})).boards).toEqual([]);
-});
+    await using target = await BrokerProcess.start();
+    await restore({ MON_BROKER: target.address }, temp.path, "--no-state");
+    const names = await (await fetch(`${target.httpUrl}/api/v1/label/__name__/values`)).text();
+    expect(names.match(/"(kept|deleted)"/g)).toEqual(['"kept"']);
+    expect((await createClient(BoardService, target.transport).listBoards({})).boards).toEqual([]);
+  },
+);
 
 it.runIf(hasSeaweedfs)(
   "three secured brokers are recovered from S3 with seven commands, and record the loss",
