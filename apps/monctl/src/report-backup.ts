@@ -81,7 +81,7 @@ async function send(
         yield { ...options, chunk: piece.subarray(at, at + chunkBytes) };
   };
   return await sendWithin(
-    settings.timeoutChosen ? settings.timeoutMs : Math.max(settings.timeoutMs, restoreTimeoutMs),
+    settings.timeoutChosen ? settings.timeoutMs : restoreTimeoutMs,
     requests(),
     (messages, silence) => broker.admin.restore(messages, { signal: AbortSignal.any([silence, stop]) }),
   ).finally(() => output.endProgress());

@@ -36,7 +36,7 @@ export interface Settings {
   tokenFile: string | undefined;
   /** The timeout for connecting, for a unary call, and between two messages of a stream. */
   timeoutMs: number;
-  /** Whether a flag of this command has set the timeout. */
+  /** Whether a flag or a variable has set the timeout. */
   timeoutChosen?: true;
   format: Format;
   /** Whether the user chose the format explicitly. */
@@ -85,7 +85,7 @@ export function resolveSettings(
     keyFile,
     ...tokenFrom(flags, env),
     timeoutMs: parseTimeout(timeout.text, timeout.field),
-    ...(flags.timeout && { timeoutChosen: true }),
+    ...((flags.timeout || env.MON_TIMEOUT) && { timeoutChosen: true }),
     format: resolveFormat(flags),
     formatChosen: flags.json === true || flags.output !== undefined,
     headers: flags.headers ?? true,
