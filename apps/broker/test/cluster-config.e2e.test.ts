@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Code, createClient } from "@connectrpc/connect";
 import { AccessRole, Reason, ScalingService } from "@mon/proto";
@@ -151,7 +151,7 @@ describe("the configuration of three brokers", () => {
       expect(brokers.filter(({ hasResponded }) => !hasResponded)).toMatchObject([{ brokerId: away }]);
       const { stdout } = await cluster.restart(away);
       // On a very busy machine, where no majority responds within seconds, the broker starts serving before it applies the version.
-      if (isFull) expect(stdout).toMatch(/"configuration version applied".*"serving"/s);
+      expect(stdout).toMatch(/"configuration version applied".*"serving"/s);
       await expect
         .poll(async () => (await admin(away).status({})).store!.retentionMs, waiting)
         .toBe(30n * day);
@@ -202,6 +202,8 @@ describe("the configuration of three brokers", () => {
       const change = set(asked, Object.fromEntries(keys.map((key) => [key, value])));
       if (isAsked) await change.catch(() => {});
       else await change;
+      const isFaultPending = () => existsSync(join(cluster.broker(leader).dataDir, "fault"));
+      await expect.poll(isFaultPending, waiting).toBe(false);
       await cluster.broker(leader).exited;
       await cluster.restart(leader);
       await whole();

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { ClusterNode } from "@mon/cluster-node/member";
 import { LocalConfig } from "@mon/config-node";
 import { Intake } from "@mon/intake";
+import { configPart } from "@mon/shared-state/internal";
 
 /**
  * Preloaded into a broker: injects, once, the fault named in the file `fault` in its data directory. `fail` throws halfway through
@@ -34,15 +35,20 @@ before(Intake.prototype, "configureBatching", () => {
   if (isAt("fail")) throw new Error("the intake is broken");
 });
 
-const versionsOf = Object.getOwnPropertyDescriptor(ClusterNode.prototype, "configVersions")!.get!;
-Object.defineProperty(ClusterNode.prototype, "configVersions", {
+const logOf = Object.getOwnPropertyDescriptor(ClusterNode.prototype, "sharedLog")!.get!;
+Object.defineProperty(ClusterNode.prototype, "sharedLog", {
   get() {
-    const log: ClusterNode["configVersions"] = versionsOf.call(this);
-    const propose: typeof log.propose = async (command) => {
-      dieAt(`before ${command.type}`);
-      await log.propose(command);
-      dieAt(`after ${command.type}`);
+    const log: ClusterNode["sharedLog"] = logOf.call(this);
+    const open = (wanted: typeof configPart): unknown => {
+      const part = log.open(wanted);
+      if (wanted.number !== configPart.number) return part;
+      const propose: typeof part.propose = async (command, options) => {
+        dieAt(`before ${command.type}`);
+        await part.propose(command, options);
+        dieAt(`after ${command.type}`);
+      };
+      return Object.create(part, { propose: { value: propose } });
     };
-    return Object.create(log, { propose: { value: propose } });
+    return { open };
   },
 });
