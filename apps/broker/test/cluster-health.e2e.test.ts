@@ -103,14 +103,7 @@ describe("the health of a cluster", { timeout: 300_000 }, () => {
     const brokers = [...cluster.brokers.values()];
     const leader = cluster.broker((await cluster.broker("a").admin.getRaftStatus({})).leaderId);
     const follower = brokers.find((broker) => broker !== leader)!;
-    const evaluated = async (group: string, afterMs: number): Promise<string[]> =>
-      (await leader.alerts.listRuleGroups({})).groups
-        .filter(({ name, rules }) => name === group && rules[0]!.evaluatedAtMs > afterMs)
-        .map(({ brokerId }) => brokerId);
-    // The group has its final owner once the brokers have told each other that they all evaluate rules.
-    await expect.poll(() => evaluated("broker", 0), waiting).toEqual(three);
-    const exchangedMs = Date.now() + 3_000;
-    const evaluatorId = await vi.waitUntil(async () => (await evaluated("cluster", exchangedMs))[0], waiting);
+    const evaluatorId = await cluster.clusterRulesOwner("a");
     leader.signal("SIGSTOP");
     await inbox.fires("MonBrokerDown");
     leader.signal("SIGCONT");

@@ -63,7 +63,7 @@ describe.runIf(process.env.MON_TEST === "full" && FaultyDisks.isPossible())(
         expect(owned).toHaveLength(1);
         return owned[0]!.brokerId;
       };
-      const nodeId = await vi.waitFor(() => ownerAt(cluster.broker("a")), waiting);
+      const nodeId = await cluster.clusterRulesOwner("a");
       const other = cluster.broker(ids.find((id) => id !== nodeId)!);
       const leader = async (): Promise<string> => (await other.admin.getRaftStatus({})).leaderId;
       await vi.waitFor(async () => {

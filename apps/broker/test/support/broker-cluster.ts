@@ -99,6 +99,17 @@ export class BrokerCluster implements AsyncDisposable {
     }, waiting);
   }
 
+  /** Returns the owner of the starter group `cluster`. It is final once the brokers have told each other that they all evaluate rules. */
+  async clusterRulesOwner(asked: string): Promise<string> {
+    const evaluated = async (group: string, afterMs: number): Promise<string[]> =>
+      (await this.broker(asked).alerts.listRuleGroups({})).groups
+        .filter(({ name, rules }) => name === group && rules[0]!.evaluatedAtMs > afterMs)
+        .map(({ brokerId }) => brokerId);
+    await expect.poll(() => evaluated("broker", 0), waiting).toEqual([...this.brokers.keys()].sort());
+    const exchangedMs = Date.now() + 3_000;
+    return await vi.waitUntil(async () => (await evaluated("cluster", exchangedMs))[0], waiting);
+  }
+
   /** Returns a member as broker `asked` sees it. */
   async memberOf(nodeId: string, asked: string): Promise<ClusterMember | undefined> {
     const { members } = await this.broker(asked).admin.listMembers({ stale: true });
