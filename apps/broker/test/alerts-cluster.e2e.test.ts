@@ -166,10 +166,10 @@ it.runIf(isFull)(
     await cluster.settled(ids);
     await cluster.cleared("a");
     const startMs = BigInt(Date.now());
-    const report = (value: number) =>
-      cluster.broker("a").monitor.push({
-        reports: [reportOf("web-1", Date.now(), [{ name: "failure", value, labels: { case: "disk" } }])],
-      });
+    const report = (value: number): Promise<void> => {
+      const sample = { name: "failure", value, labels: { case: "disk" } };
+      return cluster.store("a", [reportOf("web-1", Date.now(), [sample])]);
+    };
     await report(1);
     const labels = { alertname: "Failed", case: "disk", instance: "web-1" };
     for (const id of ids) {

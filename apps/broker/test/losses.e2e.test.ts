@@ -196,7 +196,7 @@ describe("a deleted store directory", () => {
     await cluster.cleared("a");
     const a = cluster.broker("a");
     const recent = reports.map((_, i) => reportOf(`db-${i}`, Date.now(), [{ name: "recent", value: i }]));
-    expect((await a.monitor.push({ reports: [...reports, ...recent] })).outcome!.refusals).toEqual([]);
+    await cluster.store("a", [...reports, ...recent]);
     await cluster.broker("c").kill();
     await killAndDeleteStore(cluster.broker("b"));
     await cluster.restart("b");
@@ -234,9 +234,7 @@ describe.runIf(isFull)("a cluster with a dead broker and a lost segment", () => 
     for (const nodeId of order) await cluster.add(nodeId, args);
     await cluster.settled(ids);
     await cluster.cleared("a");
-    // Like an agent, the test repeats reports that were refused because a peer replied late.
-    const push = () => cluster.broker("a").monitor.push({ reports });
-    await expect.poll(push, waiting).toMatchObject({ outcome: { refusals: [] } });
+    await cluster.store("a", reports);
     await cluster.broker("c").kill();
     await damage(await killAndFlush(cluster.broker("b")));
     await cluster.restart("b");

@@ -28,8 +28,7 @@ class Operated implements AsyncDisposable {
     const operated = new Operated(await BrokerCluster.start(ids, args));
     try {
       await operated.cluster.settled(ids);
-      const { outcome } = await operated.cluster.broker("a").monitor.push({ reports });
-      expect(outcome?.refusals).toEqual([]);
+      await operated.cluster.store("a", reports);
       return operated;
     } catch (error) {
       await operated[Symbol.asyncDispose]();

@@ -45,7 +45,7 @@ describe.runIf(process.env.MON_TEST === "full")("a cluster whose leader is kille
     }, waiting);
     const timestampMs = Date.now() - 3_600_000;
     const reports = [reportOf("web-1", timestampMs, [{ name: "load", value: 7 }])];
-    await cluster.broker("a").monitor.push({ reports });
+    await cluster.store("a", reports);
 
     const scaleTo = async (brokers: number, death: string): Promise<void> => {
       await writeFile(deathFile, death);

@@ -4,6 +4,7 @@ import { expect, vi } from "vitest";
 import { BrokerProcess, type BrokerProcessOptions } from "../../../../tools/harness/broker-process.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
+import type { reportOf } from "./reports.ts";
 
 /** How the processes of a cluster are started. */
 export type ClusterProcessOptions = Pick<BrokerProcessOptions, "env" | "preload">;
@@ -96,6 +97,14 @@ export class BrokerCluster implements AsyncDisposable {
       const { pending, uncleared } = await this.broker(asked).admin.getRing({});
       const logs = uncleared.map((nodeId) => this.brokers.get(nodeId)?.stdout.slice(-3_000));
       expect([pending, uncleared], logs.join("\n")).toEqual([undefined, []]);
+    }, waiting);
+  }
+
+  /** Stores reports. Like an agent, it repeats them if they are refused, which happens when a broker stalls on a busy machine. */
+  async store(nodeId: string, reports: ReturnType<typeof reportOf>[]): Promise<void> {
+    await vi.waitFor(async () => {
+      const { outcome } = await this.broker(nodeId).monitor.push({ reports });
+      expect(outcome).toMatchObject({ refusals: [], rejections: [] });
     }, waiting);
   }
 
