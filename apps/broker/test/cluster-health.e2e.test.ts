@@ -22,7 +22,7 @@ async function downBrokersOf({ admin }: BrokerProcess): Promise<string[]> {
   return findings.flatMap(({ kind, brokerIds }) => (kind === "broker_down" ? brokerIds : []));
 }
 
-describe("the health of a cluster", { timeout: 300_000 }, () => {
+describe("the health of a cluster", () => {
   it("restarts audit no refusal, and only a stop of all brokers lowers the availability", async () => {
     const ids = ["a", "b"];
     await using cluster = await BrokerCluster.start(ids);

@@ -68,9 +68,7 @@ it.each(["their own stores", "a shared Redis"])(
   120_000,
 );
 
-it("a member of the previous release gets all samples of a history (P3)", { timeout: 200_000 }, async ({
-  skip,
-}) => {
+it("a member of the previous release gets all samples of a history (P3)", async ({ skip }) => {
   skip(process.env.MON_TEST !== "full", "runs in test:full");
   skip(!hasCommit(lastRelease), "the clone lacks this commit: run git fetch --unshallow");
   await using old = await TempDirectory.create();

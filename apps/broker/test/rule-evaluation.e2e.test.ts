@@ -87,7 +87,6 @@ it.runIf(isFull)(
 
 it.runIf(isFull)(
   "MonRulesHeld fires while Redis accepts no writes, and no other alert changes (P17)",
-  { timeout: 240_000 },
   async () => {
     await using deployment = await startDeployment("standalone");
     await using inbox = await AlertInbox.start();
@@ -102,18 +101,14 @@ it.runIf(isFull)(
   },
 );
 
-it.runIf(isFull)(
-  "MonRulesHeld fires without a majority, and no other alert changes (P17)",
-  { timeout: 240_000 },
-  async () => {
-    await using inbox = await AlertInbox.start();
-    const ids = ["a", "b", "c"];
-    await using cluster = await BrokerCluster.start(ids, inbox.args, { preload: inbox.preload });
-    await cluster.settled(ids);
-    await cluster.cleared("a");
-    await expectHold(inbox, cluster.broker("a"), {
-      begin: () => Promise.all(["b", "c"].map((id) => cluster.broker(id).kill())),
-      end: () => cluster.restart("b"),
-    });
-  },
-);
+it.runIf(isFull)("MonRulesHeld fires without a majority, and no other alert changes (P17)", async () => {
+  await using inbox = await AlertInbox.start();
+  const ids = ["a", "b", "c"];
+  await using cluster = await BrokerCluster.start(ids, inbox.args, { preload: inbox.preload });
+  await cluster.settled(ids);
+  await cluster.cleared("a");
+  await expectHold(inbox, cluster.broker("a"), {
+    begin: () => Promise.all(["b", "c"].map((id) => cluster.broker(id).kill())),
+    end: () => cluster.restart("b"),
+  });
+});

@@ -52,7 +52,6 @@ function withoutLeftovers(series: string[]): string[] {
 
 it.runIf(existsSync(prometheusFile))(
   "mon-agent and Prometheus store the same series from the same exporters",
-  { timeout: 180_000 },
   async () => {
     await using temp = await TempDirectory.create();
     const cwd = temp.path;

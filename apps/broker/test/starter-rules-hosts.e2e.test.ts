@@ -74,7 +74,6 @@ it("ManyHostsSilent, HostDown and ManyHostsDown fire when all hosts stop, cause 
 
 it.runIf(isFull)(
   "a cluster whose hosts all stop notifies without waiting for a doubt to end (P12)",
-  { timeout },
   async () => {
     await using inbox = await AlertInbox.start();
     // One of two members watches at least the five hosts that make a mass failure.
@@ -95,7 +94,6 @@ it.runIf(isFull)(
 
 it.runIf(isFull)(
   "MonBrokerIsolated fires when a member loses its peers and hosts, and ends when they return (P10, P11)",
-  { timeout },
   async () => {
     await using inbox = await AlertInbox.start();
     const ids = ["a", "b", "c"];

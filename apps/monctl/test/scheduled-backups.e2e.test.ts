@@ -119,9 +119,6 @@ it.each([
 
 it.runIf(process.env.MON_TEST === "full")(
   "an acknowledgement applies although the new broker has raised its alert before the restore",
-  {
-    timeout,
-  },
   async () => {
     await using temp = await TempDirectory.create();
     const file = join(temp.path, "reports.backup");
@@ -194,9 +191,6 @@ it("the status names a failed backup at once, until one succeeds", { timeout }, 
 
 it.runIf(process.env.MON_TEST === "full")(
   "one setting covers a cluster that grows, and a restore brings back nothing that was deleted",
-  {
-    timeout,
-  },
   async () => {
     await using temp = await TempDirectory.create();
     const [port] = await freePorts(1);

@@ -125,9 +125,7 @@ const step = fc.oneof(
   fc.record({ kind: fc.constantFrom("merge" as const, "trim" as const), hour }),
 );
 
-it("each kept backup restores what the store had, after any writes, deletes, merges, pruning and crashes", {
-  timeout: 900_000,
-}, async () => {
+it("each kept backup restores what the store had, after any writes, deletes, merges, pruning and crashes", async () => {
   const property = fc.asyncProperty(fc.array(step, { minLength: 25, maxLength: 40 }), async (steps) => {
     await using test = await setUp();
     const { store, storage, directory } = test;
