@@ -3,21 +3,18 @@ import { cpuSeconds } from "./cpu-time.ts";
 import { packEveryMs } from "./packing-log.ts";
 
 /** A server has ended its background work when it has been idle for longer than the time between two packings of a broker. */
-const idle = { forMs: packEveryMs + 5_000, sampleMs: 5_000, coresMax: 0.05, waitMsMax: 3_600_000 } as const;
+const idle = { forMs: packEveryMs + 5_000, sampleMs: 5_000, waitMsMax: 3_600_000 } as const;
+/** An idle broker still evaluates its rules and stores its own series, and the members of a cluster exchange heartbeats. */
+const idleCores = { first: 0.15, further: 0.2 } as const;
 
 /**
  * Waits until the processes of a server have ended their background work.
  *
- * @param idleCores - the share of a core up to which a single process counts as idle
  * @returns their processor time up to then, in seconds
  */
-export async function cpuSecondsUntilIdle(
-  pids: readonly number[],
-  idleCores: number = idle.coresMax,
-): Promise<number> {
+export async function cpuSecondsUntilIdle(pids: readonly number[]): Promise<number> {
   const total = (): number => pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
-  // The members of an idle cluster still exchange heartbeats, and store their own series.
-  const coresMax = idleCores * (1 + 4 * (pids.length - 1));
+  const coresMax = idleCores.first + idleCores.further * (pids.length - 1);
   let busyUntil = total();
   for (let idleMs = 0, waitedMs = 0; idleMs < idle.forMs; waitedMs += idle.sampleMs) {
     if (waitedMs > idle.waitMsMax)

@@ -15,9 +15,6 @@ export interface Load extends LoadCost {
   readonly compactedBytes: number;
 }
 
-/** A server counts as idle up to this share of a core. */
-const idleCores = 0.15;
-
 /** Starts a server on its data, without a cache of results. */
 export function start(parent: string, name: ServerName): Promise<QueryServer> {
   const folder = path.join(parent, name);
@@ -37,7 +34,7 @@ export async function load(parent: string, name: ServerName, endMs: number): Pro
   await using running = new AsyncDisposableStack();
   const server = running.use(await start(parent, name));
   await sendAll(urlOf(server), requestsOf(endMs));
-  const cost = await loadCost(server, folder, idleCores);
+  const cost = await loadCost(server, folder);
   if (name === "prometheus") return { ...cost, compactedBytes: await snapshotBytes(server, folder) };
   await running.disposeAsync();
   return { ...cost, compactedBytes: await flushedBytes(path.join(folder, "store")) };

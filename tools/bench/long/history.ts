@@ -14,9 +14,6 @@ export interface Load extends LoadCost {
   readonly isReused: boolean;
 }
 
-/** A server counts as idle up to this share of a core. A broker's built-in rules alone take up to half of it at times. */
-const idleCores = 0.15;
-
 /** A history in a folder. The folder keeps each server's data, the cost of loading it, and the expected values, for later commands. */
 export class History {
   readonly fleet: Fleet;
@@ -56,9 +53,7 @@ export class History {
       fs.rmSync(folder, { recursive: true, force: true });
       const server = stack.use(await this.start(name));
       await sendAll(urlOf(server), requestsOf(this.fleet, scrapesPerRequestOf(this.fleet)));
-      loads.push(
-        loadCost(server, folder, idleCores).then((cost) => ({ ...this.#write(name, cost), isReused: false })),
-      );
+      loads.push(loadCost(server, folder).then((cost) => ({ ...this.#write(name, cost), isReused: false })));
       // Its failure is thrown below.
       loads.at(-1)!.catch(() => {});
     }

@@ -213,13 +213,9 @@ export async function timeInTurns(visits: readonly Visit[], rounds: number): Pro
 }
 
 /** Waits until a server has ended its background work, and returns what it has used since its start. */
-export async function loadCost(
-  { pid, otherPids = [] }: QueryServer,
-  folder: string,
-  idleCores?: number,
-): Promise<LoadCost> {
+export async function loadCost({ pid, otherPids = [] }: QueryServer, folder: string): Promise<LoadCost> {
   const pids = [pid, ...otherPids];
-  const cpuSeconds = await cpuSecondsUntilIdle(pids, idleCores);
+  const cpuSeconds = await cpuSecondsUntilIdle(pids);
   const residentBytesMax = pids.reduce((sum, one) => sum + memoryBytes(one, "VmHWM"), 0);
   return { cpuSeconds, residentBytesMax, diskBytes: diskBytesOf(folder) };
 }
