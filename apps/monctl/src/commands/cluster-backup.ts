@@ -33,7 +33,7 @@ export function addClusterBackup(cluster: Command, choose: Choose): void {
     .command("backup")
     .summary("back up the cluster's state, or with --all its data too")
     .description(
-      "Writes the cluster's replicated state to a file: members, ring, token hashes, settings, hosts, applied rules and silences. " +
+      "Writes the cluster's replicated state to a file: members, ring, token hashes, settings, hosts, boards, applied rules, silences and acknowledgements. " +
         "If all brokers are lost, mon-broker --recover-cluster <file> " +
         "restarts the cluster from it. With --all it writes a directory with the state, the reports of each broker " +
         "or of the shared store, and with --files the certificates and keys of this machine, encrypted. Exits 1 when " +

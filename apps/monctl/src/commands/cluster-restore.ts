@@ -38,7 +38,7 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
     .option("--dry-run", "say what would be restored, and write nothing")
     .option("--until <time>", "ignore the backups that began after this time")
     .option("--tokens", "also add the tokens, even those revoked since; callers then need a token")
-    .option("--no-state", "leave out settings, hosts, silences and rules")
+    .option("--no-state", "leave out settings, hosts, silences, acknowledgements and rules")
     .addHelpText(
       "after",
       examples(
