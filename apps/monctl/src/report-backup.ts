@@ -74,12 +74,19 @@ async function send(
   options: RestoreOptions,
 ): Promise<RestoreResponse> {
   const broker = await context.broker();
-  const { settings, output, stop } = context;
+  const { settings, output, now, stop } = context;
+  let sentAtMs: number | undefined;
   const requests = async function* (): AsyncGenerator<MessageInitShape<typeof RestoreRequestSchema>> {
     for await (const piece of pieces)
       for (let at = 0; at < piece.length; at += chunkBytes)
         yield { ...options, chunk: piece.subarray(at, at + chunkBytes) };
+    sentAtMs = now();
   };
+  using _timer = setInterval(() => {
+    if (sentAtMs === undefined) return;
+    const seconds = Math.round((now() - sentAtMs) / 1_000);
+    output.progress(`sent the whole file ${seconds}s ago; waiting for the broker to finish it`, now());
+  }, 1_000);
   return await sendWithin(
     settings.timeoutChosen ? settings.timeoutMs : restoreTimeoutMs,
     requests(),

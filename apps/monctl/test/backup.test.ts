@@ -232,6 +232,22 @@ describe("backup restore", () => {
     await broker[Symbol.asyncDispose]();
   });
 
+  it("says that it waits for the broker once it has sent the file", async () => {
+    await using store = await storeWithHours(3);
+    await writeFile(file, await backupOf(store));
+    const shown = Promise.withResolvers<object>();
+    await using broker = await startBroker({
+      admin: { restore: (requests) => Array.fromAsync(requests).then(() => shown.promise) },
+    });
+    const running = start(["backup", "restore", file, "--broker", broker.url, "--timeout", "20s"], {
+      errorTerminal: true,
+    });
+    running.stderr.on("data", (text) => {
+      if (/sent the whole file \d+s ago; waiting for the broker/.test(text)) shown.resolve({});
+    });
+    expect(await running.exitCode).toBe(0);
+  });
+
   it("exits 7 when the broker takes nothing, 5 when it stops", async () => {
     await using store = await storeWithHours(3);
     await writeFile(file, await backupOf(store));
