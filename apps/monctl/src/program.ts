@@ -37,6 +37,7 @@ import { defaults } from "./settings.ts";
 const exitCodesHelp = `
 Exit codes:
   0 ok  1 failure  2 usage  3 not found  4 unauthorised  5 unreachable  6 conflict  7 timeout  8 not leader, no quorum
+  9 status --check found a problem
 `;
 
 /**
@@ -74,6 +75,7 @@ export function createProgram(version: string, choose: Choose, write: (text: str
       "monctl status",
       "monctl hosts --sort seen",
       "monctl query system_cpu_utilization_ratio --start -6h",
+      "monctl cluster restore /backups/mon --until today",
     ) + exitCodesHelp,
   );
   const adders = [

@@ -18,7 +18,7 @@ interface TestOptions {
 export function addAlert(program: Command, choose: Choose): void {
   const alert = program
     .command("alert")
-    .summary("alerts and their rules")
+    .summary("alerts, silences and rules")
     .description(
       "Lists, silences and acknowledges alerts, and manages their rules, which use Prometheus's format.",
     )

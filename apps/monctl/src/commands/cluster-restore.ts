@@ -36,7 +36,7 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
     )
     .argument("<directory>", "the directory or S3 URL with the backups")
     .option("--dry-run", "say what would be restored, and write nothing")
-    .option("--until <time>", "ignore the backups that began after this time")
+    .option("--until <time>", "ignore the backups that began after this time, such as today or 6h")
     .option("--tokens", "also add the tokens, even those revoked since; callers then need a token")
     .option("--no-state", "leave out settings, hosts, silences, acknowledgements and rules")
     .addHelpText(
@@ -117,7 +117,7 @@ async function restoreAll(
   if (plan.fallbacks.length > 0)
     context.output.note(
       printable(
-        `newer backups may lack samples, so these are used too, with what was deleted since: ${plan.fallbacks.join(", ")}`,
+        `newer backups may lack samples, so these older ones are used too, which may bring back deleted samples: ${plan.fallbacks.join(", ")}`,
       ),
     );
   if (states.length > 1)

@@ -18,8 +18,10 @@ import { addClusterRestore } from "./cluster-restore.ts";
 export function addCluster(program: Command, choose: Choose): void {
   const cluster = program
     .command("cluster")
-    .summary("brokers of the cluster: list, remove, replace, back up")
-    .description("Lists, removes and replaces brokers of the cluster, and backs up members, ring and tokens.")
+    .summary("list, remove and replace brokers; back up and restore all")
+    .description(
+      "Lists, removes and replaces brokers of the cluster, and backs it up and restores it. To add a broker, start with monctl token join.",
+    )
     .addHelpText(
       "after",
       examples("monctl cluster", "monctl cluster leave mon-3", "monctl cluster remove mon-3"),

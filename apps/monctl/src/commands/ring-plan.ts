@@ -22,7 +22,11 @@ export function addRingPlan(ring: Command, choose: Choose): void {
     .description(
       "Shows which share of the keys would move, between which brokers, and about how many bytes. Changes nothing.",
     )
-    .option("--add <broker>", "id, or id:weight, or id:weight:zone; repeatable", gather)
+    .option(
+      "--add <broker>",
+      "id, or id:weight, or id:weight:zone; the default weight is 1; repeatable",
+      gather,
+    )
     .option("--remove <broker>", "id; repeatable", gather)
     .addHelpText(
       "after",

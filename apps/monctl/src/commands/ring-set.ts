@@ -38,7 +38,11 @@ export function addRingSet(ring: Command, choose: Choose): void {
         "on a terminal before it does. If each broker has its own store, data is then handed over; monctl ring shows the progress.",
     )
     .option("--copies <number>", "copies of each report, from 1 to 5")
-    .option("--weight <broker=percent>", "a broker's relative share; the default is 100; repeatable", gather)
+    .option(
+      "--weight <broker=percent>",
+      "a broker's relative share; the default is 100, which tables show as 1; repeatable",
+      gather,
+    )
     .option("--zone <broker=name>", "a broker's failure domain; empty for none; repeatable", gather)
     .option(
       "--shard-by <key>",
