@@ -237,7 +237,12 @@ describe("backup restore", () => {
     await writeFile(file, await backupOf(store));
     const shown = Promise.withResolvers<object>();
     await using broker = await startBroker({
-      admin: { restore: (requests) => Array.fromAsync(requests).then(() => shown.promise) },
+      admin: {
+        async restore(requests) {
+          for await (const _ of requests);
+          return await shown.promise;
+        },
+      },
     });
     const running = start(["backup", "restore", file, "--broker", broker.url, "--timeout", "20s"], {
       errorTerminal: true,
