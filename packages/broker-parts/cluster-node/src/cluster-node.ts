@@ -92,6 +92,8 @@ export interface ClusterNodeDeps {
  * admitted it. An existing member waits only briefly, because there may be no majority.
  */
 const learnTokensMs = { newMember: 30_000, member: 3_000 } as const;
+/** How long the confirmation that the log has caught up may take. Each heartbeat asks again. */
+const confirmReplayMs = 10_000;
 
 /**
  * This broker as a member of its cluster: its identity, its copy of the cluster's state, kept by Raft, and its port for other
@@ -198,7 +200,7 @@ export class ClusterNode {
       clients: this.#clients,
       propose: (command, options) => this.propose(command, options),
       signal: this.#stopped.signal,
-      afterBeat: () => this.#endReplayIfCaughtUp(),
+      afterBeat: () => void this.#endReplayIfCaughtUp(),
     });
     const isNew = await this.#participation.start();
     const timeout = pause(learnTokensMs[isNew ? "newMember" : "member"], this.#stopped.signal);
@@ -550,8 +552,11 @@ export class ClusterNode {
   }
 
   /** Ends the replay once the log has caught up, so that the other services start acting on the state. */
-  #endReplayIfCaughtUp(): void {
+  async #endReplayIfCaughtUp(): Promise<void> {
     if (!this.#log.isReplaying || !this.#log.isCaughtUp || this.state.clusterId === "") return;
+    // The owner of a host would overwrite the changes that are applied after it has begun to watch the host.
+    const signal = AbortSignal.any([this.#stopped.signal, AbortSignal.timeout(confirmReplayMs)]);
+    if (!(await this.#log.confirmCaughtUp({ signal })) || signal.aborted || !this.#log.isReplaying) return;
     for (const { key, configured, agreed, command } of this.idleSettings)
       this.#deps.logger.warn(
         `${key} is ${configured} here, which has no effect: the cluster has ${agreed || "none"}; to change it run ${command}`,

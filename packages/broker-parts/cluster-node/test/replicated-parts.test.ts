@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { boardLayoutsSince, ClusterFsm } from "@mon/cluster";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
+import { LevelLogStore } from "@mon/raft-level";
 import {
   boardsPart,
   type PartOutcome,
@@ -11,6 +12,7 @@ import { describe, expect, it, vi } from "vitest";
 import { TestCluster } from "../../../../tools/harness/test-cluster.ts";
 import { waiting } from "../../../../tools/harness/waiting.ts";
 import { Agreement } from "../src/agreement/agreement.ts";
+import { Heartbeats } from "../src/members/heartbeats.ts";
 
 /** Notes that members agree on. */
 class Notes implements FSM<PartOutcome> {
@@ -120,6 +122,33 @@ describe("a part that came later", { timeout: 300_000 }, () => {
     await vi.waitFor(() => expect(again.part(notes).machine.texts).toEqual(["one"]), waiting);
     expect(cluster.failures).toEqual([]);
   });
+});
+
+it("after a restart, subscribers start with all acknowledged commands, although the stored commit index is older", async () => {
+  await using cluster = await TestCluster.create("shared");
+  const before = await cluster.start("a", { parts });
+  await vi.waitFor(() => before.part(notes).propose("one"), waiting);
+  await before.part(notes).propose("two");
+  await before.stop();
+
+  // The new leader's first entry takes longer than a heartbeat to reach the disk.
+  const { append } = LevelLogStore.prototype;
+  using appends = vi.spyOn(LevelLogStore.prototype, "append");
+  using beats = vi.spyOn(Heartbeats.prototype, "beat");
+  appends.mockImplementation(async function (this: LevelLogStore, batch) {
+    const count = beats.mock.calls.length;
+    if (batch.entries.length > 0) {
+      appends.mockRestore();
+      await vi.waitUntil(() => beats.mock.calls.length > count, waiting);
+    }
+    await append.call(this, batch);
+  });
+  const starting = cluster.start("a", { parts });
+  await vi.waitUntil(() => cluster.nodes.get("a") !== before, { ...waiting, interval: 1 });
+  const part = cluster.nodes.get("a")!.part(notes);
+  const first = new Promise((resolve) => part.subscribe(() => resolve(part.machine.texts)));
+  await starting;
+  expect(await first).toEqual(["one", "two"]);
 });
 
 describe("boards", { timeout: 300_000 }, () => {

@@ -86,6 +86,16 @@ export class AgreedLog {
     return status?.leaderId !== undefined && status.applied >= status.committed;
   }
 
+  /**
+   * Returns whether a majority confirms that this member has applied all acknowledged commands. {@link isCaughtUp} is weaker, because a
+   * new leader learns which entries are committed only when it has committed one of its own.
+   */
+  async confirmCaughtUp(options: CallOptions): Promise<boolean> {
+    const { node } = this;
+    const isConfirmed = await node?.read(() => true, options).catch(() => false);
+    return isConfirmed === true && node === this.node;
+  }
+
   /** Times that this member saw state machines differ at the same index. */
   get divergences(): number {
     return this.#divergences;
