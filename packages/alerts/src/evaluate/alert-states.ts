@@ -1,5 +1,5 @@
 import type { AlertingRule } from "../rules/rule.ts";
-import { type Alert, asHeld } from "./alert.ts";
+import { type Alert, asHeld, asResolved } from "./alert.ts";
 
 /** One series of an alerting rule's query result, with the rule's labels and annotations expanded. */
 export type Finding = Pick<Alert, "annotations" | "labels" | "value">;
@@ -22,6 +22,11 @@ export class AlertStates {
   readonly #lacksSamples: ((alert: Alert) => boolean) | undefined;
   /** The alerts by `labels.key`. */
   #alerts = new Map<string, Alert>();
+  /**
+   * The previous occurrences of pending alerts. Such a resolved alert returns if the pending one does not fire, because a broker that
+   * was cut off may have repeated its notification, and the receiver then needs its end again.
+   */
+  readonly #superseded = new Map<string, Alert>();
 
   /** @param lacksSamples - whether a firing alert is held although a complete result does not have its series */
   constructor(
@@ -39,6 +44,7 @@ export class AlertStates {
 
   /** Replaces all alerts with restored or inherited ones. */
   restore(alerts: readonly Alert[]): void {
+    for (const alert of alerts) this.#keepPrevious(alert);
     this.#alerts = new Map(alerts.map((alert) => [alert.labels.key, alert]));
   }
 
@@ -59,7 +65,9 @@ export class AlertStates {
     for (const finding of findings) {
       const { key } = finding.labels;
       found.add(key);
-      this.#alerts.set(key, this.#present(this.#alerts.get(key), finding, atMs, startsMs?.get(key)));
+      const alert = this.#present(this.#alerts.get(key), finding, atMs, startsMs?.get(key));
+      this.#keepPrevious(alert);
+      this.#alerts.set(key, alert);
     }
     for (const [key, alert] of this.#alerts) {
       if (found.has(key)) continue;
@@ -69,6 +77,11 @@ export class AlertStates {
           : this.#absent(alert.unconfirmed ? { ...alert, unconfirmed: undefined } : alert, atMs);
       if (next === undefined) this.#alerts.delete(key);
       else this.#alerts.set(key, next);
+    }
+    for (const [key, ended] of this.#superseded) {
+      const current = this.#alerts.get(key);
+      if (current === undefined && atMs - ended.resolvedAtMs! <= resolvedKeptMs) this.#alerts.set(key, ended);
+      if (current?.state !== "pending") this.#superseded.delete(key);
     }
     this.#evictResolved(atMs);
   }
@@ -83,10 +96,20 @@ export class AlertStates {
   /** Removes an alert without resolving it. `key` is its `labels.key`. */
   forget(key: string): void {
     this.#alerts.delete(key);
+    this.#superseded.delete(key);
   }
 
   clear(): void {
     this.#alerts.clear();
+    this.#superseded.clear();
+  }
+
+  #keepPrevious({ labels: { key }, state, activeAtMs }: Alert): void {
+    const known = state === "pending" ? this.#alerts.get(key) : undefined;
+    if (known === undefined || known.state === "pending") return;
+    // An alert that still fires here was resolved by another process.
+    const ended = asResolved(known, known.resolvedAtMs ?? activeAtMs);
+    this.#superseded.set(key, { ...ended, unconfirmed: undefined });
   }
 
   #evictResolved(atMs: number): void {
@@ -124,7 +147,7 @@ export class AlertStates {
         const keepFiringSinceMs = alert.keepFiringSinceMs ?? atMs;
         return atMs - keepFiringSinceMs < this.#rule.keepFiringForMs
           ? { ...alert, keepFiringSinceMs }
-          : { ...alert, state: "resolved", keepFiringSinceMs: undefined, resolvedAtMs: atMs };
+          : asResolved(alert, atMs);
       }
     }
   }

@@ -52,3 +52,8 @@ export function fingerprintOf(labels: Labels): string {
   }
   return [high, low].map((half) => half.toString(16).padStart(8, "0")).join("");
 }
+
+/** Returns a firing alert as one that has ended at a time. */
+export function asResolved(alert: Alert, resolvedAtMs: number): Alert {
+  return { ...alert, state: "resolved", keepFiringSinceMs: undefined, resolvedAtMs };
+}

@@ -1,4 +1,4 @@
-import type { Alert } from "./alert.ts";
+import { type Alert, asResolved } from "./alert.ts";
 import type { StoredAlert } from "./alert-series.ts";
 
 /** Returns whether one copy of an alert has seen a change that another copy has not. */
@@ -31,5 +31,5 @@ export function latestState(
   if (endedAtMs === undefined || endedAtMs <= (known.resolvedAtMs ?? known.activeAtMs)) return known;
   if (known.state === "pending") return stored?.alert;
   if (known.state === "resolved") return stored?.alert ?? known;
-  return { ...known, state: "resolved", keepFiringSinceMs: undefined, resolvedAtMs: endedAtMs };
+  return asResolved(known, endedAtMs);
 }

@@ -29,3 +29,16 @@ it.each(Object.entries(setups))(
     );
   },
 );
+
+it("resolves an alert that a cut-off broker has repeated, although it is pending again when the partition ends (P17)", async () => {
+  const history = await new Simulation(setups["embedded stores"], {
+    faults: [
+      { kind: "outage", broker: 2, seconds: 36, calmSeconds: 10 },
+      { kind: "crash", broker: 1, seconds: 16, calmSeconds: 24 },
+      { kind: "partition", broker: 2, seconds: 80, calmSeconds: 19 },
+    ],
+    levels: [[34, 120, 83, 115], [87, 106, 8], [9]],
+    lateness: [36, 13, 70],
+  }).run();
+  expect(violationsOf(history)).toEqual([]);
+});
