@@ -34,9 +34,9 @@ export function progressTo(file: string): Reporter {
     },
     onTestCaseResult(test: TestCase): void {
       if (process.env.MON_TEST === "full")
-        for (const { stack, message } of test.result().errors ?? [])
+        for (const { stack, message, diff = "" } of test.result().errors ?? [])
           console.error(
-            `FAIL ${path.relative(project, test.module.moduleId)} > ${test.fullName}\n${stack ?? message}`,
+            `FAIL ${path.relative(project, test.module.moduleId)} > ${test.fullName}\n${stack ?? message}\n${diff}`,
           );
       ended += 1;
       // Writes are throttled, because some files have thousands of tests.

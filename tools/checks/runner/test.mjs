@@ -140,20 +140,23 @@ async function runNx(projects, limits) {
     fs.rmSync(path.join(folder, ".reports"), { recursive: true, force: true });
   fs.rmSync(runFile, { force: true });
   const chosen = ["-p", [...projects.keys()].join(",")];
-  const options = isFull ? ["--outputStyle=stream", "--skipNxCache"] : ["--outputStyle=static-failures-only"];
-  // The parallelism exceeds the number of cores in CI, because broker tests mostly wait. CPU-bound suites run beside them at a
-  // lower priority: see `harness/processor-share.ts`.
-  // nx starts with the tasks that have most dependants, so an empty task `test-first` depends on each long suite, and a second
-  // one on the longest. Short suites fill the cores at the end.
-  const { stop } = await runTool(
-    "nx",
-    ["run-many", "-t", "test,test-first,test-first-of-all", "--parallel=3", ...options, ...chosen],
-    root,
-    limits,
-  );
+  const { stop } = await runTool("nx", ["run-many", ...nxOptions(), ...chosen], root, limits);
   const run = fs.existsSync(runFile) ? readJson(runFile) : undefined;
   if (stop !== undefined) console.log(`\n== ${describeStop({ run, stop })}`);
   return { run, stop };
+}
+
+/**
+ * nx starts with the tasks that have most dependants, so an empty task `test-first` depends on each long suite, and a second one
+ * on the broker's, which is the longest. CPU-bound suites run at a lower priority: see `harness/processor-share.ts`.
+ */
+function nxOptions() {
+  // The clusters of the full suite stall with less than a core. Only the libraries' suites therefore run beside the broker's, one at
+  // a time. The tools, which start clusters too, have no dependants and come after them.
+  if (isFull)
+    return ["-t", "test,test-first-of-all", "--parallel=2", "--outputStyle=stream", "--skipNxCache"];
+  // The parallelism exceeds the number of cores in CI, because these broker tests mostly wait. Short suites fill the cores at the end.
+  return ["-t", "test,test-first,test-first-of-all", "--parallel=3", "--outputStyle=static-failures-only"];
 }
 
 function describeStop({ run, stop }) {
