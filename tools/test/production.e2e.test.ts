@@ -34,7 +34,7 @@ interface NotifiedAlert {
 
 const canRun = process.env.MON_TEST === "full" && (await Namespaces.isPossible());
 
-describe.runIf(canRun)("the page on production", { timeout: 600_000 }, () => {
+describe.runIf(canRun)("the page on production", () => {
   const network = new Namespaces(names);
   let temp: TempDirectory;
   let machines: Machine[] = [];
@@ -110,7 +110,8 @@ describe.runIf(canRun)("the page on production", { timeout: 600_000 }, () => {
       await expect
         .poll(() => machine.run("find /backups/mon -user mon-broker -type f"), patience)
         .toContain(machine.name);
-      await expect.poll(() => findingsOf(machine), { ...patience, timeout: 120_000 }).toEqual([]);
+      // Writes that were retried while a broker stalled stay in the status for five minutes.
+      await expect.poll(() => findingsOf(machine), { ...patience, timeout: 420_000 }).toEqual([]);
     }
     const queues = (await notified()).filter(({ labels }) => labels.alertname === "QueueLong");
     expect(queues).not.toEqual([]);

@@ -27,7 +27,7 @@ describe("the canary", () => {
   }
 
   /** Deletes the samples of all canaries through the first broker, between two successful checks. */
-  async function expectNoLossByDelete(brokers: readonly BrokerProcess[]): Promise<void> {
+  async function expectNoLossByDelete(brokers: readonly BrokerProcess[], isShared = false): Promise<void> {
     await Promise.all(brokers.map(nextSuccess));
     const first = brokers[0]!;
     const stored = `count(mon_canary_timestamp_seconds @ ${Date.now() / 1_000})`;
@@ -35,10 +35,13 @@ describe("the canary", () => {
     expect(await select(first, stored)).toMatchObject({ data: { result } });
     const url = `${first.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=mon_canary_timestamp_seconds`;
     expect((await fetch(url, { method: "POST" })).status).toBe(204);
+    const losses = (broker: BrokerProcess) =>
+      metricOf(broker, "mon_canary_checks_total", { result: "verify" });
+    // The other brokers learn of a delete from a shared store at its end, so a check during it may fail.
+    const during = await Promise.all(brokers.map((one) => (isShared && one !== first ? losses(one) : 0)));
     expect(await select(first, stored)).toMatchObject({ data: { result: [] } });
     await Promise.all(brokers.map(nextSuccess));
-    for (const broker of brokers)
-      expect(await metricOf(broker, "mon_canary_checks_total", { result: "verify" })).toBe(0);
+    expect(await Promise.all(brokers.map(losses))).toEqual(during);
   }
 
   it("is neither a host nor a sender, and is not affected by ranges or deletes", async () => {
@@ -55,7 +58,7 @@ describe("the canary", () => {
     const args = set("alerts.everyMs=1s", ...(redis === undefined ? [] : redisSettings(redis)));
     await using cluster = await BrokerCluster.start(["a", "b"], args);
     await cluster.settled(["a", "b"]);
-    await expectNoLossByDelete([...cluster.brokers.values()]);
+    await expectNoLossByDelete([...cluster.brokers.values()], kind === "redis");
   });
 });
 

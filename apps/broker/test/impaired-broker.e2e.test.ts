@@ -131,9 +131,14 @@ describe.runIf(process.env.MON_TEST === "full" && FaultyDisks.isPossible())(
       await expect.poll(push, waiting).toEqual([]);
       expect(b.stdout).not.toContain("could not offer partitions");
 
-      // The delete would wait a minute for a member that merely responds.
-      const options = { method: "POST", signal: AbortSignal.timeout(50_000) };
-      expect((await fetch(`${a.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=t`, options)).ok).toBe(true);
+      const deleteSeries = async (): Promise<unknown> => {
+        // The delete would wait a minute for a member that merely responds.
+        const options = { method: "POST", signal: AbortSignal.timeout(50_000) };
+        const response = await fetch(`${a.httpUrl}/api/v1/admin/tsdb/delete_series?match[]=t`, options);
+        return response.ok || (await response.text());
+      };
+      // Unlike a write, a delete needs a leader, which a and b may not have elected yet.
+      await expect.poll(deleteSeries, waiting).toBe(true);
     });
   },
 );

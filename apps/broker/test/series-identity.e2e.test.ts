@@ -24,6 +24,8 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
     const settings = [
       "intake.keepNames=true",
       "alerts.starterRules=false",
+      // The large selection takes several CPU seconds, and the brokers share the machine with other tests.
+      "query.timeoutMs=2m",
       ...(redis ? redisSettings(redis) : []),
     ];
     await using cluster = await BrokerCluster.start(
@@ -73,7 +75,9 @@ describe.each(setups.slice(0, isFull ? undefined : 1))("brokers with the store %
     };
     const get = async (path: string): Promise<unknown> => {
       const response = await fetch(`${cluster.broker(last).httpUrl}/api/v1/${path}`, { headers });
-      return ((await response.json()) as { data: unknown }).data;
+      const { data, error } = (await response.json()) as { data: unknown; error?: string };
+      expect(error, path).toBeUndefined();
+      return data;
     };
     const query = async (text: string): Promise<unknown> =>
       ((await get(`query?${new URLSearchParams({ query: text })}`)) as { result: unknown }).result;

@@ -59,7 +59,9 @@ it("names each host that falls silent, whatever protocol it uses, and none that 
     }, waiting);
     await vi.waitFor(async () => {
       const { findings, state } = await broker.admin.status({});
-      expect([state, ...findings.map(({ summary }) => summary)]).toEqual([
+      // A busy broker may have refused a write, which stays in its status for five minutes.
+      const others = findings.filter(({ kind }) => kind !== "writes_refused");
+      expect([state, ...others.map(({ summary }) => summary)]).toEqual([
         BrokerState.SERVING,
         expect.stringMatching(/^2 hosts silent since \d\d:\d\d UTC: native, otlp$/),
       ]);

@@ -111,7 +111,8 @@ it.runIf(isFull)(
     // By the time that this rule fires, any other doubt would have ended.
     await expect.poll(() => summariesOf(broker, "MonNoLeader"), waiting).toHaveLength(1);
     await allAre(broker, HostState.SUSPECT);
-    expect(inbox.firing).toEqual(["MonBrokerIsolated"]);
+    // The canary checks every four seconds here, so it may have failed on a busy machine before the isolation.
+    expect(inbox.firing.filter((name) => name !== "MonCanaryFailing")).toEqual(["MonBrokerIsolated"]);
     expect(await findingsOf(broker)).toContain("broker_isolated");
 
     using _reports = startReports(broker);

@@ -12,8 +12,8 @@ const processFile = fileURLToPath(new URL("packer-process.ts", import.meta.url))
 
 /** A packer spends most of its short life starting up. One that exits normally fills this compile cache for the next ones. */
 const compileCache = path.join(root, "node_modules", ".cache", "mon-chaos");
-/** How long a packer may take. */
-const packerTimeoutMs = 60_000;
+/** How long a packer may take. The last one packs what the whole round has written, which is more on a slow machine. */
+const packerTimeoutMs = 300_000;
 const attemptsMax = 20;
 
 /**

@@ -4,8 +4,8 @@ import { TempDirectory } from "../../harness/temp-directory.ts";
 import { until } from "../../harness/until.ts";
 import type { Death } from "./dying-broker.ts";
 
-/** How long the broker may take to reach its crash point. It may have to verify all stored data first. */
-const dieWithinMs = 180_000;
+/** How long the broker may take to reach its crash point. It may have to finish a throttled copy and verify it first. */
+const dieWithinMs = 480_000;
 
 /** A real standalone broker that can be killed and restarted with the same data directory and ports. */
 export class SingleBroker implements AsyncDisposable {
