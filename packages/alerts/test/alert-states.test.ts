@@ -2,6 +2,7 @@ import { Labels } from "@mon/promql";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { seededCount } from "../../../tools/harness/seeded-count.ts";
+import { AlertStates } from "../src/evaluate/alert-states.ts";
 import { GroupEvaluator, MemoryRuleStore, parseRuleFile, type RuleStore } from "../src/index.ts";
 
 const stepMs = 15_000;
@@ -195,4 +196,17 @@ it("keeps a thousand resolved alerts for long, and beyond them those whose notic
   await evaluator.evaluate(startMs + 180_000);
   const kept = evaluator.alerts.map(({ labels }) => labels.get("host"));
   expect(kept.toSorted()).toEqual(["h0", ...hosts.slice(10).map((labels) => labels.get("host"))].toSorted());
+});
+
+it("resolves a firing alert whose inherited successor ends while it is pending", () => {
+  const rule = { forMs: 60_000, keepFiringForMs: 0 };
+  const findings = [{ labels: host, annotations: new Map(), value: 1 }];
+  const [cutOff, other] = [new AlertStates(rule), new AlertStates(rule)];
+  for (const atMs of [0, 60_000]) cutOff.update(findings, atMs, false);
+  other.update(findings, 120_000, false);
+
+  cutOff.restore(other.alerts);
+  expect(cutOff.alerts).toMatchObject([{ state: "pending", activeAtMs: 120_000 }]);
+  cutOff.update([], 135_000, false);
+  expect(cutOff.alerts).toMatchObject([{ state: "resolved", activeAtMs: 0, resolvedAtMs: 120_000 }]);
 });
