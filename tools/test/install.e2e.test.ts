@@ -82,7 +82,7 @@ test("mon service install writes units that systemd takes, whose broker says whe
     stdio: "ignore",
   });
   const exited = once(broker, "exit");
-  await expect.poll(() => readFile(path.join(home, "notified"), "utf8").catch(() => "")).toBe("--ready\n");
+  await expect.poll(() => readFile(path.join(home, "notified"), "utf8"), waiting).toBe("--ready\n");
   if (process.platform === "linux")
     expect(await readFile(`/proc/${broker.pid}/environ`, "utf8")).toContain("MALLOC_ARENA_MAX=2");
   broker.kill("SIGTERM");

@@ -97,7 +97,8 @@ it("a cluster repairs a flipped byte, a truncated segment and a missing one from
   expect(await damageOfA()).not.toEqual([]);
 
   await cluster.restart("b");
-  await vi.waitFor(async () => expect(await damageOfA()).toEqual([]), waiting);
+  // Repair yields to other work, and starts a segment again if a member misses a heartbeat.
+  await expect.poll(damageOfA, { timeout: 300_000, interval: 1_000 }).toEqual([]);
   await cluster.broker("b").kill();
   await vi.waitFor(async () => {
     expect(await select(cluster.broker("a"))).toEqual({ values: reports.map(textOf), warnings: [] });

@@ -82,7 +82,8 @@ export class BrokerCluster implements AsyncDisposable {
     await vi.waitFor(async () => {
       for (const nodeId of ids) {
         const { ring, pending } = await this.broker(nodeId).admin.getRing({ stale: true });
-        expect([ring?.members.map((member) => member.nodeId), pending]).toEqual([[...ids].sort(), undefined]);
+        const members = ring?.members.map((member) => member.nodeId);
+        expect([members, pending], this.#logTails(ids)).toEqual([[...ids].sort(), undefined]);
         expect((await fetch(`${this.broker(nodeId).httpUrl}/readyz`)).status).toBe(200);
       }
     }, waiting);
@@ -95,9 +96,12 @@ export class BrokerCluster implements AsyncDisposable {
   async cleared(asked: string): Promise<void> {
     await vi.waitFor(async () => {
       const { pending, uncleared } = await this.broker(asked).admin.getRing({});
-      const logs = uncleared.map((nodeId) => this.brokers.get(nodeId)?.stdout.slice(-3_000));
-      expect([pending, uncleared], logs.join("\n")).toEqual([undefined, []]);
+      expect([pending, uncleared], this.#logTails(uncleared)).toEqual([undefined, []]);
     }, waiting);
+  }
+
+  #logTails(ids: readonly string[]): string {
+    return ids.map((nodeId) => this.brokers.get(nodeId)?.stdout.slice(-3_000)).join("\n");
   }
 
   /** Stores reports. Like an agent, it repeats them if they are refused, which happens when a broker stalls on a busy machine. */
