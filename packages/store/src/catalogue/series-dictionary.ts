@@ -77,6 +77,11 @@ export class SeriesDictionary {
     return this.#size;
   }
 
+  /** The number of a slot's series in the catalogue's table. */
+  numberAt(slot: number): number {
+    return this.#slots[fields * slot + field.number]!;
+  }
+
   /** The size of a slot's sample without a value. */
   sizeOf(slot: number): number {
     const own = fields * slot;
@@ -353,7 +358,7 @@ export class SeriesDictionary {
 
   /** Returns a copy without the series with these numbers, or this dictionary if it has none of them. O(bytes). */
   without(numbers: ReadonlySet<number>): SeriesDictionary {
-    return this.#filtered((slot) => !numbers.has(this.#slots[fields * slot + field.number]!));
+    return this.#filtered((slot) => !numbers.has(this.numberAt(slot)));
   }
 
   #filtered(isKept: (slot: number) => boolean): SeriesDictionary {
