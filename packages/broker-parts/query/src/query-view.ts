@@ -19,22 +19,24 @@ export interface HostsPage {
 
 /**
  * The data source of one query. It collects the reasons why results may be incomplete, so each query needs its own view.
+ *
+ * A view has every member of a store that is not omitted here. Type an implementation as `Required<Omit<QueryView, …>>`, with the
+ * members that it may lack, so that the compiler reports a new optional member.
  */
 export interface QueryView
-  extends Pick<
+  extends Omit<
     MetricStore,
-    | "changes"
-    | "isLatestCostly"
-    | "selectsFlags"
-    | "series"
-    | "targets"
-    | "nextSampleMs"
-    | "read"
-    | "select"
-    | "snapshot"
-    | "latest"
-    | "metrics"
-    | "labelCounts"
+    // The lifecycle and the state of the store
+    | ("kind" | "durability" | "open" | "close" | "configure" | "stats" | keyof AsyncDisposable)
+    // Writes
+    | ("write" | "writesColumns" | "setMetadata" | "deleteSamples" | "forgetSeries")
+    // Maintenance
+    | ("trim" | "pack" | "verify" | "usage" | "lossRecords" | "endLoss")
+    // Transfers between stores
+    | ("partitions" | "exportPartition" | "exportChunks" | "fingerprints")
+    | ("importPartition" | "importsColumns")
+    // Declared below
+    | ("hosts" | "askChanges")
   > {
   hosts(request: Parameters<MetricStore["hosts"]>[0]): Promise<readonly HostEntry[]>;
   /** Like `hosts`, but also returns the total number of hosts. */
@@ -99,7 +101,7 @@ export class StoreSource implements QuerySource {
         return { hosts, total };
       },
       missing: new Set(),
-    };
+    } satisfies Required<Omit<QueryView, "select" | "shares" | "lossIds" | "noteLosses">> & QueryView;
   }
 
   view(): QueryView {

@@ -35,8 +35,18 @@ export interface UnionViewDeps {
   readonly doubt: () => string | undefined;
 }
 
+/** The parts of a view that need a single store, and those that a wrapper adds for recorded losses. */
+type Absent =
+  | "changes"
+  | "isLatestCostly"
+  | "snapshot"
+  | "nextSampleMs"
+  | "labelCounts"
+  | "lossIds"
+  | "noteLosses";
+
 /** One query's view of the merged data of all members. */
-export class UnionView implements QueryView {
+export class UnionView implements Required<Omit<QueryView, Absent>> {
   readonly missing: Set<string> = new Set<string>();
   readonly selectsFlags: boolean = true;
   readonly #deps: UnionViewDeps;
