@@ -9,6 +9,7 @@ import { catalogueClaims } from "./conformance/catalogue-claims.ts";
 import { columnClaims } from "./conformance/column-claims.ts";
 import { deleteClaims } from "./conformance/delete-claims.ts";
 import { histogramClaims } from "./conformance/histogram-claims.ts";
+import { labelValueClaims } from "./conformance/label-value-claims.ts";
 import { modelClaims } from "./conformance/model-claims.ts";
 import { readClaims } from "./conformance/read-claims.ts";
 import { reductionClaims } from "./conformance/reduction-claims.ts";
@@ -36,6 +37,7 @@ export function storeConformance(name: string, fixture: StoreFixture): void {
     reductionClaims(subject);
     histogramClaims(subject);
     catalogueClaims(subject);
+    labelValueClaims(subject);
     usageClaims(subject);
     upkeepClaims(subject);
     deleteClaims(subject);

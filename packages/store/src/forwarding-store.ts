@@ -138,6 +138,10 @@ export abstract class ForwardingStore implements Required<Omit<MetricStore, Own>
     return this.use(async (store) => store.targets?.(selector));
   }
 
+  labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
+    return this.use(async (store) => store.labelValues?.(label, selector));
+  }
+
   nextSampleMs(selector: SampleSelector): Promise<number | undefined> {
     return this.use(async (store) => store.nextSampleMs?.(selector));
   }

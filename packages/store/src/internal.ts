@@ -48,7 +48,7 @@ export {
 } from "./loss/loss.ts";
 export { LossLedger } from "./loss/loss-ledger.ts";
 export { type LossRecord, remainingLoss } from "./loss/loss-record.ts";
-export { compileShortMatchers, excerptOf } from "./matcher/matcher.ts";
+export { compileShortMatchers, excerptOf, textOf } from "./matcher/matcher.ts";
 export { CellReducer, isReducible, type Periods, type PeriodValues } from "./read/cell-reducer.ts";
 export { HeldMemory } from "./read/held-memory.ts";
 export {

@@ -486,6 +486,14 @@ export interface MetricStore extends AsyncDisposable {
    */
   targets?(selector: SeriesSelector): Promise<readonly SeriesTarget[] | undefined>;
   /**
+   * Returns the distinct values of a label among exactly the series that `series` would list, in any order and without the empty
+   * value. It is absent, or gives undefined, where the store has no index for that.
+   *
+   * @param label - a stored label, or `__name__` for the names of the metrics
+   * @throws {StoreError} STORE_MATCHER_INVALID
+   */
+  labelValues?(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined>;
+  /**
    * Returns a lower bound on the first timestamp that any of the hosts has in the range, or infinity if they have none. It is absent,
    * or gives undefined, where `series` with a range finds empty time as cheaply.
    */

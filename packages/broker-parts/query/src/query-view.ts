@@ -87,6 +87,9 @@ export class StoreSource implements QuerySource {
       selectsFlags: store.selectsFlags,
       series: (selector): AsyncIterable<HostSeries> => store.series(selector),
       targets: async (selector) => store.targets?.(selector),
+      // Metric names come from `metrics`, which may judge a range less strictly than `series` does.
+      labelValues: async (label, selector) =>
+        label === "__name__" ? undefined : store.labelValues?.(label, selector),
       nextSampleMs: async (selector) => store.nextSampleMs?.(selector),
       snapshot: async (request) => store.snapshot?.(request),
       read: (request) => store.read(request),

@@ -6,6 +6,11 @@ export interface PeerSeriesRequest extends OfEpoch {
   readonly selector: SeriesSelector;
   /** Lets the member list each target once, as a series without a name, instead of the series of that target. */
   readonly acceptsTargets?: boolean;
+  /**
+   * The name of a label, or `__name__`. Lets the member list each of its values once, instead of the series that have it: as a series
+   * with only that label or name, of a host with an empty id.
+   */
+  readonly acceptsValuesOf?: string;
 }
 
 /** Requests the latest values of some hosts. */

@@ -3,6 +3,7 @@ import {
   type HostLatest,
   type HostSeries,
   type MetricStore,
+  type Series,
   type SeriesTarget,
 } from "@mon/store";
 import type {
@@ -16,7 +17,7 @@ import type { PeerReply } from "./peer.ts";
 import type { ReplicaServer } from "./replica-server.ts";
 
 export interface CatalogueServerDeps {
-  readonly store: Pick<MetricStore, "series" | "targets" | "latest" | "hosts" | "stats">;
+  readonly store: Pick<MetricStore, "series" | "targets" | "labelValues" | "latest" | "hosts" | "stats">;
   /** Checks the epoch of each request. */
   readonly server: ReplicaServer;
 }
@@ -33,11 +34,14 @@ export class CatalogueServer implements CataloguePeer {
     epoch,
     selector,
     acceptsTargets,
+    acceptsValuesOf: label,
   }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
     const { server, store } = this.#deps;
     return server.answer(epoch, async () => {
+      const values = label === undefined ? undefined : await store.labelValues?.(label, selector);
+      if (values !== undefined) return valuesAsSeries(label!, values);
       const targets = acceptsTargets === true ? await store.targets?.(selector) : undefined;
-      return targets === undefined ? store.series(selector) : asSeries(targets);
+      return targets === undefined ? store.series(selector) : targetsAsSeries(targets);
     });
   }
 
@@ -61,8 +65,17 @@ export class CatalogueServer implements CataloguePeer {
 }
 
 /** Lists targets as series without a name, host by host in order of id. */
-async function* asSeries(targets: readonly SeriesTarget[]): AsyncGenerator<HostSeries> {
+async function* targetsAsSeries(targets: readonly SeriesTarget[]): AsyncGenerator<HostSeries> {
   const byHost = Map.groupBy(targets, ({ hostId }) => hostId);
   for (const hostId of [...byHost.keys()].sort())
     yield { hostId, series: byHost.get(hostId)!.map(({ labels }) => ({ name: "", labels, kind: 0 })) };
+}
+
+/** Lists the values of a label as series. They are sorted, so that the reader recognises the equal lists of other members. */
+async function* valuesAsSeries(label: string, values: readonly string[]): AsyncGenerator<HostSeries> {
+  const seriesOf = (value: string): Series =>
+    label === "__name__"
+      ? { name: value, labels: [], kind: 0 }
+      : { name: "", labels: [{ name: label, value }], kind: 0 };
+  yield { hostId: "", series: values.toSorted().map(seriesOf) };
 }

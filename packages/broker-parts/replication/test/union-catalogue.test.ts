@@ -85,6 +85,23 @@ it("R23: names the targets of all members once, unless a member can only list se
   ]);
 });
 
+it("R23: merges label values from indexes with those from lists of series, and names absent members", async () => {
+  const { catalogue, complain, missing, peers } = await members(spread, abc);
+  const store = Object.assign(new MemoryStore(), { labelValues: async () => ["up", "indexed"] });
+  const server = new ReplicaServer({ store, book: new RingView(abc), clock });
+  server.serve();
+  const indexed = new CatalogueServer({ store, server });
+  peers.set("a", indexed);
+  const valuesOf = async (label: string) => (await catalogue.labelValues(label, {}, complain)).sort();
+  expect(await valuesOf("__name__")).toEqual(["down", "indexed", "up"]);
+  expect(await valuesOf("job")).toEqual(["indexed", "up"]);
+  expect(missing).toEqual([]);
+  const refusing = { series: () => Promise.reject(new Error("refused")) } as unknown as CataloguePeer;
+  peers.set("b", refusing).set("c", refusing);
+  expect(await valuesOf("__name__")).toEqual(["indexed", "up"]);
+  expect(missing).toEqual([expect.stringMatching(/^b: .*refused/), expect.stringMatching(/^c: .*refused/)]);
+});
+
 it("R19: gives the newest value of each series; of one instant, that which the fold chooses", async () => {
   const { catalogue, complain } = await members(spread, abc);
   const [web1, web3] = await catalogue.latest(["web-1", "web-9", "web-3"], complain);

@@ -4,8 +4,17 @@ import { queryInstant } from "@mon/promql";
 import { StoreSource } from "@mon/query";
 import { HostSeriesSource } from "@mon/query-node/internal-engine";
 import { ConcurrencyLimiter, type Route, routeOf } from "@mon/rpc";
-import { fragmentFromSamples, Kind, MemoryStore, noInstance, type Sample } from "@mon/store";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import {
+  fragmentFromSamples,
+  Kind,
+  MemoryStore,
+  type MetricStore,
+  noInstance,
+  type Sample,
+} from "@mon/store";
+import { checksumPart, partLabel, textOf } from "@mon/store/internal";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { collect } from "../../../../tools/harness/collect.ts";
 import { prometheusRoutes } from "../src/prometheus-api/prometheus-routes.ts";
 
 const nowMs = 1_700_000_000_000;
@@ -294,6 +303,60 @@ describe("the catalogue", () => {
       status: "success",
       data: ["db:9187", "web-9"],
     });
+  });
+
+  it("gives the same label values from a store's index, without listing series", async ({
+    onTestFinished,
+  }) => {
+    const indexed = new MemoryStore();
+    await indexed.open();
+    const sample = (name: string, labels: Record<string, string>): Sample => ({
+      name,
+      labels: Object.entries(labels).map(([label, value]) => ({ name: label, value })),
+      kind: Kind.gauge,
+      value: 1,
+      flags: 0,
+    });
+    await indexed.write([
+      fragmentFromSamples("web-1", nowMs, [sample("up", { pod: "by-host" }), sample("up", {})]),
+      fragmentFromSamples("db", nowMs, [
+        sample("up", { instance: "web-1", pod: "by-label" }),
+        sample("up", { instance: noInstance, pod: "without" }),
+        sample("latency", { [partLabel]: checksumPart, pod: "histogram" }),
+        sample("latency", { [partLabel]: "count", pod: "incomplete" }),
+      ]),
+    ]);
+    const series = vi.spyOn(store, "series").mockImplementation((selector) => indexed.series(selector));
+    onTestFinished(() => {
+      series.mockRestore();
+      Reflect.deleteProperty(store, "labelValues");
+    });
+    const requests: [string, Record<string, string>][] = [
+      ["pod", {}],
+      ["pod", { "match[]": '{instance="web-1"}' }],
+      ["pod", { "match[]": 'up{instance=""}' }],
+      ["pod", { limit: "2" }],
+      ["absent", {}],
+    ];
+    const valuesOf = async (label: string, parameters: Record<string, string>) =>
+      (await get(`label/${label}/values`, parameters)).body as { data: string[] };
+    const ask = async () => {
+      const bodies = [];
+      for (const [label, parameters] of requests) bodies.push(await valuesOf(label, parameters));
+      return bodies;
+    };
+    const listed = await ask();
+    expect(listed[0]!.data).toEqual(["by-host", "by-label", "histogram", "without"]);
+
+    const labelValues: MetricStore["labelValues"] = async (label, selector) => {
+      const all = (await collect(indexed.series(selector))).flatMap((host) => host.series);
+      return [...new Set(all.map((one) => textOf(one, label)))].filter((value) => value !== "");
+    };
+    Object.assign(store, { labelValues });
+    series.mockClear();
+    expect(await ask()).toEqual(listed);
+    expect(series).not.toHaveBeenCalled();
+    expect((await valuesOf(partLabel, {})).data).toEqual([]);
   });
 
   it("has the syntax tree of a query", async () => {

@@ -135,6 +135,7 @@ export class RemotePeer implements Peer, CataloguePeer {
     epoch,
     selector,
     acceptsTargets = false,
+    acceptsValuesOf = "",
   }: PeerSeriesRequest): Promise<PeerReply<AsyncIterable<HostSeries>>> {
     const { hostIds = [], matchers, range, signal } = selector;
     const responses = this.#client.listSeries(
@@ -145,6 +146,7 @@ export class RemotePeer implements Peer, CataloguePeer {
         ...(range !== undefined && { startMs: BigInt(range.startMs), endMs: BigInt(range.endMs) }),
         acceptsPacked: true,
         acceptsTargets,
+        acceptsValuesOf,
       },
       { timeoutMs: listTimeoutMs, ...(signal !== undefined && { signal }) },
     );

@@ -130,11 +130,14 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
       return reply.status === "ok" ? { status, receipt: receiptMessage(reply.value) } : { status };
     },
 
-    async *listSeries({ caller, hosts, matchers, startMs, endMs, acceptsPacked, acceptsTargets }, context) {
+    async *listSeries(request, context) {
+      const { caller, hosts, matchers, startMs, endMs, acceptsPacked, acceptsTargets, acceptsValuesOf } =
+        request;
       const epoch = epochOf(caller, gate, context);
       const reply = await catalogue.series({
         epoch,
         acceptsTargets,
+        ...(acceptsValuesOf !== "" && { acceptsValuesOf }),
         selector: {
           ...(hosts.length > 0 && { hostIds: hosts }),
           matchers: matchersOf(matchers),

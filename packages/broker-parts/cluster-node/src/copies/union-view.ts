@@ -85,6 +85,11 @@ export class UnionView implements Required<Omit<QueryView, Absent>> {
     return this.#deps.catalogue.targets(selector, this.#complain);
   }
 
+  async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[]> {
+    await this.#begin();
+    return this.#deps.catalogue.labelValues(label, selector, this.#complain);
+  }
+
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     await this.#begin();
     const matchers = this.#matchers === undefined ? {} : { matchers: this.#matchers };

@@ -46,6 +46,7 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
     hostsPage: view.hostsPage.bind(view),
     ...(view.select && { select: (selector) => view.select!(noted(selector)) }),
     ...(view.targets && { targets: (selector) => view.targets!(noted(selector)) }),
+    ...(view.labelValues && { labelValues: (label, selector) => view.labelValues!(label, noted(selector)) }),
     ...(view.snapshot && { snapshot: (request) => view.snapshot!(noted(request)) }),
     ...(view.shares && { shares: (selections, signal) => view.shares!(selections.map(noted), signal) }),
     ...(view.labelCounts && { labelCounts: view.labelCounts.bind(view) }),

@@ -17,7 +17,7 @@ export function withReachableShards(source: QuerySource, shardOutageMs: () => nu
         return { ...selector, skipsUnreachable: true };
       };
       // The other ways to read samples, and the division among brokers, need all shards.
-      const { shares: _, targets: __, ...rest } = view;
+      const { shares: _, targets: __, labelValues: ___, ...rest } = view;
       return {
         ...rest,
         isLatestCostly: true,

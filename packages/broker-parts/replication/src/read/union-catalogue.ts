@@ -13,7 +13,7 @@ import {
   seriesKey,
 } from "@mon/store";
 import { isSameSeries } from "@mon/store/driver";
-import type { LossExtent } from "@mon/store/internal";
+import { type LossExtent, textOf } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "../catalogue-peer.ts";
 import { ReplicationError } from "../errors.ts";
@@ -78,6 +78,15 @@ export class UnionCatalogue {
       }
     }
     return targets;
+  }
+
+  /** Returns the values of a label among the matching series. A member that has no index for them lists the series. */
+  async labelValues(label: string, selector: SeriesSelector, complain: Complain): Promise<string[]> {
+    const values = new Set<string>();
+    for await (const { series } of this.#list({ selector, acceptsValuesOf: label }, complain))
+      for (const one of series) values.add(textOf(one, label));
+    values.delete("");
+    return [...values];
   }
 
   async *#list(request: Omit<PeerSeriesRequest, "epoch">, complain: Complain): AsyncGenerator<HostSeries> {

@@ -19,7 +19,7 @@ import {
   noInstance,
   type TimeRange,
 } from "@mon/store";
-import { partLabel, wholeSeriesOf } from "@mon/store/internal";
+import { checksumPart, partLabel, wholeSeriesOf } from "@mon/store/internal";
 import { countSeries, tsdbStatus } from "../usage/tsdb-status.ts";
 import { type Answer, type Call, type Endpoint, truncated } from "./endpoint.ts";
 import { metadataText } from "./metadata-answer.ts";
@@ -35,6 +35,9 @@ const seriesPerTurn = 1_000;
 
 /** The longest list of `status/tsdb`, as in Prometheus. */
 const tsdbLimitMax = 10_000;
+
+/** Selects float series, and the one part that stands for each native histogram. */
+const onlyListed: Matcher = { label: partLabel, type: "=~", value: `|${checksumPart}` };
 
 /** What each endpoint does, by the name of its route. */
 export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer>>> = {
@@ -79,14 +82,10 @@ export const endpoints: Readonly<Record<Endpoint, (call: Call) => Promise<Answer
   async labelValues(call) {
     const label = unescapedName(call.key);
     const values = new Set<string>();
-    if (label === "__name__") for await (const { name } of eachMetric(call)) values.add(name);
-    else if (label !== "instance" || !(await addInstances(call, values))) {
-      const visit = ({ hostId, series }: HostSeries): boolean => {
-        for (const one of series) values.add(hostLabels(hostId, one).get(label));
-        return true;
-      };
-      await visitHosts(call, visit, label);
-    }
+    const isIndexed = await (label === "instance"
+      ? addInstances(call, values)
+      : addIndexed(call, label, values));
+    if (!isIndexed) await addListed(call, label, values);
     values.delete("");
     return listAnswer(values, call);
   },
@@ -264,19 +263,53 @@ async function addInstances(call: Call, values: Set<string>): Promise<boolean> {
   return true;
 }
 
+/** Adds the values of a stored label without listing series. @returns false if the store cannot find them that way */
+async function addIndexed(call: Call, label: string, values: Set<string>): Promise<boolean> {
+  if (label === partLabel) return false;
+  const view = call.deps.source.view();
+  // A member without an index lists the series, and these matchers keep that list short.
+  const narrowing = label === "__name__" ? [] : [having(label), onlyListed];
+  for (const { matchers, ...selector } of selectorsOf(call)) {
+    const found = await view.labelValues?.(label, { ...selector, matchers: [...matchers, ...narrowing] });
+    if (found === undefined) return false;
+    for (const value of found) values.add(value);
+  }
+  for (const reason of view.missing) call.missing.add(reason);
+  return true;
+}
+
+/** Adds the values of a label from the list of the metrics or of the series. */
+async function addListed(call: Call, label: string, values: Set<string>): Promise<void> {
+  if (label === "__name__") {
+    for await (const { name } of eachMetric(call)) values.add(name);
+    return;
+  }
+  const visit = ({ hostId, series }: HostSeries): boolean => {
+    for (const one of series) values.add(hostLabels(hostId, one).get(label));
+    return true;
+  };
+  await visitHosts(call, visit, label === "instance" ? [] : [having(label)]);
+}
+
+function having(label: string): Matcher {
+  return { label, type: "!=", value: "" };
+}
+
 /**
  * Visits the selected series, host by host.
  *
  * @param visit - returns whether to continue
- * @param label - selects only series that have it
+ * @param further - matchers that the series must also meet
  */
-async function visitHosts(call: Call, visit: (host: HostSeries) => boolean, label?: string): Promise<void> {
+async function visitHosts(
+  call: Call,
+  visit: (host: HostSeries) => boolean,
+  further: readonly Matcher[] = [],
+): Promise<void> {
   const view = call.deps.source.view();
-  const having =
-    label === undefined || label === "instance" ? [] : [{ label, type: "!=" as const, value: "" }];
   let seriesInTurn = 0;
   for (const selector of selectorsOf(call)) {
-    for await (const host of view.series({ ...selector, matchers: [...selector.matchers, ...having] })) {
+    for await (const host of view.series({ ...selector, matchers: [...selector.matchers, ...further] })) {
       if (!visit({ ...host, series: wholeSeriesOf(host.series) })) return;
       seriesInTurn += host.series.length;
       if (seriesInTurn < seriesPerTurn) continue;

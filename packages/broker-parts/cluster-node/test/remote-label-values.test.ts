@@ -1,0 +1,30 @@
+import { createClient, createRouterTransport } from "@connectrpc/connect";
+import { ReplicaService } from "@mon/proto";
+import { CatalogueServer } from "@mon/replication";
+import { expect, it } from "vitest";
+import { collect } from "../../../../tools/harness/collect.ts";
+import { RemotePeer } from "../src/copies/remote-peer.ts";
+import { createReplicaService } from "../src/copies/replica-service.ts";
+
+it("gets the values of a label from another broker's index, also if they fill several messages", async () => {
+  const values = Array.from({ length: 5_000 }, (_, i) => `pod-${i}`);
+  const store = { labelValues: async (label: string) => (label === "pod" ? values : []) };
+  const server = {
+    answer: async (epoch: number, read: () => Promise<unknown>) => ({
+      status: "ok",
+      epoch,
+      value: await read(),
+    }),
+  };
+  const catalogue = new CatalogueServer({ store, server } as never);
+  const service = createReplicaService({ catalogue, gate: { assertMember() {} } } as never);
+  const transport = createRouterTransport((router) => void router.service(ReplicaService, service));
+  const peer = new RemotePeer({ client: () => createClient(ReplicaService, transport) } as never, "a");
+  const valuesOf = async (acceptsValuesOf: string) => {
+    const reply = await peer.series({ epoch: 3, selector: {}, acceptsValuesOf });
+    const hosts = reply.status === "ok" ? await collect(reply.value) : undefined;
+    return hosts?.flatMap(({ series }) => series.map(({ labels }) => labels[0]!.value));
+  };
+  expect(await valuesOf("pod")).toEqual(values.toSorted());
+  expect(await valuesOf("absent")).toEqual([]);
+});
