@@ -314,6 +314,16 @@ export class LevelStore implements MetricStore {
     }
   }
 
+  async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
+    const reads = this.#reads();
+    try {
+      return await reads.labelValues(label, selector);
+    } catch (error) {
+      selector.signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
+  }
+
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     const reads = this.#reads();
     request.signal?.throwIfAborted();
@@ -393,7 +403,7 @@ export class LevelStore implements MetricStore {
     const wanted = hostIds.filter(
       (hostId) => !evicted.has(hostId) || (mayMatch && evicted.isWithin(hostId, range)),
     );
-    return latestOfHosts(catalogue, wanted, nextQueryTurn, stored, matchers);
+    return latestOfHosts(catalogue, wanted, nextQueryTurn, stored, matchers, sinceMs);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {

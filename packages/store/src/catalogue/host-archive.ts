@@ -78,6 +78,7 @@ function textsOf({ onSeries }: CompiledMatchers): readonly string[] {
  *
  * @param breathe - yields to the event loop
  * @param matchers - omits the series that fail a plain string comparison, and evicted hosts without a matching series
+ * @param sinceMs - omits older values
  */
 export async function latestOfHosts(
   catalogue: Catalogue,
@@ -85,9 +86,10 @@ export async function latestOfHosts(
   breathe: () => Promise<void>,
   archive: HostArchive,
   matchers?: CompiledMatchers,
+  sinceMs?: number,
 ): Promise<HostLatest[]> {
   const budget = new StepBudget();
-  const filter = SeriesFilter.of(matchers);
+  const filter = SeriesFilter.of(matchers, sinceMs);
   const latest: HostLatest[] = [];
   let readBack: Catalogue | undefined;
   /** The hosts of the last batch that was read from the archive. */

@@ -5,11 +5,12 @@ import { seriesKey } from "../sample/sample.ts";
 import type { HostLatest, LatestSample } from "../store.ts";
 import { EndedSeries } from "./ended-series.ts";
 import type { HostOutline } from "./evicted-hosts.ts";
+import { isKeyBefore } from "./key-order.ts";
 import type { LastValueVisitor, SeriesDictionary } from "./series-dictionary.ts";
 import type { SeriesFilter } from "./series-filter.ts";
 import { SeriesSet } from "./series-set.ts";
 import type { SeriesTable } from "./series-table.ts";
-import { type InTurns, keySteps, lookSteps, type StepBudget, turnSteps } from "./turns.ts";
+import { type InTurns, lookSteps, type StepBudget, sorted, turnSteps } from "./turns.ts";
 
 /** The number of series whose last values are gathered without a pause. */
 const seriesAtOnce = 1_024;
@@ -17,8 +18,8 @@ const seriesAtOnce = 1_024;
 const sampleSteps = 16;
 /** The fixed cost of a host, in steps. */
 const hostSteps = 32;
-/** Up to this many last values are sorted directly. More are put in order by scanning the host's sorted series. */
-const fewSamples = 32;
+/** Last values of up to this share of a host's series are sorted. More are put in order by scanning the host's sorted series. */
+const sortedShareMax = 1 / 8;
 /** How often gathering with pauses is attempted on a host that keeps changing. After that it runs without pauses. */
 const attemptsMax = 3;
 /** The ended series of a larger host are counted again only when the timestamp has moved by {@link recountMs}. */
@@ -74,22 +75,35 @@ export class HostState {
 
   /**
    * Returns the last value of each series (R19), sorted by series key, with the kind that the series has on this host.
-   * O(samples of its series lists).
+   * O(samples of its series lists), or O(series of the metrics) if the filter names them.
    *
    * @param filter - series that do not pass are left out
    */
   latest(filter?: SeriesFilter): HostLatest {
     const newest = this.#newest(filter);
-    const samples = this.#fewInOrder(newest) ?? inOrderOf(this.series.numbers(), newest);
+    const samples =
+      this.#few(newest)?.sort((a, b) => (isKeyBefore(a, b) ? -1 : 1)) ??
+      inOrderOf(this.series.numbers(), newest);
     return { hostId: this.hostId, lastSeenMs: this.lastSeenMs, samples };
   }
 
   /** Returns the cost of {@link HostState.latest} in steps; undefined if it is too much to do without a pause. */
   latestSteps(filter?: SeriesFilter): number | undefined {
     const { size } = this.series;
-    return size > seriesAtOnce
-      ? undefined
-      : hostSteps + size * (filter === undefined ? sampleSteps : lookSteps);
+    if (size <= seriesAtOnce) return hostSteps + size * (filter?.hasConditions ? lookSteps : sampleSteps);
+    if (filter?.nameHashes === undefined) return undefined;
+    let examined = this.unlistedLatest.size + (this.#slotsOf(filter)?.length ?? 0);
+    for (const { numbers } of this.seriesLists) examined += numbers.length;
+    return examined > seriesAtOnce ? undefined : hostSteps + examined * sampleSteps;
+  }
+
+  /** Returns the dictionary's slots of the metrics that a filter names; undefined if it names none. */
+  #slotsOf(filter: SeriesFilter | undefined): readonly number[] | undefined {
+    const { dictionary } = this;
+    const nameHashes = filter?.nameHashes;
+    if (dictionary === undefined || nameHashes === undefined) return undefined;
+    if (nameHashes.length === 1) return dictionary.slotsOfName(nameHashes[0]!);
+    return nameHashes.flatMap((nameHash) => dictionary.slotsOfName(nameHash));
   }
 
   /** As {@link HostState.latest}, but with pauses, because a host may have tens of thousands of series. */
@@ -126,50 +140,59 @@ export class HostState {
       if (hasChanged()) return undefined;
     }
     const { dictionary } = this;
-    for (let from = 0; dictionary !== undefined && from < dictionary.size; from += seriesAtOnce) {
-      this.#addDictionary(newest, dictionary, filter, from, Math.min(from + seriesAtOnce, dictionary.size));
+    const slots = this.#slotsOf(filter);
+    for (
+      let from = 0;
+      dictionary !== undefined && from < (slots?.length ?? dictionary.size);
+      from += seriesAtOnce
+    ) {
+      this.#addDictionary(newest, dictionary, filter, slots, from, from + seriesAtOnce);
       if (!budget.isOver(seriesAtOnce * sampleSteps)) continue;
       yield;
       if (hasChanged() || this.dictionary !== dictionary) return undefined;
     }
-    const few = this.#fewInOrder(newest);
-    if (few !== undefined) return few;
+    const few = this.#few(newest);
+    if (few !== undefined) return yield* sorted(few, isKeyBefore, budget);
     const numbers = yield* this.series.numbersInTurns(budget);
     if (numbers === undefined || hasChanged()) return undefined;
     return inOrderOf(numbers, newest);
   }
 
-  /** Sorts a few last values by series key. Returns undefined if scanning the host's sorted series is faster. */
-  #fewInOrder(newest: ReadonlyMap<number, LatestSample>): LatestSample[] | undefined {
-    if (newest.size > 1 && (newest.size > fewSamples || newest.size * keySteps > this.series.size))
-      return undefined;
+  /** Lists a few last values, unsorted. Returns undefined if scanning the host's sorted series is faster than sorting them. */
+  #few(newest: ReadonlyMap<number, LatestSample>): LatestSample[] | undefined {
+    if (newest.size > 1 && newest.size > sortedShareMax * this.series.size) return undefined;
     const samples: LatestSample[] = [];
     for (const [number, sample] of newest) if (this.series.hasNumber(number)) samples.push(sample);
-    return samples.length > 1 ? samples.sort((a, b) => (seriesKey(a) < seriesKey(b) ? -1 : 1)) : samples;
+    return samples;
   }
 
   #newest(filter: SeriesFilter | undefined): Map<number, LatestSample> {
     const newest = new Map<number, LatestSample>();
     for (const sample of this.unlistedLatest.values()) this.#addUnlisted(newest, sample, filter);
     for (const seriesList of this.seriesLists) this.#addSeriesList(newest, seriesList, filter);
-    if (this.dictionary !== undefined) this.#addDictionary(newest, this.dictionary, filter);
+    if (this.dictionary !== undefined)
+      this.#addDictionary(newest, this.dictionary, filter, this.#slotsOf(filter));
     return newest;
   }
 
+  /** Adds the last values at the indexes [`from`, `to`) of some slots, by default of all. */
   #addDictionary(
     newest: Map<number, LatestSample>,
     dictionary: SeriesDictionary,
     filter: SeriesFilter | undefined,
-    from?: number,
-    to?: number,
+    slots: readonly number[] | undefined,
+    from = 0,
+    to: number = dictionary.size,
   ): void {
     const add: LastValueVisitor = (number, timestampMs, high, low, flags) => {
-      if (filter?.passes(this.#table, number) === false) return;
+      if (filter !== undefined && (timestampMs < filter.sinceMs || !filter.passes(this.#table, number)))
+        return;
       const known = newest.get(number);
       if (known !== undefined && !isNewer(timestampMs, high, low, flags, known)) return;
       newest.set(number, this.#sample(number, timestampMs, high, low, flags));
     };
-    for (const nameHash of filter?.nameHashes ?? [undefined]) dictionary.visit(add, nameHash, from, to);
+    const end = Math.min(to, slots?.length ?? dictionary.size);
+    for (let i = from; i < end; i++) dictionary.visitSlot(add, slots === undefined ? i : slots[i]!);
   }
 
   #addUnlisted(
@@ -177,7 +200,7 @@ export class HostState {
     sample: LatestSample,
     filter: SeriesFilter | undefined,
   ): void {
-    if (filter?.matches(sample) === false) return;
+    if (filter !== undefined && (sample.timestampMs < filter.sinceMs || !filter.matches(sample))) return;
     const number = this.#table.find(sample);
     if (this.series.hasNumber(number)) newest.set(number, { ...sample, kind: this.series.at(number).kind });
   }
@@ -188,7 +211,8 @@ export class HostState {
     filter: SeriesFilter | undefined,
   ): void {
     const { numbers, timestampMs } = seriesList;
-    const places = filter?.placesIn(this.#table, numbers);
+    if (filter !== undefined && timestampMs < filter.sinceMs) return;
+    const places = filter?.hasConditions ? filter.placesIn(this.#table, numbers) : undefined;
     seriesList.visit((place, high, low, flags) => {
       const number = numbers[place]!;
       const known = newest.get(number);

@@ -70,6 +70,12 @@ export class SeriesDictionary {
   #nameHashes = new Int32Array(0);
   /** An open-addressing hash table that holds slot + 1, or 0 if empty. It is never more than half full. */
   #table = new Int32Array(2);
+  /**
+   * A chained hash table of the slots by the hash of their name. A bucket holds its last slot + 1, or 0 if it is empty, and
+   * `#previousOfName` holds the same for the predecessor of each slot.
+   */
+  #lastOfName = new Int32Array(1);
+  #previousOfName = new Int32Array(0);
   /** Maps a series identity to the slots of its samples, as pairs of the first slot and the end of each consecutive run. */
   #runsOfIdentity: WeakMap<object, readonly number[]> | undefined;
 
@@ -276,8 +282,10 @@ export class SeriesDictionary {
     this.#slots = grown(this.#slots, new Int32Array(fields * capacity));
     this.#lastMs = grown(this.#lastMs, new Float64Array(capacity));
     this.#nameHashes = grown(this.#nameHashes, new Int32Array(capacity));
+    this.#previousOfName = grown(this.#previousOfName, new Int32Array(capacity));
     if (2 * capacity <= this.#table.length) return;
     this.#table = new Int32Array(2 ** Math.ceil(Math.log2(2 * capacity)));
+    this.#lastOfName = new Int32Array(Math.ceil(this.#table.length / 8));
     for (let slot = 0; slot < this.#size; slot++) this.#enter(slot);
   }
 
@@ -286,6 +294,18 @@ export class SeriesDictionary {
     let place = this.#slots[fields * slot + field.hash]! & mask;
     while (this.#table[place] !== 0) place = (place + 1) & mask;
     this.#table[place] = slot + 1;
+    const bucket = this.#nameHashes[slot]! & (this.#lastOfName.length - 1);
+    this.#previousOfName[slot] = this.#lastOfName[bucket]!;
+    this.#lastOfName[bucket] = slot + 1;
+  }
+
+  /** Returns the ascending slots of a metric, and rarely of another with the same {@link nameHashOf}. O(slots of the metric). */
+  slotsOfName(nameHash: number): number[] {
+    const slots: number[] = [];
+    const last = this.#lastOfName[nameHash & (this.#lastOfName.length - 1)]! - 1;
+    for (let slot = last; slot >= 0; slot = this.#previousOfName[slot]! - 1)
+      if (this.#nameHashes[slot] === nameHash) slots.push(slot);
+    return slots.reverse();
   }
 
   /** Updates the last values with newer ones (R19). Every sample must have a slot. */
@@ -313,15 +333,19 @@ export class SeriesDictionary {
    * @param nameHash - leaves out nearly all series that have another name, see `nameHashOf`
    */
   visit(visitor: LastValueVisitor, nameHash?: number, from = 0, to: number = this.#size): void {
+    if (nameHash === undefined) for (let slot = from; slot < to; slot++) this.visitSlot(visitor, slot);
+    else
+      for (const slot of this.slotsOfName(nameHash))
+        if (slot >= from && slot < to) this.visitSlot(visitor, slot);
+  }
+
+  /** Visits the last value of one slot. */
+  visitSlot(visitor: LastValueVisitor, slot: number): void {
     const own = this.#slots;
-    const nameHashes = this.#nameHashes;
-    for (let slot = from; slot < to; slot++) {
-      if (nameHash !== undefined && nameHashes[slot] !== nameHash) continue;
-      const at = fields * slot;
-      const high = own[at + field.high]! >>> 0;
-      const low = own[at + field.low]! >>> 0;
-      visitor(own[at + field.number]!, this.#lastMs[slot]!, high, low, own[at + field.flags]! >>> 0);
-    }
+    const at = fields * slot;
+    const high = own[at + field.high]! >>> 0;
+    const low = own[at + field.low]! >>> 0;
+    visitor(own[at + field.number]!, this.#lastMs[slot]!, high, low, own[at + field.flags]! >>> 0);
   }
 
   /** The timestamp of the oldest last value. O(slots) after a change. */

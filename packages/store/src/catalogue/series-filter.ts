@@ -7,12 +7,17 @@ import type { SeriesTable } from "./series-table.ts";
 /** The size of the cache of {@link SeriesFilter.placesIn}, which is cleared when it is full. */
 const listsMax = 256;
 /** A dictionary is searched once for each metric name, up to this many. */
-const namesMax = 16;
+const namesMax = 256;
 
-/** Filters series by the conditions that only compare strings. Regular expressions are ignored, as too slow without pauses. */
+/**
+ * Filters last values by their age, and by the conditions that only compare strings. Regular expressions are ignored, as too slow
+ * without pauses.
+ */
 export class SeriesFilter {
   /** The hashes of the only metric names that can match; undefined when the conditions do not list a few. */
   readonly nameHashes: readonly number[] | undefined;
+  /** Older last values are left out. */
+  readonly sinceMs: number;
   readonly #conditions: readonly Condition[];
   #table: SeriesTable | undefined;
   #generation = -1;
@@ -21,7 +26,8 @@ export class SeriesFilter {
   /** Cached results of {@link placesIn}, by list. Hosts that run the same program share their lists. */
   readonly #places = new Map<Int32Array, readonly number[]>();
 
-  private constructor(conditions: readonly Condition[]) {
+  private constructor(conditions: readonly Condition[], sinceMs: number) {
+    this.sinceMs = sinceMs;
     this.#conditions = conditions;
     const names = conditions.find(
       ({ label, literals, isNegated }) =>
@@ -30,10 +36,16 @@ export class SeriesFilter {
     this.nameHashes = names && Array.from(names, nameHashOf);
   }
 
-  /** Creates a filter, or returns undefined if no condition is a string comparison. */
-  static of(matchers: CompiledMatchers | undefined): SeriesFilter | undefined {
+  /** Creates a filter, or returns undefined if it would pass everything. */
+  static of(matchers: CompiledMatchers | undefined, sinceMs?: number): SeriesFilter | undefined {
     const conditions = matchers?.onSeries.filter(({ size }) => size === 0) ?? [];
-    return conditions.length === 0 ? undefined : new SeriesFilter(conditions);
+    if (conditions.length === 0 && sinceMs === undefined) return undefined;
+    return new SeriesFilter(conditions, sinceMs ?? Number.NEGATIVE_INFINITY);
+  }
+
+  /** Whether the filter has conditions on series, and not only on age. */
+  get hasConditions(): boolean {
+    return this.#conditions.length > 0;
   }
 
   /** Whether a series may match. */
