@@ -194,6 +194,7 @@ export class Contents {
       signal: this.#end.signal,
       reserveBytes: () => 2 * options.generationBytes + (deps.reserve?.floorBytes ?? 0),
       memoryBytesMax: options.hostBytesMax,
+      unindexedShapesMax: options.unindexedShapesMax,
     });
     const shared = {
       upgrade: this.upgrade,
@@ -249,10 +250,10 @@ export class Contents {
     const isGivenUp = this.#deps.acknowledged !== undefined;
     const tail = generations.at(-1);
     if (tail !== undefined && !isGivenUp && tail.version >= compatibleJournalVersion)
-      return new Head(generations);
+      return new Head(generations, this.catalogue);
     // `begin` records this format before it writes to the journal.
     const format = Math.max(version.format, this.#deps.allowedFormat());
-    return new Head([...generations, this.#newGeneration(format, journal.lastSequence + 1)]);
+    return new Head([...generations, this.#newGeneration(format, journal.lastSequence + 1)], this.catalogue);
   }
 
   /** @param entries - the entry count of the previous generation, as an estimate of the capacity */

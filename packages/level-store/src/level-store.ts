@@ -324,6 +324,16 @@ export class LevelStore implements MetricStore {
     }
   }
 
+  async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
+    const reads = this.#reads();
+    try {
+      return await reads.labelValues(label, selector);
+    } catch (error) {
+      selector.signal?.throwIfAborted();
+      throw this.#readFailure(error);
+    }
+  }
+
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     const reads = this.#reads();
     request.signal?.throwIfAborted();

@@ -39,6 +39,11 @@ export interface LevelStoreOptions {
   readonly writeBufferBytes?: number;
   /** The size of LevelDB's block cache. Default 16 MiB. Segments use the same amount for indexes, and half of it for blocks. */
   readonly cacheBytes?: number;
+  /**
+   * A segment with more distinct label sets than this, not counting the labels that name a host, gets an index of labels. Default
+   * 4,096. Queries test each label set of a smaller segment.
+   */
+  readonly unindexedShapesMax?: number;
   /** The size of LevelDB's table files. Default 4 MiB. */
   readonly tableFileBytes?: number;
   /**
@@ -75,6 +80,7 @@ export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
   maxSliceSamples: 200_000,
   writeBufferBytes: 16 * MiB,
   cacheBytes: 16 * MiB,
+  unindexedShapesMax: 4_096,
   tableFileBytes: 4 * MiB,
   openCheckBytes: 64 * MiB,
   compression: false,
@@ -94,6 +100,7 @@ const ranges: Readonly<Record<Exclude<keyof LevelStoreOptions, "compression">, r
   maxSliceSamples: [1, 10_000_000],
   writeBufferBytes: [64 * 1024, 32 * MiB],
   cacheBytes: [0, 1024 * MiB],
+  unindexedShapesMax: [0, Number.MAX_SAFE_INTEGER],
   tableFileBytes: [MiB, 64 * MiB],
   openCheckBytes: [0, Number.MAX_SAFE_INTEGER],
   reopenDelayMsMin: [1, 60_000],

@@ -21,7 +21,7 @@ import { type ReadDeps, readColumns } from "./chunks/slice-reader.ts";
 import type { Database } from "./database/database.ts";
 import type { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { Journal } from "./journal/journal.ts";
-import { listSeries, listTargets, type SelectDeps, selectSeries } from "./query/select.ts";
+import { listLabelValues, listSeries, listTargets, type SelectDeps, selectSeries } from "./query/select.ts";
 import { listUsage } from "./query/usage.ts";
 import type { Segment, SegmentList } from "./segments/segment-list.ts";
 import { takeSnapshot } from "./snapshot/take-snapshot.ts";
@@ -88,6 +88,12 @@ export class Reads {
     return (await targetsInChunks(deps, selector))?.concat(
       indexed.filter(({ hostId }) => !replaced.has(hostId)),
     );
+  }
+
+  async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
+    const { range } = selector;
+    if (range === undefined || this.mayHaveChunks(selector)) return undefined;
+    return await listLabelValues(this.#searchDeps(selector), label, { ...selector, range });
   }
 
   columns(request: ReadRequest): AsyncIterable<ColumnSlice> {

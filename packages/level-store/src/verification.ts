@@ -71,6 +71,7 @@ export async function verifyContents({ contents, onSuspect, pace }: Verification
       await pace(size);
     });
     if (found !== undefined) noteUnreadable(found);
+    if (!segment.isIndexed) contents.merger.wake();
   }
   if (damage.length === 0) await database.verified();
   return { bytes, damage };

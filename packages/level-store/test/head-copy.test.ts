@@ -5,7 +5,7 @@ import type { SnapshotData } from "../src/snapshot/take-snapshot.ts";
 import { collect, report } from "./contents.ts";
 import { openStore, t0, temporaryDirectory } from "./directory.ts";
 
-it("sends each shape of the head to a worker once, however many copies use it", async () => {
+it("sends each shape of the head to a worker once, however many batches use it", async () => {
   const store = await openStore(await temporaryDirectory());
   // Each host has 10 metrics that the previous one lacks.
   const written = Array.from({ length: 40 }, (_, host) =>
@@ -14,8 +14,8 @@ it("sends each shape of the head to a worker once, however many copies use it", 
   await store.write(written.map((values, host) => report(`web-${10 + host}`, t0, values)));
   const snapshot = (await store.snapshot({ selectors: [[]], range: allTime }))!;
   const data = structuredClone(snapshot.data) as SnapshotData;
-  expect(data.head.length).toBeGreaterThan(2);
-  expect(data.head.flatMap(({ newShapes }) => newShapes)).toHaveLength(890);
+  expect(data.head.batches.length).toBeGreaterThan(2);
+  expect(data.head.shapes.starts).toHaveLength(890 + 1);
 
   const inWorker = new SnapshotReader().open(data);
   const read = async (value: string) => {

@@ -2,6 +2,7 @@ import { fragmentFromSamples, Kind, type Matcher } from "@mon/store";
 import { expect, it, vi } from "vitest";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { GenerationIndex } from "../src/head/generation-index.ts";
+import { HeadSelector } from "../src/head/head-selector.ts";
 import { LevelStore } from "../src/index.ts";
 
 const t0 = 1_767_225_600_000;
@@ -16,7 +17,7 @@ it("touches only the series of the hosts that a selector matches, and indexes on
       { name, labels: [{ name: "instance", value: `${hostId}:9100` }], value: 1, kind: Kind.gauge, flags: 0 },
     ]);
   await store.write(Array.from({ length: 50 }, (_, i) => report(`h${i}`, "load")));
-  using select = vi.spyOn(GenerationIndex.prototype, "select");
+  using select = vi.spyOn(HeadSelector.prototype, "select");
   using extend = vi.spyOn(GenerationIndex.prototype, "extend");
   const find = async (...matchers: Matcher[]) => {
     vi.clearAllMocks();

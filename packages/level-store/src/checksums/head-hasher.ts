@@ -1,22 +1,27 @@
 import { blockStart } from "@mon/store";
 import type { Hash64 } from "@mon/store/driver";
-import type { GenerationIndex, HostIndex, Row } from "../head/generation-index.ts";
-import type { PartNumbers } from "../segments/series-parts.ts";
+import type { Row } from "../head/entries.ts";
+import type { HostIndex } from "../head/host-index.ts";
+import { type SeriesList, targetLabelsAt } from "../head/series-lists.ts";
+import { type SeriesPart, shapeOf } from "../segments/series-parts.ts";
+import { ShapeNumbers } from "../segments/shape-numbers.ts";
 import { hashOfPart, SampleSum } from "./sample-sum.ts";
+
+/** The hashes of this many shapes are cached between lists, which is enough for the hosts of a uniform fleet. */
+const cachedShapesMax = 16_384;
+/** The work of hashing a shape, in samples. */
+const shapeWork = 100;
 
 /** Computes the checksums of a generation's partitions when they are first needed, and later only adds the new rows. */
 export class HeadHasher {
-  readonly #index: GenerationIndex;
-  readonly #hashOfShape: (number: number) => Hash64;
-  readonly #hashOfTarget: (number: number) => Hash64;
+  /** The two halves of the hash of the shape at each place. */
+  readonly #hashesOfList = new Map<SeriesList, Int32Array>();
+  readonly #hashOfTarget = new Map<SeriesPart, Hash64>();
+  #cached = { shapes: new ShapeNumbers(), hashes: [] as Hash64[] };
   /** By host and by the start of the block. */
   readonly #sums = new Map<string, Map<number, SampleSum>>();
-
-  constructor(index: GenerationIndex) {
-    this.#index = index;
-    this.#hashOfShape = cachedHashes(index.shapes);
-    this.#hashOfTarget = cachedHashes(index.targets);
-  }
+  /** The number of each host's rows that are in its checksums. */
+  readonly #hashedRows = new Map<HostIndex, number>();
 
   checksums(hostId: string): Iterable<SampleSum> {
     return this.#sums.get(hostId)?.values() ?? [];
@@ -24,8 +29,12 @@ export class HeadHasher {
 
   /** Adds the next row of a host, if its entry is below `entries`. @returns the work in samples, or 0 if there is no such row */
   hashNext(host: HostIndex, entries: number): number {
-    const row = host.takeUnhashed(entries);
-    if (row === undefined) return 0;
+    const hashed = this.#hashedRows.get(host) ?? 0;
+    const row = hashed < host.rowCount ? host.rowAt(hashed) : undefined;
+    if (row === undefined || row.entry >= entries) return 0;
+    const list = host.lists[row.list]!;
+    if (!this.#hashesOfList.has(list)) return this.#hashShapes(list);
+    this.#hashedRows.set(host, hashed + 1);
     const blockStartMs = blockStart(host.hostId, row.timestampMs);
     const sums = this.#sums.get(host.hostId) ?? new Map<number, SampleSum>();
     const sum = sums.get(blockStartMs) ?? new SampleSum(blockStartMs);
@@ -34,19 +43,45 @@ export class HeadHasher {
     return 1 + (row.end - row.first) * (row.columns?.timestampsMs.length ?? 1);
   }
 
+  /** @returns the work that it took */
+  #hashShapes(list: SeriesList): number {
+    if (this.#cached.shapes.size > cachedShapesMax) this.#cached = { shapes: new ShapeNumbers(), hashes: [] };
+    const { shapes, hashes } = this.#cached;
+    const known = shapes.size;
+    const words = new Int32Array(2 * list.series.length);
+    for (const [place, series] of list.series.entries()) {
+      const shape = shapes.numberOf(series);
+      hashes[shape] ??= hashOfPart(shapeOf(series));
+      words[2 * place] = hashes[shape].low;
+      words[2 * place + 1] = hashes[shape].high;
+    }
+    this.#hashesOfList.set(list, words);
+    return 1 + 4 * list.series.length + shapeWork * (shapes.size - known);
+  }
+
+  #targetHash(target: SeriesPart): Hash64 {
+    if (!this.#hashOfTarget.has(target)) this.#hashOfTarget.set(target, hashOfPart(target));
+    return this.#hashOfTarget.get(target)!;
+  }
+
   #addRow(
     sum: SampleSum,
     host: HostIndex,
     { list, first, end, timestampMs, view, base, offsets, columns }: Row,
   ): void {
-    const { shapes, targetLabels, flags } = host.lists[list]!;
+    const own = host.lists[list]!;
+    const { flags } = own;
+    const hashes = this.#hashesOfList.get(own)!;
+    const shape = { low: 0, high: 0 };
     const words =
       columns && new Int32Array(columns.values.buffer, columns.values.byteOffset, 2 * columns.values.length);
     let target: Hash64 | undefined;
     for (let place = first; place < end; place++) {
-      if (target === undefined || targetLabels[place] !== targetLabels[place - 1])
-        target = this.#hashOfTarget(this.#index.targetOf(host, targetLabels[place]!));
-      sum.beginSeries(this.#hashOfShape(shapes[place]!), target);
+      if (target === undefined || targetLabelsAt(own, place) !== targetLabelsAt(own, place - 1))
+        target = this.#targetHash(host.targets.get(targetLabelsAt(own, place))!);
+      shape.low = hashes[2 * place]!;
+      shape.high = hashes[2 * place + 1]!;
+      sum.beginSeries(shape, target);
       const flag = flags === undefined ? 0 : flags[place]!;
       if (columns !== undefined) {
         const { timestampsMs } = columns;
@@ -69,12 +104,4 @@ export class HeadHasher {
         );
     }
   }
-}
-
-function cachedHashes({ parts }: PartNumbers): (number: number) => Hash64 {
-  const hashes: Hash64[] = [];
-  return (number) => {
-    hashes[number] ??= hashOfPart(parts[number]!);
-    return hashes[number];
-  };
 }

@@ -62,7 +62,7 @@ export async function hasExpiredSeries(
     const [group] = await file.groups([span]);
     if (group === undefined) return true;
     for (let index = 0; index < group.shapeCount; index++) {
-      const shape = group.shape(index);
+      const shape = group.shapes.at(index);
       for (let extent = group.firstExtents[index]!; extent < group.firstExtents[index + 1]!; extent++) {
         const target = directory.targets.at(group.targets[extent]!);
         if (expiry.cutoffOf(target.name, seriesOf(shape, target, Kind.unspecified)) > endMs) return true;

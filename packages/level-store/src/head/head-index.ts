@@ -1,28 +1,21 @@
-import type { Kind, TimeRange } from "@mon/store";
+import type { Kind, Series, TimeRange } from "@mon/store";
+import type { Catalogue } from "@mon/store/driver";
 import { HeadHasher } from "../checksums/head-hasher.ts";
 import type { SampleSum } from "../checksums/sample-sum.ts";
 import type { PartFilter } from "../query/part-filter.ts";
 import type { Samples } from "../segments/page.ts";
-import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
+import type { SeriesPart } from "../segments/series-parts.ts";
+import type { GenerationEntries } from "./entries.ts";
+import type { GatheredSamples, SampleMemory } from "./gathered-samples.ts";
 import type { Generation, GenerationHost } from "./generation.ts";
-import {
-  type GatheredSamples,
-  type GenerationEntries,
-  GenerationIndex,
-  type HeadSelection,
-  type HeadSeries,
-  HostIndex,
-  type SampleMemory,
-  type WantedSeries,
-} from "./generation-index.ts";
+import { GenerationIndex } from "./generation-index.ts";
+import { type HeadSelection, HeadSelector, type HeadSeries, type SeriesNumbers } from "./head-selector.ts";
+import { HostIndex } from "./host-index.ts";
 
 /** The selected series of a host in one generation. */
 export interface HostInHead {
   readonly hostId: string;
   readonly series: readonly HeadSeries[];
-  /** The parts that the numbers in `series` refer to. */
-  readonly shapes: readonly SeriesPart[];
-  readonly targets: readonly SeriesPart[];
   /** Returns the smallest kind of each series in a range, or undefined if it has no samples there. */
   kinds(range: TimeRange): readonly (Kind | undefined)[];
   /** Returns the samples of each series. They may extend beyond the range. */
@@ -33,12 +26,17 @@ export interface HostInHead {
 export interface HeadPart<Host extends HostInHead = HostInHead> {
   /** Indexes what was written since the last query. */
   update(filter: PartFilter): Iterable<number>;
-  /** @param skips - selects targets that may be left out */
-  select(
-    filter: PartFilter,
-    found: (host: Host) => void,
-    skips?: (target: SeriesPart) => boolean,
-  ): Iterable<number>;
+  select(request: HeadRequest, found: (host: Host) => void): Iterable<number>;
+}
+
+/** What a search wants of the head. */
+export interface HeadRequest {
+  readonly filter: PartFilter;
+  /** Numbers the shapes and the targets that are found. */
+  readonly numbers: SeriesNumbers;
+  /** These two select what may be left out. */
+  readonly skipsTarget?: ((target: SeriesPart) => boolean) | undefined;
+  readonly skipsShape?: ((series: Series) => boolean) | undefined;
 }
 
 /** The durable entries of a generation. */
@@ -56,8 +54,8 @@ export interface PinnedParts<Part extends HeadPart = HeadPart> extends Disposabl
 const indexes = new WeakMap<Generation, HeadIndex>();
 
 /** Returns the entries of a generation that are durable now. The caller must pin the generation. */
-export function durablePartOf(generation: Generation): DurablePart {
-  const index = indexes.get(generation) ?? new HeadIndex(generation);
+export function durablePartOf(generation: Generation, catalogue: Catalogue | undefined): DurablePart {
+  const index = indexes.get(generation) ?? new HeadIndex(generation, catalogue);
   indexes.set(generation, index);
   const entries = generation.durableCount;
   return {
@@ -68,71 +66,58 @@ export function durablePartOf(generation: Generation): DurablePart {
   };
 }
 
-/** The work of selecting from a host and of scanning a metric name, in series. */
+/** The work of selecting from a host, in series. */
 const hostWork = 4;
-const nameWork = 1 / 256;
 
 /** Postings from metric names and target labels to the hosts of a generation. The cost of a selector follows what it selects. */
 class HeadIndex {
   readonly #generation: Generation;
-  readonly #index = new GenerationIndex(new PartNumbers(), new PartNumbers());
-  readonly hasher = new HeadHasher(this.#index);
+  readonly #index: GenerationIndex;
+  readonly hasher = new HeadHasher();
   readonly #hosts = new Map<string, HostIndex>();
   /** By the number of a metric name, and by `label=value`. A host may be listed more than once. */
   readonly #hostsOfName: HostIndex[][] = [];
   readonly #hostsOfLabel = new Map<string, HostIndex[]>();
 
-  constructor(generation: Generation) {
+  constructor(generation: Generation, catalogue: Catalogue | undefined) {
     this.#generation = generation;
+    this.#index = new GenerationIndex(entriesOf(generation), catalogue);
   }
 
   *update({ hostIds }: PartFilter): Generator<number> {
-    const { hosts, unindexed, count, timestampsMs, places, layouts, starts } = this.#generation;
+    const { hosts, unindexed, count } = this.#generation;
     const behind = hostIds ? [...hostIds].flatMap((hostId) => hosts.get(hostId) ?? []) : [...unindexed];
-    if (behind.length === 0) return;
-    const buffers = this.#generation.buffers.map(({ bytes }) => bytes);
-    for (const host of behind) {
-      if (host.isIndexed) continue;
-      // The chain of a host may begin with entries that came while this query waited, so `previous` must be the current array.
-      const { previous } = this.#generation;
-      yield* this.#extend(host, { timestampsMs, places, previous, layouts, starts, buffers }, count);
-    }
+    for (const host of behind) if (!host.isIndexed) yield* this.#extend(host, count);
   }
 
-  *select(
-    entries: number,
-    ...[filter, found, skips]: Parameters<HeadPart<SelectedHost>["select"]>
-  ): Generator<number> {
-    const index = this.#index;
-    const names: number[] = [];
-    const wanted: WantedSeries = {
-      names: new Uint8Array(index.names.size),
-      shapes: new Uint8Array(index.shapes.parts.length),
-      targets: new Set(),
-      places: new Map(),
+  *select(entries: number, request: HeadRequest, found: (host: SelectedHost) => void): Generator<number> {
+    const { filter, numbers, skipsTarget, skipsShape } = request;
+    const all = this.#index.names;
+    const wanted = {
+      names: new Uint8Array(all.size),
+      filter,
+      targets: new Set<SeriesPart>(),
+      skips: skipsShape,
     };
-    for (const text of filter.names ?? [...index.names.keys()]) {
-      const name = index.names.get(text);
+    const names: number[] = [];
+    for (const text of filter.names ?? [...all.keys()]) {
+      const name = all.get(text);
       yield 1;
       if (name === undefined || !filter.wantsName(text)) continue;
-      for (const shape of name.shapes) {
-        if (filter.wantsShape(index.shapes.parts[shape]!))
-          wanted.shapes[shape] = wanted.names[name.number] = 1;
-        yield 1;
-      }
-      if (wanted.names[name.number] === 1) names.push(name.number);
+      wanted.names[name] = 1;
+      names.push(name);
     }
     if (names.length === 0) return;
+    const selector = new HeadSelector(numbers, wanted);
     for (const host of this.#candidates(filter, names)) {
       const known = wanted.targets.size;
-      for (const target of filter.wantsHost(host.hostId) ? host.targets.values() : []) {
-        const part = index.targets.parts[target]!;
-        if (filter.wantsTarget(part) && !skips?.(part)) wanted.targets.add(target);
+      for (const target of filter.wantsHost(host.hostId) ? host.targetList : []) {
+        if (filter.wantsTarget(target) && !skipsTarget?.(target)) wanted.targets.add(target);
         if (host.targets.size > 1) yield 1;
       }
-      const selection = wanted.targets.size === known ? undefined : index.select(host, wanted);
-      if (selection?.series.length) found(new SelectedHost(index, host, selection, entries));
-      yield selection ? hostWork + nameWork * host.listedSeries + selection.series.length : 1;
+      const selection = wanted.targets.size === known ? undefined : yield* selector.select(host);
+      if (selection?.series.length) found(new SelectedHost(host, selection, entries));
+      yield selection ? hostWork : 1;
     }
   }
 
@@ -154,53 +139,76 @@ class HeadIndex {
     return 2 * listed > this.#hosts.size ? [...this.#hosts.values()] : new Set(postings.flat());
   }
 
-  *#extend(written: GenerationHost, entries: GenerationEntries, count: number): Generator<number> {
-    const host = this.#hosts.get(written.hostId) ?? new HostIndex(written.hostId);
+  *#extend(written: GenerationHost, count: number): Generator<number> {
+    const host = this.#hosts.get(written.hostId) ?? new HostIndex(written.hostId, this.#index);
     this.#hosts.set(host.hostId, host);
-    let posted = host.lists.length;
-    for (const work of this.#index.extend(host, entries, written.last, count)) {
-      while (posted < host.lists.length) this.#post(host, posted++);
+    let [lists, targets] = [host.lists.length, host.targets.size];
+    for (const work of this.#index.extend(host, written.last, count)) {
+      while (lists < host.lists.length) this.#postNames(host, lists++);
+      if (targets < host.targets.size) this.#postTargets(host, targets);
       yield work;
-      // Another query may have added and posted lists meanwhile.
-      posted = host.lists.length;
+      // Another query may have added and posted more meanwhile.
+      [lists, targets] = [host.lists.length, host.targets.size];
     }
     if (host.lastEntry === written.last) this.#generation.markIndexed(written);
   }
 
-  /** Adds a host to the postings of the names and the targets of one of its lists. */
-  #post(host: HostIndex, list: number): void {
-    const { names, targetLabels } = host.lists[list]!;
-    for (const name of names) {
-      this.#hostsOfName[name] ??= [];
-      if (this.#hostsOfName[name].at(-1) !== host) this.#hostsOfName[name].push(host);
-    }
-    for (let place = 0, last = -1; place < targetLabels.length; last = targetLabels[place++]!) {
-      if (targetLabels[place] === last || host.targets.has(targetLabels[place]!)) continue;
-      const target = this.#index.targetOf(host, targetLabels[place]!);
-      for (const { name, value } of this.#index.targets.parts[target]!.labels) {
-        const hosts = this.#hostsOfLabel.get(`${name}=${value}`);
-        if (hosts === undefined) this.#hostsOfLabel.set(`${name}=${value}`, [host]);
-        else hosts.push(host);
-      }
+  /** Adds a host to the postings of the names of one of its lists. */
+  #postNames(host: HostIndex, list: number): void {
+    const { names } = host.lists[list]!;
+    for (let i = 0; i < names.length; i += 2) {
+      this.#hostsOfName[names[i]!] ??= [];
+      const hosts = this.#hostsOfName[names[i]!]!;
+      if (hosts.at(-1) !== host) hosts.push(host);
     }
   }
+
+  /** Adds a host to the postings of the labels of its targets, from an index on. */
+  #postTargets(host: HostIndex, first: number): void {
+    for (const { name, value } of host.targetList.slice(first).flatMap(({ labels }) => labels)) {
+      const hosts = this.#hostsOfLabel.get(`${name}=${value}`);
+      if (hosts === undefined) this.#hostsOfLabel.set(`${name}=${value}`, [host]);
+      else hosts.push(host);
+    }
+  }
+}
+
+/** Returns the current entries of a generation at each access, because its arrays are replaced when they grow. */
+function entriesOf(generation: Generation): GenerationEntries {
+  const buffers: GenerationEntries["buffers"][number][] = [];
+  return {
+    starts: generation.starts,
+    get buffers() {
+      while (buffers.length < generation.buffers.length)
+        buffers.push(generation.buffers[buffers.length]!.bytes);
+      return buffers;
+    },
+    get timestampsMs() {
+      return generation.timestampsMs;
+    },
+    get places() {
+      return generation.places;
+    },
+    get previous() {
+      return generation.previous;
+    },
+    get layouts() {
+      return generation.layouts;
+    },
+  };
 }
 
 /** Reads the selected series of a host from the journal's memory. */
 export class SelectedHost implements HostInHead {
   readonly hostId: string;
   readonly series: readonly HeadSeries[];
-  readonly shapes: readonly SeriesPart[];
-  readonly targets: readonly SeriesPart[];
   readonly #host: HostIndex;
   readonly #selection: HeadSelection;
   readonly #entries: number;
 
-  constructor(index: GenerationIndex, host: HostIndex, selection: HeadSelection, entries: number) {
+  constructor(host: HostIndex, selection: HeadSelection, entries: number) {
     this.hostId = host.hostId;
     this.series = selection.series;
-    this.shapes = index.shapes.parts;
-    this.targets = index.targets.parts;
     this.#host = host;
     this.#selection = selection;
     this.#entries = entries;

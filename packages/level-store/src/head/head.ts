@@ -1,4 +1,5 @@
 import { blockMs, type TimeRange } from "@mon/store";
+import type { Catalogue } from "@mon/store/driver";
 import type { RecordBuffer } from "../journal/buffer-pool.ts";
 import { generationSpan } from "../journal/referenced-samples.ts";
 import { fragmentAt, placeNumbers, putPlace } from "../journal/written-fragment.ts";
@@ -19,10 +20,15 @@ export interface HeadFragments {
  */
 export class Head {
   readonly #generations: Generation[];
+  readonly #catalogue: Catalogue | undefined;
 
-  /** @param generations - at least one */
-  constructor(generations: readonly Generation[]) {
+  /**
+   * @param generations - at least one
+   * @param catalogue - has the series to which the indexes of the generations refer
+   */
+  constructor(generations: readonly Generation[], catalogue?: Catalogue) {
     this.#generations = [...generations];
+    this.#catalogue = catalogue;
   }
 
   get generations(): readonly Generation[] {
@@ -64,7 +70,7 @@ export class Head {
     );
     const unpin = generations.map((generation) => generation.pin());
     return {
-      parts: generations.map(durablePartOf),
+      parts: generations.map((generation) => durablePartOf(generation, this.#catalogue)),
       [Symbol.dispose]() {
         for (const end of unpin) end();
       },

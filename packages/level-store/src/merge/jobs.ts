@@ -4,11 +4,10 @@ import { syncDirectory } from "@mon/base/node";
 import { mergeColumns, type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
 import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
 import { storedChunk } from "../chunks/stored-chunk.ts";
-import { GenerationIndex, HostIndex } from "../head/generation-index.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
-import { shapeOf, targetOf } from "../segments/series-parts.ts";
-import type { ClosedGeneration } from "../write/generation-records.ts";
+import { targetOf } from "../segments/series-parts.ts";
+import { type ClosedGeneration, hostsOfGeneration } from "../write/generation-records.ts";
 import { type MergeJob, mergeSegments } from "./merge-segments.ts";
 
 /** Writes the chunks of LevelDB to segments. The records are in the order of their keys. */
@@ -47,13 +46,8 @@ const always = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFIN
 
 function flush({ output, generation }: FlushJob): JobResult {
   const builder = new SegmentBuilder(output);
-  const index = new GenerationIndex(builder.shapes, builder.targets);
   const count = generation.timestampsMs.length;
-  const hostIds = generation.hostIds === "" ? [] : generation.hostIds.split("\n");
-  for (const [number, hostId] of hostIds.entries()) {
-    const host = new HostIndex(hostId);
-    for (const _ of index.extend(host, generation, generation.lasts[number]!, count));
-    const selection = index.select(host);
+  for (const [host, selection] of hostsOfGeneration(generation, builder)) {
     // Each partition keeps the kinds of its own samples.
     for (const range of selection.hasMixedKinds ? host.blocks() : [always]) {
       const kinds = selection.hasMixedKinds ? host.kinds(selection, range, count) : [];
@@ -76,7 +70,7 @@ function convert({ output, records }: ConvertJob): JobResult {
       const column = columns.length === 1 ? columns[0]! : mergeColumns(columns).column;
       const { series } = column;
       const target = builder.targets.numberOf(targetOf(partition!.hostId, series.labels));
-      builder.add(builder.shapes.numberOf(shapeOf(series)), target, series.kind, column);
+      builder.add(builder.shapes.numberOf(series), target, series.kind, column);
     }
     parts.clear();
   };

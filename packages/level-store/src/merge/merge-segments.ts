@@ -15,7 +15,7 @@ import { areEqual, type SegmentOutput, segmentName } from "../segments/segment-b
 import { type Blocks, createCaches, extentIn, SegmentFile } from "../segments/segment-file.ts";
 import { type Directory, type Group, readTimes } from "../segments/segment-index.ts";
 import { SegmentWriter } from "../segments/segment-writer.ts";
-import { PartNumbers, type SeriesPart } from "../segments/series-parts.ts";
+import { nameOfKey, PartNumbers, type SeriesPart, StoredPart } from "../segments/series-parts.ts";
 import { deletedRanges, Tombstone } from "../segments/tombstone.ts";
 import { type Hidden, visibleHours } from "../segments/visibility.ts";
 
@@ -69,7 +69,7 @@ async function merge(
   for (const input of inputs) input.renumber(ranks);
   const { startHour, hours } = inputs[0]!.info;
   const name = segmentName(output.job, startHour);
-  using writer = new SegmentWriter({ folder: output.folder, name, startHour, hours, level, targets });
+  using writer = new SegmentWriter({ ...output, name, startHour, hours, level, targets });
   const folder = new PageFolder();
   for (;;) {
     let shape: SeriesPart | undefined;
@@ -114,7 +114,7 @@ class Input {
   #numbers = new Int32Array(0);
   readonly #times: (readonly (BlockTimes | undefined)[] | undefined)[] = [];
   #nextGroup = 0;
-  #group!: Group;
+  #group!: Group<string[]>;
   #blocks!: Blocks;
   #shapeIndex = 0;
   #extent = 0;
@@ -159,7 +159,7 @@ class Input {
   }
 
   async loadGroup(): Promise<void> {
-    const [group] = await this.#file.groups([this.#directory.groups[this.#nextGroup++]!]);
+    const group = await this.#file.readGroup(this.#directory.groups[this.#nextGroup++]!);
     if (this.#checked(group) === undefined) return;
     this.#group = group!;
     this.#blocks = await this.#file.readSpans(this.#group.layout.blocks);
@@ -169,8 +169,8 @@ class Input {
   }
 
   nextShape(): void {
-    this.shape =
-      ++this.#shapeIndex < this.#group.shapeCount ? this.#group.shape(this.#shapeIndex) : undefined;
+    const key = this.#group.shapes[++this.#shapeIndex];
+    this.shape = key === undefined ? undefined : new StoredPart(key, nameOfKey(key));
     if (this.shape !== undefined) this.#skipHidden();
   }
 

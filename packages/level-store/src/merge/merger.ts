@@ -31,6 +31,7 @@ import {
 import { visibleHours } from "../segments/visibility.ts";
 import type { ChunkMaker } from "../threads/chunk-maker.ts";
 import type { WriteTimes } from "../write/write-times.ts";
+import { needsLabelIndex } from "./index-check.ts";
 import { backlogOf, nextMerge, type PlannedMerge } from "./merge-plan.ts";
 import type { MergeInput } from "./merge-segments.ts";
 
@@ -54,6 +55,8 @@ export interface MergerDeps {
   readonly reserveBytes: () => number;
   /** The memory that one merge may take, roughly. */
   readonly memoryBytesMax: number;
+  /** A segment gets a label index if it has more shapes than this. */
+  readonly unindexedShapesMax: number;
 }
 
 /** The lengths of windows, in hours. Each divides the one before. */
@@ -125,7 +128,7 @@ export class Merger {
     if (first === undefined) this.hasChunks = false;
     // Exports must still find a damaged table, so that they do not pass as complete.
     if (first === undefined && !isDamaged) this.chunkFilter.clear();
-    this.#wake();
+    this.wake();
   }
 
   /** Waits while merges are far behind. It does not wait for merges that have failed or are paused. */
@@ -139,7 +142,7 @@ export class Merger {
     const { segments } = await maker.flushToSegments(generation, now(), this.#output());
     await this.#add(segments, (info) => writeTimes.lastIn(rangeOfSegment(info)));
     this.#count(resultOf(generation.bytes, segments));
-    this.#wake();
+    this.wake();
   }
 
   /** Runs a write of chunks to LevelDB. They are converted to segments when imports pause, or by the next `pack`. */
@@ -164,11 +167,11 @@ export class Merger {
         seen = this.#imports;
         this.areChunksQueried = false;
         await wait(quietMs, signal);
-        if (this.areChunksQueried) this.#wake();
+        if (this.areChunksQueried) this.wake();
         // A pass that is under way may have left the new chunks behind.
         await this.#background;
       }
-      if (!signal.aborted) this.#wake();
+      if (!signal.aborted) this.wake();
     } catch {
       // The store is closing.
     }
@@ -286,7 +289,7 @@ export class Merger {
         this.#count(step);
       }
       await task();
-      this.#wake();
+      this.wake();
     });
   }
 
@@ -326,7 +329,7 @@ export class Merger {
   addChecksums(segment: Segment): void {
     if (this.#outdated.has(segment)) return;
     this.#outdated.add(segment);
-    this.#wake();
+    this.wake();
   }
 
   /** Waits for running work, after the signal has aborted. */
@@ -343,7 +346,8 @@ export class Merger {
     return Math.max(mergeTargets.min, this.#deps.memoryBytesMax / mergeTargets.bytes);
   }
 
-  #wake(): void {
+  /** Starts the work in the background, unless it is running. */
+  wake(): void {
     this.#background ??= this.#work(Number.NEGATIVE_INFINITY)
       .catch(this.#deps.onRetry)
       .finally(() => {
@@ -392,14 +396,25 @@ export class Merger {
       : expiry && (await this.#expire(expiry));
   }
 
-  /** The newest segment comes first, because queries read it most. */
+  /**
+   * Gives a segment the checksums or the label index that it lacks. One that is too small for an index is only marked. The newest
+   * segment comes first, because queries read it most.
+   */
   async #rewriteOutdated(): Promise<PackResult | undefined> {
+    const { batches, signal, unindexedShapesMax } = this.#deps;
     const [segment] = this.#mergeable
-      .filter((one) => this.#outdated.has(one))
+      .filter((one) => this.#outdated.has(one) || !one.isIndexed)
       .sort((a, b) => b.info.startHour - a.info.startHour);
-    if (segment === undefined || !(await this.#hasRoom(segment.info.bytes, "adding checksums")))
-      return undefined;
-    return await this.#merge({ inputs: [segment], level: segment.info.level }, undefined);
+    if (segment === undefined) return undefined;
+    const needsChecksums = this.#outdated.has(segment);
+    if (needsChecksums || (await needsLabelIndex(segment.file, unindexedShapesMax, signal))) {
+      if (!(await this.#hasRoom(segment.info.bytes, needsChecksums ? "adding checksums" : "indexing labels")))
+        return undefined;
+      return await this.#merge({ inputs: [segment], level: segment.info.level }, undefined);
+    }
+    segment.isIndexed = true;
+    await batches.append((batch) => putSegment(batch, segment));
+    return nothing;
   }
 
   /** Removes the expired series from the smallest segment that a cutoff has passed. A segment without any is only marked. */
@@ -543,10 +558,10 @@ export class Merger {
 
   /** A window is at most a tenth of the retention, so that expired samples do not take much of the disk. */
   #output(): SegmentOutput {
-    const { segments, retentionMs } = this.#deps;
+    const { segments, retentionMs, unindexedShapesMax } = this.#deps;
     const hoursMax = retentionMs() / 10 / blockMs;
     const hours = windowHours.find((length) => length <= hoursMax) ?? 1;
-    return { folder: segments.folder, job: segments.nextJob(), windowHours: hours };
+    return { folder: segments.folder, job: segments.nextJob(), windowHours: hours, unindexedShapesMax };
   }
 }
 

@@ -1,9 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type SeriesColumn, seriesKey } from "@mon/store";
 import { chunkFromEncoded, decodeColumn, type Piece } from "@mon/store/driver";
+import type { FoundHost } from "../query/findings.ts";
 import { bytesAt, type FoundExtent } from "../query/found-extents.ts";
 import { pieceMax } from "../query/host-segments.ts";
-import { type FoundHost, Search } from "../query/search.ts";
+import { Search } from "../query/search.ts";
 import { checksumBytes, rangeOfWindow, type Span } from "../segments/format.ts";
 import { type BlockTimes, cutPages, type Encoded, memoryOf, type Page, readPages } from "../segments/page.ts";
 import type { Blocks } from "../segments/segment-file.ts";

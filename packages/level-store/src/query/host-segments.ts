@@ -4,8 +4,9 @@ import { readTimes } from "../segments/segment-index.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import { blockStartsOf, hoursIn } from "../segments/visibility.ts";
+import { emptyHost, type FoundHost } from "./findings.ts";
 import { bytesAt, type HostInSegment } from "./found-extents.ts";
-import { emptyHost, type FoundHost, type FoundSeries, Search } from "./search.ts";
+import { type FoundSeries, Search } from "./search.ts";
 import { type ReadSeries, SeriesReader } from "./series-reader.ts";
 
 /** The maximum samples and series of a piece, which keep it below the size limit of a message. */

@@ -1,6 +1,13 @@
-import { type Condition, compileMatchers, Kind, type SeriesSelector, type SeriesSubset } from "@mon/store";
+import {
+  type Condition,
+  compileMatchers,
+  Kind,
+  type Label,
+  type SeriesSelector,
+  type SeriesSubset,
+} from "@mon/store";
 import { isInSubset } from "@mon/store/driver";
-import { type SeriesPart, targetLabels } from "../segments/series-parts.ts";
+import { type SeriesPart, type Shape, targetLabels } from "../segments/series-parts.ts";
 
 export interface ShardedSelector extends SeriesSelector {
   /** Keeps one shard of the values of `instance`. Stored series that PromQL merges are thus in the same shard. */
@@ -15,6 +22,8 @@ export class PartFilter {
   readonly hostIds: ReadonlySet<string> | undefined;
   /** A label of targets, and its only values that can match; undefined when no condition lists them. */
   readonly targetValues: { readonly label: string; readonly values: ReadonlySet<string> } | undefined;
+  /** The conditions on the labels of shapes. */
+  readonly onShape: readonly Condition[];
   /** The work of all tests so far, as in `Condition.lastCost`. */
   cost = 0;
   readonly #onName: readonly CachedCondition[];
@@ -38,7 +47,8 @@ export class PartFilter {
     this.targetValues = listed && { label: listed.label, values: listed.literals! };
     this.#onName = onName.map(cached);
     this.#onHost = onHost.map(cached);
-    this.#onShape = onLabels.filter(({ label }) => !targetLabels.has(label)).map(cached);
+    this.onShape = onLabels.filter(({ label }) => !targetLabels.has(label));
+    this.#onShape = this.onShape.map(cached);
     this.#onTarget = onLabels.filter(({ label }) => targetLabels.has(label)).map(cached);
   }
 
@@ -46,8 +56,27 @@ export class PartFilter {
     return this.#testAll(this.#onName, name);
   }
 
-  wantsShape({ name, labels }: SeriesPart): boolean {
-    return this.wantsName(name) && this.#testLabels(this.#onShape, labels);
+  wantsShape({ name, labels }: Shape): boolean {
+    return this.wantsName(name) && this.wantsLabels(labels);
+  }
+
+  /** Tests the labels of a shape, and not its name. Labels of the target may be among them. */
+  wantsLabels(labels: readonly Label[]): boolean {
+    return this.#testLabels(this.#onShape, labels);
+  }
+
+  /** Whether a shape that has these labels, and possibly others, may match. */
+  mayWantWith(labels: readonly Label[]): boolean {
+    for (const one of this.#onShape) {
+      const text = valueIn(labels, one.condition.label);
+      if (text !== undefined && !this.#test(one, text)) return false;
+    }
+    return true;
+  }
+
+  /** Tests a value with one of {@link onShape}. */
+  meets(condition: Condition, text: string): boolean {
+    return this.#test(this.#onShape[this.onShape.indexOf(condition)]!, text);
   }
 
   wantsHost(hostId: string): boolean {
@@ -69,12 +98,9 @@ export class PartFilter {
     return true;
   }
 
-  #testLabels(conditions: readonly CachedCondition[], labels: SeriesPart["labels"]): boolean {
-    for (const one of conditions) {
-      let text = "";
-      for (const { name, value } of labels) if (name === one.condition.label) text = value;
-      if (!this.#test(one, text)) return false;
-    }
+  #testLabels(conditions: readonly CachedCondition[], labels: readonly Label[]): boolean {
+    for (const one of conditions)
+      if (!this.#test(one, valueIn(labels, one.condition.label) ?? "")) return false;
     return true;
   }
 
@@ -87,6 +113,11 @@ export class PartFilter {
     }
     return result;
   }
+}
+
+export function valueIn(labels: readonly Label[], name: string): string | undefined {
+  for (let i = 0; i < labels.length; i++) if (labels[i]!.name === name) return labels[i]!.value;
+  return undefined;
 }
 
 /** A regular expression is run once for each text, up to this many texts. */

@@ -2,9 +2,10 @@ import type { TimeRange } from "@mon/store";
 import type { Span } from "../segments/format.ts";
 import type { Segment } from "../segments/segment-list.ts";
 import { hoursIn } from "../segments/visibility.ts";
+import type { FoundHost } from "./findings.ts";
 import type { FoundExtent, HostInSegment } from "./found-extents.ts";
 import { mayEndAfter } from "./histogram-order.ts";
-import type { FoundHost, FoundSeries } from "./search.ts";
+import type { FoundSeries } from "./search.ts";
 
 /** Some series of a host that are to be read. */
 export interface WantedHost {

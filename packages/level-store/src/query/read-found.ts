@@ -4,9 +4,10 @@ import { isInSubset } from "@mon/store/driver";
 import { selectByTime } from "@mon/store/internal";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
+import type { FoundHost } from "./findings.ts";
 import { byHistogram } from "./histogram-order.ts";
 import type { WantedHost } from "./read-batches.ts";
-import type { FoundHost, FoundSeries, Search } from "./search.ts";
+import type { FoundSeries, Search } from "./search.ts";
 import { SeriesReader } from "./series-reader.ts";
 
 /** A result of a split host ends when it has this many samples. Each series counts as `perSeries` more. */

@@ -13,9 +13,11 @@ import { HeldMemory } from "@mon/store/internal";
 import { describeLoss, type Loss, touches } from "../database/damage.ts";
 import type { HeadPart, PinnedParts } from "../head/head-index.ts";
 import type { Segment, SegmentList } from "../segments/segment-list.ts";
-import { seriesOf } from "../segments/series-parts.ts";
+import { seriesOf, targetLabels } from "../segments/series-parts.ts";
+import type { FoundHost } from "./findings.ts";
+import { LabelValues } from "./label-values.ts";
 import { readFound } from "./read-found.ts";
-import { type FoundHost, type FoundSeries, Search, type SearchOptions } from "./search.ts";
+import { type FoundSeries, Search, type SearchOptions } from "./search.ts";
 import { SeriesReader } from "./series-reader.ts";
 
 export interface SelectDeps {
@@ -62,6 +64,29 @@ export async function listTargets(
   const search = await searchIn(view, selector, { isForTargets: true });
   for (const reason of search.missing) deps.noteUnreadable(reason);
   return selector.isApproximate ? search.targets() : await search.targetsInRange();
+}
+
+/** Lists the values of a label in {@link listSeries}. @returns undefined if deleted or expired samples may hide one of them */
+export async function listLabelValues(
+  deps: SelectDeps,
+  label: string,
+  selector: RangeSelector,
+): Promise<string[] | undefined> {
+  using view = pinView(deps, selector.range);
+  const isOfTarget = targetLabels.has(label);
+  if (
+    isOfTarget &&
+    view.segments.some(({ tombstones, expiry }) => tombstones.length > 0 || expiry !== undefined)
+  )
+    return undefined;
+  const values = new LabelValues(label);
+  const search = await searchIn(view, selector, isOfTarget ? { isForTargets: true } : { values });
+  for (const reason of search.missing) deps.noteUnreadable(reason);
+  for (const { labels } of isOfTarget ? await search.targetsInRange() : []) {
+    const target = { name: "", labels };
+    if (values.needs(target)) values.add(target, true);
+  }
+  return values.finish();
 }
 
 export function mayBeDeleted({ extents, heads }: FoundSeries): boolean {

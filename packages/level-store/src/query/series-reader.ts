@@ -17,10 +17,11 @@ import {
 import { PageJoiner } from "../segments/page-joiner.ts";
 import { readTimes } from "../segments/segment-index.ts";
 import { seriesOf } from "../segments/series-parts.ts";
+import type { FoundHost } from "./findings.ts";
 import { bytesAt, type FoundExtent, type HostInSegment } from "./found-extents.ts";
 import { mayEndAfter } from "./histogram-order.ts";
 import { batchesOf, hoursToRead, type ReadBatch, type WantedHost } from "./read-batches.ts";
-import type { FoundHost, FoundSeries } from "./search.ts";
+import type { FoundSeries } from "./search.ts";
 import { gainsFromSummaries, SummaryReader } from "./summary-reader.ts";
 
 export interface ReadSeries extends JoinedSamples {

@@ -16,10 +16,12 @@ import { describeLoss } from "../database/damage.ts";
 import { SelectedHost } from "../head/head-index.ts";
 import type { TimeSet } from "../segments/page.ts";
 import { PartNumbers, seriesOf, shapeOf, targetOf } from "../segments/series-parts.ts";
+import { ShapeNumbers } from "../segments/shape-numbers.ts";
 import { hoursIn } from "../segments/visibility.ts";
+import type { FoundHost } from "./findings.ts";
 import type { FoundExtent } from "./found-extents.ts";
 import { PartFilter } from "./part-filter.ts";
-import { type FoundHost, type FoundSeries, Search } from "./search.ts";
+import { type FoundSeries, Search } from "./search.ts";
 import { mayBeDeleted, pinView } from "./select.ts";
 import { SeriesReader } from "./series-reader.ts";
 
@@ -74,7 +76,7 @@ interface HostTally {
 
 class UsageTally {
   readonly #periods: UsagePeriods;
-  readonly #shapes = new PartNumbers();
+  readonly #shapes = new ShapeNumbers();
   readonly #targets = new PartNumbers();
   readonly #hosts = new Map<string, HostTally>();
 

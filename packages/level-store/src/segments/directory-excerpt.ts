@@ -1,7 +1,7 @@
 import type { ExtentLayout } from "./extent-layout.ts";
 import type { Span } from "./format.ts";
 import type { Directory, Group, SegmentHost, TargetDirectory } from "./segment-index.ts";
-import { type SeriesPart, StoredTarget } from "./series-parts.ts";
+import { type SeriesPart, StoredPart } from "./series-parts.ts";
 
 /** Metrics with more targets or groups than this have no excerpt. */
 export const excerptMax = { targets: 64, groups: 2 } as const;
@@ -40,7 +40,7 @@ export class DirectoryExcerpt implements TargetDirectory {
       hosts.set(original.index, host);
       // The key is a slice of the text of all targets.
       const key = structuredClone(directory.targets.at(index).key);
-      targets.set(index, { host, part: new StoredTarget(key, host.hostId) });
+      targets.set(index, { host, part: new StoredPart(key, host.hostId) });
       bytes += targetBytes + key.length;
     }
     this.groups = groups.map(({ at, size }) => ({ at, size }));
@@ -64,7 +64,7 @@ export function fewTargetsOf(
   for (const group of groups) {
     if (group === undefined) return undefined;
     for (let shape = 0; shape < group.shapeCount; shape++) {
-      if (!names.has(group.shape(shape).name)) continue;
+      if (!names.has(group.shapes.nameAt(shape))) continue;
       for (let extent = group.firstExtents[shape]!; extent < group.firstExtents[shape + 1]!; extent++)
         if (targets.add(group.targets[extent]!).size > excerptMax.targets) return undefined;
     }

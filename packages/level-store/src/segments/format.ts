@@ -32,6 +32,8 @@ export interface SegmentInfo extends Window {
   readonly summary?: SegmentSummary;
   /** Whether the directory has `checksums`. */
   readonly hasChecksums?: boolean;
+  /** Whether it has a label index, or is known to get none. The record of a segment of an earlier release gains this later. */
+  readonly isIndexed?: boolean;
   /** No sample of the segment was written to the store after this wall-clock time. The list of segments adds it. */
   readonly lastWriteMs?: number;
 }
@@ -63,7 +65,24 @@ export interface DirectoryRecord extends Window {
   readonly groups: readonly GroupRecord[];
   /** The checksums of the partitions, in Base64. Releases up to 0.3.0 neither write nor read them. */
   readonly checksums?: string;
+  /** Releases up to 0.4.0 neither write nor read it. */
+  readonly labels?: LabelIndexRecord | undefined;
 }
+
+export interface LabelIndexRecord {
+  /** For each group, the number of its first shape. One more entry has the number of shapes. */
+  readonly firstShapes: readonly number[];
+  /** Those of one label ascend by value. */
+  readonly blocks: readonly LabelBlockRecord[];
+}
+
+export type LabelBlockRecord = readonly [
+  label: string,
+  firstValue: string,
+  values: number,
+  at: number,
+  size: number,
+];
 
 /** `hours` has one bit for each hour of the window in which the host has samples. */
 export type HostRecord = readonly [

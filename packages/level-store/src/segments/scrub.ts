@@ -29,6 +29,12 @@ export async function scrub(
     if (group === undefined || !(await areSound([...group.layout.blocks, span])))
       return segment.noteDamagedBlock();
   }
+  for (const span of directory.labels?.spans ?? []) {
+    if (await areSound([span])) continue;
+    segment.isIndexed = false;
+    segment.trailerDamage = `segments/${segment.info.name}: the label index is damaged; queries do without it until it is rebuilt`;
+    return segment.trailerDamage;
+  }
   if (await areSound(file.trailers)) return undefined;
   segment.trailerDamage = `segments/${segment.info.name}: one copy of the directory is damaged`;
   return segment.trailerDamage;

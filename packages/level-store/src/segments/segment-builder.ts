@@ -6,6 +6,8 @@ import { type Samples, TimeSet } from "./page.ts";
 import { PageTable } from "./page-table.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { PartNumbers, type SeriesPart } from "./series-parts.ts";
+import { ShapeKeys } from "./shape-keys.ts";
+import { ShapeNumbers } from "./shape-numbers.ts";
 
 /** Where new segments go. */
 export interface SegmentOutput {
@@ -13,6 +15,8 @@ export interface SegmentOutput {
   /** A number that no other job has. It starts the names of the files. */
   readonly job: number;
   readonly windowHours: number;
+  /** A segment gets a label index if it has more shapes than this. */
+  readonly unindexedShapesMax: number;
 }
 
 /** The part of a series' samples that lies in one block. */
@@ -32,7 +36,7 @@ export function segmentName(job: number, startHour: number): string {
  * cache, and are sorted by series when the files are written.
  */
 export class SegmentBuilder {
-  readonly shapes: PartNumbers = new PartNumbers();
+  readonly shapes: ShapeNumbers = new ShapeNumbers();
   readonly targets: PartNumbers = new PartNumbers();
   readonly #output: SegmentOutput;
   /** The pages of each window, keyed by the window's first hour. */
@@ -67,10 +71,10 @@ export class SegmentBuilder {
 
   /** Writes one segment for each window that has samples. The builder cannot be used afterwards. */
   write(): SegmentInfo[] {
-    const shapeRanks = this.shapes.ranks();
+    const keys = new ShapeKeys(this.shapes);
     const targetRanks = this.targets.ranks();
     return [...this.#tables].flatMap(
-      ([startHour, table]) => this.#writeWindow(startHour, table, shapeRanks, targetRanks) ?? [],
+      ([startHour, table]) => this.#writeWindow(startHour, table, keys, targetRanks) ?? [],
     );
   }
 
@@ -102,25 +106,28 @@ export class SegmentBuilder {
   #writeWindow(
     startHour: number,
     table: PageTable,
-    shapeRanks: Int32Array,
+    keys: ShapeKeys,
     targetRanks: Int32Array,
   ): SegmentInfo | undefined {
     using pages = table;
     const used = [...pages.targets].sort((a, b) => targetRanks[a]! - targetRanks[b]!);
     const indexes = new Int32Array(targetRanks.length);
     for (const [index, target] of used.entries()) indexes[target] = index;
-    const { folder, job, windowHours: hours } = this.#output;
+    const { folder, job, windowHours: hours, unindexedShapesMax } = this.#output;
     using writer = new SegmentWriter({
       folder,
       name: segmentName(job, startHour),
       startHour,
       hours,
       level: 0,
+      unindexedShapesMax,
       targets: used.map((target): SeriesPart => this.targets.parts[target]!),
     });
-    pages.forEachSeries(shapeRanks, targetRanks, (shape, target, own) =>
-      writer.addSeries(this.shapes.parts[shape]!, indexes[target]!, own),
-    );
+    let last: { readonly shape: number; readonly part: SeriesPart } | undefined;
+    pages.forEachSeries(keys.ranks, targetRanks, (shape, target, own) => {
+      if (last?.shape !== shape) last = { shape, part: keys.partOf(shape) };
+      writer.addSeries(last.part, indexes[target]!, own);
+    });
     return writer.finish();
   }
 }

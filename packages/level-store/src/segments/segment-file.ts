@@ -4,6 +4,7 @@ import { crc32 } from "node:zlib";
 import { StoreError } from "@mon/store";
 import { SegmentChecksums } from "../checksums/segment-checksums.ts";
 import { viewOf } from "../database/key.ts";
+import { freeOwn } from "../memory.ts";
 import { DirectoryExcerpt, excerptMax, fewTargetsOf } from "./directory-excerpt.ts";
 import type { ExtentLayout } from "./extent-layout.ts";
 import { FifoCache } from "./fifo-cache.ts";
@@ -16,23 +17,36 @@ import {
   segmentDamage,
   summaryOf,
 } from "./format.ts";
+import { KeyParser } from "./key-parser.ts";
+import { LabelBlock } from "./label-index.ts";
 import { openFile, type ReadableFile } from "./open-file.ts";
 import { type Encoded, memoryOf } from "./page.ts";
-import { Directory, Group, type TargetDirectory } from "./segment-index.ts";
+import { Directory, Group, readKeys, type ShapesReader, type TargetDirectory } from "./segment-index.ts";
 
 /** The caches that the segments of a store share. They are separate, so that a large read does not evict the indexes. */
 export interface SegmentCaches {
   readonly blocks: FifoCache;
   readonly indexes: FifoCache;
   readonly excerpts: FifoCache;
+  /** Returns the parser whose labels the cached groups share. It is replaced when it is full, and is freed with its last group. */
+  keyParser(): KeyParser;
 }
 
 export function createCaches(blockBytes: number, indexBytes: number): SegmentCaches {
   const excerptBytes = indexBytes / 8;
+  const parserBytes = indexBytes / 4;
+  let last: WeakRef<KeyParser> | undefined;
   return {
     blocks: new FifoCache(blockBytes),
-    indexes: new FifoCache(indexBytes - excerptBytes),
+    indexes: new FifoCache(indexBytes - excerptBytes - parserBytes),
     excerpts: new FifoCache(excerptBytes),
+    keyParser() {
+      const known = last?.deref();
+      if (known !== undefined && known.memoryBytes < parserBytes) return known;
+      const parser = new KeyParser();
+      last = new WeakRef(parser);
+      return parser;
+    },
   };
 }
 
@@ -62,6 +76,7 @@ export class SegmentFile {
   readonly #caches: SegmentCaches;
   readonly #blocks = new Map<number, Encoded>();
   readonly #groups = new Map<number, Group>();
+  readonly #labelBlocks = new Map<number, LabelBlock>();
   /** The results of {@link groupsOf}, by position and targets. */
   readonly #pickedGroups = new Map<string, Group>();
   /**
@@ -209,6 +224,7 @@ export class SegmentFile {
     this.#directory = undefined;
     this.#checksums = undefined;
     this.#groups.clear();
+    this.#labelBlocks.clear();
     this.#pickedGroups.clear();
     this.#blocks.clear();
   }
@@ -223,9 +239,13 @@ export class SegmentFile {
       // A concurrent read may have decoded the index meanwhile.
       const known = found[i] ?? this.#groups.get(at);
       if (known !== undefined || bytes === undefined) return known;
-      const group = this.#groupOf(bytes);
+      const parser = this.#caches.keyParser();
+      const parserBytes = parser.memoryBytes;
+      const group = this.#groupOf(bytes, (keys, count) => parser.parse(keys, count));
       this.#groups.set(at, group);
-      this.#caches.indexes.add(group.memoryBytes, deleting(this.#groups, [at]));
+      // The group keeps its labels in memory after the parser has been replaced.
+      const memoryBytes = group.memoryBytes + group.shapes.memoryBytes + parser.memoryBytes - parserBytes;
+      this.#caches.indexes.add(memoryBytes, deleting(this.#groups, [at]));
       return group;
     });
   }
@@ -253,19 +273,40 @@ export class SegmentFile {
       const picked = whole.shift()?.pick(targets);
       if (picked === undefined) return undefined;
       this.#pickedGroups.set(key, picked);
-      this.#caches.blocks.add(picked.memoryBytes + key.length, deleting(this.#pickedGroups, [key]));
+      this.#caches.blocks.add(
+        picked.memoryBytes + picked.shapes.memoryBytes + key.length,
+        deleting(this.#pickedGroups, [key]),
+      );
       return picked;
     });
   }
 
-  /** Reads the index of a group from the disk, and does not cache it. @returns undefined when it is damaged */
-  async readGroup(span: Span): Promise<Group | undefined> {
+  /** Reads the index of a group from the disk, with the keys of its shapes, and does not cache it. @returns undefined when it is damaged */
+  async readGroup(span: Span): Promise<Group<string[]> | undefined> {
     const bytes = bytesOf((await this.readSpans([span])).get(span.at));
-    return bytes && this.#groupOf(bytes);
+    return bytes && this.#groupOf(bytes, readKeys);
   }
 
-  #groupOf(stored: Uint8Array): Group {
-    return this.#parsed(() => Group.decode(decompressIndex(stored), stored.length));
+  #groupOf<Shapes>(stored: Uint8Array, readShapes: ShapesReader<Shapes>): Group<Shapes> {
+    return this.#parsed(() => {
+      const index = decompressIndex(stored);
+      const group = Group.decode(index, stored.length, readShapes);
+      freeOwn(index);
+      return group;
+    });
+  }
+
+  /** Loads a block of the label index. @returns undefined when it is damaged */
+  async labelBlock(span: Span): Promise<LabelBlock | undefined> {
+    const known = this.#labelBlocks.get(span.at);
+    if (known !== undefined) return known;
+    const bytes = bytesOf((await this.readSpans([span])).get(span.at));
+    // A concurrent read may have decoded the block meanwhile.
+    if (bytes === undefined || this.#labelBlocks.has(span.at)) return this.#labelBlocks.get(span.at);
+    const block = this.#parsed(() => new LabelBlock(decompressIndex(bytes)));
+    this.#labelBlocks.set(span.at, block);
+    this.#caches.indexes.add(entryBytes + block.memoryBytes, deleting(this.#labelBlocks, [span.at]));
+    return block;
   }
 
   /**

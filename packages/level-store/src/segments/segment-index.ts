@@ -4,8 +4,9 @@ import { ByteReader } from "@mon/store/driver";
 import { HostBlocks } from "../host-blocks.ts";
 import { ExtentLayout } from "./extent-layout.ts";
 import { type DirectoryRecord, type GroupRecord, segmentVersion, type Window } from "./format.ts";
+import { LabelIndex } from "./label-index.ts";
 import { type BlockTimes, type Encoded, TimeSet } from "./page.ts";
-import { partFromKey, type SeriesPart } from "./series-parts.ts";
+import type { ShapeList } from "./shape-list.ts";
 import { type TargetHost, TargetList, targetsOf } from "./target-list.ts";
 
 /** A host in a segment. */
@@ -20,7 +21,7 @@ export interface SegmentHost extends TargetHost {
   readonly maxMs: number;
 }
 
-/** The approximate memory of a decoded host, metric name or shape. */
+/** The approximate memory of a decoded host, group or metric name. */
 const partBytes = 250;
 
 /** What a query needs of a directory to resolve the targets of extents, and to read their timestamps. */
@@ -39,6 +40,7 @@ export class Directory implements TargetDirectory, Window {
   readonly groups: readonly GroupRecord[];
   /** Maps a metric name to the indexes in `groups` that have series of it. */
   readonly groupsOfName: Map<string, number[]> = new Map();
+  readonly labels: LabelIndex | undefined;
   readonly memoryBytes: number;
   /** Maps a label name and a value to the indexes in `targets` that have it. A label is indexed when a query first matches on it. */
   readonly #targetsOfLabel = new Map<string, Map<string | undefined, number[]>>();
@@ -54,6 +56,7 @@ export class Directory implements TargetDirectory, Window {
     this.hours = record.hours;
     this.level = record.level;
     this.groups = record.groups;
+    this.labels = record.labels && new LabelIndex(record.labels);
     const windowMs = record.startHour * blockMs;
     for (const [index, [hostId, hours, minMs, maxMs]] of record.hosts.entries()) {
       const firstBlockMs = new HostBlocks(hostId).startOf(windowMs + blockMs - 1);
@@ -81,7 +84,9 @@ export class Directory implements TargetDirectory, Window {
       }
     }
     this.memoryBytes =
-      this.targets.memoryBytes + partBytes * (this.hosts.size + this.groups.length + this.groupsOfName.size);
+      this.targets.memoryBytes +
+      (this.labels?.memoryBytes ?? 0) +
+      partBytes * (this.hosts.size + this.groups.length + this.groupsOfName.size);
   }
 
   /** Returns the indexes of the targets whose label has a value. */
@@ -121,13 +126,25 @@ export function readTimes(
   return blocks;
 }
 
-/** The approximate memory of a picked group with its empty arrays, and of each extent with the span of its block. */
-const pickedBytes = { group: 2_000, extent: 80 } as const;
+/** The approximate memory of a group with its empty arrays, and of the span of a block. */
+const groupBytes = 2_000;
+const spanBytes = 50;
 
-type GroupFields = Omit<Group, "shapeCount" | "pick" | "firstExtentFrom" | "shape">;
+/** Decodes the keys of a group's shapes, which are one on each line. @throws {RangeError} if their number is not `count` */
+export type ShapesReader<Shapes> = (keys: Uint8Array, count: number) => Shapes;
+
+/** Leaves the keys of shapes as strings, for a reader that needs few of their labels. */
+export function readKeys(bytes: Uint8Array, count: number): string[] {
+  const keys = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString().split("\n");
+  if (keys.length !== count) throw new RangeError(`expected the keys of ${count} shapes, got ${keys.length}`);
+  return keys;
+}
+
+type GroupFields<Shapes> = Omit<Group<Shapes>, "shapeCount" | "pick" | "firstExtentFrom">;
 
 /** The index of consecutive series: their shapes, and for each shape its extents in order of target. */
-export class Group {
+export class Group<Shapes = ShapeList> {
+  readonly shapes: Shapes;
   readonly shapeCount: number;
   /** For each shape, the index of its first extent. One more entry has the number of extents. */
   readonly firstExtents: Uint32Array;
@@ -137,12 +154,12 @@ export class Group {
   readonly hours: Int32Array;
   readonly layout: ExtentLayout;
   readonly indexBytesPerExtent: number;
+  /** The approximate memory without the shapes. */
   readonly memoryBytes: number;
-  /** A key is replaced by its shape when that is first needed. */
-  readonly #shapes: (string | SeriesPart)[];
 
-  private constructor(fields: GroupFields, shapes: (string | SeriesPart)[]) {
-    this.shapeCount = shapes.length;
+  private constructor(fields: GroupFields<Shapes>) {
+    this.shapes = fields.shapes;
+    this.shapeCount = fields.firstExtents.length - 1;
     this.firstExtents = fields.firstExtents;
     this.targets = fields.targets;
     this.kinds = fields.kinds;
@@ -150,11 +167,10 @@ export class Group {
     this.layout = fields.layout;
     this.indexBytesPerExtent = fields.indexBytesPerExtent;
     this.memoryBytes = fields.memoryBytes;
-    this.#shapes = shapes;
   }
 
   /** @param storedBytes - the size of the index in the file */
-  static decode(index: Buffer, storedBytes = 0): Group {
+  static decode<Shapes>(index: Buffer, storedBytes: number, readShapes: ShapesReader<Shapes>): Group<Shapes> {
     // The Buffer is wrapped, because passing both Buffers and Uint8Arrays would make ByteReader polymorphic and slower
     // everywhere.
     const reader = new ByteReader(new Uint8Array(index.buffer, index.byteOffset, index.length));
@@ -182,20 +198,24 @@ export class Group {
         lengths[extent] = reader.varint();
       }
     }
-    const shapes = index.toString("utf8", reader.position).split("\n");
-    if (shapes.length !== shapeCount)
-      throw new RangeError(`expected the keys of ${shapeCount} shapes, got ${shapes.length}`);
+    const shapes = readShapes(reader.take(reader.remaining), shapeCount);
     const layout = new ExtentLayout(dataAt, lengths);
     const indexBytesPerExtent = storedBytes / Math.max(count, 1);
-    const memoryBytes = 2 * index.length + 32 * count + partBytes * shapeCount;
-    return new Group(
-      { firstExtents, targets, kinds, hours, layout, indexBytesPerExtent, memoryBytes },
+    const memoryBytes = groupBytes + firstExtents.byteLength + 22 * count + spanBytes * layout.blocks.length;
+    return new Group({
       shapes,
-    );
+      firstExtents,
+      targets,
+      kinds,
+      hours,
+      layout,
+      indexBytesPerExtent,
+      memoryBytes,
+    });
   }
 
   /** Returns a group with the same shapes, and only the extents of some targets. @param targets - ascending */
-  pick(targets: readonly number[]): Group {
+  pick(targets: readonly number[]): Group<Shapes> {
     const firstExtents = new Uint32Array(this.shapeCount + 1);
     const extents: number[] = [];
     for (let shape = 0; shape < this.shapeCount; shape++) {
@@ -205,16 +225,16 @@ export class Group {
       }
       firstExtents[shape + 1] = extents.length;
     }
-    const fields = {
+    return new Group({
+      shapes: this.shapes,
       firstExtents,
       targets: Uint32Array.from(extents, (extent) => this.targets[extent]!),
       kinds: Uint32Array.from(extents, (extent) => this.kinds[extent]!),
       hours: Int32Array.from(extents, (extent) => this.hours[extent]!),
       layout: this.layout.pick(extents),
       indexBytesPerExtent: this.indexBytesPerExtent,
-      memoryBytes: pickedBytes.group + pickedBytes.extent * extents.length + partBytes * this.shapeCount,
-    };
-    return new Group(fields, this.#shapes);
+      memoryBytes: groupBytes + firstExtents.byteLength + (30 + spanBytes) * extents.length,
+    });
   }
 
   /** Returns the index of a shape's first extent whose target is not below `target`, or the index after its last extent. */
@@ -226,13 +246,5 @@ export class Group {
       else high = middle;
     }
     return low;
-  }
-
-  shape(index: number): SeriesPart {
-    const known = this.#shapes[index]!;
-    if (typeof known !== "string") return known;
-    const shape = partFromKey(known);
-    this.#shapes[index] = shape;
-    return shape;
   }
 }

@@ -28,7 +28,9 @@ export class Segment implements Hidden {
   expired: ExpiryMark | undefined;
   /** Describes the first damage that was found. */
   damage: string | undefined;
-  /** Describes damage to one copy of the directory, which loses nothing. */
+  /** False while the file may need a rewrite to get a sound label index. */
+  isIndexed: boolean;
+  /** Describes damage to one copy of the directory or to the label index, which loses nothing. */
   trailerDamage: string | undefined;
   /**
    * Whether the readable data was copied to another segment. This one then stays only to report the loss until it is repaired.
@@ -42,6 +44,7 @@ export class Segment implements Hidden {
     this.#expiry = expiry;
     this.info = file.info;
     this.file = file;
+    this.isIndexed = file.info.isIndexed === true;
   }
 
   /** The store's current expiry, if it may hide samples of the file. */
@@ -249,9 +252,10 @@ export function damagedSegmentName(damage: string): string | undefined {
 }
 
 export function putSegment(batch: Batch, segment: Segment): void {
-  const { info, trimmedMs, tombstones, expired } = segment;
+  const { info, isIndexed, trimmedMs, tombstones, expired } = segment;
   const record: SegmentRecord = {
     ...info,
+    isIndexed,
     ...(Number.isFinite(trimmedMs) && { trimmedMs }),
     ...(expired !== undefined && expired.periods > 0 && { expired }),
     ...(tombstones.length > 0 && { deletions: tombstones.map(({ deletion }) => deletion) }),

@@ -17,10 +17,12 @@ import {
   hourOf,
   hourRadix,
   type SegmentInfo,
+  type Span,
   segmentVersion,
   summaryOf,
   type Window,
 } from "./format.ts";
+import { LabelIndexWriter } from "./label-index-writer.ts";
 import { type Page, putEncoded, type TimeSet } from "./page.ts";
 import type { SeriesPart } from "./series-parts.ts";
 import { needsSummaries, SharedTimelines, SummaryWriter } from "./summary-writer.ts";
@@ -32,6 +34,8 @@ const extentBytesMin = 4_096;
  */
 const groupExtents = { min: 256, max: 4_096 } as const;
 const groupBytesMax = 2 * 1024 * 1024;
+/** A group is also closed when its keys have this length, because a search that needs one of them reads them all. */
+const groupKeysLengthMax = 256 * 1024;
 /**
  * The maximum number of shared time sets in a partition. Further sets are stored in their pages, so a query for one series need
  * not read them.
@@ -56,6 +60,8 @@ export interface NewSegment extends Window {
   readonly folder: string;
   readonly name: string;
   readonly level: number;
+  /** The segment gets a label index if it has more shapes than this. */
+  readonly unindexedShapesMax: number;
   /** Ascending by key. Series refer to them by index. */
   readonly targets: readonly SeriesPart[];
 }
@@ -70,6 +76,7 @@ export class SegmentWriter implements Disposable {
   #blockStart = 0;
   readonly #groups: GroupRecord[] = [];
   readonly #hostOfTarget: readonly WrittenHost[];
+  readonly #labelIndex = new LabelIndexWriter();
   readonly #summaries: SummaryWriter;
   readonly #hasher = new PageHasher();
   readonly #targetHashes: readonly Hash64[];
@@ -146,6 +153,10 @@ export class SegmentWriter implements Disposable {
     const written = [...new Set(this.#hostOfTarget)].filter((host) => host.hours.length > 0);
     const hosts = written.map((host) => this.#writeTimes(host));
     this.#endBlock();
+    const labels =
+      this.#labelIndex.shapeCount > this.#segment.unindexedShapesMax
+        ? this.#labelIndex.finish((content) => this.#writeBlock(content))
+        : undefined;
     const directory: DirectoryRecord = {
       version: segmentVersion,
       startHour,
@@ -156,6 +167,7 @@ export class SegmentWriter implements Disposable {
       timesAt,
       groups: this.#groups,
       checksums: formatChecksums(written.flatMap(({ sums }) => sums.filter((sum) => sum !== undefined))),
+      labels,
     };
     // Nothing can be found without the directory, so it is stored twice.
     const compressed = compressIndex(Buffer.from(JSON.stringify(directory)));
@@ -181,6 +193,7 @@ export class SegmentWriter implements Disposable {
       trailerBytes: (bytes - trailerAt) / 2,
       summary,
       hasChecksums: true,
+      isIndexed: true,
     };
   }
 
@@ -228,12 +241,14 @@ export class SegmentWriter implements Disposable {
   #beginShape(shape: SeriesPart): void {
     const { key, name } = shape;
     this.#shapeHash = hashOfPart(shape);
-    const { count, names, dataAt } = this.#group;
+    const { count, names, dataAt, keysLength } = this.#group;
     const isFull = count >= (name === names.at(-1) ? groupExtents.max : groupExtents.min);
-    if (isFull || this.#position - dataAt >= groupBytesMax) this.#endGroup();
+    if (isFull || this.#position - dataAt >= groupBytesMax || keysLength >= groupKeysLengthMax)
+      this.#endGroup();
     const group = this.#group;
     if (name !== group.names.at(-1)) group.names.push(name);
     group.shapes.push(key);
+    group.keysLength += key.length;
     group.counts.push(0);
     group.lastTarget = 0;
   }
@@ -247,12 +262,18 @@ export class SegmentWriter implements Disposable {
     index.varint(counts.length);
     for (const ofShape of counts) index.varint(ofShape);
     index.put(extents.bytes.subarray(0, extents.length));
-    index.text(shapes.join("\n"));
-    const at = this.#position;
-    this.#out.put(compressIndex(index.bytes.subarray(0, index.length)));
-    this.#endBlock();
-    this.#groups.push({ at, size: this.#position - at, names });
+    const keysAt = index.length;
+    index.put(Buffer.from(shapes.join("\n")));
+    this.#labelIndex.addGroup(index.bytes.subarray(keysAt, index.length), shapes.length);
+    this.#groups.push({ ...this.#writeBlock(compressIndex(index.bytes.subarray(0, index.length))), names });
     this.#group = newGroup(this.#position);
+  }
+
+  #writeBlock(content: Uint8Array): Span {
+    const at = this.#position;
+    this.#out.put(content);
+    this.#endBlock();
+    return { at, size: this.#position - at };
   }
 
   #writeTimes({ hostId, hours, timelines, minMs, maxMs }: WrittenHost): HostRecord {
@@ -303,9 +324,19 @@ interface OpenGroup {
   readonly counts: number[];
   readonly extents: ByteWriter;
   count: number;
+  keysLength: number;
   lastTarget: number;
 }
 
 function newGroup(dataAt: number): OpenGroup {
-  return { dataAt, names: [], shapes: [], counts: [], extents: new ByteWriter(), count: 0, lastTarget: 0 };
+  return {
+    dataAt,
+    names: [],
+    shapes: [],
+    counts: [],
+    extents: new ByteWriter(),
+    count: 0,
+    keysLength: 0,
+    lastTarget: 0,
+  };
 }

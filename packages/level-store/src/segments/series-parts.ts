@@ -1,11 +1,15 @@
 /**
  * A segment stores a series as two parts. The target is the host and the labels that name it, and the shape is the metric name and
- * all other labels. A fleet has few shapes and few targets for its number of series, so matchers are evaluated on these.
+ * all other labels. A fleet of similar hosts has few shapes and few targets for its number of series, so matchers are evaluated on these.
+ * Pods have about as many shapes as series, and their segments have a label index.
  */
 import type { Kind, Label, Series } from "@mon/store";
 import { partLabel } from "@mon/store/internal";
 
-/** A shape or a target. */
+/** A metric name, and labels that do not belong to the target. */
+export type Shape = Pick<Series, "name" | "labels">;
+
+/** A shape or a target, with its key. */
 export interface SeriesPart {
   /** A JSON array of the name and of each label's name and value. Segments are sorted by it. */
   readonly key: string;
@@ -40,15 +44,15 @@ export function partFromKey(key: string): SeriesPart {
   return lastParsed;
 }
 
-/** A target of a segment's directory. Its labels take most of its memory, and few readers need them, so they are parsed on first use. */
-export class StoredTarget implements SeriesPart {
+/** A part that is given by its key. Its labels take most of its memory, and few readers need them, so they are parsed on first use. */
+export class StoredPart implements SeriesPart {
   readonly key: string;
   readonly name: string;
   #labels: readonly Label[] | undefined;
 
-  constructor(key: string, hostId: string) {
+  constructor(key: string, name: string) {
     this.key = key;
-    this.name = hostId;
+    this.name = name;
   }
 
   get labels(): readonly Label[] {
@@ -57,7 +61,12 @@ export class StoredTarget implements SeriesPart {
   }
 }
 
-export function shapeOf({ name, labels }: Pick<Series, "name" | "labels">): SeriesPart {
+/** Returns the metric name of a shape's key. */
+export function nameOfKey(key: string): string {
+  return JSON.parse(/^\[("(?:[^"\\]|\\.)*")/.exec(key)?.[1] ?? "");
+}
+
+export function shapeOf({ name, labels }: Shape): SeriesPart {
   return partOf(
     name,
     labels.filter((label) => !targetLabels.has(label.name)),
@@ -72,7 +81,7 @@ export function targetOf(hostId: string, labels: readonly Label[]): SeriesPart {
 }
 
 /** Joins the parts of a series. The names of target labels are ASCII, so string order puts them where byte order does. */
-export function seriesOf(shape: SeriesPart, target: SeriesPart, kind: Kind): Series {
+export function seriesOf(shape: Shape, target: SeriesPart, kind: Kind): Series {
   const ofShape = shape.labels;
   const ofTarget = target.labels;
   if (ofTarget.length === 0) return { name: shape.name, labels: ofShape, kind };

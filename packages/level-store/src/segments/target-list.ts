@@ -1,4 +1,4 @@
-import { type SeriesPart, StoredTarget } from "./series-parts.ts";
+import { type SeriesPart, StoredPart } from "./series-parts.ts";
 
 /** A host whose targets are the indexes from `firstTarget` up to, but not including, `endTarget`. */
 export interface TargetHost {
@@ -63,7 +63,7 @@ export class TargetList<Host extends TargetHost> {
     const host = this.#hosts[index];
     if (host === undefined) throw new RangeError(`the target ${index} has no host`);
     const key = `["${host.hostId}${this.#text.slice(this.#starts[index], this.#starts[index + 1])}`;
-    const target = new StoredTarget(key, host.hostId);
+    const target = new StoredPart(key, host.hostId);
     if (isCached(host)) this.#decoded[index] = target;
     return target;
   }

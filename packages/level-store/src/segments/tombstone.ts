@@ -1,6 +1,6 @@
 import { allTime, type Deletion, type Expiry, Kind, type TimeRange } from "@mon/store";
 import { PartFilter } from "../query/part-filter.ts";
-import { type SeriesPart, seriesOf } from "./series-parts.ts";
+import { type SeriesPart, type Shape, seriesOf } from "./series-parts.ts";
 
 /** Hides deleted samples in the segments that existed when they were deleted. Later segments are not affected. */
 export class Tombstone {
@@ -13,7 +13,7 @@ export class Tombstone {
     this.#filters = selectors.map((matchers) => new PartFilter({ matchers }));
   }
 
-  matches(shape: SeriesPart, target: SeriesPart): boolean {
+  matches(shape: Shape, target: SeriesPart): boolean {
     return this.#filters.some(
       (filter) => filter.wantsShape(shape) && filter.wantsHost(target.name) && filter.wantsTarget(target),
     );
@@ -23,7 +23,7 @@ export class Tombstone {
 /** Lists the ranges in which tombstones and an expiry hide the samples of a series. */
 export function deletedRanges(
   tombstones: readonly Tombstone[],
-  shape: SeriesPart,
+  shape: Shape,
   target: SeriesPart,
   expiry: Expiry | undefined,
 ): TimeRange[] {

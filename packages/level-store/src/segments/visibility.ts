@@ -1,4 +1,5 @@
 import { blockMs, type TimeRange } from "@mon/store";
+import type { Window } from "./format.ts";
 import type { SegmentHost } from "./segment-index.ts";
 
 /** The partitions of a segment that count as deleted. They stay in the file until it is merged or removed. */
@@ -20,6 +21,12 @@ export function hoursIn({ firstBlockMs, minMs, maxMs }: SegmentHost, { startMs, 
   if (startMs > maxMs || endMs < minMs) return 0;
   const first = Math.floor((startMs - firstBlockMs) / blockMs);
   return hoursBelow(Math.floor((endMs - firstBlockMs) / blockMs) + 1) & ~hoursBelow(first);
+}
+
+/** Returns the hours that {@link hoursIn} can give for any host of a window. Their blocks start up to an hour later than the window's. */
+export function hoursOfAnyHost({ startHour }: Window, { startMs, endMs }: TimeRange): number {
+  const first = Math.floor(startMs / blockMs) - startHour - 1;
+  return hoursBelow(Math.floor(endMs / blockMs) - startHour + 1) & ~hoursBelow(first);
 }
 
 /** Returns one bit for each of a host's hours of the window in which a range has all of its samples. */

@@ -1,25 +1,28 @@
 import type { TimeRange } from "@mon/store";
-import { createSampleMemory, type GatheredSamples, type SampleMemory } from "../head/generation-index.ts";
+import { createSampleMemory, type GatheredSamples, type SampleMemory } from "../head/gathered-samples.ts";
 import type { SelectedHost } from "../head/head-index.ts";
+import type { SeriesNumbers } from "../head/head-selector.ts";
 import { PartNumbers } from "../segments/series-parts.ts";
-import type { HeadCopy } from "./head-copy.ts";
+import { ShapeNumbers } from "../segments/shape-numbers.ts";
+import type { CopiedBatch, HeadCopy } from "./head-copy.ts";
 
 /** The length of a copy in numbers, unless one host needs more. From 256 KiB on, glibc maps new pages for each allocation. */
 const copyLength = { min: 1_024, max: 30_000 } as const;
 /** The work of copying a series and a host, in samples. */
 const seriesWork = 8;
 const hostWork = 100;
+/** The approximate memory of a label in the other thread, without its text. */
+const copiedLabelBytes = 100;
 
 let scratch: SampleMemory | undefined;
 
 /** Copies hosts out of the head. It runs on the main thread, so it creates no object for each series. */
-export class HeadCopier {
+export class HeadCopier implements SeriesNumbers {
+  readonly shapes: ShapeNumbers = new ShapeNumbers();
+  readonly targets: PartNumbers = new PartNumbers();
   readonly #range: TimeRange;
   readonly #hold: (bytes: number) => void;
-  readonly #copies: HeadCopy[] = [];
-  readonly #shapes = new PartNumbers();
-  /** The number of shapes whose keys are in closed copies. */
-  #shapesSent = 0;
+  readonly #batches: CopiedBatch[] = [];
   #open: OpenCopy | undefined;
 
   /** @param hold - called before memory is allocated */
@@ -37,19 +40,28 @@ export class HeadCopier {
     for (let i = 0; i < host.series.length; i++) {
       if (samples.starts[i] === samples.ends[i]) continue;
       const { shape, target, kind } = host.series[i]!;
-      copy.series.push(
-        this.#shapes.numberOf(host.shapes[shape]!),
-        copy.targets.numberOf(host.targets[target]!),
-        kinds?.[i] ?? kind,
-      );
+      copy.series.push(shape, target, kinds?.[i] ?? kind);
       appendRun(copy, samples, i);
     }
     return hostWork + seriesWork * host.series.length + samples.timestampsAt;
   };
 
-  finish(): HeadCopy[] {
+  finish(): HeadCopy {
     this.#close();
-    return this.#copies;
+    const labels: string[] = [];
+    let textBytes = 0;
+    for (const { name, value } of this.shapes.labels) {
+      labels.push(name, value);
+      textBytes += copiedLabelBytes + name.length + value.length;
+    }
+    const { numbers, starts } = this.shapes.list();
+    this.#hold(textBytes + numbers.byteLength + starts.byteLength);
+    return {
+      labels,
+      shapes: { numbers: numbers.slice(), starts },
+      targets: this.targets.parts.map(({ key }) => key),
+      batches: this.#batches,
+    };
   }
 
   #withRoomFor(length: number): OpenCopy {
@@ -60,7 +72,6 @@ export class HeadCopier {
     this.#hold(Float64Array.BYTES_PER_ELEMENT * grown);
     const memory = createSampleMemory(grown);
     this.#open = {
-      targets: new PartNumbers(),
       series: [],
       layout: [],
       memory,
@@ -71,20 +82,17 @@ export class HeadCopier {
 
   #close(): void {
     if (this.#open === undefined) return;
-    const { targets, series, layout, memory } = this.#open;
+    const { series, layout, memory } = this.#open;
     this.#open = undefined;
-    this.#copies.push({
-      newShapes: this.#shapes.parts.slice(this.#shapesSent).map(({ key }) => key),
-      targets: targets.parts.map(({ key }) => key),
+    this.#hold(Int32Array.BYTES_PER_ELEMENT * (series.length + layout.length));
+    this.#batches.push({
       series: new Uint32Array(series),
       runs: { numbers: memory.numbers, layout: new Int32Array(layout) },
     });
-    this.#shapesSent = this.#shapes.parts.length;
   }
 }
 
 interface OpenCopy {
-  readonly targets: PartNumbers;
   readonly series: number[];
   /** As in `PackedRuns`. */
   readonly layout: number[];

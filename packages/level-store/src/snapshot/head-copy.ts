@@ -1,90 +1,110 @@
-import type { Kind } from "@mon/store";
+import type { Kind, Label } from "@mon/store";
 import { type PackedRuns, unpackRuns } from "@mon/store/internal";
-import type { HeadSeries } from "../head/generation-index.ts";
 import type { HeadPart, HostInHead } from "../head/head-index.ts";
+import type { HeadSeries } from "../head/head-selector.ts";
 import type { Samples } from "../segments/page.ts";
 import type { SeriesPart } from "../segments/series-parts.ts";
+import { ShapeList } from "../segments/shape-list.ts";
 
-/** The selected samples of some hosts in the head, for another thread. Flags are not copied. */
+/** The selected samples of the head, for another thread. Flags are not copied. */
 export interface HeadCopy {
-  /** The keys of the shapes that no earlier copy has. Shapes are numbered across all copies of a snapshot. */
-  readonly newShapes: readonly string[];
-  /** The keys of this copy's targets. */
+  /** The name and the value of each distinct label. */
+  readonly labels: readonly string[];
+  readonly shapes: Pick<ShapeList, "numbers" | "starts">;
+  /** The keys of the targets. */
   readonly targets: readonly string[];
+  readonly batches: readonly CopiedBatch[];
+}
+
+/** The samples of some hosts. */
+export interface CopiedBatch {
   /** The shape, the target and the kind of each run. The runs of a host follow each other. */
   readonly series: Uint32Array<ArrayBuffer>;
   readonly runs: PackedRuns;
 }
 
-/** Returns a part of the head that reads from all copies of a snapshot. It must be read with the range that was copied. */
-export function headPartOf(copies: readonly HeadCopy[], partOf: (key: string) => SeriesPart): HeadPart {
+/** Returns a part of the head that reads from a copy. It must be read with the range that was copied. */
+export function headPartOf(copy: HeadCopy, partOf: (key: string) => SeriesPart): HeadPart {
+  const labels: Label[] = [];
+  for (let i = 0; i < copy.labels.length; i += 2)
+    labels.push({ name: copy.labels[i]!, value: copy.labels[i + 1]! });
+  const list = new ShapeList(
+    { labelAt: (number) => labels[number]! },
+    copy.shapes.numbers,
+    copy.shapes.starts,
+  );
   return {
     update: () => [],
-    *select(filter, found) {
-      const shapes: SeriesPart[] = [];
-      const wantedShapes: boolean[] = [];
-      for (const { series, runs, ...keys } of copies) {
-        for (const shape of keys.newShapes.map(partOf)) {
-          shapes.push(shape);
-          wantedShapes.push(filter.wantsShape(shape));
-        }
-        const targets = keys.targets.map(partOf);
-        const wantedTargets = targets.map(
-          (target) => filter.wantsHost(target.name) && filter.wantsTarget(target),
-        );
-        findRuns({ series, runs, shapes, targets }, wantedShapes, wantedTargets, found);
-        yield series.length / 3;
+    *select({ filter, numbers }, found) {
+      const shapes = new Int32Array(list.length);
+      for (let index = 0; index < list.length; index++) {
+        const shape = list.at(index);
+        shapes[index] = filter.wantsShape(shape) ? numbers.shapes.numberOf(shape) : unwanted;
+        if (index % shapesPerStep === 0) yield shapesPerStep;
+      }
+      const parts = copy.targets.map(partOf);
+      const targets = Int32Array.from(parts, (target) =>
+        filter.wantsHost(target.name) && filter.wantsTarget(target)
+          ? numbers.targets.numberOf(target)
+          : unwanted,
+      );
+      for (const batch of copy.batches) {
+        findRuns({ ...batch, shapes, targets, parts }, found);
+        yield batch.series.length / 3;
       }
     },
   };
 }
 
-function findRuns(
-  copy: DecodedCopy,
-  wantedShapes: readonly boolean[],
-  wantedTargets: readonly boolean[],
-  found: (host: HostInHead) => void,
-): void {
-  const { series } = copy;
+const unwanted = -1;
+const shapesPerStep = 256;
+
+function findRuns(batch: NumberedBatch, found: (host: HostInHead) => void): void {
+  const { series, shapes, targets } = batch;
   let first = 0;
   // Consecutive wanted runs with the same target are found together. Those are usually all runs of a host.
   for (let run = 0; 3 * run < series.length; run++) {
     const target = series[3 * run + 1]!;
-    if (wantedShapes[series[3 * run]!] && wantedTargets[target]) {
-      if (3 * run + 3 < series.length && series[3 * run + 4] === target && wantedShapes[series[3 * run + 3]!])
-        continue;
-      found(new CopiedRuns(copy, first, run + 1));
+    if (shapes[series[3 * run]!] !== unwanted && targets[target] !== unwanted) {
+      const next = 3 * run + 3;
+      if (next < series.length && series[next + 1] === target && shapes[series[next]!] !== unwanted) continue;
+      found(new CopiedRuns(batch, first, run + 1));
     }
     first = run + 1;
   }
 }
 
-type DecodedCopy = Pick<HeadCopy, "series" | "runs"> & Pick<HostInHead, "shapes" | "targets">;
+/** A batch, with the reader's number for each shape and target of the copy. */
+interface NumberedBatch extends CopiedBatch {
+  readonly shapes: Int32Array;
+  readonly targets: Int32Array;
+  readonly parts: readonly SeriesPart[];
+}
 
 /** Consecutive runs of one target. It lives as long as the query, so it creates the objects of its series only when they are needed. */
 class CopiedRuns implements HostInHead {
   readonly hostId: string;
-  readonly shapes: readonly SeriesPart[];
-  readonly targets: readonly SeriesPart[];
-  readonly #copy: DecodedCopy;
+  readonly #batch: NumberedBatch;
   readonly #first: number;
   readonly #end: number;
 
-  constructor(copy: DecodedCopy, first: number, end: number) {
-    this.hostId = copy.targets[copy.series[3 * first + 1]!]!.name;
-    this.shapes = copy.shapes;
-    this.targets = copy.targets;
-    this.#copy = copy;
+  constructor(batch: NumberedBatch, first: number, end: number) {
+    this.hostId = batch.parts[batch.series[3 * first + 1]!]!.name;
+    this.#batch = batch;
     this.#first = first;
     this.#end = end;
   }
 
   get series(): HeadSeries[] {
-    const numbers = this.#copy.series;
+    const { series: numbers, shapes, targets } = this.#batch;
     const series = new Array<HeadSeries>(this.#end - this.#first);
     // The array holds only valid kinds.
     for (let i = 0, at = 3 * this.#first; i < series.length; i++, at += 3)
-      series[i] = { shape: numbers[at]!, target: numbers[at + 1]!, kind: numbers[at + 2] as Kind };
+      series[i] = {
+        shape: shapes[numbers[at]!]!,
+        target: targets[numbers[at + 1]!]!,
+        kind: numbers[at + 2] as Kind,
+      };
     return series;
   }
 
@@ -93,7 +113,7 @@ class CopiedRuns implements HostInHead {
   }
 
   samples(): Samples[] {
-    return unpackRuns(this.#copy.runs, this.#first, this.#end).map(({ timestampsMs, values }) => ({
+    return unpackRuns(this.#batch.runs, this.#first, this.#end).map(({ timestampsMs, values }) => ({
       timestampsMs,
       values,
       flags: undefined,

@@ -25,7 +25,7 @@ const unlistedMsMax = 600_000;
 export class SnapshotReader {
   /** By the id of the list and the name of the file. */
   readonly #files = new Map<string, { readonly file: SegmentFile; listedMs: number }>();
-  /** The parsed shapes and targets of the head, which each snapshot repeats. */
+  /** The parsed targets of the head, which each snapshot repeats. */
   readonly #parts = new Map<string, SeriesPart>();
   #keysLength = 0;
   #caches: SegmentCaches | undefined;

@@ -12,7 +12,7 @@ import type { HeadCopy } from "./head-copy.ts";
 export interface SnapshotData {
   readonly list: Pick<SegmentList, "id" | "folder" | "cacheBytes">;
   readonly segments: readonly SegmentState[];
-  readonly head: readonly HeadCopy[];
+  readonly head: HeadCopy;
   readonly losses: readonly Loss[];
   readonly expiry: ExpiryData | undefined;
 }
@@ -44,6 +44,7 @@ export async function takeSnapshot(
       await new Search({ matchers, range, ...(hostIds && { hostIds }), ...(signal && { signal }) }).visitHead(
         pinnedHead.parts,
         copier.add,
+        { numbers: copier },
       );
     const head = copier.finish();
     const { id, folder, cacheBytes } = deps.segments;
@@ -55,7 +56,7 @@ export async function takeSnapshot(
       losses: deps.losses,
       expiry,
     };
-    const buffers = head.flatMap(({ series, runs }) => [
+    const buffers = head.batches.flatMap(({ series, runs }) => [
       series.buffer,
       runs.numbers.buffer,
       runs.layout.buffer,

@@ -4,10 +4,13 @@ import { chunkKey } from "../chunks/chunk-key.ts";
 import { type JoinedRecords, joinRecords } from "../chunks/joined-records.ts";
 import { getInteger, putInteger, space, viewOf } from "../database/key.ts";
 import { sealed } from "../database/record.ts";
-import { GenerationIndex, HostIndex } from "../head/generation-index.ts";
+import { GenerationIndex } from "../head/generation-index.ts";
+import { type HeadSelection, HeadSelector, type SeriesNumbers } from "../head/head-selector.ts";
+import { HostIndex } from "../head/host-index.ts";
 import type { JournalMemory } from "../journal/referenced-samples.ts";
 import { type InstantRange, noInstants, widen } from "../journal/sequence-record.ts";
 import { PartNumbers, seriesOf } from "../segments/series-parts.ts";
+import { ShapeNumbers } from "../segments/shape-numbers.ts";
 
 /** A closed generation, as it goes to the worker. */
 export interface ClosedGeneration extends JournalMemory {
@@ -50,22 +53,33 @@ export function recordsOfGeneration(generation: ClosedGeneration): RecordBatch[]
   return batch.bytes > 0 ? [...batches, batch.build()] : batches;
 }
 
-function* columnsOf(generation: ClosedGeneration): Generator<[Partition, SeriesColumn[]]> {
-  const index = new GenerationIndex(new PartNumbers(), new PartNumbers());
-  const count = generation.timestampsMs.length;
+/** Indexes one host after another, and yields it with all its series. */
+export function* hostsOfGeneration(
+  generation: ClosedGeneration,
+  numbers: SeriesNumbers,
+): Generator<[HostIndex, HeadSelection]> {
+  const index = new GenerationIndex(generation);
+  const selector = new HeadSelector(numbers);
   const hostIds = generation.hostIds === "" ? [] : generation.hostIds.split("\n");
   for (const [number, hostId] of hostIds.entries()) {
-    const host = new HostIndex(hostId);
-    for (const _ of index.extend(host, generation, generation.lasts[number]!, count));
-    const selection = index.select(host);
+    const host = new HostIndex(hostId, index);
+    for (const _ of index.extend(host, generation.lasts[number]!, generation.timestampsMs.length));
+    yield [host, selector.selectAtOnce(host)];
+  }
+}
+
+function* columnsOf(generation: ClosedGeneration): Generator<[Partition, SeriesColumn[]]> {
+  const numbers = { shapes: new ShapeNumbers(), targets: new PartNumbers() };
+  const count = generation.timestampsMs.length;
+  for (const [host, selection] of hostsOfGeneration(generation, numbers)) {
     for (const block of host.blocks()) {
-      const partition = { hostId, blockStartMs: block.startMs };
+      const partition = { hostId: host.hostId, blockStartMs: block.startMs };
       const kinds = selection.hasMixedKinds ? host.kinds(selection, block, count) : [];
       const columns: SeriesColumn[] = [];
       for (const [i, { timestampsMs, values, flags }] of host.samples(selection, block, count).entries()) {
         if (values.length === 0) continue;
         const { shape, target, kind } = selection.series[i]!;
-        const series = seriesOf(index.shapes.parts[shape]!, index.targets.parts[target]!, kinds[i] ?? kind);
+        const series = seriesOf(numbers.shapes.at(shape), numbers.targets.parts[target]!, kinds[i] ?? kind);
         columns.push({ series, timestampsMs, values, flags: flags ?? new Uint32Array(values.length) });
         if (columns.length === seriesPerChunk) yield [partition, columns.splice(0)];
       }

@@ -1,0 +1,152 @@
+/** The journal stores samples report by report. These functions copy them out series by series. */
+import { compareBits } from "@mon/store";
+import { ascendingEnd } from "@mon/store/internal";
+import { firstFrom } from "../chunks/block-walk.ts";
+import type { Row } from "./entries.ts";
+import type { HeadSelection } from "./head-selector.ts";
+import type { SeriesList } from "./series-lists.ts";
+
+/** The samples of a selection. Series `i` has the indexes from `starts[i]` to before `ends[i]`. */
+export interface GatheredSamples {
+  readonly starts: Int32Array;
+  readonly ends: Int32Array;
+  /** The values, followed by their timestamps, which begin at `timestampsAt`. */
+  readonly memory: SampleMemory;
+  readonly timestampsAt: number;
+  readonly flags: Uint32Array | undefined;
+}
+
+/** Two views of one buffer. Values are copied as words, because a number may lose the payload of a NaN. */
+export interface SampleMemory {
+  readonly numbers: Float64Array<ArrayBuffer>;
+  readonly words: Int32Array;
+}
+
+export function createSampleMemory(length: number): SampleMemory {
+  const numbers = new Float64Array(length);
+  return { numbers, words: new Int32Array(numbers.buffer) };
+}
+
+/** Counts the samples that some rows have of each selected series, repeats included. */
+export function countIn(rows: readonly Row[], selection: HeadSelection): Int32Array {
+  const counts = new Int32Array(selection.series.length);
+  for (const { list, first, end, columns } of rows) {
+    const samples = columns === undefined ? 1 : columns.timestampsMs.length;
+    const { places, series } = selection.lists[list]!;
+    for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++)
+      counts[series[i]!]! += samples;
+  }
+  return counts;
+}
+
+/**
+ * Returns the folded samples of each selected series (R4).
+ *
+ * @param rows - ascending by their first timestamp
+ * @param scratch - is overwritten if it is large enough
+ */
+export function gatherSamples(
+  rows: readonly Row[],
+  lists: readonly SeriesList[],
+  selection: HeadSelection,
+  scratch: SampleMemory | undefined,
+): GatheredSamples {
+  const starts = countIn(rows, selection);
+  let total = 0;
+  for (let i = 0; i < starts.length; i++) {
+    const count = starts[i]!;
+    starts[i] = total;
+    total += count;
+  }
+  const ends = starts.slice();
+  const memory =
+    scratch !== undefined && scratch.numbers.length >= 2 * total ? scratch : createSampleMemory(2 * total);
+  const { numbers, words } = memory;
+  const flags = rows.some(({ list }) => lists[list]!.flags !== undefined)
+    ? new Uint32Array(total)
+    : undefined;
+  const gathered = { starts, ends, memory, timestampsAt: total, flags };
+  let hasColumns = false;
+  for (const row of rows) {
+    if (row.columns !== undefined) {
+      hasColumns = true;
+      gatherColumns(row, lists[row.list]!, selection, gathered);
+      continue;
+    }
+    const { timestampMs, list, first, end, view, base, offsets } = row;
+    const { places, series } = selection.lists[list]!;
+    const ownFlags = lists[list]!.flags;
+    for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
+      const place = places[i]!;
+      const offset = offsets === undefined ? 8 * place : offsets[place]!;
+      const low = offset < 0 ? 0 : view.getInt32(base + offset, true);
+      const high = offset < 0 ? 0 : view.getInt32(base + offset + 4, true);
+      const flag = ownFlags === undefined ? 0 : ownFlags[place]!;
+      const index = series[i]!;
+      let at = ends[index]!;
+      if (at > starts[index]! && numbers[total + at - 1] === timestampMs) {
+        at--;
+        if (compareBits(high, low, flag, words[2 * at + 1]!, words[2 * at]!, flags?.[at] ?? 0) <= 0) continue;
+      }
+      ends[index] = at + 1;
+      numbers[total + at] = timestampMs;
+      words[2 * at] = low;
+      words[2 * at + 1] = high;
+      if (flags !== undefined) flags[at] = flag;
+    }
+  }
+  // Rows are sorted by their first timestamp, so only columns can overlap the rows that follow them.
+  if (hasColumns) for (let index = 0; index < starts.length; index++) sortAndFold(gathered, index);
+  return gathered;
+}
+
+function gatherColumns(
+  { list, first, end, columns }: Row,
+  { flags: ownFlags }: SeriesList,
+  selection: HeadSelection,
+  { ends, memory, timestampsAt, flags }: GatheredSamples,
+): void {
+  const { timestampsMs, values, base, stride } = columns!;
+  const { places, series } = selection.lists[list]!;
+  const { length } = timestampsMs;
+  for (let i = firstFrom(places, first); i < places.length && places[i]! < end; i++) {
+    const from = base + stride * places[i]!;
+    const at = ends[series[i]!]!;
+    memory.numbers.set(values.subarray(from, from + length), at);
+    memory.numbers.set(timestampsMs, timestampsAt + at);
+    flags?.fill(ownFlags?.[places[i]!] ?? 0, at, at + length);
+    ends[series[i]!] = at + length;
+  }
+}
+
+/** Sorts the gathered samples of a series and folds those of equal timestamps (R4), unless they already ascend. */
+function sortAndFold({ starts, ends, memory, timestampsAt, flags }: GatheredSamples, index: number): void {
+  const start = starts[index]!;
+  const times = memory.numbers.subarray(timestampsAt + start, timestampsAt + ends[index]!);
+  if (ascendingEnd(times, 0, Number.POSITIVE_INFINITY) >= times.length) return;
+  const timestampsMs = times.slice();
+  const words = memory.words.slice(2 * start, 2 * ends[index]!);
+  const ownFlags = flags?.slice(start, ends[index]) ?? new Uint32Array(times.length);
+  const order = [...times.keys()].sort(
+    (a, b) =>
+      timestampsMs[a]! - timestampsMs[b]! ||
+      compareBits(
+        words[2 * b + 1]!,
+        words[2 * b]!,
+        ownFlags[b]!,
+        words[2 * a + 1]!,
+        words[2 * a]!,
+        ownFlags[a]!,
+      ),
+  );
+  let at = start;
+  for (const from of order) {
+    if (at > start && times[at - start - 1] === timestampsMs[from]) continue;
+    times[at - start] = timestampsMs[from]!;
+    memory.words[2 * at] = words[2 * from]!;
+    memory.words[2 * at + 1] = words[2 * from + 1]!;
+    if (flags !== undefined) flags[at] = ownFlags[from]!;
+    at++;
+  }
+  ends[index] = at;
+}

@@ -1,0 +1,169 @@
+import type { Kind, Series } from "@mon/store";
+import type { PartFilter } from "../query/part-filter.ts";
+import type { PartNumbers, SeriesPart } from "../segments/series-parts.ts";
+import type { ShapeNumbers } from "../segments/shape-numbers.ts";
+import type { HostIndex } from "./host-index.ts";
+import { type SeriesList, targetLabelsAt } from "./series-lists.ts";
+
+/** The numbers that a search or a flush gives to shapes and targets. */
+export interface SeriesNumbers {
+  readonly shapes: ShapeNumbers;
+  readonly targets: PartNumbers;
+}
+
+/** A series of a host in a generation. Its numbers are those of the reader's {@link SeriesNumbers}. */
+export interface HeadSeries {
+  readonly shape: number;
+  readonly target: number;
+  kind: Kind;
+}
+
+/** The series of a host that a query or a flush wants. */
+export interface HeadSelection {
+  readonly series: readonly HeadSeries[];
+  /** Whether a series was reported with more than one kind. Its `kind` is then the smallest. */
+  readonly hasMixedKinds: boolean;
+  /** For each list, the wanted places in ascending order, and the index of the series at each. */
+  readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
+}
+
+/** The series to select. */
+export interface WantedSeries {
+  /** Has a 1 at the number of each wanted metric name. */
+  readonly names: Uint8Array;
+  readonly filter: PartFilter;
+  readonly targets: ReadonlySet<SeriesPart>;
+  /** Selects series that may be left out. It does not depend on their target. */
+  readonly skips?: ((series: Series) => boolean) | undefined;
+}
+
+/** The wanted places of a list, ascending, and the number of the shape at each. */
+interface WantedPlaces {
+  readonly places: number[];
+  readonly shapes: number[];
+}
+
+/** The work of looking at a list, at one of its metric names, and of selecting a series, where testing a series counts 1. */
+const work = { list: 1 / 2, name: 1 / 64, selected: 4 } as const;
+/** A selection pauses between two lists after this much work. */
+const workPerStep = 1_024;
+
+/** Selects series of hosts in a generation, for one search or flush. */
+export class HeadSelector {
+  readonly #numbers: SeriesNumbers;
+  readonly #wanted: WantedSeries | undefined;
+  /** The results for the lists that hosts share. */
+  readonly #shared = new Map<SeriesList, WantedPlaces | undefined>();
+  #work = 0;
+
+  /** @param wanted - by default, all series are */
+  constructor(numbers: SeriesNumbers, wanted?: WantedSeries) {
+    this.#numbers = numbers;
+    this.#wanted = wanted;
+  }
+
+  /** Selects from a host without pausing. */
+  selectAtOnce(host: HostIndex): HeadSelection {
+    for (const steps = this.select(host); ; ) {
+      const step = steps.next();
+      if (step.done) return step.value;
+    }
+  }
+
+  /** Selects from a host. It yields its work, so that the caller can let other work run. */
+  *select(host: HostIndex): Generator<number, HeadSelection> {
+    const selection = new SelectionBuilder(host, this.#numbers.targets, this.#wanted?.targets);
+    for (let index = 0; index < selection.lists.length; index++) {
+      const list = host.lists[index]!;
+      if (list.isShared && !this.#shared.has(list)) this.#shared.set(list, this.#placesIn(list));
+      const wanted = list.isShared ? this.#shared.get(list) : this.#placesIn(list);
+      if (wanted !== undefined) selection.add(index, wanted);
+      this.#work += work.list + work.selected * (wanted?.places.length ?? 0);
+      if (this.#work < workPerStep) continue;
+      yield this.#work;
+      this.#work = 0;
+    }
+    return selection.finish();
+  }
+
+  #placesIn({ series, names, common }: SeriesList): WantedPlaces | undefined {
+    const wanted = this.#wanted;
+    let found: WantedPlaces | undefined;
+    let isChecked = wanted === undefined;
+    this.#work += work.name * names.length;
+    for (let i = 0; i < names.length; i += 2) {
+      if (wanted !== undefined && wanted.names[names[i]!] !== 1) continue;
+      if (!isChecked && !wanted!.filter.mayWantWith(common)) return undefined;
+      isChecked = true;
+      for (let place = i === 0 ? 0 : names[i - 1]!; place < names[i + 1]!; place++) {
+        const one = series[place]!;
+        this.#work++;
+        if (wanted !== undefined && (!wanted.filter.wantsLabels(one.labels) || wanted.skips?.(one))) continue;
+        found ??= { places: [], shapes: [] };
+        found.places.push(place);
+        found.shapes.push(this.#numbers.shapes.numberOf(one));
+      }
+    }
+    return found;
+  }
+}
+
+/** Joins the wanted places of a host's lists into series. */
+class SelectionBuilder {
+  readonly lists: HeadSelection["lists"][number][];
+  readonly #series: HeadSeries[] = [];
+  readonly #host: HostIndex;
+  readonly #targets: PartNumbers;
+  readonly #wantedTargets: ReadonlySet<SeriesPart> | undefined;
+  /** The index of each series. Only another list can repeat a series, so it is filled when there is a second one. */
+  #indexes: Map<number, number> | undefined;
+  #hasMixedKinds = false;
+
+  constructor(host: HostIndex, targets: PartNumbers, wantedTargets: ReadonlySet<SeriesPart> | undefined) {
+    this.lists = new Array(host.lists.length);
+    this.#host = host;
+    this.#targets = targets;
+    this.#wantedTargets = wantedTargets;
+  }
+
+  add(listIndex: number, { places, shapes }: WantedPlaces): void {
+    const list = this.#host.lists[listIndex]!;
+    const series = this.#series;
+    if (series.length > 0)
+      this.#indexes ??= new Map(
+        series.map(({ shape, target }, index) => [this.#keyOf(shape, target), index]),
+      );
+    let own: HeadSelection["lists"][number];
+    for (let i = 0, labels = -1, target = -1; i < places.length; i++) {
+      const place = places[i]!;
+      if (targetLabelsAt(list, place) !== labels) {
+        labels = targetLabelsAt(list, place);
+        const part = this.#host.targets.get(labels)!;
+        target = this.#wantedTargets?.has(part) === false ? -1 : this.#targets.numberOf(part);
+      }
+      if (target < 0) continue;
+      const shape = shapes[i]!;
+      const { kind } = list.series[place]!;
+      let index = this.#indexes?.get(this.#keyOf(shape, target));
+      if (index === undefined) {
+        index = series.push({ shape, target, kind }) - 1;
+        this.#indexes?.set(this.#keyOf(shape, target), index);
+      }
+      this.#hasMixedKinds ||= kind !== series[index]!.kind;
+      if (kind < series[index]!.kind) series[index]!.kind = kind;
+      own ??= { places: [], series: [] };
+      own.places.push(place);
+      own.series.push(index);
+    }
+    this.lists[listIndex] = own;
+  }
+
+  finish(): HeadSelection {
+    return { series: this.#series, hasMixedKinds: this.#hasMixedKinds, lists: this.lists };
+  }
+
+  /** Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers. */
+  #keyOf(shape: number, target: number): number {
+    return (target - this.#series[0]!.target) * 2 ** 26 + shape;
+  }
+}

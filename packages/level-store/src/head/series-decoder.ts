@@ -1,0 +1,48 @@
+import { decodeSamples, type Kind, type Label, type Series } from "@mon/store";
+import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
+import { ByteTable } from "../segments/byte-table.ts";
+
+/** Decodes the series of canonical samples that no catalogue has. Each distinct name and label is decoded once, and is then shared. */
+export class SeriesDecoder {
+  readonly #fields = new ByteTable();
+  /** By the number of a field. A metric name is the value of a label without a name. */
+  readonly #decoded: Label[] = [];
+  /** The labels of the previous series, and the numbers of their fields. */
+  #lastLabels: readonly Label[] = [];
+  readonly #lastNumbers: number[] = [];
+  readonly #labels: Label[] = [];
+
+  /** Returns the series of the sample in [`start`, `end`). */
+  decode(bytes: Uint8Array, view: DataView, start: number, end: number, kind: Kind): Series {
+    const last = this.#lastLabels;
+    const labels = this.#labels;
+    let sample: Series | undefined;
+    const nameStart = varintEnd(bytes, start + 1);
+    let at = fieldEnd(bytes, nameStart);
+    const name = this.#fields.numberOf(view, nameStart, at);
+    if (name === this.#decoded.length) {
+      sample = decodeSamples(bytes.subarray(start, end))[0]!;
+      this.#decoded.push({ name: "", value: sample.name });
+    }
+    if (at < end && bytes[at] === tag.value) at += 9;
+    let count = 0;
+    let isSame = true;
+    for (; at < end && bytes[at] === tag.labels; count++) {
+      let next = count < last.length ? this.#fields.endAt(this.#lastNumbers[count]!, view, at, end) : -1;
+      if (next < 0) {
+        isSame = false;
+        next = fieldEnd(bytes, at);
+        this.#lastNumbers[count] = this.#fields.numberOf(view, at, next);
+      }
+      const number = this.#lastNumbers[count]!;
+      if (number === this.#decoded.length) {
+        sample ??= decodeSamples(bytes.subarray(start, end))[0]!;
+        this.#decoded.push(sample.labels[count]!);
+      }
+      labels[count] = this.#decoded[number]!;
+      at = next;
+    }
+    if (!isSame || count !== last.length) this.#lastLabels = labels.slice(0, count);
+    return { name: this.#decoded[name]!.value, labels: this.#lastLabels, kind };
+  }
+}

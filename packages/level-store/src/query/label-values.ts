@@ -1,0 +1,37 @@
+import type { Shape } from "../segments/series-parts.ts";
+import { valueIn } from "./part-filter.ts";
+
+/** Collects the values of a label of shapes. One visible series confirms a value, and the other series that have it are skipped. */
+export class LabelValues {
+  readonly label: string;
+  /** In the order in which they were confirmed. */
+  readonly confirmed: string[] = [];
+  readonly #confirmed = new Set<string>();
+  /** The values of series whose samples may all be deleted or expired. Only their pages would show that. */
+  readonly #doubtful = new Set<string>();
+
+  constructor(label: string) {
+    this.label = label;
+  }
+
+  /** Whether a shape has a value that is not confirmed yet. */
+  needs(shape: Shape): boolean {
+    const value = this.#valueOf(shape);
+    return value !== "" && !this.#confirmed.has(value);
+  }
+
+  add(shape: Shape, isCertain: boolean): void {
+    const value = this.#valueOf(shape);
+    if (!isCertain) this.#doubtful.add(value);
+    else if (this.#confirmed.add(value).size > this.confirmed.length) this.confirmed.push(value);
+  }
+
+  /** Returns the values, or undefined if the indexes cannot decide on one of them. */
+  finish(): string[] | undefined {
+    return [...this.#doubtful].every((value) => this.#confirmed.has(value)) ? this.confirmed : undefined;
+  }
+
+  #valueOf({ name, labels }: Shape): string {
+    return this.label === "__name__" ? name : (valueIn(labels, this.label) ?? "");
+  }
+}
