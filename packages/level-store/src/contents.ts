@@ -1,4 +1,11 @@
-import { type Expiry, type PackResult, type Partition, StoreError, type TrimResult } from "@mon/store";
+import {
+  allTime,
+  type Expiry,
+  type PackResult,
+  type Partition,
+  StoreError,
+  type TrimResult,
+} from "@mon/store";
 import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver";
 import type { Batch } from "./database/batch.ts";
 import { BatchLog } from "./database/batch-log.ts";
@@ -41,6 +48,12 @@ import {
 } from "./partitions/removal.ts";
 import { Reads } from "./reads.ts";
 import { type Recovered, recover } from "./recovery.ts";
+import { type RecountDeps, type Removed, recount } from "./retirement/recount.ts";
+import { Resumption } from "./retirement/resumption.ts";
+import type { RetiredReadDeps } from "./retirement/retired-reads.ts";
+import { policyOf, Retirer } from "./retirement/retirer.ts";
+import { TimeBudget } from "./retirement/time-budget.ts";
+import { putTrimRecord } from "./retirement/trim-record.ts";
 import { damagedSegmentName, hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
 import { Trim } from "./trim.ts";
@@ -48,7 +61,7 @@ import { Burst } from "./write/burst.ts";
 import { Flusher } from "./write/flusher.ts";
 import { WriteTimes } from "./write/write-times.ts";
 import { Writer } from "./write/writer.ts";
-import { hostOf, type WriterHost } from "./write/writer-host.ts";
+import { hostOf, noteChange, type WriterHost } from "./write/writer-host.ts";
 
 export interface ContentsDeps {
   readonly database: Database;
@@ -76,6 +89,8 @@ export interface ContentsDeps {
 
 /** The maximum number of stored messages about unreadable data. */
 const unreadableMax = 100;
+/** Counting retired series reads the indexes of all segments, and each trim asks for it. It may take 2 % of the time. */
+const recountLimits = { share: 0.02, burstMs: 5_000, taskMsMin: 0 } as const;
 
 /**
  * Connects the parts of an open directory: the journal, which receives writes; the segments that it is flushed to; the chunks
@@ -100,6 +115,11 @@ export class Contents {
   readonly merger: Merger;
   readonly upgrade: FormatUpgrade;
   readonly deleter: Deleter;
+  readonly retirer: Retirer;
+  /** What reads of retired series need. */
+  readonly retired: RetiredReadDeps;
+  readonly #recountDeps: RecountDeps;
+  readonly #recountBudget: TimeBudget;
   readonly #burst: Burst;
   readonly #deps: ContentsDeps;
   readonly #recovered: Recovered;
@@ -110,8 +130,12 @@ export class Contents {
   readonly #end = new AbortController();
   readonly #hosts: HostRecords<WriterHost>;
   readonly #cache: HostCache;
+  /** The hosts of the imports of chunks that are under way. */
+  readonly #importing: string[] = [];
   #losses: readonly Loss[];
   #lastOrdinal: number;
+  /** The cutoff of the last trim. */
+  #trimmedMs: number;
   #hasColumnFormat: boolean;
   /** The expiry that the last trim applied to the catalogue. */
   #trimmedExpiry: Expiry | undefined;
@@ -142,6 +166,7 @@ export class Contents {
     this.#losses = [...recovered.onRecord, ...recovered.found];
     this.#hasColumnFormat = recovered.generations.at(-1)?.version === journalVersion;
     this.#lastOrdinal = recovered.lastOrdinal;
+    this.#trimmedMs = recovered.trimmedMs;
     const onFailure = (failure: StoreError): void => {
       this.#end.abort(failure);
       deps.onFailure(failure);
@@ -168,6 +193,10 @@ export class Contents {
       now,
       hostIdleMs: options.hostIdleMs,
       hostBytesMax: options.hostBytesMax,
+      beforeEviction: async (hostIds) => {
+        await resumption.check(hostIds);
+        await this.retirer.retireBeforeEviction(hostIds);
+      },
       exclusively: (task) => this.#exclusively(task),
       signal: this.#end.signal,
     });
@@ -196,7 +225,16 @@ export class Contents {
       memoryBytesMax: options.hostBytesMax,
       unindexedShapesMax: options.unindexedShapesMax,
     });
+    this.retired = {
+      catalogue: this.catalogue,
+      segments: this.segments,
+      stored: this.stored,
+      trimmedMs: () => this.#trimmedMs,
+      noteUnreadable: (reason) => this.noteUnreadable(reason),
+    };
     const shared = {
+      ...this.retired,
+      signal: this.#end.signal,
       upgrade: this.upgrade,
       merger: this.merger,
       burst: this.#burst,
@@ -214,8 +252,21 @@ export class Contents {
       wait,
       exclusively: <T>(task: () => Promise<T>): Promise<T> => this.#exclusively(task),
     };
+    const resumption: Resumption = new Resumption(shared);
+    this.retirer = new Retirer(
+      {
+        ...shared,
+        policy: policyOf(options),
+        mayRetire: (hostId) => this.#mayRetire(hostId),
+        onRetirement: () => resumption.noteRetirement(),
+        flush: () => this.#flushGenerations(() => true),
+      },
+      recovered.retirableHostIds,
+    );
     this.#flusher = new Flusher({
       ...shared,
+      resumption,
+      retirer: this.retirer,
       flushedSequence: recovered.flushedSequence,
       onRetry: deps.onFlushRetry,
       retryDelayMsMin: options.reopenDelayMsMin,
@@ -225,6 +276,8 @@ export class Contents {
       ...options,
       ...shared,
       flusher: this.#flusher,
+      resumption,
+      retirer: this.retirer,
       newGeneration: (firstSequence, entries) =>
         this.#newGeneration(this.upgrade.format, firstSequence, entries),
       signal: this.#end.signal,
@@ -240,6 +293,23 @@ export class Contents {
       },
       recovered.deletes,
     );
+    this.#recountDeps = { ...shared, writer: this.writer };
+    this.#recountBudget = new TimeBudget(now, recountLimits);
+  }
+
+  /** Retired series are found through the indexes of segments, and chunks have none. */
+  #mayRetire(hostId: string): boolean {
+    const { hasChunks, chunkFilter } = this.merger;
+    if (!this.upgrade.isDone || this.deleter.isDeleting || this.#importing.includes(hostId)) return false;
+    return !hasChunks || chunkFilter.hostsOf({ hostIds: [hostId] })?.length === 0;
+  }
+
+  /** Counts retired series again where that is needed, unless it has taken too much time lately. */
+  async #recount(removesHost: (metadata: object) => boolean): Promise<Removed> {
+    const hostIds = [...this.catalogue.retired.keys()];
+    const count = (): Promise<Removed> =>
+      recount(this.#recountDeps, hostIds, { removesHost: (_, metadata) => removesHost(metadata) });
+    return (await this.#recountBudget.run(count)) ?? { hosts: 0, series: 0 };
   }
 
   /**
@@ -289,6 +359,7 @@ export class Contents {
         buffers,
         nowMs: deps.now(),
         limits: options,
+        retirement: policyOf(options),
         cacheBytes: options.cacheBytes,
         acknowledged,
       });
@@ -403,7 +474,10 @@ export class Contents {
       exclusively: <T>(task: () => Promise<T>): Promise<T> => this.#exclusively(task),
     };
     const trim = new Trim(deps, beforeMs);
-    const result = await this.merger.trim(beforeMs, () => trim.run());
+    const result = await this.merger.trim(beforeMs, async () => {
+      await this.#noteTrim(beforeMs);
+      return await trim.run();
+    });
     await this.#exclusively(async () => {
       await this.#batches.append((batch) => this.#trimLosses(beforeMs, batch));
       await database.tableLosses.trim(beforeMs);
@@ -412,11 +486,19 @@ export class Contents {
       ? await removeExpiredSeries({ ...deps, expiry: this.#deps.expiry }, expiry, this.#trimmedExpiry)
       : { hosts: 0, series: 0 };
     this.#trimmedExpiry = expiry;
+    const retired = await this.#recount(() => true);
     return {
       beforeMs,
-      hostsRemoved: result.hostsRemoved + expired.hosts,
-      seriesRemoved: result.seriesRemoved + expired.series,
+      hostsRemoved: result.hostsRemoved + expired.hosts + retired.hosts,
+      seriesRemoved: result.seriesRemoved + expired.series + retired.series,
     };
+  }
+
+  async #noteTrim(beforeMs: number): Promise<void> {
+    // JSON has no infinite numbers.
+    const trimmedMs = beforeMs > allTime.startMs ? Math.min(beforeMs, allTime.endMs) : allTime.startMs;
+    this.#trimmedMs = trimmedMs;
+    await this.#batches.append((batch) => putTrimRecord(batch, { trimmedMs }));
   }
 
   #trimLosses(beforeMs: number, batch: Batch): void {
@@ -443,10 +525,19 @@ export class Contents {
     else if (this.#burst.takeEnded(this.#deps.now())) await this.#shrink();
     await this.upgrade.attempt();
     const result = await this.merger.pack(closedBeforeMs);
+    // A pack ends early, without an error, when the store closes.
+    await this.#packRetired().catch((error: unknown) => {
+      if (!this.#end.signal.aborted) throw error;
+    });
     await this.#cache.evictIdle();
     for (const { file } of this.segments.all) file.evictIfIdle(this.#deps.now());
     this.partitionCache.dropPages();
     return result;
+  }
+
+  async #packRetired(): Promise<void> {
+    await this.retirer.pack();
+    await this.#recount((metadata) => Object.keys(metadata).length === 0);
   }
 
   /** Gives back the disk space that the journal and LevelDB's log took during a burst of writes. */
@@ -476,7 +567,16 @@ export class Contents {
       chunkFilter: this.merger.chunkFilter,
       now: this.#deps.now,
     };
-    await this.merger.import(() => importChunks(deps, partition, pieces));
+    await this.merger.import(async () => {
+      // The series enter the catalogue before their chunks are written, and must not retire in between.
+      const importing = this.#importing;
+      importing.push(partition.hostId);
+      try {
+        await importChunks(deps, partition, pieces);
+      } finally {
+        importing.splice(importing.indexOf(partition.hostId), 1);
+      }
+    });
   }
 
   /** Flushes the head if it has samples of some partitions; see `LevelStore.flushPartitions`. */
@@ -504,6 +604,15 @@ export class Contents {
       this.#exclusively(() => removeFromChunks(deps, partition, names));
     return await this.merger.remove(partition, async (segments, hide) => {
       const ofSegments = await removeFromSegments(this.partitionCache, segments, partition, names, hide);
+      if (
+        ofSegments.removed > 0 &&
+        blockStartMs <= (this.catalogue.retired.get(hostId)?.untilMs ?? Number.NaN)
+      ) {
+        await this.#cache.use(hostId, () => {
+          this.catalogue.retired.get(hostId)?.invalidateCount();
+          noteChange(this.#hosts, hostId);
+        });
+      }
       const ofChunks = await fromChunks();
       // New reports of the partition may be in the head, or may have been flushed to new segments meanwhile.
       const later =
@@ -539,6 +648,7 @@ export class Contents {
   async close(): Promise<void> {
     this.#end.abort(new StoreError("STORE_NOT_OPEN", "the store is closing"));
     await this.#flusher.stop();
+    await this.retirer.idle();
     await this.deleter.idle();
     await this.merger.idle();
     await this.#maintenance;

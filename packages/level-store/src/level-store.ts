@@ -39,12 +39,10 @@ import {
   type WriteFate,
 } from "@mon/store";
 import {
-  countLabels,
   type DamagedPart,
   type DeleteMark,
   latestOfHosts,
   listHostsWhole,
-  listMetricsInTurns,
   type Piece,
   type PieceName,
 } from "@mon/store/driver";
@@ -70,6 +68,7 @@ import {
 import { listPartitions } from "./partitions/partition-list.ts";
 import { literalsOf } from "./query/part-filter.ts";
 import { Reads } from "./reads.ts";
+import { labelCountsWithRetired, latestWithRetired, metricsWithRetired } from "./retirement/retired-reads.ts";
 import { type DiskUsage, diskUsageMeter, type LevelStoreStats, statsOf } from "./stats.ts";
 import { type LevelStoreLogger, StoreDirectory } from "./store-directory.ts";
 import { ChunkMaker } from "./threads/chunk-maker.ts";
@@ -324,16 +323,6 @@ export class LevelStore implements MetricStore {
     }
   }
 
-  async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
-    const reads = this.#reads();
-    try {
-      return await reads.labelValues(label, selector);
-    } catch (error) {
-      selector.signal?.throwIfAborted();
-      throw this.#readFailure(error);
-    }
-  }
-
   async *read(request: ReadRequest): AsyncGenerator<ColumnSlice> {
     const reads = this.#reads();
     request.signal?.throwIfAborted();
@@ -404,7 +393,7 @@ export class LevelStore implements MetricStore {
     matchers?: CompiledMatchers,
     sinceMs?: number,
   ): Promise<readonly HostLatest[]> {
-    const { catalogue, stored } = this.#readable();
+    const { catalogue, stored, retired } = this.#readable();
     const { evicted } = catalogue;
     const names = literalsOf(matchers?.onSeries.filter(({ label }) => label === "__name__") ?? []);
     // Rules select the metrics of several kinds of senders. For most of them, no evicted host needs to be read.
@@ -413,7 +402,8 @@ export class LevelStore implements MetricStore {
     const wanted = hostIds.filter(
       (hostId) => !evicted.has(hostId) || (mayMatch && evicted.isWithin(hostId, range)),
     );
-    return latestOfHosts(catalogue, wanted, nextQueryTurn, stored, matchers, sinceMs);
+    const listed = await latestOfHosts(catalogue, wanted, nextQueryTurn, stored, matchers, sinceMs);
+    return await latestWithRetired(retired, listed, hostIds, matchers, sinceMs);
   }
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
@@ -422,13 +412,11 @@ export class LevelStore implements MetricStore {
   }
 
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {
-    const { catalogue, stored } = this.#readable();
-    return listMetricsInTurns(catalogue, selector, () => nextQueryTurn(selector.signal), stored);
+    return metricsWithRetired(this.#readable().retired, selector);
   }
 
   async labelCounts(signal?: AbortSignal): Promise<LabelCounts> {
-    const { catalogue, stored } = this.#readable();
-    return countLabels(catalogue, stored, () => nextQueryTurn(signal), signal);
+    return labelCountsWithRetired(this.#readable().retired, signal);
   }
 
   async setMetadata(hostId: string, metadata: Readonly<Record<string, string>>): Promise<void> {
@@ -640,7 +628,7 @@ export class LevelStore implements MetricStore {
   /**
    * Flushes a partition, and then removes exactly the named pieces among those that {@link pieces} returns. Samples whose piece
    * has changed stay, for example because it was merged with other fragments or with later samples, and so do samples that
-   * arrived since. The catalogue keeps the series until they are trimmed.
+   * arrived since. The catalogue keeps the series until they are trimmed or retire.
    *
    * @returns how many pieces were removed, and how many others are left
    * @throws {StoreError} STORE_UNAVAILABLE; STORE_CORRUPT when not all of the partition can be read

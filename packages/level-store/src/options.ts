@@ -33,6 +33,15 @@ export interface LevelStoreOptions {
    * hosts are read from disk for each report.
    */
   readonly hostBytesMax?: number;
+  /**
+   * How long a series stays in memory after its stale marker. Default 15 minutes. It then retires, and is found through the
+   * segments. With less than the look-back of instant queries, these read segments too.
+   */
+  readonly retireStaleMs?: number;
+  /** The same for a series that ends without a stale marker. Default 4 hours. With less, active series escape the series limit. */
+  readonly retireSilentMs?: number;
+  /** The number of series that must be old enough before any of a host retire. Default 64. */
+  readonly retireSeriesMin?: number;
   /** The maximum number of samples in one slice of a read, unless one timestamp has more. Default 200,000. */
   readonly maxSliceSamples?: number;
   /** The size of LevelDB's log and memtable. Default 16 MiB. Up to two memtables are in memory, and opening replays one log. */
@@ -77,6 +86,9 @@ export const defaults: Readonly<Required<LevelStoreOptions>> = Object.freeze({
   maxSeriesPerSource: 1_000_000,
   hostIdleMs: 3_600_000,
   hostBytesMax: 1_024 * MiB,
+  retireStaleMs: 900_000,
+  retireSilentMs: 14_400_000,
+  retireSeriesMin: 64,
   maxSliceSamples: 200_000,
   writeBufferBytes: 16 * MiB,
   cacheBytes: 16 * MiB,
@@ -97,6 +109,9 @@ const ranges: Readonly<Record<Exclude<keyof LevelStoreOptions, "compression">, r
   maxSeriesPerSource: [1, 10_000_000],
   hostIdleMs: [1, Number.MAX_SAFE_INTEGER],
   hostBytesMax: [1, Number.MAX_SAFE_INTEGER],
+  retireStaleMs: [0, Number.MAX_SAFE_INTEGER],
+  retireSilentMs: [0, Number.MAX_SAFE_INTEGER],
+  retireSeriesMin: [1, Number.MAX_SAFE_INTEGER],
   maxSliceSamples: [1, 10_000_000],
   writeBufferBytes: [64 * 1024, 32 * MiB],
   cacheBytes: [0, 1024 * MiB],

@@ -1,4 +1,3 @@
-import { nextQueryTurn } from "@mon/base/internal";
 import type {
   ColumnSlice,
   HostRuns,
@@ -12,17 +11,17 @@ import type {
   StoreSnapshot,
   UsageSelector,
 } from "@mon/store";
-import { type Catalogue, selectSeriesInTurns } from "@mon/store/driver";
+import type { Catalogue } from "@mon/store/driver";
 import type { ChecksumRequest } from "@mon/store/internal";
 import { periodChecksums } from "./checksums/period-checksums.ts";
 import type { ChunkFilter } from "./chunks/chunk-filter.ts";
 import { type ChunkSelectDeps, selectWithChunks, targetsInChunks } from "./chunks/chunk-select.ts";
 import { type ReadDeps, readColumns } from "./chunks/slice-reader.ts";
 import type { Database } from "./database/database.ts";
-import type { StoredHosts } from "./hosts/stored-hosts.ts";
 import type { Journal } from "./journal/journal.ts";
 import { listLabelValues, listSeries, listTargets, type SelectDeps, selectSeries } from "./query/select.ts";
 import { listUsage } from "./query/usage.ts";
+import { type RetiredReadDeps, seriesWithRetired } from "./retirement/retired-reads.ts";
 import type { Segment, SegmentList } from "./segments/segment-list.ts";
 import { takeSnapshot } from "./snapshot/take-snapshot.ts";
 
@@ -34,7 +33,8 @@ interface ReadContents extends Omit<SelectDeps, "head"> {
   readonly segments: SegmentList;
   readonly journal: Journal;
   readonly catalogue: Catalogue;
-  readonly stored: StoredHosts;
+  readonly retired: RetiredReadDeps;
+  readonly retirer: { readonly untilMs: number };
   readonly merger: {
     readonly hasChunks: boolean;
     areChunksQueried: boolean;
@@ -142,16 +142,19 @@ export class Reads {
   }
 
   #catalogueSeries(selector: SeriesSelector): AsyncGenerator<HostSeries> {
-    const { catalogue, stored } = this.#contents;
-    return selectSeriesInTurns(catalogue, selector, () => nextQueryTurn(selector.signal), stored);
+    return seriesWithRetired(this.#contents.retired, selector);
   }
 
   /** A search indexes all series of the head. Rules often ask for a metric that no host has, and that needs no index. */
   #searchDeps({ matchers = [] }: SeriesSelector): SelectDeps {
-    const isAbsent = matchers.some(
-      ({ label, type, value }) =>
-        label === "__name__" && type === "=" && !this.#contents.catalogue.hasMetric(value),
-    );
+    const { retirer, journal } = this.#contents;
+    // The head may have late samples of retired series, whose metric the catalogue lacks.
+    const isAbsent =
+      retirer.untilMs < journal.head.minMs &&
+      matchers.some(
+        ({ label, type, value }) =>
+          label === "__name__" && type === "=" && !this.#contents.catalogue.hasMetric(value),
+      );
     return { ...this.#deps, ...(isAbsent && { head: emptyHead }) };
   }
 }

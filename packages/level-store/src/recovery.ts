@@ -1,5 +1,6 @@
-import { StoreError, type StoreLimits } from "@mon/store";
-import { beginsWithInstance, Catalogue, HostRecords } from "@mon/store/driver";
+import { allTime, StoreError, type StoreLimits } from "@mon/store";
+import { beginsWithInstance, Catalogue, HostRecords, hasInstance } from "@mon/store/driver";
+import { RetiredSeries } from "@mon/store/internal";
 import { allChunks } from "./chunks/chunk-key.ts";
 import { scanChunks } from "./chunks/stored-chunk.ts";
 import type { BatchPosition } from "./database/batch-log.ts";
@@ -22,6 +23,8 @@ import { type JournalScan, scanJournal } from "./journal/journal-scan.ts";
 import { noInstants, widen } from "./journal/sequence-record.ts";
 import { scanSequences } from "./journal/sequence-scan.ts";
 import { HostSegments } from "./query/host-segments.ts";
+import { isWorthRetiring, type RetirementPolicy } from "./retirement/retirer.ts";
+import type { TrimRecord } from "./retirement/trim-record.ts";
 import { rangeOfWindow } from "./segments/format.ts";
 import { SegmentList } from "./segments/segment-list.ts";
 import { hostOf, type WriterHost } from "./write/writer-host.ts";
@@ -43,6 +46,10 @@ export interface Recovered {
   readonly lastWriteMs: number;
   readonly segments: SegmentList;
   readonly deletes: DeleteRecord;
+  /** The cutoff of the last trim. */
+  readonly trimmedMs: number;
+  /** The hosts whose records have enough series to retire, such as those of earlier releases. */
+  readonly retirableHostIds: readonly string[];
   readonly hosts: HostRecords<WriterHost>;
   readonly catalogue: Catalogue;
   /** The losses that were already recorded, and those that this recovery has found. */
@@ -58,6 +65,7 @@ export interface RecoveryDeps {
   readonly buffers: BufferPool;
   readonly nowMs: number;
   readonly limits: StoreLimits;
+  readonly retirement: RetirementPolicy;
   readonly cacheBytes: number;
   /** When reopening after a journal failure: the sequence of the last record that was acknowledged. */
   readonly acknowledged: number | undefined;
@@ -86,6 +94,7 @@ class Recovery {
   readonly #catalogue: Catalogue;
   readonly #hosts = new HostRecords<WriterHost>();
   readonly #unreadable: string[] = [];
+  readonly #retirableHostIds: string[] = [];
   /** The timestamps of fragments whose series were defined in a lost record. */
   readonly #undefinedMs = noInstants();
 
@@ -123,6 +132,9 @@ class Recovery {
     );
     let deletes: DeleteRecord = {};
     for await (const [, payload] of this.#records(space.deletes, "deletes")) deletes = jsonOfPayload(payload);
+    let trimmedMs = allTime.startMs;
+    for await (const [, payload] of this.#records(space.trimmed, "the last trim"))
+      ({ trimmedMs } = jsonOfPayload<TrimRecord>(payload));
     await this.#load();
     const isWhole =
       sequences.found.length === 0 && this.#unreadable.length === 0 && !this.#database.tableLosses.areNew;
@@ -148,6 +160,8 @@ class Recovery {
       lastWriteMs: journal.lastWriteMs,
       segments,
       deletes,
+      trimmedMs,
+      retirableHostIds: this.#retirableHostIds,
       hosts: this.#hosts,
       catalogue: this.#catalogue,
       onRecord: [...lostBatches, ...lostRecords],
@@ -206,9 +220,13 @@ class Recovery {
   /** Loads an outline of each host, and leaves the rest on disk. */
   async #load(): Promise<void> {
     const { evicted } = this.#catalogue;
+    const { retirement } = this.#deps;
     for await (const [key, payload] of this.#records(space.latest, "a host's last values")) {
-      const { series, ended, ...outline } = outlineOf(hostOfKey(key), payload);
+      const { series, ended, retired, countRetirable, ...outline } = outlineOf(hostOfKey(key), payload);
       evicted.add({ ...outline, series: series.length }, series, ended);
+      if (retired !== undefined) this.#catalogue.retired.set(outline.hostId, new RetiredSeries(retired));
+      if (isWorthRetiring(retirement, countRetirable(retirement), series.length))
+        this.#retirableHostIds.push(outline.hostId);
     }
     // Older stores did not record when metadata was set, so the default is now.
     for await (const [key] of this.#records(space.metadata, "a host's metadata"))
@@ -270,6 +288,11 @@ class Recovery {
           const host = this.#catalogue.ensureHost(hostId);
           const writerHost = hostOf(this.#hosts, hostId);
           writerHost.change(this.#deps.nowMs);
+          const { retired } = host;
+          retired?.invalidateCount();
+          const isRetired =
+            retired !== undefined && hasInstance(column.series) && !host.series.has(column.series);
+          if (isRetired && column.timestampsMs.at(-1)! <= retired.untilMs) continue;
           if (this.#catalogue.addSeries(host, column.series)) writerHost.unrecorded.push(column.series);
           noteLastValues(host, column);
         }
@@ -285,6 +308,9 @@ class Recovery {
         (hostId) => hostOf(this.#hosts, hostId),
         (host, { hostId, timestampMs, bytes }) => {
           host.change(this.#deps.nowMs);
+          const retired = this.#catalogue.retired.get(hostId);
+          // An interrupted flush may have put these samples into a segment, where a new series would pass for a retired one.
+          if (retired !== undefined && timestampMs <= retired.untilMs) retired.invalidateCount();
           try {
             const fragment = { hostId, timestampMs, bytes, idHigh: 0, idLow: 0 };
             if (beginsWithInstance(bytes)) this.#catalogue.admitBySeries(fragment, false);

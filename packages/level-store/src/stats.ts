@@ -12,6 +12,8 @@ export interface LevelStoreStats extends StoreStats {
   readonly generations: number;
   /** The number of hosts that are not evicted. */
   readonly hostsInMemory: number;
+  /** The part of `series` that has ended and left memory. */
+  readonly retiredSeries: number;
 }
 
 /** The statistics that need the disk. */
@@ -56,6 +58,10 @@ export function statsOf(
     headBytes: contents?.journal.head.bytes ?? 0,
     generations: contents?.journal.head.generations.length ?? 0,
     hostsInMemory: contents?.catalogue.hostsInMemory ?? 0,
+    retiredSeries: [...(contents?.catalogue.retired.values() ?? [])].reduce(
+      (sum, { count }) => sum + count,
+      0,
+    ),
     ...(contents && segmentStatsOf(contents, usage?.chunkBytes ?? 0)),
     ...(unavailable !== undefined && { unavailable }),
     ...(flushFailure !== undefined && { flushFailure }),

@@ -95,7 +95,11 @@ export class Trim {
   /** Loads the evicted hosts that have expired data in batches, trims them, and evicts them again. */
   async #trimEvictedHosts(): Promise<void> {
     const { catalogue, cache } = this.#deps;
-    const hostIds = catalogue.evicted.before(this.#beforeMs);
+    const expired = new Set(catalogue.evicted.before(this.#beforeMs));
+    for (const [hostId, { oldestMs, untilMs, isExact }] of catalogue.retired)
+      if ((isExact ? oldestMs : untilMs) < this.#beforeMs && catalogue.evicted.has(hostId))
+        expired.add(hostId);
+    const hostIds = [...expired];
     let kept: string[] = [];
     for (let begin = 0; begin < hostIds.length; begin += hostsPerStep) {
       const page = hostIds.slice(begin, begin + hostsPerStep);
@@ -144,8 +148,9 @@ export class Trim {
     return outcome;
   }
 
-  #delete({ series, hosts, unfinished }: Trimmed, batch: Batch): void {
+  #delete({ series, hosts, unfinished, retiredSeries = 0 }: Trimmed, batch: Batch): void {
     const { catalogue } = this.#deps;
+    this.#seriesRemoved += retiredSeries;
     for (const [hostId, keys] of series) {
       this.#seriesRemoved += keys.length;
       for (const key of keys) batch.delete(catalogueKey(hostId, key));

@@ -1,8 +1,17 @@
-import { allTime, type Deletion, type Fragment, MemoryStore } from "@mon/store";
+import type { LevelStoreOptions } from "@mon/level-store";
+import {
+  allTime,
+  type Deletion,
+  decodeSamples,
+  type Fragment,
+  fragmentFromSamples,
+  MemoryStore,
+} from "@mon/store";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { seededCount } from "../../../tools/harness/seeded-count.ts";
 import { contentsOf, report } from "./contents.ts";
-import { copyOf, openStore, t0, temporaryDirectory } from "./directory.ts";
+import { copyOf, openStore, retireAtOnce, t0, temporaryDirectory } from "./directory.ts";
 
 const hostIds = ["a", "a.b", "b"];
 const hourMs = 3_600_000;
@@ -47,6 +56,14 @@ const step = fc.oneof(
   { weight: 4, arbitrary: fc.constantFrom("pack" as const, "crash" as const, "reopen" as const) },
 );
 
+/** Gives most series of a fragment a label `instance`, without which they do not retire. */
+function scraped({ hostId, timestampMs, bytes }: Fragment): Fragment {
+  const samples = decodeSamples(bytes).map((sample) =>
+    /^[mn][39]$/.test(sample.name) ? sample : { ...sample, labels: { instance: "i" } },
+  );
+  return fragmentFromSamples(hostId, timestampMs, samples);
+}
+
 /** Nothing is written that is older than what was trimmed before: intake has the same window. */
 function stepsOf(drawn: readonly (typeof step extends fc.Arbitrary<infer T> ? T : never)[]): Step[] {
   let hour = 0;
@@ -73,7 +90,17 @@ function stepsOf(drawn: readonly (typeof step extends fc.Arbitrary<infer T> ? T 
   });
 }
 
-it("equals a store in memory after any steps of writing, upgrading, merging, trimming, deleting, closing and crashing (P9)", async () => {
+it("equals a store in memory after any steps of writing, upgrading, merging, trimming, deleting, closing and crashing (P9)", () =>
+  compareWithModel(undefined, 40));
+
+it("equals a store in memory while its series retire at once", () =>
+  compareWithModel(retireAtOnce, seededCount(15, 150)));
+
+it("equals a store in memory while its series retire at once, and its hosts are evicted", () =>
+  compareWithModel({ ...retireAtOnce, hostBytesMax: 1 }, seededCount(10, 100)));
+
+/** @param retiring - the options of a store whose series retire */
+async function compareWithModel(retiring: LevelStoreOptions | undefined, numRuns: number): Promise<void> {
   await fc.assert(
     fc.asyncProperty(
       fc.array(step, { minLength: 1, maxLength: 14 }),
@@ -81,23 +108,34 @@ it("equals a store in memory after any steps of writing, upgrading, merging, tri
       fc.nat(8),
       async (drawn, stepsInFormat2) => {
         let steps = 0;
-        const deps = { directoryFormat: () => (steps < stepsInFormat2 ? 2 : 3) };
+        const deps = {
+          directoryFormat: () => (steps < stepsInFormat2 ? 2 : 3),
+          ...(retiring && { now: () => t0 + 1_000 * hourMs, options: retiring }),
+        };
         const model = new MemoryStore();
         await model.open();
         let directory = await temporaryDirectory();
         let store = await openStore(directory, {
           ...deps,
-          options: { maxSliceSamples: 5, maxBatchBytes: 300 },
+          options: { ...retiring, maxSliceSamples: 5, maxBatchBytes: 300 },
         });
         for (const next of stepsOf(drawn)) {
           steps++;
           switch (next.kind) {
-            case "write":
-              await Promise.all(next.fragments.map((one) => store.write([one])));
-              await model.write(next.fragments);
+            case "write": {
+              const fragments = retiring ? next.fragments.map(scraped) : next.fragments;
+              await Promise.all(fragments.map((one) => store.write([one])));
+              await model.write(fragments);
+              if (!retiring) break;
+              expect(await store.latest(hostIds)).toEqual(await model.latest(hostIds));
+              expect(await store.metrics({})).toEqual(await model.metrics({}));
+              if (fragments.length % 2 === 0) await store.pack(t0 + 1_000 * hourMs);
               break;
+            }
             case "trim": {
               const beforeMs = t0 + next.hours * hourMs;
+              // A resumed series counts twice until the next flush.
+              if (retiring) await store.pack(t0 + 1_000 * hourMs);
               expect(await store.trim(beforeMs)).toEqual(await model.trim(beforeMs));
               break;
             }
@@ -125,6 +163,7 @@ it("equals a store in memory after any steps of writing, upgrading, merging, tri
               next satisfies never;
           }
         }
+        if (retiring) await store.pack(t0 + 1_000 * hourMs);
         const expected = await contentsOf(model, hostIds);
         if (stepsOf(drawn).some(({ kind }) => kind === "delete")) {
           // Partitions that a delete has emptied are listed until their segments are rewritten.
@@ -136,6 +175,6 @@ it("equals a store in memory after any steps of writing, upgrading, merging, tri
         await store.close();
       },
     ),
-    { seed, numRuns: 40 },
+    { seed, numRuns },
   );
-});
+}

@@ -4,7 +4,13 @@
  * @packageDocumentation
  */
 
+export { isOldEnough } from "./catalogue/ended-series.ts";
+export { isKeyBefore } from "./catalogue/key-order.ts";
+export { countHost } from "./catalogue/label-counts.ts";
+export { countOf as countOfPostings } from "./catalogue/postings.ts";
+export { type RetiredOutline, RetiredSeries, type RetirementAges } from "./catalogue/retired-series.ts";
 export { refusedSamplesOf } from "./catalogue/series-limits.ts";
+export { inTurns, StepBudget, sorted as sortedInTurns } from "./catalogue/turns.ts";
 export { stretchesMax, stretchMs } from "./change-log.ts";
 export { Decimals, powerOfTen } from "./chunk/decimals.ts";
 export { chunksOfFragments, exportChunks, splitForChunks, withDamage } from "./chunk/export-chunks.ts";

@@ -10,6 +10,7 @@ export const space = {
   metadata: 0x6d, // m
   position: 0x70, // p
   unpacked: 0x71, // q
+  trimmed: 0x72, // r
   sequence: 0x73, // s
   removal: 0x74, // t
   version: 0x76, // v

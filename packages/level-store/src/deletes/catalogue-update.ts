@@ -1,10 +1,12 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { allTime, type Deletion, type LatestSample, type Series } from "@mon/store";
+import { allTime, type Deletion, type LatestSample, type Series, type SeriesSelector } from "@mon/store";
 import {
   DeletionFilter,
+  type HostArchive,
   type HostState,
   hostsOfDeletion,
   readLastValues,
+  selectSeriesInTurns,
   seriesWithDeletedLastValue,
 } from "@mon/store/driver";
 import type { Batch } from "../database/batch.ts";
@@ -15,6 +17,7 @@ import type { TrimDeps } from "../trim.ts";
 
 export interface CatalogueUpdateDeps extends TrimDeps {
   readonly reads: () => Reads;
+  readonly stored: HostArchive;
 }
 
 /** The hosts that are updated in one batch. Writers wait for it. */
@@ -23,10 +26,23 @@ const hostsPerStep = 64;
 /**
  * Updates the series whose last value was deleted: each gets its newest remaining sample, or is removed if it has none. The
  * update depends only on what reads return, so it is idempotent.
+ *
+ * @param withRetired - the hosts whose retired series may be affected; their count is invalidated
+ * @returns the hosts that may have changed
  */
-export async function updateCatalogue(deps: CatalogueUpdateDeps, deletion: Deletion): Promise<void> {
-  const hostIds = await hostsOfDeletion(deps.reads(), deletion);
-  await withLoadedHosts(deps, hostIds, (page) => updateHosts(deps, page, deletion));
+export async function updateCatalogue(
+  deps: CatalogueUpdateDeps,
+  deletion: Deletion,
+  withRetired: readonly string[],
+): Promise<readonly string[]> {
+  const { catalogue, stored } = deps;
+  const inCatalogue = {
+    series: (selector: SeriesSelector) => selectSeriesInTurns(catalogue, selector, nextTurn, stored),
+  };
+  const affected = new Set(withRetired);
+  const hostIds = [...new Set([...(await hostsOfDeletion(inCatalogue, deletion)), ...withRetired])].sort();
+  await withLoadedHosts(deps, hostIds, (page) => updateHosts(deps, page, deletion, affected));
+  return hostIds;
 }
 
 /** Calls `update` for one page of hosts after another, while these are in memory and writers are paused. */
@@ -59,6 +75,7 @@ async function updateHosts(
   deps: CatalogueUpdateDeps,
   hostIds: readonly string[],
   deletion: Deletion,
+  withRetired: ReadonlySet<string>,
 ): Promise<void> {
   const { catalogue, batches } = deps;
   const filter = new DeletionFilter(deletion);
@@ -80,6 +97,7 @@ async function updateHosts(
           deletion.range,
         )
       : [];
+    if (withRetired.has(host.hostId)) host.retired?.invalidateCount();
     updates.push({ host, series, lastValues });
     await nextTurn();
   }
@@ -104,9 +122,12 @@ export function applyUpdate(
   const { hostId } = host;
   for (const key of catalogue.replaceLastValues(host, series, lastValues))
     batch.delete(catalogueKey(hostId, key));
-  if (host.series.size === 0 && filter.removesHost(hostId, host.metadata)) {
+  // Only a count shows whether a retired series now has the host's newest sample.
+  if (series.length > 0 && host.lastSeenMs > host.newestMs) host.retired?.invalidateCount();
+  if (host.isEmpty && filter.removesHost(hostId, host.metadata)) {
     for (const first of [space.latest, space.metadata, space.described]) batch.delete(hostKey(first, hostId));
     catalogue.forget([hostId]);
     hosts.delete(hostId);
-  } else if (series.length > 0) batch.put(hostKey(space.latest, hostId), encodeHostState(host));
+  } else if (series.length > 0 || host.retired !== undefined)
+    batch.put(hostKey(space.latest, hostId), encodeHostState(host));
 }

@@ -9,7 +9,12 @@ export interface DeleteRecord {
   /** The mark of the last complete delete that had one. */
   readonly mark?: DeleteMark | undefined;
   /** A delete whose tombstones are written, and whose series and last values may still be in the catalogue. */
-  readonly unfinished?: { readonly deletion: Deletion; readonly mark?: DeleteMark | undefined };
+  readonly unfinished?: {
+    readonly deletion: Deletion;
+    readonly mark?: DeleteMark | undefined;
+    /** The hosts with retired series that it may affect. They cannot be found once their samples are hidden. */
+    readonly withRetired?: readonly string[];
+  };
 }
 
 export function putDeleteRecord(batch: Batch, record: DeleteRecord): void {

@@ -1,15 +1,17 @@
 import { allTime, type Deletion, StoreError } from "@mon/store";
-import type { DeleteMark } from "@mon/store/driver";
+import { type DeleteMark, DeletionFilter } from "@mon/store/driver";
 import type { Batch } from "../database/batch.ts";
 import type { FormatUpgrade } from "../database/format-upgrade.ts";
 import type { Merger } from "../merge/merger.ts";
 import { Search } from "../query/search.ts";
+import { type RecountDeps, recount } from "../retirement/recount.ts";
+import { searchRetired } from "../retirement/retired-search.ts";
 import { putSegment, type Segment, type SegmentList } from "../segments/segment-list.ts";
 import { Tombstone } from "../segments/tombstone.ts";
 import { type CatalogueUpdateDeps, updateCatalogue } from "./catalogue-update.ts";
 import { type DeleteRecord, putDeleteRecord } from "./delete-record.ts";
 
-export interface DeleterDeps extends CatalogueUpdateDeps {
+export interface DeleterDeps extends CatalogueUpdateDeps, RecountDeps {
   readonly upgrade: FormatUpgrade;
   readonly merger: Merger;
   readonly segments: SegmentList;
@@ -17,16 +19,21 @@ export interface DeleterDeps extends CatalogueUpdateDeps {
   readonly flush: () => Promise<void>;
 }
 
+/** A count of retired series is repeated this often if they change meanwhile. After that it is left to `pack`. */
+const recountsMax = 3;
+
 /**
  * Deletes samples, one delete at a time:
  *
  * 1. The journal is flushed and chunks are converted, so that the samples are only in segments and no replay brings them back.
  * 2. One batch adds a tombstone to each of these segments, and records the delete as unfinished. This is the point of commit.
- * 3. Series and last values are updated from the samples that are left. After a crash, this step is repeated.
+ * 3. Series and last values are updated from the samples that are left, and retired series are counted again. After a crash, this
+ *    step is repeated.
  */
 export class Deleter {
   readonly #deps: DeleterDeps;
   #record: DeleteRecord;
+  #isRunning = false;
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(deps: DeleterDeps, record: DeleteRecord) {
@@ -39,6 +46,11 @@ export class Deleter {
     return this.#record.mark;
   }
 
+  /** Whether the catalogue may have last values that are deleted, or are about to be. No series may retire then. */
+  get isDeleting(): boolean {
+    return this.#isRunning || this.#record.unfinished !== undefined;
+  }
+
   /** See `LevelStore.deleteSamples`. */
   delete(given: Deletion, mark: DeleteMark | undefined): Promise<void> {
     return this.#inTurn(async () => {
@@ -49,9 +61,8 @@ export class Deleter {
       await this.#finish();
       if (mark !== undefined && mark.clusterId === this.mark?.clusterId && mark.epoch === this.mark.epoch)
         return;
-      const record = { ...this.#record, unfinished: { deletion, mark } };
       if (deletion.selectors.length > 0 && startMs <= deletion.range.endMs)
-        await this.#hide(tombstone, record);
+        await this.#hide(tombstone, deletion, mark);
       else await this.#write({ mark: mark ?? this.mark });
       await this.#finish();
     });
@@ -67,7 +78,7 @@ export class Deleter {
     await this.#turn;
   }
 
-  async #hide(tombstone: Tombstone, record: DeleteRecord): Promise<void> {
+  async #hide(tombstone: Tombstone, deletion: Deletion, mark: DeleteMark | undefined): Promise<void> {
     const { upgrade, merger, segments, flush, exclusively } = this.#deps;
     // A flush that is under way may still write chunks, so the upgrade comes first.
     if (!(await upgrade.attempt()))
@@ -76,6 +87,9 @@ export class Deleter {
         "samples cannot be deleted while the directory has to stay in format 2",
       );
     await flush();
+    const withRetired = await this.#hostsWithRetired(deletion);
+    const unfinished = { deletion, mark, ...(withRetired.length > 0 && { withRetired }) };
+    const record = { ...this.#record, unfinished };
     await merger.delete(tombstone.deletion.range, async () => {
       // Segments that are flushed from now on have only samples that were written after the delete began.
       const affected: Segment[] = [];
@@ -93,10 +107,26 @@ export class Deleter {
     });
   }
 
+  /** Lists the hosts with retired series that have a matching series in the segments. */
+  async #hostsWithRetired({ selectors }: Deletion): Promise<string[]> {
+    const { catalogue, signal } = this.#deps;
+    const found = new Set<string>();
+    for (const matchers of selectors)
+      for await (const { hostId } of searchRetired(this.#deps, {
+        hostIds: catalogue.retired.keys(),
+        matchers,
+        signal,
+      }))
+        found.add(hostId);
+    return [...found];
+  }
+
   async #finish(): Promise<void> {
     const { unfinished } = this.#record;
     if (unfinished === undefined) return;
-    await updateCatalogue(this.#deps, unfinished.deletion);
+    const { deletion, withRetired = [] } = unfinished;
+    const hostIds = await updateCatalogue(this.#deps, deletion, withRetired);
+    for (let i = 0; i < recountsMax; i++) await recount(this.#deps, hostIds, new DeletionFilter(deletion));
     await this.#write({ mark: unfinished.mark ?? this.mark });
   }
 
@@ -109,7 +139,14 @@ export class Deleter {
   }
 
   #inTurn(task: () => Promise<void>): Promise<void> {
-    const run = this.#turn.then(task);
+    const run = this.#turn.then(async () => {
+      this.#isRunning = true;
+      try {
+        await task();
+      } finally {
+        this.#isRunning = false;
+      }
+    });
     this.#turn = run.catch(() => {});
     return run;
   }

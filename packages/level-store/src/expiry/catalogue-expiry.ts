@@ -8,7 +8,8 @@ import type { TrimDeps } from "../trim.ts";
 const hostsPerTurn = 500;
 
 /**
- * Removes the series whose last value has expired from the catalogue, and the hosts that are left without series.
+ * Removes the series whose last value has expired from the catalogue, and the hosts that are left without series. Where retired
+ * series may have expired, it invalidates their count.
  *
  * @param previous - the expiry of the last complete call. A silent host is loaded again only when a cutoff passes one of its last values.
  */
@@ -26,15 +27,19 @@ export async function removeExpiredSeries(
       hostIds.push(hostId);
     if (index % hostsPerTurn === 0) await nextTurn();
   }
+  const withRetired = new Set<string>();
+  for (const [hostId, { oldestMs, untilMs }] of catalogue.retired)
+    if (expiry.differsIn({ startMs: oldestMs, endMs: untilMs }, previous)) withRetired.add(hostId);
   const removed = { hosts: 0, series: 0 };
-  await withLoadedHosts(deps, hostIds, async (page) => {
+  await withLoadedHosts(deps, [...new Set([...hostIds, ...withRetired])], async (page) => {
     // The retention may have become longer meanwhile.
     if (deps.expiry()?.retention.id !== expiry.retention.id) return;
     const updates: HostUpdate[] = [];
     for (const host of catalogue.hostsOf(page)) {
       if (host === undefined) continue;
       const series = expiredSeriesOf(host, expiry);
-      if (series.length > 0) updates.push({ host, series, lastValues: [] });
+      if (withRetired.has(host.hostId)) host.retired?.invalidateCount();
+      if (series.length > 0 || withRetired.has(host.hostId)) updates.push({ host, series, lastValues: [] });
       removed.series += series.length;
       await nextTurn();
     }

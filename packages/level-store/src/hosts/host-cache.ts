@@ -10,6 +10,8 @@ export interface HostCacheDeps extends HostWriterDeps {
   readonly hostIdleMs: number;
   /** The approximate memory limit for hosts, in bytes. */
   readonly hostBytesMax: number;
+  /** Called exclusively with hosts that are about to be saved and evicted. */
+  readonly beforeEviction: (hostIds: readonly string[]) => Promise<void>;
   /** Runs a task exclusively with all other tasks that remove hosts. */
   readonly exclusively: <T>(task: () => Promise<T>) => Promise<T>;
   /** Aborts when nothing more is written. */
@@ -142,12 +144,15 @@ export class HostCache {
   async #evictPage(page: readonly string[]): Promise<void> {
     const { catalogue, hosts } = this.#deps;
     const isStored = (hostId: string): boolean => hosts.get(hostId)?.isStored ?? true;
+    await this.#deps.beforeEviction(page);
     await writeHosts(
       this.#deps,
       page.filter((hostId) => !isStored(hostId)),
     );
-    // Something may have been written to them meanwhile.
-    const evicted = page.filter(isStored);
+    // Something may have been written to them meanwhile. A flush checks only the series of hosts in memory.
+    const evicted = page.filter(
+      (hostId) => isStored(hostId) && !catalogue.retired.get(hostId)?.unchecked.size,
+    );
     catalogue.evict(evicted);
     for (const hostId of evicted) hosts.delete(hostId);
   }

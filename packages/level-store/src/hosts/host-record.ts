@@ -19,6 +19,7 @@ import {
   lastSampleOf,
   type SeriesCounts,
 } from "@mon/store/driver";
+import { isOldEnough, type RetiredOutline, RetiredSeries, type RetirementAges } from "@mon/store/internal";
 import { getInteger, hostKey, putInteger, space, viewOf } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload } from "../database/record.ts";
 import { free } from "../memory.ts";
@@ -32,6 +33,8 @@ interface Instant {
 /**
  * The payload of a host's `l` record: when it was last seen, its series lists with their newest fragments, and the other last
  * values by timestamp. All samples have the kinds of their series, so the series can be read from here alone.
+ *
+ * If series have retired, empty entries describe them, and the last values of the unchecked series follow those.
  */
 export function encodeHostState(host: HostState): Uint8Array {
   const ofItsKind = (sample: Sample): Sample => ({ ...sample, kind: host.series.kindOf(sample) });
@@ -41,11 +44,15 @@ export function encodeHostState(host: HostState): Uint8Array {
   for (const [timestampMs, samples] of unlisted) {
     instants.push({ timestampMs, bytes: encodeSamples(samples) });
   }
-  const scraped = [...(host.dictionary?.fragments() ?? [])];
-  for (const fragment of scraped) instants.push({ ...fragment });
+  const { retired } = host;
+  const scraped = [...(host.dictionary?.fragments(retired?.unchecked) ?? [])];
+  for (const fragment of scraped) if (!fragment.isApart) instants.push({ ...fragment });
+  if (retired !== undefined) instants.push(...encodeRetired(retired));
+  for (const fragment of scraped) if (fragment.isApart) instants.push({ ...fragment });
   if (host.series.hasMixedKinds)
     for (const instant of instants)
-      instant.bytes = encodeSamples(decodeSamples(instant.bytes).map(ofItsKind));
+      if (instant.bytes.length > 0)
+        instant.bytes = encodeSamples(decodeSamples(instant.bytes).map(ofItsKind));
   const bytes = new Uint8Array(instants.reduce((size, instant) => size + 12 + instant.bytes.length, 12));
   const view = viewOf(bytes);
   putInteger(view, 0, host.lastSeenMs);
@@ -61,6 +68,29 @@ export function encodeHostState(host: HostState): Uint8Array {
   return bytes;
 }
 
+/**
+ * Encodes retired series as the timestamps of three entries without samples, which earlier releases skip. Those take the oldest
+ * timestamp for that of a last value, so the other numbers are added to the watermark.
+ */
+function encodeRetired({ untilMs, oldestMs, count, isExact }: RetiredOutline): Instant[] {
+  const offsets = [0, untilMs - oldestMs, 2 * count + (isExact ? 0 : 1)];
+  return offsets.map((offset) => ({ timestampMs: untilMs + offset, bytes: new Uint8Array(0) }));
+}
+
+function decodeRetired(instants: readonly Instant[]): RetiredOutline | undefined {
+  const [untilMs, span, count] = instants
+    .filter(({ bytes }) => bytes.length === 0)
+    .map((one) => one.timestampMs);
+  if (untilMs === undefined || span === undefined || count === undefined) return undefined;
+  const doubled = count - untilMs;
+  return {
+    untilMs,
+    oldestMs: untilMs - (span - untilMs),
+    count: Math.floor(doubled / 2),
+    isExact: doubled % 2 === 0,
+  };
+}
+
 /** Loads the output of {@link encodeHostState} into a catalogue that has no last values of the host yet. */
 export function restoreHostState(catalogue: Catalogue, hostId: string, payload: Uint8Array): void {
   const host = catalogue.ensureHost(hostId);
@@ -68,22 +98,38 @@ export function restoreHostState(catalogue: Catalogue, hostId: string, payload: 
   host.lastSeenMs = Math.max(host.lastSeenMs, getInteger(view, 0));
   host.firstSeenMs = Number.NEGATIVE_INFINITY;
   let listsLeft = view.getUint32(8);
-  for (const { timestampMs, bytes } of instantsOf(payload)) {
+  const instants = [...instantsOf(payload)];
+  const retired = decodeRetired(instants);
+  for (const { timestampMs, bytes } of instants) {
     const isList = listsLeft-- > 0;
-    if (beginsWithInstance(bytes))
+    if (bytes.length === 0) {
+      // From here on, the catalogue notes new series as unchecked.
+      if (retired !== undefined) catalogue.retired.set(hostId, new RetiredSeries(retired));
+    } else if (beginsWithInstance(bytes) || host.retired !== undefined)
       catalogue.admitBySeries({ hostId, timestampMs, bytes, idHigh: 0, idLow: 0 }, false);
     else if (isList) catalogue.addSeriesList(host, timestampMs, bytes);
-    else for (const sample of decodeSamples(bytes)) setLatest(host, { ...sample, timestampMs });
+    else {
+      for (const sample of decodeSamples(bytes)) {
+        catalogue.addSeries(host, sample);
+        foldLatest(host, { ...sample, timestampMs });
+      }
+    }
   }
 }
 
-/** Returns a host's outline and series from the output of {@link encodeHostState}. */
-export function outlineOf(
-  hostId: string,
-  payload: Uint8Array,
-): Omit<HostOutline, "series"> & { readonly series: readonly Series[]; readonly ended: SeriesCounts } {
+/** What the output of {@link encodeHostState} says of a host. */
+export interface StoredOutline extends Omit<HostOutline, "series"> {
+  readonly series: readonly Series[];
+  readonly ended: SeriesCounts;
+  readonly retired: RetiredOutline | undefined;
+  /** Counts the series that are old enough to retire. */
+  readonly countRetirable: (ages: RetirementAges) => number;
+}
+
+export function outlineOf(hostId: string, payload: Uint8Array): StoredOutline {
   const lastSeenMs = getInteger(viewOf(payload), 0);
-  const instants = [...instantsOf(payload)];
+  const entries = [...instantsOf(payload)];
+  const instants = entries.filter(({ bytes }) => bytes.length > 0);
   const oldestMs = instants.reduce((oldest, { timestampMs }) => Math.min(oldest, timestampMs), lastSeenMs);
   const samples = instants
     .sort((a, b) => a.timestampMs - b.timestampMs)
@@ -97,7 +143,15 @@ export function outlineOf(
   );
   const ended = { size: gone.length, withInstance: gone.filter(({ sample }) => hasInstance(sample)).length };
   const series = last.map(({ sample }) => sample);
-  return { hostId, lastSeenMs, firstSeenMs: Number.NEGATIVE_INFINITY, oldestMs, series, ended };
+  const countRetirable = (ages: RetirementAges): number =>
+    gone.filter(
+      ({ sample, timestampMs }) =>
+        hasInstance(sample) &&
+        isOldEnough(ages, lastSeenMs + 1, timestampMs, sample.nan?.high, sample.nan?.low),
+    ).length;
+  const retired = decodeRetired(entries);
+  const firstSeenMs = Number.NEGATIVE_INFINITY;
+  return { hostId, lastSeenMs, firstSeenMs, oldestMs, series, ended, retired, countRetirable };
 }
 
 function* instantsOf(payload: Uint8Array): Generator<Instant> {
@@ -109,22 +163,20 @@ function* instantsOf(payload: Uint8Array): Generator<Instant> {
   }
 }
 
-function setLatest(host: HostState, sample: LatestSample): void {
-  host.unlistedLatest.set(seriesKey(sample), sample);
+/** Sets the last value of a series, unless the host has a newer one outside its lists and its dictionary. */
+function foldLatest(host: HostState, sample: LatestSample): void {
+  const key = seriesKey(sample);
+  const known = host.unlistedLatest.get(key);
+  if (known === undefined || (sample.timestampMs - known.timestampMs || compareSamples(sample, known)) > 0)
+    host.unlistedLatest.set(key, sample);
 }
 
 /** Updates a series' last value with the last sample of a column, if that is newer. */
 export function noteLastValues(host: HostState, column: SeriesColumn): void {
   if (column.timestampsMs.length === 0) return;
   const sample = lastSampleOf(column);
-  const { timestampMs } = sample;
-  host.lastSeenMs = Math.max(host.lastSeenMs, timestampMs);
-  const known = host.unlistedLatest.get(seriesKey(sample));
-  const isNewer =
-    known === undefined ||
-    timestampMs > known.timestampMs ||
-    (timestampMs === known.timestampMs && compareSamples(sample, known) > 0);
-  if (isNewer) setLatest(host, sample);
+  host.lastSeenMs = Math.max(host.lastSeenMs, sample.timestampMs);
+  foldLatest(host, sample);
 }
 
 /** The key of a series' `c` record. */

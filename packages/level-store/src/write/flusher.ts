@@ -10,6 +10,8 @@ import type { HighWaterFile } from "../journal/high-water.ts";
 import type { JournalFiles } from "../journal/journal-files.ts";
 import { free } from "../memory.ts";
 import type { Merger } from "../merge/merger.ts";
+import type { Resumption } from "../retirement/resumption.ts";
+import type { Retirer } from "../retirement/retirer.ts";
 import type { ChunkMaker } from "../threads/chunk-maker.ts";
 
 export interface FlusherDeps extends HostWriterDeps {
@@ -18,6 +20,8 @@ export interface FlusherDeps extends HostWriterDeps {
   readonly maker: ChunkMaker;
   readonly merger: Merger;
   readonly upgrade: FormatUpgrade;
+  readonly resumption: Pick<Resumption, "check">;
+  readonly retirer: Pick<Retirer, "retire">;
   readonly buffers: BufferPool;
   /** All records of the journal up to this sequence are flushed already. */
   readonly flushedSequence: number;
@@ -124,11 +128,13 @@ export class Flusher {
     const { journal, batches, merger, highWater, files, buffers } = this.#deps;
     this.#stop.signal.throwIfAborted();
     await journal.sync();
+    await this.#deps.resumption.check(generation.hosts.keys());
     if (await this.#deps.upgrade.attempt()) await merger.flush(generation);
     else {
       merger.chunkFilter.addAll();
       await merger.import(() => this.#writeChunks(generation));
     }
+    await this.#deps.retirer.retire(generation.hosts.keys(), generation);
     await writeHosts(this.#deps, generation.hosts.keys());
     await batches.retire(generation.lastSequence);
     await highWater.sync();

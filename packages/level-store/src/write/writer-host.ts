@@ -105,3 +105,9 @@ export function hostOf(hosts: HostRecords<WriterHost>, hostId: string, hash?: nu
   }
   return host;
 }
+
+/** Records that a host has to be saved again, without counting that as a use. */
+export function noteChange(hosts: HostRecords<WriterHost>, hostId: string): void {
+  const host = hostOf(hosts, hostId);
+  host.change(host.usedMs);
+}

@@ -7,6 +7,8 @@ import { assertInstant } from "../host-blocks.ts";
 import type { HostCache } from "../hosts/host-cache.ts";
 import type { Journal } from "../journal/journal.ts";
 import { journalVersion } from "../journal/journal-file.ts";
+import type { Resumption } from "../retirement/resumption.ts";
+import type { Retirer } from "../retirement/retirer.ts";
 import type { Burst } from "./burst.ts";
 import type { Flusher } from "./flusher.ts";
 import { hostOf, type WriterHost } from "./writer-host.ts";
@@ -19,6 +21,8 @@ export interface WriterDeps {
   readonly batches: BatchLog;
   readonly flusher: Flusher;
   readonly burst: Burst;
+  readonly resumption: Pick<Resumption, "writeRefused">;
+  readonly retirer: Pick<Retirer, "beginIfGrown" | "idle">;
   readonly newGeneration: (firstSequence: number, entries: number) => Generation;
   readonly now: () => number;
   /** Aborts when the store stops accepting writes. */
@@ -69,8 +73,23 @@ export class Writer {
     isLimited: boolean,
     retry: (reason: string) => WriteFate,
   ): Promise<WriteFate[]> {
+    const { catalogue, cache, resumption, retirer } = this.#deps;
+    // Ended series make room before live hosts do.
+    if (cache.isFull) await retirer.idle();
     // Evict only once, because the hosts of this write may exceed the limit by themselves.
-    if (this.#deps.cache.isFull) await this.#deps.cache.makeRoom().catch(() => {});
+    if (cache.isFull) await cache.makeRoom().catch(() => {});
+    const fates = await this.#write(fragments, isLimited, retry);
+    retirer.beginIfGrown();
+    if (catalogue.retired.size > 0 && fates.some((fate) => fate !== stored))
+      await resumption.writeRefused(fragments, fates, (again) => this.#write(again, true, retry), retry);
+    return fates;
+  }
+
+  async #write(
+    fragments: readonly Fragment[],
+    isLimited: boolean,
+    retry: (reason: string) => WriteFate,
+  ): Promise<WriteFate[]> {
     let refusal = this.#refusal;
     let hosts = this.#hostsFor(fragments);
     while (refusal !== undefined || hosts === undefined) {
@@ -147,13 +166,17 @@ export class Writer {
 
   /**
    * Each generation defines its series again, and each flush decodes these definitions. To amortize that, the limit grows by
-   * the definitions plus the values of some scrapes, but by at most half of the catalogue's memory.
+   * the definitions plus the values of some scrapes, and by the index that queries have built, but by at most half of the
+   * catalogue's memory.
    */
   get #isActiveFull(): boolean {
     const { journal, catalogue, generationBytes } = this.#deps;
-    const { bytes, definedBytes, definedSeries } = journal.head.active;
+    const { bytes, indexBytes, definedBytes, definedSeries } = journal.head.active;
     const room = definedBytes + scrapesPerGeneration * Float64Array.BYTES_PER_ELEMENT * definedSeries;
-    return bytes >= generationBytes + Math.min(room, catalogue.memoryBytes / 2, definedRoomMax);
+    return (
+      bytes + indexBytes >=
+      generationBytes + Math.min(room + indexBytes, catalogue.memoryBytes / 2, definedRoomMax)
+    );
   }
 
   #rollWhenDue(): void {

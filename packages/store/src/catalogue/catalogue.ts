@@ -10,11 +10,14 @@ import { EvictedHosts } from "./evicted-hosts.ts";
 import { HostSeriesList, HostState } from "./host-state.ts";
 import { OrderedIds } from "./ordered-ids.ts";
 import { type Postings, withPosting } from "./postings.ts";
+import { RetiredSeries } from "./retired-series.ts";
 import { type SampleSlots, SeriesDictionary } from "./series-dictionary.ts";
 import {
   defaultSeriesLimits,
+  hasInstance,
   limitReason,
   refusedSamplesOf,
+  type SeriesCounts,
   type SeriesLimits,
   SeriesRoom,
 } from "./series-limits.ts";
@@ -70,6 +73,8 @@ export interface Trimmed {
   readonly hosts: readonly string[];
   /** A host that is only partly trimmed. The next part continues with it. */
   readonly unfinished?: string | undefined;
+  /** The number of removed series that had retired, and so have no key in `series`. */
+  readonly retiredSeries?: number;
 }
 
 /** The cost of dropping a series, in steps: building its key, and updating the caller's record of it. */
@@ -79,6 +84,7 @@ const droppedPerPart = turnSteps / dropSteps;
 
 const noSeries: readonly Series[] = [];
 const noSamples: readonly number[] = [];
+const noCounts: SeriesCounts = { size: 0, withInstance: 0 };
 
 /**
  * The hosts of a store, their series and their last values, in memory, with an index of series by name and label.
@@ -93,6 +99,8 @@ export class Catalogue {
   readonly table: SeriesTable = new SeriesTable();
   /** Hosts whose state is only in the store, not in memory; see {@link Catalogue.evict}. */
   readonly evicted: EvictedHosts = new EvictedHosts();
+  /** The retired series by host id, of evicted hosts too; see {@link Catalogue.retire}. A store adds entries when it loads hosts. */
+  readonly retired: Map<string, RetiredSeries> = new Map();
   readonly #hosts: Map<string, HostState> = new Map();
   /** The hosts by host number; undefined where a host was removed. */
   readonly #numbered: (HostState | undefined)[] = [];
@@ -140,12 +148,14 @@ export class Catalogue {
     return this.#hosts.size * hostBytes + this.table.size * seriesBytes + this.#series * hostSeriesBytes;
   }
 
-  /** The number of series of all hosts. A series that several hosts share counts once for each. */
+  /** The number of series of all hosts. A series that several hosts share counts once for each. O(hosts with retired series). */
   get series(): number {
-    return this.#series + this.evicted.series;
+    let series = this.#series + this.evicted.series;
+    for (const { count } of this.retired.values()) series += count;
+    return series;
   }
 
-  /** As {@link Catalogue.series}, without evicted hosts. */
+  /** As {@link Catalogue.series}, without evicted hosts and retired series. */
   get seriesInMemory(): number {
     return this.#series;
   }
@@ -185,7 +195,7 @@ export class Catalogue {
     return this.#hosts.get(hostId);
   }
 
-  /** Whether any host, in memory or not, has a series of a metric. */
+  /** Whether any host, in memory or not, has a series of a metric that has not retired. */
   hasMetric(name: string): boolean {
     return this.table.index.name(name) !== undefined || this.evicted.metrics.has(name);
   }
@@ -210,7 +220,7 @@ export class Catalogue {
 
   #add(hostId: string): HostState {
     const number = this.#free.pop() ?? this.#numbered.length;
-    const host = new HostState(hostId, this.table, number);
+    const host = new HostState(hostId, this.table, number, this.retired);
     this.#hosts.set(hostId, host);
     this.#numbered[number] = host;
     this.#ordered.add(hostId);
@@ -245,6 +255,7 @@ export class Catalogue {
     const outline = this.evicted.get(hostId);
     if (outline === undefined) return;
     const host = this.#add(hostId);
+    this.retired.delete(hostId);
     fill(host);
     host.firstSeenMs = outline.firstSeenMs;
     this.evicted.delete(hostId);
@@ -307,6 +318,7 @@ export class Catalogue {
       found.dictionary.add(bytes, found, (place) => {
         const { number, isNew } = host.series.add(samples[place]!);
         if (isNew) this.#series++;
+        if (isNew && hasInstance(samples[place]!)) host.retired?.unchecked.add(number);
         return { number, flags: samples[place]!.flags };
       });
     }
@@ -322,16 +334,21 @@ export class Catalogue {
     samples: readonly Sample[],
     timestampMs: number,
   ): readonly number[] {
-    const counts = host?.series ?? { size: 0, withInstance: 0 };
-    if (samples.length <= new SeriesRoom(counts, this.#limits).least) return noSamples;
+    const retired = host?.retired?.countMin ?? 0;
+    const withRetired = ({ size, withInstance }: SeriesCounts = noCounts): SeriesCounts => ({
+      size: size + retired,
+      withInstance: withInstance + retired,
+    });
+    const counts = withRetired(host?.series);
+    if (samples.length <= new SeriesRoom(counts, this.#limits, withRetired()).least) return noSamples;
     const numbers = samples.map((sample) => this.table.find(sample));
     const newPlaces = [...numbers.keys()].filter((place) => host?.series.hasNumber(numbers[place]!) !== true);
     const refusedBy = (room: SeriesRoom): number[] => refusedSamplesOf(room, samples, newPlaces);
-    const refused = refusedBy(new SeriesRoom(counts, this.#limits));
+    const refused = refusedBy(new SeriesRoom(counts, this.#limits, withRetired()));
     if (refused.length === 0 || host === undefined) return refused;
     const ended = host.endedSeries(timestampMs);
     for (const number of numbers) ended.resume(number, timestampMs);
-    return refusedBy(new SeriesRoom(counts, this.#limits, ended));
+    return refusedBy(new SeriesRoom(counts, this.#limits, withRetired(ended)));
   }
 
   /**
@@ -370,7 +387,7 @@ export class Catalogue {
     for (const [place, sample] of samples.entries()) {
       const { number, isNew, hasChanged } = host.series.add(sample);
       numbers[place] = number;
-      if (isNew) this.#series++;
+      if (isNew) this.#countNew(host, sample);
       if (hasChanged) newSeries.push(host.series.at(number));
     }
     return this.table.lists.made(numbers, (list) => list);
@@ -404,8 +421,56 @@ export class Catalogue {
   addSeries(host: HostState, series: Series): boolean {
     host.firstSeenMs = Number.NEGATIVE_INFINITY;
     const { isNew, hasChanged } = host.series.add(series);
-    if (isNew) this.#series++;
+    if (isNew) this.#countNew(host, series);
     return hasChanged;
+  }
+
+  /** Counts a new series that is not in the dictionary. Only those in it can be stored as unchecked, so the host is counted again. */
+  #countNew(host: HostState, series: Series): void {
+    this.#series++;
+    if (hasInstance(series)) host.retired?.invalidateCount();
+  }
+
+  /**
+   * Removes ended series from memory, and keeps only their number and time range. The store must be able to find their last values.
+   * O(series of the host).
+   *
+   * @param lastMsByNumber - some of {@link HostState.retirableSeries}
+   */
+  retire(host: HostState, lastMsByNumber: ReadonlyMap<number, number>): void {
+    if (lastMsByNumber.size === 0) return;
+    const retired =
+      host.retired ??
+      new RetiredSeries({ untilMs: -timeMsMax, oldestMs: timeMsMax, count: 0, isExact: true });
+    this.retired.set(host.hostId, retired);
+    for (const lastMs of lastMsByNumber.values()) {
+      retired.untilMs = Math.max(retired.untilMs, lastMs);
+      retired.oldestMs = Math.min(retired.oldestMs, lastMs);
+    }
+    retired.count += lastMsByNumber.size;
+    retired.version++;
+    const numbers = new Set(lastMsByNumber.keys());
+    this.#dropLastValues(host, numbers);
+    const removal = new Removal();
+    removal.take(host, host.dropSeries(numbers));
+    this.#remove(removal);
+    this.table.reuseNumbers();
+  }
+
+  /**
+   * Moves retired series back into memory, regardless of limits, and folds their kinds and last values with those of new samples.
+   *
+   * @param lastValues - of retired series, which the catalogue lacks or has as unchecked
+   */
+  resume(host: HostState, lastValues: readonly LatestSample[]): void {
+    const { hostId, retired } = host;
+    if (retired === undefined || lastValues.length === 0) return;
+    for (const [timestampMs, samples] of Map.groupBy(lastValues, (sample) => sample.timestampMs))
+      this.admitBySeries(fragmentFromSamples(hostId, timestampMs, samples), false);
+    for (const sample of lastValues)
+      if (retired.unchecked.delete(this.table.find(sample)) && retired.count > 0) retired.count--;
+    retired.version++;
+    host.forgetEndedSeries();
   }
 
   /**
@@ -421,21 +486,28 @@ export class Catalogue {
   ): readonly string[] {
     if (series.length === 0) return [];
     const numbers = new Set(series.map((one) => this.table.find(one)));
-    for (const seriesList of host.seriesLists.splice(0)) {
-      const rest = this.#listWithout(host, seriesList, numbers);
-      if (rest !== undefined) host.seriesLists.push(rest);
-    }
-    host.dictionary = host.dictionary?.without(numbers);
-    for (const one of series) host.unlistedLatest.delete(seriesKey(one));
+    this.#dropLastValues(host, numbers);
     for (const sample of lastValues) {
       // The series keeps its kind, even if the sample that had it was deleted.
       host.unlistedLatest.set(seriesKey(sample), { ...sample, kind: host.series.kindOf(sample) });
       numbers.delete(this.table.find(sample));
     }
-    host.lastSeenMs = host.newestMs;
+    // A retired series may have the newest sample. The store finds that out when it counts them again.
+    host.lastSeenMs = Math.max(host.newestMs, Math.min(host.lastSeenMs, host.retired?.untilMs ?? 0));
     const removal = new Removal();
     removal.add(host, host.dropSeries(numbers), this.table);
     return this.#remove(removal).series.get(host.hostId)!;
+  }
+
+  #dropLastValues(host: HostState, numbers: ReadonlySet<number>): void {
+    for (const seriesList of host.seriesLists.splice(0)) {
+      const rest = this.#listWithout(host, seriesList, numbers);
+      if (rest !== undefined) host.seriesLists.push(rest);
+    }
+    host.dictionary = host.dictionary?.without(numbers);
+    if (host.unlistedLatest.size === 0) return;
+    for (const number of numbers)
+      if (this.table.has(number)) host.unlistedLatest.delete(seriesKey(this.table.at(number)));
   }
 
   /** Returns a series list without some series; undefined when it has no others. */
@@ -472,6 +544,8 @@ export class Catalogue {
    * series whose metadata is older. Each call of `next` works for a few milliseconds and returns what it removed. Between two
    * parts the catalogue is consistent and may be changed, but a host that is {@link Trimmed.unfinished} must not be evicted.
    *
+   * If only some of a host's retired series may be older, their count is invalidated, and the host stays.
+   *
    * @param hostIds - limits the trim to these hosts; by default it covers all hosts in memory
    */
   *trimInParts(beforeMs: number, hostIds?: Iterable<string>): Generator<Trimmed, Trimmed> {
@@ -484,17 +558,22 @@ export class Catalogue {
       }
       // It may have been evicted meanwhile.
       if (host === undefined || host.isForgotten) continue;
-      if (host.series.size === 0) {
-        if (Math.max(host.lastSeenMs, host.describedMs) < beforeMs) removal.hosts.push(host.hostId);
+      const hadSeries = !host.isEmpty;
+      this.#trimRetired(host, beforeMs, removal);
+      if (host.isEmpty) {
+        if (hadSeries || Math.max(host.lastSeenMs, host.describedMs) < beforeMs)
+          removal.hosts.push(host.hostId);
         continue;
       }
       if (!host.forgetValues(beforeMs)) continue;
+      // A series that a late sample has brought back may have a newer value among the retired ones.
+      host.retired?.invalidateCount();
       for (let isLast = false; !isLast; ) {
         const steps = lookSteps * host.series.size;
         const dropped = host.dropUnseen(droppedPerPart);
         isLast = dropped.length < droppedPerPart;
         removal.add(host, dropped, this.table);
-        if (isLast && host.series.size === 0) removal.hosts.push(host.hostId);
+        if (isLast && host.isEmpty) removal.hosts.push(host.hostId);
         if (!budget.isOver(steps + dropSteps * dropped.length)) continue;
         if (!isLast) removal.unfinished = host.hostId;
         yield this.#remove(removal);
@@ -504,6 +583,16 @@ export class Catalogue {
     const last = this.#remove(removal);
     this.table.reuseNumbers();
     return last;
+  }
+
+  #trimRetired({ hostId, retired }: HostState, beforeMs: number, removal: Removal): void {
+    if (retired === undefined || !(retired.oldestMs < beforeMs)) return;
+    const areAllOlder = retired.untilMs < beforeMs;
+    if (areAllOlder || retired.isExact) removal.series.set(hostId, []);
+    retired.invalidateCount();
+    if (!areAllOlder) return;
+    removal.retiredSeries += retired.count;
+    this.retired.delete(hostId);
   }
 
   /**
@@ -538,6 +627,7 @@ export class Catalogue {
     host.series.disown();
     host.isForgotten = true;
     this.#hosts.delete(host.hostId);
+    if (!this.evicted.has(host.hostId)) this.retired.delete(host.hostId);
     this.#numbered[number] = undefined;
     this.#free.push(number);
     this.#ordered.drop();
@@ -549,6 +639,7 @@ class Removal implements Trimmed {
   readonly series = new Map<string, readonly string[]>();
   readonly hosts: string[] = [];
   unfinished: string | undefined;
+  retiredSeries = 0;
   /** Maps a series number to the hosts that lose the series. */
   readonly losers = new Map<number, Postings>();
   count = 0;

@@ -32,11 +32,17 @@ export function listHosts(
   const page = merged(inMemory, pageOf(evicted, isRecent)).slice(0, limit);
   return page.map((hostId) => {
     const host = catalogue.host(hostId);
+    const retired = catalogue.retired.get(hostId)?.count ?? 0;
     if (host === undefined) {
       const { lastSeenMs, series } = catalogue.evicted.get(hostId)!;
-      return { hostId, lastSeenMs, series, metadata: {} };
+      return { hostId, lastSeenMs, series: series + retired, metadata: {} };
     }
-    return { hostId, lastSeenMs: host.lastSeenMs, series: host.series.size, metadata: host.metadata };
+    return {
+      hostId,
+      lastSeenMs: host.lastSeenMs,
+      series: host.series.size + retired,
+      metadata: host.metadata,
+    };
   });
 }
 

@@ -6,8 +6,10 @@ import type { HostLatest, LatestSample } from "../store.ts";
 import { EndedSeries } from "./ended-series.ts";
 import type { HostOutline } from "./evicted-hosts.ts";
 import { isKeyBefore } from "./key-order.ts";
+import type { RetiredSeries, RetirementAges } from "./retired-series.ts";
 import type { LastValueVisitor, SeriesDictionary } from "./series-dictionary.ts";
 import type { SeriesFilter } from "./series-filter.ts";
+import { hasInstance } from "./series-limits.ts";
 import { SeriesSet } from "./series-set.ts";
 import type { SeriesTable } from "./series-table.ts";
 import { type InTurns, lookSteps, type StepBudget, sorted, turnSteps } from "./turns.ts";
@@ -59,12 +61,34 @@ export class HostState {
   readonly #table: SeriesTable;
   /** The last result of {@link HostState.endedSeries}. */
   #ended: EndedSeries | undefined;
+  readonly #retiredByHost: ReadonlyMap<string, RetiredSeries> | undefined;
 
-  /** @param host - the host's number in the table */
-  constructor(hostId: string, table: SeriesTable, host: number) {
+  /**
+   * @param host - the host's number in the table
+   * @param retiredByHost - see `Catalogue.retired`
+   */
+  constructor(
+    hostId: string,
+    table: SeriesTable,
+    host: number,
+    retiredByHost?: ReadonlyMap<string, RetiredSeries>,
+  ) {
+    this.#retiredByHost = retiredByHost;
     this.hostId = hostId;
     this.series = new SeriesSet(table, host);
     this.#table = table;
+  }
+
+  /** The host's retired series, which {@link HostState.series} lacks; undefined if none has retired. */
+  get retired(): RetiredSeries | undefined {
+    return this.#retiredByHost?.get(this.hostId);
+  }
+
+  /** Whether the host certainly has no series, not even retired ones. */
+  get isEmpty(): boolean {
+    if (this.series.size > 0) return false;
+    const { retired } = this;
+    return retired === undefined || (retired.isExact && retired.count === 0);
   }
 
   /** Sets metadata. Other keys keep their values. */
@@ -284,6 +308,26 @@ export class HostState {
     return this.#ended;
   }
 
+  /**
+   * Returns the timestamps of the last values of the series that are old enough to retire, by number. Their age is judged by the
+   * earlier of the clock and the host's newest sample, so that neither a wrong clock nor an outage retires live series. O(series).
+   */
+  retirableSeries(ages: RetirementAges, nowMs: number): Map<number, number> {
+    const atMs = Math.min(nowMs, this.lastSeenMs) + 1;
+    const ended = new EndedSeries(this.series, atMs, (visitor) => this.#visitLastValues(visitor), ages);
+    const unchecked = this.retired?.unchecked;
+    const retirable = new Map<number, number>();
+    for (const [number, lastMs] of ended.entries())
+      if (hasInstance(this.series.at(number)) && unchecked?.has(number) !== true)
+        retirable.set(number, lastMs);
+    return retirable;
+  }
+
+  /** Discards the cached result of {@link HostState.endedSeries}. */
+  forgetEndedSeries(): void {
+    this.#ended = undefined;
+  }
+
   /** Visits all last values. A series that is in several series lists has one in each. */
   #visitLastValues(visitor: LastValueVisitor): void {
     for (const seriesList of this.seriesLists) {
@@ -315,8 +359,15 @@ export class HostState {
 
   /** Drops some series, given by number, which have no last value any more; see `SeriesSet.drop`. */
   dropSeries(numbers: ReadonlySet<number>): number[] {
+    return this.#drop((number) => numbers.has(number));
+  }
+
+  #drop(isDropped: (number: number) => boolean, max?: number): number[] {
     this.#ended = undefined;
-    return this.series.drop((number) => numbers.has(number));
+    const dropped = this.series.drop(isDropped, max);
+    const unchecked = this.retired?.unchecked;
+    if (unchecked !== undefined) for (const number of dropped) unchecked.delete(number);
+    return dropped;
   }
 
   /** Forgets last values from before a timestamp, but not their series. @returns whether there were any */
@@ -334,9 +385,8 @@ export class HostState {
 
   /** Drops up to `max` series that have no last value; see `SeriesSet.drop`. */
   dropUnseen(max: number): number[] {
-    this.#ended = undefined;
     const seen = this.#withValueSince(Number.NEGATIVE_INFINITY);
-    return this.series.drop((number) => !seen.has(number), max);
+    return this.#drop((number) => !seen.has(number), max);
   }
 
   /** Moves the last values of a series list that is being dropped to {@link HostState.unlistedLatest}. */

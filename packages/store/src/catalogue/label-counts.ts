@@ -1,6 +1,6 @@
 import { isUnlistedHost } from "../internal-hosts.ts";
 import { type Label, noInstance, type Series } from "../sample/sample.ts";
-import type { LabelCounts } from "../store.ts";
+import type { HostSeries, LabelCounts } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import { type HostArchive, readEnd } from "./host-archive.ts";
 import { LabelTally } from "./label-tally.ts";
@@ -21,7 +21,7 @@ const keptValuesMax = 100_000;
 
 /**
  * Implements `MetricStore.labelCounts`. Hosts in memory are counted from the lengths of the inverted index's lists.
- * Evicted hosts are read back when they have changed.
+ * Evicted hosts are read back when they have changed. Hosts with retired series are not counted; see {@link countHost}.
  *
  * @param nextTurn - yields to the event loop
  */
@@ -42,6 +42,35 @@ export async function countLabels(
   return await inTurns(countAll(catalogue, evicted), breathe);
 }
 
+/** Adds all series of a host to a tally, unless they may duplicate counted ones or each other. @returns whether it did */
+export function* countHost(
+  tally: LabelTally,
+  { hostId, series }: HostSeries,
+  budget: StepBudget,
+): InTurns<boolean> {
+  const own = instancesOf(hostId, series);
+  const counted = tally.byLabel.get("instance");
+  // The tally has no entry for the series that PromQL shows without an instance.
+  const hasEmpty = (): boolean =>
+    [...(counted?.values() ?? [])].reduce((sum, one) => sum + one.series, 0) < tally.series;
+  const isTaken = (value: string): boolean => (value === "" ? hasEmpty() : counted?.has(value) === true);
+  if (isUnlistedHost(hostId) || new Set(own).size < own.length || own.some(isTaken)) return false;
+  for (const one of series) {
+    tally.addSeries(hostId, one);
+    if (budget.isOver(keySteps)) yield;
+  }
+  return true;
+}
+
+/** Returns the value of `instance` that PromQL shows, for each distinct stored one. */
+function instancesOf(hostId: string, series: readonly Series[]): string[] {
+  return [...new Set(series.map(storedInstanceOf))].map((value) => shownInstance(value ?? hostId));
+}
+
+function isUncounted({ retired }: Catalogue, hostId: string): boolean {
+  return isUnlistedHost(hostId) || retired.has(hostId);
+}
+
 async function countEvicted(
   catalogue: Catalogue,
   all: readonly string[],
@@ -52,12 +81,12 @@ async function countEvicted(
   if (known !== undefined) return known;
   const tally = new LabelTally();
   const instances = new Set<string>();
-  const otherHostIds = all.filter(isUnlistedHost);
-  const hostIds = all.filter((hostId) => !isUnlistedHost(hostId));
+  const otherHostIds = all.filter((hostId) => isUncounted(catalogue, hostId));
+  const hostIds = all.filter((hostId) => !isUncounted(catalogue, hostId));
   for (let begin = 0, end = 0; begin < hostIds.length; begin = end) {
     end = readEnd(catalogue, hostIds, begin);
     for (const { hostId, series } of await archive.seriesOf(hostIds.slice(begin, end), [])) {
-      const own = [...new Set(series.map(storedInstanceOf))].map((value) => shownInstance(value ?? hostId));
+      const own = instancesOf(hostId, series);
       if (new Set(own).size < own.length || own.some((value) => instances.has(value))) {
         otherHostIds.push(hostId);
         continue;
@@ -113,13 +142,13 @@ function* countAll(catalogue: Catalogue, evicted: EvictedCounts): InTurns<LabelC
   return { tally, otherHostIds: [...others, ...evicted.otherHostIds].sort() };
 }
 
-/** Returns the hosts in memory that are not counted: those of rules, and those that share a value of `instance` with another. */
+/** Returns the hosts in memory that are not counted: those of rules, with retired series, or with another's `instance`. */
 function otherHosts(catalogue: Catalogue, ofEvicted: ReadonlySet<string>): Set<string> {
   const { table } = catalogue;
-  const others = new Set(catalogue.hostIds().filter(isUnlistedHost));
+  const others = new Set(catalogue.hostIds().filter((hostId) => isUncounted(catalogue, hostId)));
   const taken = new Set<string>();
   const take = (hostId: string, value: string): void => {
-    if (isUnlistedHost(hostId)) return;
+    if (isUncounted(catalogue, hostId)) return;
     if (taken.has(value) || ofEvicted.has(value)) others.add(hostId);
     taken.add(value);
   };

@@ -357,8 +357,15 @@ export class SeriesDictionary {
     return oldestMs;
   }
 
-  /** Yields the last values as canonical fragments in one new buffer. Several may have the same timestamp. O(bytes). */
-  *fragments(): Generator<{ readonly timestampMs: number; readonly bytes: Uint8Array }> {
+  /**
+   * Yields the last values as canonical fragments in one new buffer. Several may have the same timestamp. O(bytes).
+   *
+   * @param apart - the numbers of series that share no fragment with other series; `isApart` marks their fragments
+   */
+  *fragments(
+    apart?: ReadonlySet<number>,
+  ): Generator<{ readonly timestampMs: number; readonly bytes: Uint8Array; readonly isApart?: true }> {
+    const isApart = (slot: number): boolean => apart?.has(this.numberAt(slot)) === true;
     const own = this.#slots;
     let size = spareBytes;
     for (let slot = 0; slot < this.#size; slot++) size += this.sizeOf(slot) + valueBytesMax;
@@ -369,8 +376,8 @@ export class SeriesDictionary {
       end = this.write(slot, view, end, own[at + field.low], own[at + field.high]);
       const timestampMs = this.#lastMs[slot]!;
       const goesOn = slot + 1 < this.#size && own[at + fields + field.follows] === 1;
-      if (goesOn && this.#lastMs[slot + 1] === timestampMs) continue;
-      yield { timestampMs, bytes: target.subarray(start, end) };
+      if (goesOn && this.#lastMs[slot + 1] === timestampMs && isApart(slot) === isApart(slot + 1)) continue;
+      yield { timestampMs, bytes: target.subarray(start, end), ...(isApart(slot) && { isApart: true }) };
       start = end;
     }
   }

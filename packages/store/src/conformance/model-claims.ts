@@ -31,6 +31,9 @@ const programs: readonly (readonly string[])[] = Array.from({ length: 12 }, (_, 
   i < 6 ? [`m${i}`, `n${i}`] : ["shared", `m${i % 6}`, `own_${i}`],
 );
 
+/** The metrics whose series have a label `instance`, as scraped ones do. Some programs have only those, and some have both kinds. */
+const scraped = /^(m[0-3]|n[0-2]|n5|own_[67])$/;
+
 /** Compares a store with `MemoryStore` on random sequences of operations. */
 export function modelClaims(subject: Subject): void {
   const { seed, histories } = subject;
@@ -140,7 +143,14 @@ class History {
   async #trim(): Promise<void> {
     this.#trimmedMs += Math.floor(this.#random() * 2 * blockMs);
     this.#note(`trim before ${this.#trimmedMs - t0}`);
+    await this.#settleCounts();
     expect(await this.#store.trim(this.#trimmedMs)).toEqual(await this.#model.trim(this.#trimmedMs));
+    this.#mayHaveDeletedKinds ||= this.#subject.retiresSeries;
+  }
+
+  /** Makes a store that retires series look up those that have resumed, and retire more. */
+  async #settleCounts(): Promise<void> {
+    if (this.#subject.retiresSeries) await this.#store.pack(allTime.endMs);
   }
 
   /** Deletes while the store packs. */
@@ -157,6 +167,9 @@ class History {
     await Promise.all([packs && this.#store.pack(endMs + 2 * blockMs), this.#store.deleteSamples!(deletion)]);
     await this.#model.deleteSamples(deletion);
     this.#hasDeleted = true;
+    if (!this.#subject.retiresSeries) return;
+    this.#mayHaveDeletedKinds = true;
+    await Promise.all([this.#store.trim(this.#trimmedMs), this.#model.trim(this.#trimmedMs)]);
   }
 
   /** Exports everything into new stores, and continues with those. */
@@ -169,7 +182,7 @@ class History {
     await moveAll(this.#model, model);
     this.#store = store;
     this.#model = model;
-    this.#mayHaveDeletedKinds = this.#hasDeleted;
+    this.#mayHaveDeletedKinds ||= this.#hasDeleted;
   }
 
   async #importOwn(): Promise<void> {
@@ -217,6 +230,7 @@ class History {
   }
 
   async #compare(): Promise<void> {
+    await this.#settleCounts();
     const contents = [await contentsOf(this.#store, hostIds), await contentsOf(this.#model, hostIds)];
     const [actual, expected] = this.#mayHaveDeletedKinds ? contents.map(withoutKinds) : contents;
     expect(actual).toEqual(expected);
@@ -252,7 +266,8 @@ class History {
     return names.map((name) => {
       const flags = this.#chance(0.1) ? 1 : 0;
       const kind = this.#chance(0.05) ? Kind.gauge : Kind.counter;
-      return { ...sampleOfBits(name, this.#pick(doubleClasses), flags), kind };
+      const labels = scraped.test(name) ? [{ name: "instance", value: "i" }] : [];
+      return { ...sampleOfBits(name, this.#pick(doubleClasses), flags), kind, labels };
     });
   }
 

@@ -23,6 +23,11 @@ export interface StoreFixture {
   now?(): number;
   /** Whether the store applies a `Reduction` to packed samples. The suite then fails if it does not. Default false. */
   readonly reduces?: boolean;
+  /**
+   * Whether the store finds ended series by their samples. Such a series may then lose the kind of a removed sample, count twice
+   * from its resumption to the next `pack`, and be removed by a delete that leaves it only samples past retention. Default false.
+   */
+  readonly retiresSeries?: boolean;
   /** The seed of the first random history. A failure names the seed that reproduces it. Default 1. */
   readonly seed?: number;
   /** The number of random histories. Default 10. Each makes about ten writes and reads everything several times. */
@@ -33,6 +38,7 @@ export interface StoreFixture {
 export class Subject {
   readonly canReopen: boolean;
   readonly reduces: boolean;
+  readonly retiresSeries: boolean;
   readonly seed: number;
   readonly histories: number;
   readonly #fixture: StoreFixture;
@@ -43,6 +49,7 @@ export class Subject {
     this.#fixture = fixture;
     this.canReopen = fixture.reopen !== undefined;
     this.reduces = fixture.reduces ?? false;
+    this.retiresSeries = fixture.retiresSeries ?? false;
     this.seed = fixture.seed ?? 1;
     this.histories = fixture.histories ?? 10;
   }

@@ -1,0 +1,204 @@
+/** Completes the catalogue's results with retired series. The catalogue is always read first, so a series that retires meanwhile is found. */
+import { nextQueryTurn } from "@mon/base/internal";
+import {
+  type CompiledMatchers,
+  compareSamples,
+  type HostLatest,
+  type HostSeries,
+  type Kind,
+  type LabelCounts,
+  type LatestSample,
+  type MetricEntry,
+  type Series,
+  type SeriesSelector,
+  seriesKey,
+} from "@mon/store";
+import {
+  countLabels,
+  type HostArchive,
+  listMetricsInTurns,
+  MetricTally,
+  selectSeriesInTurns,
+} from "@mon/store/driver";
+import { countHost, inTurns, isKeyBefore, StepBudget, sortedInTurns } from "@mon/store/internal";
+import { type RetiredSearchDeps, searchRetired } from "./retired-search.ts";
+
+export interface RetiredReadDeps extends RetiredSearchDeps {
+  readonly stored: HostArchive;
+}
+
+/** Hosts are completed together until they have this many series, because each search reads the indexes of all segments. */
+const seriesPerPage = 131_072;
+
+/** The series of one host by key, so that those of the segments can be folded with the catalogue's. */
+class FoldedSeries<T extends Series> {
+  readonly byKey = new Map<string, T>();
+
+  static async of<T extends Series>(series: readonly T[] = []): Promise<FoldedSeries<T>> {
+    const folded = new FoldedSeries<T>();
+    for (const [index, one] of series.entries()) {
+      folded.byKey.set(seriesKey(one), one);
+      if (index % 4_096 === 4_095) await nextQueryTurn();
+    }
+    return folded;
+  }
+
+  /** Whether a series is missing, or has a smaller kind than the known one (R4). */
+  isNew(series: Series): boolean {
+    return series.kind < (this.byKey.get(seriesKey(series))?.kind ?? Number.POSITIVE_INFINITY);
+  }
+
+  sorted(signal?: AbortSignal): Promise<T[]> {
+    return inTurns(sortedInTurns([...this.byKey.values()], isKeyBefore, new StepBudget()), () =>
+      nextQueryTurn(signal),
+    );
+  }
+}
+
+/** Adds the last values of retired series to those that the catalogue has given for `hostIds`. */
+export async function latestWithRetired(
+  deps: RetiredSearchDeps,
+  listed: readonly HostLatest[],
+  hostIds: readonly string[],
+  matchers: CompiledMatchers | undefined,
+  sinceMs: number | undefined,
+): Promise<readonly HostLatest[]> {
+  const { catalogue } = deps;
+  const isReached = (hostId: string): boolean =>
+    (catalogue.retired.get(hostId)?.untilMs ?? Number.NaN) >= (sinceMs ?? Number.NEGATIVE_INFINITY);
+  if (catalogue.retired.size === 0 || !hostIds.some(isReached)) return listed;
+  const byHost = new Map(listed.map((host) => [host.hostId, host]));
+  const folds = new Map<string, FoldedSeries<LatestSample>>();
+  for await (const batch of searchRetired(deps, { hostIds, matchers: matchers?.source, sinceMs })) {
+    const { hostId } = batch;
+    const folded = folds.get(hostId) ?? (await FoldedSeries.of(byHost.get(hostId)?.samples));
+    folds.set(hostId, folded);
+    const untilMs = catalogue.retired.get(hostId)?.untilMs ?? Number.POSITIVE_INFINITY;
+    // A late sample of a retired series gives it an older last value in the catalogue (R19).
+    const wanted = batch.all.filter(({ series }) => {
+      const known = folded.byKey.get(seriesKey(series));
+      return known === undefined || known.timestampMs <= untilMs || series.kind < known.kind;
+    });
+    for (const sample of await batch.lastValues(wanted)) {
+      const key = seriesKey(sample);
+      folded.byKey.set(key, foldLastValues(sample, folded.byKey.get(key) ?? sample));
+    }
+  }
+  for (const [hostId, folded] of folds) {
+    const host = byHost.get(hostId) ?? catalogue.host(hostId) ?? catalogue.evicted.get(hostId);
+    if (host !== undefined && folded.byKey.size > 0)
+      byHost.set(hostId, { hostId, lastSeenMs: host.lastSeenMs, samples: await folded.sorted() });
+  }
+  return hostIds.flatMap((hostId) => byHost.get(hostId) ?? []);
+}
+
+function foldLastValues(a: LatestSample, b: LatestSample): LatestSample {
+  const order = a.timestampMs - b.timestampMs || compareSamples(a, b);
+  return { ...(order > 0 ? a : b), kind: Math.min(a.kind, b.kind) as Kind };
+}
+
+/** Lists the selected series of the catalogue and the retired ones, in order of host id. */
+export async function* seriesWithRetired(
+  deps: RetiredReadDeps,
+  selector: SeriesSelector,
+): AsyncGenerator<HostSeries> {
+  const { retired } = deps.catalogue;
+  let page: HostSeries[] = [];
+  let series = 0;
+  let after = "";
+  for await (const host of catalogueSeries(deps, selector)) {
+    page.push(host);
+    series += host.series.length + (retired.get(host.hostId)?.count ?? 0);
+    if (retired.size > 0 && series < seriesPerPage) continue;
+    yield* retired.size === 0 ? page : await completePage(deps, selector, page, after, host.hostId);
+    [page, series, after] = [[], 0, host.hostId];
+  }
+  yield* await completePage(deps, selector, page, after);
+}
+
+function catalogueSeries(
+  { catalogue, stored }: RetiredReadDeps,
+  selector: SeriesSelector,
+): AsyncGenerator<HostSeries> {
+  return selectSeriesInTurns(catalogue, selector, () => nextQueryTurn(selector.signal), stored);
+}
+
+/** Adds the retired series of the hosts whose ids follow `after`, up to `last`. */
+async function completePage(
+  deps: RetiredSearchDeps,
+  selector: SeriesSelector,
+  page: readonly HostSeries[],
+  after: string,
+  last?: string,
+): Promise<HostSeries[]> {
+  const { matchers, range, signal } = selector;
+  const hostIds = hostsWithRetired(deps, selector).filter(
+    (id) => id > after && (last === undefined || id <= last),
+  );
+  const byHost = new Map(page.map(({ hostId, series }) => [hostId, series]));
+  const folds = new Map<string, FoldedSeries<Series>>();
+  for await (const batch of searchRetired(deps, { hostIds, matchers, sinceMs: range?.startMs, signal })) {
+    const folded = folds.get(batch.hostId) ?? (await FoldedSeries.of(byHost.get(batch.hostId)));
+    folds.set(batch.hostId, folded);
+    for (const { series } of await batch.confirm(batch.all.filter((one) => folded.isNew(one.series))))
+      folded.byKey.set(seriesKey(series), series);
+  }
+  for (const [hostId, folded] of folds)
+    if (folded.byKey.size > 0) byHost.set(hostId, await folded.sorted(signal));
+  return [...byHost.keys()].sort().map((hostId) => ({ hostId, series: byHost.get(hostId)! }));
+}
+
+/** Returns the hosts of a selector whose retired series may have samples in its range. */
+function hostsWithRetired({ catalogue }: RetiredSearchDeps, { hostIds, range }: SeriesSelector): string[] {
+  return [...new Set(hostIds ?? catalogue.retired.keys())].filter((hostId) => {
+    const retired = catalogue.retired.get(hostId);
+    if (retired === undefined || range === undefined) return retired !== undefined;
+    const { firstSeenMs } = catalogue.host(hostId) ?? catalogue.evicted.get(hostId)!;
+    return retired.untilMs >= range.startMs && firstSeenMs <= range.endMs;
+  });
+}
+
+/** Implements `MetricStore.metrics`. It holds the catalogue's series of the hosts with retired ones, and only counts the latter. */
+export async function metricsWithRetired(
+  deps: RetiredReadDeps,
+  selector: SeriesSelector,
+): Promise<MetricEntry[]> {
+  const { matchers, range, signal } = selector;
+  const listed = await listMetricsInTurns(deps.catalogue, selector, () => nextQueryTurn(signal), deps.stored);
+  const hostIds = hostsWithRetired(deps, selector);
+  if (hostIds.length === 0) return listed;
+  const folds = new Map<string, FoldedSeries<Series>>();
+  for await (const { hostId, series } of catalogueSeries(deps, { ...selector, hostIds }))
+    folds.set(hostId, await FoldedSeries.of(series));
+  const tally = new MetricTally();
+  for await (const batch of searchRetired(deps, { hostIds, matchers, sinceMs: range?.startMs, signal })) {
+    const folded = folds.get(batch.hostId);
+    for (const { series } of await batch.confirm(
+      batch.all.filter((one) => folded?.isNew(one.series) ?? true),
+    ))
+      tally.add(series, folded?.byKey.has(seriesKey(series)) ? 0 : 1);
+  }
+  const byName = Map.groupBy([...listed, ...tally.entries()], ({ name }) => name);
+  return [...byName.keys()].sort().map((name) => byName.get(name)!.reduce(sumOfMetrics));
+}
+
+function sumOfMetrics(a: MetricEntry, b: MetricEntry): MetricEntry {
+  const labelNames = [...new Set([...a.labelNames, ...b.labelNames])].sort();
+  return { name: a.name, kind: Math.min(a.kind, b.kind) as Kind, series: a.series + b.series, labelNames };
+}
+
+/** Implements `MetricStore.labelCounts`. */
+export async function labelCountsWithRetired(
+  deps: RetiredReadDeps,
+  signal?: AbortSignal,
+): Promise<LabelCounts> {
+  const { catalogue, stored } = deps;
+  const breathe = (): Promise<void> => nextQueryTurn(signal);
+  const { tally, otherHostIds } = await countLabels(catalogue, stored, breathe, signal);
+  const others = new Set(otherHostIds);
+  const hostIds = otherHostIds.filter((hostId) => catalogue.retired.has(hostId));
+  const budget = new StepBudget();
+  for await (const host of seriesWithRetired(deps, { hostIds, ...(signal && { signal }) }))
+    if (await inTurns(countHost(tally, host, budget), breathe)) others.delete(host.hostId);
+  return { tally, otherHostIds: [...others] };
+}
