@@ -61,7 +61,7 @@ export function fitToMemory(
 
 /** The store holds up to three generations in memory: one being written, one being flushed, and one still in use by readers. */
 const generationsMax = 3;
-/** Memory used per byte of reports in a generation, including its index and the output of its flush. */
+/** Memory used per byte of reports in a generation, including the output of its flush. Its index counts towards its size. */
 const generationFactor = 1.4;
 
 /** Total cache memory per byte of `cacheBytes`: 1 for LevelDB's block cache, plus 1.5 for the segment caches. */
@@ -70,8 +70,8 @@ const segmentCacheFactor = 2.5;
 const layoutCacheFactor = 4.5;
 
 /**
- * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes running queries, the
- * worker threads, and the program's code.
+ * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes
+ * {@link queryMemoryBoundsBytes}, the threads that flush and merge, and the program's code.
  *
  * @param inFlightBytesMax - the limit on bytes of reports that are accepted but not stored yet
  */
@@ -85,4 +85,20 @@ export function memoryBoundsBytes({ intake, query, store }: BrokerConfig, inFlig
       : 0;
   const ofIntake = inFlightBytesMax + intake.dedupBytesMax + layoutCacheFactor * layoutBytesMax();
   return Math.round(getHeapStatistics().heap_size_limit + ofIntake + ofStore + query.cacheBytesMax);
+}
+
+/** The memory of a query worker without its caches: its code and its young generation. */
+const workerBytes = 80 * MiB;
+/** A worker's caches of indexes and blocks, per byte of `cacheBytes`. */
+const workerCacheFactor = 1.5;
+
+/**
+ * Returns an upper bound on the memory of running queries and of their workers.
+ *
+ * @param workersMax - the number of workers that queries may use; unless it is 0, rules have one more
+ */
+export function queryMemoryBoundsBytes({ query, store }: BrokerConfig, workersMax: number): number {
+  const cacheBytes = store.kind === "level" ? workerCacheFactor * store.level.cacheBytes : 0;
+  const workers = workersMax === 0 ? 0 : workersMax + 1;
+  return Math.round((query.memoryBytesMax ?? 0) + workers * (workerBytes + cacheBytes));
 }

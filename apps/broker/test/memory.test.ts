@@ -1,6 +1,6 @@
 import { brokerSchema, loadConfig } from "@mon/config";
 import { describe, expect, it } from "vitest";
-import { fitToMemory, memoryBoundsBytes } from "../src/memory.ts";
+import { fitToMemory, memoryBoundsBytes, queryMemoryBoundsBytes } from "../src/memory.ts";
 
 const MiB = 1024 * 1024;
 const defaults = { nodeId: "a" };
@@ -34,5 +34,13 @@ describe("caches and buffers", () => {
     const [large, small] = [65_536, 512].map((size) => memoryBoundsBytes(fitToMemory(loaded, size * MiB), 0));
     // The terms are: deduplicator, three generations, LevelDB and segment caches, two write buffers, and the query cache.
     expect((large! - small!) / MiB).toBeCloseTo(24 + 3 * 1.4 * 24 + 2.5 * 112 + 2 * 12 + 56, 3);
+  });
+
+  it("count for each query worker, in addition to the memory of queries", () => {
+    const config = fitToMemory(loadConfig(brokerSchema, { defaults }), 65_536 * MiB);
+    expect([0, 2].map((workers) => queryMemoryBoundsBytes(config, workers) / MiB)).toEqual([
+      1_024,
+      1_024 + 3 * (80 + 1.5 * 128),
+    ]);
   });
 });

@@ -456,6 +456,7 @@ describe("AdminService, health and reflection", { timeout }, () => {
     expect(after.store!.hosts).toBeGreaterThan(0n);
     expect(after.process!.memoryLimitBytes).toBeGreaterThan(after.process!.residentBytes);
     expect(after.process!.memoryBoundsBytes).toBeGreaterThan(after.process!.heapBytes);
+    expect(after.process!.queryMemoryBoundsBytes).toBeGreaterThan(0n);
     expect(after.intake!.ackLatency!.p99Ms).toBeGreaterThanOrEqual(after.intake!.ackLatency!.p50Ms);
   });
 

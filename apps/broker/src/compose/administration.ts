@@ -138,6 +138,7 @@ function createBrokerAdmin(context: Context, deps: AdministrationDeps): CallerSe
     ha: () => deps.ingestion.haPairs.facts(),
     clusterId: () => cluster?.state.clusterId ?? "",
     memoryBoundsBytes: memoryBoundsBytes(config, budget.max + peerBudget.max),
+    queryMemoryBoundsBytes: deps.queries.memoryBoundsBytes,
   });
 }
 

@@ -17,6 +17,7 @@ import {
   readAccess,
   UsageNode,
 } from "@mon/server/prometheus-api";
+import { queryMemoryBoundsBytes } from "../memory.ts";
 import { queryWorkersMax, startQueryWorker } from "../query-workers.ts";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -36,6 +37,8 @@ export interface Queries {
     "query" | "promql" | "metadata" | "export" | "usage" | "changes" | "queryActivity"
   >;
   readonly routes: Routes;
+  /** Returns the most memory that queries and their workers may hold with the current settings. */
+  readonly memoryBoundsBytes: () => number;
   /** The RPC that counts stored samples, which `monctl import` uses to verify an import. */
   readonly countSamples: ReturnType<typeof createCountSamples>;
   configure(config: BrokerConfig): void;
@@ -100,6 +103,7 @@ export function composeQueries(context: Context, { time, health, storage, ingest
 
   return {
     deps,
+    memoryBoundsBytes: () => queryMemoryBoundsBytes({ ...config, query: limits }, workers.sizeMax()),
     parts,
     activity,
     usage,

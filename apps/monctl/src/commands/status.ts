@@ -183,7 +183,10 @@ function statusRows(status: Status): string[][] {
             [
               "process",
               "memory at most",
-              `${bytes(process.memoryBoundsBytes)} of ${bytes(process.memoryLimitBytes)}`,
+              `${bytes(process.memoryBoundsBytes + process.queryMemoryBoundsBytes)} of ${bytes(process.memoryLimitBytes)}` +
+                (process.queryMemoryBoundsBytes === 0n
+                  ? ""
+                  : `, with ${bytes(process.queryMemoryBoundsBytes)} for queries`),
             ],
           ]),
       ["process", "processor time", formatDuration(process.cpuSeconds * 1_000)],
@@ -304,6 +307,7 @@ function statusDocument(status: Status): Record<string, unknown> {
       eventLoopDelayP99Ms: process.eventLoopDelayP99Ms,
       memoryLimitBytes: jsonInteger(process.memoryLimitBytes),
       memoryBoundsBytes: jsonInteger(process.memoryBoundsBytes),
+      queryMemoryBoundsBytes: jsonInteger(process.queryMemoryBoundsBytes),
     },
   };
 }

@@ -15,6 +15,8 @@ import { type SeriesList, SeriesLists } from "./series-lists.ts";
 
 /** Indexing reads every byte, so a longer series counts as the work of several. */
 const usualSeriesBytes = 128;
+/** The approximate memory of a host, of each of its lists, of each name in the postings of such a list, and of a row. */
+const indexBytes = { host: 1_200, list: 40, name: 8, row: 32 } as const;
 
 /** Indexes the hosts of one generation. */
 export class GenerationIndex implements ViewedEntries {
@@ -26,12 +28,18 @@ export class GenerationIndex implements ViewedEntries {
   readonly #listOfLayout = new WeakMap<Layout, SeriesList>();
   readonly #listOfNumber: (SeriesList | undefined)[] = [];
   readonly #views: DataView[] = [];
+  #hostBytes = 0;
 
   /** @param catalogue - has the series that need not be decoded */
   constructor(entries: GenerationEntries, catalogue?: Catalogue) {
     this.entries = entries;
     this.#lists = new SeriesLists(catalogue);
     this.names = this.#lists.names;
+  }
+
+  /** The approximate memory of the lists and of the hosts' indexes, without the catalogue's series. */
+  get memoryBytes(): number {
+    return this.#lists.memoryBytes + this.#hostBytes;
   }
 
   viewOf(buffer: number): DataView {
@@ -55,7 +63,9 @@ export class GenerationIndex implements ViewedEntries {
       // Another query may have added it meanwhile.
       if (entry <= host.lastEntry) continue;
       const known = host.listedSeries;
+      const rows = host.rowCount;
       this.#addEntry(host, entry);
+      this.#hostBytes += (rows === 0 ? indexBytes.host : 0) + indexBytes.row * (host.rowCount - rows);
       host.lastEntry = entry;
       const listed = host.listedSeries - known;
       const bytes = listed === 0 ? 0 : entries.places[placeNumbers * entry + 2]!;
@@ -92,6 +102,7 @@ export class GenerationIndex implements ViewedEntries {
     const known = host.lists.length;
     const index = host.indexOf(list);
     if (index < known) return index;
+    this.#hostBytes += indexBytes.list + (indexBytes.name * list.names.length) / 2;
     const { targetLabels } = list;
     for (const number of typeof targetLabels === "number" ? [targetLabels] : targetLabels) {
       if (host.targets.has(number)) continue;

@@ -75,6 +75,8 @@ export class Generation {
   /** The part of {@link bytes} that series definitions take, and their number. */
   definedBytes = 0;
   definedSeries = 0;
+  /** The approximate memory of the index that queries have built of it. */
+  indexBytes = 0;
   minMs: number = Number.POSITIVE_INFINITY;
   /** The earliest and the latest end among the blocks that it has samples of. */
   minBlockEndMs: number = Number.POSITIVE_INFINITY;

@@ -146,6 +146,7 @@ class HeadIndex {
     for (const work of this.#index.extend(host, written.last, count)) {
       while (lists < host.lists.length) this.#postNames(host, lists++);
       if (targets < host.targets.size) this.#postTargets(host, targets);
+      this.#generation.indexBytes = this.#index.memoryBytes;
       yield work;
       // Another query may have added and posted more meanwhile.
       [lists, targets] = [host.lists.length, host.targets.size];

@@ -2,6 +2,10 @@ import { decodeSamples, type Kind, type Label, type Series } from "@mon/store";
 import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import { ByteTable } from "../segments/byte-table.ts";
 
+/** The approximate memory of a series or of an array of labels, and of a label without its text. */
+const objectBytes = 48;
+const labelBytes = 72;
+
 /** Decodes the series of canonical samples that no catalogue has. Each distinct name and label is decoded once, and is then shared. */
 export class SeriesDecoder {
   readonly #fields = new ByteTable();
@@ -11,6 +15,12 @@ export class SeriesDecoder {
   #lastLabels: readonly Label[] = [];
   readonly #lastNumbers: number[] = [];
   readonly #labels: Label[] = [];
+  #seriesBytes = 0;
+
+  /** The approximate memory of all that it has decoded. */
+  get memoryBytes(): number {
+    return 2 * this.#fields.memoryBytes + labelBytes * this.#decoded.length + this.#seriesBytes;
+  }
 
   /** Returns the series of the sample in [`start`, `end`). */
   decode(bytes: Uint8Array, view: DataView, start: number, end: number, kind: Kind): Series {
@@ -43,6 +53,7 @@ export class SeriesDecoder {
       at = next;
     }
     if (!isSame || count !== last.length) this.#lastLabels = labels.slice(0, count);
+    this.#seriesBytes += objectBytes + (this.#lastLabels === last ? 0 : objectBytes + 8 * count);
     return { name: this.#decoded[name]!.value, labels: this.#lastLabels, kind };
   }
 }

@@ -26,6 +26,10 @@ export function targetLabelsAt({ targetLabels }: SeriesList, place: number): num
   return typeof targetLabels === "number" ? targetLabels : targetLabels[place]!;
 }
 
+/** The approximate memory of a list without series, and of each place with its name and its offsets. */
+const listBytes = 700;
+const placeBytes = 24;
+
 /**
  * Makes the lists of one generation. They refer to the series of the catalogue instead of copying their labels. Those objects never
  * change, so a list stays valid when the catalogue evicts, retires or renumbers its series.
@@ -39,10 +43,15 @@ export class SeriesLists {
   readonly #decoder = new SeriesDecoder();
   #lastTarget = partOf("", []);
   #lastCommon: readonly Label[] = [];
+  #listBytes = 0;
 
   /** @param catalogue - without it, all series are decoded */
   constructor(catalogue: Catalogue | undefined) {
     this.#catalogue = catalogue;
+  }
+
+  get memoryBytes(): number {
+    return this.#listBytes + this.#decoder.memoryBytes;
   }
 
   /** @param hostId - the host whose definitions these are; undefined for a layout, which hosts share */
@@ -78,6 +87,7 @@ export class SeriesLists {
       else series[place] = known.kind === kind ? known : { name: known.name, labels: known.labels, kind };
       start = end;
     }
+    this.#listBytes += listBytes + placeBytes * count;
     return {
       series,
       names: this.#namesOf(series),

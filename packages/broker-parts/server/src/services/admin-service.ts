@@ -61,6 +61,8 @@ export interface AdminDeps {
   readonly budget: ByteBudget;
   /** The sum of the broker's memory limits, in bytes. */
   readonly memoryBoundsBytes: number;
+  /** Returns the sum of the limits of queries and their workers, which is not part of `memoryBoundsBytes`. */
+  readonly queryMemoryBoundsBytes?: () => number;
   readonly telemetry: Telemetry;
   readonly availability: BrokerAvailability;
   readonly clock: Clock;
@@ -189,7 +191,7 @@ function segmentStatus(segments: NonNullable<StoreStats["segments"]>) {
   };
 }
 
-function processStatus({ telemetry, memoryBoundsBytes }: AdminDeps) {
+function processStatus({ telemetry, memoryBoundsBytes, queryMemoryBoundsBytes }: AdminDeps) {
   const memory = process.memoryUsage();
   const { user, system } = process.cpuUsage();
   return {
@@ -200,5 +202,6 @@ function processStatus({ telemetry, memoryBoundsBytes }: AdminDeps) {
     eventLoopDelayP99Ms: telemetry.eventLoopDelayP99Ms,
     memoryLimitBytes: BigInt(memoryLimitBytes()),
     memoryBoundsBytes: BigInt(memoryBoundsBytes),
+    queryMemoryBoundsBytes: BigInt(queryMemoryBoundsBytes?.() ?? 0),
   };
 }
