@@ -1,3 +1,6 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
 import type { LevelStore, LevelStoreDeps } from "@mon/level-store";
 import {
   allTime,
@@ -221,6 +224,17 @@ describe("retired series", () => {
       }
     },
   );
+
+  it("are read from a stored directory, with trimmed and unchecked ones (R6)", async () => {
+    const directory = await temporaryDirectory();
+    const fixture = join(import.meta.dirname, "fixtures", "retired-series.tar.gz");
+    await promisify(execFile)("tar", ["-xzf", fixture, "-C", directory]);
+    const store = await open(directory);
+    expect(await store.stats()).toMatchObject({ series: 240, retiredSeries: 200, damage: [] });
+    await flush(store);
+    const model = await modelOf(...history, scrape(nowMs, "marked", 30));
+    expect([await retiredOf(store), await listsOf(store)]).toEqual([170, await listsOf(model)]);
+  });
 
   it("are trimmed by their last value, and keep their host until then", async () => {
     const [store, model] = [await open(), await modelOf(...history)];
