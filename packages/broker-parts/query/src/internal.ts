@@ -1,0 +1,3 @@
+/** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
+
+export type { OwnCopy } from "./query-view.ts";
