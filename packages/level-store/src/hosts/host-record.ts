@@ -3,6 +3,7 @@ import {
   decodeSamples,
   encodeSamples,
   type Kind,
+  type Label,
   type LatestSample,
   type Sample,
   type Series,
@@ -23,6 +24,7 @@ import { isOldEnough, type RetiredOutline, RetiredSeries, type RetirementAges } 
 import { getInteger, hostKey, putInteger, space, viewOf } from "../database/key.ts";
 import { jsonOfPayload, jsonPayload } from "../database/record.ts";
 import { free } from "../memory.ts";
+import { RecordDecoder } from "./record-decoder.ts";
 
 /** Samples of one timestamp. */
 interface Instant {
@@ -100,16 +102,18 @@ export function restoreHostState(catalogue: Catalogue, hostId: string, payload: 
   let listsLeft = view.getUint32(8);
   const instants = [...instantsOf(payload)];
   const retired = decodeRetired(instants);
+  const decoder = new RecordDecoder();
+  const decode = (bytes: Uint8Array): Sample[] => decoder.decode(bytes);
   for (const { timestampMs, bytes } of instants) {
     const isList = listsLeft-- > 0;
     if (bytes.length === 0) {
       // From here on, the catalogue notes new series as unchecked.
       if (retired !== undefined) catalogue.retired.set(hostId, new RetiredSeries(retired));
     } else if (beginsWithInstance(bytes) || host.retired !== undefined)
-      catalogue.admitBySeries({ hostId, timestampMs, bytes, idHigh: 0, idLow: 0 }, false);
+      catalogue.admitBySeries({ hostId, timestampMs, bytes, idHigh: 0, idLow: 0 }, false, decode);
     else if (isList) catalogue.addSeriesList(host, timestampMs, bytes);
     else {
-      for (const sample of decodeSamples(bytes)) {
+      for (const sample of decode(bytes)) {
         catalogue.addSeries(host, sample);
         foldLatest(host, { ...sample, timestampMs });
       }
@@ -131,13 +135,7 @@ export function outlineOf(hostId: string, payload: Uint8Array): StoredOutline {
   const entries = [...instantsOf(payload)];
   const instants = entries.filter(({ bytes }) => bytes.length > 0);
   const oldestMs = instants.reduce((oldest, { timestampMs }) => Math.min(oldest, timestampMs), lastSeenMs);
-  const samples = instants
-    .sort((a, b) => a.timestampMs - b.timestampMs)
-    .flatMap(({ timestampMs, bytes }) => decodeSamples(bytes).map((sample) => ({ sample, timestampMs })));
-  const last =
-    instants.length === 1
-      ? samples
-      : [...new Map(samples.map((one) => [seriesKey(one.sample), one])).values()];
+  const last = lastValuesOf(instants);
   const gone = last.filter(({ sample: { nan }, timestampMs }) =>
     endsSeries(lastSeenMs + 1, timestampMs, nan?.high, nan?.low),
   );
@@ -152,6 +150,23 @@ export function outlineOf(hostId: string, payload: Uint8Array): StoredOutline {
   const retired = decodeRetired(entries);
   const firstSeenMs = Number.NEGATIVE_INFINITY;
   return { hostId, lastSeenMs, firstSeenMs, oldestMs, series, ended, retired, countRetirable };
+}
+
+/** Returns one last value for each series. A series may be in several entries. */
+function lastValuesOf(instants: readonly Instant[]): { sample: Sample; timestampMs: number }[] {
+  const decoder = new RecordDecoder();
+  const last: { sample: Sample; timestampMs: number }[] = [];
+  /** The places in `last`, by name and by the array that the decoder shares among equal labels. */
+  const places = new Map<string, Map<readonly Label[], number>>();
+  for (const { timestampMs, bytes } of instants.toSorted((a, b) => a.timestampMs - b.timestampMs)) {
+    for (const sample of decoder.decode(bytes)) {
+      const ofName = places.get(sample.name) ?? new Map<readonly Label[], number>();
+      const place = ofName.get(sample.labels) ?? last.length;
+      places.set(sample.name, ofName.set(sample.labels, place));
+      last[place] = { sample, timestampMs };
+    }
+  }
+  return last;
 }
 
 function* instantsOf(payload: Uint8Array): Generator<Instant> {

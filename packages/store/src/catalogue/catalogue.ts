@@ -297,14 +297,19 @@ export class Catalogue {
    * host's dictionary. Only a fragment with a series that is not there is decoded.
    *
    * @param isLimited - whether to enforce the host's series limit
+   * @param decode - replaces `decodeSamples`, for bytes that are known to be valid
    * @throws {StoreError} STORE_FRAGMENT_INVALID, and then nothing has changed
    */
-  admitBySeries(fragment: Fragment, isLimited: boolean): SlotAdmission {
+  admitBySeries(
+    fragment: Fragment,
+    isLimited: boolean,
+    decode: (bytes: Uint8Array) => readonly Sample[] = decodeSamples,
+  ): SlotAdmission {
     const { hostId, timestampMs, bytes } = fragment;
     assertInstant(timestampMs);
     const known = this.#hosts.get(hostId);
     const found = (known?.dictionary ?? new SeriesDictionary()).find(bytes, fragment.seriesIdentity);
-    const samples = found.isKnown ? [] : decodeSamples(bytes);
+    const samples = found.isKnown ? [] : decode(bytes);
     const refusedSamples =
       isLimited && !found.isKnown ? this.#beyondLimit(known, samples, timestampMs) : noSamples;
     const host = known ?? this.ensureHost(hostId);
