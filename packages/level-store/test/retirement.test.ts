@@ -12,6 +12,7 @@ import {
   type MetricStore,
   SeriesRetention,
 } from "@mon/store";
+import { Level } from "level";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { Search } from "../src/query/search.ts";
 import { collect } from "./contents.ts";
@@ -234,6 +235,20 @@ describe("retired series", () => {
     await flush(store);
     const model = await modelOf(...history, scrape(nowMs, "marked", 30));
     expect([await retiredOf(store), await listsOf(store)]).toEqual([170, await listsOf(model)]);
+  });
+
+  it("stay retired when the catalogue is completed from the segments after damage", async () => {
+    const directory = await temporaryDirectory();
+    const before = await open(directory);
+    await flush(before, ...history);
+    await before.close();
+    const level = new Level(directory);
+    await level.put("mother", "a value without its checksum");
+    await level.close();
+    const store = await open(directory);
+    const { damage, retiredSeries, hostsInMemory } = await store.stats();
+    expect([damage.length > 0, retiredSeries, hostsInMemory]).toEqual([true, 200, 1]);
+    expect(await listsOf(store)).toEqual(await listsOf(await modelOf(...history)));
   });
 
   it("are trimmed by their last value, and keep their host until then", async () => {

@@ -40,7 +40,7 @@ export interface RetiredSelector {
 }
 
 /** A series of the segments that may have retired. It may also be live, or have only samples that are deleted or trimmed. */
-export interface Candidate {
+interface Candidate {
   /** It has the smallest kind of its samples. */
   readonly series: Series;
   readonly found: FoundSeries;
@@ -108,9 +108,10 @@ async function divideByName(
 ): Promise<(readonly Matcher[])[]> {
   if (parts <= 1) return [matchers];
   const onName = compileMatchers(matchers).onSeries.filter(({ label }) => label === "__name__");
-  if (literalsOf(onName)?.size === 1 || matchers.length >= matcherLimits.matchers) return [matchers];
-  const names = new Set<string>();
-  for (const segment of segments)
+  const listed = literalsOf(onName);
+  if (listed?.size === 1 || matchers.length >= matcherLimits.matchers) return [matchers];
+  const names = new Set(listed);
+  for (const segment of listed === undefined ? segments : [])
     for (const name of (await segment.readableDirectory())?.groupsOfName.keys() ?? []) names.add(name);
   const wanted = [...names].filter((name) => onName.every((condition) => condition.test(name)));
   const count = Math.max(parts, Math.ceil(wanted.length / namesMax));
@@ -127,7 +128,7 @@ export function anyOf(label: string, values: Iterable<string>): Matcher {
 }
 
 /** Some series with a label `instance` that the segments have of one host. */
-export class Candidates {
+class Candidates {
   readonly hostId: string;
   readonly all: readonly Candidate[];
   readonly #host: WantedHost["host"];
