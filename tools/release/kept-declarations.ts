@@ -133,8 +133,10 @@ function isGrowing(statement: ts.Statement): statement is Growing {
   return ts.isIntersectionTypeNode(type) && type.types[0]!.getText().startsWith('Message<"');
 }
 
+/** Protected members count too, because the compiler also compares them by their declaration. */
 function isPrivate(member: ts.ClassElement): boolean {
-  const isMarked = (ts.getCombinedModifierFlags(member) & ts.ModifierFlags.Private) !== 0;
+  const isMarked =
+    (ts.getCombinedModifierFlags(member) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0;
   return isMarked || (member.name !== undefined && ts.isPrivateIdentifier(member.name));
 }
 
