@@ -11,28 +11,7 @@ interface Difference {
 }
 
 /** A difference is permitted only if it corrects a wrong result. Empty this list when `lastRelease` changes. */
-const permitted: readonly (Difference & { readonly corrects: string })[] = [
-  {
-    path: "setting.json.changes.0.before",
-    released: "32",
-    current: "128",
-    corrects: "The default of limits.labelsMax rejected ordinary series of Kubernetes.",
-  },
-  {
-    path: "webhook gets Digest",
-    released: undefined,
-    current: { labels: { alertname: "Digest" }, annotations: { summarizes: "First" } },
-    corrects:
-      "The receivers under alerts.* never got a user's alert that had an annotation named summarizes.",
-  },
-  {
-    path: "webhook gets ManyHostsSilent b",
-    released: undefined,
-    current: expect.objectContaining({ labels: expect.objectContaining({ severity: "critical" }) }),
-    corrects:
-      "The receivers under alerts.* got nothing for five minutes after the whole fleet had stopped reporting.",
-  },
-];
+const permitted: readonly (Difference & { readonly corrects: string })[] = [];
 
 /** The paths of values that differ between two runs or versions. Only their types are compared. */
 const varying: readonly RegExp[] = [

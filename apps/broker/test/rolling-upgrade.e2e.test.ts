@@ -136,13 +136,13 @@ it("a rolling upgrade from the last release under writes loses nothing, and can 
   await expectAll();
 });
 
-it.runIf(process.env.MON_TEST === "full" && hasCommit("d5b237d"))(
-  "a member of a 0.2.0 cluster that skips a minor version exits, and can still be upgraded through the last release (P3)",
+it.runIf(process.env.MON_TEST === "full" && hasCommit("ee8a622"))(
+  "a member of a 0.3.0 cluster that skips a minor version exits, and can still be upgraded through the last release (P3)",
   { timeout },
   async () => {
     await using older = await TempDirectory.create();
     await using last = await TempDirectory.create();
-    await extractRelease("d5b237d", older.path);
+    await extractRelease("ee8a622", older.path);
     await extractRelease(lastRelease, last.path);
     await using cluster = await BrokerCluster.start([]);
     for (const nodeId of ids) {
