@@ -121,3 +121,9 @@ function pattern(text: string): RegExp {
     throw new UsageError(`--only: ${error instanceof Error ? error.message : String(error)}`);
   }
 }
+
+export function integerOption(name: string, given: unknown, min: number): number {
+  const value = Number(given);
+  if (Number.isInteger(value) && value >= min) return value;
+  throw new UsageError(`--${name}: expected an integer of at least ${min}, got ${given}`);
+}

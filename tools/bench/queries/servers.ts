@@ -47,8 +47,9 @@ export async function describePrometheus(): Promise<string> {
   return `prometheus ${/version ([\d.]+)/.exec(shown)?.[1] ?? "of unknown version"}`;
 }
 
+/** Finds the Prometheus of the tests, unless `PROMETHEUS_BIN` names another. */
 async function findPrometheus(): Promise<string> {
-  return path.join(path.dirname(await ensureProgram("promtool")), "prometheus");
+  return process.env.PROMETHEUS_BIN ?? path.join(path.dirname(await ensureProgram("promtool")), "prometheus");
 }
 
 export function startVictoriaMetrics(folder: string, flags: readonly string[]): Promise<QueryServer> {

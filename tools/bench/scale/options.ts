@@ -2,7 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { UsageError } from "../options.ts";
+import { integerOption, UsageError } from "../options.ts";
 import { storeKinds } from "./deployment.ts";
 import type { Run } from "./run.ts";
 
@@ -63,11 +63,11 @@ export interface Options extends Readonly<Record<"hold" | "json" | "write" | "he
 export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options });
   const size = (name: keyof typeof options, fallback: number, min = 1): number =>
-    integer(name, values[name] ?? fallback, min);
+    integerOption(name, values[name] ?? fallback, min);
   const script = values.program && path.resolve(process.env.INIT_CWD ?? "", values.program);
   if (script !== undefined && !fs.existsSync(script))
     throw new UsageError(`--program: ${script} does not exist`);
-  const counts = values.brokers.split(",").map((count) => integer("brokers", count, 1));
+  const counts = values.brokers.split(",").map((count) => integerOption("brokers", count, 1));
   const runs = values.store.split(",").flatMap((name): Run[] => {
     const store = storeKinds.find((kind) => kind === name);
     if (store === undefined)
@@ -87,10 +87,4 @@ export function readOptions(args: readonly string[]): Options {
     return counts.map((brokers) => ({ ...common, brokers, killsBroker: brokers >= 3 && !values["no-dead"] }));
   });
   return { ...values, runs };
-}
-
-function integer(name: string, given: unknown, min: number): number {
-  const value = Number(given);
-  if (Number.isInteger(value) && value >= min) return value;
-  throw new UsageError(`--${name}: expected an integer of at least ${min}, got ${given}`);
 }

@@ -69,6 +69,8 @@ export function differenceOf(reference: Values, got: Values, tolerance: number):
   const keys = new Set([...reference.keys(), ...got.keys()]);
   let different = 0;
   for (const key of keys) {
+    // NaN equals itself here.
+    if (Object.is(reference.get(key), got.get(key))) continue;
     const [a = Number.NaN, b = Number.NaN] = [reference.get(key), got.get(key)];
     if (!(Math.abs(a - b) <= tolerance * Math.abs(a))) different++;
   }

@@ -88,7 +88,8 @@ export async function scrapeLive(url: string, fleet: Fleet, signal: AbortSignal)
   }
 }
 
-async function send(url: string, body: Buffer): Promise<void> {
+/** Sends one request, and retries while the server is overloaded. */
+export async function send(url: string, body: Buffer): Promise<void> {
   for (let tries = 0; tries < retry.tries; tries++) {
     const response = await post(`${url}/api/v1/write`, body);
     if (response === undefined) continue;
