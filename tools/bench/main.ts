@@ -15,6 +15,10 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
   hosts: { script: "./hosts/main.ts", about: "finding and watching hosts" },
   import: { script: "./import/main.ts", about: "the same JSON lines into mon and VictoriaMetrics" },
   install: { script: "./install/main.ts", about: "size, start and memory of the packed product" },
+  kubernetes: {
+    script: "./kubernetes/main.ts",
+    about: "a Kubernetes cluster whose pods come and go, in mon and VictoriaMetrics",
+  },
   libraries: { script: "./libraries.ts", about: "the short benchmark of each library" },
   long: { script: "./long/main.ts", about: "a month and a year of history in mon and VictoriaMetrics" },
   raft: { script: "./raft/main.ts", about: "@mon/raft beside etcd and HashiCorp's Raft" },

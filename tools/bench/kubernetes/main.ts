@@ -1,0 +1,121 @@
+/** `npm run bench -- kubernetes`: a simulated Kubernetes cluster in mon and in VictoriaMetrics or Prometheus. */
+import fs from "node:fs";
+import path from "node:path";
+import process from "node:process";
+import { parseArgs } from "node:util";
+import { TempDirectory } from "../../harness/temp-directory.ts";
+import { root } from "../../setup.mjs";
+import { startServer } from "../busy/servers.ts";
+import { describeMachine, machineDoubts, machineLine } from "../machine.ts";
+import { integerOption, UsageError } from "../options.ts";
+import { describePrometheus, startMon } from "../queries/servers.ts";
+import { describeVictoriaMetrics } from "../victoria-metrics.ts";
+import { measure, type Rule, type Run } from "./measure.ts";
+import { renderKubernetes } from "./page.ts";
+
+const defaultRules = "../shared/configs/kubernetes/expressions.json";
+
+const help = `Sends the samples of a simulated Kubernetes cluster, whose pods come and go, to mon and to a peer. It then asks both for twelve
+dashboard queries and for the expressions of kube-prometheus's rules, and measures time, CPU time and memory. It fails when a request
+fails, when mon's response is partial, or when it differs from that of Prometheus.
+
+usage: npm run bench -- kubernetes [options]
+
+  --nodes <n>            nodes (default 50)
+  --pods <n>             pods on each node (default 30)
+  --churn <n>            the percentage of the pods that is replaced each hour (default 10)
+  --hours <n>            the history, and the range of the queries (default 3)
+  --live-minutes <n>     the single scrapes that follow the history (default 8)
+  --rounds <n>           times that each query is asked, of which the first is shown on its own (default 4)
+  --peer <name>          victoria-metrics, or prometheus, with which the results are compared too (default victoria-metrics)
+  --peer-version <text>  the version to report, for a peer that is not from Debian's package
+  --rules <file>         a JSON list of { "name", "expr" } (default ${defaultRules}, if it exists)
+  --set <key=value>      a setting of the broker; may be repeated
+  --write                also writes docs/benchmarks/kubernetes.md, or kubernetes-prometheus.md
+  --help                 shows this
+
+examples: npm run bench -- kubernetes --nodes 3 --hours 1
+          npm run bench -- kubernetes --nodes 10 --churn 0 --peer prometheus
+
+PROMETHEUS_BIN selects another Prometheus than that of the tests. Version 2 extrapolates the counters of new pods further than version 3
+and mon, so some of its rates differ unless --churn is 0.
+
+Needs Linux, and victoria-metrics on PATH. The temporary directory (TMPDIR) holds the data.`;
+
+const options = {
+  nodes: { type: "string", default: "50" },
+  pods: { type: "string", default: "30" },
+  churn: { type: "string", default: "10" },
+  hours: { type: "string", default: "3" },
+  "live-minutes": { type: "string", default: "8" },
+  rounds: { type: "string", default: "4" },
+  peer: { type: "string", default: "victoria-metrics" },
+  "peer-version": { type: "string" },
+  rules: { type: "string" },
+  set: { type: "string", multiple: true },
+  write: { type: "boolean", default: false },
+  help: { type: "boolean", default: false },
+} as const;
+
+const { values } = parseArgs({ options });
+if (values.help) console.log(help);
+else await main();
+
+async function main(): Promise<void> {
+  const { peer, set = [] } = values;
+  if (peer !== "victoria-metrics" && peer !== "prometheus")
+    throw new UsageError(`--peer: expected victoria-metrics or prometheus, got ${peer}`);
+  const isPrometheus = peer === "prometheus";
+  const run: Run = {
+    nodes: integerOption("nodes", values.nodes, 1),
+    podsPerNode: integerOption("pods", values.pods, 1),
+    churnPercent: integerOption("churn", values.churn, 0),
+    hours: integerOption("hours", values.hours, 1),
+    liveMinutes: integerOption("live-minutes", values["live-minutes"], 0),
+    rounds: integerOption("rounds", values.rounds, 2),
+    rules: readRules(),
+    comparesResults: isPrometheus,
+  };
+  const found = isPrometheus ? await describePrometheus() : describeVictoriaMetrics();
+  const version = values["peer-version"] === undefined ? found : `${peer} ${values["peer-version"]}`;
+  const machine = describeMachine([version]);
+  for (const doubt of machineDoubts(machine)) console.error(doubt);
+
+  await using temp = await TempDirectory.create();
+  await using other = await startServer(peer, path.join(temp.path, peer), []);
+  const settings = ["query.cacheBytesMax=0", "alerts.starterRules=false", ...set];
+  await using mon = await startMon(path.join(temp.path, "mon"), settings);
+  const results = await measure(run, [mon, other], console.error);
+  if (results.problems.length > 0) process.exitCode = 1;
+
+  const tables = renderKubernetes(run, results, isPrometheus ? "Prometheus" : "VictoriaMetrics");
+  const page = `${machineLine(machine).slice(0, -1)}, ${version}.\n\n${tables}`;
+  console.log(page);
+  if (!values.write) return;
+  // The page must not name a file of the machine.
+  const command = ["npm run bench -- kubernetes", ...process.argv.slice(2)]
+    .map((word) => (values.rules === undefined ? word : word.replace(values.rules, "FILE")))
+    .join(" ");
+  fs.writeFileSync(
+    path.join(root, `docs/benchmarks/kubernetes${isPrometheus ? "-prometheus" : ""}.md`),
+    `# A Kubernetes cluster\n\nWritten by \`${command}\`.\n\n${page}\n`,
+  );
+}
+
+function readRules(): Rule[] | undefined {
+  const file =
+    values.rules === undefined
+      ? path.resolve(root, defaultRules)
+      : path.resolve(process.env.INIT_CWD ?? "", values.rules);
+  if (!fs.existsSync(file)) {
+    console.error(`skipping the rule expressions: ${file} does not exist; name their file with --rules`);
+    return undefined;
+  }
+  const rules: unknown = JSON.parse(fs.readFileSync(file, "utf8"));
+  if (
+    Array.isArray(rules) &&
+    rules.every((rule) => typeof rule?.name === "string" && typeof rule.expr === "string")
+  )
+    return rules;
+  throw new UsageError(`--rules: ${file} is not a list of objects with a name and an expr`);
+}

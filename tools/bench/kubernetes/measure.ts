@@ -1,0 +1,161 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { cpuSeconds, memoryBytes } from "../cpu-time.ts";
+import { percentile } from "../percentile.ts";
+import { differenceOf, valuesOfResponse } from "../queries/fleet/answers.ts";
+import { pathOf } from "../queries/fleet/questions.ts";
+import { get, urlOf } from "../queries/fleet/run.ts";
+import type { QueryServer } from "../queries/servers.ts";
+import { type Cluster, scrapesPerHour, targetsOf } from "./cluster.ts";
+import { pathAt, queries } from "./queries.ts";
+import { historyRequests, liveRequests, sendToAll } from "./requests.ts";
+import { intervalMs } from "./values.ts";
+
+export interface Rule {
+  readonly name: string;
+  readonly expr: string;
+}
+
+export interface Run extends Cluster {
+  readonly hours: number;
+  readonly liveMinutes: number;
+  /** At least 2. The first round is reported on its own. */
+  readonly rounds: number;
+  readonly rules: readonly Rule[] | undefined;
+  /** Whether mon's results must equal the peer's. */
+  readonly comparesResults: boolean;
+}
+
+/** A value of mon, and that of its peer. */
+export type Pair<Value = number> = readonly [mon: Value, peer: Value];
+
+export interface QueryCost {
+  readonly name: string;
+  readonly firstMs: Pair;
+  /** The median time and the mean CPU time of the later rounds. */
+  readonly medianMs: Pair;
+  readonly cpuSeconds: Pair;
+}
+
+export interface Results {
+  readonly liveSeries: number;
+  readonly samples: number;
+  readonly historyCpuSeconds: Pair;
+  readonly loadCpuSeconds: Pair;
+  readonly loadPeakBytes: Pair;
+  readonly queries: readonly QueryCost[];
+  readonly rulesCpuSeconds: Pair | undefined;
+  readonly peakBytes: Pair;
+  /** Describes the failed requests, and the responses that were partial or differed. */
+  readonly problems: readonly string[];
+}
+
+interface Reply {
+  readonly ms: number;
+  readonly cpuSeconds: number;
+  readonly body: string | Error;
+}
+
+/** VictoriaMetrics acknowledges samples a few seconds before queries can see them. */
+const settleMs = 5_000;
+const tolerance = 1e-9;
+
+/** Loads both servers, and then measures the queries and the rules without a restart. */
+export async function measure(
+  run: Run,
+  servers: Pair<QueryServer>,
+  progress: (text: string) => void,
+): Promise<Results> {
+  const usedCpu = (): Pair => both(servers, ({ pid }) => cpuSeconds(pid));
+  const peakBytes = (): Pair => both(servers, ({ pid }) => memoryBytes(pid, "VmHWM"));
+  // The live scrapes are in the past too, so that they can be sent at full speed.
+  const end = Math.floor(Date.now() / intervalMs) - 2;
+  const live = { first: end - (run.liveMinutes * scrapesPerHour) / 60, end };
+  const history = { first: live.first - run.hours * scrapesPerHour, end: live.first };
+  const targets = targetsOf(run);
+  const urls = servers.map(urlOf);
+  progress("loading the history");
+  let samples = await sendToAll(urls, historyRequests(targets, history));
+  const historyCpuSeconds = usedCpu();
+  progress("sending the live scrapes");
+  samples += await sendToAll(urls, liveRequests(targets, live));
+  const liveSeries = targets
+    .flatMap(({ seriesIn }) => seriesIn({ first: end - 1, end }))
+    .filter(({ lifetime }) => lifetime.end >= end).length;
+  await delay(settleMs);
+  const loaded = {
+    liveSeries,
+    samples,
+    historyCpuSeconds,
+    loadCpuSeconds: usedCpu(),
+    loadPeakBytes: peakBytes(),
+  };
+
+  const problems = new Set<string>();
+  const askBoth = async (name: string, path: string, compares: boolean): Promise<Pair<Reply>> => {
+    const replies = [await ask(servers[0], path), await ask(servers[1], path)] as const;
+    const problem = problemOf(
+      both(replies, ({ body }) => body),
+      compares,
+    );
+    if (problem !== undefined) problems.add(`${name}: ${problem}`);
+    return replies;
+  };
+  const timeMs = end * intervalMs - 10_000;
+  const costs: QueryCost[] = [];
+  for (const query of queries) {
+    progress(query.name);
+    // Prometheus lists the label values of whole blocks, whatever the range.
+    const compares = run.comparesResults && query.kind !== "label values";
+    const rounds: Pair<Reply>[] = [];
+    // Each round moves the range by a second, so that no earlier result can be reused.
+    for (let round = 0; round < run.rounds; round++)
+      rounds.push(await askBoth(query.name, pathAt(query, timeMs - round * 1_000, run.hours), compares));
+    const later = bySide(rounds.slice(1));
+    costs.push({
+      name: query.name,
+      firstMs: both(rounds[0]!, ({ ms }) => ms),
+      medianMs: both(later, (replies) => percentile(Float64Array.from(replies, ({ ms }) => ms).sort(), 0.5)),
+      cpuSeconds: both(later, (replies) => totalCpu(replies) / replies.length),
+    });
+  }
+
+  if (run.rules !== undefined) progress("rule expressions");
+  const evaluations: Pair<Reply>[] = [];
+  for (const { name, expr } of run.rules ?? [])
+    evaluations.push(
+      await askBoth(name, pathOf({ kind: "instant", query: expr, timeMs }), run.comparesResults),
+    );
+  const rulesCpuSeconds = run.rules && both(bySide(evaluations), totalCpu);
+  return { ...loaded, queries: costs, rulesCpuSeconds, peakBytes: peakBytes(), problems: [...problems] };
+}
+
+async function ask(server: QueryServer, path: string): Promise<Reply> {
+  const cpuBefore = cpuSeconds(server.pid);
+  const startMs = performance.now();
+  const body = await get(urlOf(server) + path).catch((error: Error) => error);
+  return { ms: performance.now() - startMs, cpuSeconds: cpuSeconds(server.pid) - cpuBefore, body };
+}
+
+/** Describes what is wrong with two responses to one request, if anything. */
+export function problemOf([own, other]: Pair<string | Error>, compares: boolean): string | undefined {
+  const reasonOf = ({ message }: Error): string => message.replace(/^http\S+ failed: /, "").slice(0, 300);
+  if (own instanceof Error) return `mon failed: ${reasonOf(own)}`;
+  if (other instanceof Error) return `the peer failed: ${reasonOf(other)}`;
+  const { warnings = [] }: { warnings?: string[] } = JSON.parse(own);
+  if (warnings.length > 0) return `mon warned: ${warnings.join("; ")}`;
+  if (!compares) return undefined;
+  const { values, different } = differenceOf(valuesOfResponse(other), valuesOfResponse(own), tolerance);
+  return different === 0 ? undefined : `${different} of ${values} values differ`;
+}
+
+export function both<From, To>([mon, peer]: Pair<From>, change: (value: From) => To): Pair<To> {
+  return [change(mon), change(peer)];
+}
+
+function bySide(pairs: readonly Pair<Reply>[]): Pair<Reply[]> {
+  return [pairs.map(([mon]) => mon), pairs.map(([, peer]) => peer)];
+}
+
+function totalCpu(replies: readonly Reply[]): number {
+  return replies.reduce((sum, reply) => sum + reply.cpuSeconds, 0);
+}
