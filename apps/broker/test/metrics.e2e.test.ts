@@ -13,6 +13,7 @@ import { metricValue, parseMetrics } from "../../../tools/harness/metrics-text.t
 import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
+import fifthRelease from "./fixtures/released/1f27748/metrics.json" with { type: "json" };
 import secondRelease from "./fixtures/released/92889b4/metrics.json" with { type: "json" };
 import firstRelease from "./fixtures/released/ae59091/metrics.json" with { type: "json" };
 import thirdRelease from "./fixtures/released/d5b237d/metrics.json" with { type: "json" };
@@ -90,10 +91,9 @@ describe.each(Object.keys(setUps) as SetUp[])("the metrics of a broker %s", (set
         return labelNames.length === 0 ? name : `${name}{${labelNames}}`;
       }),
     );
-    const released = [firstRelease, secondRelease, thirdRelease, fourthRelease].flatMap((release) => [
-      ...release.every,
-      ...release[setUp],
-    ]);
+    const released = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease].flatMap(
+      (release) => [...release.every, ...release[setUp]],
+    );
     expect(released.filter((name) => !names.has(name))).toEqual([]);
   });
 

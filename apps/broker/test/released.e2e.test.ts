@@ -12,6 +12,7 @@ import { freePorts } from "../../../tools/harness/free-port.ts";
 import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { monctl } from "./support/monctl.ts";
+import { extractRelease, hasCommit } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const releases = join(import.meta.dirname, "fixtures/released");
@@ -35,8 +36,11 @@ interface Contents {
   readonly redisLayouts: readonly ("packed" | "plain")[];
   /** Whether it has a standalone broker and a cluster of three. */
   readonly hasDeployments?: boolean;
+  /** Whether that cluster keeps hosts with their owners. */
+  readonly shardsByHost?: boolean;
 }
 
+/** The releases, from the oldest to the newest. */
 const contents: Readonly<Record<string, Contents>> = {
   ae59091: { tokenId: "391a9a61fd040ef2", boards: [], hasChunks: true, redisLayouts: ["packed"] },
   "92889b4": {
@@ -60,6 +64,15 @@ const contents: Readonly<Record<string, Contents>> = {
     hasChunks: false,
     redisLayouts: ["packed", "plain"],
     hasDeployments: true,
+  },
+  "1f27748": {
+    tokenId: "d1d92039f010222d",
+    firingAtMs: Date.UTC(2027, 0, 3, 7, 49, 5),
+    boards: ["kept board"],
+    hasChunks: false,
+    redisLayouts: ["packed", "plain"],
+    hasDeployments: true,
+    shardsByHost: true,
   },
 };
 
@@ -158,7 +171,15 @@ function writeContinuously(brokers: () => readonly BrokerProcess[]) {
 }
 
 describe.each(commits)("what a broker of %s left behind", (commit) => {
-  const { tokenId, firingAtMs, boards, hasChunks, redisLayouts, hasDeployments } = contents[commit]!;
+  const {
+    tokenId,
+    firingAtMs,
+    boards,
+    hasChunks,
+    redisLayouts,
+    hasDeployments,
+    shardsByHost = false,
+  } = contents[commit]!;
   const fixture = (name: string): string => join(releases, commit, name);
 
   async function expectAll(samples: readonly string[]): Promise<void> {
@@ -330,20 +351,37 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
   );
 
   it.runIf(hasDeployments)(
-    "a cluster of three keeps its samples and its state, accepts writes, and switches to sharding by host",
-    async () => {
+    "a cluster of three keeps its samples and its state, accepts writes, and switches its sharding",
+    async ({ skip }) => {
+      const laterReleases = Object.keys(contents).slice(Object.keys(contents).indexOf(commit) + 1);
+      skip(!laterReleases.every(hasCommit), "the clone lacks a release: run git fetch --unshallow");
       await using directory = await TempDirectory.create();
       await promisify(execFile)("tar", ["-xzf", fixture("cluster-of-three.tar.gz"), "-C", directory.path]);
       await using running = new AsyncDisposableStack();
       // The members connect to the peer addresses that they have stored.
-      const ports = [18641, 18642, 18643];
-      const brokers = await Promise.all(
-        ports.map(async (port, i) => {
-          const nodeId = `n${i + 1}`;
-          const args = [...keepsAll, "--node-id", nodeId, "--peer-port", `${port}`];
-          return running.use(await BrokerProcess.start({ dataDir: join(directory.path, nodeId), args }));
-        }),
-      );
+      const start = (sources?: string) =>
+        Promise.all(
+          [18641, 18642, 18643].map(async (port, i) => {
+            const nodeId = `n${i + 1}`;
+            const args = [...keepsAll, "--node-id", nodeId, "--peer-port", `${port}`];
+            const dataDir = join(directory.path, nodeId);
+            return running.use(await BrokerProcess.start({ dataDir, args, sources }));
+          }),
+        );
+      // A cluster is upgraded one minor version at a time.
+      for (const release of laterReleases) {
+        await using sources = await TempDirectory.create();
+        await extractRelease(release, sources.path);
+        const members = await start(sources.path);
+        const { version } = JSON.parse(
+          await readFile(join(sources.path, "apps/broker/package.json"), "utf8"),
+        );
+        const upgraded = members.map(() => ({ facts: { version } }));
+        for (const { admin } of members)
+          await expect.poll(() => admin.listMembers({}), waiting).toMatchObject({ members: upgraded });
+        await Promise.all(members.map((member) => member.stop()));
+      }
+      const brokers = await start();
       const reports = [reportOf("later", Date.now(), [{ name: "up", value: 1 }])];
       for (const broker of brokers) {
         await expect.poll(() => broker.isReady(), waiting).toBe(true);
@@ -354,10 +392,10 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
           .toMatchObject({ outcome: { reportsStored: 1 } });
       }
       const { admin } = brokers[0]!;
-      await vi.waitFor(() => admin.setRing({ shardByHost: true }), waiting);
-      await expect
-        .poll(() => admin.getRing({}), waiting)
-        .toMatchObject({ ring: { parameters: { shardByHost: true } } });
+      const isShardedByHost = async () => (await admin.getRing({})).ring!.parameters!.shardByHost;
+      expect(await isShardedByHost()).toBe(shardsByHost);
+      await vi.waitFor(() => admin.setRing({ shardByHost: !shardsByHost }), waiting);
+      await expect.poll(isShardedByHost, waiting).toBe(!shardsByHost);
       for (const broker of brokers) await expectAll(await vi.waitFor(() => samplesOf(broker), waiting));
     },
   );
