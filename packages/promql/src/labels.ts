@@ -69,6 +69,14 @@ export class Labels {
     return this.#nameless;
   }
 
+  /** The approximate memory of these labels, in bytes. It includes their strings, which other label sets may share. */
+  get byteSize(): number {
+    const pairs = this.#pairs;
+    let bytes = 64 + 24 * pairs.length;
+    for (let i = 0; i < pairs.length; i++) bytes += pairs[i]!.length;
+    return bytes;
+  }
+
   /** The value of a label; `""` when it is absent. */
   get(name: string): string {
     for (let i = 0; i < this.#pairs.length; i += 2) if (this.#pairs[i] === name) return this.#pairs[i + 1]!;

@@ -4,12 +4,16 @@ import { Labels, queryRange, type SeriesSource } from "../src/index.ts";
 const steps = 200;
 const timestampsMs = Float64Array.from({ length: steps }, (_, i) => i * 60_000);
 
-async function peakBytes(query: string, seriesCount: number): Promise<number> {
+async function peakBytes(query: string, seriesCount: number, idLength = 4): Promise<number> {
   const source: SeriesSource = {
     async *select() {
       for (let i = 0; i < seriesCount; i++)
         yield [
-          { labels: Labels.named("m", [{ name: "id", value: `${i}` }]), timestampsMs, values: timestampsMs },
+          {
+            labels: Labels.named("m", [{ name: "id", value: `${i}`.padStart(idLength) }]),
+            timestampsMs,
+            values: timestampsMs,
+          },
         ];
     },
   };
@@ -44,6 +48,11 @@ it.each([
 it.each(["m", "topk(1, m)", "sum(m + m)", "sum(sum by (id) (m))", 'sum(label_join(m, "a", "", "id"))'])(
   "%s is charged for the series that it buffers",
   async (query) => expect(await peakBytes(query, 100)).toBeGreaterThan(100 * steps * 9),
+);
+
+it.each(["m", "topk(1, m)", "count(m + m)", "count(sum by (id) (m))", "count(m and on (id) m)"])(
+  "%s is charged for long labels",
+  async (query) => expect(await peakBytes(query, 100, 20_000)).toBeGreaterThan(100 * 20_000),
 );
 
 it("releases the operands of an operator when it has its result", async () => {

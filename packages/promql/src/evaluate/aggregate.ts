@@ -2,10 +2,11 @@ import type { Budget } from "../budget.ts";
 import { PromqlError } from "../errors.ts";
 import { formatHistogram } from "../histogram/notation.ts";
 import { Labels } from "../labels.ts";
-import type { Aggregation, AggregationOperator, Grouping } from "../syntax/expression.ts";
+import type { Aggregation, AggregationOperator } from "../syntax/expression.ts";
 import { formatDecimal } from "../syntax/literals.ts";
 import type { ArrayPool } from "../window/array-pool.ts";
 import { Means, Sums } from "../windows.ts";
+import { aggregationGrouper, type Grouper } from "./grouper.ts";
 import { HistogramGroup } from "./histogram-group.ts";
 import type { HistogramNotes } from "./histogram-notes.ts";
 import { quantile } from "./quantile.ts";
@@ -100,24 +101,6 @@ function variance(count: number, finish: (variance: number) => number): Accumula
   );
 }
 
-/** Returns a function that maps a series' labels to the labels of its group. */
-export function groupOf(grouping: Grouping | undefined): (labels: Labels) => Labels {
-  if (grouping === undefined) return () => Labels.empty;
-  if (grouping.without) {
-    const names = new Set(["__name__", ...grouping.labels]);
-    return (labels) => labels.without(names);
-  }
-  const names = new Set(grouping.labels);
-  const listed = [...names];
-  let last = Labels.empty;
-  return (labels) => {
-    // Consecutive series are usually in the same group, and then need no new labels.
-    for (let i = 0; i < listed.length; i++)
-      if (labels.get(listed[i]!) !== last.get(listed[i]!)) last = labels.only(names);
-    return last;
-  };
-}
-
 /**
  * Aggregates a stream of series. `sum`, `avg` and the like keep only a running result per group. `topk`, `bottomk`,
  * `limitk` and `quantile` buffer all series.
@@ -127,33 +110,37 @@ export async function aggregate(
   batches: AsyncIterable<readonly SteppedSeries[]>,
   context: AggregationContext,
 ): Promise<SteppedSeries[]> {
-  const keyOf = groupOf(grouping);
+  const grouper = aggregationGrouper(grouping);
   switch (operator) {
     case "count_values":
-      return await countValues(keyOf, batches, context);
+      return await countValues(grouper, batches, context);
     case "bottomk":
     case "limitk":
     case "quantile":
     case "topk": {
-      const groups = new Map<string, { labels: Labels; series: SteppedSeries[] }>();
+      const groups = new Map<string, SteppedSeries[]>();
       for await (const batch of batches) {
         for (const series of batch) {
           if (operator !== "limitk" && dropHistograms(series, context.budget))
             context.notes.ignoredInAggregation(operator);
-          const labels = keyOf(series.labels);
-          const group = groups.get(labels.key);
-          if (group === undefined) groups.set(labels.key, { labels, series: [series] });
-          else group.series.push(series);
+          const key = grouper.keyOf(series.labels);
+          const group = groups.get(key);
+          if (group === undefined) groups.set(key, [series]);
+          else group.push(series);
         }
       }
       const results: SteppedSeries[] = [];
-      for (const { labels, series } of groups.values()) {
-        for (const one of await wholeGroups[operator](labels, series, context)) results.push(one);
+      const sizeMin =
+        operator === "quantile" ? 0 : context.parameter.reduce((least, size) => Math.min(least, size));
+      for (const series of groups.values()) {
+        // Rules use `topk(1, …)` to remove duplicates, so most of their groups have nothing to choose from.
+        if (series.length === 1 && sizeMin >= 1) results.push(series[0]!);
+        else for (const one of await wholeGroups[operator](series, context, grouper)) results.push(one);
       }
       return results;
     }
     default:
-      return await foldAll(operator, keyOf, batches, context);
+      return await foldAll(operator, grouper, batches, context);
   }
 }
 
@@ -168,25 +155,24 @@ interface FoldedGroup {
 
 async function foldAll(
   operator: StreamingOperator,
-  keyOf: (labels: Labels) => Labels,
+  grouper: Grouper,
   batches: AsyncIterable<readonly SteppedSeries[]>,
   context: AggregationContext,
 ): Promise<SteppedSeries[]> {
   const { count, budget } = context;
   const groups = new Map<string, FoldedGroup>();
-  let group: FoldedGroup | undefined;
   for await (const batch of batches) {
     for (const series of batch) {
-      const labels = keyOf(series.labels);
-      // Consecutive series are usually in the same group, and comparing labels is cheaper than building their key.
-      if (group === undefined || Labels.compare(group.result.labels, labels) !== 0) {
-        if (!groups.has(labels.key)) budget.hold(accumulatorBytesPerStep * count);
-        group = groups.get(labels.key) ?? {
-          result: emptySeries(labels, count, budget, count),
+      const key = grouper.keyOf(series.labels);
+      let group = groups.get(key);
+      if (group === undefined) {
+        budget.hold(accumulatorBytesPerStep * count + key.length);
+        group = {
+          result: emptySeries(grouper.labelsOf(series.labels), count, budget, count),
           accumulator: accumulators[operator](count, budget.arrays),
           histograms: undefined,
         };
-        groups.set(labels.key, group);
+        groups.set(key, group);
       }
       if (series.histograms !== undefined) foldHistograms(operator, group, series, context);
       const weights = operator === "avg" ? context.weights.get(series) : undefined;
@@ -229,14 +215,14 @@ function foldHistograms(
  * label.
  */
 async function countValues(
-  keyOf: (labels: Labels) => Labels,
+  grouper: Grouper,
   batches: AsyncIterable<readonly SteppedSeries[]>,
   { count, budget, label }: AggregationContext,
 ): Promise<SteppedSeries[]> {
   const results = new Map<string, SteppedSeries>();
   for await (const batch of batches) {
     for (const { labels, values, present, histograms } of batch) {
-      const group = keyOf(labels);
+      const group = grouper.labelsOf(labels);
       for (let i = 0; i < count; i++) {
         if (present[i] === 0) continue;
         const histogram = histograms?.steps[i];
@@ -244,7 +230,7 @@ async function countValues(
         const ofValue = group.with(label, text);
         let result = results.get(ofValue.key);
         if (result === undefined) {
-          if (histogram !== undefined) budget.hold(2 * text.length);
+          if (histogram !== undefined) budget.hold(text.length);
           result = emptySeries(ofValue, count, budget);
           results.set(ofValue.key, result);
         }
@@ -258,19 +244,19 @@ async function countValues(
 }
 
 type WholeGroup = (
-  labels: Labels,
   series: readonly SteppedSeries[],
   context: AggregationContext,
+  grouper: Grouper,
 ) => Promise<SteppedSeries[]>;
 
 /** Aggregations that need all series of a group at once. */
 const wholeGroups = {
-  bottomk: (_labels, series, context) => choose(series, context, 1),
-  limitk: (_labels, series, context) => choose(series, context, 0),
-  topk: (_labels, series, context) => choose(series, context, -1),
+  bottomk: (series, context) => choose(series, context, 1),
+  limitk: (series, context) => choose(series, context, 0),
+  topk: (series, context) => choose(series, context, -1),
 
-  async quantile(labels, series, { count, budget, parameter }) {
-    const result = emptySeries(labels, count, budget);
+  async quantile(series, { count, budget, parameter }, grouper) {
+    const result = emptySeries(grouper.labelsOf(series[0]!.labels), count, budget);
     for (let i = 0; i < count; i++) {
       const there = series.filter(({ present }) => present[i] === 1);
       const values = Float64Array.from(there, ({ values: all }) => all[i]!);
@@ -312,13 +298,7 @@ async function choose(
       }
     }
   }
-  return Array.from(chosen, ([{ labels, values, firstStep, histograms }, present]) => ({
-    labels,
-    values,
-    present,
-    firstStep,
-    histograms,
-  }));
+  return Array.from(chosen, ([one, present]) => ({ ...one, present }));
 }
 
 /** Up to this k, the top k series are found by insertion. For a larger k, all series are sorted. */

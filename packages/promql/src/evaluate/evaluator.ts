@@ -306,7 +306,7 @@ export class Evaluator {
     }
     const all = await gather(batches, this.#context.budget);
     for (const series of all) series.labels = series.labels.nameless;
-    yield joinEqual(all, this.#context.budget);
+    yield await joinEqual(all, this.#context.budget);
   }
 
   /** Maps each value and drops the metric name. */
@@ -459,12 +459,15 @@ export class Evaluator {
         const series = await this.collect(first, grid);
         const { budget } = this.#context;
         for (const one of series) {
+          const before = one.labels.byteSize;
           one.labels = relabel(one.labels);
-          const { length } = one.labels.key;
-          budget.hold(2 * length);
-          if (budget.shouldYield(4 * length)) await budget.yield();
+          const { byteSize } = one.labels;
+          const addedBytes = Math.max(0, byteSize - before);
+          budget.hold(addedBytes);
+          one.bytes += addedBytes;
+          if (budget.shouldYield(byteSize)) await budget.yield();
         }
-        yield joinEqual(series, budget);
+        yield await joinEqual(series, budget);
         return;
       }
       case "sort":

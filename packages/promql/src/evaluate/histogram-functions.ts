@@ -149,7 +149,7 @@ export async function estimateAll(
       all.push({ ...native[index]!, labels: native[index]!.labels.nameless });
     results.push(label === undefined ? all : all.flatMap((series) => labelled(series, label, context)));
   }
-  return joinEqual(results.flat(), budget);
+  return await joinEqual(results.flat(), budget);
 }
 
 function ofNative(

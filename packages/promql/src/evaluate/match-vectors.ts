@@ -3,6 +3,7 @@ import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
 import type { Binary, Matching, SetOperator } from "../syntax/expression.ts";
 import { isComparison } from "../syntax/expression-kind.ts";
+import { type Grouper, matchGrouper } from "./grouper.ts";
 import type { HistogramNotes } from "./histogram-notes.ts";
 import { mixedOperator } from "./histogram-operators.ts";
 import { valueOperator } from "./operators.ts";
@@ -16,6 +17,7 @@ import {
   type Value,
   valueAt,
   workOf,
+  workPerKey,
 } from "./series.ts";
 
 /** The operands of a binary operation between two vectors. */
@@ -26,23 +28,24 @@ export interface Sides {
   readonly isPart?: boolean;
 }
 
-/** Returns a function that reduces a series' labels to those compared by `on` or `ignoring`. */
-function matchKey(matching: Matching | undefined): (labels: Labels) => Labels {
-  if (matching === undefined) return (labels) => labels.nameless;
-  if (matching.on) {
-    const names = new Set(matching.labels);
-    return (labels) => labels.only(names);
-  }
-  const names = new Set(["__name__", ...matching.labels]);
-  return (labels) => labels.without(names);
-}
-
-/** Groups series by their matching labels. */
-function groupedBy(
+/** Groups series by their matching labels. The budget holds the keys. */
+async function groupedBy(
   series: readonly SteppedSeries[],
-  keyOf: (labels: Labels) => Labels,
-): Map<string, SteppedSeries[]> {
-  return Map.groupBy(series, ({ labels }) => keyOf(labels).key);
+  grouper: Grouper,
+  budget: Budget,
+): Promise<Map<string, SteppedSeries[]>> {
+  const groups = new Map<string, SteppedSeries[]>();
+  for (const one of series) {
+    const key = grouper.keyOf(one.labels);
+    const group = groups.get(key);
+    if (group !== undefined) group.push(one);
+    else {
+      budget.hold(key.length);
+      groups.set(key, [one]);
+    }
+    if (budget.shouldYield(workPerKey)) await budget.yield();
+  }
+  return groups;
 }
 
 /** Returns, for each step, whether any of the series has a value. */
@@ -62,20 +65,20 @@ export async function combineSets(
   matching: Matching | undefined,
   { count, budget }: { readonly count: number; readonly budget: Budget },
 ): Promise<SteppedSeries[]> {
-  const keyOf = matchKey(matching);
+  const grouper = matchGrouper(matching);
   const [chosen, others] = operator === "or" ? [right, left] : [left, right];
-  const presenceByKey = new Map(
-    [...groupedBy(others, keyOf)].map(([key, group]) => [key, presence(group, count)] as const),
-  );
+  const presenceByKey = new Map<string, Uint8Array>();
+  for (const [key, group] of await groupedBy(others, grouper, budget))
+    presenceByKey.set(key, presence(group, count));
   const stays = operator === "and" ? 1 : 0;
   for (const { labels, present } of chosen) {
-    const other = presenceByKey.get(keyOf(labels).key);
+    const other = presenceByKey.get(grouper.keyOf(labels));
     if (other === undefined) {
       if (operator === "and") present.fill(0);
     } else for (let i = 0; i < count; i++) if (other[i] !== stays) present[i] = 0;
-    if (budget.shouldYield(count)) await budget.yield();
+    if (budget.shouldYield(workPerKey + count)) await budget.yield();
   }
-  return operator === "or" ? joinEqual([...left, ...right], budget) : [...left];
+  return operator === "or" ? await joinEqual([...left, ...right], budget) : [...left];
 }
 
 /**
@@ -101,9 +104,12 @@ class VectorMatch {
   readonly #isPart: boolean;
   readonly #count: number;
   readonly #budget: Budget;
-  readonly #keyOf: (labels: Labels) => Labels;
+  readonly #grouper: Grouper;
   readonly #combine: (left: number, right: number) => number | undefined;
   readonly #combineMixed: (left: Value, right: Value) => Value | undefined;
+  readonly #results: SteppedSeries[] = [];
+  /** The results that another pair of series may also lead to, by the key of their labels. */
+  readonly #sharedResults = new Map<string, SteppedSeries>();
 
   constructor(
     binary: Binary,
@@ -117,30 +123,44 @@ class VectorMatch {
     this.#isPart = isPart;
     this.#count = count;
     this.#budget = budget;
-    this.#keyOf = matchKey(binary.matching);
+    this.#grouper = matchGrouper(binary.matching);
     this.#combine = valueOperator(binary);
     this.#combineMixed = mixedOperator(binary, notes);
   }
 
   async run(): Promise<SteppedSeries[]> {
     const manyPresent = presence(this.#many, this.#count);
-    const candidates = groupedBy(this.#one, this.#keyOf);
+    const candidates = await groupedBy(this.#one, this.#grouper, this.#budget);
     for (const group of candidates.values()) this.#assertUnique(group, manyPresent);
-    const results = new Map<string, SteppedSeries>();
-    for (const [key, group] of groupedBy(this.#many, this.#keyOf)) {
+    for (const [key, group] of await groupedBy(this.#many, this.#grouper, this.#budget)) {
       const matches = candidates.get(key);
       if (matches === undefined) continue;
-      // Marks the steps at which a pair matched, even if a comparison dropped it, to detect duplicates. One pair needs no
-      // check.
-      const taken = group.length * matches.length > 1 ? new Map<string, Uint8Array>() : undefined;
+      // Marks the steps at which a pair matched, even if a comparison dropped it, to detect duplicates.
+      const taken = this.#hasDistinctResults(group, matches) ? undefined : new Map<string, Uint8Array>();
       for (const many of group) {
         for (const one of matches) {
-          this.#combinePair({ many, one, taken, results });
-          if (this.#budget.shouldYield(workOf(many))) await this.#budget.yield();
+          this.#combinePair(many, one, taken);
+          if (this.#budget.shouldYield(workPerKey + workOf(many))) await this.#budget.yield();
         }
       }
     }
-    return [...results.values()];
+    return this.#results;
+  }
+
+  /**
+   * Whether each pair of a match group leads to labels that no other pair does, so that no keys have to be compared. A result keeps
+   * the matching labels, except for the metric name, and the series of one side differ from each other.
+   */
+  #hasDistinctResults(group: readonly SteppedSeries[], matches: readonly SteppedSeries[]): boolean {
+    const { matching } = this.#binary;
+    if (matches.length > 1 || (matching?.on && matching.labels.includes("__name__"))) return false;
+    if (group.length === 1) return true;
+    if (matching?.many === undefined) return false;
+    // The series still differ if they agree in all labels that the result drops or replaces.
+    return ["__name__", ...matching.include].every((name) => {
+      const value = group[0]!.labels.get(name);
+      return group.every(({ labels }) => labels.get(name) === value);
+    });
   }
 
   /** Throws if a match group on the "one" side has several series at a step where the other side has any series. */
@@ -156,29 +176,24 @@ class VectorMatch {
         .slice(0, 2);
       throw new PromqlError(
         "PROMQL_FAILED",
-        `found duplicate series for the match group ${this.#keyOf(there[0]!.labels)} on the ${this.#isLeftMany ? "right" : "left"} ` +
+        `found duplicate series for the match group ${this.#grouper.labelsOf(there[0]!.labels)} on the ${this.#isLeftMany ? "right" : "left"} ` +
           `hand-side of the operation: [${names.join(", ")}];many-to-many matching not allowed: matching labels must be unique on one side`,
       );
     }
   }
 
-  #combinePair({
-    many,
-    one,
-    taken,
-    results,
-  }: {
-    readonly many: SteppedSeries;
-    readonly one: SteppedSeries;
-    readonly taken: Map<string, Uint8Array> | undefined;
-    readonly results: Map<string, SteppedSeries>;
-  }): void {
+  /** @param taken - undefined if no other pair can lead to the same labels */
+  #combinePair(many: SteppedSeries, one: SteppedSeries, taken: Map<string, Uint8Array> | undefined): void {
     const isGrouped = this.#binary.matching?.many !== undefined;
     const labels = this.#resultLabels(many.labels, one.labels);
-    const takenKey = isGrouped ? labels.key : "";
-    const takenAt = taken && (taken.get(takenKey) ?? new Uint8Array(this.#count));
-    if (takenAt !== undefined) taken?.set(takenKey, takenAt);
-    let result = results.get(labels.key);
+    let takenAt: Uint8Array | undefined;
+    let result: SteppedSeries | undefined;
+    if (taken !== undefined) {
+      const takenKey = isGrouped ? labels.key : "";
+      takenAt = taken.get(takenKey) ?? new Uint8Array(this.#count);
+      taken.set(takenKey, takenAt);
+      result = this.#sharedResults.get(labels.key);
+    }
     const [leftSeries, rightSeries] = this.#isLeftMany ? [many, one] : [one, many];
     const [left, right] = [leftSeries.values, rightSeries.values];
     const combine = this.#combine;
@@ -193,7 +208,8 @@ class VectorMatch {
       if (value === undefined) continue;
       if (result === undefined) {
         result = emptySeries(labels, this.#count, this.#budget, i);
-        results.set(labels.key, result);
+        this.#results.push(result);
+        if (taken !== undefined) this.#sharedResults.set(labels.key, result);
       }
       if (result.present[i] === 1) throw severalMatches(isGrouped, labels);
       if (i < result.firstStep) result.firstStep = i;

@@ -2,7 +2,8 @@ import { PromqlError } from "../errors.ts";
 import type { Labels } from "../labels.ts";
 import type { Aggregation } from "../syntax/expression.ts";
 import { Sums } from "../window/sums.ts";
-import { type AggregationContext, groupOf } from "./aggregate.ts";
+import type { AggregationContext } from "./aggregate.ts";
+import { aggregationGrouper } from "./grouper.ts";
 import { emptySeries, put, recycle, type SteppedSeries, workOf } from "./series.ts";
 
 interface Group {
@@ -26,19 +27,20 @@ export async function partialSums(
   batches: AsyncIterable<readonly SteppedSeries[]>,
   { count, budget, weights }: AggregationContext,
 ): Promise<SteppedSeries[]> {
-  const labelsOf = groupOf(grouping);
+  const grouper = aggregationGrouper(grouping);
   const groups = new Map<string, Group>();
   const results: SteppedSeries[] = [];
   for await (const batch of batches) {
     const floats: SteppedSeries[] = [];
     for (const series of batch) (series.histograms === undefined ? floats : results).push(series);
     for (const series of floats) {
-      const labels = labelsOf(series.labels);
-      let group = groups.get(labels.key);
+      const key = grouper.keyOf(series.labels);
+      let group = groups.get(key);
       if (group === undefined) {
-        budget.hold(groupBytesPerStep * count);
+        const labels = grouper.labelsOf(series.labels);
+        budget.hold(groupBytesPerStep * count + labels.byteSize + key.length);
         group = { labels, sums: new Sums(count, budget.arrays), counts: budget.arrays.floats(count) };
-        groups.set(labels.key, group);
+        groups.set(key, group);
       }
       addSeries(group, series);
       if (budget.shouldYield(workOf(series))) await budget.yield();

@@ -323,7 +323,7 @@ async function rangeVector(
   const series: SeriesValues[] = [];
   for await (const batch of evaluator.samples(expression, evaluator.windowEnds(expression, grid))) {
     for (const { labels, histograms, ...samples } of batch) {
-      budget.hold(seriesBytes + 16 * samples.values.length + runBytes(histograms));
+      budget.hold(seriesBytes + labels.byteSize + 16 * samples.values.length + runBytes(histograms));
       const kept = withoutStaleMarkers(samples);
       if (histograms?.length) series.push({ labels, ...kept, histograms: withDerivedHints(histograms) });
       else if (kept.values.length > 0) series.push({ labels, ...kept });

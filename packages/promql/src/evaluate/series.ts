@@ -15,6 +15,8 @@ export interface SteppedSeries {
   firstStep: number;
   /** Undefined for a series of floats, so that operators choose their loop once for each series. */
   histograms: SteppedHistograms | undefined;
+  /** The memory that the budget holds for the series, without its histograms. */
+  bytes: number;
 }
 
 interface SteppedHistograms {
@@ -32,24 +34,24 @@ const sparesMax = 512;
 /** The series of each query whose arrays may be used again. */
 const spares = new WeakMap<Budget, SteppedSeries[]>();
 
-/** The approximate memory of a series without its values: its labels with their key, and the objects of its arrays. */
-export const seriesBytes = 640;
+/** The approximate memory of a series without its labels and values, which is mostly the objects of its arrays. */
+export const seriesBytes = 384;
 
-/** Returns the memory that {@link emptySeries} and {@link putValue} have counted for some series of one grid. */
+/** The cost of building and looking up the key of a label set, in sample visits. */
+export const workPerKey = 256;
+
+/** Returns the memory that {@link emptySeries} and {@link putValue} have counted for some series. */
 export function bytesOf(series: readonly SteppedSeries[]): number {
-  let bytes = series.length === 0 ? 0 : series.length * steppedBytes(series[0]!.values.length);
-  for (const { histograms } of series) if (histograms !== undefined) bytes += histograms.bytes;
-  return bytes;
-}
-
-function steppedBytes(count: number): number {
-  return seriesBytes + 9 * count;
+  let total = 0;
+  for (const { bytes, histograms } of series) total += bytes + (histograms?.bytes ?? 0);
+  return total;
 }
 
 /** Returns a series without values. Its arrays are pooled, so a result must copy them. */
 export function emptySeries(labels: Labels, count: number, budget: Budget, firstStep = 0): SteppedSeries {
   budget.takeSamples(count);
-  budget.hold(steppedBytes(count));
+  const bytes = seriesBytes + labels.byteSize + 9 * count;
+  budget.hold(bytes);
   const spare = spares.get(budget)?.pop();
   if (spare?.values.length === count)
     return {
@@ -58,6 +60,7 @@ export function emptySeries(labels: Labels, count: number, budget: Budget, first
       present: spare.present.fill(0, spare.firstStep),
       firstStep,
       histograms: undefined,
+      bytes,
     };
   return {
     labels,
@@ -65,6 +68,7 @@ export function emptySeries(labels: Labels, count: number, budget: Budget, first
     present: budget.arrays.bytes(count),
     firstStep,
     histograms: undefined,
+    bytes,
   };
 }
 
@@ -191,12 +195,17 @@ export async function gather(
  *
  * @throws {PromqlError} PROMQL_FAILED when two of them have a value at the same step
  */
-export function joinEqual(series: readonly SteppedSeries[], budget: Budget): SteppedSeries[] {
+export async function joinEqual(series: readonly SteppedSeries[], budget: Budget): Promise<SteppedSeries[]> {
   const joined = new Map<string, SteppedSeries>();
   for (const one of series) {
-    const other = joined.get(one.labels.key);
-    if (other === undefined) joined.set(one.labels.key, one);
+    const { key } = one.labels;
+    // The labels keep their key.
+    budget.hold(key.length);
+    one.bytes += key.length;
+    const other = joined.get(key);
+    if (other === undefined) joined.set(key, one);
     else addValues(other, one, budget);
+    if (budget.shouldYield(workPerKey + key.length)) await budget.yield();
   }
   return [...joined.values()];
 }
