@@ -5,8 +5,8 @@ import { runBytes } from "@mon/promql/internal";
 import type { StoreSnapshot } from "@mon/store";
 import type { HostShare } from "@mon/store/internal";
 
-/** Estimated memory of a series with its labels, and of each sample. */
-const seriesBytes = 600;
+/** Estimated memory of a series without its labels, and of each sample. */
+const seriesBytes = 256;
 const sampleBytes = 16;
 /** The heap that the rest of a busy broker needs. The reads cached for one timestamp may use 1/16 of what is left. */
 const reservedBytes = 192 * 1024 * 1024;
@@ -151,8 +151,8 @@ export class SharedReads {
     let ownBytes = 0;
     for await (const batch of source.select(request)) {
       const bytes = batch.reduce(
-        (sum, { values, histograms }) =>
-          sum + seriesBytes + sampleBytes * values.length + runBytes(histograms),
+        (sum, { labels, values, histograms }) =>
+          sum + seriesBytes + labels.byteSize + sampleBytes * values.length + runBytes(histograms),
         0,
       );
       if (kept.bytes + bytes > this.#bytesMax) {

@@ -77,7 +77,7 @@ describe("held samples", () => {
         held -= bytes;
       },
     });
-    expect([[...merger.add(batch)], held]).toEqual([[[]], 816e6]);
+    expect([[...merger.add(batch)], held]).toEqual([[[]], expect.closeTo(816e6, -5)]);
     expect(() => [...merger.add(batch)]).toThrow("out of memory");
     merger.close();
     expect(held).toBe(0);

@@ -1,4 +1,4 @@
-import type { HostLatest, LatestSample, Matcher, MetricStore } from "@mon/store";
+import type { CompiledMatchers, HostLatest, LatestSample, Matcher, MetricStore } from "@mon/store";
 import { invalidField } from "./errors.ts";
 import { conditionsOf, type Selection } from "./selection.ts";
 import { type QueryControl, YieldBudget } from "./yield-budget.ts";
@@ -47,6 +47,8 @@ const hostsPerLookupMin = 16;
 const hostsPerLookupMax = 512;
 /** The target number of samples in one look-up, which bounds memory. */
 const samplesPerLookup = 4_096;
+/** The hosts that a stream lists at a time. */
+const streamedPageSize = 2_000;
 
 /**
  * The last value of each series that matches, as it was stored, a page of hosts at a time. A page ends at `pageSize`
@@ -69,6 +71,67 @@ export async function queryLatest(
   const { hostIds, next } = await hostsOfPage(store, request, matchers);
   const hosts: HostLatest[] = [];
   let samples = 0;
+  const lookup = {
+    compiled,
+    sinceMs: request.valuesSinceMs,
+    budget,
+    roomLeft: () => samplesPerPage - samples,
+  };
+  for await (const { found, lastId } of lookUp(store, hostIds, lookup)) {
+    for (const host of found) {
+      hosts.push(host);
+      samples += host.samples.length;
+    }
+    if (samples >= samplesPerPage && (next !== undefined || lastId !== hostIds.at(-1)))
+      return { hosts, next: lastId };
+  }
+  return next === undefined ? { hosts } : { hosts, next };
+}
+
+/**
+ * Like {@link queryLatest} for all pages, but yields a few hosts at a time, so that their values need not be in memory together.
+ *
+ * @param request - `hostIds` must be sorted. Values before `sinceMs` may be omitted
+ */
+export async function* streamLatest(
+  store: LatestSource,
+  request: {
+    readonly hostIds?: readonly string[];
+    readonly matchers: readonly Matcher[];
+    readonly sinceMs: number;
+  },
+  control: QueryControl,
+): AsyncGenerator<readonly HostLatest[]> {
+  const { sinceMs } = request;
+  const { matchers, compiled } = conditionsOf({ matchers: request.matchers });
+  const budget = new YieldBudget(control);
+  budget.assertNotCancelled();
+  const lookup = { compiled, sinceMs, budget, roomLeft: () => Number.POSITIVE_INFINITY };
+  for (let cursor = {}; ; ) {
+    const { hostIds, next } =
+      request.hostIds === undefined
+        ? await hostsOfPage(store, { ...cursor, pageSize: streamedPageSize, seenSinceMs: sinceMs }, matchers)
+        : { hostIds: request.hostIds, next: undefined };
+    for await (const { found } of lookUp(store, hostIds, lookup)) yield found;
+    if (next === undefined) return;
+    cursor = { after: next };
+  }
+}
+
+interface Lookup {
+  readonly compiled: CompiledMatchers;
+  readonly sinceMs: number | undefined;
+  readonly budget: YieldBudget;
+  /** Returns how many further samples the caller wants. */
+  readonly roomLeft: () => number;
+}
+
+/** Reads the matching last values of hosts. Each result has the hosts of one look-up, and the last id that it covers. */
+async function* lookUp(
+  store: LatestSource,
+  hostIds: readonly string[],
+  { compiled, sinceMs, budget, roomLeft }: Lookup,
+): AsyncGenerator<{ readonly found: readonly HostLatest[]; readonly lastId: string }> {
   for (let start = 0, count = hostsPerLookupMin; start < hostIds.length; ) {
     const looked = hostIds.slice(start, start + count);
     let given = 0;
@@ -77,28 +140,24 @@ export async function queryLatest(
       if (compiled.matchesHost(hostId)) chosen.push(hostId);
       if (budget.isSpent(1 + compiled.lastCost / costPerSample)) await budget.breathe();
     }
-    for (const host of await store.latest(chosen, compiled, request.valuesSinceMs)) {
+    const found: HostLatest[] = [];
+    for (const host of await store.latest(chosen, compiled, sinceMs)) {
       const matching: LatestSample[] = [];
       for (const sample of host.samples) {
         if (compiled.matchesSeries(sample)) matching.push(sample);
         if (budget.isSpent(1 + compiled.lastCost / costPerSample)) await budget.breathe();
       }
       given += host.samples.length;
-      samples += matching.length;
       if (matching.length === 0) continue;
-      hosts.push(matching.length === host.samples.length ? host : { ...host, samples: matching });
+      found.push(matching.length === host.samples.length ? host : { ...host, samples: matching });
     }
-    const last = looked.at(-1)!;
-    if (samples >= samplesPerPage && (next !== undefined || last !== hostIds.at(-1)))
-      return { hosts, next: last };
+    yield { found, lastId: looked.at(-1)! };
     budget.assertNotCancelled();
     start += count;
     // The size of a host is estimated only from the hosts that were read, not from those that the matchers ruled out.
-    const fitting =
-      (Math.min(samplesPerLookup, samplesPerPage - samples) * chosen.length) / Math.max(given, 1);
+    const fitting = (Math.min(samplesPerLookup, roomLeft()) * chosen.length) / Math.max(given, 1);
     count = Math.max(hostsPerLookupMin, Math.min(Math.floor(fitting), 4 * count, hostsPerLookupMax));
   }
-  return next === undefined ? { hosts } : { hosts, next };
 }
 
 /** Returns the hosts of a page in order of id, and the cursor if more follow. */

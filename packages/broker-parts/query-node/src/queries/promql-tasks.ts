@@ -85,8 +85,8 @@ export function instantSample({ labels, values, histograms }: SeriesValues): Vec
     : { labels, value: Number.NaN, histogram: histogramAt(histograms[0]!, 0) };
 }
 
-/** The approximate memory of the labels of a series. */
-const labelsBytes = 512;
+/** The approximate memory of a series without its labels and values. */
+const seriesBytes = 192;
 
 /** Summarises a result, and counts its memory, which the query holds until its response is sent. */
 function heldSummaryOf(result: QueryResult, { options }: TaskContext): PromqlSummary {
@@ -95,13 +95,17 @@ function heldSummaryOf(result: QueryResult, { options }: TaskContext): PromqlSum
   const seriesCount = result.type === "vector" ? result.samples.length : series.length;
   options.memory.hold(
     series.reduce(
-      (bytes, { values, histograms }) => bytes + values.byteLength + runBytes(histograms),
-      labelsBytes * seriesCount,
+      (bytes, { labels, values, histograms }) =>
+        bytes + labels.byteSize + values.byteLength + runBytes(histograms),
+      seriesBytes * seriesCount,
     ),
   );
   if (result.type === "vector")
     options.memory.hold(
-      result.samples.reduce((bytes, { histogram }) => bytes + 8 * (histogram?.buckets.length ?? 0), 0),
+      result.samples.reduce(
+        (bytes, { labels, histogram }) => bytes + labels.byteSize + 8 * (histogram?.buckets.length ?? 0),
+        0,
+      ),
     );
   return { type, warnings, infos, samplesUsed, seriesCount };
 }

@@ -8,7 +8,14 @@ import type { QueryThread } from "./query-thread.ts";
 import type { Attempt } from "./running-query.ts";
 import { hasSnapshots, runSplit } from "./split-task.ts";
 import type { TaskControl } from "./tasks.ts";
-import { type Evaluated, runTask, type Task, type TaskName, workersFor } from "./tasks.ts";
+import {
+  type Evaluated,
+  readsOnlyLastValues,
+  runTask,
+  type Task,
+  type TaskName,
+  workersFor,
+} from "./tasks.ts";
 import { WorkerPool, type WorkerPoolDeps } from "./worker-pool.ts";
 
 /** How query workers are started. */
@@ -24,6 +31,9 @@ const shortTasksPerWorker = 4;
  * Decides on which thread a task runs. A short task is fastest on the main thread, so a task starts there, unless it was long the last
  * time or another one is running there. If it turns out to be long, it is repeated in a worker as soon as one is ready. A broker with
  * only small queries thus needs no worker.
+ *
+ * An instant query without a range stays on the main thread. That thread has the last values, and sending them to a worker would cost it
+ * more than evaluating them.
  *
  * A long query is split over the workers that are idle. If that fails, for example because its parts need more memory, it is repeated on
  * one worker, so the limits and errors of a query do not depend on how it was run.
@@ -64,8 +74,7 @@ export class TaskDispatcher {
   ): Promise<Evaluated<Name>> {
     const { query } = attempt;
     const { isRule = false, isPart = false, text } = query.call;
-    // A rule without a range reads only the last values, which are in the main thread's memory.
-    const pool = isRule ? (text.includes("[") ? this.pools?.rules : undefined) : this.pools?.queries;
+    const pool = readsOnlyLastValues(task) ? undefined : this.pools?.[isRule ? "rules" : "queries"];
     let share = 0;
     const need = async (workers: number): Promise<void> => {
       if (!isRule) this.#demand += workers - share;

@@ -45,11 +45,11 @@ export interface TaskResult<Value> {
   readonly body?: Iterable<Uint8Array> | undefined;
 }
 
-/** Returns the approximate memory of a result, in bytes. Each series has its labels with their key, and two typed arrays. */
+/** Returns the approximate memory of a result, in bytes. Each series has two typed arrays, and its labels with their key. */
 export function resultBytes(series: readonly SeriesValues[]): number {
-  const seriesBytes = 1_024;
+  const seriesBytes = 384;
   let bytes = seriesBytes;
-  for (const { timestampsMs, histograms } of series)
-    bytes += seriesBytes + 16 * timestampsMs.length + runBytes(histograms);
+  for (const { labels, timestampsMs, histograms } of series)
+    bytes += seriesBytes + 1.5 * labels.byteSize + 16 * timestampsMs.length + runBytes(histograms);
   return bytes;
 }

@@ -72,6 +72,14 @@ export function workersFor({ input }: Task): number {
   return planSplit({ query, at: rest })?.parts ?? 1;
 }
 
+/** Whether a task is an instant query, or a part of one, that has no range selector and no subquery. */
+export function readsOnlyLastValues({ input }: Task): boolean {
+  if (!("part" in input))
+    return "query" in input && typeof input.at === "number" && !input.query.includes("[");
+  const { query, expression, grid } = input.part;
+  return grid.count === 1 && !query.slice(expression.start, expression.end).includes("[");
+}
+
 /** Runs a task on this thread. */
 export async function runTask<Name extends TaskName>(
   { name, input, cached = [] }: Task<Name>,

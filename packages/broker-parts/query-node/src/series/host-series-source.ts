@@ -9,7 +9,8 @@ import {
   type SeriesSource,
 } from "@mon/promql";
 import { type JoinedRun, joinParts, mixedWarning, valueCountOf } from "@mon/promql/internal-parts";
-import { hostIdsMax, type LatestSource, type OpenedShare, type QueryView, queryLatest } from "@mon/query";
+import type { LatestSource, OpenedShare, QueryView } from "@mon/query";
+import { streamLatest } from "@mon/query/internal";
 import {
   compileMatchers,
   type HostRuns,
@@ -20,7 +21,6 @@ import {
   type StoreSnapshot,
   samplesIn,
   selectSamples,
-  seriesKey,
   type TimeRange,
 } from "@mon/store";
 import { Slabs } from "@mon/store/driver";
@@ -41,10 +41,17 @@ import {
   type UnmergedSeries,
 } from "./series-merger.ts";
 import { SharedInstances } from "./shared-instances.ts";
-import { findSharedInstances, findSplitSeries, hasInstanceLabels } from "./split-series.ts";
+import {
+  findSharedInstances,
+  findSplitSeries,
+  hasInstanceLabels,
+  sharedInstancesOfTargets,
+} from "./split-series.ts";
 
 /** Maximum number of series per batch. The query yields to the event loop between batches. */
 const seriesAtOnce = 1_000;
+/** The engine reuses the arrays of this many series, which matters where each has only one value. */
+const lastValuesAtOnce = 256;
 /** The number of example series in an estimate, and the number of hosts that it samples. */
 const examplesMax = 10;
 const probesMax = 3;
@@ -234,11 +241,12 @@ export class HostSeriesSource implements SeriesSource {
     hasLabels: boolean,
   ): Promise<SplitSeries> {
     const selectors = alternativesOf(request).map((matchers) => this.#selectorOf(matchers, request));
+    const found = known ?? (await sharedInstancesOfTargets(this.#view, selectors));
     // Series that all take their `instance` from their host's id differ from each other.
-    if (known === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
+    if (found === undefined && !hasLabels && !(await hasInstanceLabels(this.#view, selectors)))
       return { instances: new Set() };
     const breathe = (): Promise<void> => this.#breathe(request.signal);
-    const shared = known ?? (await findSharedInstances(this.#view, selectors, breathe));
+    const shared = found ?? (await findSharedInstances(this.#view, selectors, breathe));
     return await findSplitSeries(this.#view, selectors, shared, breathe);
   }
 
@@ -284,8 +292,8 @@ export class HostSeriesSource implements SeriesSource {
   }
 
   /**
-   * Selects the last sample of each series from the store's latest values. Samples are read only for series whose latest value
-   * is newer than `untilMs`, and for hosts with histograms, whose parts may have latest values of different times.
+   * Selects the last sample of each series from the store's latest values. Samples are read only for hosts with a selected value
+   * that is newer than `untilMs`, and for hosts with histograms, whose parts may have latest values of different times.
    */
   async *#selectLast(
     view: LatestSource,
@@ -297,63 +305,40 @@ export class HostSeriesSource implements SeriesSource {
     const control = { breathe: () => this.#breathe(signal), ...(signal && { signal }) };
     const { startMs, endMs } = rangeOf(afterMs, untilMs);
     if ("noteLosses" in this.#view) this.#view.noteLosses?.({ startMs, endMs });
-    /** The keys of the series to read, by host; undefined for all series. */
-    const unread = new Map<string, Set<string> | undefined>();
+    const unreadIds: string[] = [];
+    const needsSamples = (sample: LatestSample): boolean =>
+      sample.timestampMs > untilMs || (sample.timestampMs > afterMs && isHistogramPart(sample));
     const slabs = new Slabs();
-    // The series of a report share one array for their timestamp.
+    // Consecutive series share their arrays where they have the same timestamp or value.
     let timestampsMs = slabs.allocate(1);
-    for (let after: string | undefined; ; ) {
-      const left = this.#scope.hostIds?.filter((hostId) => hostId > (after ?? ""));
-      const { hosts, next = left?.[hostIdsMax - 1] } = await queryLatest(
-        view,
-        {
-          ...(left && { hostIds: left.slice(0, hostIdsMax) }),
-          matchers,
-          seenSinceMs: startMs,
-          valuesSinceMs: startMs,
-          ...(after !== undefined && { after }),
-        },
-        control,
-      );
+    let values = slabs.allocate(1);
+    for await (const hosts of streamLatest(view, { ...this.#scope, matchers, sinceMs: startMs }, control)) {
       let found: SeriesSamples[] = [];
       for (const { hostId, samples } of hosts) {
-        if (samples.some((sample) => isHistogramPart(sample) && sample.timestampMs > afterMs)) {
-          unread.set(hostId, undefined);
+        if (samples.some(needsSamples)) {
+          unreadIds.push(hostId);
           continue;
         }
         for (const sample of samples) {
-          if (sample.timestampMs > untilMs) {
-            const keys = unread.get(hostId) ?? new Set();
-            unread.set(hostId, keys.add(seriesKey(sample)));
-          } else if (sample.timestampMs > afterMs) {
-            if (timestampsMs[0] !== sample.timestampMs) timestampsMs = arrayOf(sample.timestampMs, slabs);
-            shared.add(hostId, sample);
-            found.push({
-              labels: hostLabels(hostId, sample),
-              timestampsMs,
-              values: lastValueOf(sample, slabs),
-            });
-          }
-          if (found.length < seriesAtOnce) continue;
+          if (sample.timestampMs <= afterMs) continue;
+          if (timestampsMs[0] !== sample.timestampMs) timestampsMs = arrayOf(sample.timestampMs, slabs);
+          if (Number.isNaN(sample.value) || !Object.is(values[0], sample.value))
+            values = lastValueOf(sample, slabs);
+          shared.add(hostId, sample);
+          found.push({ labels: hostLabels(hostId, sample), timestampsMs, values });
+          if (found.length < lastValuesAtOnce) continue;
           yield { position: undefined, series: found };
           found = [];
         }
       }
-      yield { position: undefined, series: found };
-      if (next === undefined) break;
-      after = next;
+      if (found.length > 0) yield { position: undefined, series: found };
     }
-    if (unread.size > 0) {
-      const selector = this.#selectorOf(matchers, { afterMs, untilMs, memory, ...(signal && { signal }) });
-      for await (const host of this.#samples({ ...selector, hostIds: [...unread.keys()] })) {
-        const keys = unread.get(host.hostId);
-        if (keys === undefined) {
-          yield* this.#joined(host, selector, request, { shared, position: undefined });
-          continue;
-        }
-        const runs = host.runs.filter(({ series }) => keys.has(seriesKey(series)));
-        yield* this.#samplesOf({ ...host, runs }, shared, undefined);
-      }
+    if (unreadIds.length === 0) return;
+    const selector = this.#selectorOf(matchers, { afterMs, untilMs, memory, ...(signal && { signal }) });
+    for await (const host of this.#samples({ ...selector, hostIds: unreadIds })) {
+      if (host.runs.some(isPartRun))
+        yield* this.#joined(host, selector, request, { shared, position: undefined });
+      else yield* this.#samplesOf(host, shared, undefined);
     }
   }
 

@@ -48,6 +48,7 @@ export class SeriesMerger {
   readonly #split: SplitSeries;
   readonly #held = new Map<string, { readonly pieces: SeriesSamples[]; readonly positions: Position[] }>();
   #heldSamples = 0;
+  #heldBytes = 0;
   /** The entries of `ends` that have not been passed, the next one last. */
   readonly #ahead: (readonly [key: string, end: Position])[];
   readonly #unmerged = {
@@ -101,18 +102,21 @@ export class SeriesMerger {
   /** Drops the pieces of a read that has ended early. */
   close(): void {
     this.#held.clear();
-    this.#releaseSamples(this.#heldSamples);
+    this.#releaseMemory(this.#heldSamples, this.#heldBytes);
   }
 
-  #releaseSamples(count: number): void {
-    this.#heldSamples -= count;
-    this.#memory?.release(sampleBytes * count);
+  #releaseMemory(samples: number, bytes: number): void {
+    this.#heldSamples -= samples;
+    this.#heldBytes -= bytes;
+    this.#memory?.release(bytes);
   }
 
   #hold(piece: SeriesSamples, position: Position | undefined): void {
     const { labels } = piece;
     const count = valueCountOf(piece);
-    this.#memory?.hold(sampleBytes * count);
+    const bytes = bytesOf(piece);
+    this.#memory?.hold(bytes);
+    this.#heldBytes += bytes;
     this.#heldSamples += count;
     if (this.#memory === undefined && this.#heldSamples > unmeteredSamplesMax) {
       throw new PromqlError(
@@ -131,7 +135,7 @@ export class SeriesMerger {
     if (held === undefined) return [];
     const { pieces, positions } = held;
     this.#held.delete(key);
-    for (const piece of pieces) this.#releaseSamples(valueCountOf(piece));
+    for (const piece of pieces) this.#releaseMemory(valueCountOf(piece), bytesOf(piece));
     const isReduced = pieces.some(({ skipped }) => skipped !== undefined);
     if (!isReduced || (pieces.every(({ histograms }) => histograms === undefined) && !overlap(pieces)))
       return [mergeSeries(pieces)];
@@ -141,6 +145,10 @@ export class SeriesMerger {
     for (const { hostId } of positions) this.#unmerged.hostIds.add(hostId);
     return [];
   }
+}
+
+function bytesOf(piece: SeriesSamples): number {
+  return piece.labels.byteSize + piece.labels.key.length + sampleBytes * valueCountOf(piece);
 }
 
 function comparePositions(a: Position, b: Position): number {

@@ -8,6 +8,20 @@ import { SharedInstances } from "./shared-instances.ts";
 /** The number of series examined before yielding to the event loop. */
 const seriesPerTurn = 10_000;
 
+/** Like {@link findSharedInstances}, without listing series. It may find further values. @returns undefined if the store cannot */
+export async function sharedInstancesOfTargets(
+  view: Pick<QueryView, "series" | "targets">,
+  selectors: readonly SeriesSelector[],
+): Promise<SharedInstances | undefined> {
+  const shared = new SharedInstances();
+  for (const selector of selectors) {
+    const targets = await view.targets?.({ ...selector, isApproximate: true });
+    if (targets === undefined) return undefined;
+    for (const target of targets) shared.add(target.hostId, target);
+  }
+  return shared;
+}
+
 /** Finds the shared instances among the selected series, from the index alone. */
 export async function findSharedInstances(
   view: Pick<QueryView, "series">,

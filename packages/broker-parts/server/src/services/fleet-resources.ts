@@ -1,7 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError, type ServiceImpl } from "@connectrpc/connect";
 import type { FleetResourcesSchema, FleetService } from "@mon/proto";
-import { queryLatest } from "@mon/query";
 import { type HostEntry, hostsWithoutRuleIds, type TimeRange } from "@mon/store";
 import { completeness } from "./completeness.ts";
 import { callOf, runQuery } from "./guarded-query.ts";
@@ -76,7 +75,7 @@ async function readFleet(
     const page: readonly ListedHost[] =
       only === ""
         ? await hostsWithoutRuleIds(view, request)
-        : (await queryLatest(view, { hostIds: [only] }, { signal })).hosts;
+        : (await view.hosts({ prefix: only, limit: 1 })).filter(({ hostId, series }) => hostId === only && series > 0);
     const hostIds = page.map(({ hostId }) => hostId);
     const query = {
       hostIds,
