@@ -85,6 +85,11 @@ export async function affordableSeries(
   return Math.min(seriesMax, fitting >= seriesCount ? seriesCount : Math.floor(plannedShare * fitting));
 }
 
+/** The members that a sampled view lacks. Most would bypass the sampling, or let its results be cached. */
+type Absent =
+  | ("changes" | "askChanges" | "lossIds" | "noteLosses" | "isLatestCostly" | "selectsFlags")
+  | ("targets" | "snapshot" | "shares" | "labelValues" | "labelCounts" | "nextSampleMs");
+
 /**
  * Returns a view that has about `count` of the surveyed series. Each instance gets the same number, or all that it has, so that every
  * host is examined and a large one cannot displace the others. A hash of the labels decides, which makes the sample repeatable.
@@ -109,7 +114,7 @@ export function sampledView(view: QueryView, { instances }: Survey, count: numbe
     get missing() {
       return view.missing;
     },
-  };
+  } satisfies Required<Omit<QueryView, Absent>>;
 }
 
 /** Returns the quota at which the sizes, each capped at the quota, add up to `total`. */

@@ -21,6 +21,17 @@ export function reportingLosses(
   };
 }
 
+/** The members that a reporting view has only if the wrapped view has them. */
+type Conditional =
+  | "select"
+  | "targets"
+  | "snapshot"
+  | "shares"
+  | "labelValues"
+  | "labelCounts"
+  | "nextSampleMs"
+  | "askChanges";
+
 function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "reasonsIn">): QueryView {
   const lost = new Set<string>();
   const noted = <
@@ -60,5 +71,5 @@ function reportingView(view: QueryView, ledger: Pick<LossLedger, "ofData" | "rea
     ...(view.labelCounts && { labelCounts: view.labelCounts.bind(view) }),
     ...(view.nextSampleMs && { nextSampleMs: view.nextSampleMs.bind(view) }),
     ...(view.askChanges && { askChanges: view.askChanges.bind(view) }),
-  };
+  } satisfies Required<Omit<QueryView, Conditional>> & QueryView;
 }
