@@ -33,7 +33,7 @@ export class HeadHasher {
     const row = hashed < host.rowCount ? host.rowAt(hashed) : undefined;
     if (row === undefined || row.entry >= entries) return 0;
     const list = host.lists[row.list]!;
-    if (!this.#hashesOfList.has(list)) return this.#hashShapes(list);
+    if ((this.#hashesOfList.get(list)?.length ?? 0) < 2 * row.end) return this.#hashShapes(list);
     this.#hashedRows.set(host, hashed + 1);
     const blockStartMs = blockStart(host.hostId, row.timestampMs);
     const sums = this.#sums.get(host.hostId) ?? new Map<number, SampleSum>();
@@ -49,14 +49,18 @@ export class HeadHasher {
     const { shapes, hashes } = this.#cached;
     const known = shapes.size;
     const words = new Int32Array(2 * list.series.length);
-    for (const [place, series] of list.series.entries()) {
+    // The list may have grown since it was hashed.
+    const hashed = this.#hashesOfList.get(list) ?? [];
+    words.set(hashed);
+    for (let place = hashed.length / 2; place < list.series.length; place++) {
+      const series = list.series[place]!;
       const shape = shapes.numberOf(series);
       hashes[shape] ??= hashOfPart(shapeOf(series));
       words[2 * place] = hashes[shape].low;
       words[2 * place + 1] = hashes[shape].high;
     }
     this.#hashesOfList.set(list, words);
-    return 1 + 4 * list.series.length + shapeWork * (shapes.size - known);
+    return 1 + 2 * (words.length - hashed.length) + shapeWork * (shapes.size - known);
   }
 
   #targetHash(target: SeriesPart): Hash64 {
@@ -82,7 +86,7 @@ export class HeadHasher {
       shape.low = hashes[2 * place]!;
       shape.high = hashes[2 * place + 1]!;
       sum.beginSeries(shape, target);
-      const flag = flags === undefined ? 0 : flags[place]!;
+      const flag = flags?.get(place) ?? 0;
       if (columns !== undefined) {
         const { timestampsMs } = columns;
         for (

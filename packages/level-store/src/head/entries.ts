@@ -1,4 +1,4 @@
-import type { FragmentColumns } from "@mon/store";
+import type { FragmentColumns, Kind } from "@mon/store";
 import type { JournalMemory } from "../journal/referenced-samples.ts";
 
 /** The entries of a generation; see `Generation`. */
@@ -28,4 +28,22 @@ export interface Row {
 interface RowColumns extends FragmentColumns {
   readonly base: number;
   readonly stride: number;
+}
+
+/** A series of a host in a generation. Its numbers are those of the reader's `SeriesNumbers`. */
+export interface HeadSeries {
+  readonly shape: number;
+  readonly target: number;
+  kind: Kind;
+}
+
+/** The series of a host that a query or a flush wants. */
+export interface HeadSelection {
+  readonly series: readonly HeadSeries[];
+  /** Whether a series was reported with more than one kind. Its `kind` is then the smallest. */
+  readonly hasMixedKinds: boolean;
+  /** Whether a series is at several places. */
+  readonly hasRepeats: boolean;
+  /** For each list, the wanted places in ascending order, and the index of the series at each. */
+  readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
 }

@@ -2,8 +2,8 @@
 import { compareBits } from "@mon/store";
 import { ascendingEnd } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
-import type { Row } from "./entries.ts";
-import type { HeadSelection } from "./head-selector.ts";
+import type { Samples } from "../segments/page.ts";
+import type { HeadSelection, Row } from "./entries.ts";
 import type { SeriesList } from "./series-lists.ts";
 
 /** The samples of a selection. Series `i` has the indexes from `starts[i]` to before `ends[i]`. */
@@ -27,6 +27,19 @@ export function createSampleMemory(length: number): SampleMemory {
   return { numbers, words: new Int32Array(numbers.buffer) };
 }
 
+/** Returns views of the samples of one series. */
+export function samplesAt(
+  { starts, ends, memory, timestampsAt, flags }: GatheredSamples,
+  index: number,
+): Samples {
+  const [start, end] = [starts[index]!, ends[index]!];
+  return {
+    timestampsMs: memory.numbers.subarray(timestampsAt + start, timestampsAt + end),
+    values: memory.numbers.subarray(start, end),
+    flags: flags?.subarray(start, end),
+  };
+}
+
 /** Counts the samples that some rows have of each selected series, repeats included. */
 export function countIn(rows: readonly Row[], selection: HeadSelection): Int32Array {
   const counts = new Int32Array(selection.series.length);
@@ -42,7 +55,7 @@ export function countIn(rows: readonly Row[], selection: HeadSelection): Int32Ar
 /**
  * Returns the folded samples of each selected series (R4).
  *
- * @param rows - ascending by their first timestamp
+ * @param rows - those of each series ascend by their first timestamp
  * @param scratch - is overwritten if it is large enough
  */
 export function gatherSamples(
@@ -81,7 +94,7 @@ export function gatherSamples(
       const offset = offsets === undefined ? 8 * place : offsets[place]!;
       const low = offset < 0 ? 0 : view.getInt32(base + offset, true);
       const high = offset < 0 ? 0 : view.getInt32(base + offset + 4, true);
-      const flag = ownFlags === undefined ? 0 : ownFlags[place]!;
+      const flag = ownFlags?.get(place) ?? 0;
       const index = series[i]!;
       let at = ends[index]!;
       if (at > starts[index]! && numbers[total + at - 1] === timestampMs) {
@@ -114,7 +127,7 @@ function gatherColumns(
     const at = ends[series[i]!]!;
     memory.numbers.set(values.subarray(from, from + length), at);
     memory.numbers.set(timestampsMs, timestampsAt + at);
-    flags?.fill(ownFlags?.[places[i]!] ?? 0, at, at + length);
+    flags?.fill(ownFlags?.get(places[i]!) ?? 0, at, at + length);
     ends[series[i]!] = at + length;
   }
 }

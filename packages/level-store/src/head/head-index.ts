@@ -5,11 +5,11 @@ import type { SampleSum } from "../checksums/sample-sum.ts";
 import type { PartFilter } from "../query/part-filter.ts";
 import type { Samples } from "../segments/page.ts";
 import type { SeriesPart } from "../segments/series-parts.ts";
-import type { GenerationEntries } from "./entries.ts";
+import type { GenerationEntries, HeadSelection, HeadSeries } from "./entries.ts";
 import type { GatheredSamples, SampleMemory } from "./gathered-samples.ts";
 import type { Generation, GenerationHost } from "./generation.ts";
-import { GenerationIndex } from "./generation-index.ts";
-import { type HeadSelection, HeadSelector, type HeadSeries, type SeriesNumbers } from "./head-selector.ts";
+import { GenerationIndex, type HostListener } from "./generation-index.ts";
+import { HeadSelector, type SeriesNumbers } from "./head-selector.ts";
 import { HostIndex } from "./host-index.ts";
 
 /** The selected series of a host in one generation. */
@@ -70,7 +70,7 @@ export function durablePartOf(generation: Generation, catalogue: Catalogue | und
 const hostWork = 4;
 
 /** Postings from metric names and target labels to the hosts of a generation. The cost of a selector follows what it selects. */
-class HeadIndex {
+class HeadIndex implements HostListener {
   readonly #generation: Generation;
   readonly #index: GenerationIndex;
   readonly hasher = new HeadHasher();
@@ -81,7 +81,7 @@ class HeadIndex {
 
   constructor(generation: Generation, catalogue: Catalogue | undefined) {
     this.#generation = generation;
-    this.#index = new GenerationIndex(entriesOf(generation), catalogue);
+    this.#index = new GenerationIndex(entriesOf(generation), catalogue, this);
   }
 
   *update({ hostIds }: PartFilter): Generator<number> {
@@ -111,7 +111,7 @@ class HeadIndex {
     const selector = new HeadSelector(numbers, wanted);
     for (const host of this.#candidates(filter, names)) {
       const known = wanted.targets.size;
-      for (const target of filter.wantsHost(host.hostId) ? host.targetList : []) {
+      for (const target of filter.wantsHost(host.hostId) ? host.targets.values() : []) {
         if (filter.wantsTarget(target) && !skipsTarget?.(target)) wanted.targets.add(target);
         if (host.targets.size > 1) yield 1;
       }
@@ -142,31 +142,20 @@ class HeadIndex {
   *#extend(written: GenerationHost, count: number): Generator<number> {
     const host = this.#hosts.get(written.hostId) ?? new HostIndex(written.hostId, this.#index);
     this.#hosts.set(host.hostId, host);
-    let [lists, targets] = [host.lists.length, host.targets.size];
     for (const work of this.#index.extend(host, written.last, count)) {
-      while (lists < host.lists.length) this.#postNames(host, lists++);
-      if (targets < host.targets.size) this.#postTargets(host, targets);
       this.#generation.indexBytes = this.#index.memoryBytes;
       yield work;
-      // Another query may have added and posted more meanwhile.
-      [lists, targets] = [host.lists.length, host.targets.size];
     }
     if (host.lastEntry === written.last) this.#generation.markIndexed(written);
   }
 
-  /** Adds a host to the postings of the names of one of its lists. */
-  #postNames(host: HostIndex, list: number): void {
-    const { names } = host.lists[list]!;
-    for (let i = 0; i < names.length; i += 2) {
-      this.#hostsOfName[names[i]!] ??= [];
-      const hosts = this.#hostsOfName[names[i]!]!;
-      if (hosts.at(-1) !== host) hosts.push(host);
-    }
+  addName(host: HostIndex, name: number): void {
+    this.#hostsOfName[name] ??= [];
+    if (this.#hostsOfName[name].at(-1) !== host) this.#hostsOfName[name].push(host);
   }
 
-  /** Adds a host to the postings of the labels of its targets, from an index on. */
-  #postTargets(host: HostIndex, first: number): void {
-    for (const { name, value } of host.targetList.slice(first).flatMap(({ labels }) => labels)) {
+  addTarget(host: HostIndex, { labels }: SeriesPart): void {
+    for (const { name, value } of labels) {
       const hosts = this.#hostsOfLabel.get(`${name}=${value}`);
       if (hosts === undefined) this.#hostsOfLabel.set(`${name}=${value}`, [host]);
       else hosts.push(host);

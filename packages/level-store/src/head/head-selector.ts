@@ -1,7 +1,8 @@
-import type { Kind, Series } from "@mon/store";
+import type { Series } from "@mon/store";
 import type { PartFilter } from "../query/part-filter.ts";
 import type { PartNumbers, SeriesPart } from "../segments/series-parts.ts";
 import type { ShapeNumbers } from "../segments/shape-numbers.ts";
+import type { HeadSelection, HeadSeries } from "./entries.ts";
 import type { HostIndex } from "./host-index.ts";
 import { type SeriesList, targetLabelsAt } from "./series-lists.ts";
 
@@ -9,22 +10,6 @@ import { type SeriesList, targetLabelsAt } from "./series-lists.ts";
 export interface SeriesNumbers {
   readonly shapes: ShapeNumbers;
   readonly targets: PartNumbers;
-}
-
-/** A series of a host in a generation. Its numbers are those of the reader's {@link SeriesNumbers}. */
-export interface HeadSeries {
-  readonly shape: number;
-  readonly target: number;
-  kind: Kind;
-}
-
-/** The series of a host that a query or a flush wants. */
-export interface HeadSelection {
-  readonly series: readonly HeadSeries[];
-  /** Whether a series was reported with more than one kind. Its `kind` is then the smallest. */
-  readonly hasMixedKinds: boolean;
-  /** For each list, the wanted places in ascending order, and the index of the series at each. */
-  readonly lists: readonly ({ readonly places: number[]; readonly series: number[] } | undefined)[];
 }
 
 /** The series to select. */
@@ -47,6 +32,8 @@ interface WantedPlaces {
 const work = { list: 1 / 2, name: 1 / 64, selected: 4 } as const;
 /** A selection pauses between two lists after this much work. */
 const workPerStep = 1_024;
+
+const nothing: HeadSelection = { series: [], hasMixedKinds: false, hasRepeats: false, lists: [] };
 
 /** Selects series of hosts in a generation, for one search or flush. */
 export class HeadSelector {
@@ -72,18 +59,21 @@ export class HeadSelector {
 
   /** Selects from a host. It yields its work, so that the caller can let other work run. */
   *select(host: HostIndex): Generator<number, HeadSelection> {
-    const selection = new SelectionBuilder(host, this.#numbers.targets, this.#wanted?.targets);
-    for (let index = 0; index < selection.lists.length; index++) {
+    let selection: SelectionBuilder | undefined;
+    for (let index = 0, { length } = host.lists; index < length; index++) {
       const list = host.lists[index]!;
       if (list.isShared && !this.#shared.has(list)) this.#shared.set(list, this.#placesIn(list));
       const wanted = list.isShared ? this.#shared.get(list) : this.#placesIn(list);
-      if (wanted !== undefined) selection.add(index, wanted);
+      if (wanted !== undefined) {
+        selection ??= new SelectionBuilder(host, this.#numbers.targets, this.#wanted?.targets);
+        selection.add(index, wanted);
+      }
       this.#work += work.list + work.selected * (wanted?.places.length ?? 0);
       if (this.#work < workPerStep) continue;
       yield this.#work;
       this.#work = 0;
     }
-    return selection.finish();
+    return selection?.finish() ?? nothing;
   }
 
   #placesIn({ series, names, common }: SeriesList): WantedPlaces | undefined {
@@ -115,13 +105,16 @@ class SelectionBuilder {
   readonly #host: HostIndex;
   readonly #targets: PartNumbers;
   readonly #wantedTargets: ReadonlySet<SeriesPart> | undefined;
-  /** The index of each series. Only another list can repeat a series, so it is filled when there is a second one. */
-  #indexes: Map<number, number> | undefined;
+  /** The index of each series. It is undefined for a host with one layout, which cannot repeat a series. */
+  readonly #indexes: Map<number, number> | undefined;
+  #firstTarget = -1;
+  #hasRepeats = false;
   #hasMixedKinds = false;
 
   constructor(host: HostIndex, targets: PartNumbers, wantedTargets: ReadonlySet<SeriesPart> | undefined) {
     this.lists = new Array(host.lists.length);
     this.#host = host;
+    if (host.lists.length > 1 || host.definitions !== undefined) this.#indexes = new Map();
     this.#targets = targets;
     this.#wantedTargets = wantedTargets;
   }
@@ -129,10 +122,6 @@ class SelectionBuilder {
   add(listIndex: number, { places, shapes }: WantedPlaces): void {
     const list = this.#host.lists[listIndex]!;
     const series = this.#series;
-    if (series.length > 0)
-      this.#indexes ??= new Map(
-        series.map(({ shape, target }, index) => [this.#keyOf(shape, target), index]),
-      );
     let own: HeadSelection["lists"][number];
     for (let i = 0, labels = -1, target = -1; i < places.length; i++) {
       const place = places[i]!;
@@ -144,11 +133,14 @@ class SelectionBuilder {
       if (target < 0) continue;
       const shape = shapes[i]!;
       const { kind } = list.series[place]!;
-      let index = this.#indexes?.get(this.#keyOf(shape, target));
+      if (this.#firstTarget < 0) this.#firstTarget = target;
+      // Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers.
+      const key = (target - this.#firstTarget) * 2 ** 26 + shape;
+      let index = this.#indexes?.get(key);
       if (index === undefined) {
         index = series.push({ shape, target, kind }) - 1;
-        this.#indexes?.set(this.#keyOf(shape, target), index);
-      }
+        this.#indexes?.set(key, index);
+      } else this.#hasRepeats = true;
       this.#hasMixedKinds ||= kind !== series[index]!.kind;
       if (kind < series[index]!.kind) series[index]!.kind = kind;
       own ??= { places: [], series: [] };
@@ -159,11 +151,11 @@ class SelectionBuilder {
   }
 
   finish(): HeadSelection {
-    return { series: this.#series, hasMixedKinds: this.#hasMixedKinds, lists: this.lists };
-  }
-
-  /** Most hosts have one target, and their keys are then small integers, which a map finds much faster than other numbers. */
-  #keyOf(shape: number, target: number): number {
-    return (target - this.#series[0]!.target) * 2 ** 26 + shape;
+    return {
+      series: this.#series,
+      hasMixedKinds: this.#hasMixedKinds,
+      hasRepeats: this.#hasRepeats,
+      lists: this.lists,
+    };
   }
 }

@@ -6,14 +6,21 @@ import { isReferenced, placeNumbers, withColumns } from "../journal/written-frag
 import type { Samples } from "../segments/page.ts";
 import { areEqual } from "../segments/segment-builder.ts";
 import type { SeriesPart } from "../segments/series-parts.ts";
-import type { GenerationEntries, Row } from "./entries.ts";
-import { countIn, type GatheredSamples, gatherSamples, type SampleMemory } from "./gathered-samples.ts";
-import type { HeadSelection } from "./head-selector.ts";
+import type { Definitions } from "./definitions.ts";
+import type { GenerationEntries, HeadSelection, Row } from "./entries.ts";
+import {
+  countIn,
+  type GatheredSamples,
+  gatherSamples,
+  type SampleMemory,
+  samplesAt,
+} from "./gathered-samples.ts";
 import type { SeriesList } from "./series-lists.ts";
 
-/** The offsets of the numbers of a {@link Row}. `column` counts the samples of its entry that precede it. */
-const field = { entry: 0, list: 1, first: 2, end: 3, base: 4, column: 5 } as const;
-const fields = 6;
+/** The offsets of the numbers of a {@link Row}. `column` counts the samples of its entry that precede it. The rows of a list are linked by `previous`. */
+const field = { entry: 0, list: 1, first: 2, end: 3, base: 4, column: 5, previous: 6 } as const;
+const fields = 7;
+const none = -1;
 
 /** The entries of a generation, with a view of each buffer. */
 export interface ViewedEntries {
@@ -25,26 +32,17 @@ export interface ViewedEntries {
 export class HostIndex {
   readonly hostId: string;
   readonly lists: SeriesList[] = [];
-  /** The lists that were made from definitions, ascending by their position in the journal's file, with their `definitionOffsets`. */
-  readonly definitions: {
-    readonly positions: number[];
-    readonly lists: number[];
-    readonly offsets: Int32Array[];
-  } = {
-    positions: [],
-    lists: [],
-    offsets: [],
-  };
-  /** Its targets, by the number of their labels, and in the order in which they were added. */
+  /** Undefined until the host has a fragment of references. */
+  definitions: Definitions | undefined;
+  /** Its targets, by the number of their labels. */
   readonly targets: Map<number, SeriesPart> = new Map();
-  readonly targetList: SeriesPart[] = [];
   lastEntry = -1;
-  /** The total length of its lists. */
-  listedSeries = 0;
   rowCount = 0;
   readonly #source: ViewedEntries;
-  /** In order of entry. Where each container has its own timestamps, a row has only a dozen samples, so rows are kept as numbers. */
+  /** In order of entry. Where each container has its own timestamps, a row has only a few samples, so rows are kept as numbers. */
   #rows = new Int32Array(2 * fields);
+  /** The newest row of each list. */
+  readonly #lastRows: number[] = [];
   /** The indexes of the lists that hosts share. */
   #shared: Map<SeriesList, number> | undefined;
 
@@ -58,11 +56,11 @@ export class HostIndex {
     const known = this.#shared?.get(list);
     if (known !== undefined) return known;
     if (list.isShared) this.#shared = (this.#shared ?? new Map()).set(list, this.lists.length);
-    this.listedSeries += list.series.length;
+    this.#lastRows.push(none);
     return this.lists.push(list) - 1;
   }
 
-  addRow(row: Readonly<Record<keyof typeof field, number>>): void {
+  addRow(row: Readonly<Record<Exclude<keyof typeof field, "previous">, number>>): void {
     const at = fields * this.rowCount++;
     if (at === this.#rows.length) {
       const larger = new Int32Array(fields * Math.ceil(1.5 * this.rowCount));
@@ -76,6 +74,8 @@ export class HostIndex {
     rows[at + field.end] = row.end;
     rows[at + field.base] = row.base;
     rows[at + field.column] = row.column;
+    rows[at + field.previous] = this.#lastRows[row.list]!;
+    this.#lastRows[row.list] = this.rowCount - 1;
   }
 
   /** Returns a new object for a row. */
@@ -121,14 +121,12 @@ export class HostIndex {
 
   /** Returns the folded samples of each selected series in a range (R4). Consecutive series share equal timestamps. */
   samples(selection: HeadSelection, range: TimeRange, entries: number): Samples[] {
-    const { starts, ends, memory, timestampsAt, flags } = this.gather(selection, range, entries);
-    const { numbers } = memory;
-    let shared: Float64Array = numbers.subarray(0, 0);
+    const gathered = this.gather(selection, range, entries);
+    let shared: Float64Array | undefined;
     return selection.series.map((_, index): Samples => {
-      const own = numbers.subarray(timestampsAt + starts[index]!, timestampsAt + ends[index]!);
-      if (!areEqual(shared, own)) shared = own;
-      const values = numbers.subarray(starts[index], ends[index]);
-      return { timestampsMs: shared, values, flags: flags?.subarray(starts[index], ends[index]) };
+      const { timestampsMs, values, flags } = samplesAt(gathered, index);
+      if (shared === undefined || !areEqual(shared, timestampsMs)) shared = timestampsMs;
+      return { timestampsMs: shared, values, flags };
     });
   }
 
@@ -163,23 +161,35 @@ export class HostIndex {
     return kinds;
   }
 
-  /** Returns the rows of the selected lists in a range, ascending by their first timestamp there. */
-  #rowsIn({ lists }: HeadSelection, { startMs, endMs }: TimeRange, entries: number): Row[] {
+  /** Returns the rows that have selected series in a range. Those of each series ascend by their first timestamp there. */
+  #rowsIn({ lists, hasRepeats }: HeadSelection, { startMs, endMs }: TimeRange, entries: number): Row[] {
     const rows = this.#rows;
     const { timestampsMs } = this.#source.entries;
     const found: Row[] = [];
     let isSorted = true;
-    for (let index = 0; index < this.rowCount && rows[fields * index + field.entry]! < entries; index++) {
-      const list = rows[fields * index + field.list]!;
-      if (list >= lists.length || lists[list] === undefined) continue;
-      // Columns may begin up to a block before the range.
-      const firstMs = timestampsMs[rows[fields * index + field.entry]!]!;
-      if (firstMs > endMs || firstMs + blockMs < startMs) continue;
-      const row = clipped(this.rowAt(index), startMs, endMs);
-      if (row.timestampMs < startMs || row.timestampMs > endMs) continue;
-      isSorted &&= found.length === 0 || found.at(-1)!.timestampMs <= row.timestampMs;
-      found.push(row);
+    for (let list = 0; list < lists.length; list++) {
+      const places = lists[list]?.places;
+      if (places === undefined) continue;
+      let laterMs = hasRepeats ? (found.at(-1)?.timestampMs ?? endMs) : endMs;
+      for (
+        let index = this.#lastRows[list]!;
+        index !== none;
+        index = rows[fields * index + field.previous]!
+      ) {
+        const entry = rows[fields * index + field.entry]!;
+        // Columns may begin up to a block before the range.
+        if (entry >= entries || timestampsMs[entry]! > endMs || timestampsMs[entry]! + blockMs < startMs)
+          continue;
+        const next = firstFrom(places, rows[fields * index + field.first]!);
+        if (next === places.length || places[next]! >= rows[fields * index + field.end]!) continue;
+        const row = clipped(this.rowAt(index), startMs, endMs);
+        if (row.timestampMs < startMs || row.timestampMs > endMs) continue;
+        isSorted &&= row.timestampMs <= laterMs;
+        laterMs = row.timestampMs;
+        found.push(row);
+      }
     }
+    found.reverse();
     return isSorted ? found : found.sort((a, b) => a.timestampMs - b.timestampMs);
   }
 }

@@ -112,8 +112,12 @@ export function referencesEnd(view: DataView, start: number): number {
 }
 
 /** The runs of the fragment that begins at `offset` of a buffer. */
-export function runsOf({ buffers, starts }: JournalMemory, buffer: number, offset: number): SampleRun[] {
-  const view = viewOf(buffers[buffer]!);
+export function runsOf(
+  { buffers, starts }: JournalMemory,
+  buffer: number,
+  offset: number,
+  view: DataView = viewOf(buffers[buffer]!),
+): SampleRun[] {
   const fileStart = starts[buffer]! - (starts[buffer]! % generationSpan);
   const runs: SampleRun[] = [];
   let valuesAt = offset + headBytes + definedBytesAt(view, offset);
@@ -144,13 +148,14 @@ export function definitionsOf(
   return expander.expand(memory.buffers[buffer]!, start, start + length);
 }
 
-/** Returns the offset of each stored definition from the position of its run, followed by the run's length. */
-export function definitionOffsets(memory: JournalMemory, { position, count }: SampleRun): Int32Array {
+/** Returns the position of each definition of a run. */
+export function definitionPositions(memory: JournalMemory, { position, count }: SampleRun): number[] {
   const buffer = bufferAt(memory, position);
-  const bytes = memory.buffers[buffer]!.subarray(position - memory.starts[buffer]!);
-  const offsets = new Int32Array(count + 1);
-  for (let i = 0; i < count; i++) offsets[i + 1] = fieldEnd(bytes, offsets[i]!);
-  return offsets;
+  const bytes = memory.buffers[buffer]!;
+  const start = memory.starts[buffer]!;
+  const positions = [position];
+  for (let i = 1; i < count; i++) positions.push(start + fieldEnd(bytes, positions[i - 1]! - start));
+  return positions;
 }
 
 /** Rebuilds the canonical bytes, of size `length`, of the fragment at `offset` in a buffer. O(bytes). */

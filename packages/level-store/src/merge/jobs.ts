@@ -4,6 +4,8 @@ import { syncDirectory } from "@mon/base/node";
 import { mergeColumns, type Partition, type SeriesColumn, StoreError, seriesKey } from "@mon/store";
 import { type JoinedRecords, recordsOf } from "../chunks/joined-records.ts";
 import { storedChunk } from "../chunks/stored-chunk.ts";
+import { samplesAt } from "../head/gathered-samples.ts";
+import { free } from "../memory.ts";
 import type { SegmentInfo } from "../segments/format.ts";
 import { SegmentBuilder, type SegmentOutput } from "../segments/segment-builder.ts";
 import { targetOf } from "../segments/series-parts.ts";
@@ -51,10 +53,12 @@ function flush({ output, generation }: FlushJob): JobResult {
     // Each partition keeps the kinds of its own samples.
     for (const range of selection.hasMixedKinds ? host.blocks() : [always]) {
       const kinds = selection.hasMixedKinds ? host.kinds(selection, range, count) : [];
-      for (const [i, samples] of host.samples(selection, range, count).entries()) {
-        const { shape, target, kind } = selection.series[i]!;
-        builder.add(shape, target, kinds[i] ?? kind, samples);
-      }
+      const gathered = host.gather(selection, range, count);
+      for (const [i, { shape, target, kind }] of selection.series.entries())
+        if (gathered.starts[i]! < gathered.ends[i]!)
+          builder.add(shape, target, kinds[i] ?? kind, samplesAt(gathered, i));
+      // The samples of one large host take tens of megabytes.
+      free(gathered.memory.numbers.buffer);
     }
   }
   return { segments: builder.write(), damaged: [] };

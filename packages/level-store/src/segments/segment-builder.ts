@@ -15,8 +15,8 @@ export interface SegmentOutput {
   /** A number that no other job has. It starts the names of the files. */
   readonly job: number;
   readonly windowHours: number;
-  /** A segment gets a label index if it has more shapes than this. */
-  readonly unindexedShapesMax: number;
+  /** A segment gets a label index if it has more shapes than this. By default, the option's default applies. */
+  readonly unindexedShapesMax?: number | undefined;
 }
 
 /** The part of a series' samples that lies in one block. */

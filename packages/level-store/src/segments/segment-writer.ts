@@ -7,6 +7,7 @@ import { isHistogramPart } from "@mon/store/internal";
 import { PageHasher } from "../checksums/page-hasher.ts";
 import { hashOfPart, SampleSum } from "../checksums/sample-sum.ts";
 import { formatChecksums } from "../checksums/segment-checksums.ts";
+import { defaults } from "../options.ts";
 import {
   blockBytesMin,
   checksumOf,
@@ -60,8 +61,8 @@ export interface NewSegment extends Window {
   readonly folder: string;
   readonly name: string;
   readonly level: number;
-  /** The segment gets a label index if it has more shapes than this. */
-  readonly unindexedShapesMax: number;
+  /** As in `SegmentOutput`. */
+  readonly unindexedShapesMax?: number | undefined;
   /** Ascending by key. Series refer to them by index. */
   readonly targets: readonly SeriesPart[];
 }
@@ -154,7 +155,7 @@ export class SegmentWriter implements Disposable {
     const hosts = written.map((host) => this.#writeTimes(host));
     this.#endBlock();
     const labels =
-      this.#labelIndex.shapeCount > this.#segment.unindexedShapesMax
+      this.#labelIndex.shapeCount > (this.#segment.unindexedShapesMax ?? defaults.unindexedShapesMax)
         ? this.#labelIndex.finish((content) => this.#writeBlock(content))
         : undefined;
     const directory: DirectoryRecord = {

@@ -1,7 +1,7 @@
 import type { Kind, Label } from "@mon/store";
 import { type PackedRuns, unpackRuns } from "@mon/store/internal";
+import type { HeadSeries } from "../head/entries.ts";
 import type { HeadPart, HostInHead } from "../head/head-index.ts";
-import type { HeadSeries } from "../head/head-selector.ts";
 import type { Samples } from "../segments/page.ts";
 import type { SeriesPart } from "../segments/series-parts.ts";
 import { ShapeList } from "../segments/shape-list.ts";
