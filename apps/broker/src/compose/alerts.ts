@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { AlertNode } from "@mon/alert-node";
-import { openRuleSeries } from "@mon/query-node";
-import { evaluateRule, OwnCopyReads, withReachableShards } from "@mon/query-node/internal";
+import { openRuleSeries, openSeries } from "@mon/query-node";
+import { evaluateRule, withReachableShards } from "@mon/query-node/internal";
 import { agreedAlerts } from "@mon/shared-state/internal";
 import type { Context } from "./context.ts";
 import type { Core } from "./core.ts";
@@ -22,7 +22,6 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
   const { intake, foreign, keepsNames } = deps.ingestion;
   const { submit, submitHistograms } = intake.forProtocol(foreign.rules, false);
   const source = withReachableShards(storage.source, () => health.readiness.shardOutageMs);
-  const reads = new OwnCopyReads(source);
   const node = new AlertNode({
     config,
     cluster,
@@ -45,7 +44,7 @@ export function composeAlerts(context: Context, deps: AlertsDeps): AlertNode {
     },
     keepsNames,
     isRestoring: () => storage.storeNode.backups.isRestoring(),
-    series: (round) => reads.open(round),
+    series: () => openSeries(source),
     ruleSeries: () => openRuleSeries(storage.source),
     evaluate: (stored, query, atMs) => evaluateRule(queries.deps, stored, query, atMs),
     queryLimits: queries.deps,

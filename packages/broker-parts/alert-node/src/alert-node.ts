@@ -385,8 +385,8 @@ export class AlertNode {
       store: new StoredRuleStore({ ...stored, series, writer: "recorder" }),
     });
     const store = new StoredRuleStore({
-      series: async (round) =>
-        withMutedTargets(withHostStates(await series(round), hostStates, clock.now()), mutedHosts),
+      series: async () =>
+        withMutedTargets(withHostStates(await series(), hostStates, clock.now()), mutedHosts),
       ...stored,
       onPartialResult: () => coordinator.awaitDetection(draining),
       writer: "rules",

@@ -36,9 +36,6 @@ interface Instant {
   /** How often each selector was part of an expression that could be divided. */
   readonly divisions: Map<string, number>;
   bytes: number;
-  /** Undefined once the broker's own copy has turned out to lack data. */
-  round: (RuleRound & { readonly written: Set<string> }) | undefined;
-  hasReadOwnCopy: boolean;
 }
 
 /**
@@ -47,7 +44,7 @@ interface Instant {
  * that a late group does not fall further behind. If a result exceeds the memory limit, each query reads it separately.
  */
 export class SharedReads {
-  readonly #open: (round?: RuleRound) => Promise<StoredSeries>;
+  readonly #open: () => Promise<StoredSeries>;
   readonly #signal: AbortSignal;
   readonly #bytesMax: number;
   /** The caches of the last two timestamps, newest first. */
@@ -55,7 +52,7 @@ export class SharedReads {
 
   /** @param signal - aborts reads in progress */
   constructor(
-    open: (round?: RuleRound) => Promise<StoredSeries>,
+    open: () => Promise<StoredSeries>,
     signal: AbortSignal,
     bytesMax: number = Math.max(0, getHeapStatistics().heap_size_limit - reservedBytes) / heapDivisor,
   ) {
@@ -66,13 +63,15 @@ export class SharedReads {
   }
 
   /** Returns the source for a query at a timestamp. Queries share the sample arrays, and must not modify them. */
-  async at(atMs: number): Promise<SharedSeries> {
+  async at(atMs: number): Promise<StoredSeries> {
     const [newest] = this.#instants;
     if (newest === undefined || atMs > newest.atMs)
-      this.#instants = [this.#newInstant(atMs), ...this.#instants.slice(0, 1)];
+      this.#instants = [
+        { atMs, reads: new Map(), divisions: new Map(), bytes: 0 },
+        ...this.#instants.slice(0, 1),
+      ];
     const instant = this.#instants.find((kept) => kept.atMs === atMs);
-    const round = instant?.round;
-    const stored = await this.#open(round);
+    const stored = await this.#open();
     if (instant === undefined) return stored;
     const { source, missing } = stored;
     const found = new Set<string>();
@@ -82,43 +81,13 @@ export class SharedReads {
         : source.select(request);
     const shares: StoredSeries["shares"] = async (reads, signal) =>
       countDivision(instant, reads) > divisionsMax ? undefined : await stored.shares?.(reads, signal);
-    const distrustOwnCopy = (): boolean => {
-      if (round === undefined || !instant.hasReadOwnCopy) return false;
-      instant.round = undefined;
-      instant.reads.clear();
-      return true;
-    };
-    return {
-      ...stored,
-      source: { select },
-      shares,
-      missing: () => [...found, ...missing()],
-      distrustOwnCopy,
-    };
+    return { ...stored, source: { select }, shares, missing: () => [...found, ...missing()] };
   }
 
   /** Invalidates the cached reads of metrics that were just written. */
   stored(names: ReadonlySet<string>): void {
-    for (const { reads, round } of this.#instants) {
+    for (const { reads } of this.#instants)
       for (const [key, { name }] of reads) if (name === undefined || names.has(name)) reads.delete(key);
-      for (const name of names) round?.written.add(name);
-    }
-  }
-
-  #newInstant(atMs: number): Instant {
-    const onOwnCopy = (): void => {
-      instant.hasReadOwnCopy = true;
-    };
-    const round = { atMs, written: new Set<string>(), signal: this.#signal, onOwnCopy };
-    const instant: Instant = {
-      atMs,
-      reads: new Map(),
-      divisions: new Map(),
-      bytes: 0,
-      round,
-      hasReadOwnCopy: false,
-    };
-    return instant;
   }
 
   async *#shared(
@@ -146,7 +115,7 @@ export class SharedReads {
   }
 
   async #read(kept: Instant, request: SelectRequest): Promise<Read | undefined> {
-    const { source, missing } = await this.#open(kept.round);
+    const { source, missing } = await this.#open();
     const batches: (readonly SeriesSamples[])[] = [];
     let ownBytes = 0;
     for await (const batch of source.select(request)) {
@@ -176,22 +145,6 @@ function countDivision({ divisions }: Instant, reads: readonly SelectRequest[]):
     return divisions.get(key)!;
   });
   return Math.min(...counts);
-}
-
-/** One query's view of the shared reads. */
-export interface SharedSeries extends StoredSeries {
-  /** Makes later queries at this timestamp read the copies of all members. Returns whether this one may have read only the own copy. */
-  readonly distrustOwnCopy?: () => boolean;
-}
-
-/** The rules that are evaluated at one timestamp. In a cluster, they may read the broker's own copy after one comparison. */
-export interface RuleRound {
-  readonly atMs: number;
-  /** The metrics that rules have written since the round began. */
-  readonly written: ReadonlySet<string>;
-  readonly signal: AbortSignal;
-  /** Called whenever the broker's own copy is read. */
-  readonly onOwnCopy: () => void;
 }
 
 /** One reader's view of the stored series. */

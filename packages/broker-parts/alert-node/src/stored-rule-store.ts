@@ -2,15 +2,15 @@ import { alertSeriesNames, queryVector, type RuleAnswer, type RuleSample, type R
 import { nextQueryTurn } from "@mon/base/internal";
 import type { Outcome, PlainReport, PlainSample, ProtocolIntake } from "@mon/intake";
 import type { Labels, SelectRequest, SeriesSamples } from "@mon/promql";
-import { hourlyRuleHostId, noInstance, StoreError } from "@mon/store";
+import { hourlyRuleHostId, noInstance } from "@mon/store";
 import { ruleHostId } from "@mon/store/internal";
 import { QueryQueue } from "./query-queue.ts";
-import { type RuleRound, SharedReads, type StoredSeries } from "./shared-reads.ts";
+import { SharedReads, type StoredSeries } from "./shared-reads.ts";
 import { originalLabels, storedLabels } from "./stored-names.ts";
 
 /** The dependencies of a {@link StoredRuleStore}. */
 export interface StoredRuleStoreDeps {
-  readonly series: (round?: RuleRound) => Promise<StoredSeries>;
+  readonly series: () => Promise<StoredSeries>;
   /** The last samples that rules wrote, from which their state is restored. By default all of `series` is searched. */
   readonly ruleSeries?: (() => Promise<StoredSeries>) | undefined;
   /** Evaluates an expression within its own limits. By default this thread does, within `samplesMax` and `timeoutMs`. */
@@ -61,20 +61,9 @@ export class StoredRuleStore implements RuleStore {
     return answer;
   }
 
-  /** If the broker's own copy has failed, the query is repeated, because other members may have the data. */
   async #query(query: string, atMs: number): Promise<RuleAnswer> {
-    const stored = await this.#reads.at(atMs);
-    try {
-      const answer = await this.#evaluate(stored, query, atMs);
-      if (answer.missing.length === 0 || !stored.distrustOwnCopy?.()) return answer;
-    } catch (error) {
-      if (!(error instanceof StoreError && stored.distrustOwnCopy?.())) throw error;
-    }
-    return await this.#evaluate(await this.#reads.at(atMs), query, atMs);
-  }
-
-  async #evaluate(stored: StoredSeries, query: string, atMs: number): Promise<RuleAnswer> {
     const { evaluate, samplesMax, timeoutMs, signal: ended } = this.#deps;
+    const stored = await this.#reads.at(atMs);
     if (evaluate !== undefined) return await evaluate(stored, query, atMs);
     const { source, missing } = stored;
     const signal = AbortSignal.any([ended, AbortSignal.timeout(timeoutMs)]);

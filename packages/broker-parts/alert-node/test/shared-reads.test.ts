@@ -1,7 +1,7 @@
 import { MemoryRuleStore, queryVector } from "@mon/alerts";
 import { Labels, type SelectRequest } from "@mon/promql";
 import { expect, it, vi } from "vitest";
-import { type RuleRound, SharedReads } from "../src/shared-reads.ts";
+import { SharedReads } from "../src/shared-reads.ts";
 
 it("queries at the same instant read a selector once, and again when it was written to", async () => {
   const store = new MemoryRuleStore();
@@ -78,22 +78,4 @@ it.each([
   const read = { matchers: [], afterMs: 0, untilMs, signal } as unknown as SelectRequest;
   for (let rule = 0; rule < 20; rule++) await (await shared.at(untilMs)).shares!([read], signal);
   expect(shares).toHaveBeenCalledTimes(divisions);
-});
-
-it("tells the sources of both cached timestamps which metrics were written", async () => {
-  const rounds: (RuleRound | undefined)[] = [];
-  const open = async (round?: RuleRound) => {
-    rounds.push(round);
-    return { source: { async *select(): AsyncGenerator<never> {} }, missing: () => [] };
-  };
-  const reads = new SharedReads(open, new AbortController().signal);
-  for (const atMs of [1_000, 2_000]) await reads.at(atMs);
-  reads.stored(new Set(["recorded"]));
-  for (const atMs of [3_000, 1_000]) await reads.at(atMs);
-  expect(rounds.map((round) => round && [...round.written])).toEqual([
-    ["recorded"],
-    ["recorded"],
-    [],
-    undefined,
-  ]);
 });

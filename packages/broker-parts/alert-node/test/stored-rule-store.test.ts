@@ -1,9 +1,7 @@
 import { MemoryRuleStore } from "@mon/alerts";
 import type { Outcome } from "@mon/intake";
 import { Labels } from "@mon/promql";
-import { StoreError } from "@mon/store";
 import { expect, it } from "vitest";
-import type { RuleRound } from "../src/shared-reads.ts";
 import { StoredRuleStore } from "../src/stored-rule-store.ts";
 
 it.each([
@@ -97,36 +95,3 @@ it("stores UTF-8 names with underscores, and reads an alert back with its own na
   const { value: batch } = await store.select({ matchers, afterMs: 0, untilMs: 1, lastOnly: true }).next();
   expect(batch).toMatchObject([{ labels: { key: alert.key } }]);
 });
-
-it.each(["is damaged", "fails"])(
-  "reads all copies for the rest of a round if the own copy %s",
-  async (fault) => {
-    const rounds: (RuleRound | undefined)[] = [];
-    const store = new StoredRuleStore({
-      writer: "rules",
-      samplesMax: 100,
-      timeoutMs: 60_000,
-      signal: new AbortController().signal,
-      submit: async () => ({ refusals: [], rejections: [] }) as unknown as Outcome,
-      series: async (round) => ({
-        source: {
-          async *select({ untilMs }) {
-            rounds.push(round);
-            round?.onOwnCopy();
-            if (round !== undefined && fault === "fails") throw new StoreError("STORE_UNAVAILABLE", "closed");
-            const values = Float64Array.of(round === undefined ? 1 : 0);
-            yield [{ labels: Labels.empty, timestampsMs: Float64Array.of(untilMs), values }];
-          },
-        },
-        missing: () => (round === undefined ? [] : ["a segment is damaged"]),
-      }),
-    });
-    for (const [query, atMs] of [
-      ["a", 1_000],
-      ["b", 1_000],
-      ["a", 2_000],
-    ] as const)
-      expect(await store.query(query, atMs)).toMatchObject({ samples: [{ value: 1 }], missing: [] });
-    expect(rounds.map((round) => round?.atMs)).toEqual([1_000, undefined, undefined, 2_000, undefined]);
-  },
-);

@@ -7,6 +7,5 @@ export { reportingLosses } from "./queries/loss-reporting.ts";
 export { QueryRunner, runnerOf } from "./queries/query-runner.ts";
 export { evaluateRule } from "./queries/rule-query.ts";
 export { type Attempt, type QueryCall, RunningQuery } from "./queries/running-query.ts";
-export { OwnCopyReads } from "./series/own-copy-reads.ts";
 export { withReachableShards } from "./series/reachable-shards.ts";
 export { openHostSeries } from "./series/stored-series.ts";

@@ -1,4 +1,3 @@
 /** Exports for the other packages of mon. They are not part of the API, and any minor release may change them. */
 
 export { streamLatest } from "./latest-query.ts";
-export type { OwnCopy } from "./query-view.ts";

@@ -61,22 +61,6 @@ export interface QuerySource {
   view(): QueryView;
   /** Opens what {@link QueryView.shares} has assigned to this broker, here or on another broker. */
   openShare?(share: HostShare): OpenedShare;
-  /**
-   * Compares this broker's store with those of the other members in a range, so that it can be read without them. Returns undefined
-   * unless the broker has a copy of every host, and enough members respond.
-   */
-  openOwnCopy?(range: TimeRange, signal: AbortSignal): Promise<OwnCopy | undefined>;
-}
-
-/** The store of one member of a cluster, after a comparison with the others. */
-export interface OwnCopy {
-  readonly view: QueryView;
-  /** In the compared range, it has every sample from this timestamp on that was acknowledged before the comparison. */
-  readonly completeFromMs: number;
-  /** Earlier samples are past their retention, and were not compared. */
-  readonly keptFromMs: number;
-  /** Returns false if the view may have lost samples since the comparison. Call it after reading. */
-  readonly isCurrent: () => boolean;
 }
 
 /** The data source of one broker's share of a query. */

@@ -5,8 +5,7 @@ import { nextQueryTurn } from "@mon/base/internal";
 import { type ClusterState, originOf } from "@mon/cluster";
 import { type ByteBudget, type IntakeRoutes, storedOf } from "@mon/intake";
 import { type CopyProgressSchema, ReplicaService } from "@mon/proto";
-import { type OpenedShare, type QuerySource, type QueryView, StoreSource } from "@mon/query";
-import type { OwnCopy } from "@mon/query/internal";
+import type { OpenedShare, QuerySource, QueryView } from "@mon/query";
 import {
   CatalogueServer,
   Coordinator,
@@ -30,14 +29,7 @@ import {
 } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
-import {
-  blockMs,
-  type Fragment,
-  type MetricStore,
-  StoreError,
-  type TimeRange,
-  type WriteFate,
-} from "@mon/store";
+import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
 import type { HostShare } from "@mon/store/internal";
 import { copyColumns, rowCountOf } from "@mon/store/internal";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
@@ -354,19 +346,6 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       view: shareView(this.#deps.store, () => this.view(), copy),
       assertCurrent: () => this.#shares.assertCurrent(copy),
     };
-  }
-
-  async openOwnCopy(range: TimeRange, signal: AbortSignal): Promise<OwnCopy | undefined> {
-    if (!this.#rings.isCurrent) return undefined;
-    const copy = await this.#shares.compareOwn(range, signal);
-    return (
-      copy && {
-        view: new StoreSource(this.#deps.store).view(),
-        completeFromMs: copy.completeFromMs,
-        keptFromMs: copy.keptFromMs,
-        isCurrent: () => this.#rings.isCurrent && this.#shares.isCurrent(copy),
-      }
-    );
   }
 
   async #awaitDelete(): Promise<void> {

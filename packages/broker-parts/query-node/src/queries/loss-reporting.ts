@@ -10,14 +10,6 @@ export function reportingLosses(
   return {
     view: () => (ledger.ofData.length === 0 ? source.view() : reportingView(source.view(), ledger)),
     ...(source.openShare && { openShare: source.openShare.bind(source) }),
-    ...(source.openOwnCopy && {
-      openOwnCopy: async (range, signal) => {
-        const copy = await source.openOwnCopy!(range, signal);
-        return (
-          copy && { ...copy, view: ledger.ofData.length === 0 ? copy.view : reportingView(copy.view, ledger) }
-        );
-      },
-    }),
   };
 }
 

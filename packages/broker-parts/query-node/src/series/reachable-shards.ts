@@ -7,7 +7,6 @@ const failoverMs = 30_000;
 /** Gives rules partial results instead of errors while a shard of the store stays unavailable, so that other hosts still raise alerts. */
 export function withReachableShards(source: QuerySource, shardOutageMs: () => number): QuerySource {
   return {
-    ...(source.openOwnCopy && { openOwnCopy: source.openOwnCopy.bind(source) }),
     view() {
       const view = source.view();
       const select = view.select?.bind(view);

@@ -1,12 +1,11 @@
 import type { Clock } from "@mon/base";
-import { blockMs, type TimeRange } from "@mon/store";
+import { blockMs } from "@mon/store";
 import type { HostShare, RangeSelection, ShareCopy } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import { ReplicationError } from "../errors.ts";
 import type { PeerReply } from "../peer.ts";
 import type { ReplicaServer } from "../replica-server.ts";
 import type { RingView } from "../ring-view.ts";
-import { CopyComparison, ownsAllHosts } from "./copy-comparison.ts";
 import { hullOf, planShares } from "./share-plan.ts";
 import {
   periodBounds,
@@ -35,15 +34,6 @@ export interface CopySharesDeps {
   readonly nextQueryTurn: (signal: AbortSignal) => Promise<void>;
 }
 
-/** Describes when a broker's own store has all acknowledged samples of all hosts. */
-export interface ComparedCopy extends Omit<ShareCopy, "differing"> {
-  /** Other brokers may have further samples before this timestamp. */
-  readonly completeFromMs: number;
-}
-
-/** Copies that differ are compared again after a growing pause. Up to `hostsMax` hosts are surveyed alone for that. */
-const comparisons = { max: 5, pauseMs: 20, hostsMax: 32 } as const;
-
 /** The times that a `Date` can hold, in milliseconds to either side of the epoch. */
 const instantMsMax = 8.64e15;
 
@@ -64,9 +54,9 @@ export class CopyShares implements SurveyPeer {
    * @returns undefined if the caller has to read the union of all copies, which also names what is missing
    */
   async plan(wanted: readonly RangeSelection[], signal: AbortSignal): Promise<HostShare[] | undefined> {
-    const { nodeId, book, nextQueryTurn } = this.#deps;
+    const { nodeId, book, clock, peers, keptFromMs, nextQueryTurn, timedOut } = this.#deps;
     const { epoch, topology } = book;
-    const firstMs = this.#firstMs();
+    const firstMs = Math.ceil(Math.max(keptFromMs(), -instantMsMax));
     const selections = wanted
       .map(({ matchers, range: { startMs, endMs } }) => ({
         matchers,
@@ -78,53 +68,8 @@ export class CopyShares implements SurveyPeer {
     if (!topology.hasLastingOwners(range)) return undefined;
 
     const boundsMs = periodBounds(range).map((boundMs) => Math.max(boundMs, firstMs));
-    const surveys = await this.#surveyAll({ epoch, selections, boundsMs, signal });
-    if (surveys === undefined) return undefined;
-    return await planShares({
-      nodeId,
-      topology,
-      range,
-      boundsMs,
-      surveys,
-      breathe: () => nextQueryTurn(signal),
-    });
-  }
-
-  /**
-   * Compares all hosts of this broker's store with those of the other members.
-   *
-   * @returns undefined unless this broker owns every host, and the members can be surveyed
-   */
-  async compareOwn(wanted: TimeRange, signal: AbortSignal): Promise<ComparedCopy | undefined> {
-    const { nodeId, book, clock } = this.#deps;
-    const { epoch, topology } = book;
-    const keptFromMs = this.#firstMs();
-    const range = { startMs: Math.max(wanted.startMs, keptFromMs), endMs: wanted.endMs };
-    if (!ownsAllHosts(topology, nodeId) || !(range.startMs <= range.endMs)) return undefined;
-    const boundsMs = periodBounds(range).map((boundMs) => Math.max(boundMs, keptFromMs));
-    const comparison = new CopyComparison(nodeId, boundsMs);
-    let selections: RangeSelection[] = [{ matchers: [], range }];
-    let storeMark: string | undefined;
-    for (let round = 1; ; round++) {
-      const surveys = await this.#surveyAll({ epoch, selections, boundsMs, signal });
-      const own = surveys?.get(nodeId);
-      if (surveys === undefined || own === undefined) return undefined;
-      storeMark ??= own.storeMark;
-      comparison.add(surveys);
-      const { hostIds, completeFromMs } = comparison;
-      // Only recent samples can be in flight.
-      if (completeFromMs <= range.endMs || round === comparisons.max)
-        return { epoch, storeMark, keptFromMs, completeFromMs };
-      if (hostIds.length <= comparisons.hostsMax)
-        selections = hostIds.map((value) => ({ matchers: [{ label: "__host__", type: "=", value }], range }));
-      await new Promise<void>((resolve) => clock.setTimeout(resolve, round * comparisons.pauseMs));
-    }
-  }
-
-  /** @returns the surveys by member, or undefined if some acknowledged sample may be on none of these members */
-  async #surveyAll(request: SurveyRequest): Promise<Map<string, Survey> | undefined> {
-    const { nodeId, book, clock, peers, timedOut } = this.#deps;
-    const { nodeIds, quorum } = book.topology.allHolders();
+    const request = { epoch, selections, boundsMs, signal };
+    const { nodeIds, quorum } = topology.allHolders();
     const surveys = new Map<string, Survey>();
     const replies = await Promise.allSettled(
       nodeIds.map(async (id) => {
@@ -134,15 +79,17 @@ export class CopyShares implements SurveyPeer {
         if (survey !== undefined) surveys.set(id, survey);
       }),
     );
-    request.signal.throwIfAborted();
+    signal.throwIfAborted();
     const absent = replies.filter(({ status }) => status === "rejected").length;
-    const isComplete = absent < quorum && surveys.size + absent === nodeIds.length;
-    return isComplete && book.epoch === request.epoch ? surveys : undefined;
-  }
-
-  /** Returns the first timestamp that is within the retention. */
-  #firstMs(): number {
-    return Math.ceil(Math.max(this.#deps.keptFromMs(), -instantMsMax));
+    if (book.epoch !== epoch || absent >= quorum || surveys.size + absent < nodeIds.length) return undefined;
+    return await planShares({
+      nodeId,
+      topology,
+      range,
+      boundsMs,
+      surveys,
+      breathe: () => nextQueryTurn(signal),
+    });
   }
 
   survey(request: SurveyRequest): Promise<PeerReply<Survey | undefined>> {
@@ -167,22 +114,11 @@ export class CopyShares implements SurveyPeer {
    *
    * @throws {ReplicationError} if the result has to be discarded
    */
-  assertCurrent(copy: ShareCopy): void {
-    const error = this.#changeSince(copy);
-    if (error !== undefined) throw error;
-  }
-
-  /** Whether {@link assertCurrent} would pass. */
-  isCurrent(copy: ComparedCopy): boolean {
-    return this.#changeSince(copy) === undefined;
-  }
-
-  #changeSince({ epoch, storeMark }: Pick<ShareCopy, "epoch" | "storeMark">): ReplicationError | undefined {
+  assertCurrent({ epoch, storeMark }: ShareCopy): void {
     const { book } = this.#deps;
     if (book.epoch !== epoch || !book.isInStep)
-      return new ReplicationError("REPLICATION_WRONG_EPOCH", `epoch ${epoch} has ended during the query`);
+      throw new ReplicationError("REPLICATION_WRONG_EPOCH", `epoch ${epoch} has ended during the query`);
     if (storeMark !== "" && storeMark !== this.#deps.storeMark())
-      return new ReplicationError("REPLICATION_PEER_UNAVAILABLE", "the store was reopened during the query");
-    return undefined;
+      throw new ReplicationError("REPLICATION_PEER_UNAVAILABLE", "the store was reopened during the query");
   }
 }

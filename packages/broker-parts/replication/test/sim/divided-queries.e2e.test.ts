@@ -2,7 +2,6 @@ import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { seededCount } from "../../../../../tools/harness/seeded-count.ts";
 import { Topology } from "../../src/index.ts";
 import { CopyShares } from "../../src/internal.ts";
-import { CopyComparison } from "../../src/shares/copy-comparison.ts";
 import { SimStore } from "./sim-store.ts";
 import { type SimulationOptions, simulate } from "./simulation.ts";
 
@@ -80,26 +79,6 @@ describe.each([2, 3])(
       expectCorrect({ seed: firstSeed, replicationFactor, ...olderDisk }));
   },
 );
-
-describe("a broker that has compared its own copy reads every acknowledged sample", () => {
-  const ownCopies = { readsOwnCopies: true, scans: true, replicationFactor: 3 };
-
-  it.each(seeds)("through deaths, joins and deletes, by seed %i (P3, P5, P9, R23)", async (seed) => {
-    const options = { ...ownCopies, seed, shardByHost: seed % 2 === 0, drawsDeletes: true };
-    expect((await simulate(options)).violations).toEqual([]);
-  });
-
-  it("after a broker has returned with an older disk, and not without the comparison (P5)", async () => {
-    const options = { ...ownCopies, ...olderDisk, seed: firstSeed };
-    const { violations, ownCopyReads } = await simulate(options);
-    expect(violations).toEqual([]);
-    expect(ownCopyReads).toBeGreaterThan(0);
-
-    const planted = vi.spyOn(CopyComparison.prototype, "add").mockReturnValue();
-    onTestFinished(() => planted.mockRestore());
-    expect((await simulate(options)).violations[0]).toMatch(/lacks/);
-  });
-});
 
 it.each([
   {

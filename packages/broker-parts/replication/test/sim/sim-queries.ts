@@ -69,14 +69,6 @@ export class SimQueries {
     }
   }
 
-  /** Reads the broker's store as rules do. @returns undefined where they would read all copies */
-  async readOwnCopy(range: TimeRange): Promise<HostRuns[] | undefined> {
-    const copy = await this.shares.compareOwn(range, new AbortController().signal);
-    if (copy === undefined || copy.completeFromMs > range.startMs) return undefined;
-    const hosts = await collect(this.#deps.store.select({ range }));
-    return this.shares.isCurrent(copy) ? hosts : undefined;
-  }
-
   async evaluate({ part, share: { hostIds, copy }, range }: PartRequest): Promise<Traced<PartResult>> {
     const { store, reader } = this.#deps;
     const missing: string[] = [];

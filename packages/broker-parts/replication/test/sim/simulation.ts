@@ -40,8 +40,6 @@ export interface SimulationOptions {
   readonly shardByHost?: boolean;
   /** Whether brokers also run divided queries. Default false. */
   readonly divides?: boolean;
-  /** Whether brokers also read their own stores after comparing them, as rules do. Default false. */
-  readonly readsOwnCopies?: boolean;
   /** Whether stores can fill up and lose segments. Brokers then keep loss records. Default false. */
   readonly hasFaultyStores?: boolean;
   /** Whether the script may destroy every copy of a sample. Reads may then stay partial, but must still say so. Default false. */
@@ -65,7 +63,6 @@ export interface SimulationResult {
   readonly completeReads: number;
   readonly partialReads: number;
   readonly dividedQueries: number;
-  readonly ownCopyReads: number;
   readonly changes: number;
   readonly removed: number;
   /** Reports that deletes have removed, and reports that were written again after a delete and kept. */
@@ -112,7 +109,6 @@ export class Simulation implements SimWorld {
   #completeReads = 0;
   #partialReads = 0;
   #dividedQueries = 0;
-  #ownCopyReads = 0;
   #removed = 0;
   #changes = 0;
   readonly #rewritten = new Set<Sent>();
@@ -276,7 +272,6 @@ export class Simulation implements SimWorld {
       completeReads: this.#completeReads,
       partialReads: this.#partialReads,
       dividedQueries: this.#dividedQueries,
-      ownCopyReads: this.#ownCopyReads,
       changes: this.#changes,
       removed: this.#removed,
       deleted: [...this.ledger.all()].filter((sent) => this.ledger.isGone(sent, this.loop.now)).length,
@@ -386,8 +381,6 @@ export class Simulation implements SimWorld {
     const running = [...this.brokers].filter(([id, { server }]) => this.isUp(id) && server.isServing);
     if (running.length > 0) void this.check(this.random.pick(running)[1], this.random.pick(hostIds), false);
     if (running.length > 0 && this.#options.divides) void this.#checkDivided(this.random.pick(running)[1]);
-    if (running.length > 0 && this.#options.readsOwnCopies)
-      void this.#checkOwnCopy(this.random.pick(running)[1]);
   }
 
   /** Each store packs at different times, so that holders of the same samples have different pieces. */
@@ -448,22 +441,6 @@ export class Simulation implements SimWorld {
     );
     if (actual !== expected)
       this.violations.push(`${query} is ${actual} when it is divided, and otherwise ${expected}`);
-  }
-
-  /** Checks that a store that was found to be complete has all acknowledged samples. */
-  async #checkOwnCopy(broker: SimBroker): Promise<void> {
-    const comparisons = hostIds.map((hostId) => this.#beginRead(broker, hostId, false));
-    const hosts = await broker.queries.readOwnCopy({
-      startMs: epochMs - (hours + 2) * blockMs + 1,
-      endMs: epochMs,
-    });
-    if (hosts === undefined) return;
-    this.#ownCopyReads++;
-    for (const [i, compare] of comparisons.entries())
-      compare(
-        hosts.flatMap(({ hostId, runs }) => (hostId === hostIds[i] ? runs : [])),
-        [],
-      );
   }
 
   /** Notes what a host has acknowledged so far. @returns a function that compares the result of a read with that */
