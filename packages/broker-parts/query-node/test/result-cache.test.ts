@@ -1,11 +1,12 @@
+import { Labels } from "@mon/promql";
 import { expect, it } from "vitest";
 import { type KnownResult, ResultCache } from "../src/results/result-cache.ts";
 
-/** A result without series counts as this many bytes, and so does each series without values. */
+/** A result without series counts as this many bytes. */
 // The key counts too, and has one character.
 const unitBytes = 1 + 1_024;
 const resultOf = (series: number) =>
-  ({ series: Array(series).fill({ timestampsMs: [] }) }) as unknown as KnownResult;
+  ({ series: Array(series).fill({ labels: Labels.empty, timestampsMs: [] }) }) as unknown as KnownResult;
 const kept = (cache: ResultCache) => [..."abcde"].filter((key) => cache.get(key) !== undefined).join("");
 
 function cacheOf(units: number, keys: string): ResultCache {

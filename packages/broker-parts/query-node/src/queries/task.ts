@@ -48,8 +48,8 @@ export interface TaskResult<Value> {
 /** Returns the approximate memory of a result, in bytes. Each series has two typed arrays, and its labels with their key. */
 export function resultBytes(series: readonly SeriesValues[]): number {
   const seriesBytes = 384;
-  let bytes = seriesBytes;
+  let bytes = 1_024;
   for (const { labels, timestampsMs, histograms } of series)
-    bytes += seriesBytes + 1.5 * labels.byteSize + 16 * timestampsMs.length + runBytes(histograms);
+    bytes += seriesBytes + Math.ceil(1.5 * labels.byteSize) + 16 * timestampsMs.length + runBytes(histograms);
   return bytes;
 }
