@@ -365,6 +365,16 @@ describe("workers", { timeout: 60_000 }, () => {
     expect(await ask(stored, "m")).toMatchObject({ result: [{}], isInWorker: false });
   });
 
+  it("do not get an instant query without a range, even if the main thread is busy", async () => {
+    const { ask, startWorker } = createRunner(1);
+    await startWorker();
+    const stored = await seriesOf((await filledStore()).store);
+    const results = await Promise.all(
+      ["m", "sum(m)", "rate(m[5m])"].map((query) => ask(stored, query, range.endMs)),
+    );
+    expect(results.map(({ isInWorker }) => isInWorker)).toEqual([false, false, true]);
+  });
+
   it("evaluate long rules in a thread of their own, which ends when it is idle", async () => {
     const { runner, clock } = createRunner(1);
     const stored = await seriesOf((await filledStore()).store);

@@ -58,7 +58,7 @@ it("a read that did not fit leaves its room to others", async () => {
     store.add(Labels.from(Object.entries({ __name__: "load", instance })), 1_000, 7);
   const select = vi.spyOn(store, "select");
   const open = async () => ({ source: store, missing: () => [] });
-  const { source } = await new SharedReads(open, new AbortController().signal, 1_000).at(1_000);
+  const { source } = await new SharedReads(open, new AbortController().signal, 700).at(1_000);
   await queryVector(source, "load", 1_000);
   select.mockClear();
   for (const _turn of [1, 2]) await queryVector(source, 'load{instance="a"}', 1_000);

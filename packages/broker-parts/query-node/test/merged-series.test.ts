@@ -160,6 +160,25 @@ describe("series with equal labels", () => {
     return all;
   }
 
+  it("are found from a store's targets in a large selection, which lists only the hosts that share an instance", async () => {
+    const samples = ["a", "b", "c"].map((hostId, i) => ({
+      hostId,
+      instance: i < 2 ? "pod" : "",
+      atMs: 1 + i,
+      value: i,
+    }));
+    const view = large(await viewOf(samples));
+    const series = vi.fn(view.series);
+    const targets = async () =>
+      samples.map(({ hostId, instance }) => ({ hostId, labels: labelsOf(instance) }));
+    const found = await withoutFiller(sourceOf({ ...view, series, targets }).select(everything));
+    expect(found.map(({ labels, values }) => [labels.get("instance"), ...values]).sort()).toEqual([
+      ["c", 2],
+      ["pod", 0, 1],
+    ]);
+    expect(series.mock.calls.map(([{ hostIds }]) => hostIds)).toEqual([["a", "b"]]);
+  });
+
   it("come once, with the greatest value of each timestamp, however they are read", async () => {
     const sample = fc.record({
       hostId: fc.constantFrom("a", "b", "c"),
