@@ -75,7 +75,9 @@ async function readFleet(
     const page: readonly ListedHost[] =
       only === ""
         ? await hostsWithoutRuleIds(view, request)
-        : (await view.hosts({ prefix: only, limit: 1 })).filter(({ hostId, series }) => hostId === only && series > 0);
+        : (await view.hosts({ prefix: only, limit: 1 })).filter(
+            ({ hostId, series }) => hostId === only && series > 0,
+          );
     const hostIds = page.map(({ hostId }) => hostId);
     const query = {
       hostIds,
