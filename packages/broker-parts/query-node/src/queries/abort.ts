@@ -1,5 +1,6 @@
 /** The reasons of aborts are shared, because creating one with its stack trace for each request is expensive. */
 export const ended: DOMException = new DOMException("This operation was aborted", "AbortError");
+export const moved: DOMException = new DOMException("the query has moved to a worker", "AbortError");
 export const timedOut: DOMException = new DOMException(
   "The operation was aborted due to timeout",
   "TimeoutError",

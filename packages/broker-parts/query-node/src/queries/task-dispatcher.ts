@@ -3,7 +3,7 @@ import { registerQuery } from "@mon/base/internal";
 import type { Divide } from "@mon/promql/internal";
 import { LRUCache } from "lru-cache";
 import type { StoredSeries } from "../series/host-series-source.ts";
-import { childOf } from "./abort.ts";
+import { childOf, moved } from "./abort.ts";
 import type { QueryThread } from "./query-thread.ts";
 import type { Attempt } from "./running-query.ts";
 import { hasSnapshots, runSplit } from "./split-task.ts";
@@ -121,7 +121,8 @@ export class TaskDispatcher {
       try {
         return { ...(await runTask(task, stored.source, control)), missing: stored.missing() };
       } catch (error) {
-        if (control.signal.reason !== moved) throw error;
+        // A part is aborted with the same reason when its whole query moves, and must then end.
+        if (control.signal.reason !== moved || attempt.signal.aborted) throw error;
       } finally {
         this.#onMainThread[kind]--;
       }
@@ -142,5 +143,3 @@ export class TaskDispatcher {
     }
   }
 }
-
-const moved = new DOMException("the query has moved to a worker", "AbortError");
