@@ -42,12 +42,11 @@ import {
   type DamagedPart,
   type DeleteMark,
   latestOfHosts,
-  listHostsWhole,
   type Piece,
   type PieceName,
 } from "@mon/store/driver";
 import type { ChecksumRequest } from "@mon/store/internal";
-import { payloadBytesOf, withDamage, writeFragments } from "@mon/store/internal";
+import { listMatchingHosts, payloadBytesOf, withDamage, writeFragments } from "@mon/store/internal";
 import { fingerprintsOf } from "./checksums/fingerprints.ts";
 import type { Contents } from "./contents.ts";
 import { type DirectoryFormat, formatVersion } from "./database/version.ts";
@@ -408,7 +407,7 @@ export class LevelStore implements MetricStore {
 
   async hosts(request: HostsRequest): Promise<readonly HostEntry[]> {
     const { catalogue, stored } = this.#readable();
-    return listHostsWhole(catalogue, request, stored);
+    return listMatchingHosts(catalogue, request, stored);
   }
 
   async metrics(selector: SeriesSelector): Promise<readonly MetricEntry[]> {

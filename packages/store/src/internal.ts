@@ -5,6 +5,7 @@
  */
 
 export { isOldEnough } from "./catalogue/ended-series.ts";
+export { listMatchingHosts } from "./catalogue/host-list.ts";
 export { isKeyBefore } from "./catalogue/key-order.ts";
 export { countHost } from "./catalogue/label-counts.ts";
 export { countOf as countOfPostings } from "./catalogue/postings.ts";

@@ -1,7 +1,9 @@
+import type { Matcher } from "../matcher/matcher.ts";
 import type { HostEntry, HostsRequest } from "../store.ts";
 import type { Catalogue } from "./catalogue.ts";
 import type { HostArchive } from "./host-archive.ts";
 import { firstAfter, firstFrom, merged } from "./ordered-ids.ts";
+import { itemsOf } from "./postings.ts";
 
 /**
  * Returns a page of a catalogue's hosts, sorted by id. O(log hosts + page), plus O(hosts) once after hosts were added. Evicted
@@ -11,23 +13,33 @@ import { firstAfter, firstFrom, merged } from "./ordered-ids.ts";
  */
 export function listHosts(
   catalogue: Catalogue,
+  request: HostsRequest,
+  skipped?: ReadonlySet<string>,
+): HostEntry[] {
+  return pageOfHosts(catalogue, request, catalogue.hostIds(), skipped);
+}
+
+/** @param ids - the hosts in memory that may be listed, sorted */
+function pageOfHosts(
+  catalogue: Catalogue,
   { prefix = "", after, limit, seenSinceMs }: HostsRequest,
+  ids: readonly string[],
   skipped?: ReadonlySet<string>,
 ): HostEntry[] {
   if (!Number.isInteger(limit) || limit < 1)
     throw new RangeError(`expected a limit of at least 1, got ${limit}`);
-  const pageOf = (ids: readonly string[], isWanted?: (hostId: string) => boolean): readonly string[] => {
-    const begin = after !== undefined && after >= prefix ? firstAfter(ids, after) : firstFrom(ids, prefix);
+  const pageOf = (all: readonly string[], isWanted?: (hostId: string) => boolean): readonly string[] => {
+    const begin = after !== undefined && after >= prefix ? firstAfter(all, after) : firstFrom(all, prefix);
     const page: string[] = [];
-    for (let i = begin; i < ids.length && page.length < limit && ids[i]!.startsWith(prefix); i++)
-      if (isWanted?.(ids[i]!) ?? true) page.push(ids[i]!);
+    for (let i = begin; i < all.length && page.length < limit && all[i]!.startsWith(prefix); i++)
+      if (isWanted?.(all[i]!) ?? true) page.push(all[i]!);
     return page;
   };
   // Hosts that stopped reporting can far outnumber the active ones.
   const since =
     seenSinceMs === undefined ? undefined : { startMs: seenSinceMs, endMs: Number.MAX_SAFE_INTEGER };
   const isRecent = since && ((hostId: string): boolean => catalogue.evicted.isWithin(hostId, since));
-  const inMemory = pageOf(catalogue.hostIds(), skipped && ((hostId) => !skipped.has(hostId)));
+  const inMemory = pageOf(ids, skipped && ((hostId) => !skipped.has(hostId)));
   const evicted = since === undefined ? catalogue.evicted.ids() : catalogue.evicted.candidates(since);
   const page = merged(inMemory, pageOf(evicted, isRecent)).slice(0, limit);
   return page.map((hostId) => {
@@ -53,7 +65,48 @@ export async function listHostsWhole(
   archive: HostArchive,
   skipped?: ReadonlySet<string>,
 ): Promise<HostEntry[]> {
-  const page = listHosts(catalogue, request, skipped);
+  return await withMetadata(catalogue, listHosts(catalogue, request, skipped), archive);
+}
+
+/**
+ * As {@link listHostsWhole}, but leaves out most hosts in memory that lack a series for the request's matchers. The catalogue must know
+ * all series of these hosts, so no other process may write them.
+ */
+export async function listMatchingHosts(
+  catalogue: Catalogue,
+  request: HostsRequest,
+  archive: HostArchive,
+): Promise<HostEntry[]> {
+  const ids = candidatesOf(catalogue, request.matchers ?? []);
+  return await withMetadata(catalogue, pageOfHosts(catalogue, request, ids), archive);
+}
+
+/** Longer postings take more time to look through than they can save. */
+const postingsMax = 65_536;
+
+/** Returns the sorted ids of the hosts in memory that have the rarest of the values that some matchers require, or retired series. */
+function candidatesOf(catalogue: Catalogue, matchers: readonly Matcher[]): readonly string[] {
+  const { table } = catalogue;
+  let rarest: Int32Array | undefined;
+  for (const { label, type, value } of matchers) {
+    if (type !== "=" || value === "" || label === "__host__") continue;
+    const entry = label === "__name__" ? table.index.name(value) : table.index.label({ name: label, value });
+    const numbers = entry?.series === undefined ? new Int32Array(0) : itemsOf(entry.series);
+    if (numbers.length <= (rarest?.length ?? postingsMax)) rarest = numbers;
+  }
+  if (rarest === undefined) return catalogue.hostIds();
+  const hosts = table.hostsOfAny(rarest);
+  if (2 * hosts.size > catalogue.hostsInMemory) return catalogue.hostIds();
+  const ids = new Set(Array.from(hosts, (number) => catalogue.hostAt(number).hostId));
+  for (const hostId of catalogue.retired.keys()) if (catalogue.host(hostId) !== undefined) ids.add(hostId);
+  return [...ids].sort();
+}
+
+async function withMetadata(
+  catalogue: Catalogue,
+  page: HostEntry[],
+  archive: HostArchive,
+): Promise<HostEntry[]> {
   const evicted = page.flatMap(({ hostId }) => (catalogue.evicted.has(hostId) ? [hostId] : []));
   if (evicted.length === 0) return page;
   const metadata = await archive.metadataOf(evicted);
