@@ -37,6 +37,8 @@ export interface HeadRequest {
   /** These two select what may be left out. */
   readonly skipsTarget?: ((target: SeriesPart) => boolean) | undefined;
   readonly skipsShape?: ((series: Series) => boolean) | undefined;
+  /** Whether one series of each target is enough, even if it has no samples in the range. */
+  readonly isForTargets?: boolean | undefined;
 }
 
 /** The durable entries of a generation. */
@@ -91,13 +93,14 @@ class HeadIndex implements HostListener {
   }
 
   *select(entries: number, request: HeadRequest, found: (host: SelectedHost) => void): Generator<number> {
-    const { filter, numbers, skipsTarget, skipsShape } = request;
+    const { filter, numbers, skipsTarget, skipsShape, isForTargets } = request;
     const all = this.#index.names;
     const wanted = {
       names: new Uint8Array(all.size),
       filter,
       targets: new Set<SeriesPart>(),
       skips: skipsShape,
+      isForTargets,
     };
     const names: number[] = [];
     for (const text of filter.names ?? [...all.keys()]) {

@@ -20,6 +20,8 @@ export interface WantedSeries {
   readonly targets: ReadonlySet<SeriesPart>;
   /** Selects series that may be left out. It does not depend on their target. */
   readonly skips?: ((series: Series) => boolean) | undefined;
+  /** Whether one series of each target is enough. */
+  readonly isForTargets?: boolean | undefined;
 }
 
 /** The wanted places of a list, ascending, and the number of the shape at each. */
@@ -67,6 +69,7 @@ export class HeadSelector {
       if (wanted !== undefined) {
         selection ??= new SelectionBuilder(host, this.#numbers.targets, this.#wanted?.targets);
         selection.add(index, wanted);
+        if (this.#wanted?.isForTargets && host.targets.size === 1) break;
       }
       this.#work += work.list + work.selected * (wanted?.places.length ?? 0);
       if (this.#work < workPerStep) continue;
@@ -76,7 +79,7 @@ export class HeadSelector {
     return selection?.finish() ?? nothing;
   }
 
-  #placesIn({ series, names, common }: SeriesList): WantedPlaces | undefined {
+  #placesIn({ series, names, common, targetLabels }: SeriesList): WantedPlaces | undefined {
     const wanted = this.#wanted;
     let found: WantedPlaces | undefined;
     let isChecked = wanted === undefined;
@@ -92,6 +95,7 @@ export class HeadSelector {
         found ??= { places: [], shapes: [] };
         found.places.push(place);
         found.shapes.push(this.#numbers.shapes.numberOf(one));
+        if (wanted?.isForTargets && typeof targetLabels === "number") return found;
       }
     }
     return found;

@@ -42,6 +42,7 @@ export class Search {
   readonly #pace: Pace;
   readonly #found: Findings;
   readonly #isForTargets: boolean;
+  readonly #isApproximate: boolean;
   readonly #values: LabelValues | undefined;
 
   /** @throws {StoreError} STORE_MATCHER_INVALID */
@@ -52,6 +53,7 @@ export class Search {
     this.#found = new Findings(hold);
     this.missing = this.#found.missing;
     this.#isForTargets = isForTargets;
+    this.#isApproximate = selector.isApproximate === true;
     this.#values = values;
     this.#filter = new PartFilter(selector);
     this.#range = selector.range;
@@ -161,6 +163,7 @@ export class Search {
     };
     return this.visitHead(parts, add, {
       numbers: found,
+      isForTargets: this.#isForTargets && this.#isApproximate,
       skipsTarget: inSegments && ((target) => inSegments.has(found.targets.numberOf(target))),
     });
   }

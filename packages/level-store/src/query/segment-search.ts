@@ -165,8 +165,7 @@ export class SegmentSearch {
           if (mayMatch !== undefined && !mayMatch(begin + offset, index)) continue;
           const end = group.firstExtentFrom(index, targets.first + targets.byOffset.length);
           let from = group.firstExtentFrom(index, targets.first);
-          // Most shapes of a long segment may belong to pods that ended before the range.
-          while (from < end && (group.hours[from]! & hours) === 0) from++;
+          while (from < end && !this.#mayWant(group, from, hours, targets)) from++;
           const shape = from < end ? this.#wantedShape(group, index) : undefined;
           for (; shape !== undefined && from < end; from += extentsAtOnce) {
             const work = this.#addExtents(group, shape, from, Math.min(from + extentsAtOnce, end), targets);
@@ -183,6 +182,13 @@ export class SegmentSearch {
         );
       }
     }
+  }
+
+  /** Tests an extent without its shape. Most shapes of a long segment may belong to pods that ended before the range. */
+  #mayWant(group: Group, extent: number, hours: number, { byOffset, first }: WantedTargets): boolean {
+    const target = byOffset[group.targets[extent]! - first];
+    if (target === false || (target?.found !== undefined && this.#isForTargets)) return false;
+    return (group.hours[extent]! & hours) !== 0;
   }
 
   #wantedShape({ shapes }: Group, index: number): Shape | undefined {

@@ -80,7 +80,11 @@ export async function listLabelValues(
   )
     return undefined;
   const values = new LabelValues(label);
-  const search = await searchIn(view, selector, isOfTarget ? { isForTargets: true } : { values });
+  const search = await searchIn(
+    view,
+    { ...selector, isApproximate: false },
+    isOfTarget ? { isForTargets: true } : { values },
+  );
   for (const reason of search.missing) deps.noteUnreadable(reason);
   for (const { labels } of isOfTarget ? await search.targetsInRange() : []) {
     const target = { name: "", labels };
