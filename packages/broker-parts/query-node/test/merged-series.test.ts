@@ -50,6 +50,24 @@ it("gives the newest value of a series that goes on in another hour, once", asyn
   ]);
 });
 
+it("reads samples instead of last values for an instant that is over an hour old", async () => {
+  using latest = vi.spyOn(store, "latest");
+  const readsLatest = async (ageMs: number) => {
+    latest.mockClear();
+    const view = new StoreSource(store).view();
+    const own = new HostSeriesSource(
+      view,
+      async () => {},
+      new Set(),
+      undefined,
+      () => hourMs + ageMs,
+    );
+    expect(await queryInstant(own, "mon_host_up", hourMs)).toMatchObject({ samples: [{ value: 0 }] });
+    return latest.mock.calls.length > 0;
+  };
+  expect([await readsLatest(3_000_000), await readsLatest(4_000_000)]).toEqual([true, false]);
+});
+
 it("gives windows and ranges the samples of both hours", async () => {
   expect(await valuesAt("count_over_time(mon_host_up[10m])", 1)).toEqual([
     ["ends", 1],

@@ -67,6 +67,9 @@ const samplesPerTurn = 200_000;
 /** The number of values of histograms that are reassembled before yielding to the event loop. */
 const joinedPerTurn = 500_000;
 
+/** At an older time, last values do not help: live series have newer ones, and those of ended series may have left memory. */
+const lastValuesAgeMsMax = 3_600_000;
+
 const onlyFloats: Matcher = { label: partLabel, type: "=", value: "" };
 
 /** The samples that a consumer has borrowed. */
@@ -101,7 +104,7 @@ export function storedSeriesOf(
   const missing = new Set<string>();
   const isDivisible = hostIds === undefined && "shares" in view;
   return {
-    source: new HostSeriesSource(view, nextQueryTurn, missing, hostIds),
+    source: new HostSeriesSource(view, nextQueryTurn, missing, hostIds, Date.now),
     missing: () => [...missing, ...view.missing],
     hostIds,
     shares: isDivisible
@@ -135,18 +138,22 @@ export class HostSeriesSource implements SeriesSource {
   readonly #view: QueryView | SnapshotView;
   readonly #breathe: (signal?: AbortSignal) => Promise<void>;
   readonly #missing: Set<string>;
+  readonly #now: () => number;
   readonly #scope: Pick<SampleSelector, "hostIds">;
 
   /**
    * @param missing - collects readable reasons why the data may be incomplete
    * @param hostIds - the hosts to read, sorted; by default all
+   * @param now - without it, the store's last values serve instant selectors of any age
    */
   constructor(
     view: QueryView | SnapshotView,
     breathe: (signal?: AbortSignal) => Promise<void>,
     missing: Set<string>,
     hostIds?: readonly string[],
+    now: () => number = () => Number.NEGATIVE_INFINITY,
   ) {
+    this.#now = now;
     this.#scope = hostIds === undefined ? {} : { hostIds };
     this.#view = view;
     this.#breathe = breathe;
@@ -273,8 +280,9 @@ export class HostSeriesSource implements SeriesSource {
     hostIds?: ReadonlySet<string>,
   ): AsyncGenerator<StoredBatch> {
     const alternatives = alternativesOf(request);
+    const usesLastValues = request.lastOnly && request.untilMs > this.#now() - lastValuesAgeMsMax;
     for (const [index, matchers] of alternatives.entries()) {
-      if (request.lastOnly && "latest" in this.#view && this.#view.isLatestCostly !== true) {
+      if (usesLastValues && "latest" in this.#view && this.#view.isLatestCostly !== true) {
         yield* this.#selectLast(this.#view, matchers, request, shared);
         continue;
       }
