@@ -30,8 +30,16 @@ export async function openStore(directory: string, deps: Partial<LevelStoreDeps>
   return store;
 }
 
-/** With these options, each series with a label `instance` retires as soon as it is flushed, unless it is ahead of the clock. */
-export const retireAtOnce = { retireStaleMs: 0, retireSilentMs: 0, retireSeriesMin: 1 } as const;
+/**
+ * With these options, each series with a label `instance` retires as soon as it is flushed, unless it is ahead of the clock.
+ * Every segment has a label index.
+ */
+export const retireAtOnce = {
+  retireStaleMs: 0,
+  retireSilentMs: 0,
+  retireSeriesMin: 1,
+  unindexedShapesMax: 0,
+} as const;
 
 /** Opens a store that may not upgrade its directory, and so writes chunks as the released versions do. */
 export function openChunkStore(directory: string, deps: Partial<LevelStoreDeps> = {}): Promise<LevelStore> {
