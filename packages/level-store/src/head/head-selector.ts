@@ -1,4 +1,5 @@
 import type { Series } from "@mon/store";
+import { workPerTurn } from "../query/pace.ts";
 import type { PartFilter } from "../query/part-filter.ts";
 import type { PartNumbers, SeriesPart } from "../segments/series-parts.ts";
 import type { ShapeNumbers } from "../segments/shape-numbers.ts";
@@ -32,7 +33,7 @@ interface WantedPlaces {
 
 /** The work of looking at a list, at one of its metric names, and of selecting a series, where testing a series counts 1. */
 const work = { list: 1 / 2, name: 1 / 64, selected: 4 } as const;
-/** A selection pauses between two lists after this much work. */
+/** A selection reports its work in steps of this size. */
 const workPerStep = 1_024;
 
 const nothing: HeadSelection = { series: [], hasMixedKinds: false, hasRepeats: false, lists: [] };
@@ -64,31 +65,39 @@ export class HeadSelector {
     let selection: SelectionBuilder | undefined;
     for (let index = 0, { length } = host.lists; index < length; index++) {
       const list = host.lists[index]!;
-      if (list.isShared && !this.#shared.has(list)) this.#shared.set(list, this.#placesIn(list));
-      const wanted = list.isShared ? this.#shared.get(list) : this.#placesIn(list);
+      let wanted = list.isShared ? this.#shared.get(list) : undefined;
+      if (!(list.isShared && this.#shared.has(list))) {
+        if (this.#mayHave(list)) wanted = yield* this.#placesIn(list);
+        if (list.isShared) this.#shared.set(list, wanted);
+      }
       if (wanted !== undefined) {
         selection ??= new SelectionBuilder(host, this.#numbers.targets, this.#wanted?.targets);
         selection.add(index, wanted);
         if (this.#wanted?.isForTargets && host.targets.size === 1) break;
       }
       this.#work += work.list + work.selected * (wanted?.places.length ?? 0);
-      if (this.#work < workPerStep) continue;
-      yield this.#work;
-      this.#work = 0;
+      if (this.#isDue()) yield this.#takeWork();
     }
     return selection?.finish() ?? nothing;
   }
 
-  #placesIn({ series, names, common, targetLabels }: SeriesList): WantedPlaces | undefined {
+  /** Whether a list has a wanted metric, and no label that excludes all its series. */
+  #mayHave({ names, common }: SeriesList): boolean {
+    const wanted = this.#wanted;
+    if (wanted === undefined) return true;
+    this.#work += work.name * names.length;
+    for (let i = 0; i < names.length; i += 2)
+      if (wanted.names[names[i]!] === 1) return wanted.filter.mayWantWith(common);
+    return false;
+  }
+
+  *#placesIn({ series, names, targetLabels }: SeriesList): Generator<number, WantedPlaces | undefined> {
     const wanted = this.#wanted;
     let found: WantedPlaces | undefined;
-    let isChecked = wanted === undefined;
-    this.#work += work.name * names.length;
     for (let i = 0; i < names.length; i += 2) {
       if (wanted !== undefined && wanted.names[names[i]!] !== 1) continue;
-      if (!isChecked && !wanted!.filter.mayWantWith(common)) return undefined;
-      isChecked = true;
       for (let place = i === 0 ? 0 : names[i - 1]!; place < names[i + 1]!; place++) {
+        if (this.#isDue()) yield this.#takeWork();
         const one = series[place]!;
         this.#work++;
         if (wanted !== undefined && (!wanted.filter.wantsLabels(one.labels) || wanted.skips?.(one))) continue;
@@ -99,6 +108,17 @@ export class HeadSelector {
       }
     }
     return found;
+  }
+
+  /** One test of a regular expression can take a millisecond. The caller counts that work itself, and resets it when it pauses. */
+  #isDue(): boolean {
+    return this.#work >= workPerStep || (this.#wanted?.filter.cost ?? 0) >= workPerTurn;
+  }
+
+  #takeWork(): number {
+    const taken = this.#work;
+    this.#work = 0;
+    return taken;
   }
 }
 

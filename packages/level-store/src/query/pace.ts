@@ -2,7 +2,7 @@ import { nextQueryTurn } from "@mon/base/internal";
 import type { PartFilter } from "./part-filter.ts";
 
 /** The work between two turns of the event loop, where examining one extent counts 1. It takes about a millisecond. */
-const workPerTurn = 80_000;
+export const workPerTurn = 80_000;
 /** What testing a shape or a target costs, in the same unit. */
 export const shapeWork = 8;
 

@@ -40,7 +40,7 @@ export function headPartOf(copy: HeadCopy, partOf: (key: string) => SeriesPart):
       for (let index = 0; index < list.length; index++) {
         const shape = list.at(index);
         shapes[index] = filter.wantsShape(shape) ? numbers.shapes.numberOf(shape) : unwanted;
-        if (index % shapesPerStep === 0) yield shapesPerStep;
+        yield 1;
       }
       const parts = copy.targets.map(partOf);
       const targets = Int32Array.from(parts, (target) =>
@@ -57,7 +57,6 @@ export function headPartOf(copy: HeadCopy, partOf: (key: string) => SeriesPart):
 }
 
 const unwanted = -1;
-const shapesPerStep = 256;
 
 function findRuns(batch: NumberedBatch, found: (host: HostInHead) => void): void {
   const { series, shapes, targets } = batch;
