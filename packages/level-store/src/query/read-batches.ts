@@ -25,7 +25,10 @@ interface BatchPart extends Omit<WantedHost, "extents"> {
 }
 
 /** A batch ends when it has reached one of these sizes. */
-const batchMax = { bytes: 4 * 1024 * 1024, extents: 32_768 } as const;
+export const batchMax: Readonly<Record<"bytes" | "extents", number>> = {
+  bytes: 4 * 1024 * 1024,
+  extents: 32_768,
+};
 /** Each batch opens all its files. A batch with many of them may therefore have this much for each, up to a share of the block cache. */
 const longRangeMax = { bytesPerSegment: 256 * 1024, cacheShare: 1 / 4 } as const;
 

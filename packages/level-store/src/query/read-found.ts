@@ -1,17 +1,19 @@
 import { nextQueryTurn } from "@mon/base/internal";
 import { blockMs, type HostRuns, type SampleSelector, type SeriesRun, type TimeRange } from "@mon/store";
 import { isInSubset } from "@mon/store/driver";
-import { selectByTime } from "@mon/store/internal";
+import { HeldMemory, selectByTime } from "@mon/store/internal";
 import type { Segment } from "../segments/segment-list.ts";
 import { seriesOf } from "../segments/series-parts.ts";
 import type { FoundHost } from "./findings.ts";
 import { byHistogram } from "./histogram-order.ts";
-import type { WantedHost } from "./read-batches.ts";
+import { batchMax, type WantedHost } from "./read-batches.ts";
 import type { FoundSeries, Search } from "./search.ts";
 import { SeriesReader } from "./series-reader.ts";
 
 /** A result of a split host ends when it has this many samples. Each series counts as `perSeries` more. */
 const resultSize = { samples: 131_072, perSeries: 64 } as const;
+/** The approximate memory of the object of an extent, with its share of its series. */
+const extentBytes = 250;
 /** A series that may be split is decoded in ranges of about this length. Each range needs its own disk reads for each host. */
 const rangeMsMax = 32 * 24 * blockMs;
 
@@ -93,7 +95,7 @@ function splitRange({ startMs, endMs }: TimeRange, segments: readonly Segment[])
   return [...ranges, { startMs: fromMs, endMs }];
 }
 
-function* wantedHosts(search: Search, { subset }: SampleSelector): Generator<WantedHost> {
+function* wantedHosts(search: Search, { subset, memory }: SampleSelector): Generator<WantedHost> {
   const wantedOf = (host: FoundHost): FoundSeries[] => {
     const all = search.seriesOf(host);
     if (subset === undefined) return all;
@@ -101,8 +103,18 @@ function* wantedHosts(search: Search, { subset }: SampleSelector): Generator<Wan
       isInSubset(subset, host.hostId, seriesOf(shape, target, kind)),
     );
   };
-  for (const host of search.hosts())
-    yield { host, extents: search.extentsOf(host), series: () => inReadOrder(wantedOf(host)) };
+  using held = new HeldMemory(memory);
+  for (const host of search.hosts()) {
+    const series = (): readonly FoundSeries[] => inReadOrder(wantedOf(host));
+    if (host.extentCount < batchMax.extents) {
+      yield { host, extents: search.extentsOf(host), series };
+      continue;
+    }
+    // The series of a host that needs several batches stay in memory until its last one.
+    held.hold(extentBytes * host.extentCount);
+    yield { host, series };
+    held.release();
+  }
 }
 
 function inReadOrder(series: readonly FoundSeries[]): readonly FoundSeries[] {
