@@ -111,6 +111,24 @@ describe("series with a label instance", () => {
     expect(after.headBytes - headBytes).toBeLessThan(81_000);
   });
 
+  it("have room for samples in the journal, although long labels and a query's index take most of it", async () => {
+    const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 50_000 } });
+    const samples = Array.from({ length: 1_000 }, (_, i) => ({
+      name: "node_1_total",
+      labels: { id: `${i}`.padEnd(4, "-").repeat(110), instance: "a:9100" },
+      value: 1,
+    }));
+    const headBytes: number[] = [];
+    for (let i = 0; i < 6; i++) {
+      await store.write([fragmentFromSamples("a", t0 + i, samples)]);
+      expect(await selected(store, t0)).toHaveLength(1_000);
+      headBytes.push((await store.stats()).headBytes);
+    }
+    expect(headBytes[0]).toBeGreaterThan(440_000);
+    expect(headBytes[5]! - headBytes[0]!).toBeGreaterThanOrEqual(40_000);
+    expect(await store.stats()).toMatchObject({ generations: 1, segments: { count: 0 } });
+  });
+
   it("are flushed in several chunks when they are very many", async () => {
     const store = await openStore(await temporaryDirectory());
     await store.write([scrape("a", t0, 9_000), scrape("a", t0 + 1, 100, 2)]);

@@ -29,6 +29,8 @@ export interface WriterDeps {
   readonly signal: AbortSignal;
   readonly generationBytes: number;
   readonly generationAgeMs: number;
+  /** The limit of the catalogue's memory. */
+  readonly hostBytesMax: number;
   readonly maxQueuedBytes: number;
 }
 
@@ -165,18 +167,18 @@ export class Writer {
   }
 
   /**
-   * Each generation defines its series again, and each flush decodes these definitions. To amortize that, the limit grows by
-   * the definitions plus the values of some scrapes, and by the index that queries have built, but by at most half of the
-   * catalogue's memory.
+   * Each generation defines its series again, queries index them again, and each flush decodes them. To amortize that, definitions
+   * and their index do not count as samples. The samples of further scrapes may follow while all this takes less than half of the
+   * catalogue's memory. Long labels may take up to all of it.
    */
   get #isActiveFull(): boolean {
-    const { journal, catalogue, generationBytes } = this.#deps;
+    const { journal, catalogue, generationBytes, hostBytesMax } = this.#deps;
     const { bytes, indexBytes, definedBytes, definedSeries } = journal.head.active;
-    const room = definedBytes + scrapesPerGeneration * Float64Array.BYTES_PER_ELEMENT * definedSeries;
-    return (
-      bytes + indexBytes >=
-      generationBytes + Math.min(room + indexBytes, catalogue.memoryBytes / 2, definedRoomMax)
-    );
+    const roomMax = Math.min(catalogue.memoryBytes, hostBytesMax / 2, definedRoomMax);
+    const seriesBytes = definedBytes + indexBytes;
+    const valueBytes = scrapesPerGeneration * Float64Array.BYTES_PER_ELEMENT * definedSeries;
+    const room = Math.max(seriesBytes, Math.min(seriesBytes + valueBytes, catalogue.memoryBytes / 2));
+    return bytes + indexBytes >= generationBytes + Math.min(room, roomMax);
   }
 
   #rollWhenDue(): void {
