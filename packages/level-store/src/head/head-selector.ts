@@ -63,17 +63,25 @@ export class HeadSelector {
   /** Selects from a host. It yields its work, so that the caller can let other work run. */
   *select(host: HostIndex): Generator<number, HeadSelection> {
     let selection: SelectionBuilder | undefined;
-    for (let index = 0, { length } = host.lists; index < length; index++) {
+    /** The numbers of the target labels of which one series is enough, and has been found. */
+    const done = this.#wanted?.isForTargets ? new Set<number>() : undefined;
+    for (
+      let index = 0, { length } = host.lists;
+      index < length && done?.size !== host.targets.size;
+      index++
+    ) {
       const list = host.lists[index]!;
+      const target = typeof list.targetLabels === "number" ? list.targetLabels : undefined;
       let wanted = list.isShared ? this.#shared.get(list) : undefined;
-      if (!(list.isShared && this.#shared.has(list))) {
+      if (target !== undefined && done?.has(target)) wanted = undefined;
+      else if (!(list.isShared && this.#shared.has(list))) {
         if (this.#mayHave(list)) wanted = yield* this.#placesIn(list);
         if (list.isShared) this.#shared.set(list, wanted);
       }
       if (wanted !== undefined) {
         selection ??= new SelectionBuilder(host, this.#numbers.targets, this.#wanted?.targets);
         selection.add(index, wanted);
-        if (this.#wanted?.isForTargets && host.targets.size === 1) break;
+        if (target !== undefined) done?.add(target);
       }
       this.#work += work.list + work.selected * (wanted?.places.length ?? 0);
       if (this.#isDue()) yield this.#takeWork();
