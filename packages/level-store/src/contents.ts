@@ -1,24 +1,16 @@
-import {
-  allTime,
-  type Expiry,
-  type PackResult,
-  type Partition,
-  StoreError,
-  type TrimResult,
-} from "@mon/store";
+import { type Expiry, type PackResult, type Partition, StoreError } from "@mon/store";
 import type { Catalogue, HostRecords, Piece, PieceName } from "@mon/store/driver";
-import type { Batch } from "./database/batch.ts";
 import { BatchLog } from "./database/batch-log.ts";
-import type { Loss } from "./database/damage.ts";
 import type { Database } from "./database/database.ts";
 import { FormatUpgrade } from "./database/format-upgrade.ts";
-import { endOfSpace, hostKey, numberKey, singleKey, space } from "./database/key.ts";
+import { endOfSpace, hostKey, singleKey, space } from "./database/key.ts";
+import { KnownLosses, putLoss } from "./database/known-losses.ts";
 import { jsonPayload } from "./database/record.ts";
 import { type DirectoryFormat, encodeVersion, formatVersion, versionKey } from "./database/version.ts";
 import { Deleter } from "./deletes/deleter.ts";
 import type { DiskProgress } from "./disk-progress.ts";
 import type { DiskReserve } from "./disk-reserve.ts";
-import { removeExpiredSeries } from "./expiry/catalogue-expiry.ts";
+import { Trimmer } from "./expiry/trimmer.ts";
 import { failureOf } from "./failure.ts";
 import { Generation } from "./head/generation.ts";
 import { Head } from "./head/head.ts";
@@ -48,15 +40,11 @@ import {
 } from "./partitions/removal.ts";
 import { Reads } from "./reads.ts";
 import { type Recovered, recover } from "./recovery.ts";
-import { type RecountDeps, type Removed, recount } from "./retirement/recount.ts";
 import { Resumption } from "./retirement/resumption.ts";
 import type { RetiredReadDeps } from "./retirement/retired-reads.ts";
 import { policyOf, Retirer } from "./retirement/retirer.ts";
-import { TimeBudget } from "./retirement/time-budget.ts";
-import { putTrimRecord } from "./retirement/trim-record.ts";
 import { damagedSegmentName, hourBitOf, putSegment, type SegmentList } from "./segments/segment-list.ts";
 import type { ChunkMaker } from "./threads/chunk-maker.ts";
-import { Trim } from "./trim.ts";
 import { Burst } from "./write/burst.ts";
 import { Flusher } from "./write/flusher.ts";
 import { WriteTimes } from "./write/write-times.ts";
@@ -89,8 +77,6 @@ export interface ContentsDeps {
 
 /** The maximum number of stored messages about unreadable data. */
 const unreadableMax = 100;
-/** Counting retired series reads the indexes of all segments, and each trim asks for it. It may take 2 % of the time. */
-const recountLimits = { share: 0.02, burstMs: 5_000, taskMsMin: 0 } as const;
 
 /**
  * Connects the parts of an open directory: the journal, which receives writes; the segments that it is flushed to; the chunks
@@ -118,8 +104,8 @@ export class Contents {
   readonly retirer: Retirer;
   /** What reads of retired series need. */
   readonly retired: RetiredReadDeps;
-  readonly #recountDeps: RecountDeps;
-  readonly #recountBudget: TimeBudget;
+  readonly losses: KnownLosses;
+  readonly trimmer: Trimmer;
   readonly #burst: Burst;
   readonly #deps: ContentsDeps;
   readonly #recovered: Recovered;
@@ -132,13 +118,8 @@ export class Contents {
   readonly #cache: HostCache;
   /** The hosts of the imports of chunks that are under way. */
   readonly #importing: string[] = [];
-  #losses: readonly Loss[];
   #lastOrdinal: number;
-  /** The cutoff of the last trim. */
-  #trimmedMs: number;
   #hasColumnFormat: boolean;
-  /** The expiry that the last trim applied to the catalogue. */
-  #trimmedExpiry: Expiry | undefined;
   /** The tail of the queue that runs maintenance tasks (flushes, trims, evictions and removals) one at a time. */
   #maintenance: Promise<unknown> = Promise.resolve();
 
@@ -163,10 +144,8 @@ export class Contents {
     this.segments.expiry = deps.expiry;
     this.#burst = new Burst(options.generationBytes / 8);
     this.#hosts = recovered.hosts;
-    this.#losses = [...recovered.onRecord, ...recovered.found];
     this.#hasColumnFormat = recovered.generations.at(-1)?.version === journalVersion;
     this.#lastOrdinal = recovered.lastOrdinal;
-    this.#trimmedMs = recovered.trimmedMs;
     const onFailure = (failure: StoreError): void => {
       this.#end.abort(failure);
       deps.onFailure(failure);
@@ -229,7 +208,7 @@ export class Contents {
       catalogue: this.catalogue,
       segments: this.segments,
       stored: this.stored,
-      trimmedMs: () => this.#trimmedMs,
+      trimmedMs: () => this.trimmer.trimmedMs,
       noteUnreadable: (reason) => this.noteUnreadable(reason),
     };
     const shared = {
@@ -293,8 +272,21 @@ export class Contents {
       },
       recovered.deletes,
     );
-    this.#recountDeps = { ...shared, writer: this.writer };
-    this.#recountBudget = new TimeBudget(now, recountLimits);
+    const flushedSequence = (): number => this.#flusher.flushedSequence;
+    this.losses = new KnownLosses({ ...shared, flushedSequence }, [
+      ...recovered.onRecord,
+      ...recovered.found,
+    ]);
+    this.trimmer = new Trimmer(
+      {
+        ...shared,
+        writer: this.writer,
+        losses: this.losses,
+        expiry: deps.expiry,
+        flush: () => this.#flushGenerations(() => true),
+      },
+      recovered.trimmedMs,
+    );
   }
 
   /** Retired series are found through the indexes of segments, and chunks have none. */
@@ -302,14 +294,6 @@ export class Contents {
     const { hasChunks, chunkFilter } = this.merger;
     if (!this.upgrade.isDone || this.deleter.isDeleting || this.#importing.includes(hostId)) return false;
     return !hasChunks || chunkFilter.hostsOf({ hostIds: [hostId] })?.length === 0;
-  }
-
-  /** Counts retired series again where that is needed, unless it has taken too much time lately. */
-  async #recount(removesHost: (metadata: object) => boolean): Promise<Removed> {
-    const hostIds = [...this.catalogue.retired.keys()];
-    const count = (): Promise<Removed> =>
-      recount(this.#recountDeps, hostIds, { removesHost: (_, metadata) => removesHost(metadata) });
-    return (await this.#recountBudget.run(count)) ?? { hosts: 0, series: 0 };
   }
 
   /**
@@ -389,7 +373,7 @@ export class Contents {
         if (isNew) batch.put(versionKey, encodeVersion(version));
         const undated = this.segments.undated.splice(0);
         for (const segment of wasDamaged ? this.segments.all : undated) putSegment(batch, segment);
-        for (const loss of found) batch.put(lossKey(loss), jsonPayload(loss));
+        for (const loss of found) putLoss(batch, loss);
       });
       await this.upgrade.attempt();
       await this.journal.prove();
@@ -412,26 +396,11 @@ export class Contents {
     return writeHosts({ catalogue, hosts: this.#hosts, journal, batches: this.#batches }, hostIds);
   }
 
-  /** What is known to be lost. */
-  get losses(): readonly Loss[] {
-    return [...this.#losses.filter(({ isEnded }) => !isEnded), ...this.database.tableLosses.all];
-  }
-
   /** Why the last flush failed; undefined if it succeeded. */
   get flushFailure(): string | undefined {
     const { failure } = this.#flusher;
     if (failure === undefined) return undefined;
     return `the journal cannot be flushed: ${failureOf(failure, this.database.directory).message}`;
-  }
-
-  /** Durably removes one of {@link losses}. */
-  endLoss(loss: Loss): Promise<void> {
-    return this.#exclusively(async () => {
-      if (loss.of === "table") return await this.database.tableLosses.remove(loss);
-      const ended = { ...loss, isEnded: true };
-      await this.#batches.append((batch) => batch.put(lossKey(loss), jsonPayload(ended)));
-      this.#losses = this.#losses.map((other) => (other === loss ? ended : other));
-    });
   }
 
   /** Keeps a message about unreadable data, unless there are many already. A segment keeps its own. */
@@ -452,66 +421,6 @@ export class Contents {
         batch.put(hostKey(space.described, hostId), jsonPayload(host.describedMs));
       }),
     );
-  }
-
-  /** Removes what a trim removes; see `MetricStore.trim`. */
-  async trim(beforeMs: number): Promise<TrimResult> {
-    const { database, catalogue, journal, writer } = this;
-    const expiry = this.#deps.expiry();
-    const hasNewExpiry = expiry !== undefined && expiry.id !== this.#trimmedExpiry?.id;
-    // Samples can be hidden only in segments.
-    if (journal.head.minMs < beforeMs || (hasNewExpiry && journal.head.minMs < expiry.newestCutoffMs))
-      await this.#flushGenerations(() => true);
-    const deps = {
-      database,
-      catalogue,
-      journal,
-      writer,
-      hosts: this.#hosts,
-      cache: this.#cache,
-      batches: this.#batches,
-      signal: this.#end.signal,
-      exclusively: <T>(task: () => Promise<T>): Promise<T> => this.#exclusively(task),
-    };
-    const trim = new Trim(deps, beforeMs);
-    const result = await this.merger.trim(beforeMs, async () => {
-      await this.#noteTrim(beforeMs);
-      return await trim.run();
-    });
-    await this.#exclusively(async () => {
-      await this.#batches.append((batch) => this.#trimLosses(beforeMs, batch));
-      await database.tableLosses.trim(beforeMs);
-    });
-    const expired = hasNewExpiry
-      ? await removeExpiredSeries({ ...deps, expiry: this.#deps.expiry }, expiry, this.#trimmedExpiry)
-      : { hosts: 0, series: 0 };
-    this.#trimmedExpiry = expiry;
-    const retired = await this.#recount(() => true);
-    return {
-      beforeMs,
-      hostsRemoved: result.hostsRemoved + expired.hosts + retired.hosts,
-      seriesRemoved: result.seriesRemoved + expired.series + retired.series,
-    };
-  }
-
-  async #noteTrim(beforeMs: number): Promise<void> {
-    // JSON has no infinite numbers.
-    const trimmedMs = beforeMs > allTime.startMs ? Math.min(beforeMs, allTime.endMs) : allTime.startMs;
-    this.#trimmedMs = trimmedMs;
-    await this.#batches.append((batch) => putTrimRecord(batch, { trimmedMs }));
-  }
-
-  #trimLosses(beforeMs: number, batch: Batch): void {
-    // A loss record must stay while the next open would still see its gap, or the gap would be reported again.
-    const isPast = (loss: Loss): boolean => {
-      const isSeen =
-        loss.of === "journal"
-          ? loss.lastSequence > this.#flusher.flushedSequence
-          : loss.lastSequence >= this.#batches.baseline;
-      return loss.endMs < beforeMs && !isSeen;
-    };
-    for (const loss of this.#losses) if (isPast(loss)) batch.delete(lossKey(loss));
-    this.#losses = this.#losses.filter((loss) => !isPast(loss));
   }
 
   /** Flushes what has ended, converts and merges; see `MetricStore.pack`. */
@@ -537,7 +446,7 @@ export class Contents {
 
   async #packRetired(): Promise<void> {
     await this.retirer.pack();
-    await this.#recount((metadata) => Object.keys(metadata).length === 0);
+    await this.trimmer.recount((metadata) => Object.keys(metadata).length === 0);
   }
 
   /** Gives back the disk space that the journal and LevelDB's log took during a burst of writes. */
@@ -660,8 +569,4 @@ export class Contents {
     await Promise.allSettled(this.journal.head.generations.map(({ file }) => file));
     await this.#files.close();
   }
-}
-
-function lossKey({ of, firstSequence }: Loss): Uint8Array {
-  return numberKey(of === "journal" ? space.journalDamage : space.damage, firstSequence);
 }

@@ -424,7 +424,7 @@ export class LevelStore implements MetricStore {
 
   async trim(beforeMs: number): Promise<TrimResult> {
     try {
-      return await this.#freeSpace((contents) => contents.trim(beforeMs));
+      return await this.#freeSpace((contents) => contents.trimmer.trim(beforeMs));
     } finally {
       this.changes.noteAll();
     }

@@ -28,7 +28,8 @@ import { takeSnapshot } from "./snapshot/take-snapshot.ts";
 const emptyHead: SelectDeps["head"] = { pin: () => ({ parts: [], [Symbol.dispose]() {} }) };
 
 /** What reads use of an open directory. */
-interface ReadContents extends Omit<SelectDeps, "head"> {
+interface ReadContents extends Omit<SelectDeps, "head" | "losses"> {
+  readonly losses: { readonly open: SelectDeps["losses"] };
   readonly database: Database;
   readonly segments: SegmentList;
   readonly journal: Journal;
@@ -57,7 +58,7 @@ export class Reads {
       database: contents.database,
       head: contents.journal.head,
       segments: contents.segments,
-      losses: contents.losses,
+      losses: contents.losses.open,
       maxSliceSamples,
       noteUnreadable: (reason) => contents.noteUnreadable(reason),
     };

@@ -313,5 +313,5 @@ export class StoreDirectory {
 function damageOf(contents: Contents): readonly string[] {
   const { losses, unreadable, segments } = contents;
   const ofSegments = segments.all.flatMap(({ damage, trailerDamage }) => damage ?? trailerDamage ?? []);
-  return [...losses.map(describeLoss), ...ofSegments, ...unreadable];
+  return [...losses.open.map(describeLoss), ...ofSegments, ...unreadable];
 }

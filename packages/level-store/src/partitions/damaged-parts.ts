@@ -67,14 +67,14 @@ function partsOf(contents: Contents, wants: (segment: Segment) => boolean): Dama
     range: { startMs: loss.startMs - blockMs + 1, endMs: loss.endMs },
     // Recovery has kept what is readable.
     salvage: async () => {},
-    discard: () => contents.endLoss(loss),
+    discard: () => contents.losses.end(loss),
   }));
   return [...ofSegments, ...ofDatabase];
 }
 
 /** Damage that has lost no samples has an empty range. */
 function databaseLosses({ losses }: Contents): DatabaseLoss[] {
-  return losses.filter(({ startMs, endMs }) => startMs <= endMs);
+  return losses.open.filter(({ startMs, endMs }) => startMs <= endMs);
 }
 
 function idOfLoss({ of, firstSequence, what }: DatabaseLoss): string {
