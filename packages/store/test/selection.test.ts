@@ -16,6 +16,29 @@ function catalogueOf(hostIds: readonly string[], names: readonly string[] = ["a"
 
 const hostId = fc.stringMatching(/^[ab][ab.-]{0,3}$/);
 
+it("lists some series of a large host in order of key, also while the host gains series", () => {
+  const catalogue = new Catalogue();
+  const add = (name: string, ids: number[]) =>
+    catalogue.observe(
+      fragmentFromSamples(
+        "a",
+        1_000,
+        ids.map((id) => ({ name, labels: { id: `${id}` }, value: 1 })),
+      ),
+    );
+  const idsOf = (name: string) =>
+    [...selectSeries(catalogue, { matchers: [{ label: "__name__", type: "=", value: name }] })].flatMap(
+      ({ series }) => series.map(({ labels }) => Number(labels[0]!.value)),
+    );
+  const range = (from: number, count: number) => Array.from({ length: count }, (_, i) => from + i);
+  add("many", range(1_000, 2_000));
+  add("few", range(200, 100));
+  add("few", range(100, 100));
+  expect(idsOf("few")).toEqual(range(100, 200));
+  expect(idsOf("many")).toEqual(range(1_000, 2_000));
+  expect(idsOf("few")).toEqual(range(100, 200));
+});
+
 describe("hosts by page", () => {
   it("are all hosts of a prefix, once each and in order, whatever the size of pages", () => {
     check(

@@ -141,10 +141,11 @@ export function* selection(
       const isMatch = isEligible(host);
       if (budget.isOver(lookSteps + matchers.lastCost)) yield;
       if (!isMatch) continue;
-      const own = hits ?? (yield* host.series.numbersInTurns(budget));
+      const unsorted = hits ?? (included && host.series.fewAmong(included));
+      const own = unsorted ?? (yield* host.series.numbersInTurns(budget));
       const series = own && seriesOf(host, own, included, selector.range);
-      if (budget.isOver((own?.length ?? 0) * lookSteps)) yield;
-      const ordered = series && hits !== undefined ? yield* inOrderOfKeys(series, budget) : series;
+      if (budget.isOver((hits?.length ?? host.series.size) * lookSteps)) yield;
+      const ordered = series && unsorted !== undefined ? yield* inOrderOfKeys(series, budget) : series;
       if (ordered === undefined || isChanged()) break;
       if (ordered.length > 0) {
         yield* evicted.before(host.hostId);

@@ -126,6 +126,16 @@ export class SeriesSet implements Iterable<Series> {
   }
 
   /**
+   * Returns those of its numbers that are in a set, unsorted, if sorting them alone is much cheaper than {@link SeriesSet.numbers}. A
+   * large host with pods gains series all the time, so its order never lasts.
+   */
+  fewAmong(included: Pick<ReadonlySet<number>, "has">): Int32Array | undefined {
+    if (this.#isOrdered || this.#size <= fewNumbers) return undefined;
+    const found = this.#numbers.subarray(0, this.#size).filter((number) => included.has(number));
+    return 4 * found.length <= this.#size ? found : undefined;
+  }
+
+  /**
    * As {@link SeriesSet.numbers}, but sorts a long list with pauses. Series that are added meanwhile are missing from the
    * result, and removed ones may be in it. Returns undefined if series numbers were reassigned.
    */
