@@ -39,17 +39,22 @@ const hostsPerTurn = 500;
  * itself, and up to an eighth of all, which saves each member a call to all others.
  */
 const gatheredHostsMax = 16;
+/** A selection is small if its hosts, times the periods of `periodMs` in its range, are at most `size`. */
+const smallSelection = { size: 128, periodMs: 600_000 } as const;
 
 /** @returns the shares in a repeatable order, or undefined if the planning broker would have to read all hosts */
 export async function planShares(input: SharePlanInput): Promise<HostShare[] | undefined> {
   const { nodeId, topology, range, breathe } = input;
   const hosts = new HostInstances();
   const members = await membersOf(input, hosts);
+  const isSmall =
+    hosts.byHost.size * Math.ceil(lengthOf(range) / smallSelection.periodMs) <= smallSelection.size;
+  const costOf = isSmall ? (member: Member): number => callCostOf(member, nodeId) : loadOf;
   const gathered: string[] = [];
   const gatheredMax = Math.min(gatheredHostsMax, hosts.byHost.size / 8);
   for (const [index, hostId] of [...hosts.byHost.keys()].sort().entries()) {
     if ((index + 1) % hostsPerTurn === 0) await breathe();
-    const best = hosts.linked.has(hostId) ? undefined : bestCopy(hostId, members, input);
+    const best = hosts.linked.has(hostId) ? undefined : bestCopy(hostId, members, input, costOf);
     if (best === undefined || (lengthOf(best.differing) === lengthOf(range) && gathered.length < gatheredMax))
       gathered.push(hostId);
     else if (best.differing === undefined) best.member.complete.push(hostId);
@@ -104,10 +109,15 @@ interface Copy {
 }
 
 /**
- * Returns the most complete copy of a host, and among equal ones that of the least busy member. Only owners are considered, because any
+ * Returns the most complete copy of a host, and among equal ones that of the member with the least cost. Only owners are considered, because any
  * other member may hand its copy off before it has been read (R25).
  */
-function bestCopy(hostId: string, members: readonly Member[], input: SharePlanInput): Copy | undefined {
+function bestCopy(
+  hostId: string,
+  members: readonly Member[],
+  input: SharePlanInput,
+  costOf: (member: Member) => number,
+): Copy | undefined {
   const owners = input.topology.lastingOwners(hostId, input.range);
   const holders = members.filter(({ offsets }) => offsets.has(hostId));
   let best: Copy | undefined;
@@ -116,7 +126,7 @@ function bestCopy(hostId: string, members: readonly Member[], input: SharePlanIn
     const differing = differingRange(hostId, member, holders, input);
     if (
       best === undefined ||
-      (lengthOf(differing) - lengthOf(best.differing) || loadOf(member) - loadOf(best.member)) < 0
+      (lengthOf(differing) - lengthOf(best.differing) || costOf(member) - costOf(best.member)) < 0
     )
       best = { member, differing };
   }
@@ -151,6 +161,11 @@ function differingRange(
 
 function loadOf({ complete, incomplete, weight }: Member): number {
   return (complete.length + incomplete.length) / weight;
+}
+
+/** A call costs more than a share of a small selection does. Its hosts go to the planning broker, or else to one that is called anyway. */
+function callCostOf(member: Member, ownId: string): number {
+  return member.nodeId === ownId ? Number.MIN_SAFE_INTEGER : -loadOf(member);
 }
 
 function lengthOf(range: TimeRange | undefined): number {
