@@ -1,21 +1,10 @@
 import type { Worker } from "node:worker_threads";
-import { registerQuery } from "@mon/base/internal";
 import type { Divide } from "@mon/promql/internal";
 import { LRUCache } from "lru-cache";
 import type { StoredSeries } from "../series/host-series-source.ts";
-import { childOf, moved } from "./abort.ts";
-import type { QueryThread } from "./query-thread.ts";
 import type { Attempt } from "./running-query.ts";
-import { hasSnapshots, runSplit } from "./split-task.ts";
-import type { TaskControl } from "./tasks.ts";
-import {
-  type Evaluated,
-  readsOnlyLastValues,
-  runTask,
-  type Task,
-  type TaskName,
-  workersFor,
-} from "./tasks.ts";
+import { TaskRun } from "./task-run.ts";
+import { type Evaluated, readsOnlyLastValues, type Task, type TaskControl, type TaskName } from "./tasks.ts";
 import { WorkerPool, type WorkerPoolDeps } from "./worker-pool.ts";
 
 /** How query workers are started. */
@@ -72,74 +61,45 @@ export class TaskDispatcher {
     samplesMax: number,
     divideFor?: (control: TaskControl) => Divide,
   ): Promise<Evaluated<Name>> {
-    const { query } = attempt;
-    const { isRule = false, isPart = false, text } = query.call;
+    const { isRule = false, isPart = false, text } = attempt.query.call;
     const pool = readsOnlyLastValues(task) ? undefined : this.pools?.[isRule ? "rules" : "queries"];
-    let share = 0;
-    const need = async (workers: number): Promise<void> => {
-      if (!isRule) this.#demand += workers - share;
-      share = workers;
-      await pool?.demand(Math.floor(isRule ? workers : this.#demand));
-    };
-    let isRunning = true;
-    let current: AbortController;
-    let isLong = false;
-    /** The number of workers that the task could use if it is long. */
-    let parts: number | undefined;
-    const countParts = async (): Promise<number> => {
-      const wanted = isRule || pool === undefined ? 1 : workersFor(task);
-      return wanted > 1 && (await hasSnapshots(stored)) ? wanted : 1;
-    };
-    const onLong = async (): Promise<void> => {
-      if (!isRunning) return;
-      isLong = true;
-      attempt.onLong();
-      this.#longQueries.set(text, true);
-      parts ??= await countParts();
-      if (isRunning) await need(parts);
-      if (isRunning && !query.isInWorker && pool?.pick() !== undefined) current.abort(moved);
-    };
-    const runOn = async (thread: QueryThread | undefined): Promise<Evaluated<Name>> => {
-      current = childOf(attempt.signal);
-      query.isInWorker = thread !== undefined;
-      const limits = { signal: current.signal, meter: query.newMeter(), samplesMax };
-      const control = { ...limits, onLong, divide: divideFor?.(limits) };
-      registerQuery(control.signal, { isRule, onLong });
-      const idle = thread === undefined ? [] : pool!.idle().slice(0, parts ?? 1);
-      if (idle.length > 1) {
-        try {
-          return await runSplit(idle, task, stored, control);
-        } catch (error) {
-          if (control.signal.aborted || !idle.every(({ isReady }) => isReady)) throw error;
-        }
-        parts = 1;
-        return await runOn(pool!.pick());
-      }
-      if (thread !== undefined) return await thread.run(task, stored, control);
-      const kind = isPart ? "parts" : "queries";
-      this.#onMainThread[kind]++;
-      try {
-        return { ...(await runTask(task, stored.source, control)), missing: stored.missing() };
-      } catch (error) {
-        // A part is aborted with the same reason when its whole query moves, and must then end.
-        if (control.signal.reason !== moved || attempt.signal.aborted) throw error;
-      } finally {
-        this.#onMainThread[kind]--;
-      }
-      return await runOn(pool?.pick());
-    };
-    void need(1 / shortTasksPerWorker);
+    const needWorkers = this.#demandOf(pool, isRule);
+    const run = new TaskRun({
+      attempt,
+      task,
+      stored,
+      samplesMax,
+      divideFor,
+      pool,
+      needWorkers,
+      onLong: () => {
+        attempt.onLong();
+        this.#longQueries.set(text, true);
+      },
+      countOnMainThread: (change) => {
+        this.#onMainThread[isPart ? "parts" : "queries"] += change;
+      },
+    });
+    void needWorkers(1 / shortTasksPerWorker);
     try {
-      if (this.wasLong(text)) parts = await countParts();
+      if (this.wasLong(text)) await run.expectLong();
       // A query that waits for its parts leaves the main thread free for them.
       const others = this.#onMainThread.parts + (isPart ? 0 : this.#onMainThread.queries);
-      const prefersWorker = this.wasLong(text) || (!isRule && others > 0);
-      const result = await runOn(prefersWorker ? pool?.pick() : undefined);
-      if (!isLong) this.#longQueries.delete(text);
+      const result = await run.run(this.wasLong(text) || (!isRule && others > 0));
+      if (!run.isLong) this.#longQueries.delete(text);
       return result;
     } finally {
-      isRunning = false;
-      void need(0);
+      void needWorkers(0);
     }
+  }
+
+  /** Returns the function by which a task says how many workers it could use. The demands of queries add up, and rules share a worker. */
+  #demandOf(pool: WorkerPool | undefined, isRule: boolean): (workers: number) => Promise<void> {
+    let own = 0;
+    return async (workers) => {
+      if (!isRule) this.#demand += workers - own;
+      own = workers;
+      await pool?.demand(Math.floor(isRule ? workers : this.#demand));
+    };
   }
 }
