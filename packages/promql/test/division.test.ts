@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { format, Labels, parse, queryInstant, queryRange, type SeriesSource } from "../src/index.ts";
-import { divisibleExpressions, parseHistogram } from "../src/internal.ts";
+import { type DividedSource, divisibleExpressions, parseHistogram } from "../src/internal.ts";
 import { divided } from "./support/divided-source.ts";
 import { MemorySource, stale } from "./support/memory-source.ts";
 
@@ -51,6 +51,25 @@ it("finds a duplicate match in a part that has no series on the other side", asy
   await expect(queryInstant(divided(source, 2), "a * on (instance) b", 0)).rejects.toThrow(
     "found duplicate series",
   );
+});
+
+it("requests the following parts before it waits for the first, and each of them once", async () => {
+  const source = new MemorySource();
+  for (const name of "abcd") source.add(labelsOf({ __name__: name, instance: "0" }), 0, 1);
+  const { divide, ...rest } = divided(source, 2);
+  const events: string[] = [];
+  const logging: DividedSource = {
+    ...rest,
+    async divide(part, reads) {
+      const text = part.query.slice(part.expression.start, part.expression.end);
+      events.push(text);
+      return await divide!(part, reads).finally(() => events.push("response"));
+    },
+  };
+  const result = await queryInstant(logging, "sum(a) + max_over_time(sum(b)[1m:1m]) + sum(c) + sum(d)", 0);
+  expect(result).toMatchObject({ samples: [{ value: 4 }] });
+  expect(events.slice(0, 4)).toEqual(["sum(a)", "sum(b)", "sum(c)", "response"]);
+  expect(events.filter((event) => event !== "response")).toEqual(["sum(a)", "sum(b)", "sum(c)", "sum(d)"]);
 });
 
 const value = fc.oneof(

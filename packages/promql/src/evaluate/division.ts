@@ -43,6 +43,8 @@ export type Divide = (part: QueryPart, reads: readonly SelectRequest[]) => Promi
 /** A source that can evaluate expressions where their series are. */
 export interface DividedSource extends SeriesSource {
   readonly divide?: Divide | undefined;
+  /** How many parts are requested before the evaluator needs them. Default 0. */
+  readonly partsAhead?: number | undefined;
 }
 
 /** Concatenates the results of a part for disjoint instances. */
@@ -75,10 +77,12 @@ const aggregationsOfAll: ReadonlySet<string> = new Set(["bottomk", "count_values
 
 /** Lists the largest instant vectors in an expression that can be evaluated in parts. */
 export function divisibleExpressions(expression: Expression): Expression[] {
+  return isDivisible(expression) ? [expression] : operandsOf(expression).flatMap(divisibleExpressions);
+}
+
+export function isDivisible(expression: Expression): boolean {
   const isVector = expression.kind !== "parentheses" && typeOf(expression) === "vector";
-  return isVector && (isPerInstance(expression) || combinerOf(expression) !== undefined)
-    ? [expression]
-    : operandsOf(expression).flatMap(divisibleExpressions);
+  return isVector && (isPerInstance(expression) || combinerOf(expression) !== undefined);
 }
 
 /** Returns the aggregation that combines the partial results of an expression, if it has any. */

@@ -32,6 +32,7 @@ import { labelJoin, labelReplace } from "./label-functions.ts";
 import { combineSets, matchVectors } from "./match-vectors.ts";
 import { functionsWithNames, staysApartWithoutName } from "./names.ts";
 import { valueOperator } from "./operators.ts";
+import type { Division } from "./part-requests.ts";
 import { partialSums } from "./partial-sums.ts";
 import {
   applyToWindows,
@@ -83,8 +84,6 @@ export interface EvaluationContext {
   readonly part: QueryPart | undefined;
 }
 
-export type Division = (part: Pick<QueryPart, "grid" | "totalsOnly">) => Promise<PartResult | undefined>;
-
 interface Delegated {
   readonly series: readonly SeriesSamples[];
   readonly samplesUsed: number;
@@ -128,7 +127,7 @@ export class Evaluator {
   /** Evaluates an instant vector and yields its series in batches. */
   async *vector(expression: Expression, grid: Grid): Batches {
     const division = this.#context.divisions.get(expression);
-    const parts = division && (await division({ grid, totalsOnly: [...this.#totalsOnly] }));
+    const parts = division && (await division());
     if (parts !== undefined) return yield* this.#combined(expression, grid, parts);
     switch (expression.kind) {
       case "vectorSelector":

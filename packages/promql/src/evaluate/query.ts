@@ -11,10 +11,9 @@ import { parse } from "../syntax/parse.ts";
 import { lookBackMs, withoutStaleMarkers } from "../windows.ts";
 import { Annotations } from "./annotations.ts";
 import { type DividedSource, divisibleExpressions, type PartResult, type QueryPart } from "./division.ts";
-import type { Division } from "./evaluator.ts";
 import { Evaluator } from "./evaluator.ts";
 import { type Grid, gridOf, instantsOf, type QueryGrid, type QueryRange, timesOf } from "./grid.ts";
-import { readsOf } from "./selector-reads.ts";
+import { divisionsOf } from "./part-requests.ts";
 import { type SteppedSeries, seriesBytes, takeRuns, workOf } from "./series.ts";
 import { sorted } from "./sort.ts";
 import { withDerivedHints } from "./timeline.ts";
@@ -213,7 +212,11 @@ async function evaluate<Value extends QueryValue>(
     lookBackMs: options.lookBackMs ?? lookBackMs,
     subqueryStepMs: options.subqueryStepMs ?? defaultSubqueryStepMs,
   };
-  const divisions = new Map<Expression, Division>();
+  const { divide, partsAhead = 0 } = source;
+  const divisions =
+    divide === undefined || part !== undefined
+      ? new Map()
+      : divisionsOf(expression, { query, at, grid, ...settings }, divide, partsAhead);
   const context = {
     ...settings,
     source,
@@ -224,16 +227,6 @@ async function evaluate<Value extends QueryValue>(
     divisions,
     part,
   };
-  const { divide } = source;
-  if (divide !== undefined && part === undefined) {
-    for (const divisible of divisibleExpressions(expression)) {
-      const { start, end } = divisible;
-      divisions.set(divisible, (rest) => {
-        const reads = Array.from(readsOf(divisible, rest.grid, context), ({ request }) => request);
-        return divide({ query, at, ...settings, expression: { start, end }, ...rest }, reads);
-      });
-    }
-  }
   try {
     budget.assertNotCancelled();
     const value = await run(new Evaluator(context), budget);

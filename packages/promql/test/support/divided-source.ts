@@ -19,6 +19,7 @@ export function divided(
   );
   return {
     select: (request) => source.select(request),
+    partsAhead: 2,
     async divide(part) {
       try {
         const result = joinPartResults(

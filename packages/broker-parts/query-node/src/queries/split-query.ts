@@ -42,6 +42,8 @@ function sourceOf(context: TaskContext, plan: SplitPlan | undefined): DividedSou
   if (plan?.by !== "instance") return context.source;
   return {
     ...context.source,
+    // Each part keeps all workers busy.
+    partsAhead: 0,
     async divide(part, reads) {
       const isLong = reads.some(({ afterMs, untilMs }) => isLongRange(untilMs - afterMs));
       return isLong ? await evaluateShards({ part }, context) : undefined;

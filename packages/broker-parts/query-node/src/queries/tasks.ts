@@ -49,6 +49,9 @@ export interface Evaluated<Name extends TaskName> {
   readonly missing: readonly string[];
 }
 
+/** This many parts of a query are requested before they are needed. Their results stay in memory until the query ends anyway. */
+const partsAhead = 7;
+
 const tasks: {
   readonly [Name in TaskName]: (
     input: Task<Name>["input"],
@@ -103,6 +106,7 @@ export async function runTask<Name extends TaskName>(
         select: (request) => counted(source.select(request)),
         lend: (request) => counted(source.lend?.(request) ?? source.select(request)),
         divide,
+        partsAhead,
       },
       options: { signal, samplesMax, memory: meter, breathe: () => nextQueryTurn(signal) },
       cached,
