@@ -3,18 +3,30 @@ import { ReplicationError } from "./errors.ts";
 import type { PeerReply } from "./peer.ts";
 import type { RingView } from "./ring-view.ts";
 
-/** Makes a call, and rejects if no reply arrives within `timeoutMs`. A late reply is dropped. */
+/**
+ * Makes a call, and rejects if no reply arrives within `timeoutMs`. A late reply is dropped.
+ *
+ * @param keepsWaiting - is asked each time that the timeout has passed, with the time so far
+ */
 export function callWithin<Value>(
   clock: Clock,
   timeoutMs: number,
   call: () => Promise<Value>,
   timedOut?: () => void,
+  keepsWaiting?: (waitedMs: number) => boolean,
 ): Promise<Value> {
   return new Promise((resolve, reject) => {
-    const timer = clock.setTimeout(() => {
+    let waitedMs = 0;
+    const expire = (): void => {
+      waitedMs += timeoutMs;
+      if (keepsWaiting?.(waitedMs)) {
+        timer = clock.setTimeout(expire, timeoutMs);
+        return;
+      }
       timedOut?.();
-      reject(new ReplicationError("REPLICATION_PEER_SILENT", `no reply within ${timeoutMs} ms`));
-    }, timeoutMs);
+      reject(new ReplicationError("REPLICATION_PEER_SILENT", `no reply within ${waitedMs} ms`));
+    };
+    let timer = clock.setTimeout(expire, timeoutMs);
     // The async wrapper turns a synchronous error, such as an unknown peer, into a rejection.
     const reply = (async () => call())();
     reply.then(

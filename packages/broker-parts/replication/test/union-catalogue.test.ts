@@ -138,6 +138,41 @@ it("R23: one absent member of an acknowledging majority does no harm; two are na
   expect(missing).toEqual([expect.stringMatching(/^b: /), expect.stringMatching(/^c: /)]);
 });
 
+it.each(["reply", "stream"])(
+  "R23: waits for a slow %s only while the result needs that member",
+  async (slow) => {
+    const { peers, book, missing, complain } = await members(spread, abc);
+    const after = (ms: number) => new Promise<void>((resolve) => clock.setTimeout(resolve, ms));
+    const delaysMs: Record<string, number> = { a: 600_000, b: 12_000, c: 12_000 };
+    const working = new Set(["a", "b", "c"]);
+    const slowPeer = (nodeId: string): CataloguePeer => ({
+      ...peers.get(nodeId)!,
+      async series(request) {
+        const wait = () => (delaysMs[nodeId]! > 60_000 ? silence() : after(delaysMs[nodeId]!));
+        if (slow === "reply") await wait();
+        const reply = await peers.get(nodeId)!.series(request);
+        if (slow === "reply" || reply.status !== "ok") return reply;
+        const hosts = async function* () {
+          await wait();
+          yield* reply.value;
+        };
+        return { ...reply, value: hosts() };
+      },
+    });
+    const catalogue = new UnionCatalogue({
+      book,
+      clock,
+      peers: slowPeer,
+      isWorking: (id) => working.has(id),
+    });
+    expect(await collect(catalogue.series({}, complain))).toHaveLength(3);
+    expect(missing).toEqual([]);
+    working.delete("b");
+    await collect(catalogue.series({}, complain));
+    expect(missing).toEqual(["a: no reply within 5000 ms", "b: no reply within 5000 ms"]);
+  },
+);
+
 it("R23: a member that fails half-way counts as missing, and the others are still read", async () => {
   const { catalogue, missing, complain, peers } = await members(spread, ringsOf("abc", 1, 1));
   const breaking = async function* () {

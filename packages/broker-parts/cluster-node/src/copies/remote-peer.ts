@@ -45,7 +45,7 @@ import {
 
 /** How long a call may take, in milliseconds, also when its caller would wait longer. */
 const timeoutMs = 10_000;
-/** The longer timeout for listing series, because the list may be large. */
+/** The longer timeout for listing series or their last values, because the list may be large. */
 const listTimeoutMs = 60_000;
 
 /** The gRPC client for writing and copying to another broker, and for its catalogue. Queries read samples through a `ReadStream`. */
@@ -188,7 +188,7 @@ export class RemotePeer implements Peer, CataloguePeer {
         matchers: matcherMessages(matchers),
         ...(sinceMs !== undefined && { sinceMs: BigInt(Math.floor(sinceMs)) }),
       },
-      { timeoutMs },
+      { timeoutMs: listTimeoutMs },
     );
     return replyOf(status, () =>
       hosts.map(({ hostId, lastSeenMs, samples }) => ({

@@ -199,6 +199,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     );
     this.#catalogue = new UnionCatalogue({
       lostCopyOf: (nodeId, extent) => lostCopyIn(this.#deps.losses?.ledger.open ?? [], nodeId, extent),
+      isWorking: (id) => id === nodeId || cluster.isHeard?.(id) === true,
       nextQueryTurn,
       book,
       clock,

@@ -26,6 +26,8 @@ export interface UnionCatalogueDeps {
   readonly clock: Clock;
   /** Returns why a member may lack samples, if it does. Members report their damage only in replies with samples. */
   readonly lostCopyOf?: (nodeId: string, extent: LossExtent) => string | undefined;
+  /** Whether a member is known to run. If the result needs such a member, the timeout does not apply to it. */
+  readonly isWorking?: (nodeId: string) => boolean;
   /** Yields to the event loop while the replies for the query with this signal are merged. */
   readonly nextQueryTurn?: (signal?: AbortSignal) => Promise<void>;
 }
@@ -37,8 +39,18 @@ export interface UnionCatalogueOptions {
   readonly roundsMax?: number;
 }
 
+/** The longest wait for a member that is working. A search through millions of ended series is silent until it has found them all. */
+const workMsMax = 60_000;
+
 /** Called with human-readable reasons why a result may be incomplete. */
 export type Complain = (reasons: readonly string[]) => void;
+
+/** How much one request depends on each member. */
+interface Reliance {
+  readonly signal: AbortSignal | undefined;
+  /** The number of further members that may be absent while the result is still complete. */
+  spare: number;
+}
 
 /** The replies of the members, and the failures of those that did not reply. */
 interface Answers<Value> {
@@ -90,14 +102,17 @@ export class UnionCatalogue {
   }
 
   async *#list(request: Omit<PeerSeriesRequest, "epoch">, complain: Complain): AsyncGenerator<HostSeries> {
-    const { values, absent, quorum } = await this.#ask((peer, epoch) => peer.series({ epoch, ...request }));
-    const { range = allTime, hostIds } = request.selector;
+    const { values, absent, quorum } = await this.#ask(
+      (peer, epoch) => peer.series({ epoch, ...request }),
+      request.selector.signal,
+    );
+    const { range = allTime, hostIds, signal } = request.selector;
     const lost = this.#damaged(values, { range, hostIds });
+    const reliance = { signal, spare: quorum - 1 - absent.length - lost.size };
     const streams: Stream[] = [];
     try {
       for (const { nodeId, value } of values) {
-        const stream = new Stream(nodeId, value, this.#deps.clock, this.#timeoutMs);
-        streams.push(stream);
+        streams.push(new Stream(nodeId, value, (read) => this.#call(nodeId, read, reliance)));
       }
       for (;;) {
         if (streams.some(({ needsBatch }) => needsBatch)) {
@@ -192,17 +207,19 @@ export class UnionCatalogue {
   /** Asks all members, and retries if one of them reveals a newer epoch. */
   async #ask<Value>(
     call: (peer: CataloguePeer, epoch: number) => Promise<PeerReply<Value>>,
+    signal?: AbortSignal,
   ): Promise<Answers<Value>> {
-    const { book, peers, clock } = this.#deps;
+    const { book, peers } = this.#deps;
     for (let round = 1; ; round++) {
       const { epoch } = book;
       const { nodeIds, quorum } = book.topology.allHolders();
       const absent: string[] = [];
+      const reliance = { signal, spare: quorum - 1 };
       const answers = await Promise.all(
         nodeIds.map(async (nodeId) => {
           try {
-            const reply = await callWithin(clock, this.#timeoutMs, () => call(peers(nodeId), epoch));
-            return [{ nodeId, value: valueIn(reply, book) }];
+            const ask = async (): Promise<Value> => valueIn(await call(peers(nodeId), epoch), book);
+            return [{ nodeId, value: await this.#call(nodeId, ask, reliance) }];
           } catch (error) {
             absent.push(`${nodeId}: ${ReplicationError.from(error).message}`);
             return [];
@@ -211,6 +228,28 @@ export class UnionCatalogue {
       );
       if (book.epoch > epoch && round < this.#roundsMax) continue;
       return { values: answers.flat(), absent, quorum };
+    }
+  }
+
+  /** Calls a member. It gives up at the timeout, unless the member is working and the result would be incomplete without it. */
+  async #call<Value>(nodeId: string, call: () => Promise<Value>, reliance: Reliance): Promise<Value> {
+    const { clock, isWorking } = this.#deps;
+    const keepsWaiting = (waitedMs: number): boolean =>
+      reliance.spare <= 0 &&
+      waitedMs < workMsMax &&
+      !reliance.signal?.aborted &&
+      isWorking?.(nodeId) === true;
+    let isCounted = false;
+    // The timeouts of all members may pass in one turn, so each is counted before its error arrives.
+    const countAbsent = (): void => {
+      if (!isCounted) reliance.spare--;
+      isCounted = true;
+    };
+    try {
+      return await callWithin(clock, this.#timeoutMs, call, countAbsent, keepsWaiting);
+    } catch (error) {
+      countAbsent();
+      throw error;
     }
   }
 }
@@ -222,17 +261,20 @@ const batchSeries = 1_000;
 class Stream {
   readonly #nodeId: string;
   readonly #iterator: AsyncIterator<HostSeries>;
-  readonly #clock: Clock;
-  readonly #timeoutMs: number;
+  readonly #limit: (read: () => Promise<void>) => Promise<void>;
   #isOpen = true;
   #hosts: HostSeries[] = [];
   #next = 0;
 
-  constructor(nodeId: string, hosts: AsyncIterable<HostSeries>, clock: Clock, timeoutMs: number) {
+  /** @param limit - runs a read, and rejects if it takes too long */
+  constructor(
+    nodeId: string,
+    hosts: AsyncIterable<HostSeries>,
+    limit: (read: () => Promise<void>) => Promise<void>,
+  ) {
     this.#nodeId = nodeId;
     this.#iterator = hosts[Symbol.asyncIterator]();
-    this.#clock = clock;
-    this.#timeoutMs = timeoutMs;
+    this.#limit = limit;
   }
 
   get head(): HostSeries | undefined {
@@ -253,7 +295,7 @@ class Stream {
     this.#hosts = [];
     this.#next = 0;
     try {
-      await callWithin(this.#clock, this.#timeoutMs, () => this.#readBatch());
+      await this.#limit(() => this.#readBatch());
     } catch (error) {
       lost.set(this.#nodeId, ReplicationError.from(error).message);
       this.#isOpen = false;
