@@ -1,15 +1,18 @@
-import type {
-  ColumnSlice,
-  HostRuns,
-  HostSeries,
-  HostUsage,
-  ReadRequest,
-  SampleSelector,
-  SeriesSelector,
-  SeriesTarget,
-  SnapshotRequest,
-  StoreSnapshot,
-  UsageSelector,
+import {
+  allTime,
+  blockMs,
+  type ColumnSlice,
+  type HostRuns,
+  type HostSeries,
+  type HostUsage,
+  type ReadRequest,
+  type SampleSelector,
+  type SeriesSelector,
+  type SeriesTarget,
+  type SnapshotRequest,
+  type StoreSnapshot,
+  type TimeRange,
+  type UsageSelector,
 } from "@mon/store";
 import type { Catalogue } from "@mon/store/driver";
 import type { ChecksumRequest } from "@mon/store/internal";
@@ -92,9 +95,19 @@ export class Reads {
   }
 
   async labelValues(label: string, selector: SeriesSelector): Promise<readonly string[] | undefined> {
+    const { catalogue, retired } = this.#contents;
     const { range } = selector;
-    if (range === undefined || this.mayHaveChunks(selector)) return undefined;
-    return await listLabelValues(this.#searchDeps(selector), label, { ...selector, range });
+    if (this.mayHaveChunks(selector)) return undefined;
+    const valuesIn = (within: TimeRange): Promise<string[] | undefined> =>
+      listLabelValues(this.#searchDeps(selector), label, { ...selector, range: within });
+    if (range !== undefined) return await valuesIn(range);
+    // The catalogue lists its own series quickly, but retired ones take far longer than reading the index.
+    if (catalogue.retired.size === 0) return undefined;
+    // The index cannot tell whether a trim has removed a value that ends in the block of its cutoff.
+    const startMs = retired.trimmedMs();
+    const possible = await valuesIn({ ...allTime, startMs });
+    const certain = await valuesIn({ ...allTime, startMs: startMs + blockMs });
+    return certain?.length === possible?.length ? certain : undefined;
   }
 
   columns(request: ReadRequest): AsyncIterable<ColumnSlice> {
