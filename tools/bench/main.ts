@@ -29,6 +29,10 @@ const benchmarks: Readonly<Record<string, { readonly script: string; readonly ab
   scale: { script: "./scale/main.ts", about: "what the same work costs 1, 3, 5 and 7 brokers" },
   scrape: { script: "./scrape/main.ts", about: "the same targets scraped by mon-agent and by vmagent" },
   soak: { script: "./soak/main.ts", about: "a broker's memory while hosts come and go" },
+  writes: {
+    script: "./writes/main.ts",
+    about: "the sharded writes of a Prometheus, to VictoriaMetrics, a broker and a cluster",
+  },
 };
 
 const name = process.argv[2] ?? "";
