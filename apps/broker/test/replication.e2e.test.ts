@@ -170,7 +170,7 @@ describe("brokers with stores of their own", { timeout }, () => {
     }, waiting);
     // A new watch receives the reports that the remaining brokers store.
     const ended = new AbortController();
-    const watching = query.watch({}, { signal: ended.signal })[Symbol.asyncIterator]();
+    const watching = query.watch({ hosts: ["watched"] }, { signal: ended.signal })[Symbol.asyncIterator]();
     const pushing = setInterval(() => {
       const report = reportOf("watched", Date.now(), [{ name: "seen", value: 1 }]);
       // The last request may be cut off when a broker is stopped.
