@@ -39,7 +39,7 @@ const hostsPerTurn = 500;
  * itself, and up to an eighth of all, which saves each member a call to all others.
  */
 const gatheredHostsMax = 16;
-/** A selection is small if its hosts, times the periods of `periodMs` in its range, are at most `size`. */
+/** A selection is small if the number of its hosts, times the length of its range in units of `periodMs`, is at most `size`. */
 const smallSelection = { size: 128, periodMs: 600_000 } as const;
 
 /** @returns the shares in a repeatable order, or undefined if the planning broker would have to read all hosts */
@@ -163,7 +163,7 @@ function loadOf({ complete, incomplete, weight }: Member): number {
   return (complete.length + incomplete.length) / weight;
 }
 
-/** A call costs more than a share of a small selection does. Its hosts go to the planning broker, or else to one that is called anyway. */
+/** For a small selection, a call costs more than the work. This prefers the planning broker, and then the one that has the most hosts. */
 function callCostOf(member: Member, ownId: string): number {
   return member.nodeId === ownId ? Number.MIN_SAFE_INTEGER : -loadOf(member);
 }
