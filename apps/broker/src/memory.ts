@@ -66,8 +66,8 @@ const generationFactor = 1.4;
 
 /** Total cache memory per byte of `cacheBytes`: 1 for LevelDB's block cache, plus 1.5 for the segment caches. */
 const segmentCacheFactor = 2.5;
-/** Each of the intake's three readers has a layout cache, and a cache of scrapes of half that size. */
-const layoutCacheFactor = 4.5;
+/** Each of the intake's three readers has a layout cache, and they share dictionaries of twice that size. */
+const layoutCacheFactor = 5;
 
 /**
  * Returns an upper bound on the memory of the main thread's heap, the caches and the buffers. It excludes

@@ -38,6 +38,7 @@ import {
   type VerifyResult,
   type WriteFate,
 } from "@mon/store";
+import type { SeriesDictionary } from "@mon/store/driver";
 import {
   type DamagedPart,
   type DeleteMark,
@@ -248,6 +249,11 @@ export class LevelStore implements MetricStore {
 
   get writesColumns(): boolean {
     return true;
+  }
+
+  /** For mon's intake, which looks up scraped series before it writes them. It is not part of the API. */
+  dictionaryOf(hostId: string): SeriesDictionary | undefined {
+    return this.#directory.contents?.catalogue.host(hostId)?.dictionary;
   }
 
   async write(fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {

@@ -111,6 +111,27 @@ describe("series with a label instance", () => {
     expect(after.headBytes - headBytes).toBeLessThan(81_000);
   });
 
+  it("take eight bytes a sample again soon after the sender has changed its number of shards", async () => {
+    const store = await openStore(await temporaryDirectory());
+    const model = new MemoryStore();
+    await model.open();
+    const bytesOfScrape = async (step: number, shards: number) => {
+      const samples = Array.from({ length: 2_000 }, (_, series) => sample("web-1", series, step));
+      const pieces = [...Map.groupBy(samples, (_, series) => series % shards).values()];
+      const fragments = pieces.map((piece) => fragmentFromSamples("web-1", t0 + step, piece));
+      const before = (await store.stats()).headBytes;
+      await Promise.all([store.write(fragments), model.write(fragments)]);
+      return (await store.stats()).headBytes - before;
+    };
+    await bytesOfScrape(0, 8);
+    expect(await bytesOfScrape(1, 25)).toBeGreaterThan(19 * 2_000);
+    for (let step = 2; step < 16; step++) await bytesOfScrape(step, 25);
+    expect(await bytesOfScrape(16, 25)).toBeLessThan(10 * 2_000);
+    expect(await selected(store, t0)).toEqual(await selected(model, t0));
+    await flushAll(store);
+    expect(await selected(store, t0)).toEqual(await selected(model, t0));
+  });
+
   it("have room for samples in the journal, although long labels and a query's index take most of it", async () => {
     const store = await openStore(await temporaryDirectory(), { options: { generationBytes: 50_000 } });
     const samples = Array.from({ length: 1_000 }, (_, i) => ({

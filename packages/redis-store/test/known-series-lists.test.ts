@@ -71,7 +71,7 @@ it("has one shape for a list of series, whatever their values are", () => {
   expect(new Set(ids).size).toBe(1);
 });
 
-it("stores the values of a scrape with a known identity, also after its series list was evicted", () => {
+it("stores the values of a scrape again, also after its series list was evicted", () => {
   const seriesLists = new KnownSeriesLists();
   const scrape = (instance: string, values: readonly number[]): Uint8Array =>
     encodeSamples(
@@ -83,12 +83,11 @@ it("stores the values of a scrape with a known identity, also after its series l
         flags: 0,
       })),
     );
-  const seriesIdentity = {};
-  const { id } = seriesLists.of({ bytes: scrape("a", [0, 1]), seriesIdentity }).seriesList;
+  const { id } = seriesLists.of({ bytes: scrape("a", [0, 1]) }).seriesList;
   for (let host = 0; seriesLists.withId(id) !== undefined; host++)
     seriesLists.of({ bytes: scrape(`${host}`.padEnd(1_000_000), [1]) });
   for (const bytes of [scrape("a", [2, 0]), scrape("a", [3, 4])]) {
-    const layout = seriesLists.of({ bytes, seriesIdentity });
+    const layout = seriesLists.of({ bytes });
     expect([layout.seriesList.id, layout.seriesList.frame.fill(layout.valuesOf(bytes))]).toEqual([id, bytes]);
   }
 });

@@ -10,7 +10,9 @@ export { isKeyBefore } from "./catalogue/key-order.ts";
 export { countHost } from "./catalogue/label-counts.ts";
 export { countOf as countOfPostings } from "./catalogue/postings.ts";
 export { type RetiredOutline, RetiredSeries, type RetirementAges } from "./catalogue/retired-series.ts";
+export { longHashWords, mixFirst, mixSecond } from "./catalogue/series-hash.ts";
 export { refusedSamplesOf } from "./catalogue/series-limits.ts";
+export { SlotSet } from "./catalogue/slot-set.ts";
 export { inTurns, StepBudget, sorted as sortedInTurns } from "./catalogue/turns.ts";
 export { stretchesMax, stretchMs } from "./change-log.ts";
 export { Decimals, powerOfTen } from "./chunk/decimals.ts";
@@ -34,6 +36,18 @@ export {
   withoutSamples,
   wordsOf,
 } from "./fragment/fragment-columns.ts";
+export { hashedSamplesOf } from "./fragment/hashed-samples.ts";
+export {
+  allocateSlots,
+  type DictionaryStore,
+  encodeSlots,
+  firstSampleOf,
+  hasDictionaries,
+  haveSameSlots,
+  SlotFragment,
+  sizeOfSamples,
+  slotsOf,
+} from "./fragment/slot-fragment.ts";
 export {
   canaryHostId,
   findHistoryHostIds,

@@ -5,7 +5,6 @@ import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from 
 import { FailedWrites, HaNode, RejectionFile } from "@mon/server/internal";
 import { agreedElections } from "@mon/shared-state/internal";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
-import { keyedDigest } from "../keyed-digest.ts";
 import type { Context } from "./context.ts";
 import type { Health } from "./health.ts";
 import type { Storage } from "./storage.ts";
@@ -49,7 +48,6 @@ export function composeIngestion(
   const { storeNode, replication, router, source, stored } = storage;
   const intake = new Intake(
     {
-      digest: keyedDigest,
       store: created.store,
       // Brokers of earlier releases would store only the first row.
       allowsColumns: () => store.writesColumns === true && (cluster?.allowsColumns ?? true),

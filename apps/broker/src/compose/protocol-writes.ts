@@ -11,6 +11,7 @@ export interface ProtocolWrites {
   /** Counts what this protocol has submitted. */
   readonly counters: IntakeCounters;
   readonly submit: ProtocolIntake["submit"];
+  readonly slots?: ProtocolIntake["slots"] | undefined;
   readonly submitTables: ProtocolIntake["submitTables"];
   readonly submitHistograms: ProtocolIntake["submitHistograms"];
   /** Records what the protocol rejects before it reaches the intake. */
@@ -23,11 +24,16 @@ export function createProtocolWrites(
   log: RejectionLog,
 ): ProtocolWrites {
   const counters = createCounters();
-  const { submitTables, submitHistograms } = intake;
+  const { slots, submitTables, submitHistograms } = intake;
   return {
     counters,
     submit: (reports, mayReportFor, _counters, sender) =>
       intake.submit(reports, mayReportFor, counters, sender),
+    slots: slots && {
+      dictionaryOf: slots.dictionaryOf,
+      submit: (reports, mayReportFor, _counters, sender) =>
+        slots.submit(reports, mayReportFor, counters, sender),
+    },
     submitTables:
       submitTables &&
       ((tables, mayReportFor, _counters, sender) => submitTables(tables, mayReportFor, counters, sender)),

@@ -28,7 +28,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     remote_write: createProtocolWrites("remote_write", foreign, intake.rejected),
     otlp: createProtocolWrites("otlp", foreign, intake.rejected),
   };
-  const writesBy = ({ submit, submitTables, submitHistograms, rejected }: ProtocolWrites) => ({
+  const writesBy = ({ submit, slots, submitTables, submitHistograms, rejected }: ProtocolWrites) => ({
     rejected,
     draining: health.lifecycle.draining,
     budget,
@@ -37,6 +37,7 @@ export function composeProtocols(context: Context, core: Core): Protocols {
     describe: descriptions.describe,
     keepsNames,
     submit,
+    slots,
     submitTables,
     submitHistograms,
   });

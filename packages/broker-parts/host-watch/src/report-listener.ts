@@ -9,7 +9,7 @@ import {
 } from "@mon/hostmgr/hosts";
 import type { Fragment } from "@mon/store";
 import { HostRecords } from "@mon/store/driver";
-import { isInternalHost } from "@mon/store/internal";
+import { firstSampleOf, isInternalHost, slotsOf } from "@mon/store/internal";
 import { beginsWithStaleMarker, FailedTargets, type LifeSign, lifeSignOf } from "./life-sign.ts";
 import { hostOriginOf, identitiesOf, inspect, isLocalName, signatureOf } from "./report-inspection.ts";
 
@@ -108,12 +108,12 @@ export class ReportListener {
     const atMs = this.#deps.now();
     const monotonicMs = this.#deps.monotonicNow();
     for (const report of reports) {
-      const { hostId, hostHash, timestampMs, bytes } = report;
+      const { hostId, hostHash, timestampMs } = report;
       const host =
         this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
       if (host === undefined) continue;
       const isFresh = atMs - timestampMs <= freshMs;
-      if (monotonicMs - host.heardMs < togetherMs && !beginsWithStaleMarker(bytes)) {
+      if (monotonicMs - host.heardMs < togetherMs && !beginsWithStaleMarker(firstSampleOf(report))) {
         if (timestampMs > host.newestTimestampMs) host.newestTimestampMs = Math.min(timestampMs, atMs);
         if (isFresh) this.#inspect(host, report, monotonicMs);
       } else if (isFresh || timestampMs > host.newestTimestampMs) this.#read(host, report, atMs, monotonicMs);
@@ -124,14 +124,15 @@ export class ReportListener {
   /** Records imported reports. Their hosts are listed but not watched, however recent the samples are. */
   receivedHistory(reports: readonly Fragment[]): void {
     const monotonicMs = this.#deps.monotonicNow();
-    for (const { hostId, hostHash, bytes } of reports) {
+    for (const report of reports) {
+      const { hostId, hostHash } = report;
       const host =
         this.#hosts.get(hostId, hostHash) ?? (isInternalHost(hostId) ? undefined : this.#add(hostId));
       if (host === undefined || monotonicMs - host.notedMs < sightingEveryMs) continue;
-      const sign = lifeSignOf(bytes);
+      const sign = signOf(report);
       if (sign !== "alive" && sign !== "derived" && sign !== "unnamed") continue;
       host.notedMs = monotonicMs;
-      if (sign !== "unnamed") this.#seeHistory(host, bytes);
+      if (sign !== "unnamed") this.#seeHistory(host, report);
     }
   }
 
@@ -155,10 +156,10 @@ export class ReportListener {
   }
 
   #read(host: HeardHost, report: Fragment, atMs: number, monotonicMs: number): void {
-    const { hostId, timestampMs, bytes } = report;
+    const { hostId, timestampMs } = report;
     const delayMs = atMs - timestampMs;
     const isFresh = delayMs <= freshMs;
-    const sign = isFresh ? followTargets(host, bytes) : lifeSignOf(bytes);
+    const sign = isFresh ? followTargets(host, report) : signOf(report);
     if (sign === "end") this.#deps.heard(hostId, { atMs, delayMs, isLast: true });
     else if (sign === "alive" && isFresh) {
       this.#inspect(host, report, monotonicMs);
@@ -166,7 +167,7 @@ export class ReportListener {
     } else if (sign !== "failed" && sign !== "none" && monotonicMs - host.notedMs >= sightingEveryMs) {
       host.notedMs = monotonicMs;
       if (sign === "unnamed") this.#deps.unnamed(hostId);
-      else this.#seeHistory(host, bytes);
+      else this.#seeHistory(host, report);
     }
     // The owner gets old reports, too: they may be the backlog of a host that it watches.
     if (sign === "alive" && advance(host, timestampMs, atMs, monotonicMs))
@@ -177,24 +178,24 @@ export class ReportListener {
    * Passes on an old report that precedes the newest one, so that the owner can tell whether the host's clock was set back. It has its
    * own rate limit, because a backfill must not displace the host's current reports.
    */
-  #readOld(
-    host: HeardHost,
-    { hostId, timestampMs, bytes }: Fragment,
-    atMs: number,
-    monotonicMs: number,
-  ): void {
+  #readOld(host: HeardHost, report: Fragment, atMs: number, monotonicMs: number): void {
+    const { hostId, timestampMs } = report;
     if (timestampMs === host.oldTimestampMs || timestampMs === host.newestTimestampMs) return;
-    if (lifeSignOf(bytes) !== "alive") return;
+    if (signOf(report) !== "alive") return;
     host.oldMs = monotonicMs;
     host.oldTimestampMs = timestampMs;
     this.#deps.heard(hostId, { atMs, delayMs: atMs - timestampMs });
     if (monotonicMs - host.notedMs < sightingEveryMs) return;
     host.notedMs = monotonicMs;
-    this.#seeHistory(host, bytes);
+    this.#seeHistory(host, report);
   }
 
-  #seeHistory({ hostId, kind }: HeardHost, bytes: Uint8Array): void {
-    this.#deps.seen(hostId, { kind: "history" }, kind === "history" ? inspect(bytes)?.labels : undefined);
+  #seeHistory({ hostId, kind }: HeardHost, report: Fragment): void {
+    this.#deps.seen(
+      hostId,
+      { kind: "history" },
+      kind === "history" ? inspect(report.bytes)?.labels : undefined,
+    );
   }
 
   #see(host: HeardHost, shown: HostKind, monotonicMs: number): void {
@@ -209,17 +210,19 @@ export class ReportListener {
     if (host.hasLocalName) this.#identify(host, report, monotonicMs);
   }
 
-  #inspectSeries(host: HeardHost, { hostId, bytes, layout }: Fragment, monotonicMs: number): void {
+  #inspectSeries(host: HeardHost, report: Fragment, monotonicMs: number): void {
+    const { hostId, layout } = report;
     if (monotonicMs - host.inspectedMs >= inspection.periodMs) {
       host.inspectedMs = monotonicMs;
       host.signatures = [];
     } else if (layout?.serial === host.layoutSerial || host.signatures.length >= inspection.reportsMax)
       return;
     host.layoutSerial = layout?.serial ?? 0;
-    const signature = signatureOf(bytes);
+    const signature = signatureOf(firstSampleOf(report));
     if (host.signatures.includes(signature)) return;
     // `push` would reserve 17 elements, and most hosts have one signature.
     host.signatures = host.signatures.concat(signature);
+    const { bytes } = report;
     const found = inspect(bytes);
     const { kind, origin } = host;
     if (origin !== "own") host.origin = hostOriginOf(bytes) ?? origin;
@@ -228,14 +231,15 @@ export class ReportListener {
     if (found !== undefined) this.#deps.sawLabels(hostId, found.labels);
   }
 
-  #identify(host: HeardHost, { hostId, bytes, timestampMs }: Fragment, monotonicMs: number): void {
+  #identify(host: HeardHost, report: Fragment, monotonicMs: number): void {
     if (monotonicMs - host.identifiedMs >= identification.periodMs) {
       host.identifiedMs = monotonicMs;
       host.identifiedReports = 0;
     }
     if (host.identifiedReports >= identification.reportsMax) return;
     host.identifiedReports++;
-    for (const identity of identitiesOf(bytes, timestampMs)) this.#deps.sawIdentity(hostId, identity);
+    for (const identity of identitiesOf(report.bytes, report.timestampMs))
+      this.#deps.sawIdentity(report.hostId, identity);
   }
 
   #heard(host: HeardHost, atMs: number, delayMs: number, monotonicMs: number): void {
@@ -254,13 +258,20 @@ export class ReportListener {
   }
 }
 
+/** Returns the life sign of a report. The first sample nearly always decides, and the bytes of the others are then not built. */
+function signOf(report: Fragment, failed?: FailedTargets): LifeSign {
+  const sign = lifeSignOf(firstSampleOf(report), failed);
+  const isDecided = sign === "alive" || sign === "unnamed" || slotsOf(report) === undefined;
+  return isDecided ? sign : lifeSignOf(report.bytes, failed);
+}
+
 /** Returns the life sign of a fresh report, and tracks the host's failed targets. */
-function followTargets(host: HeardHost, bytes: Uint8Array): LifeSign {
-  host.failed?.follow(bytes);
-  const sign = lifeSignOf(bytes, host.failed);
+function followTargets(host: HeardHost, report: Fragment): LifeSign {
+  host.failed?.follow(report.bytes);
+  const sign = signOf(report, host.failed);
   if (host.failed === undefined && (sign === "failed" || sign === "end")) {
     host.failed = new FailedTargets();
-    host.failed.follow(bytes);
+    host.failed.follow(report.bytes);
   }
   if (host.failed?.isEmpty === true) host.failed = undefined;
   return sign;

@@ -1,5 +1,15 @@
 import type { Fragment } from "@mon/store";
-import { beginsWithInstance, type Layout, murmur3Of, tag, WordBuffer } from "@mon/store/driver";
+import {
+  beginsWithInstance,
+  hostHash,
+  type Layout,
+  murmur3Of,
+  type SampleSlots,
+  type SeriesDictionary,
+  tag,
+  WordBuffer,
+} from "@mon/store/driver";
+import { encodeSlots, SlotFragment } from "@mon/store/internal";
 import { BatchBuffers } from "./batch-buffers.ts";
 import { quotable } from "./check-sample.ts";
 import { type CleanedReport, checkedSamplesOf, ReportCleaner } from "./clean.ts";
@@ -8,17 +18,18 @@ import { ExpiredSamples } from "./expired-samples.ts";
 import type { Fault } from "./fault.ts";
 import { type KnownHost, KnownHosts } from "./known-hosts.ts";
 import { type CheckedSamples, type KnownLayout, KnownLayouts } from "./known-layouts.ts";
-import { type Digest, KnownScrapes } from "./known-scrapes.ts";
-import { lazyIdBytesMin, withLazyId } from "./lazy-fragment.ts";
 import type { Refusal } from "./outcome.ts";
 import { type PlainReport, wireTimestampOf } from "./plain-report.ts";
 import { PlainSampleWriter } from "./plain-samples.ts";
 import type { Reason, Rejection } from "./reason.ts";
-import { RepeatedSeries } from "./repeated-series.ts";
 import { judgeTime, type SentTimestamp } from "./report-time.ts";
 import { type IntakeRules, RangeRules } from "./rules.ts";
 import { RunScanner } from "./scan.ts";
 import { uint32At } from "./sent-header.ts";
+import { HostDictionaries } from "./slots/host-dictionaries.ts";
+import { SlotChecker } from "./slots/slot-checker.ts";
+import { SlotFinder } from "./slots/slot-finder.ts";
+import type { SlotReport } from "./slots/slot-report.ts";
 import type { TimeJudge } from "./time-judge.ts";
 import { MalformedError } from "./wire-reader.ts";
 
@@ -43,6 +54,12 @@ export interface ReadBatch {
   timestampsConverted: number;
 }
 
+/** A report in any of the forms that the intake reads. */
+export type AnyReport = Uint8Array | PlainReport | SlotReport;
+
+/** @deprecated The intake no longer computes digests. */
+export type Digest = (bytes: Uint8Array) => string;
+
 /** Sizes the host cache: one entry per `layoutBytes` of the layout cache's budget, but at least `min` and at most `max`. */
 const cachedHosts = { layoutBytes: 512, min: 4_096, max: 65_536 } as const;
 /**
@@ -57,14 +74,6 @@ interface LearnableReport {
   readonly host: KnownHost;
 }
 
-/** The most recent scrape in the batch that passed full validation. */
-interface CheckedScrape {
-  readonly host: KnownHost;
-  readonly checked: CheckedSamples;
-  /** Created when the same host has another report in the batch. */
-  series?: RepeatedSeries | undefined;
-}
-
 /** A report whose host is valid, and whose samples have yet to be read. */
 interface SentReport extends LearnableReport, SentTimestamp {
   /** The report as it was submitted. */
@@ -77,33 +86,41 @@ interface SentReport extends LearnableReport, SentTimestamp {
  * Senders repeat the same list of series in every report. A layout is the encoded form of such a list without its values. The
  * first report with a layout is validated field by field, and the layout is cached together with its mapping to canonical bytes.
  * Later reports are matched against it word by word, so only their host, timestamp and values need validation.
+ *
+ * Scrapes share no layout, because their series name the host, and senders split them at arbitrary points. Their series are looked up
+ * one by one in the host's dictionary, and their fragments hold slots instead of labels.
  */
 export class BatchReader {
   readonly #rules: IntakeRules;
   readonly #scanner: RunScanner;
   readonly #cleaner: ReportCleaner;
   readonly #layouts: KnownLayouts;
-  readonly #scrapes: KnownScrapes;
+  readonly #dictionaries: HostDictionaries;
+  readonly #finder = new SlotFinder();
+  readonly #checker: SlotChecker;
   readonly #hosts: KnownHosts;
   readonly #words = new WordBuffer();
   readonly #pool = new BatchBuffers();
   readonly #plainWriter = new PlainSampleWriter();
   readonly #hostText = new EncodeBuffer();
-  /** This field and the next three hold the state of the current batch. */
-  #hasLazyIds = false;
-  #lastScrape: CheckedScrape | undefined;
+  /** This field and the next hold the state of the current batch. */
   #judge: TimeJudge | undefined;
   /** Number of samples that the rest of the batch may contain. */
   #samplesLeft = 0;
 
-  /** @param layoutBytesMax - approximate size of the layout cache, in bytes; 0 disables it */
-  constructor(rules: IntakeRules, layoutBytesMax = 33_554_432, digest?: Digest) {
+  /**
+   * @param layoutBytesMax - approximate size of the layout cache, in bytes; 0 disables it
+   * @param dictionaries - those of an intake, which its readers share; a digest is deprecated, and ignored
+   */
+  constructor(rules: IntakeRules, layoutBytesMax = 33_554_432, dictionaries?: HostDictionaries | Digest) {
     this.#rules = rules;
     const ranges = new RangeRules(rules.ranges);
     this.#scanner = new RunScanner(rules, ranges);
     this.#cleaner = new ReportCleaner(rules, ranges, this.#pool);
     this.#layouts = new KnownLayouts(layoutBytesMax, rules, ranges);
-    this.#scrapes = new KnownScrapes(ranges.isEmpty ? layoutBytesMax / 2 : 0, rules, digest);
+    this.#dictionaries =
+      dictionaries instanceof HostDictionaries ? dictionaries : new HostDictionaries(layoutBytesMax);
+    this.#checker = new SlotChecker(rules, ranges);
     const hosts = layoutBytesMax / cachedHosts.layoutBytes;
     this.#hosts = new KnownHosts(Math.min(cachedHosts.max, Math.max(cachedHosts.min, hosts)));
   }
@@ -115,18 +132,17 @@ export class BatchReader {
    * @param reports - encoded or as plain values; fragments may be views of the encoded bytes
    * @param nowMs - the current time, in milliseconds since the Unix epoch
    * @param judge - handles timestamps outside the accepted window; omit it to trust the clock
-   * @param hasLazyIds - whether fragment ids may be computed on first access, for callers that rarely need them
+   * @param _hasLazyIds - deprecated, and ignored
    */
   read(
-    reports: readonly (Uint8Array | PlainReport)[],
+    reports: readonly AnyReport[],
     nowMs: number,
     judge?: TimeJudge | undefined,
-    hasLazyIds = false,
+    _hasLazyIds = false,
   ): ReadBatch {
-    this.#hasLazyIds = hasLazyIds;
+    this.#dictionaries.advance(nowMs);
     this.#judge = judge;
     const batch = this.#withoutExpired(this.#read(reports, nowMs), nowMs);
-    this.#lastScrape = undefined;
     const lent = this.#pool.takeLent();
     if (lent !== undefined) batch.lentMemory = lent;
     return batch;
@@ -141,7 +157,7 @@ export class BatchReader {
     if (lentMemory !== undefined) this.#pool.give(lentMemory);
   }
 
-  #read(reports: readonly (Uint8Array | PlainReport)[], nowMs: number): ReadBatch {
+  #read(reports: readonly AnyReport[], nowMs: number): ReadBatch {
     const { samplesMax } = this.#rules;
     // Each report has at least one sample.
     if (reports.length > samplesMax) return refused(this.#tooManySamples(samplesMax));
@@ -152,7 +168,9 @@ export class BatchReader {
       const sent =
         report instanceof Uint8Array
           ? this.#take(batch, reportIndex, report, nowMs)
-          : this.#takePlain(batch, reportIndex, report, nowMs);
+          : "slots" in report
+            ? this.#takeSlotReport(batch, reportIndex, report, nowMs)
+            : this.#takePlain(batch, reportIndex, report, nowMs);
       if (sent < 0) return refused(batch.rejections.at(-1)!);
       this.#samplesLeft -= sent;
       if (this.#samplesLeft < 0) return refused(this.#tooManySamples(reportIndex));
@@ -228,6 +246,22 @@ export class BatchReader {
     );
   }
 
+  /** @returns the number of samples sent */
+  #takeSlotReport(batch: ReadBatch, reportIndex: number, sent: SlotReport, nowMs: number): number {
+    const { hostId, timestampMs, slots } = sent;
+    if (slots.count > this.#samplesLeft) return slots.count;
+    const time = {
+      timestampHigh: Math.floor(timestampMs / 2 ** 32),
+      timestampLow: timestampMs >>> 0,
+      time: undefined,
+    };
+    // A host with a dictionary has a valid id.
+    if (this.#takeSlots(batch, reportIndex, { hostId, hash: hostHash(hostId) }, time, slots, nowMs))
+      return slots.count;
+    const report = { hostId, timestampMs, samples: [] };
+    return this.#takeIrregular(batch, reportIndex, { report, samples: encodeSlots(slots) }, nowMs);
+  }
+
   #hostOf(hostId: string): KnownHost | undefined {
     const text = this.#hostText;
     text.clear();
@@ -241,55 +275,49 @@ export class BatchReader {
    * @returns the same as {@link BatchReader.#take}
    */
   #takeSent(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
+    const dictionary = beginsWithInstance(sent.samples) ? this.#dictionaryOf(sent, nowMs) : undefined;
+    const slots = dictionary && this.#finder.find(dictionary, sent.samples, this.#samplesLeft);
+    if (slots !== undefined && this.#takeSlots(batch, reportIndex, sent.host, sent, slots, nowMs))
+      return slots.count;
+    return this.#takeByLayout(batch, reportIndex, sent, nowMs);
+  }
+
+  /** @returns the same as {@link BatchReader.#take} */
+  #takeByLayout(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
-    const repeated = this.#takeRepeated(batch, reportIndex, sent, nowMs);
-    if (repeated > 0) return repeated;
     this.#words.put(samples);
     const slot = this.#layouts.find(this.#words, host.slot);
     if (slot < 0) return this.#takeUnknown(batch, reportIndex, sent, nowMs);
     host.slot = slot;
     const known = this.#layouts.at(slot);
     if (!known.accepts(samples)) return this.#takeIrregular(batch, reportIndex, sent, nowMs);
-    const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
+    const timestampMs = this.#takeSentTime(batch, reportIndex, host.hostId, sent, nowMs);
     if (timestampMs === undefined) return known.samples;
     const bytes = known.isCanonical ? samples : this.#canonical(known, samples);
     this.#push(batch, reportIndex, host, timestampMs, bytes, known);
     return known.samples;
   }
 
-  /**
-   * Reads a report if it has the same series as the last scrape of the batch.
-   *
-   * @returns the number of samples sent, or 0 if the series differ
-   */
-  #takeRepeated(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
-    const last = this.#lastScrape;
-    if (last?.host !== sent.host) return 0;
-    last.series ??= RepeatedSeries.of(last.checked, this.#rules);
-    const { series } = last;
-    const bytes = series?.canonicalOf(sent.samples, this.#pool);
-    if (series === undefined || bytes === undefined) {
-      this.#lastScrape = undefined;
-      return 0;
-    }
-    // A host that sends history needs no cached layout, because only the first scrape of each batch is validated.
-    sent.host.scrapeBytes = 0;
-    const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
-    if (timestampMs === undefined) return series.samples;
-    if (this.#hasLazyIds && bytes.length >= lazyIdBytesMin) {
-      const { hostId, hash: hostHash } = sent.host;
-      const { seriesIdentity } = series;
-      append(
-        batch,
-        reportIndex,
-        withLazyId({ hostId, hostHash, timestampMs, bytes, seriesIdentity }),
-        series,
-      );
-      return series.samples;
-    }
-    this.#words.put(bytes);
-    this.#push(batch, reportIndex, sent.host, timestampMs, bytes, series);
-    return series.samples;
+  /** Reads a scrape whose series are all in the host's dictionary. @returns false if it needs the cleaner */
+  #takeSlots(
+    batch: ReadBatch,
+    reportIndex: number,
+    { hostId, hash }: Pick<KnownHost, "hostId" | "hash">,
+    time: SentTimestamp,
+    slots: SampleSlots,
+    nowMs: number,
+  ): boolean {
+    const checked = this.#checker.check(slots);
+    if (checked === undefined) return false;
+    const timestampMs = this.#takeSentTime(batch, reportIndex, hostId, time, nowMs);
+    if (timestampMs === undefined) return true;
+    const fragment = new SlotFragment(hostId, hash, timestampMs, checked.samples);
+    append(batch, reportIndex, fragment, { samples: slots.count, places: checked.places });
+    return true;
+  }
+
+  #dictionaryOf(sent: SentReport, nowMs: number): SeriesDictionary | undefined {
+    return this.#dictionaries.find(sent.host.hostId, millisecondsOf(sent) ?? nowMs);
   }
 
   /**
@@ -305,40 +333,34 @@ export class BatchReader {
     if (count === 0) return this.#takeIrregular(batch, reportIndex, sent, nowMs, host);
     const known = this.#learn({ sent: samples, canonical: samples, samples: count }, host);
     this.#words.put(samples);
-    const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
+    const timestampMs = this.#takeSentTime(batch, reportIndex, host.hostId, sent, nowMs);
     if (timestampMs === undefined) return count;
     this.#push(batch, reportIndex, host, timestampMs, samples, known ?? { samples: count });
     return count;
   }
 
   /**
-   * Reads a Prometheus scrape. It skips the fast scan, which would fail only at the end, where series such as `up` are out of
-   * order. Senders split scrapes at arbitrary points, so the layout is cached only if the host's previous scrape had the same
-   * size. Other scrapes are looked up in {@link KnownScrapes}.
+   * Reads a scrape that could not be read by slots. It skips the fast scan, which would fail only at the end, where series such as
+   * `up` are out of order.
    *
    * @returns the same as {@link BatchReader.#take}
    */
   #takeScrape(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number {
     const { host, samples } = sent;
-    const isRepeated = samples.length === host.scrapeBytes && samples.length <= scrapeBytesMax;
-    host.scrapeBytes = samples.length;
-    const known = isRepeated ? undefined : this.#scrapes.find(samples, this.#pool);
-    if (known !== undefined) {
-      this.#lastScrape = { host, checked: known };
-      this.#words.put(known.canonical);
-      const timestampMs = this.#takeSentTime(batch, reportIndex, sent, nowMs);
-      if (timestampMs !== undefined)
-        this.#push(batch, reportIndex, host, timestampMs, known.canonical, known);
-      return known.samples;
-    }
+    const needsLayout = samples.length === host.scrapeBytes;
     const index = batch.fragments.length;
-    const count = this.#takeIrregular(batch, reportIndex, sent, nowMs, isRepeated ? host : undefined);
-    if (batch.sampleCounts[index] === count && this.#rules.ranges.length === 0) {
-      const canonical = batch.fragments[index]!.bytes;
-      const checked = { sent: samples, canonical, samples: count, places: batch.places[index]! };
-      this.#lastScrape = { host, checked };
-      if (!isRepeated) this.#scrapes.learn(checked);
-    }
+    const count = this.#takeIrregular(batch, reportIndex, sent, nowMs, needsLayout ? host : undefined);
+    if (batch.sampleCounts[index] !== count) return count;
+    const { timestampMs, bytes } = batch.fragments[index]!;
+    // Known series that were not found are sent in another form than they are stored in. Only a layout helps with those.
+    if (samples.length <= scrapeBytesMax && this.#dictionaryOf(sent, nowMs)?.find(bytes).isKnown === true)
+      host.scrapeBytes = samples.length;
+    // With slots from the start, a broker sends the labels to each owner only once.
+    const dictionary = this.#dictionaries.learn(host.hostId, timestampMs, bytes);
+    const slots = dictionary && this.#finder.find(dictionary, bytes, count);
+    const checked = slots && this.#checker.check(slots);
+    if (checked !== undefined)
+      batch.fragments[index] = new SlotFragment(host.hostId, host.hash, timestampMs, checked.samples);
     return count;
   }
 
@@ -432,34 +454,32 @@ export class BatchReader {
     bytes: Uint8Array,
     made: {
       readonly layout?: Layout | undefined;
-      readonly seriesIdentity?: object;
       readonly samples: number;
       readonly places?: readonly number[] | undefined;
     },
   ): void {
     const id = murmur3Of(this.#words);
-    const { layout, seriesIdentity } = made;
+    const { layout } = made;
     const { high: idHigh, low: idLow } = id;
-    append(
-      batch,
-      reportIndex,
-      { hostId, hostHash: hash, timestampMs, idHigh, idLow, bytes, layout, seriesIdentity },
-      made,
-    );
+    append(batch, reportIndex, { hostId, hostHash: hash, timestampMs, idHigh, idLow, bytes, layout }, made);
   }
 
   /** The same as {@link BatchReader.#takeTime}, with a fast path for timestamps that need no conversion. */
-  #takeSentTime(batch: ReadBatch, reportIndex: number, sent: SentReport, nowMs: number): number | undefined {
-    const timestampMs = sent.timestampHigh * 2 ** 32 + sent.timestampLow;
-    // The timestamp is unambiguously in milliseconds, and inside the accepted window.
+  #takeSentTime(
+    batch: ReadBatch,
+    reportIndex: number,
+    hostId: string,
+    sent: SentTimestamp,
+    nowMs: number,
+  ): number | undefined {
+    const timestampMs = millisecondsOf(sent);
     if (
-      timestampMs >= 1e11 &&
-      timestampMs < 1e14 &&
+      timestampMs !== undefined &&
       timestampMs >= nowMs - this.#rules.behindMs &&
       timestampMs <= nowMs + this.#rules.aheadMs
     )
       return timestampMs;
-    return this.#takeTime(batch, reportIndex, sent.host.hostId, sent, nowMs);
+    return this.#takeTime(batch, reportIndex, hostId, sent, nowMs);
   }
 
   /** Returns the report's timestamp. If the timestamp is not accepted, records a rejection or refusal and returns undefined. */
@@ -489,6 +509,12 @@ export class BatchReader {
     const message = `expected at most ${this.#rules.samplesMax} samples in a batch, got more by report ${reportIndex}`;
     return { ...rejection(reportIndex, "", "too_many_samples", "", message), field: "reports" };
   }
+}
+
+/** Returns a timestamp that is unambiguously in milliseconds. */
+function millisecondsOf({ timestampHigh, timestampLow }: SentTimestamp): number | undefined {
+  const timestampMs = timestampHigh * 2 ** 32 + timestampLow;
+  return timestampMs >= 1e11 && timestampMs < 1e14 ? timestampMs : undefined;
 }
 
 function append(

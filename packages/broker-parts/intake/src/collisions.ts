@@ -1,6 +1,16 @@
-import { decodeSamples, type Fragment, seriesKey } from "@mon/store";
-import { fieldEnd, hostHash, instanceValueField, tag, varintEnd } from "@mon/store/driver";
-import { isHistogramPart, isListed, isUnlistedHost, withoutPartLabel } from "@mon/store/internal";
+import { decodeSamples, type Fragment, type Sample, seriesKey } from "@mon/store";
+import { hostHash } from "@mon/store/driver";
+import {
+  hashedSamplesOf,
+  isHistogramPart,
+  isListed,
+  isUnlistedHost,
+  longHashWords,
+  mixFirst,
+  mixSecond,
+  sizeOfSamples,
+  withoutPartLabel,
+} from "@mon/store/internal";
 import type { Rejection } from "./reason.ts";
 
 /** Samples that had the same series and timestamp, and different values. Only one of them is kept. */
@@ -19,6 +29,10 @@ const slots = 262_144;
 const bytesPerSecond = 2_000_000;
 const seriesLengthMax = 200;
 
+/** Two views for converting bits to a double. */
+const double = new Float64Array(1);
+const bits = new Int32Array(double.buffer);
+
 /**
  * Detects samples with the same series and timestamp but different values. Stores silently keep the greater value (R4), so this
  * class remembers a hash of the series and timestamp of recent samples, with their values.
@@ -33,8 +47,6 @@ export class Collisions {
   readonly #keys = new Int32Array(4 * slots);
   /** The second half of a slot has the first value seen, or NaN once a collision with it has been counted. */
   readonly #values = new Float64Array(this.#keys.buffer);
-  /** The state of both hashes while a sample is read. */
-  readonly #hashes = new Int32Array(2);
   #count = 0;
   #last: { readonly collision: Collision; readonly atMs: number } | undefined;
   #secondStartMs = Number.NEGATIVE_INFINITY;
@@ -71,13 +83,13 @@ export class Collisions {
     this.#adjustShare();
     const threshold = this.#share * 2 ** 32;
     for (const fragment of fragments) {
-      this.#bytesSeen += fragment.bytes.length;
+      this.#bytesSeen += sizeOfSamples(fragment);
       const host = fragment.hostHash ?? hostHash(fragment.hostId);
       if (mixFirst(mixFirst(0, host), fragment.timestampMs | 0) >>> 0 >= threshold) continue;
       // Two brokers may evaluate a rule at the same time while it moves from one to the other.
       if (this.#bytesCompared > 2 * bytesPerSecond || isUnlistedHost(fragment.hostId)) continue;
       if (this.#isShared(fragment.hostId)) continue;
-      this.#bytesCompared += fragment.bytes.length;
+      this.#bytesCompared += sizeOfSamples(fragment);
       this.#compare(fragment);
     }
   }
@@ -91,9 +103,9 @@ export class Collisions {
     this.#bytesSeen = this.#bytesCompared = 0;
   }
 
-  #compare({ hostId, timestampMs, bytes }: Fragment): void {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    const hashes = this.#hashes;
+  #compare(fragment: Fragment): void {
+    const { hostId, timestampMs } = fragment;
+    const { count, hashes, words } = hashedSamplesOf(fragment);
     const timeFirst = mixFirst(0, timestampMs | 0);
     const timeSecond = mixSecond(Math.floor(timestampMs / 2 ** 32), timestampMs | 0);
     let hostFirst = timeFirst;
@@ -102,27 +114,21 @@ export class Collisions {
       hostFirst = mixFirst(hostFirst, hostId.charCodeAt(i));
       hostSecond = mixSecond(hostSecond, hostId.charCodeAt(i));
     }
-    for (let start = 0, end = 0; start < bytes.length; start = end) {
-      end = fieldEnd(bytes, start);
-      const name = varintEnd(bytes, start + 1);
-      const nameEnd = fieldEnd(bytes, name);
-      const hasValue = nameEnd < end && bytes[nameEnd] === tag.value;
-      const value = hasValue ? view.getFloat64(nameEnd + 1, true) : 0;
+    let samples: readonly Sample[] | undefined;
+    for (let place = 0, at = 0; place < count; place++, at += longHashWords) {
+      bits[0] = words[2 * place]!;
+      bits[1] = words[2 * place + 1]!;
+      const value = double[0]!;
       // A NaN, such as a stale marker, always loses against a number.
       if (Number.isNaN(value)) continue;
-      const labels = hasValue ? nameEnd + 9 : nameEnd;
-      let labelsEnd = labels;
-      while (labelsEnd < end && bytes[labelsEnd] === tag.labels) labelsEnd = fieldEnd(bytes, labelsEnd);
-
       // A series with an `instance` is the same series under every host.
-      const hasInstance = instanceValueField(bytes, start) >= 0;
-      hashes[0] = hasInstance ? timeFirst : hostFirst;
-      hashes[1] = hasInstance ? timeSecond : hostSecond;
-      this.#hash(view, name, nameEnd);
-      this.#hash(view, labels, labelsEnd);
-      const other = this.#remember(value);
+      const hasInstance = (hashes[at + 2]! & 1) === 1;
+      const first = mixFirst(hasInstance ? timeFirst : hostFirst, hashes[at]!);
+      const second = mixSecond(hasInstance ? timeSecond : hostSecond, hashes[at + 1]!);
+      const other = this.#remember(first, second, value);
       if (other === undefined) continue;
-      const sample = decodeSamples(bytes.subarray(start, end))[0]!;
+      samples ??= decodeSamples(fragment.bytes);
+      const sample = samples[place]!;
       if (!isListed(sample)) continue;
       const series = seriesKey(withoutPartLabel(sample)).slice(0, seriesLengthMax);
       this.add({
@@ -133,10 +139,8 @@ export class Collisions {
     }
   }
 
-  /** Remembers the value of the sample that was just hashed. @returns the earlier value that it collides with */
-  #remember(value: number): number | undefined {
-    const first = this.#hashes[0]!;
-    const second = this.#hashes[1]!;
+  /** Remembers the value of a sample by the hashes of its series and timestamp. @returns the earlier value that it collides with */
+  #remember(first: number, second: number, value: number): number | undefined {
     const slot = first & (slots - 1);
     if (this.#keys[4 * slot] !== first || this.#keys[4 * slot + 1] !== second) {
       this.#keys[4 * slot] = first;
@@ -150,34 +154,9 @@ export class Collisions {
     return other;
   }
 
-  #hash(view: DataView, start: number, end: number): void {
-    const hashes = this.#hashes;
-    let first = hashes[0]!;
-    let second = hashes[1]!;
-    for (let at = start; at < end; ) {
-      const isWord = at + 4 <= end;
-      const word = isWord ? view.getInt32(at, true) : view.getUint8(at);
-      first = mixFirst(first, word);
-      second = mixSecond(second, word);
-      at += isWord ? 4 : 1;
-    }
-    hashes[0] = first;
-    hashes[1] = second;
-  }
-
   /** Counts a collision. Protocols also call this for collisions that they detect themselves. */
   add(collision: Collision): void {
     this.#count++;
     this.#last = { collision, atMs: this.#monotonicNow() };
   }
-}
-
-function mixFirst(hash: number, word: number): number {
-  const product = Math.imul(hash ^ word, 0x9e3779b1);
-  return product ^ (product >>> 15);
-}
-
-function mixSecond(hash: number, word: number): number {
-  const product = Math.imul(hash + (word ^ (word >>> 16)), 0x85ebca6b);
-  return product ^ (product >>> 13);
 }

@@ -1,6 +1,10 @@
 import type { Fragment, WriteFate } from "@mon/store";
-import { hostHash } from "@mon/store/driver";
+import { beginsWithInstance, hostHash } from "@mon/store/driver";
+import { hashedSamplesOf, longHashWords, mixFirst, mixSecond, slotsOf } from "@mon/store/internal";
 import type { WriteListener } from "./submission.ts";
+
+/** What identifies a fragment; see {@link repeatKeyOf}. */
+export type RepeatKey = Pick<Fragment, "hostId" | "hostHash" | "timestampMs" | "idHigh" | "idLow">;
 
 /** A duplicate that waits for the write result of the original fragment. */
 interface Waiting {
@@ -38,13 +42,13 @@ export class Deduplicator {
   }
 
   /** The handle of a fragment seen before, or −1. O(1). */
-  find(fragment: Fragment, hash: number = hashOf(fragment)): number {
+  find(fragment: RepeatKey, hash: number = hashOf(fragment)): number {
     const handle = this.#current.find(fragment, hash);
     return handle !== none || this.#previous === this.#current ? handle : this.#previous.find(fragment, hash);
   }
 
   /** Adds a fragment that is about to be written. @returns its handle, or −1 when deduplication is off */
-  add(fragment: Fragment, hash: number = hashOf(fragment)): number {
+  add(fragment: RepeatKey, hash: number = hashOf(fragment)): number {
     if (this.#perGeneration === 0) return none;
     if (this.#current.size >= this.#perGeneration) {
       const [full, forgotten] = [this.#current, this.#previous];
@@ -142,7 +146,7 @@ class Generation {
     return handle >= this.#start && handle < this.end;
   }
 
-  find(fragment: Fragment, hash: number): number {
+  find(fragment: RepeatKey, hash: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;
     for (let slot = (hash << 1) & mask; ; slot = (slot + 2) & mask) {
@@ -152,7 +156,7 @@ class Generation {
     }
   }
 
-  add(fragment: Fragment, hash: number): number {
+  add(fragment: RepeatKey, hash: number): number {
     const index = this.size++;
     this.#idHighs[index] = fragment.idHigh;
     this.#idLows[index] = fragment.idLow;
@@ -179,7 +183,7 @@ class Generation {
     if (fate.status !== "stored") this.#timestamps[index] = Number.NaN;
   }
 
-  #isSame(index: number, fragment: Fragment): boolean {
+  #isSame(index: number, fragment: RepeatKey): boolean {
     return (
       this.#idLows[index] === fragment.idLow &&
       this.#idHighs[index] === fragment.idHigh &&
@@ -208,8 +212,27 @@ class Pages<T> {
 }
 
 /** Hashes the host, timestamp and id of a fragment. Hosts that report the same values at the same time get different hashes. */
-export function hashOf({ hostId, hostHash: known, timestampMs, idLow }: Fragment): number {
+export function hashOf({ hostId, hostHash: known, timestampMs, idLow }: RepeatKey): number {
   const host = known ?? hostHash(hostId);
   const hash = Math.imul(Math.imul(host ^ idLow, 0x01000193) ^ (timestampMs | 0), 0x85ebca6b);
   return Math.imul(hash ^ (hash >>> 15), 0xc2b2ae35) ^ (hash >>> 13);
+}
+
+/**
+ * Returns the key of a fragment. A scrape has another 64-bit hash in place of its id. It is computed without labels from slots, and is
+ * the same for a first attempt whose series had no slots yet.
+ */
+export function repeatKeyOf(fragment: Fragment): RepeatKey {
+  if (slotsOf(fragment) === undefined && !beginsWithInstance(fragment.bytes)) return fragment;
+  const { count, hashes, words } = hashedSamplesOf(fragment);
+  let first = count;
+  let second = count;
+  for (let i = 0, at = 0; i < count; i++, at += longHashWords) {
+    const low = words[2 * i]!;
+    const high = words[2 * i + 1]!;
+    first = mixFirst(mixFirst(mixFirst(first, hashes[at]! ^ hashes[at + 2]!), low), high);
+    second = mixSecond(mixSecond(mixSecond(second, hashes[at + 1]! + hashes[at + 2]!), low), high);
+  }
+  const { hostId, hostHash, timestampMs } = fragment;
+  return { hostId, hostHash, timestampMs, idHigh: first >>> 0, idLow: second >>> 0 };
 }

@@ -1,4 +1,5 @@
 import { decodeSamples, type Fragment, fragmentFromSamples, type Series } from "@mon/store";
+import { haveSameSlots } from "@mon/store/internal";
 import type { Fault } from "./fault.ts";
 import { tooOldMessage } from "./report-time.ts";
 
@@ -15,7 +16,7 @@ interface SplitFragment {
 export class ExpiredSamples {
   readonly #oldestMsOf: (hostId: string, series: Series) => number;
   /** The last decoded fragment. History repeats its series for many timestamps, and those from `oldestMs` on need no decoding. */
-  #last: { readonly hostId: string; readonly series: object; readonly oldestMs: number } | undefined;
+  #last: { readonly fragment: Fragment; readonly oldestMs: number } | undefined;
 
   /** @param oldestMsOf - returns the first timestamp that is accepted for a series */
   constructor(oldestMsOf: (hostId: string, series: Series) => number) {
@@ -28,9 +29,9 @@ export class ExpiredSamples {
    */
   split(fragment: Fragment, places: readonly number[] | undefined): SplitFragment | undefined {
     const { hostId, timestampMs } = fragment;
-    const series = fragment.seriesIdentity ?? fragment.layout ?? fragment;
     const last = this.#last;
-    if (last?.series === series && last.hostId === hostId && timestampMs >= last.oldestMs) return undefined;
+    if (last !== undefined && timestampMs >= last.oldestMs && haveSameSeries(last.fragment, fragment))
+      return undefined;
     const samples = decodeSamples(fragment.bytes).map((sample, index) => ({
       sample,
       place: places?.[index] ?? index,
@@ -40,7 +41,7 @@ export class ExpiredSamples {
       (newest, one) => Math.max(newest, one.oldestMs),
       Number.NEGATIVE_INFINITY,
     );
-    this.#last = { hostId, series, oldestMs };
+    this.#last = { fragment, oldestMs };
     if (timestampMs >= oldestMs) return undefined;
     const { kept = [], expired = [] } = Object.groupBy(samples, (one) =>
       timestampMs < one.oldestMs ? "expired" : "kept",
@@ -58,4 +59,9 @@ export class ExpiredSamples {
       })),
     };
   }
+}
+
+/** Whether two fragments are known to have the same host and series. */
+function haveSameSeries(a: Fragment, b: Fragment): boolean {
+  return a.hostId === b.hostId && (a.layout === undefined ? haveSameSlots(a, b) : a.layout === b.layout);
 }

@@ -11,18 +11,19 @@ export class FragmentWrite implements PendingWrite {
   readonly #deduplicator: Deduplicator;
   readonly #handle: number;
 
+  /** @param handle - what the deduplicator returned when the fragment was added */
   constructor(
     fragment: Fragment,
-    hash: number,
     listener: WriteListener,
     index: number,
     deduplicator: Deduplicator,
+    handle: number,
   ) {
     this.fragment = fragment;
     this.#listener = listener;
     this.#index = index;
     this.#deduplicator = deduplicator;
-    this.#handle = deduplicator.add(fragment, hash);
+    this.#handle = handle;
   }
 
   landed(fate: WriteFate): void {

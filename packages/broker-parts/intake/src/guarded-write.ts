@@ -10,7 +10,8 @@ const retryDelayMs = 1_000;
  * Wraps `write` so that nothing is acknowledged while `refusal` returns a reason (R11). It checks both before and after each
  * write, because the process may have been paused in between.
  */
-export function guardedWrite(refusal: () => string | undefined, write: Write): Write {
+export function guardedWrite(refusal: (() => string | undefined) | undefined, write: Write): Write {
+  if (refusal === undefined) return write;
   return async (fragments) => {
     const fates = refusal() === undefined ? await write(fragments) : undefined;
     const reason = refusal();

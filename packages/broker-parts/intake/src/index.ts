@@ -6,7 +6,7 @@
  */
 
 export { type Clock, monotonicNow, type Timer } from "@mon/base";
-export { BatchReader, type ReadBatch } from "./batch.ts";
+export { BatchReader, type Digest, type ReadBatch } from "./batch.ts";
 export {
   Batcher,
   type BatcherOptions,
@@ -36,7 +36,6 @@ export {
   type IntakeRoutes,
   type ProtocolIntake,
 } from "./intake.ts";
-export type { Digest } from "./known-scrapes.ts";
 export { type LimitedSeries, LimitedSeriesLog } from "./limited-series.ts";
 export {
   type DescribeMetrics,

@@ -1,5 +1,6 @@
 import { decodeSamples, type Fragment, fragmentFromSamples, noInstance } from "@mon/store";
 import { compareRuns, fieldEnd, instanceValueField, type Layout, varintEnd } from "@mon/store/driver";
+import { SlotSet, slotsOf } from "@mon/store/internal";
 import type { ReadBatch } from "./batch.ts";
 import { utf8Text } from "./characters.ts";
 import { HostNames } from "./host-names.ts";
@@ -23,6 +24,8 @@ export class InstanceGuard {
   readonly #monotonicNow: () => number;
   readonly #names = new HostNames();
   readonly #ofLayouts = new WeakMap<Layout, readonly string[]>();
+  /** The slots whose `instance` names no other host than that of their dictionary. */
+  readonly #harmless = new SlotSet();
   readonly #cached = new Map<string, { readonly exists: boolean; readonly atMs: number }>();
 
   constructor(lookUp: HostLookup, monotonicNow: () => number) {
@@ -84,14 +87,18 @@ export class InstanceGuard {
   }
 
   /** The ids that the `instance` labels of a fragment name. Fragments of one layout have the same labels. */
-  #hostsNamedBy({ bytes, layout }: Fragment): readonly string[] {
+  #hostsNamedBy(fragment: Fragment): readonly string[] {
+    const { layout } = fragment;
+    const found = slotsOf(fragment);
+    if (found !== undefined && this.#harmless.hasAll(found)) return [];
     let ids = layout && this.#ofLayouts.get(layout);
     if (ids === undefined) {
-      ids = instancesOf(bytes)
+      ids = instancesOf(fragment.bytes)
         .map((instance) => this.#hostNamedBy(instance))
         .filter((id) => id !== "");
       if (layout !== undefined) this.#ofLayouts.set(layout, ids);
     }
+    if (found !== undefined && ids.every((id) => id === fragment.hostId)) this.#harmless.addAll(found);
     return ids;
   }
 

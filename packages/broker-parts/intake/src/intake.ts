@@ -1,22 +1,27 @@
 import { type Clock, monotonicNow } from "@mon/base";
 import type { Fragment, Kind, MetricStore, WriteFate } from "@mon/store";
-import { hasColumns, lastRowOf, writeFragments } from "@mon/store/internal";
+import {
+  type DictionaryStore,
+  hasColumns,
+  hasDictionaries,
+  lastRowOf,
+  writeFragments,
+} from "@mon/store/internal";
 import { keepHosts } from "./allowed-hosts.ts";
-import { BatchReader, type ReadBatch } from "./batch.ts";
+import { type AnyReport, BatchReader, type Digest, type ReadBatch } from "./batch.ts";
 import { Batcher, type BatcherOptions, defaultBatcherOptions } from "./batcher.ts";
 import type { Collisions } from "./collisions.ts";
 import { attachColumns } from "./columns/attach-columns.ts";
 import type { SampleTable } from "./columns/sample-table.ts";
 import { submitAsReports, submitTables } from "./columns/submit-tables.ts";
 import { countHistograms, countOutcome, createCounters, type IntakeCounters } from "./counters.ts";
-import { Deduplicator, hashOf } from "./deduplicator.ts";
+import { Deduplicator, hashOf, type RepeatKey, repeatKeyOf } from "./deduplicator.ts";
 import { FragmentWrite } from "./fragment-write.ts";
 import { guardedWrite } from "./guarded-write.ts";
 import type { HistogramOutcome, HistogramSeries } from "./histograms/histogram-series.ts";
 import { submitHistograms } from "./histograms/submit-histograms.ts";
 import { type HostLookup, InstanceGuard } from "./instance-guard.ts";
 import { assertIntegers } from "./integer-bounds.ts";
-import type { Digest } from "./known-scrapes.ts";
 import { LimitedSeriesLog } from "./limited-series.ts";
 import { logOutcome, logQueuedWrite } from "./log-outcome.ts";
 import type { Outcome } from "./outcome.ts";
@@ -24,6 +29,8 @@ import type { PlainReport } from "./plain-report.ts";
 import type { Sender } from "./rejection-entry.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
+import { HostDictionaries } from "./slots/host-dictionaries.ts";
+import type { SlotIntake } from "./slots/slot-report.ts";
 import { storedOf } from "./stored-fragments.ts";
 import { predictedOutcome, Submission, type WriteListener } from "./submission.ts";
 import type { TimeJudge } from "./time-judge.ts";
@@ -36,8 +43,8 @@ export interface IntakeOptions extends Partial<BatcherOptions> {
   /** Memory for the ids of recent fragments, in bytes. Default 32 MiB; 0 turns deduplication off. */
   readonly dedupBytesMax?: number;
   /**
-   * Approximate size of the layout cache, in bytes. The cache of scrapes takes up to half as much again. Default 32 MiB; 0 disables
-   * both, and every report is validated in full.
+   * Approximate size of the layout cache, in bytes. The dictionaries of scraped hosts that the store has none of take up to twice as much
+   * again. Default 32 MiB; 0 disables both, and every report is validated in full.
    */
   readonly layoutBytesMax?: number;
 }
@@ -49,6 +56,8 @@ export interface IntakeOptions extends Partial<BatcherOptions> {
 export interface IntakeRoutes {
   /** Returns the name of a fragment's lane, or the empty string for the local store. Must not throw. */
   laneOf(fragment: Fragment): string;
+  /** Whether the local store gets a host's samples at a timestamp, by any lane. By default it gets all. Must not throw. */
+  isStoredHere?(hostId: string, timestampMs: number): boolean;
   /** Writes a flush to a lane other than the local store. */
   write(lane: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]>;
 }
@@ -67,7 +76,7 @@ export interface IntakeDeps {
   /** Whether native histograms may be stored. While that is `pending`, senders are asked to retry. Default true. */
   readonly allowsHistograms?: (() => boolean | "pending") | undefined;
   readonly clock: Clock;
-  /** Identifies the series of a scrape, so that they are validated only once. Default SHA-256. */
+  /** @deprecated It is ignored, because series are recognised by comparing their bytes. */
   readonly digest?: Digest;
   /** Called with newly submitted fragments, before they are written. It must not throw or retain their bytes. */
   readonly received?: (fragments: readonly Fragment[]) => void;
@@ -122,6 +131,8 @@ export interface ProtocolIntake {
     counters?: IntakeCounters | undefined,
     sender?: Sender | undefined,
   ) => Promise<HistogramOutcome>;
+  /** For mon's own protocols. It is not part of the API. */
+  readonly slots?: SlotIntake;
 }
 
 /** A view of an {@link Intake} for imported samples. */
@@ -165,39 +176,29 @@ const partRules: Partial<IntakeRules> = {
  */
 export class Intake {
   readonly counters: IntakeCounters = createCounters();
-  readonly #clock: Clock;
+  readonly #deps: IntakeDeps;
   /** Writes to the store. */
   #batcher: Batcher;
+  /** The store, if it has dictionaries. */
+  #dictionaryStore: DictionaryStore | undefined;
   /** Batchers of stores that {@link writeTo} has replaced. They are kept until their writes have finished. */
   readonly #replaced = new Set<Batcher>();
   #batcherOptions: BatcherOptions;
-  readonly #routes: IntakeRoutes | undefined;
-  readonly #refusal: () => string | undefined;
-  readonly #stored: IntakeDeps["stored"];
-  readonly #allowsColumns: IntakeDeps["allowsColumns"];
-  readonly #allowsHistograms: IntakeDeps["allowsHistograms"];
   readonly #lanes = new Map<string, Batcher>();
   readonly #deduplicator: Deduplicator;
-  /**
-   * Queued reports have their own deduplicator: the result "queued" must not be given to a sender that asked for storage (R9).
-   */
-  readonly #queue: IntakeQueue | undefined;
   readonly #queueLane: Batcher | undefined;
+  /** Queued reports have their own deduplicator: the result "queued" must not be given to a sender that asked for storage (R9). */
   readonly #queuedRepeats: Deduplicator;
   /** The series that were recently rejected for a series limit. */
-  readonly limited: LimitedSeriesLog = new LimitedSeriesLog(() => monotonicNow(this.#clock));
+  readonly limited: LimitedSeriesLog = new LimitedSeriesLog(() => monotonicNow(this.#deps.clock));
   /** What was recently refused, rejected or marked. Servers add what they turn away before it reaches the intake. */
-  readonly rejected: RejectionLog = new RejectionLog(() => this.#clock.now());
-  readonly #digest: Digest | undefined;
+  readonly rejected: RejectionLog = new RejectionLog(() => this.#deps.clock.now());
   readonly #layoutBytesMax: number;
-  readonly #judge: TimeJudge | undefined;
-  readonly #received: ((fragments: readonly Fragment[]) => void) | undefined;
-  readonly #receivedHistory: IntakeDeps["receivedHistory"];
+  readonly #dictionaries: HostDictionaries;
   /**
    * A disabled deduplicator for imports, which would evict the fragments of live senders. The store is correct without it (R9).
    */
   readonly #noRepeats = new Deduplicator(0);
-  readonly #collisions: IntakeDeps["collisions"];
   readonly #instances: InstanceGuard | undefined;
   #rules: Partial<IntakeRules>;
   #reader: BatchReader;
@@ -208,17 +209,7 @@ export class Intake {
 
   /** @throws {RangeError} if an option or rule is out of range */
   constructor(deps: IntakeDeps, options: IntakeOptions = {}) {
-    const {
-      store,
-      clock,
-      received,
-      stored,
-      routes,
-      queue,
-      judge,
-      hostExists,
-      refusal = () => undefined,
-    } = deps;
+    const { store, clock, routes, queue, hostExists } = deps;
     const {
       rules = {},
       dedupBytesMax = 33_554_432,
@@ -227,27 +218,21 @@ export class Intake {
     } = options;
     const bounds = [0, Number.MAX_SAFE_INTEGER] as const;
     assertIntegers({ dedupBytesMax, layoutBytesMax }, { dedupBytesMax: bounds, layoutBytesMax: bounds });
-    this.#clock = clock;
-    this.#digest = deps.digest;
-    this.#judge = judge;
-    this.#received = received;
-    this.#receivedHistory = deps.receivedHistory;
-    this.#collisions = deps.collisions;
+    this.#deps = deps;
     this.#instances = hostExists && new InstanceGuard(hostExists, () => monotonicNow(clock));
-    this.#routes = routes;
-    this.#refusal = refusal;
-    this.#stored = stored;
-    this.#allowsColumns = deps.allowsColumns;
-    this.#allowsHistograms = deps.allowsHistograms;
+    this.#dictionaries = new HostDictionaries(2 * layoutBytesMax, (hostId, timestampMs) =>
+      layoutBytesMax === 0 || routes?.isStoredHere?.(hostId, timestampMs) === false
+        ? undefined
+        : this.#dictionaryStore,
+    );
     this.#batcherOptions = { ...defaultBatcherOptions, ...batcherOptions };
     this.#layoutBytesMax = layoutBytesMax;
     this.#rules = rules;
-    this.#reader = new BatchReader(resolveRules(rules), layoutBytesMax, this.#digest);
+    this.#reader = this.#readerOf({});
     this.#deduplicator = new Deduplicator(dedupBytesMax);
     this.#batcher = this.#batcherFor(store);
     this.#queuedRepeats = new Deduplicator(queue === undefined ? 0 : dedupBytesMax / 4);
-    this.#queue = queue;
-    const writeToQueue = queue && guardedWrite(refusal, (fragments) => queue.write(fragments));
+    const writeToQueue = queue && guardedWrite(deps.refusal, (fragments) => queue.write(fragments));
     this.#queueLane = writeToQueue && new Batcher(writeToQueue, clock, this.#batcherOptions);
   }
 
@@ -263,7 +248,7 @@ export class Intake {
    * @throws {RangeError} and changes nothing when a rule is out of range
    */
   configure(rules: Partial<IntakeRules>): void {
-    this.#reader = new BatchReader(resolveRules(rules), this.#layoutBytesMax, this.#digest);
+    this.#reader = new BatchReader(resolveRules(rules), this.#layoutBytesMax, this.#dictionaries);
     this.#rules = rules;
     for (const protocol of this.#protocols.keys())
       this.#protocols.set(protocol, this.#readerOf(protocol.rules));
@@ -287,7 +272,7 @@ export class Intake {
    * @param isCounted - false for the broker's own metrics, because the counters measure only what senders deliver
    */
   forProtocol(rules: Partial<IntakeRules>, isCounted = true): ProtocolIntake {
-    return this.#addProtocol(rules, { isCounted, judge: this.#judge });
+    return this.#addProtocol(rules, { isCounted, judge: this.#deps.judge });
   }
 
   /**
@@ -295,7 +280,7 @@ export class Intake {
    * host nor as evidence about the clock. The intake's counters, on which alerts are based, leave them out.
    */
   forHistory(rules: Partial<IntakeRules>): HistoryIntake {
-    const live = this.#judge;
+    const live = this.#deps.judge;
     const judge: TimeJudge | undefined = live && {
       heard: () => {},
       get ageClockMs() {
@@ -324,10 +309,17 @@ export class Intake {
   }
 
   #addProtocol(rules: Partial<IntakeRules>, options: SubmitOptions): ProtocolIntake {
+    const submit = (
+      reports: readonly AnyReport[],
+      mayReportFor?: SubmitOptions["mayReportFor"],
+      counters?: IntakeCounters,
+      sender?: Sender,
+    ): Promise<Outcome> =>
+      this.#submit(this.#protocols.get(protocol)!, reports, { ...options, mayReportFor, counters, sender });
     const protocol: ProtocolIntake = {
       rules,
-      submit: (reports, mayReportFor, counters, sender) =>
-        this.#submit(this.#protocols.get(protocol)!, reports, { ...options, mayReportFor, counters, sender }),
+      submit,
+      slots: { submit, dictionaryOf: (hostId, timestampMs) => this.#dictionaries.find(hostId, timestampMs) },
       submitTables: (tables, mayReportFor, counters, sender) =>
         this.#submitTables(this.#protocols.get(protocol)!, tables, {
           ...options,
@@ -357,7 +349,7 @@ export class Intake {
     reports: readonly (Uint8Array | PlainReport)[],
     mayReportFor?: ((hostId: string) => boolean) | undefined,
     mayQueue = false,
-    judge: TimeJudge | undefined = this.#judge,
+    judge: TimeJudge | undefined = this.#deps.judge,
     protocol?: ProtocolIntake | undefined,
     sender?: Sender | undefined,
   ): Promise<Outcome> {
@@ -429,22 +421,19 @@ export class Intake {
   }
 
   #batcherFor(store: IntakeDeps["store"]): Batcher {
-    const stored = this.#stored;
-    const writeToStore = guardedWrite(this.#refusal, (fragments) => writeFragments(store, fragments));
+    const { stored } = this.#deps;
+    this.#dictionaryStore = hasDictionaries(store) ? store : undefined;
+    const writeToStore = guardedWrite(this.#deps.refusal, (fragments) => writeFragments(store, fragments));
     const write = async (fragments: readonly Fragment[]): Promise<readonly WriteFate[]> => {
       const fates = await writeToStore(fragments);
       // If the store returned the wrong number of results, the batcher turns that into an error.
       if (stored !== undefined && fates.length === fragments.length) stored(storedOf(fragments, fates));
       return fates;
     };
-    return new Batcher(write, this.#clock, this.#batcherOptions);
+    return new Batcher(write, this.#deps.clock, this.#batcherOptions);
   }
 
-  #submit(
-    reader: BatchReader,
-    reports: readonly (Uint8Array | PlainReport)[],
-    options: SubmitOptions,
-  ): Promise<Outcome> {
+  #submit(reader: BatchReader, reports: readonly AnyReport[], options: SubmitOptions): Promise<Outcome> {
     const valid = this.#validate(reader, reports, options);
     return valid instanceof Promise
       ? valid.then((batch) => this.#store(reader, batch, options))
@@ -457,8 +446,8 @@ export class Intake {
     options: SubmitOptions,
   ): Promise<Outcome> {
     return submitTables(tables, {
-      columnsBeforeMs: this.#allowsColumns?.()
-        ? this.#clock.now() - columnAgeMsMin
+      columnsBeforeMs: this.#deps.allowsColumns?.()
+        ? this.#deps.clock.now() - columnAgeMsMin
         : Number.NEGATIVE_INFINITY,
       samplesMax: reader.rules.samplesMax,
       submit: async (reports, ranges) => {
@@ -470,7 +459,7 @@ export class Intake {
         }
         const outcome = this.#store(reader, batch, options);
         // The last row shows how far a host's backlog has come, and whether its series have ended.
-        if (!options.isHistory) this.#received?.(batch.fragments.filter(hasColumns).map(lastRowOf));
+        if (!options.isHistory) this.#deps.received?.(batch.fragments.filter(hasColumns).map(lastRowOf));
         return await outcome;
       },
     });
@@ -503,7 +492,7 @@ export class Intake {
     const reader = this.#partReaders.get(ofFloats) ?? this.#readerOf({ ...protocol.rules, ...partRules });
     this.#partReaders.set(ofFloats, reader);
     return submitHistograms(series, {
-      isAllowed: this.#allowsHistograms?.() ?? true,
+      isAllowed: this.#deps.allowsHistograms?.() ?? true,
       bucketsMax: reader.rules.histogramBucketsMax ?? histogramBucketsMax,
       submit: (tables) => submit(reader, tables),
     });
@@ -512,11 +501,11 @@ export class Intake {
   /** Applies the rules and the sender's permissions. Returns a promise only if hosts have to be looked up. */
   #validate(
     reader: BatchReader,
-    reports: readonly (Uint8Array | PlainReport)[],
+    reports: readonly AnyReport[],
     options: SubmitOptions,
   ): ReadBatch | Promise<ReadBatch> {
     const { mayReportFor, judge } = options;
-    const read = reader.read(reports, this.#clock.now(), judge, options.isHistory);
+    const read = reader.read(reports, this.#deps.clock.now(), judge);
     const last = read.fragments.at(-1);
     if (last !== undefined) judge?.heard(last.hostId, last.timestampMs);
     if (mayReportFor === undefined) return read;
@@ -530,9 +519,9 @@ export class Intake {
     batch: ReadBatch,
     { mayQueue = false, counters, sender, isCounted = true, isHistory = false }: SubmitOptions,
   ): Promise<Outcome> {
-    (isHistory ? this.#receivedHistory : this.#received)?.(batch.fragments);
+    (isHistory ? this.#deps.receivedHistory : this.#deps.received)?.(batch.fragments);
     this.#instances?.noteHosts(batch.fragments);
-    this.#collisions?.addRejections(batch.rejections);
+    this.#deps.collisions?.addRejections(batch.rejections);
     return new Promise<Outcome>((resolve) => {
       const submission = new Submission(
         batch,
@@ -547,21 +536,25 @@ export class Intake {
         },
         this.limited,
       );
-      if (mayQueue && this.#queueLane !== undefined && this.#queue?.isOpen === true)
+      if (mayQueue && this.#queueLane !== undefined && this.#deps.queue?.isOpen === true)
         this.#enqueue(batch.fragments, submission, this.#queueLane);
       else this.#write(batch.fragments, submission, isHistory ? this.#noRepeats : this.#deduplicator);
     });
   }
 
   #readerOf(rules: Partial<IntakeRules>): BatchReader {
-    return new BatchReader(resolveRules({ ...this.#rules, ...rules }), this.#layoutBytesMax, this.#digest);
+    return new BatchReader(
+      resolveRules({ ...this.#rules, ...rules }),
+      this.#layoutBytesMax,
+      this.#dictionaries,
+    );
   }
 
   /** Drops duplicates, and adds the other fragments to the batcher of their lane. */
   #write(fragments: readonly Fragment[], submission: Submission, deduplicator: Deduplicator): void {
     const writes = this.#withoutRepeats(fragments, submission, deduplicator);
     if (writes.length === 0) return;
-    const routes = this.#routes;
+    const routes = this.#deps.routes;
     if (routes === undefined) {
       this.#batcher.add(writes);
       return;
@@ -584,11 +577,14 @@ export class Intake {
     const writes: FragmentWrite[] = [];
     for (let index = 0; index < fragments.length; index++) {
       const fragment = fragments[index]!;
-      const hash = hashOf(fragment);
+      const key = repeatKeyOf(fragment);
+      const hash = hashOf(key);
       const isKnown = [this.#deduplicator, this.#queuedRepeats].some((deduplicator) =>
-        this.#isRepeat(fragment, hash, deduplicator, submission, index),
+        this.#isRepeat(key, hash, deduplicator, submission, index),
       );
-      if (!isKnown) writes.push(new FragmentWrite(fragment, hash, submission, index, this.#queuedRepeats));
+      if (isKnown) continue;
+      const repeats = this.#queuedRepeats;
+      writes.push(new FragmentWrite(fragment, submission, index, repeats, repeats.add(key, hash)));
     }
     if (writes.length > 0) lane.add(writes);
   }
@@ -597,8 +593,8 @@ export class Intake {
     if (name === "") return this.#batcher;
     let lane = this.#lanes.get(name);
     if (lane === undefined) {
-      const write = guardedWrite(this.#refusal, (fragments) => routes.write(name, fragments));
-      lane = new Batcher(write, this.#clock, this.#batcherOptions);
+      const write = guardedWrite(this.#deps.refusal, (fragments) => routes.write(name, fragments));
+      lane = new Batcher(write, this.#deps.clock, this.#batcherOptions);
       this.#lanes.set(name, lane);
     }
     return lane;
@@ -614,22 +610,23 @@ export class Intake {
       const fragment = fragments[index]!;
       // The id of a fragment with columns covers only its first row.
       const repeats = hasColumns(fragment) ? this.#noRepeats : deduplicator;
-      const hash = repeats === this.#noRepeats ? 0 : hashOf(fragment);
-      if (!this.#isRepeat(fragment, hash, repeats, listener, index))
-        writes.push(new FragmentWrite(fragment, hash, listener, index, repeats));
+      const key = repeats === this.#noRepeats ? fragment : repeatKeyOf(fragment);
+      const hash = repeats === this.#noRepeats ? 0 : hashOf(key);
+      if (!this.#isRepeat(key, hash, repeats, listener, index))
+        writes.push(new FragmentWrite(fragment, listener, index, repeats, repeats.add(key, hash)));
     }
     return writes;
   }
 
   /** Whether a fragment is a duplicate. If it is, the listener gets the write result of the original. */
   #isRepeat(
-    fragment: Fragment,
+    key: RepeatKey,
     hash: number,
     deduplicator: Deduplicator,
     listener: WriteListener,
     index: number,
   ): boolean {
-    const known = deduplicator.find(fragment, hash);
+    const known = deduplicator.find(key, hash);
     if (known < 0) return false;
     this.counters.reportsRepeated++;
     const fate = deduplicator.fateOf(known);

@@ -9,3 +9,5 @@ export {
   tableSeriesBytesMax,
   timestampsKey,
 } from "./columns/table-parts.ts";
+export type { SlotIntake, SlotReport } from "./slots/slot-report.ts";
+export { SlotSuccessors } from "./slots/slot-successors.ts";

@@ -10,7 +10,7 @@ export interface KnownHost {
   readonly text: Uint8Array;
   /** The slot of the last layout that it sent: the first guess of {@link KnownLayouts.find}. */
   slot: number;
-  /** The size of the host's last scrape whose layout was not cached. */
+  /** The size of the host's last scrape that could not be read by slots, although its series were known. */
   scrapeBytes: number;
 }
 

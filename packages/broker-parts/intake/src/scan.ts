@@ -77,14 +77,22 @@ export class RunScanner {
     return -1;
   }
 
-  /** Scans the field at the position. @returns whether it is a regular sample */
-  #scanField(limit: number): boolean {
-    if (this.#bytes[this.#position++] !== tag.samples) return false;
-    const length = this.#length(limit);
-    return length >= 0 && this.#scanBody(this.#position + length);
+  /** Whether the sample field that begins at `at` is regular, whatever range rules say about its value. */
+  isRegularSeries(at: number): boolean {
+    this.#position = at;
+    if (this.#scanField(this.#bytes.length, false)) return true;
+    this.#forget();
+    return false;
   }
 
-  #scanBody(end: number): boolean {
+  /** Scans the field at the position. @returns whether it is a regular sample */
+  #scanField(limit: number, checksRange = true): boolean {
+    if (this.#bytes[this.#position++] !== tag.samples) return false;
+    const length = this.#length(limit);
+    return length >= 0 && this.#scanBody(this.#position + length, checksRange);
+  }
+
+  #scanBody(end: number, checksRange: boolean): boolean {
     const bytes = this.#bytes;
     if (bytes[this.#position++] !== tag.name) return false;
     const nameLength = this.#length(end);
@@ -98,7 +106,7 @@ export class RunScanner {
       if (nameEnd + 9 > end || !isPlainNumber(bytes, nameEnd + 1)) return false;
       this.#position = nameEnd + 9;
     }
-    if (!this.#ranges.isEmpty && !this.#isInRange(nameStart, nameEnd)) return false;
+    if (checksRange && !this.#ranges.isEmpty && !this.#isInRange(nameStart, nameEnd)) return false;
 
     if (!this.#scanLabels(end)) return false;
     if (this.#position < end && bytes[this.#position] === tag.kind) {

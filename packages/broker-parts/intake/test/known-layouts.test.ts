@@ -33,7 +33,7 @@ function told({ fragments, places, ...rest }: ReadBatch): string {
   return JSON.stringify({
     ...rest,
     places: places.map((known, i) => known ?? [...Array(rest.sampleCounts[i]).keys()]),
-    fragments: fragments.map(({ layout, seriesIdentity, bytes, ...fragment }) => ({
+    fragments: fragments.map(({ layout, bytes, ...fragment }) => ({
       ...fragment,
       bytes: Buffer.from(bytes).toString("latin1"),
     })),
@@ -241,13 +241,19 @@ describe("a reader that knows layouts", () => {
     expect(layoutsOf(new BatchReader(defaultRules, 0), small, small)).toEqual([undefined, undefined]);
   });
 
-  it("learns the layout of a scrape once the next has the same size, and not of pieces that were cut anywhere", () => {
-    const piece = (...names: string[]) =>
-      report("h", ...names.map((name) => ({ name, value: 1, labels: { instance: "h" } })));
+  it.each([
+    ["are sorted", { instance: "h", job: "j" }, [false, false, false, false, false]],
+    [
+      "are not sorted, so that no slot matches",
+      { job: "j", instance: "h" },
+      [false, false, false, false, true],
+    ],
+  ])("learns the layout of a repeated scrape only if it has to: its labels %s", (_, labels, expected) => {
+    const piece = (...names: string[]) => report("h", ...names.map((name) => ({ name, value: 1, labels })));
     const pieces = [piece("a"), piece("b", "c"), piece("a"), piece("a"), piece("a")];
     const reader = new BatchReader(defaultRules);
     const layouts = pieces.flatMap((one) => layoutsOf(reader, one));
-    expect(layouts.map((layout) => layout !== undefined)).toEqual([false, false, false, true, true]);
+    expect(layouts.map((layout) => layout !== undefined)).toEqual(expected);
   });
 
   it("learns no layout from history, which repeats a scrape within each batch", () => {

@@ -1,7 +1,6 @@
 import { copyBytes, Memory } from "@mon/base";
 import { fieldEnd, tag, varintEnd } from "@mon/store/driver";
 import { buffers } from "./buffers.ts";
-import { copyScrape, type Scrape } from "./copy-scrape.ts";
 import { putVarint } from "./proto-writer.ts";
 import type { SentSeries } from "./sent-series.ts";
 
@@ -49,7 +48,7 @@ const spareBytesMax = 4 * 1024 * 1024;
 const empty = new Memory(new Uint8Array(0));
 
 /**
- * Regroups samples, which arrive series by series, into one report per host and timestamp. It allocates no object per sample. A
+ * Regroups the samples of series that have no slot into one encoded report per host and timestamp. It allocates no object per sample. A
  * series is encoded once, and its further samples are copies with the value replaced.
  */
 export class HostReports {
@@ -79,11 +78,6 @@ export class HostReports {
     return this.#bytes;
   }
 
-  /** The host of the sample that was added last. */
-  get lastHostId(): string | undefined {
-    return this.#last?.hostId;
-  }
-
   /** Must be called before the first sample of each series. */
   beginSeries(): void {
     this.#withValue.start = this.#withoutValue.start = -1;
@@ -96,7 +90,7 @@ export class HostReports {
     const sample = hasValue ? this.#withValue : this.#withoutValue;
     if (sample.start < 0) this.#write(sample, series, valueAt);
     else if (hasValue) report.values.push(report.bytes + sample.valueOffset, valueAt);
-    this.#addRun(report, sample.start, sample.end, 1);
+    this.#addSample(report, sample);
   }
 
   /** Encodes a sample at the end of the buffer. */
@@ -118,28 +112,14 @@ export class HostReports {
     this.#buffer = larger;
   }
 
-  /** Adds samples that are in the buffer from `start` to `end` to a report. */
-  #addRun(report: OpenReport, start: number, end: number, samples: number): void {
+  #addSample(report: OpenReport, { start, end }: WrittenSample): void {
     const { runs } = report;
     if (runs.length > 0 && runs[runs.length - 1] === start) runs[runs.length - 1] = end;
     else runs.push(start, end);
-    report.samples += samples;
+    report.samples++;
     report.bytes += end - start;
-    this.#samples += samples;
+    this.#samples++;
     this.#bytes += end - start;
-  }
-
-  /**
-   * Adds the following series to the report of the last sample, for as long as {@link copyScrape} can copy them.
-   *
-   * @returns the offset in the request at which to continue
-   */
-  addScrape(from: number, scrape: Scrape, samplesMax: number): number {
-    const limits = { from, to: this.#written, samples: samplesMax };
-    const copied = copyScrape(this.#request, this.#buffer, scrape, limits);
-    this.#addRun(this.#last!, this.#written, copied.to, copied.samples);
-    this.#written = copied.to;
-    return copied.from;
   }
 
   /** Takes the reports of all samples since the last call. */

@@ -29,6 +29,8 @@ export interface RemoteWriteDeps {
   readonly submitTables?: ProtocolIntake["submitTables"];
   /** Without it, native histograms are rejected. */
   readonly submitHistograms?: ProtocolIntake["submitHistograms"];
+  /** If it is given, known series are passed on without their labels. It must belong to the same intake as `submit`. */
+  readonly slots?: ProtocolIntake["slots"] | undefined;
   /** Counts samples or requests that are rejected before they reach the intake. */
   readonly rejected: (reason: string, count: number, detail?: RejectionDetail) => void;
   /** Receives the type, help text and unit of metrics. */
@@ -82,7 +84,7 @@ export function createRemoteWrite(deps: RemoteWriteDeps): Route {
       write = new WriteRequest(bytes, version, hosts, hosts.idOf(caller.name), recent);
       using tables = deps.submitTables && new HostTables(bytes);
       const submit = (part: RequestPart): Promise<PartOutcome> => submitPart(deps, part, caller);
-      const parts = write.parts(deps.samplesMax?.(), tables, new SentHistograms());
+      const parts = write.parts(deps.samplesMax?.(), tables, new SentHistograms(), deps.slots?.dictionaryOf);
       for await (const [part, outcome] of scheduler.run(parts, submit)) {
         if (outcome.refusal !== undefined) throw new Refusal(503, outcome.refusal);
         ("histograms" in part ? histograms : samples).add(outcome);
@@ -147,7 +149,9 @@ async function submitPart(
   }
   const { refusals, rejections } = await ("tables" in part
     ? deps.submitTables!(part.tables, mayReportFor, undefined, sender)
-    : deps.submit(part.reports, mayReportFor, undefined, sender));
+    : "slotReports" in part
+      ? deps.slots!.submit(part.slotReports, mayReportFor, undefined, sender)
+      : deps.submit(part.reports, mayReportFor, undefined, sender));
   let rejected = 0;
   for (const { reportIndex, sampleIndex } of rejections)
     rejected += sampleIndex === undefined ? part.sampleCounts[reportIndex]! : 1;

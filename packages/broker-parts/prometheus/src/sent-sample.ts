@@ -4,17 +4,14 @@ import { ProtoReader } from "./proto-reader.ts";
 const samplesTag = 0x12;
 const valueTag = 0x09;
 const timestampTag = 0x10;
-/** Size and offsets of the usual sample field: a value and a six-byte timestamp, which covers the years 1971 to 2109. */
-const usual = { bytes: 18, value: 3, timestamp: 12 } as const;
+/** The usual sample field has its tag and length, a value unless that is 0, and a six-byte timestamp, which covers the years 1971 to 2109. */
+const usual = { headBytes: 2, valueBytes: 9, timestampBytes: 7 } as const;
 
 /** The sample of a request that was read last. One object is reused for all samples. */
 export class SentSample {
   timestampMs = 0;
   /** The offset of the value in the request, or −1 if the sample has none. */
   valueAt = -1;
-  /** The offsets of the timestamp's field, with its tag, or −1 if the sample has none. */
-  timeStart = -1;
-  timeEnd = -1;
   readonly #view: DataView;
   readonly #fields: ProtoReader;
 
@@ -30,29 +27,28 @@ export class SentSample {
    * @throws {MalformedRequest}
    */
   read(series: ProtoReader): boolean {
-    return this.#readUsual(series) || this.#readAny(series);
+    const end = this.readUsual(series.position, series.end);
+    if (end < 0) return this.#readAny(series);
+    series.position = end;
+    return true;
   }
 
-  #readUsual(series: ProtoReader): boolean {
+  /** Reads the field at an offset if it is a sample in the usual encoding. @returns its end, or −1 */
+  readUsual(at: number, limit: number): number {
     const view = this.#view;
-    const at = series.position;
-    if (at + usual.bytes > series.end) return false;
-    const low = view.getInt32(at + usual.timestamp, true);
-    const high = view.getUint16(at + usual.timestamp + 4, true);
-    const isUsual =
-      view.getUint8(at) === samplesTag &&
-      view.getUint8(at + 1) === usual.bytes - 2 &&
-      view.getUint8(at + usual.value - 1) === valueTag &&
-      view.getUint8(at + usual.timestamp - 1) === timestampTag &&
-      // The first five bytes of the varint have the continuation bit, and the sixth has not.
-      (~low & 0x8080_8080) === 0 &&
-      (high & 0x8080) === 0x80;
-    if (!isUsual) return false;
+    if (at + usual.headBytes + usual.timestampBytes > limit || view.getUint8(at) !== samplesTag) return -1;
+    const hasValue = view.getUint8(at + usual.headBytes) === valueTag;
+    const time = at + usual.headBytes + (hasValue ? usual.valueBytes : 0);
+    const end = time + usual.timestampBytes;
+    if (end > limit || view.getUint8(at + 1) !== end - at - usual.headBytes) return -1;
+    const low = view.getInt32(time + 1, true);
+    const high = view.getUint16(time + 5, true);
+    // The first five bytes of the varint have the continuation bit, and the sixth has not.
+    if (view.getUint8(time) !== timestampTag || (~low & 0x8080_8080) !== 0 || (high & 0x8080) !== 0x80)
+      return -1;
     this.timestampMs = varintBits(high) * 2 ** 28 + varintBits(low);
-    this.valueAt = at + usual.value;
-    this.timeStart = at + usual.timestamp - 1;
-    this.timeEnd = series.position = at + usual.bytes;
-    return true;
+    this.valueAt = hasValue ? at + usual.headBytes + 1 : -1;
+    return end;
   }
 
   #readAny(series: ProtoReader): boolean {
@@ -63,16 +59,12 @@ export class SentSample {
     }
     const fields = series.enter(this.#fields);
     this.timestampMs = 0;
-    this.valueAt = this.timeStart = this.timeEnd = -1;
+    this.valueAt = -1;
     while (fields.hasMore) {
-      const start = fields.position;
       const field = fields.varint();
       if (field === valueTag) this.valueAt = fields.skip(8);
-      else if (field === timestampTag) {
-        this.timestampMs = fields.int64();
-        this.timeStart = start;
-        this.timeEnd = fields.position;
-      } else fields.skipField(field);
+      else if (field === timestampTag) this.timestampMs = fields.int64();
+      else fields.skipField(field);
     }
     return true;
   }

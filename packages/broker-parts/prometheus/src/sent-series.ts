@@ -103,9 +103,9 @@ export class SentSeries {
     return [this.#nameStart, this.#nameEnd];
   }
 
-  /** The offset and length of the label value that names the host. */
-  get hostText(): { readonly hostStart: number; readonly hostLength: number } {
-    return { hostStart: this.#hostStart, hostLength: this.#hostEnd - this.#hostStart };
+  /** Whether the labels that were sent are all that is stored, and decide the host whoever sends them. Call {@link hostId} first. */
+  get isSelfContained(): boolean {
+    return this.#hasInstance && this.#last.hostId !== this.#fallbackHost;
   }
 
   /** The most bytes that {@link writeSample} writes. */
@@ -144,9 +144,15 @@ export class SentSeries {
       at += 9;
     }
     const labels = this.#labels;
+    let lacksInstance = !this.#hasInstance;
     for (let i = 0; i < this.#labelsEnd; i += 4) {
       const nameStart = labels[i]!;
       const nameEnd = labels[i + 1]!;
+      // Sorted labels stay sorted, because only then does a dictionary find the series.
+      if (lacksInstance && this.#isAfterInstance(nameStart, nameEnd)) {
+        at = writeNoInstance(target, at);
+        lacksInstance = false;
+      }
       const valueStart = labels[i + 2]!;
       const valueEnd = labels[i + 3]!;
       const size = fieldBytes(nameEnd - nameStart) + fieldBytes(valueEnd - valueStart);
@@ -154,9 +160,15 @@ export class SentSeries {
       at = this.#writeText(target, at, tag.labelName, nameStart, nameEnd);
       at = this.#writeText(target, at, tag.labelValue, valueStart, valueEnd);
     }
-    if (this.#hasInstance) return at;
-    target.bytes.set(noInstanceField, at);
-    return at + noInstanceField.length;
+    return lacksInstance ? writeNoInstance(target, at) : at;
+  }
+
+  #isAfterInstance(nameStart: number, nameEnd: number): boolean {
+    for (let i = 0; i < instanceLabel.length && nameStart + i < nameEnd; i++) {
+      const difference = this.#bytes[nameStart + i]! - instanceLabel[i]!;
+      if (difference !== 0) return difference > 0;
+    }
+    return nameEnd - nameStart > instanceLabel.length;
   }
 
   /** Encodes the series as a sample without a value. */
@@ -170,6 +182,11 @@ export class SentSeries {
     copyBytes(this.#source, start, target, to, end - start);
     return to + end - start;
   }
+}
+
+function writeNoInstance({ bytes }: Memory, at: number): number {
+  bytes.set(noInstanceField, at);
+  return at + noInstanceField.length;
 }
 
 /** Returns the encoded size of a field with `length` bytes of content. */

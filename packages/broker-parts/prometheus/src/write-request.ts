@@ -1,6 +1,6 @@
 import { Memory } from "@mon/base";
 import type { HostNames, MetricMetadata } from "@mon/intake";
-import { partsOf, type TablePart } from "@mon/intake/internal";
+import { partsOf, type SlotIntake, type TablePart } from "@mon/intake/internal";
 import { readHistogram } from "./histograms/message.ts";
 import type { HistogramPart, SentHistograms } from "./histograms/sent-histograms.ts";
 import { HostReports, type WritePart } from "./host-reports.ts";
@@ -10,13 +10,14 @@ import { RecentMetadata, SentMetadata } from "./sent-metadata.ts";
 import { SentSample } from "./sent-sample.ts";
 import { SentSeries } from "./sent-series.ts";
 import { SeriesLabels, type WriteVersion, writeTags } from "./series-labels.ts";
+import { type SlotPart, SlotReports } from "./slot-reports.ts";
 
 /** What is submitted to the intake in one call. */
-export type RequestPart = WritePart | TablePart | HistogramPart;
+export type RequestPart = WritePart | SlotPart | TablePart | HistogramPart;
 
 /**
  * The samples and bytes at which a part is submitted, which is a few milliseconds of work. Once a part is half full, it ends
- * where the host changes, because the store is fastest with a series list that it has seen before. It also ends before a series
+ * where the host changes, because Redis is fastest with a series list that it has seen before. It also ends before a series
  * that is unlikely to fit, so that all reports of a host in a part have the same series.
  */
 const partSamplesMax = 5_000;
@@ -39,7 +40,11 @@ export class WriteRequest {
   #hostId = "";
   /** Samples of the current series that were added to reports. */
   #seriesSamples = 0;
+  /** The host of the sample that was added last. */
+  #lastHostId: string | undefined;
+  readonly #bytes: Buffer;
   readonly #reports: HostReports;
+  #slots: SlotReports | undefined;
 
   /**
    * @param fallbackHost - the host of series without a label that names one
@@ -53,6 +58,7 @@ export class WriteRequest {
     recent: RecentMetadata = new RecentMetadata(),
   ) {
     this.#version = version;
+    this.#bytes = bytes;
     this.#request = new ProtoReader(bytes);
     this.#sample = new SentSample(bytes);
     this.#reports = new HostReports(new Memory(bytes));
@@ -79,36 +85,51 @@ export class WriteRequest {
     samplesMax: number | undefined,
     tables: HostTables | undefined,
   ): Generator<WritePart | TablePart, void, void>;
-  /** @param histograms - gathers the native histograms, which are otherwise skipped */
+  /**
+   * @param histograms - gathers the native histograms, which are otherwise skipped
+   * @param dictionaryOf - if it is given, the samples of series that have a slot come in parts of their own
+   */
   parts(
     samplesMax: number | undefined,
     tables: HostTables | undefined,
     histograms: SentHistograms,
+    dictionaryOf?: SlotIntake["dictionaryOf"],
   ): Generator<RequestPart, void, void>;
   *parts(
     samplesMax: number = partSamplesMax,
     tables?: HostTables,
     histograms?: SentHistograms,
+    dictionaryOf?: SlotIntake["dictionaryOf"],
   ): Generator<RequestPart, void, void> {
     this.#histograms = histograms;
+    this.#slots = dictionaryOf && new SlotReports(this.#bytes, dictionaryOf);
     while (this.#request.hasMore || this.#seriesFields.hasMore) {
       this.#readPart(Math.min(samplesMax, partSamplesMax), tables);
+      const known = this.#slots?.take();
       if (this.#reports.samples > 0) yield this.#reports.take();
+      if (known !== undefined) yield known;
       if (tables !== undefined) yield* partsOf(tables.take());
       if (histograms !== undefined) yield* histograms.take();
     }
   }
 
+  get #partSamples(): number {
+    return this.#reports.samples + (this.#slots?.samples ?? 0);
+  }
+
+  get #partBytes(): number {
+    return this.#reports.bytes + (this.#slots?.bytes ?? 0);
+  }
+
   /** Reads until a part is full, or the request ends. */
   #readPart(samplesMax: number, tables: HostTables | undefined): void {
-    const reports = this.#reports;
     const fields = this.#seriesFields;
-    while (reports.samples < samplesMax && reports.bytes < partBytesMax) {
+    while (this.#partSamples < samplesMax && this.#partBytes < partBytesMax) {
       if (!fields.hasMore) {
-        const isNearlyFull = reports.samples + this.#seriesSamples > samplesMax;
+        const isNearlyFull = this.#partSamples + this.#seriesSamples > samplesMax;
         if (!this.#beginSeries()) return;
-        const isHalfFull = reports.samples >= samplesMax / 2 || reports.bytes >= partBytesMax / 2;
-        if (isHalfFull && (isNearlyFull || this.#hostId !== reports.lastHostId)) return;
+        const isHalfFull = this.#partSamples >= samplesMax / 2 || this.#partBytes >= partBytesMax / 2;
+        if (isHalfFull && (isNearlyFull || this.#hostId !== this.#lastHostId)) return;
         continue;
       }
       if (this.#seriesSamples === 0 && tables?.add(this.#hostId, this.#series, fields, samplesMax)) {
@@ -131,7 +152,7 @@ export class WriteRequest {
     const bytes = fields.end - fields.position;
     const sample = readHistogram(fields);
     if ("markerAt" in sample) {
-      this.#reports.add(this.#hostId, sample.timestampMs, this.#series, sample.markerAt);
+      this.#add(sample.timestampMs, sample.markerAt);
       this.staleHistograms++;
     } else this.#histograms?.add(this.#hostId, this.#series, sample, bytes);
   }
@@ -156,6 +177,7 @@ export class WriteRequest {
   #readLabels(fields: ProtoReader): void {
     this.#series.clear();
     this.#reports.beginSeries();
+    this.#slots?.beginSeries();
     this.#histograms?.beginSeries();
     this.#seriesSamples = 0;
     this.#labels.read(fields, this.#series);
@@ -183,15 +205,19 @@ export class WriteRequest {
     );
   }
 
-  /** Adds the sample that was just read, then copies the following series that belong to the same scrape. */
+  /** Adds the sample that was just read, and then the following series for as long as they are the expected ones. */
   #addSample(samplesMax: number): void {
-    const { timestampMs, valueAt, timeStart, timeEnd } = this.#sample;
-    this.#reports.add(this.#hostId, timestampMs, this.#series, valueAt);
+    this.#add(this.#sample.timestampMs, this.#sample.valueAt);
     const isOnlySample = ++this.#seriesSamples === 1 && !this.#seriesFields.hasMore;
-    if (this.#version !== 1 || !isOnlySample || timeStart < 0) return;
-    const scrape = { ...this.#series.hostText, timeStart, timeLength: timeEnd - timeStart };
+    if (this.#version !== 1 || !isOnlySample || this.#slots === undefined) return;
     const request = this.#request;
-    const samplesLeft = samplesMax - this.#reports.samples;
-    request.position = this.#reports.addScrape(request.position, scrape, samplesLeft);
+    const { samples, bytes } = this.#reports;
+    request.position = this.#slots.addFollowing(request.position, samplesMax - samples, partBytesMax - bytes);
+  }
+
+  #add(timestampMs: number, valueAt: number): void {
+    this.#lastHostId = this.#hostId;
+    if (!this.#slots?.add(this.#hostId, timestampMs, this.#series, valueAt))
+      this.#reports.add(this.#hostId, timestampMs, this.#series, valueAt);
   }
 }

@@ -1,5 +1,6 @@
 import { type Fragment, StoreError } from "@mon/store";
 import type { Layout, SampleSlots, ValueLocation } from "@mon/store/driver";
+import { sizeOfSamples } from "@mon/store/internal";
 import type { DiskProgress } from "../disk-progress.ts";
 import { failureOf } from "../failure.ts";
 import type { Generation } from "../head/generation.ts";
@@ -19,7 +20,7 @@ import {
   putWhole,
   recordHeadBytes,
 } from "./journal-record.ts";
-import { putReferences, referencesSizeMax } from "./referenced-samples.ts";
+import { putReferences, referencesSizeMax, runCountAt } from "./referenced-samples.ts";
 import { type InstantRange, noInstants, type RecentInstants } from "./sequence-record.ts";
 import { columnsSizeMax, putColumns } from "./written-columns.ts";
 import { byReference, withColumns } from "./written-fragment.ts";
@@ -150,11 +151,12 @@ export class Journal {
     return this.#kept;
   }
 
-  /** Appends a fragment as its values, and references to its series; a series is written once in a file. It cannot be undone. */
-  appendReferences(host: WriterHost, { timestampMs, bytes, columns }: Fragment, found: SampleSlots): void {
+  /** Appends a fragment as its values, and references to the definitions of its series. It cannot be undone. */
+  appendReferences(host: WriterHost, fragment: Fragment, found: SampleSlots): void {
     const { hostId } = host;
-    const { length } = bytes;
-    const size = referencesSizeMax(bytes, found) + (columns === undefined ? 0 : columnsSizeMax(columns));
+    const { timestampMs, columns } = fragment;
+    const length = sizeOfSamples(fragment);
+    const size = referencesSizeMax(length, found) + (columns === undefined ? 0 : columnsSizeMax(columns));
     const commit = this.#roomFor(entrySizeMax(hostId, size));
     const { generation, buffer, end: start } = commit;
     const offset = putEntryHead(buffer, start, hostId, timestampMs, length);
@@ -165,6 +167,7 @@ export class Journal {
     const mayShorten = generation.version > compatibleJournalVersion;
     const end = putReferences(buffer, offset, generation.starts.at(-1)!, found, positions, mayShorten);
     generation.countDefinitions(offset);
+    host.noteRuns(found, runCountAt(buffer.view, offset), length);
     this.#extend(commit, end, timestampMs);
     if (columns !== undefined)
       this.#extend(commit, putColumns(buffer, end, columns), columns.timestampsMs.at(-1)!);

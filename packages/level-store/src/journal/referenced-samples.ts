@@ -1,5 +1,5 @@
 /**
- * The journal form for scrapes, whose fragments have no stable layout. Each series is defined once in a file, as a canonical
+ * The journal form for scrapes, whose fragments have no stable layout. Each series is defined in a file, usually once, as a canonical
  * sample without a value or in the form of `short-definitions.ts`, and fragments refer to these definitions.
  *
  * Such a fragment starts with three u32: the number of samples, the size of its new definitions, and the number of runs. Then
@@ -37,9 +37,9 @@ export interface SampleRun {
   readonly valuesAt: number;
 }
 
-/** Returns the maximum size of a fragment in this form. */
-export function referencesSizeMax(fragment: Uint8Array, { count }: SampleSlots): number {
-  return headBytes + fragment.length + count * (8 + runBytes);
+/** Returns the maximum size in this form of a fragment whose canonical bytes have some length. */
+export function referencesSizeMax(length: number, { count }: SampleSlots): number {
+  return headBytes + length + count * (8 + runBytes);
 }
 
 /**
@@ -74,8 +74,7 @@ export function putReferences(
   }
   view.setUint32(start, count, true);
   view.setUint32(start + 4, at - start - headBytes, true);
-  bytes.set(new Uint8Array(words.buffer, 0, 8 * count), at);
-  at += 8 * count;
+  for (let i = 0; i < 2 * count; i++, at += 4) view.setInt32(at, words[i]!, true);
   const runsAt = at;
   for (let i = 0; i < count; at += runBytes) {
     const first = i;
@@ -95,6 +94,11 @@ export function definedBytesAt(view: DataView, start: number): number {
   return view.getUint32(start + 4, true);
 }
 
+/** The number of runs of the fragment that begins at `start`. */
+export function runCountAt(view: DataView, start: number): number {
+  return view.getUint32(start + 8, true);
+}
+
 /** Counts the definitions of the fragment that begins at `start`. */
 export function definedSeriesAt({ bytes, view }: RecordBuffer, start: number): number {
   const end = start + headBytes + definedBytesAt(view, start);
@@ -106,9 +110,7 @@ export function definedSeriesAt({ bytes, view }: RecordBuffer, start: number): n
 /** Returns the end of the fragment that begins at `start`. */
 export function referencesEnd(view: DataView, start: number): number {
   const valuesBytes = 8 * view.getUint32(start, true);
-  return (
-    start + headBytes + definedBytesAt(view, start) + valuesBytes + runBytes * view.getUint32(start + 8, true)
-  );
+  return start + headBytes + definedBytesAt(view, start) + valuesBytes + runBytes * runCountAt(view, start);
 }
 
 /** The runs of the fragment that begins at `offset` of a buffer. */

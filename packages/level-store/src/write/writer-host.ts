@@ -1,8 +1,11 @@
 import { blockMs, type Series } from "@mon/store";
-import type { HostRecords, HostState, Layout, SeriesDictionary } from "@mon/store/driver";
+import type { HostRecords, HostState, Layout, SampleSlots, SeriesDictionary } from "@mon/store/driver";
 import type { Generation, GenerationHost } from "../head/generation.ts";
 import { assertHostId, HostBlocks } from "../host-blocks.ts";
 import type { WrittenFragment } from "../journal/written-fragment.ts";
+
+/** What a run of a fragment takes in the journal and in the head's index, and what a definition takes beside its text. */
+const memoryBytes = { run: 48, definition: 44 } as const;
 
 /** The writer's state for one host: its current block, and its entries in the generation that it was last written to. */
 export class WriterHost {
@@ -26,6 +29,8 @@ export class WriterHost {
   #layoutNumber = 0;
   /** For each series of the dictionary, where its name and labels were written in the current journal file. */
   #definitions: { readonly dictionary: SeriesDictionary; readonly positions: Uint32Array } | undefined;
+  /** The memory that scattered fragments have taken for their runs, less that of the definitions which were repeated for them. */
+  #scatteredBytes = 0;
 
   /** @throws {RangeError} if `hostId` is invalid */
   constructor(hostId: string) {
@@ -93,6 +98,21 @@ export class WriterHost {
     if (known !== undefined) positions.set(known);
     this.#definitions = { dictionary, positions };
     return positions;
+  }
+
+  /**
+   * Notes how many runs a fragment took. When Prometheus changes its number of shards, each sample becomes a run of its own. Once such
+   * runs have cost as much as new definitions would, the series are defined again with their next samples, next to each other.
+   *
+   * @param length - the size of the fragment's canonical bytes
+   */
+  noteRuns({ count, slots }: SampleSlots, runs: number, length: number): void {
+    if (runs <= 2 || runs <= count / 4) return;
+    this.#scatteredBytes += memoryBytes.run * (runs - 1);
+    const cost = length + memoryBytes.definition * count;
+    if (this.#scatteredBytes < cost) return;
+    this.#scatteredBytes -= cost;
+    for (let i = 0; i < count; i++) this.#definitions!.positions[2 * slots[i]!] = 0;
   }
 }
 

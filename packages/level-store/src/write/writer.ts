@@ -1,6 +1,13 @@
 import type { Fragment, WriteFate } from "@mon/store";
 import { beginsWithInstance, type Catalogue, type HostRecords, type SlotAdmission } from "@mon/store/driver";
-import { columnsProblem, hasColumns, lastRowOf, payloadBytesOf, withoutSamples } from "@mon/store/internal";
+import {
+  columnsProblem,
+  hasColumns,
+  lastRowOf,
+  payloadBytesOf,
+  slotsOf,
+  withoutSamples,
+} from "@mon/store/internal";
 import type { BatchLog } from "../database/batch-log.ts";
 import type { Generation } from "../head/generation.ts";
 import { assertInstant } from "../host-blocks.ts";
@@ -211,7 +218,7 @@ export class Writer {
       return rejected(error);
     }
     host.change(nowMs);
-    if (hasColumns(fragment) || beginsWithInstance(fragment.bytes))
+    if (hasColumns(fragment) || slotsOf(fragment) !== undefined || beginsWithInstance(fragment.bytes))
       return this.#addBySeries(fragment, host, isLimited);
     const kept = journal.append(host, timestampMs, fragment.bytes, layout);
     try {

@@ -7,9 +7,9 @@ import { seriesListIdFrom } from "./series-list-id.ts";
 /** The size limit of the series list cache. The oldest lists are evicted when it is exceeded. */
 const seriesListsBytesMax = 32 * 1024 * 1024;
 
-/** Caches series lists. It finds the list of a fragment with a known layout or series identity without reading the fragment's bytes. */
+/** Caches series lists. It finds the list of a fragment with a known layout without reading the fragment's bytes. */
 export class KnownSeriesLists {
-  /** The list for each layout and series identity. It holds only the id, so that the limit on the size of all lists applies. */
+  /** The list for each layout. It holds only the id, so that the limit on the size of all lists applies. */
   readonly #byIdentity = new WeakMap<object, { readonly id: string; readonly isPlain: boolean }>();
   /** Computes the layouts of fragments that arrive without one. */
   readonly #layouts = new Layouts();
@@ -19,10 +19,9 @@ export class KnownSeriesLists {
   #last: KnownSeriesList | undefined;
 
   /** @throws {StoreError} STORE_FRAGMENT_INVALID when the bytes are not canonical */
-  of({ bytes, layout, seriesIdentity }: Pick<Fragment, "bytes" | "layout" | "seriesIdentity">): KnownLayout {
+  of({ bytes, layout }: Pick<Fragment, "bytes" | "layout">): KnownLayout {
     // No two scraped hosts share a layout, so a fleet's layouts would be evicted before they are used again.
-    const identity =
-      seriesIdentity ?? layout ?? (beginsWithInstance(bytes) ? undefined : this.#layouts.of(bytes));
+    const identity = layout ?? (beginsWithInstance(bytes) ? undefined : this.#layouts.of(bytes));
     const known = identity && this.#byIdentity.get(identity);
     if (known !== undefined) {
       const cached = this.withId(known.id);

@@ -1,6 +1,7 @@
 import { StoreError } from "../errors.ts";
 import { type Fragment, fragmentFromSamples } from "../fragment/fragment.ts";
 import type { ValueLocation } from "../fragment/newest-fragment.ts";
+import { slotsOf } from "../fragment/slot-fragment.ts";
 import { decodeSamples } from "../sample/decode-samples.ts";
 import { encodeSamples } from "../sample/encode-samples.ts";
 import { Layouts } from "../sample/layout.ts";
@@ -294,7 +295,7 @@ export class Catalogue {
 
   /**
    * As {@link Catalogue.admit}, for senders that cut their series into other fragments each time: each sample is looked up in the
-   * host's dictionary. Only a fragment with a series that is not there is decoded.
+   * host's dictionary, unless the fragment has slots of that dictionary. Only a fragment with a series that is not there is decoded.
    *
    * @param isLimited - whether to enforce the host's series limit
    * @param decode - replaces `decodeSamples`, for bytes that are known to be valid
@@ -305,11 +306,13 @@ export class Catalogue {
     isLimited: boolean,
     decode: (bytes: Uint8Array) => readonly Sample[] = decodeSamples,
   ): SlotAdmission {
-    const { hostId, timestampMs, bytes } = fragment;
+    const { hostId, timestampMs } = fragment;
     assertInstant(timestampMs);
     const known = this.#hosts.get(hostId);
-    const found = (known?.dictionary ?? new SeriesDictionary()).find(bytes, fragment.seriesIdentity);
-    const samples = found.isKnown ? [] : decode(bytes);
+    const dictionary = known?.dictionary ?? new SeriesDictionary();
+    const given = slotsOf(fragment);
+    const found = given?.dictionary === dictionary ? given : dictionary.find(fragment.bytes);
+    const samples = found.isKnown ? [] : decode(fragment.bytes);
     const refusedSamples =
       isLimited && !found.isKnown ? this.#beyondLimit(known, samples, timestampMs) : noSamples;
     const host = known ?? this.ensureHost(hostId);
@@ -320,7 +323,7 @@ export class Catalogue {
     }
     host.dictionary = found.dictionary;
     if (!found.isKnown) {
-      found.dictionary.add(bytes, found, (place) => {
+      found.dictionary.add(fragment.bytes, found, (place) => {
         const { number, isNew } = host.series.add(samples[place]!);
         if (isNew) this.#series++;
         if (isNew && hasInstance(samples[place]!)) host.retired?.unchecked.add(number);

@@ -1,12 +1,12 @@
 import { copyWords } from "@mon/base";
-import { valueBytesMax } from "../fragment/fragment-columns.ts";
 import { compareBits } from "../sample/fold.ts";
-import { compareSeries } from "../sample/series-order.ts";
+import { compareNames, compareRests, compareSeries } from "../sample/series-order.ts";
 import { tag } from "../sample/tag.ts";
 import { fieldEnd, isSameBytes, varintEnd } from "../sample/wire-walk.ts";
+import { longHashWords, nameFieldHash, putLongHash, restHash } from "./series-hash.ts";
 import { SharedTexts, spareBytes } from "./shared-texts.ts";
 
-/** The dictionary slots of a fragment's samples. The arrays are shared, and are valid until the next lookup in any dictionary. */
+/** The dictionary slots of a fragment's samples. Those of a lookup share their arrays, and are valid until the next lookup in any dictionary. */
 export interface SampleSlots {
   readonly dictionary: SeriesDictionary;
   readonly count: number;
@@ -48,6 +48,8 @@ const fields = 10;
 /** New series can share their byte strings with this many preceding slots. */
 const recalledSlotsMax = 2_048;
 
+const noHashes = new Int32Array(0);
+
 let foundSlots = new Int32Array(1_024);
 let foundWords = new Int32Array(2 * foundSlots.length);
 
@@ -56,7 +58,8 @@ let foundWords = new Int32Array(2 * foundSlots.length);
  * serves senders whose fragments have no stable layout: Prometheus splits a scrape over requests as they fill up, and puts the
  * host's address into every series.
  *
- * A slot holds a canonical sample without its value. Samples that differ in kind or flags have a slot each.
+ * A slot holds a canonical sample without its value. Samples that differ in kind or flags have a slot each. The series of a slot
+ * never changes: removing series makes a new dictionary.
  */
 export class SeriesDictionary {
   #size = 0;
@@ -66,7 +69,7 @@ export class SeriesDictionary {
   #lastMs = new Float64Array(0);
   /** The minimum of `#lastMs`; undefined after a change. */
   #oldestMs: number | undefined;
-  /** The {@link nameHashOf} of each slot. */
+  /** The `nameHashOf` of each slot. */
   #nameHashes = new Int32Array(0);
   /** An open-addressing hash table that holds slot + 1, or 0 if empty. It is never more than half full. */
   #table = new Int32Array(2);
@@ -76,8 +79,8 @@ export class SeriesDictionary {
    */
   #lastOfName = new Int32Array(1);
   #previousOfName = new Int32Array(0);
-  /** Maps a series identity to the slots of its samples, as pairs of the first slot and the end of each consecutive run. */
-  #runsOfIdentity: WeakMap<object, readonly number[]> | undefined;
+  /** The long hash of each slot, or zeros until it is needed. */
+  #longHashes = noHashes;
 
   get size(): number {
     return this.#size;
@@ -88,10 +91,32 @@ export class SeriesDictionary {
     return this.#slots[fields * slot + field.number]!;
   }
 
-  /** The size of a slot's sample without a value. */
-  sizeOf(slot: number): number {
+  /** The memory that holds the encoded series. It is replaced when series are added. */
+  get texts(): DataView {
+    return this.#texts.view;
+  }
+
+  /** Writes where a slot is in {@link texts}: the offset and size of its name field, and of the fields that follow its value. */
+  locate(slot: number, target: Int32Array): void {
     const own = fields * slot;
-    const length = this.#slots[own + field.nameBytes]! + this.#slots[own + field.restBytes]!;
+    const slots = this.#slots;
+    target[0] = slots[own + field.name]!;
+    target[1] = slots[own + field.nameBytes]!;
+    target[2] = slots[own + field.rest]!;
+    target[3] = slots[own + field.restBytes]!;
+  }
+
+  /** The approximate memory use, in bytes. */
+  get memoryBytes(): number {
+    const slotBytes = 4 * (fields + 2 + longHashWords) + 8;
+    return 2_000 + slotBytes * this.#lastMs.length + 4.5 * this.#table.length + this.#texts.bytes.length;
+  }
+
+  /** The size of a slot's sample, by default without a value. */
+  sizeOf(slot: number, hasValue = false): number {
+    const own = fields * slot;
+    const length =
+      this.#slots[own + field.nameBytes]! + (hasValue ? 9 : 0) + this.#slots[own + field.restBytes]!;
     let size = length + 2;
     for (let high = length >>> 7; high > 0; high >>>= 7) size++;
     return size;
@@ -129,39 +154,9 @@ export class SeriesDictionary {
    * Looks up the slots of a fragment's samples; the bytes may be invalid. O(bytes). A sample whose slot follows that of the
    * previous sample costs one comparison and no hashing.
    *
-   * @param seriesIdentity - see `Fragment.seriesIdentity`; if an earlier lookup had the same, only the values are read
+   * @param _seriesIdentity - deprecated, and ignored
    */
-  find(bytes: Uint8Array, seriesIdentity?: object): SampleSlots {
-    const runs = seriesIdentity && this.#runsOfIdentity?.get(seriesIdentity);
-    if (runs !== undefined) return this.#readValues(bytes, runs);
-    const found = this.#lookUp(bytes);
-    if (seriesIdentity !== undefined && found.isKnown) {
-      this.#runsOfIdentity ??= new WeakMap();
-      this.#runsOfIdentity.set(seriesIdentity, runsOf(found));
-    }
-    return found;
-  }
-
-  /** Reads the values of canonical samples whose slots are known. */
-  #readValues(bytes: Uint8Array, runs: readonly number[]): SampleSlots {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    const slots = foundSlots;
-    const words = foundWords;
-    let count = 0;
-    for (let run = 0, at = 0; run < runs.length; run += 2) {
-      for (let slot = runs[run]!; slot < runs[run + 1]!; slot++, count++) {
-        const nameEnd = fieldEnd(bytes, varintEnd(bytes, at + 1));
-        at = fieldEnd(bytes, at);
-        const hasValue = nameEnd < at && bytes[nameEnd] === tag.value;
-        slots[count] = slot;
-        words[2 * count] = hasValue ? view.getInt32(nameEnd + 1, true) : 0;
-        words[2 * count + 1] = hasValue ? view.getInt32(nameEnd + 5, true) : 0;
-      }
-    }
-    return this.#found(count, true);
-  }
-
-  #lookUp({ buffer, byteOffset, length }: Uint8Array): SampleSlots {
+  find({ buffer, byteOffset, length }: Uint8Array, _seriesIdentity?: object): SampleSlots {
     const bytes = new Uint8Array(buffer, byteOffset, length);
     const view = new DataView(buffer, byteOffset, length);
     let isKnown = true;
@@ -178,9 +173,8 @@ export class SeriesDictionary {
       const high = hasValue ? view.getInt32(nameEnd + 5, true) : 0;
       foundWords[2 * count] = low;
       foundWords[2 * count + 1] = high;
-      let slot = previous + 1;
-      const isNext = slot < this.#size && this.#holds(slot, view, name, nameEnd, rest, end);
-      if (!isNext) slot = this.#search(view, name, nameEnd, rest, end);
+      const slot = this.slotOf(view, name, nameEnd, rest, end, previous + 1);
+      const isNext = slot === previous + 1;
       foundSlots[count] = slot;
       if (slot < 0 || (hasValue && (low | high) === 0)) isKnown = false;
       else if (isKnown && count > 0 && !(isNext && this.#slots[fields * slot + field.follows] === 1))
@@ -194,6 +188,54 @@ export class SeriesDictionary {
 
   #found(count: number, isKnown: boolean): SampleSlots {
     return { dictionary: this, count, slots: foundSlots, words: foundWords, isKnown };
+  }
+
+  /**
+   * Returns the slot of a sample, or −1. The sample is given by the ranges of its name field and of the fields that follow its value.
+   *
+   * @param guess - a slot to compare first, or −1
+   */
+  slotOf(view: DataView, name: number, nameEnd: number, rest: number, end: number, guess: number): number {
+    const isRight = guess >= 0 && guess < this.#size && this.#holds(guess, view, name, nameEnd, rest, end);
+    return isRight ? guess : this.#search(view, name, nameEnd, rest, end);
+  }
+
+  /** Returns the canonical order of the series of two slots (R2), which is 0 if they differ only in kind or flags. */
+  compare(a: number, b: number): number {
+    const { bytes, view } = this.#texts;
+    const slots = this.#slots;
+    const first = fields * a;
+    const second = fields * b;
+    return (
+      compareNames(bytes, view, slots[first + field.name]!, slots[second + field.name]!) ||
+      compareRests(
+        bytes,
+        view,
+        slots[first + field.rest]!,
+        slots[first + field.restBytes]!,
+        slots[second + field.rest]!,
+        slots[second + field.restBytes]!,
+      )
+    );
+  }
+
+  /** Copies the long hashes of some slots to `target`, one after another. Each is computed once. */
+  putLongHashes(slots: Int32Array, count: number, target: Int32Array): void {
+    if (this.#longHashes.length < longHashWords * this.#size)
+      this.#longHashes = grown(this.#longHashes, new Int32Array(longHashWords * this.#lastMs.length));
+    const hashes = this.#longHashes;
+    for (let i = 0; i < count; i++) {
+      const from = longHashWords * slots[i]!;
+      if (hashes[from + 2] === 0) {
+        const own = fields * slots[i]!;
+        const rest = this.#slots[own + field.rest]!;
+        const end = rest + this.#slots[own + field.restBytes]!;
+        putLongHash(this.#texts, this.#slots[own + field.name]!, rest, end, hashes, from);
+      }
+      target[longHashWords * i] = hashes[from]!;
+      target[longHashWords * i + 1] = hashes[from + 1]!;
+      target[longHashWords * i + 2] = hashes[from + 2]!;
+    }
   }
 
   #holds(slot: number, view: DataView, name: number, nameEnd: number, rest: number, end: number): boolean {
@@ -299,7 +341,7 @@ export class SeriesDictionary {
     this.#lastOfName[bucket] = slot + 1;
   }
 
-  /** Returns the ascending slots of a metric, and rarely of another with the same {@link nameHashOf}. O(slots of the metric). */
+  /** Returns the ascending slots of a metric, and rarely of another with the same `nameHashOf`. O(slots of the metric). */
   slotsOfName(nameHash: number): number[] {
     const slots: number[] = [];
     const last = this.#lastOfName[nameHash & (this.#lastOfName.length - 1)]! - 1;
@@ -368,7 +410,7 @@ export class SeriesDictionary {
     const isApart = (slot: number): boolean => apart?.has(this.numberAt(slot)) === true;
     const own = this.#slots;
     let size = spareBytes;
-    for (let slot = 0; slot < this.#size; slot++) size += this.sizeOf(slot) + valueBytesMax;
+    for (let slot = 0; slot < this.#size; slot++) size += this.sizeOf(slot, true);
     const target = new Uint8Array(size);
     const view = new DataView(target.buffer);
     for (let slot = 0, start = 0, end = 0; slot < this.#size; slot++) {
@@ -410,16 +452,6 @@ export class SeriesDictionary {
   }
 }
 
-function runsOf({ count, slots }: SampleSlots): readonly number[] {
-  const runs: number[] = [];
-  for (const slot of slots.subarray(0, count)) {
-    if (runs.at(-1) === slot) runs[runs.length - 1] = slot + 1;
-    else runs.push(slot, slot + 1);
-  }
-  // A copy has no spare capacity.
-  return runs.slice();
-}
-
 function growFound(): void {
   foundSlots = grown(foundSlots, new Int32Array(2 * foundSlots.length));
   foundWords = grown(foundWords, new Int32Array(2 * foundWords.length));
@@ -428,32 +460,4 @@ function growFound(): void {
 function grown<T extends Int32Array | Float64Array>(from: T, to: T): T {
   to.set(from);
   return to;
-}
-
-/** The hash by which a dictionary tells the names of metrics apart. */
-export function nameHashOf(name: string): number {
-  const { buffer, length } = new TextEncoder().encode(name);
-  return hashOf(new DataView(buffer), 0, length, 0);
-}
-
-/** Computes {@link nameHashOf} from an encoded name field. */
-function nameFieldHash(view: DataView, start: number, end: number): number {
-  let text = start + 2;
-  while (text < end && view.getUint8(text - 1) >= 0x80) text++;
-  return hashOf(view, text, end, 0);
-}
-
-function restHash(view: DataView, start: number, end: number): number {
-  return hashOf(view, start, end, 1);
-}
-
-function hashOf(view: DataView, start: number, end: number, seed: number): number {
-  let hash = seed;
-  for (let at = start; at < end; ) {
-    const isWord = at + 4 <= end;
-    hash = Math.imul(hash ^ (isWord ? view.getInt32(at, true) : view.getUint8(at)), 0x9e3779b1);
-    hash ^= hash >>> 15;
-    at += isWord ? 4 : 1;
-  }
-  return hash;
 }

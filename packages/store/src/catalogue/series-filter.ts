@@ -1,7 +1,7 @@
 import type { CompiledMatchers, Condition } from "../matcher/matcher.ts";
 import { textOf } from "../matcher/matcher.ts";
 import type { Series } from "../sample/sample.ts";
-import { nameHashOf } from "./series-dictionary.ts";
+import { nameHashOf } from "./series-hash.ts";
 import type { SeriesTable } from "./series-table.ts";
 
 /** The size of the cache of {@link SeriesFilter.placesIn}, which is cleared when it is full. */

@@ -33,7 +33,12 @@ export function instanceValueField(bytes: Uint8Array, start: number): number {
   const end = fieldEnd(bytes, start);
   let at = fieldEnd(bytes, varintEnd(bytes, start + 1));
   if (at < end && bytes[at] === tag.value) at += 9;
-  for (; at < end && bytes[at] === tag.labels; at = fieldEnd(bytes, at)) {
+  return instanceValueFieldIn(bytes, at, end);
+}
+
+/** Like {@link instanceValueField}, given the range of the fields that follow the sample's value. */
+export function instanceValueFieldIn(bytes: Uint8Array, start: number, end: number): number {
+  for (let at = start; at < end && bytes[at] === tag.labels; at = fieldEnd(bytes, at)) {
     const name = varintEnd(bytes, at + 1);
     let same = 0;
     while (same < instanceField.length && bytes[name + same] === instanceField[same]) same++;

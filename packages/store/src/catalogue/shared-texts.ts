@@ -9,8 +9,9 @@ const guesses = new Int32Array(8_192);
 
 /** An append-only buffer of byte strings. A string that was recently added or recalled is usually not stored again. */
 export class SharedTexts {
-  /** Replaced when it grows. */
-  view: DataView = new DataView(new ArrayBuffer(0));
+  /** Both are replaced when the buffer grows. */
+  bytes: Uint8Array = new Uint8Array(0);
+  view: DataView = new DataView(this.bytes.buffer);
   #length = 0;
 
   /** @returns the offset of the string in {@link view} */
@@ -21,7 +22,8 @@ export class SharedTexts {
     this.#length += length;
     if (this.#length + spareBytes > this.view.byteLength) {
       const larger = new Uint8Array(this.#length + (this.#length >> 2) + 1_024);
-      larger.set(new Uint8Array(this.view.buffer));
+      larger.set(this.bytes);
+      this.bytes = larger;
       this.view = new DataView(larger.buffer);
     }
     if (start + length + spareBytes <= source.byteLength) copyWords(source, start, this.view, at, length);

@@ -4,6 +4,7 @@ import { decodeSamples } from "../sample/decode-samples.ts";
 import { fieldEnd } from "../sample/wire-walk.ts";
 import { blockMs, blockStart } from "./block.ts";
 import { type Fragment, type FragmentColumns, fragmentFromSamples } from "./fragment.ts";
+import { sizeOfSamples } from "./slot-fragment.ts";
 
 export type ColumnFragment = Fragment & { readonly columns: FragmentColumns };
 
@@ -24,9 +25,10 @@ export function lastTimestampOf({ timestampMs, columns }: Pick<Fragment, "timest
 }
 
 /** Returns the size of a fragment's bytes and columns. */
-export function payloadBytesOf({ bytes, columns }: Pick<Fragment, "bytes" | "columns">): number {
-  if (columns === undefined) return bytes.length;
-  return bytes.length + columns.timestampsMs.byteLength + columns.values.byteLength;
+export function payloadBytesOf(fragment: Pick<Fragment, "bytes" | "columns">): number {
+  const { columns } = fragment;
+  if (columns === undefined) return sizeOfSamples(fragment);
+  return sizeOfSamples(fragment) + columns.timestampsMs.byteLength + columns.values.byteLength;
 }
 
 /** Returns a view of the bits of doubles, the lower half first. A NaN that is copied as a number may lose its payload. */

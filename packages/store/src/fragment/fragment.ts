@@ -21,10 +21,7 @@ export interface Fragment {
   readonly bytes: Uint8Array;
   /** The layout of the bytes, when the producer knows it: then a store need not compare them again. */
   readonly layout?: Layout | undefined;
-  /**
-   * An object that stands for the fragment's series, when the producer has compared them with those of other fragments. Fragments
-   * with the same object differ in their values only, which may change to or from 0.
-   */
+  /** @deprecated No store reads it, and the intake no longer sets it. */
   readonly seriesIdentity?: object | undefined;
   /**
    * The samples of the same series at several timestamps. The fragment then stands for one fragment at each of them, and its other

@@ -1,5 +1,5 @@
 import { tag } from "./tag.ts";
-import { commonPrefixLength } from "./wire-walk.ts";
+import { commonPrefixLength, fieldEnd } from "./wire-walk.ts";
 
 /**
  * The order of two samples in canonical bytes (R2): by name, then label by label, bytewise. 0 when they are of one series.
@@ -29,6 +29,32 @@ export function compareSeries(bytes: Uint8Array, a: number, b: number, view?: Da
     labelsStart(bytes, bNameEnd, bEnd),
     bEnd,
   );
+}
+
+/** Like {@link compareSeries}, for the name fields at two offsets. */
+export function compareNames(bytes: Uint8Array, view: DataView, a: number, b: number): number {
+  const aName = contentStart(bytes, a);
+  const bName = contentStart(bytes, b);
+  const aLength = contentLength(bytes, a);
+  const bLength = contentLength(bytes, b);
+  const shared = commonPrefixLength(view, aName, bName, Math.min(aLength, bLength));
+  return compareRuns(bytes, aName + shared, aName + aLength, bName + shared, bName + bLength);
+}
+
+/** Like {@link compareSeries}, for the fields that follow the values of two samples with the same name. */
+export function compareRests(
+  bytes: Uint8Array,
+  view: DataView,
+  a: number,
+  aLength: number,
+  b: number,
+  bLength: number,
+): number {
+  const shared = commonPrefixLength(view, a, b, Math.min(aLength, bLength));
+  let skipped = 0;
+  while (skipped < shared && bytes[a + skipped] === tag.labels && fieldEnd(bytes, a + skipped) <= a + shared)
+    skipped = fieldEnd(bytes, a + skipped) - a;
+  return compareLabels(bytes, a + skipped, a + aLength, b + skipped, b + bLength);
 }
 
 /** Compares two byte ranges lexicographically. */

@@ -28,7 +28,7 @@ import type { HourChecksum, HourChecksumsRequest } from "@mon/replication/intern
 import { matcherMessages } from "@mon/rpc";
 import type { HostLatest, HostSeries, TimeRange, WriteFate } from "@mon/store";
 import { refusalOf } from "../peers/flush-stream.ts";
-import { fatesFromMessages, fragmentMessage, sizeOf } from "../peers/fragment-messages.ts";
+import { sizeOf } from "../peers/fragment-messages.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
 import { type PackedHost, unpackHosts } from "./packed-hosts.ts";
 import {
@@ -61,12 +61,18 @@ export class RemotePeer implements Peer, CataloguePeer {
     this.#nodeId = nodeId;
   }
 
-  async write({ epoch, fragments }: WriteRequest): Promise<PeerReply<readonly WriteFate[]>> {
-    const value = { caller: this.#caller(epoch), fragments: fragments.map(fragmentMessage) };
+  write(request: WriteRequest): Promise<PeerReply<readonly WriteFate[]>> {
+    return this.#write(request, false);
+  }
+
+  async #write(request: WriteRequest, withLabels: boolean): Promise<PeerReply<readonly WriteFate[]>> {
+    const { epoch, fragments } = request;
+    const copies = this.#flushes.slots.encode(fragments, withLabels);
+    const value = { caller: this.#caller(epoch), ...copies.message };
     const outcome = await this.#flushes.send({ case: "write", value }, sizeOf(fragments));
     if (outcome.case !== "written") throw refusalOf(outcome);
-    const { status, fates } = outcome.value;
-    return replyOf(status, () => fatesFromMessages(fates, fragments.length));
+    if (!copies.note(outcome.value)) return await this.#write(request, true);
+    return replyOf(outcome.value.status, () => copies.fatesOf(outcome.value));
   }
 
   async partitions(request: PartitionsRequest): Promise<PeerReply<readonly HeldPartition[]>> {

@@ -14,8 +14,10 @@ import type { CopyShares } from "@mon/replication/internal";
 import { matchersOf } from "@mon/rpc";
 import type { MetricStore } from "@mon/store";
 import type { Piece } from "@mon/store/driver";
+import type { DictionaryStore } from "@mon/store/internal";
 import { answerRead } from "../legacy/read-replicas.ts";
 import { fateMessages, fragmentFromMessage, sizeOf } from "../peers/fragment-messages.ts";
+import { ReceivedSlots } from "../peers/received-slots.ts";
 import { callerIdOf, createWatchService, type WatchedDeps } from "../watches/peer-watch.ts";
 import { changesSince } from "./change-mirror.ts";
 import { HostPacker } from "./packed-hosts.ts";
@@ -219,7 +221,13 @@ export function createReplicaService(deps: ReplicaServiceDeps): ServiceImpl<type
 }
 
 /** The dependencies for storing copies from other brokers. */
-export type CopyReceiver = Pick<ReplicaServiceDeps, "server" | "budget">;
+export interface CopyReceiver extends Pick<ReplicaServiceDeps, "server" | "budget"> {
+  /** The store, if it has dictionaries. Other brokers may then send slots instead of labels. */
+  readonly dictionaries?: DictionaryStore | undefined;
+}
+
+/** The slots of each stream, by the context of its call. */
+const slotsOfStreams = new WeakMap<HandlerContext, ReceivedSlots>();
 
 /**
  * Stores copies that another broker sends.
@@ -227,14 +235,21 @@ export type CopyReceiver = Pick<ReplicaServiceDeps, "server" | "budget">;
  * @throws {ConnectError} RESOURCE_EXHAUSTED when there is no room for them, PERMISSION_DENIED unless a member calls
  */
 export async function storeCopies(
-  { server, budget, gate }: CopyReceiver & { readonly gate: WatchedDeps["gate"] },
-  { caller, fragments: messages }: WriteReplicasRequest,
+  { server, budget, dictionaries, gate }: CopyReceiver & { readonly gate: WatchedDeps["gate"] },
+  { caller, fragments: messages, slotFragments }: WriteReplicasRequest,
   context: HandlerContext,
 ): Promise<MessageInitShape<typeof WriteReplicasResponseSchema>> {
   const epoch = epochOf(caller, gate, context);
-  const fragments = messages.map(fragmentFromMessage);
+  const slots = slotsOfStreams.get(context) ?? new ReceivedSlots(dictionaries);
+  slotsOfStreams.set(context, slots);
+  const bare = slots.decode(slotFragments);
+  if (!bare.every((fragment) => fragment !== undefined))
+    return { unmapped: [...bare.keys()].filter((index) => bare[index] === undefined) };
+  const fragments = [...messages.map(fragmentFromMessage), ...bare];
   const reply = await withRoom(budget, fragments, () => server.write({ epoch, fragments }));
-  return { status: statusMessage(reply), ...(reply.status === "ok" && { fates: fateMessages(reply.value) }) };
+  const status = statusMessage(reply);
+  if (reply.status !== "ok") return { status };
+  return { status, fates: fateMessages(reply.value), mapped: slots.learn(messages) };
 }
 
 /** Checks that the caller is a member, and returns the epoch of its request. @throws {ConnectError} PERMISSION_DENIED otherwise */

@@ -31,7 +31,7 @@ import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
 import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
 import type { HostShare } from "@mon/store/internal";
-import { copyColumns, rowCountOf } from "@mon/store/internal";
+import { copyColumns, hasDictionaries, rowCountOf, slotsOf } from "@mon/store/internal";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
 import type { ReplicaServices } from "../peers/member-services.ts";
 import type { PeerConnection } from "../peers/peer-clients.ts";
@@ -170,7 +170,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       lostData: () => [...this.#lostData(), ...(deps.losses?.ledger.ofFormerStores ?? [])],
     });
     this.#server = server;
-    this.receiver = { server, budget };
+    this.receiver = { server, budget, dictionaries: hasDictionaries(store) ? store : undefined };
     const catalogueServer = new CatalogueServer({ store, server });
     this.#catalogueServer = catalogueServer;
     const peers = (id: string): RemotePeer | ReplicaServer => (id === nodeId ? server : this.#remote(id));
@@ -375,6 +375,12 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
     return [...new Set(targets.flatMap(({ nodeIds }) => nodeIds))].sort().join(" ");
   }
 
+  isStoredHere(hostId: string, timestampMs: number): boolean {
+    return this.#rings.view.topology.forWrites
+      .owners(hostId, timestampMs)
+      .includes(this.#deps.cluster.nodeId);
+  }
+
   async write(_lane: string, fragments: readonly Fragment[]): Promise<readonly WriteFate[]> {
     const fates = await this.copy(fragments);
     const stored = storedOf(fragments, fates);
@@ -489,11 +495,14 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
   }
 }
 
-/** Copies fragments into one newly allocated buffer. */
-function copied(fragments: readonly Fragment[]): Fragment[] {
-  const memory = new Uint8Array(fragments.reduce((sum, { bytes }) => sum + bytes.length, 0));
+/** Copies fragments into one newly allocated buffer. Those with slots own their memory already. */
+function copied(fragments: readonly Fragment[]): readonly Fragment[] {
+  const borrowed = fragments.filter((fragment) => slotsOf(fragment) === undefined);
+  if (borrowed.length === 0) return fragments;
+  const memory = new Uint8Array(borrowed.reduce((sum, { bytes }) => sum + bytes.length, 0));
   let at = 0;
   return fragments.map((fragment) => {
+    if (slotsOf(fragment) !== undefined) return fragment;
     const bytes = memory.subarray(at, at + fragment.bytes.length);
     bytes.set(fragment.bytes);
     at += bytes.length;

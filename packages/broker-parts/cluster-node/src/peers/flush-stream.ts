@@ -2,6 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Client, Code, ConnectError } from "@connectrpc/connect";
 import type { CarryRequestSchema, CarryResponse, FlushService } from "@mon/proto";
 import { FlushQueue } from "./flush-queue.ts";
+import { SentSlots } from "./sent-slots.ts";
 
 /** A batch of fragments for another broker: forwarded reports, or copies. */
 export type Flush = NonNullable<MessageInitShape<typeof CarryRequestSchema>["flush"]>;
@@ -31,6 +32,7 @@ export class FlushStream {
   #pending = new Map<number, Pending>();
   #sequence = 0;
   #bytes = 0;
+  #slots = new SentSlots();
 
   /** @param bytesMax - the maximum bytes in flight; a single larger flush is sent alone */
   constructor(client: Client<typeof FlushService>, bytesMax: number) {
@@ -41,6 +43,11 @@ export class FlushStream {
   /** The bytes in flight. */
   get bytesUnderWay(): number {
     return this.#bytes;
+  }
+
+  /** The slots that the other broker knows. They hold for one stream, so a flush must be sent in the turn in which it was encoded. */
+  get slots(): SentSlots {
+    return this.#slots;
   }
 
   /**
@@ -100,7 +107,8 @@ export class FlushStream {
       failure = ConnectError.from(error, Code.Unavailable);
     }
     // The next flush opens a new stream.
-    if (this.#queue === queue) this.#queue = undefined;
+    this.#queue = undefined;
+    this.#slots = new SentSlots();
     queue.end();
     for (const flush of pending.values()) {
       this.#release(flush);

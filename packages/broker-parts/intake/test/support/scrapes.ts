@@ -1,5 +1,3 @@
-import type { Fragment } from "@mon/store";
-import { Catalogue } from "@mon/store/driver";
 import type { ReadBatch } from "../../src/index.ts";
 import { type IntakeRules, resolveRules } from "../../src/rules.ts";
 
@@ -23,13 +21,4 @@ export function contentsOf({
     }),
     rejections: rejections.map(({ reason, sampleIndex }) => [reason, sampleIndex]),
   };
-}
-
-/** The values that a catalogue finds in fragments, with the slots of their series. */
-export function admitted(fragments: readonly Fragment[]): number[][] {
-  const catalogue = new Catalogue();
-  return fragments.map((fragment) => {
-    const { count, slots, words } = catalogue.admitBySeries(fragment, true).found;
-    return [...slots.subarray(0, count), ...words.subarray(0, 2 * count)];
-  });
 }

@@ -1,0 +1,132 @@
+import {
+  fieldEnd,
+  instanceValueField,
+  type SampleSlots,
+  type SeriesDictionary,
+  varintEnd,
+} from "@mon/store/driver";
+import { allocateSlots, encodeSlots, longHashWords } from "@mon/store/internal";
+import { isKeptValueAt } from "../check-sample.ts";
+import { type IntakeRules, isInRange, type RangeRules } from "../rules.ts";
+import { RunScanner } from "../scan.ts";
+import { SlotOrder } from "./slot-order.ts";
+
+/** The samples of a report in canonical order. */
+export interface CheckedSlots {
+  readonly samples: SampleSlots;
+  /** For each sample, its index in the report; undefined if the indexes are the same. */
+  readonly places: readonly number[] | undefined;
+}
+
+/** What the rules say about the series of a slot. If it is valid and has a range rule, the index of that is added to `ranged`. */
+const verdict = { unchecked: 0, valid: 1, ranged: 2 } as const;
+const verdictMax = 0xffff;
+
+/** What is known of the slots of one dictionary. */
+interface SlotNotes {
+  verdicts: Uint16Array;
+  readonly order: SlotOrder;
+}
+
+/** The bits that are set in the upper half of a NaN or an infinity. */
+const exponentBits = 0x7ff0_0000;
+
+/** Three views of one value. */
+const double = new Float64Array(1);
+const doubleWords = new Int32Array(double.buffer);
+const doubleBytes = new Uint8Array(double.buffer);
+
+/**
+ * Validates and sorts samples by their slots. A series is validated only the first time that its slot is met. That it is in a dictionary
+ * proves nothing, because it may come from an import, from another broker, or from a time with other rules.
+ */
+export class SlotChecker {
+  readonly #rules: IntakeRules;
+  readonly #ranges: RangeRules;
+  readonly #scanner: RunScanner;
+  readonly #notes = new WeakMap<SeriesDictionary, SlotNotes>();
+  #hashes = new Int32Array(0);
+
+  constructor(rules: IntakeRules, ranges: RangeRules) {
+    this.#rules = rules;
+    this.#ranges = ranges;
+    this.#scanner = new RunScanner(rules, ranges);
+  }
+
+  /** Returns undefined unless each series occurs once and has a label `instance`, and each sample can be stored as it is. */
+  check(sent: SampleSlots): CheckedSlots | undefined {
+    const { dictionary, count, slots, words } = sent;
+    const { verdicts, order } = this.#notesOf(dictionary);
+    for (let i = 0; i < count; i++) {
+      if (verdicts[slots[i]!] === verdict.unchecked && !this.#checkSeries(sent, verdicts)) return undefined;
+      const judged = verdicts[slots[i]!]!;
+      const isPlain = judged === verdict.valid && (words[2 * i + 1]! & exponentBits) !== exponentBits;
+      if (!isPlain && !this.#isValueKept(words[2 * i]!, words[2 * i + 1]!, judged)) return undefined;
+    }
+    const places = order.placesOf(dictionary, slots, count);
+    const samples = places === undefined ? sent : reordered(sent, places);
+    return this.#mayRepeatSeries(samples) ? undefined : { samples, places };
+  }
+
+  #notesOf(dictionary: SeriesDictionary): SlotNotes {
+    let notes = this.#notes.get(dictionary);
+    if (notes === undefined) {
+      notes = { verdicts: new Uint16Array(dictionary.size), order: new SlotOrder() };
+      this.#notes.set(dictionary, notes);
+    }
+    const { verdicts } = notes;
+    if (verdicts.length < dictionary.size) {
+      notes.verdicts = new Uint16Array(Math.max(dictionary.size, Math.ceil(1.25 * verdicts.length)));
+      notes.verdicts.set(verdicts);
+    }
+    return notes;
+  }
+
+  /** Validates the series that have no verdict yet. @returns whether all are valid */
+  #checkSeries({ dictionary, slots: all }: SampleSlots, verdicts: Uint16Array): boolean {
+    const slots = all.filter((slot) => verdicts[slot] === verdict.unchecked);
+    const count = slots.length;
+    const bytes = encodeSlots({ dictionary, count, slots, words: new Int32Array(2 * count), isKnown: true });
+    this.#scanner.open(bytes);
+    for (let i = 0, at = 0; i < count; i++, at = fieldEnd(bytes, at)) {
+      if (instanceValueField(bytes, at) < 0 || !this.#scanner.isRegularSeries(at)) return false;
+      const name = varintEnd(bytes, at + 1);
+      const range = this.#ranges.findBytes(bytes, varintEnd(bytes, name + 1), fieldEnd(bytes, name));
+      const judged = range === undefined ? verdict.valid : verdict.ranged + this.#rules.ranges.indexOf(range);
+      if (judged > verdictMax) return false;
+      verdicts[slots[i]!] = judged;
+    }
+    return true;
+  }
+
+  #isValueKept(low: number, high: number, judged: number): boolean {
+    doubleWords[0] = low;
+    doubleWords[1] = high;
+    const value = double[0]!;
+    if (!Number.isFinite(value) && !isKeptValueAt(doubleBytes, 0, this.#rules)) return false;
+    // Ranges do not apply to a NaN.
+    if (judged === verdict.valid || Number.isNaN(value)) return true;
+    return isInRange(this.#rules.ranges[judged - verdict.ranged]!, value);
+  }
+
+  /** Whether two neighbours may be the same series. That is also possible for two slots, if they differ in their kind. */
+  #mayRepeatSeries({ dictionary, count, slots }: SampleSlots): boolean {
+    if (this.#hashes.length < longHashWords * count) this.#hashes = new Int32Array(2 * longHashWords * count);
+    const hashes = this.#hashes;
+    dictionary.putLongHashes(slots, count, hashes);
+    for (let at = longHashWords; at < longHashWords * count; at += longHashWords)
+      if (hashes[at] === hashes[at - longHashWords]) return true;
+    return false;
+  }
+}
+
+function reordered({ dictionary, count, slots, words }: SampleSlots, places: readonly number[]): SampleSlots {
+  const sorted = allocateSlots(dictionary, count);
+  for (let i = 0; i < count; i++) {
+    const place = places[i]!;
+    sorted.slots[i] = slots[place]!;
+    sorted.words[2 * i] = words[2 * place]!;
+    sorted.words[2 * i + 1] = words[2 * place + 1]!;
+  }
+  return sorted;
+}
