@@ -6,7 +6,7 @@ import { LevelStore } from "@mon/level-store";
 import { FlushService, type WriteReplicasRequest, WriteReplicasRequestSchema } from "@mon/proto";
 import { ReplicaServer, RingView } from "@mon/replication";
 import { steadyClock as clock } from "@mon/runtime";
-import { type Fragment, MemoryStore, type MetricStore } from "@mon/store";
+import { type Fragment, MemoryStore, type MetricStore, seriesKey } from "@mon/store";
 import { SeriesDictionary } from "@mon/store/driver";
 import { slotsOf } from "@mon/store/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -86,8 +86,12 @@ async function connect(options = {}) {
   }
   async function expectEqualStores(startMs = t0) {
     const request = (hostId: string) => ({ hostId, startMs, endMs: t0 + 600_000 });
-    const contents = (one: MetricStore) =>
-      Promise.all(["g", "h"].map((id) => collect(one.read(request(id)))));
+    const contents = async (one: MetricStore) => {
+      const blocks = await Promise.all(["g", "h"].map((id) => collect(one.read(request(id)))));
+      return new Map(
+        blocks.flat().flatMap(({ columns }) => columns.map((column) => [seriesKey(column.series), column])),
+      );
+    };
     expect(await contents(store)).toEqual(await contents(model));
   }
   async function endStream() {
