@@ -1,6 +1,6 @@
 import { allTime, StoreError, type StoreLimits } from "@mon/store";
 import { beginsWithInstance, Catalogue, HostRecords, hasInstance } from "@mon/store/driver";
-import { RetiredSeries } from "@mon/store/internal";
+import { RetiredSeries, slotsOf } from "@mon/store/internal";
 import { allChunks } from "./chunks/chunk-key.ts";
 import { scanChunks } from "./chunks/stored-chunk.ts";
 import type { BatchPosition } from "./database/batch-log.ts";
@@ -77,8 +77,8 @@ const hostsAtOnce = 256;
 const unreadableMax = 100;
 
 /**
- * Recovers the state of a directory. It checks that no LevelDB batch and no journal record is missing, loads an outline of each
- * host as of the last flush, and replays the rest of the journal. Hosts that are not in the journal stay on disk. If LevelDB is
+ * Recovers the state of a directory. It checks that no LevelDB batch and no journal record is missing, loads the hosts of the
+ * journal as of the last flush, and replays the rest of the journal. Of other hosts, it loads only an outline. If LevelDB is
  * damaged, it loads all hosts and completes the catalogue from all chunks and segments.
  *
  * @throws {StoreError} STORE_VERSION_UNKNOWN, STORE_UNAVAILABLE
@@ -135,7 +135,9 @@ class Recovery {
     let trimmedMs = allTime.startMs;
     for await (const [, payload] of this.#records(space.trimmed, "the last trim"))
       ({ trimmedMs } = jsonOfPayload<TrimRecord>(payload));
-    await this.#load();
+    const writtenHostIds = new Set(journal.files.flatMap(hostIdsIn));
+    await this.#load(writtenHostIds);
+    await this.#readBack([...writtenHostIds]);
     const isWhole =
       sequences.found.length === 0 && this.#unreadable.length === 0 && !this.#database.tableLosses.areNew;
     if (!isWhole) {
@@ -144,7 +146,6 @@ class Recovery {
       await segments.adoptUnlisted(nowMs);
       await this.#completeFromSegments(segments);
     }
-    await this.#readBack([...new Set(journal.files.flatMap(hostIdsIn))]);
     const generations = this.#replay(journal);
     if (highWater.isDamaged) this.#noteUnreadable("HIGHWATER does not pass its checksum");
     return {
@@ -217,11 +218,16 @@ class Recovery {
     return losses;
   }
 
-  /** Loads an outline of each host, and leaves the rest on disk. */
-  async #load(): Promise<void> {
+  /**
+   * Loads an outline of each host, and leaves the rest on disk.
+   *
+   * @param skipped - hosts that are read back next, and so need no outline
+   */
+  async #load(skipped: ReadonlySet<string>): Promise<void> {
     const { evicted } = this.#catalogue;
     const { retirement } = this.#deps;
     for await (const [key, payload] of this.#records(space.latest, "a host's last values")) {
+      if (skipped.has(hostOfKey(key))) continue;
       const { series, ended, retired, countRetirable, ...outline } = outlineOf(hostOfKey(key), payload);
       evicted.add({ ...outline, series: series.length }, series, ended);
       if (retired !== undefined) this.#catalogue.retired.set(outline.hostId, new RetiredSeries(retired));
@@ -230,7 +236,7 @@ class Recovery {
     }
     // Older stores did not record when metadata was set, so the default is now.
     for await (const [key] of this.#records(space.metadata, "a host's metadata"))
-      evicted.describe(hostOfKey(key), this.#deps.nowMs);
+      if (!skipped.has(hostOfKey(key))) evicted.describe(hostOfKey(key), this.#deps.nowMs);
     for await (const [key, payload] of this.#records(space.described, "when a host was described")) {
       if (evicted.has(hostOfKey(key))) evicted.describe(hostOfKey(key), jsonOfPayload(payload));
     }
@@ -239,12 +245,16 @@ class Recovery {
   /** Reads hosts into memory. */
   async #readBack(hostIds: readonly string[]): Promise<void> {
     const { database, nowMs } = this.#deps;
+    const catalogue = this.#catalogue;
     const stored = new StoredHosts({ database, now: () => nowMs, noteUnreadable: this.#noteUnreadable });
     for (let begin = 0; begin < hostIds.length; begin += hostsAtOnce) {
       const page = hostIds.slice(begin, begin + hostsAtOnce);
       const fills = await stored.fillsOf(page);
-      for (const hostId of page)
-        this.#catalogue.restore(hostId, (host) => fills.get(hostId)?.(this.#catalogue, host));
+      for (const hostId of page) {
+        const fill = fills.get(hostId);
+        if (catalogue.evicted.has(hostId)) catalogue.restore(hostId, (host) => fill?.(catalogue, host));
+        else fill?.(catalogue, catalogue.ensureHost(hostId));
+      }
     }
   }
 
@@ -306,19 +316,21 @@ class Recovery {
         file,
         this.#deps.buffers,
         (hostId) => hostOf(this.#hosts, hostId),
-        (host, { hostId, timestampMs, bytes }) => {
+        (host, fragment) => {
+          const { hostId, timestampMs } = fragment;
           host.change(this.#deps.nowMs);
           const retired = this.#catalogue.retired.get(hostId);
           // An interrupted flush may have put these samples into a segment, where a new series would pass for a retired one.
           if (retired !== undefined && timestampMs <= retired.untilMs) retired.invalidateCount();
           try {
-            const fragment = { hostId, timestampMs, bytes, idHigh: 0, idLow: 0 };
-            if (beginsWithInstance(bytes)) this.#catalogue.admitBySeries(fragment, false);
-            else host.unrecorded.push(...this.#catalogue.observe(fragment).newSeries);
+            if (slotsOf(fragment) !== undefined || beginsWithInstance(fragment.bytes))
+              return this.#catalogue.admitBySeries(fragment, false).found;
+            host.unrecorded.push(...this.#catalogue.observe(fragment).newSeries);
           } catch (error) {
             // The fragment was validated before it was written, so an error means damage.
             this.#noteUnreadable(error instanceof Error ? error.message : String(error));
           }
+          return undefined;
         },
         (timestampMs) => widen(this.#undefinedMs, { minMs: timestampMs, maxMs: timestampMs }),
       ),

@@ -9,7 +9,8 @@ import {
   selectSamples,
   seriesKey,
 } from "@mon/store";
-import { describe, expect, it } from "vitest";
+import { SeriesDictionary } from "@mon/store/driver";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createRandom } from "../../../tools/bench/random.ts";
 import { collect, contentsOf, readAll } from "./contents.ts";
 import { copyOf, flushAll, openStore, t0, temporaryDirectory } from "./directory.ts";
@@ -109,6 +110,31 @@ describe("series with a label instance", () => {
     expect(after.generations).toBe(1);
     expect(after.headBytes - headBytes).toBeGreaterThan(80_000);
     expect(after.headBytes - headBytes).toBeLessThan(81_000);
+  });
+
+  it("are replayed by their slots, and are not defined again after a restart", async () => {
+    const directory = await temporaryDirectory();
+    const model = new MemoryStore();
+    await model.open();
+    const random = createRandom(5);
+    let store = await openStore(directory);
+    const write = (fragments: Fragment[]) => Promise.all([store.write(fragments), model.write(fragments)]);
+    await write([scrape("web-1", t0, 1_000)]);
+    for (let step = 1; step <= 20; step++) await write(piecesOf("web-1", t0 + step, step, random));
+    for (let step = 21; step <= 40; step++) await write([scrape("web-1", t0 + step, 1_000, step)]);
+    await store.close();
+
+    const find = vi.spyOn(SeriesDictionary.prototype, "find");
+    onTestFinished(() => find.mockRestore());
+    store = await openStore(directory);
+    expect(find.mock.calls.filter(([bytes]) => bytes.length > 50_000)).toHaveLength(1);
+    expect(await store.latest(["web-1"])).toEqual(await model.latest(["web-1"]));
+    const { headBytes } = await store.stats();
+    await write([scrape("web-1", t0 + 41, 1_000, 41)]);
+    expect((await store.stats()).headBytes - headBytes).toBeLessThan(8_100);
+    await store.close();
+    store = await openStore(directory);
+    expect(await selected(store, t0)).toEqual(await selected(model, t0));
   });
 
   it("take eight bytes a sample again soon after the sender has changed its number of shards", async () => {

@@ -1,5 +1,6 @@
 import type { Fragment } from "@mon/store";
-import { Layouts } from "@mon/store/driver";
+import { Layouts, type SampleSlots } from "@mon/store/driver";
+import { SlotFragment } from "@mon/store/internal";
 import { firstFrom } from "../chunks/block-walk.ts";
 import { viewOf } from "../database/key.ts";
 import type { BufferPool, RecordBuffer } from "../journal/buffer-pool.ts";
@@ -7,10 +8,14 @@ import { seedOf } from "../journal/journal-file.ts";
 import { entriesAt, recordHeadBytes } from "../journal/journal-record.ts";
 import type { FoundFile } from "../journal/journal-scan.ts";
 import { runsOf, type SampleRun } from "../journal/referenced-samples.ts";
+import { ReplayedSlots } from "../journal/replayed-slots.ts";
 import { columnsAt } from "../journal/written-columns.ts";
 import { FragmentReader, isReferenced, withColumns } from "../journal/written-fragment.ts";
 import type { WriterHost } from "../write/writer-host.ts";
 import { Generation } from "./generation.ts";
+
+/** The catalogue reads no ids. */
+const noId = { idHigh: 0, idLow: 0 } as const;
 
 /** The hosts of a file's records. */
 export function hostIdsIn({ bytes, records }: FoundFile): string[] {
@@ -27,14 +32,14 @@ export function hostIdsIn({ bytes, records }: FoundFile): string[] {
  * from an earlier use.
  *
  * @param observe - called with each fragment, whose bytes may be a view of the generation's buffers; of columns, with the
- *   first and the last row
+ *   first and the last row. It returns the slots of a scrape
  * @param onLost - called for each fragment that refers to a record that is damaged
  */
 export function recoverGeneration(
   { file, head, bytes, records, end }: FoundFile,
   buffers: BufferPool,
   hostOf: (hostId: string) => WriterHost,
-  observe: (host: WriterHost, fragment: Pick<Fragment, "hostId" | "timestampMs" | "bytes">) => void,
+  observe: (host: WriterHost, fragment: Fragment) => SampleSlots | undefined,
   onLost: (timestampMs: number) => void,
 ): Generation {
   const generation = new Generation({
@@ -48,6 +53,7 @@ export function recoverGeneration(
   const view = viewOf(bytes);
   const layouts = new Layouts();
   const reader = new FragmentReader(layouts);
+  const replayed = new ReplayedSlots();
   const memory = { buffers: [] as RecordBuffer["bytes"][], starts: generation.starts };
   const recordStarts = records.map(({ start }) => start);
   const isThere = ({ position }: SampleRun): boolean => {
@@ -62,16 +68,17 @@ export function recoverGeneration(
       memory.buffers.push(generation.buffers.at(-1)!.bytes);
     }
     const buffer = memory.buffers.length - 1;
+    const bufferView = generation.buffers[buffer]!.view;
     const position = start - memory.starts[buffer]!;
     memory.buffers[buffer]!.set(bytes.subarray(start, start + size), position);
     for (const { hostId, timestampMs, ...entry } of entriesAt(bytes, view, start, record, layouts)) {
       const offset = position + entry.offset;
       const whole = isReferenced(entry.whole) ? entry.whole : position + entry.whole;
-      const rows =
-        whole === withColumns ? columnsAt(generation.buffers[buffer]!.view, offset).timestampsMs : undefined;
-      if (isReferenced(whole)) {
+      const rows = whole === withColumns ? columnsAt(bufferView, offset).timestampsMs : undefined;
+      const runs = isReferenced(whole) ? runsOf(memory, buffer, offset, bufferView) : undefined;
+      if (runs !== undefined) {
         generation.countDefinitions(offset);
-        if (!runsOf(memory, buffer, offset).every(isThere)) {
+        if (!runs.every(isThere)) {
           onLost(timestampMs);
           if (rows !== undefined) onLost(rows.at(-1)!);
           continue;
@@ -80,10 +87,21 @@ export function recoverGeneration(
       const host = hostOf(hostId);
       const fragment = { offset, length: entry.length, whole };
       host.push(generation, timestampMs, fragment, undefined);
-      observe(host, { hostId, timestampMs, bytes: reader.read(memory, buffer, fragment) });
+      const known = runs && rows === undefined ? replayed.find(host, bufferView, runs) : undefined;
+      if (known !== undefined) {
+        observe(host, new SlotFragment(hostId, undefined, timestampMs, known));
+        continue;
+      }
+      const found = observe(host, {
+        hostId,
+        timestampMs,
+        bytes: reader.read(memory, buffer, fragment),
+        ...noId,
+      });
+      if (runs !== undefined && found !== undefined) replayed.learn(host, memory, runs, found);
       if (rows === undefined) continue;
       const last = reader.read(memory, buffer, { ...fragment, whole: withColumns + rows.length - 1 });
-      observe(host, { hostId, timestampMs: rows.at(-1)!, bytes: last });
+      observe(host, { hostId, timestampMs: rows.at(-1)!, bytes: last, ...noId });
     }
     generation.bytes += record.length;
     generation.lastSequence = record.sequence;
