@@ -9,5 +9,6 @@ export type { HourChecksumsRequest } from "./peer.ts";
 export { skippedHolders } from "./read/skipped-holders.ts";
 export { CopyShares } from "./shares/copy-shares.ts";
 export { HostInstances } from "./shares/host-instances.ts";
+export { JoinedPlans } from "./shares/joined-plans.ts";
 export { selectCompleted } from "./shares/select-completed.ts";
 export type { Survey, SurveyRequest } from "./shares/survey.ts";

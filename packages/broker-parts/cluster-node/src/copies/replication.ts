@@ -24,6 +24,7 @@ import {
   type ClusterLosses,
   CopyShares,
   ForeignPartitions,
+  JoinedPlans,
   lostCopyIn,
   skippedHolders,
 } from "@mon/replication/internal";
@@ -327,7 +328,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
         },
       ),
       catalogue: this.#catalogue,
-      shares: this.#shares,
+      shares: new JoinedPlans((selections, signal) => this.#shares.plan(selections, signal), nextTurn),
       changes: (signal) =>
         this.#changes.refresh({ epoch: view.epoch, ...view.topology.allHolders() }, (id, mark) =>
           this.#changesOf(id, mark, signal),
