@@ -5,6 +5,7 @@ import { startDeployment } from "../../../tools/harness/redis/deployment.ts";
 import { redisSettings } from "../../../tools/harness/redis/settings.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
 import { waiting } from "../../../tools/harness/waiting.ts";
+import { writeBody } from "../../../tools/harness/write-body.ts";
 import { version } from "../src/version.ts";
 import { BrokerCluster } from "./support/broker-cluster.ts";
 import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
@@ -12,6 +13,7 @@ import { queryRange, reportOf } from "./support/reports.ts";
 
 const ids = ["a", "b", "c"];
 const hosts = Array.from({ length: 10 }, (_, i) => `web-${i}`);
+const scrapedHosts = Array.from({ length: 10 }, (_, i) => `node-${i}`);
 const hourMs = 3_600_000;
 const startMs = Date.now() - 6 * hourMs;
 /** A broker checks once a minute whether it may upgrade its directory. */
@@ -23,6 +25,7 @@ class Writer implements AsyncDisposable {
   readonly acknowledged: string[] = [];
   readonly #cluster: BrokerCluster;
   #attempts = 0;
+  #scrapes = 0;
   #isStopped = false;
   #running: Promise<void> | undefined;
 
@@ -41,12 +44,31 @@ class Writer implements AsyncDisposable {
     for (const { hostId, atMs } of points) this.acknowledged.push(`${hostId} ${atMs} ${atMs}`);
   }
 
-  /** Writes current and late reports until it is disposed. */
+  /** Sends a scrape by remote write. Its series repeat, so that brokers copy them as slots where they can. */
+  async scrape(atMs: number): Promise<void> {
+    const series = scrapedHosts.map((instance) => ({
+      labels: { __name__: "load", instance },
+      samples: [[atMs, atMs] as const],
+    }));
+    await vi.waitFor(async () => {
+      const brokers = [...this.#cluster.brokers.values()];
+      const response = await fetch(`${brokers[this.#scrapes++ % brokers.length]!.httpUrl}/api/v1/write`, {
+        method: "POST",
+        headers: { "content-type": "application/x-protobuf", "content-encoding": "snappy" },
+        body: writeBody(series) as Buffer<ArrayBuffer>,
+      });
+      expect([response.status, await response.text()]).toEqual([204, ""]);
+    }, waiting);
+    for (const hostId of scrapedHosts) this.acknowledged.push(`${hostId} ${atMs} ${atMs}`);
+  }
+
+  /** Writes current and late reports, and scrapes, until it is disposed. */
   start(): void {
     this.#running = (async () => {
       while (!this.#isStopped) {
         const nowMs = Date.now();
         await this.write([nowMs, nowMs - 3 * hourMs]);
+        await this.scrape(nowMs);
         await vi.waitUntil(() => Date.now() > nowMs + 500, waiting);
       }
     })();
