@@ -1,7 +1,7 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 
-/** How often the delay of the event loop is sampled, in milliseconds. */
-const resolutionMs = 20;
+/** How often the delay of the event loop is sampled, in milliseconds. Each sample wakes the process. */
+const resolutionMs = 50;
 
 /** Measures how long the event loop is blocked. */
 export interface LoopLag extends Disposable {

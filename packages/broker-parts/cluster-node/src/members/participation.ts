@@ -2,6 +2,7 @@ import type { ClusterCommand, ClusterState, ConfiguredRing, StoreScope } from "@
 import type { BrokerConfig } from "@mon/config";
 import type { CallOptions } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
+import { repeatAligned } from "@mon/runtime/internal";
 import type { AgreedLog } from "../agreement/agreed-log.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 import type { IdentityFile } from "../joining/identity-file.ts";
@@ -49,7 +50,7 @@ export class Participation {
   #heartbeats: Heartbeats | undefined;
   #reconciler: MembershipReconciler | undefined;
   #hasFormed = false;
-  #timer: NodeJS.Timeout | undefined;
+  #stopBeating: (() => void) | undefined;
   #staying: Promise<void> = Promise.resolve();
 
   constructor(deps: ParticipationDeps) {
@@ -124,7 +125,7 @@ export class Participation {
     if (isNew) identity.update({ stage: "member" });
     const reconciler = this.#createReconciler(heartbeats);
     this.#reconciler = reconciler;
-    this.#timer = setInterval(() => this.#beat(heartbeats, reconciler), heartbeatMs);
+    this.#stopBeating = repeatAligned(() => this.#beat(heartbeats, reconciler), heartbeatMs);
     this.#staying = this.#stay(isNew);
     return isNew;
   }
@@ -137,7 +138,7 @@ export class Participation {
 
   /** Stops the heartbeats, and waits for what is in progress. The caller aborts the signal first. */
   async stop(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#stopBeating?.();
     await this.#staying;
     await this.#reconciler?.idle();
   }

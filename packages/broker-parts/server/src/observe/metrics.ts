@@ -35,7 +35,9 @@ export interface MetricSources {
 export function createMetrics(sources: MetricSources): Registry {
   const { intake, budget, store, watchHub, telemetry, lifecycle } = sources;
   const registry = new Registry();
-  collectDefaultMetrics({ register: registry });
+  // The monitor of prom-client cannot be turned off, so it samples once a day.
+  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 86_400_000 });
+  telemetry.loopDelay.addTo(registry);
   const { counters } = intake;
 
   addCounter(registry, "mon_intake_batches_total", "Batches that got an outcome.", () => counters.batches);

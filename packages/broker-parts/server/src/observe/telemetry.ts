@@ -1,10 +1,19 @@
-import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Clock } from "@mon/base";
 import type { IntakeCounters } from "@mon/intake";
 import { RollingLatency, RollingRate } from "@mon/runtime";
+import { repeatAligned } from "@mon/runtime/internal";
 import { DiskMetrics } from "./disk-metrics.ts";
+import { LoopDelay } from "./loop-delay.ts";
 import { NetworkTraffic } from "./network-traffic.ts";
 import { QueryMetrics } from "./query-metrics.ts";
+
+/** Measuring must not keep the process alive. */
+const backgroundTimers: Pick<Clock, "setTimeout"> = {
+  setTimeout(callback, delayMs) {
+    const timer = setTimeout(callback, delayMs).unref();
+    return { cancel: () => clearTimeout(timer) };
+  },
+};
 
 /** Measurements of the broker itself. */
 export class Telemetry {
@@ -20,11 +29,15 @@ export class Telemetry {
   readonly callErrors: Map<string, number> = new Map<string, number>();
   /** 99th percentile of the event loop's delay over the past minute, in milliseconds. */
   eventLoopDelayP99Ms = 0;
+  /** It is not part of the API. */
+  readonly loopDelay: LoopDelay = new LoopDelay(
+    backgroundTimers,
+    () => performance.now(),
+    () => performance.now() - performance.nodeTiming.idleTime,
+  );
   readonly #clock: Clock;
   readonly #counters: IntakeCounters;
-  readonly #loopDelay = monitorEventLoopDelay({ resolution: 10 });
-  #timer: NodeJS.Timeout | undefined;
-  #ticks = 0;
+  #stopTicking: (() => void) | undefined;
 
   constructor(clock: Clock, counters: IntakeCounters) {
     this.#clock = clock;
@@ -35,18 +48,17 @@ export class Telemetry {
   start(): void {
     this.traffic.start();
     this.disk.start();
-    this.#loopDelay.enable();
+    this.loopDelay.start();
     this.#tick();
-    // Measuring must not keep the process alive.
-    this.#timer = setInterval(() => this.#tick(), 1_000).unref();
+    this.#stopTicking = repeatAligned(() => this.#tick(), 1_000);
   }
 
   /** Idempotent. */
   stop(): void {
     this.traffic.stop();
     this.disk.stop();
-    clearInterval(this.#timer);
-    this.#loopDelay.disable();
+    this.#stopTicking?.();
+    this.loopDelay.stop();
   }
 
   countCallError(code: string): void {
@@ -57,8 +69,6 @@ export class Telemetry {
     const nowMs = this.#clock.now();
     this.reportRate.read(this.#counters.reports, nowMs);
     this.sampleRate.read(this.#counters.samples, nowMs);
-    // The measured delay includes the sampling interval of 10 ms, which is subtracted.
-    this.eventLoopDelayP99Ms = Math.max(0, this.#loopDelay.percentile(99) / 1e6 - 10);
-    if (++this.#ticks % 60 === 0) this.#loopDelay.reset();
+    this.eventLoopDelayP99Ms = this.loopDelay.tick();
   }
 }
