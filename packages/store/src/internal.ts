@@ -33,6 +33,7 @@ export {
   rowCountOf,
   rowsOf,
   valueBytesMax,
+  withColumns,
   withoutSamples,
   wordsOf,
 } from "./fragment/fragment-columns.ts";

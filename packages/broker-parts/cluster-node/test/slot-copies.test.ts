@@ -8,7 +8,7 @@ import { ReplicaServer, RingView } from "@mon/replication";
 import { steadyClock as clock } from "@mon/runtime";
 import { type Fragment, MemoryStore, type MetricStore, seriesKey } from "@mon/store";
 import { SeriesDictionary } from "@mon/store/driver";
-import { slotsOf } from "@mon/store/internal";
+import { type ColumnFragment, lastRowOf, slotsOf, withColumns, writeFragments } from "@mon/store/internal";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { collect } from "../../../../tools/harness/collect.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
@@ -81,7 +81,7 @@ async function connect(options = {}) {
   /** Writes to both stores. @returns the messages that it took */
   async function copy(...fragments: Fragment[]) {
     expect((await send(...fragments)).map(({ status }) => status)).toEqual(fragments.map(() => "stored"));
-    await model.write(fragments);
+    await writeFragments(model, fragments);
     return messages.splice(0);
   }
   async function expectEqualStores(startMs = t0) {
@@ -99,7 +99,7 @@ async function connect(options = {}) {
     flushes.close();
     await vi.waitUntil(() => flushes.slots !== slots, { interval: 1 });
   }
-  return { store, state, sizes, messages, scrape, send, copy, expectEqualStores, endStream };
+  return { store, model, state, sizes, messages, scrape, send, copy, expectEqualStores, endStream };
 }
 
 it("sends the labels of a series once, and then its slot, without building labels on either side", async () => {
@@ -166,6 +166,18 @@ it("sends only labels to a broker that comes back as an earlier release", async 
   state.isOld = true;
   for (let i = 0; i < 2; i++) expect(await copy(scrape("h"))).toEqual(["labels"]);
   await expectEqualStores();
+});
+
+it("copies all rows of a fragment that has both slots and columns", async () => {
+  const { store, model, scrape, copy, expectEqualStores } = await connect();
+  await copy(scrape("h", ["a", "b"]));
+  const first = scrape("h", ["a", "b"]);
+  const timestampsMs = Float64Array.of(0, 1, 2).map((ms) => first.timestampMs + ms);
+  const fragment = withColumns(first, { timestampsMs, values: Float64Array.of(0, 5, 6, 2, 7, 8) });
+  expect(await copy(fragment)).toEqual(["labels"]);
+  await expectEqualStores();
+  expect({ ...lastRowOf(fragment as ColumnFragment) }).toEqual(lastRowOf({ ...fragment } as ColumnFragment));
+  expect(await store.latest(["h"])).toEqual(await model.latest(["h"]));
 });
 
 it("refuses slot fragments that are truncated", () => {

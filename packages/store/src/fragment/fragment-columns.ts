@@ -4,7 +4,7 @@ import { decodeSamples } from "../sample/decode-samples.ts";
 import { fieldEnd } from "../sample/wire-walk.ts";
 import { blockMs, blockStart } from "./block.ts";
 import { type Fragment, type FragmentColumns, fragmentFromSamples } from "./fragment.ts";
-import { sizeOfSamples } from "./slot-fragment.ts";
+import { allocateSlots, SlotFragment, sizeOfSamples, slotsOf } from "./slot-fragment.ts";
 
 export type ColumnFragment = Fragment & { readonly columns: FragmentColumns };
 
@@ -41,10 +41,10 @@ export function copyColumns({ timestampsMs, values }: FragmentColumns): Fragment
 }
 
 /** Returns why a fragment's columns are invalid, or undefined. */
-export function columnsProblem({ hostId, timestampMs, bytes, columns }: ColumnFragment): string | undefined {
+export function columnsProblem(fragment: ColumnFragment): string | undefined {
+  const { hostId, timestampMs, columns } = fragment;
   const { timestampsMs, values } = columns;
-  let series = 0;
-  for (let at = 0; at < bytes.length; at = fieldEnd(bytes, at)) series++;
+  const series = slotsOf(fragment)?.count ?? countSamples(fragment.bytes);
   if (values.length !== series * timestampsMs.length)
     return `expected ${series * timestampsMs.length} values in the columns, got ${values.length}`;
   if (!Number.isSafeInteger(timestampMs) || timestampsMs[0] !== timestampMs)
@@ -52,6 +52,12 @@ export function columnsProblem({ hostId, timestampMs, bytes, columns }: ColumnFr
   const end = ascendingEnd(timestampsMs, 0, blockStart(hostId, timestampMs) + blockMs);
   if (end === timestampsMs.length) return undefined;
   return `expected whole milliseconds that ascend within one block, got ${timestampsMs[end]} after ${timestampsMs[end - 1]}`;
+}
+
+function countSamples(bytes: Uint8Array): number {
+  let count = 0;
+  for (let at = 0; at < bytes.length; at = fieldEnd(bytes, at)) count++;
+  return count;
 }
 
 /** Returns the first index after `from` whose timestamp does not ascend, is not an integer, or is not before `beforeMs`. */
@@ -87,7 +93,25 @@ function rowOf({ hostId, hostHash, bytes: first, columns }: ColumnFragment, row:
 }
 
 export function lastRowOf(fragment: ColumnFragment): Fragment {
-  return rowOf(fragment, rowCountOf(fragment) - 1);
+  const rows = rowCountOf(fragment);
+  const first = slotsOf(fragment);
+  if (first === undefined) return rowOf(fragment, rows - 1);
+  const { hostId, hostHash, columns } = fragment;
+  const words = wordsOf(columns.values);
+  const last = allocateSlots(first.dictionary, first.count);
+  last.slots.set(first.slots);
+  for (let i = 0, at = 2 * (rows - 1); i < first.count; i++, at += 2 * rows) {
+    last.words[2 * i] = words[at]!;
+    last.words[2 * i + 1] = words[at + 1]!;
+  }
+  return new SlotFragment(hostId, hostHash, columns.timestampsMs[rows - 1]!, last);
+}
+
+/** Returns a fragment with columns that must never change. Its first row is the given fragment, which keeps its slots. */
+export function withColumns(first: Fragment, columns: FragmentColumns): Fragment {
+  const samples = slotsOf(first);
+  if (samples === undefined) return { ...first, columns };
+  return new SlotFragment(first.hostId, first.hostHash, first.timestampMs, samples, columns);
 }
 
 /** Yields the fragments that a fragment with columns stands for. */

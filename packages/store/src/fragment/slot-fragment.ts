@@ -1,7 +1,7 @@
 import { type Hash64, murmur3 } from "../bytes/murmur3.ts";
 import type { SampleSlots, SeriesDictionary } from "../catalogue/series-dictionary.ts";
 import { spareBytes } from "../catalogue/shared-texts.ts";
-import type { Fragment } from "./fragment.ts";
+import type { Fragment, FragmentColumns } from "./fragment.ts";
 
 /** A store that looks up scraped series in dictionaries. It writes a {@link SlotFragment} of its own dictionary without reading labels. */
 export interface DictionaryStore {
@@ -40,6 +40,7 @@ export class SlotFragment implements Fragment {
   readonly hostId: string;
   readonly hostHash: number | undefined;
   readonly timestampMs: number;
+  readonly columns: FragmentColumns | undefined;
   declare readonly bytes: Uint8Array;
   declare readonly idHigh: number;
   declare readonly idLow: number;
@@ -48,11 +49,18 @@ export class SlotFragment implements Fragment {
   #bytes: Uint8Array | undefined;
   #id: Hash64 | undefined;
 
-  /** @param samples - at least one, in canonical order, each with a label `instance`; they must never change */
-  constructor(hostId: string, hostHash: number | undefined, timestampMs: number, samples: SampleSlots) {
+  /** @param samples - at least one, in canonical order, each with a label `instance`; they must never change, nor must the columns */
+  constructor(
+    hostId: string,
+    hostHash: number | undefined,
+    timestampMs: number,
+    samples: SampleSlots,
+    columns?: FragmentColumns,
+  ) {
     this.hostId = hostId;
     this.hostHash = hostHash;
     this.timestampMs = timestampMs;
+    this.columns = columns;
     this.#samples = samples;
     this.#size = encodedSizeOf(samples);
     Object.defineProperty(this, "bytes", SlotFragment.#bytesProperty);

@@ -2,7 +2,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { WriteReplicasRequestSchema, WriteReplicasResponse } from "@mon/proto";
 import type { Fragment, WriteFate } from "@mon/store";
 import type { SeriesDictionary } from "@mon/store/driver";
-import { SlotFragment, SlotSet, slotsOf } from "@mon/store/internal";
+import { hasColumns, SlotFragment, SlotSet, slotsOf } from "@mon/store/internal";
 import { fatesFromMessages, fragmentMessage } from "./fragment-messages.ts";
 import { encodeSlotFragments, encodeSlotNumbers } from "./slot-messages.ts";
 
@@ -17,7 +17,8 @@ export interface EncodedCopies {
 
 /**
  * The slots that the receiver of one stream has confirmed. A fragment is sent with its labels and its slots until all of them are
- * confirmed, and then as slots alone. A broker of an earlier release confirms none, so it always gets labels.
+ * confirmed, and then as slots alone. A broker of an earlier release confirms none, so it always gets labels. Columns also keep
+ * their labels, which are a small part of them.
  */
 export class SentSlots {
   readonly #confirmed = new SlotSet();
@@ -30,7 +31,10 @@ export class SentSlots {
     const bare: SlotFragment[] = [];
     const isBare = fragments.map((fragment) => {
       const mayOmit =
-        !withLabels && fragment instanceof SlotFragment && this.#confirmed.hasAll(fragment.samples);
+        !withLabels &&
+        fragment instanceof SlotFragment &&
+        !hasColumns(fragment) &&
+        this.#confirmed.hasAll(fragment.samples);
       if (mayOmit) bare.push(fragment);
       else labelled.push(fragment);
       return mayOmit;

@@ -1,4 +1,5 @@
 import { decodeSamples, type FragmentColumns } from "@mon/store";
+import { withColumns } from "@mon/store/internal";
 import type { ReadBatch } from "../batch.ts";
 import { type IntakeRules, isInRange, RangeRules } from "../rules.ts";
 import type { RowRange } from "./row-range.ts";
@@ -27,7 +28,7 @@ export function attachColumns(
     const keepsNonFinite = rules.nan === "keep" && rules.infinite === "keep";
     if (!keepsNonFinite && !columns.values.every(Number.isFinite)) continue;
     if (!rangeRules.isEmpty && !areInRange(fragment.bytes, columns, rangeRules)) continue;
-    batch.fragments[index] = { ...fragment, columns };
+    batch.fragments[index] = withColumns(fragment, columns);
     left.delete(range);
   }
   return left;
