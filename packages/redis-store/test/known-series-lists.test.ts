@@ -1,4 +1,6 @@
 import { decodeSamples, encodeSamples, Kind, type Sample } from "@mon/store";
+import { SeriesDictionary } from "@mon/store/driver";
+import { allocateSlots, SlotFragment } from "@mon/store/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { KnownSeriesLists } from "../src/series-lists/known-series-lists.ts";
@@ -71,23 +73,29 @@ it("has one shape for a list of series, whatever their values are", () => {
   expect(new Set(ids).size).toBe(1);
 });
 
-it("stores the values of a scrape again, also after its series list was evicted", () => {
+it("finds the list of a scrape by its slots, also after the list was evicted", () => {
   const seriesLists = new KnownSeriesLists();
-  const scrape = (instance: string, values: readonly number[]): Uint8Array =>
-    encodeSamples(
-      values.map((value, i) => ({
-        name: `m${i}`,
-        labels: [{ name: "instance", value: instance }],
-        kind: Kind.gauge,
-        value,
-        flags: 0,
-      })),
+  const dictionary = new SeriesDictionary();
+  const scrape = (instance: string, values: Record<string, number>) => {
+    const labels = [{ name: "instance", value: instance }];
+    const bytes = encodeSamples(
+      Object.entries(values).map(([name, value]) => ({ name, labels, kind: Kind.gauge, value, flags: 0 })),
     );
-  const { id } = seriesLists.of({ bytes: scrape("a", [0, 1]) }).seriesList;
+    if (instance !== "a") return { bytes };
+    const found = dictionary.find(bytes);
+    dictionary.add(bytes, found, () => ({ number: 0, flags: 0 }));
+    const samples = allocateSlots(dictionary, found.count);
+    samples.slots.set(found.slots.subarray(0, found.count));
+    samples.words.set(found.words.subarray(0, 2 * found.count));
+    return new SlotFragment("a", undefined, 0, samples);
+  };
+  const { id } = seriesLists.of(scrape("a", { m: 0, n: 1 })).seriesList;
   for (let host = 0; seriesLists.withId(id) !== undefined; host++)
-    seriesLists.of({ bytes: scrape(`${host}`.padEnd(1_000_000), [1]) });
-  for (const bytes of [scrape("a", [2, 0]), scrape("a", [3, 4])]) {
-    const layout = seriesLists.of({ bytes });
-    expect([layout.seriesList.id, layout.seriesList.frame.fill(layout.valuesOf(bytes))]).toEqual([id, bytes]);
+    seriesLists.of(scrape(`${host}`.padEnd(1_000_000), { m: 1 }));
+  for (const values of [{ m: 2, n: 0 }, { m: 3, o: 4 }, { m: 3 }, { m: 3, n: 4 }]) {
+    const fragment = scrape("a", values);
+    const layout = seriesLists.of(fragment);
+    expect(layout.seriesList.id === id).toBe("n" in values);
+    expect(layout.seriesList.frame.fill(layout.valuesOf(fragment.bytes))).toEqual(fragment.bytes);
   }
 });

@@ -1,27 +1,35 @@
 import { decodeSamples, encodeSamples, type Fragment, type Series } from "@mon/store";
 import { beginsWithInstance, Layouts, stripValues } from "@mon/store/driver";
+import { slotsOf } from "@mon/store/internal";
 import { seriesListIdOf } from "../keys/fragment-field.ts";
 import { KnownLayout, KnownSeriesList } from "./known-series-list.ts";
 import { seriesListIdFrom } from "./series-list-id.ts";
+import { SlotLists } from "./slot-lists.ts";
 
 /** The size limit of the series list cache. The oldest lists are evicted when it is exceeded. */
 const seriesListsBytesMax = 32 * 1024 * 1024;
 
-/** Caches series lists. It finds the list of a fragment with a known layout without reading the fragment's bytes. */
+/** Caches series lists. It finds the list of a fragment with a known layout or known slots without reading the fragment's bytes. */
 export class KnownSeriesLists {
-  /** The list for each layout. It holds only the id, so that the limit on the size of all lists applies. */
+  /** The list for each layout and list of slots. It holds only the id, so that the limit on the size of all lists applies. */
   readonly #byIdentity = new WeakMap<object, { readonly id: string; readonly isPlain: boolean }>();
   /** Computes the layouts of fragments that arrive without one. */
   readonly #layouts = new Layouts();
+  readonly #slotLists = new SlotLists();
   readonly #byId = new Map<string, KnownSeriesList>();
   #seriesListsBytes = 0;
   /** The list that {@link in} returned last. Consecutive fields usually refer to the same list. */
   #last: KnownSeriesList | undefined;
 
   /** @throws {StoreError} STORE_FRAGMENT_INVALID when the bytes are not canonical */
-  of({ bytes, layout }: Pick<Fragment, "bytes" | "layout">): KnownLayout {
+  of(fragment: Pick<Fragment, "bytes" | "layout">): KnownLayout {
+    const { bytes, layout } = fragment;
+    const slots = slotsOf(fragment);
     // No two scraped hosts share a layout, so a fleet's layouts would be evicted before they are used again.
-    const identity = layout ?? (beginsWithInstance(bytes) ? undefined : this.#layouts.of(bytes));
+    const identity =
+      (slots && this.#slotLists.intern(slots)) ??
+      layout ??
+      (beginsWithInstance(bytes) ? undefined : this.#layouts.of(bytes));
     const known = identity && this.#byIdentity.get(identity);
     if (known !== undefined) {
       const cached = this.withId(known.id);
