@@ -30,7 +30,7 @@ import type { Sender } from "./rejection-entry.ts";
 import { RejectionLog } from "./rejection-log.ts";
 import { defaultRules, type IntakeRules, resolveRules } from "./rules.ts";
 import { HostDictionaries } from "./slots/host-dictionaries.ts";
-import type { SlotIntake } from "./slots/slot-report.ts";
+import type { SlotIntake } from "./slots/slot-intake.ts";
 import { storedOf } from "./stored-fragments.ts";
 import { predictedOutcome, Submission, type WriteListener } from "./submission.ts";
 import type { TimeJudge } from "./time-judge.ts";

@@ -9,5 +9,6 @@ export {
   tableSeriesBytesMax,
   timestampsKey,
 } from "./columns/table-parts.ts";
-export type { SlotIntake, SlotReport } from "./slots/slot-report.ts";
+export type { SlotIntake } from "./slots/slot-intake.ts";
+export type { SlotReport } from "./slots/slot-report.ts";
 export { SlotSuccessors } from "./slots/slot-successors.ts";
