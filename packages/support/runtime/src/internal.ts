@@ -1,5 +1,4 @@
 /** These exports are for the other packages of mon, and are not part of the API. */
 
-export { alignedDelayMs, repeatAligned } from "./aligned-timer.ts";
 export { JsonFile } from "./json-file.ts";
 export { durableWriter, replaceFile } from "./write-durably.ts";

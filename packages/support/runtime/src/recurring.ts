@@ -1,6 +1,4 @@
-import { alignedDelayMs } from "./aligned-timer.ts";
-
-/** Runs a task periodically and whenever it is woken. Runs never overlap. A pause is rounded so that tasks share their wake-ups. */
+/** Runs a task periodically and whenever it is woken. Runs never overlap. */
 export class Recurring {
   readonly #work: (signal: AbortSignal) => Promise<void>;
   readonly #periodMs: number;
@@ -35,7 +33,7 @@ export class Recurring {
     } while (this.#isWoken && !this.#stopped.signal.aborted);
     this.#running = undefined;
     if (this.#stopped.signal.aborted) return;
-    this.#timer = setTimeout(() => this.wake(), alignedDelayMs(this.#periodMs)).unref();
+    this.#timer = setTimeout(() => this.wake(), this.#periodMs).unref();
   }
 
   /** Aborts the running task and waits for it to end. */

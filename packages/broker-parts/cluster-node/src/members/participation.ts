@@ -2,7 +2,6 @@ import type { ClusterCommand, ClusterState, ConfiguredRing, StoreScope } from "@
 import type { BrokerConfig } from "@mon/config";
 import type { CallOptions } from "@mon/raft";
 import type { Logger } from "@mon/runtime";
-import { repeatAligned } from "@mon/runtime/internal";
 import type { AgreedLog } from "../agreement/agreed-log.ts";
 import { ClusterStartError } from "../joining/cluster-start-error.ts";
 import type { IdentityFile } from "../joining/identity-file.ts";
@@ -50,7 +49,7 @@ export class Participation {
   #heartbeats: Heartbeats | undefined;
   #reconciler: MembershipReconciler | undefined;
   #hasFormed = false;
-  #stopBeating: (() => void) | undefined;
+  #timer: NodeJS.Timeout | undefined;
   #staying: Promise<void> = Promise.resolve();
 
   constructor(deps: ParticipationDeps) {
@@ -125,7 +124,7 @@ export class Participation {
     if (isNew) identity.update({ stage: "member" });
     const reconciler = this.#createReconciler(heartbeats);
     this.#reconciler = reconciler;
-    this.#stopBeating = repeatAligned(() => this.#beat(heartbeats, reconciler), heartbeatMs);
+    this.#timer = setInterval(() => this.#beat(heartbeats, reconciler), heartbeatMs);
     this.#staying = this.#stay(isNew);
     return isNew;
   }
@@ -138,7 +137,7 @@ export class Participation {
 
   /** Stops the heartbeats, and waits for what is in progress. The caller aborts the signal first. */
   async stop(): Promise<void> {
-    this.#stopBeating?.();
+    clearInterval(this.#timer);
     await this.#staying;
     await this.#reconciler?.idle();
   }

@@ -10,7 +10,6 @@ import {
   type RollingLatency,
   RollingRate,
 } from "@mon/runtime";
-import { repeatAligned } from "@mon/runtime/internal";
 import type { Registry } from "prom-client";
 
 /** The dependencies of {@link OwnLoad}. */
@@ -39,18 +38,19 @@ export class OwnLoad {
   #readings = 0;
   /** Every ping from a peer asks for the message, and measuring it reads several files, so it is kept until the next reading. */
   #message: LoadMessage | undefined;
-  #stopReading: (() => void) | undefined;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(deps: OwnLoadDeps) {
     this.#deps = deps;
   }
 
   start(): void {
-    this.#stopReading = repeatAligned(() => this.#read(), readEveryMs);
+    // The timer must not keep the process alive.
+    this.#timer = setInterval(() => this.#read(), readEveryMs).unref();
   }
 
   stop(): void {
-    this.#stopReading?.();
+    clearInterval(this.#timer);
   }
 
   addTo(registry: Registry): void {

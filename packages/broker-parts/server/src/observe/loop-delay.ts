@@ -1,7 +1,6 @@
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import type { Clock, Timer } from "@mon/base";
 import { addGauge } from "@mon/runtime";
-import { alignedDelayMs } from "@mon/runtime/internal";
 import type { Registry } from "prom-client";
 
 /** The sampling interval, which each recorded value includes, as with Node's `monitorEventLoopDelay`. */
@@ -51,7 +50,7 @@ export class LoopDelay {
   }
 
   start(): void {
-    const intervalMs = this.#isQuiet ? alignedDelayMs(quiet.intervalMs, this.#monotonicNow()) : resolutionMs;
+    const intervalMs = this.#isQuiet ? quiet.intervalMs : resolutionMs;
     const dueMs = this.#monotonicNow() + intervalMs;
     this.#timer = this.#clock.setTimeout(() => {
       this.#record(Math.max(0, this.#monotonicNow() - dueMs));

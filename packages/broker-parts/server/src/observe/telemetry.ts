@@ -1,7 +1,6 @@
 import type { Clock } from "@mon/base";
 import type { IntakeCounters } from "@mon/intake";
 import { RollingLatency, RollingRate } from "@mon/runtime";
-import { repeatAligned } from "@mon/runtime/internal";
 import { DiskMetrics } from "./disk-metrics.ts";
 import { LoopDelay } from "./loop-delay.ts";
 import { NetworkTraffic } from "./network-traffic.ts";
@@ -37,7 +36,7 @@ export class Telemetry {
   );
   readonly #clock: Clock;
   readonly #counters: IntakeCounters;
-  #stopTicking: (() => void) | undefined;
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(clock: Clock, counters: IntakeCounters) {
     this.#clock = clock;
@@ -50,14 +49,14 @@ export class Telemetry {
     this.disk.start();
     this.loopDelay.start();
     this.#tick();
-    this.#stopTicking = repeatAligned(() => this.#tick(), 1_000);
+    this.#timer = setInterval(() => this.#tick(), 1_000).unref();
   }
 
   /** Idempotent. */
   stop(): void {
     this.traffic.stop();
     this.disk.stop();
-    this.#stopTicking?.();
+    clearInterval(this.#timer);
     this.loopDelay.stop();
   }
 

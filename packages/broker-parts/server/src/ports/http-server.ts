@@ -14,7 +14,6 @@ import {
   routeOf,
 } from "@mon/rpc";
 import type { Logger } from "@mon/runtime";
-import { repeatAligned } from "@mon/runtime/internal";
 import { attemptOf, operationOf } from "../rejections/write-attempt.ts";
 import {
   ConnectionLimiter,
@@ -141,10 +140,8 @@ export class HttpServer {
   async listen(address: string, port: number): Promise<number> {
     const taken = await listen(this.#server, { address, port }, this.#deps.logger);
     this.#deps.rpc.start();
-    this.#server.once(
-      "close",
-      repeatAligned(() => this.#heads.sweep(), headSweepIntervalMs),
-    );
+    const sweep = setInterval(() => this.#heads.sweep(), headSweepIntervalMs).unref();
+    this.#server.once("close", () => clearInterval(sweep));
     return taken;
   }
 
