@@ -184,3 +184,21 @@ it("gives each notification Alertmanager's reason", () => {
   expect(reasonAfter("-C")).toBe("all alerts resolved");
   expect(reasonAfter("+A")).toBe("first notification");
 });
+
+it("all messages of an alert have the same start, also if a restart has only an estimate of it", () => {
+  const config = configOf([{ group_wait: "0s", group_interval: "1s" }]);
+  const startsOf = (router: TestRouter): unknown[] =>
+    [...router.step(), ...router.step()].flatMap(({ alerts }) => alerts.map(({ firedAtMs }) => firedAtMs));
+  const before = new TestRouter(config);
+  before.nowMs = 15_000;
+  for (const name of ["+A", "+B"]) before.change(name, { activeAtMs: 0 });
+  expect(startsOf(before)).toEqual([15_000, 15_000]);
+  before.change("-A");
+  expect(startsOf(before)).toEqual([15_000, 15_000]);
+
+  const after = new TestRouter(config, before.log);
+  after.nowMs = 30_000;
+  after.change("+B", { activeAtMs: 0, firedAtMs: 5_000 });
+  after.change("-B");
+  expect(startsOf(after)).toEqual([15_000]);
+});

@@ -1,6 +1,7 @@
 /** The integrations that deliver notifications, for mon's own packages. Callers supply the I/O. */
 
 export { chatServices, createChat } from "../receivers/chat/chat.ts";
+export { refusesContent } from "../receivers/http-post.ts";
 export {
   type GroupNotification,
   type Integration,

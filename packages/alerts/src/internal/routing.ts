@@ -2,7 +2,7 @@
 
 export { agreedLimits } from "../agreed/alerts-command.ts";
 export type { OutgoingAlert } from "../notify/channel.ts";
-export { compareAlerts } from "../notify/channel.ts";
+export { compareAlerts, keyOf } from "../notify/channel.ts";
 export { commonLabels, groupLabelsOf } from "../notify/grouping.ts";
 export { type LogEntry, NotificationLog } from "../notify/notification-log.ts";
 export { compileAlertMatchers, createSilenceFinder } from "../notify/silence.ts";

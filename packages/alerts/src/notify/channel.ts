@@ -9,6 +9,8 @@ import type { LogEntry, NotificationLog } from "./notification-log.ts";
 export interface OutgoingAlert extends Alert {
   /** Whether its state awaits confirmation, such as the first evaluation after a failover. It then causes no notification. */
   readonly isUnready?: boolean;
+  /** Whether the log is known to have all notifications about it. */
+  readonly isLogged?: boolean;
 }
 
 interface ChannelOptions extends GroupingOptions {
@@ -135,14 +137,14 @@ export class Channel {
     const sentAtMs = this.#groups.get(groupLabels.key)?.timer.flushTime(nowMs) ?? nowMs;
     for (const alert of alerts) {
       const alertKey = keyOf(alert);
-      const { activeAtMs } = alert;
+      const { activeAtMs, firedAtMs = activeAtMs } = alert;
       const writtenAtMs = Math.max(
         nowMs,
         activeAtMs,
         (this.#log.get(alertKey, this.#id)?.writtenAtMs ?? -1) + 1,
       );
       const state = alert.state === "resolved" ? "resolved" : "firing";
-      this.#log.add({ alertKey, channel: this.#id, state, activeAtMs, sentAtMs, writtenAtMs });
+      this.#log.add({ alertKey, channel: this.#id, state, activeAtMs, firedAtMs, sentAtMs, writtenAtMs });
       const member = this.#members.get(alertKey);
       if (member !== undefined) this.#reconcile(member, nowMs);
     }
@@ -189,7 +191,7 @@ export class Channel {
     const entry = this.#entryOf(joining);
     // A process that shares no log with this one may have notified an alert that fired for long enough.
     const { isPeriodic, groupWaitMs, hasSharedLog } = this.#options;
-    const mayLackEntry = isNew && (!hasSharedLog || alert.unconfirmed === "restored");
+    const mayLackEntry = isNew && !alert.isLogged && (!hasSharedLog || alert.unconfirmed === "restored");
     const mayBeNotified =
       mayLackEntry && !isPeriodic && firedAtMs !== undefined && resolvedAtMs - firedAtMs > groupWaitMs;
     const needsResolved = entry === undefined ? mayBeNotified : isFiring(entry);
@@ -269,7 +271,7 @@ export class Channel {
       group.timer.skipped(nowMs, isWaiting);
       return undefined;
     }
-    const alerts = [...firing, ...resolved].map(({ alert }) => alert);
+    const alerts = [...firing, ...resolved].map((member) => this.#withKnownStart(member));
     for (const member of resolved) member.mayKnowEnd = true;
     if (group.timer.pending(nowMs) < (conditions.standbyMs?.(group.labels, alerts) ?? 0)) {
       // The sender may deliver this message, and die before its log has reached this broker.
@@ -281,6 +283,13 @@ export class Channel {
       status: firing.length > 0 ? "firing" : "resolved",
       alerts: this.#options.isPeriodic ? alerts.sort(compareAlerts) : alerts,
     };
+  }
+
+  /** Receivers match an alert's messages by the time at which it fired, which a restore from the stored series can only estimate. */
+  #withKnownStart(member: Member): OutgoingAlert {
+    const entry = this.#entryOf(member);
+    const firedAtMs = isFiring(entry) ? entry?.firedAtMs : undefined;
+    return firedAtMs === undefined ? member.alert : { ...member.alert, firedAtMs };
   }
 
   /** Returns the members that a message would have now, and drops the resolved ones that no message will have. */

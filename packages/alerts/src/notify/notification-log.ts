@@ -7,6 +7,8 @@ export interface LogEntry {
   readonly state: "firing" | "assumed" | "resolved";
   /** When the alert had become active. It distinguishes the occurrences of an alert. */
   readonly activeAtMs: number;
+  /** When the receiver was told that the alert had fired. Entries of releases before 0.5.0 lack it. */
+  readonly firedAtMs?: number;
   /** The time from which the group's intervals count. */
   readonly sentAtMs: number;
   /** Orders the entries of an alert and channel. It increases even if clocks differ. */

@@ -52,7 +52,12 @@ export function resultOf(
   }: { isAccepted?: boolean; isRetryable?: boolean } = {},
 ): SendResult {
   if (ok && isAccepted) return { answer };
-  throw new RefusalError(answer, { isRetryable });
+  throw new RefusalError(answer, { isRetryable, isAboutContent: refusesContent(status) });
+}
+
+/** Returns whether an HTTP status says that the body of a request is invalid or too large. */
+export function refusesContent(status: number): boolean {
+  return status === 400 || status === 413 || status === 422;
 }
 
 /** Reads a service's result code, which is a number or a string of digits. @returns undefined for anything else */

@@ -53,6 +53,12 @@ export interface SendResult {
   readonly retry?: SendMessage | undefined;
 }
 
+interface Refusal {
+  readonly pauseMs?: number | undefined;
+  readonly isRetryable?: boolean;
+  readonly isAboutContent?: boolean | undefined;
+}
+
 /** A receiver has refused a message, or the message cannot be built. Errors of other classes are always retryable. */
 export class RefusalError extends Error {
   override readonly name = "RefusalError";
@@ -61,14 +67,14 @@ export class RefusalError extends Error {
   readonly pauseMs: number;
   /** False if the same message would fail again, so that the next attempt should wait for the group's interval. */
   readonly isRetryable: boolean;
+  /** Whether the cause may be the content of some alerts, so that a message without them could be accepted. */
+  readonly isAboutContent?: boolean;
 
-  constructor(
-    message: string,
-    { pauseMs = 0, isRetryable = true }: { pauseMs?: number | undefined; isRetryable?: boolean } = {},
-  ) {
+  constructor(message: string, { pauseMs = 0, isRetryable = true, isAboutContent = false }: Refusal = {}) {
     super(message);
     this.pauseMs = pauseMs;
     this.isRetryable = isRetryable;
+    this.isAboutContent = isAboutContent;
   }
 
   /** Recognizes errors of another copy of this package by their code: npm installs two copies where versions differ. */

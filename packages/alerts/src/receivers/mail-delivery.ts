@@ -29,6 +29,7 @@ export async function deliverMail(
     const problem = tlsProblemOf(error);
     throw new RefusalError(
       shown(problem === undefined ? error.message : `${error.message}; ${advice[problem]}`, server),
+      { isAboutContent: refusesText(error) },
     );
   });
   const rejected = [...earlier, ...result.rejected];
@@ -48,6 +49,11 @@ export async function deliverMail(
 
 function isTemporary({ responseCode = 500 }: SmtpError): boolean {
   return responseCode < 500;
+}
+
+/** A content filter, or a limit on the size, rejects a mail after its text was sent. */
+function refusesText({ command, responseCode = 0 }: SmtpError): boolean {
+  return command === "DATA" && responseCode >= 500;
 }
 
 function tlsProblemOf({ message, command, responseCode }: SmtpError): keyof TlsAdvice | undefined {

@@ -66,7 +66,10 @@ export class NotificationTemplates {
         return execute({ body: template.body, defined: this.#definedFor(template) }, scope);
       } catch (error) {
         if (!(error instanceof TemplateError)) throw error;
-        throw new RefusalError(`${template.field}: ${error.message}`, { isRetryable: false });
+        throw new RefusalError(`${template.field}: ${error.message}`, {
+          isRetryable: false,
+          isAboutContent: error !== template.error,
+        });
       }
     };
   }

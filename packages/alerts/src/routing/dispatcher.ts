@@ -14,7 +14,8 @@ export interface Dispatch {
   /** Identifies the route, the integration and the group, at all brokers. */
   readonly id: string;
   readonly notification: GroupNotification;
-  delivered(): void;
+  /** @param alerts - those that need not be sent again. Default: all. */
+  delivered(alerts?: readonly Alert[]): void;
   failed(isRetryable: boolean): void;
 }
 
@@ -184,7 +185,7 @@ export class Dispatcher {
             routeLabels: route.labels,
             groupIntervalMs: route.groupIntervalMs,
           },
-          delivered: () => channel.delivered(notification, nowMs),
+          delivered: (alerts = notification.alerts) => channel.delivered({ ...notification, alerts }, nowMs),
           failed: (isRetryable) => channel.failed(notification, nowMs, isRetryable),
         };
       });
@@ -269,8 +270,8 @@ export class Dispatcher {
  * An alert's own state says only that all receivers of that time were notified. It replaces a missing log, such as after an upgrade,
  * and must not apply to receivers that are added later.
  */
-function withoutNotificationState(alert: Alert): Alert {
-  return { ...alert, notifiedAtMs: undefined, ...(alert.state === "resolved" && { firedAtMs: undefined }) };
+function withoutNotificationState(alert: Alert): OutgoingAlert {
+  return { ...alert, notifiedAtMs: undefined, isLogged: true };
 }
 
 function shortHash(text: string): string {

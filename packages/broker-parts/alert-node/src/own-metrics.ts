@@ -5,13 +5,15 @@ import { hostUpName } from "./host-states.ts";
 
 /** How long samples are kept. The starter rules look back 40 minutes. */
 const keptMs = 3_600_000;
+/** A timer may run slightly before its time, which is no change of the clock. */
+const clockStepMsMin = 1_000;
 
 /**
  * The metrics of this broker as series, for rules about the broker itself. They are kept in memory, so that an alert about the store
  * does not need the store.
  */
 export class OwnMetrics {
-  readonly store: MemoryRuleStore = new MemoryRuleStore();
+  #store = new MemoryRuleStore();
   readonly #registry: Pick<Registry, "getMetricsAsJSON">;
   readonly #instance: string;
   /** The series of the last sample, by the key of their labels. */
@@ -24,21 +26,31 @@ export class OwnMetrics {
     this.#instance = instance;
   }
 
+  get store(): MemoryRuleStore {
+    return this.#store;
+  }
+
   /** Samples the registry, once per timestamp however many rules ask for it. */
-  async sample(atMs: number): Promise<void> {
+  async sample(atMs: number, nowMs: number): Promise<void> {
+    // After the clock was set back, rules would see no current values, and would later see the old ones again.
+    if (nowMs < this.#last.atMs - clockStepMsMin) {
+      this.#store = new MemoryRuleStore();
+      this.#last.atMs = Number.NEGATIVE_INFINITY;
+    }
     if (atMs > this.#last.atMs) this.#last = { atMs, done: this.#sample(atMs) };
     await this.#last.done;
   }
 
   async #sample(atMs: number): Promise<void> {
+    const store = this.#store;
     const samples = await samplesOfMetrics(this.#registry, this.#instance);
     const series = new Map(samples.map(({ labels }) => [labels.key, labels]));
     // Without a stale marker, an alert about a series that is gone would last for the lookback period.
     for (const [key, labels] of this.#series)
       if (!series.has(key)) samples.push({ labels, value: undefined });
     this.#series = series;
-    await this.store.write(samples, atMs);
-    this.store.forgetBefore(atMs - keptMs);
+    await store.write(samples, atMs);
+    store.forgetBefore(atMs - keptMs);
   }
 }
 

@@ -31,8 +31,8 @@ export class StarterRuleStore implements RuleStore {
   }
 
   async query(query: string, atMs: number): Promise<RuleAnswer> {
-    const { metrics } = this.#deps;
-    await metrics.sample(atMs);
+    const { metrics, clock } = this.#deps;
+    await metrics.sample(atMs, clock.now());
     return await metrics.store.query(query, atMs);
   }
 

@@ -14,6 +14,8 @@ export interface ChatError {
   readonly advice: string;
   /** For a rate limit error, how long to stop sending to the bot. */
   readonly pauseMs?: number;
+  /** Whether the service objects to the text. Default: false. */
+  readonly isAboutContent?: boolean;
 }
 
 /** The protocol of a chat service's incoming webhooks. */

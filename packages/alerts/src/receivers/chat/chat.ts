@@ -1,4 +1,4 @@
-import { postJson } from "../http-post.ts";
+import { postJson, refusesContent } from "../http-post.ts";
 import { RefusalError, type SendMessage } from "../integration.ts";
 import type { IntegrationDeps } from "../transport.ts";
 import type { ChatBot, ChatService } from "./chat-service.ts";
@@ -27,6 +27,7 @@ export function createChat(
     const error = service.errors.get(code);
     throw new RefusalError(error === undefined ? answer : `${answer}; ${error.advice}`, {
       pauseMs: error?.pauseMs,
+      isAboutContent: error === undefined ? refusesContent(response.status) : error.isAboutContent,
     });
   };
 }

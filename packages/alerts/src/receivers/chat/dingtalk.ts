@@ -9,6 +9,7 @@ const throttled: ChatError = {
 const unknownToken: ChatError = { advice: "check the access token in alerts.dingtalk.url" };
 const rejectedContent: ChatError = {
   advice: "DingTalk's content filter rejects a link or a word: check the alert's annotations",
+  isAboutContent: true,
 };
 
 /** Custom bots of DingTalk: https://open.dingtalk.com/document/orgapp/custom-robots-send-group-messages */

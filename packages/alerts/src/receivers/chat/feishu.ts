@@ -15,7 +15,7 @@ export const feishu: ChatService = {
   // The limit is 20 KB for the whole body.
   textBytesMax: 19_000,
   errors: new Map([
-    [badRequestCode, { advice: "Feishu could not read the request" }],
+    [badRequestCode, { advice: "Feishu could not read the request", isAboutContent: true }],
     [throttledCode, { advice: "Feishu limits the rate of messages", pauseMs: 60_000 }],
     [19_001, { advice: "check the token in alerts.feishu.url" }],
     [19_021, { advice: "check alerts.feishu.secret and the broker's clock" }],

@@ -1,5 +1,5 @@
 import type { IntegrationKind } from "../config-entry.ts";
-import { resultOf } from "../http-post.ts";
+import { refusesContent, resultOf } from "../http-post.ts";
 import { RefusalError } from "../integration.ts";
 import { basicMarkdown } from "../markup.ts";
 import { truncateBytes } from "../truncate.ts";
@@ -30,7 +30,10 @@ export const msteams: IntegrationKind = {
       // A connector reports the errors of Teams in the body of a successful response.
       const status = Number(/returned HTTP error (\d+)/.exec(response.text)?.[1]);
       if (status > 0)
-        throw new RefusalError(response.answer, { isRetryable: status === 429 || status >= 500 });
+        throw new RefusalError(response.answer, {
+          isRetryable: status === 429 || status >= 500,
+          isAboutContent: refusesContent(status),
+        });
       return resultOf(response);
     };
   },

@@ -58,12 +58,19 @@ export const slack: IntegrationKind = {
   },
 };
 
+/** The errors with which the Web API refuses what a message says. */
+const contentErrors = /^(invalid_(attachments|blocks)|msg_too_long|no_text|too_many_attachments)/;
+
 /** The status is no proof, because a mistyped URL redirects to a web page. Rocket.Chat confirms with `success`. */
 function confirmed(response: JsonResponse): SendResult {
   const { answer } = resultOf(response);
   const { text, json, headers } = response;
   if (text.trim() === "ok" || (json.ok ?? json.success) === true) return { answer };
-  if (json.ok === false) throw new RefusalError(answer, { isRetryable: false });
+  if (json.ok === false)
+    throw new RefusalError(answer, {
+      isRetryable: false,
+      isAboutContent: contentErrors.test(String(json.error)),
+    });
   // JSON that breaks off is a failure of the connection, and not of the message.
   const isRetryable = String(headers["content-type"]).startsWith("application/json") && !/\}\s*$/.test(text);
   throw new RefusalError(`${answer}; expected the response "ok": check api_url`, { isRetryable });

@@ -1,8 +1,9 @@
 import { createHmac } from "node:crypto";
-import { webhookMessage } from "../../notify/webhook-message.ts";
+import { type WebhookMessage, webhookMessage } from "../../notify/webhook-message.ts";
 import { WebhookTemplate } from "../../notify/webhook-template.ts";
+import { TemplateError } from "../../template/template-error.ts";
 import type { IntegrationKind } from "../config-entry.ts";
-import { type JsonResponse, postJson, resultCodeOf, resultOf } from "../http-post.ts";
+import { type JsonResponse, postJson, refusesContent, resultCodeOf, resultOf } from "../http-post.ts";
 import { RefusalError, type SendMessage } from "../integration.ts";
 import { readPayload } from "../payload.ts";
 import type { HttpCredentials, IntegrationDeps } from "../transport.ts";
@@ -47,7 +48,7 @@ export function createWebhook(
     const body =
       bodyFile === undefined
         ? JSON.stringify(message)
-        : new WebhookTemplate(await transport.readText(bodyFile)).render(message, transport.now());
+        : rendered(new WebhookTemplate(await transport.readText(bodyFile)), message, transport.now());
     const headers = secret === undefined ? {} : signed(secret, body, transport.now());
     const secrets = [secret, headers["x-mon-signature"]];
     const response = await postJson(
@@ -57,9 +58,18 @@ export function createWebhook(
     );
     const { ok, status, answer } = response;
     if (status === 401) throw new RefusalError(`${answer}; check the credentials in alerts.webhook`);
-    if (!ok || hasErrorCode(response, url)) throw new RefusalError(answer);
+    if (!ok || hasErrorCode(response, url))
+      throw new RefusalError(answer, { isAboutContent: refusesContent(status) });
     return { answer };
   };
+}
+
+function rendered(template: WebhookTemplate, message: WebhookMessage, nowMs: number): string {
+  try {
+    return template.render(message, nowMs);
+  } catch (error) {
+    throw error instanceof TemplateError ? new RefusalError(error.message, { isAboutContent: true }) : error;
+  }
 }
 
 /** DingTalk and WeCom refuse with HTTP 200 and `errcode`. Feishu does so with `code`, which other receivers use for success. */

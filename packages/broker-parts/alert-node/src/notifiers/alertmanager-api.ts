@@ -1,4 +1,9 @@
-import type { HttpRequest, HttpResponse } from "@mon/alerts/internal/receivers";
+import {
+  type HttpRequest,
+  type HttpResponse,
+  RefusalError,
+  refusesContent,
+} from "@mon/alerts/internal/receivers";
 import type { AlertmanagerAuthConfig } from "@mon/config";
 import type { HttpClientConfig } from "@mon/http-client";
 import { sendRequest } from "./http-client.ts";
@@ -37,6 +42,7 @@ export async function callAlertmanager(baseUrl: string, call: AlertmanagerCall):
       signal,
     );
     if (response.ok) return response;
+    if (refusesContent(response.status)) throw new RefusalError(response.answer, { isAboutContent: true });
     if (http !== undefined) throw new Error(response.answer);
     if (response.status === 401) throw new Error(`${response.answer}; check alerts.alertmanagerAuth`);
     const location = redirectOf(response, method);

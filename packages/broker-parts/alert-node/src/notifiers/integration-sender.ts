@@ -9,6 +9,7 @@ import type { Dispatch, Dispatcher } from "@mon/alerts/internal/routing";
 import { type Clock, monotonicNow } from "@mon/base";
 import { RateLimiter } from "./rate-limiter.ts";
 import { type AlertSnapshot, type Delivery, deliveredAlert, type Receiver, reasonOf } from "./receiver.ts";
+import { outcomeOf, RefusedAlerts, type SendOutcome } from "./refused-alerts.ts";
 
 /** The dependencies of an {@link IntegrationSender}. */
 export interface IntegrationSenderDeps {
@@ -20,7 +21,7 @@ export interface IntegrationSenderDeps {
 
 type Message = Pick<Dispatch, "id" | "notification">;
 
-/** A message that some of its recipients have rejected temporarily. */
+/** A message that some of its recipients have rejected temporarily, or the alerts that were refused from a message. */
 interface Deferred extends Message {
   readonly send: SendMessage;
   readonly dueAtMs: number;
@@ -29,6 +30,7 @@ interface Deferred extends Message {
 
 interface Attempt {
   readonly delivery: Delivery;
+  readonly outcome: SendOutcome;
   /** Sends to the recipients that were rejected temporarily. */
   readonly retry?: SendMessage | undefined;
   readonly isRetryable?: boolean;
@@ -36,8 +38,8 @@ interface Attempt {
 
 /** The delays before each retry of a {@link Deferred} message. They outlast the greylisting of mail servers. */
 const deferredWaitsMs = [60_000, 300_000, 900_000, 1_800_000];
-/** A test notification waits at most this long for a rate limit. If it would have to wait longer, it fails. */
-const testWaitMsMax = 3_000;
+/** A test notification, or a part of a message, waits at most this long for a rate limit. If it would have to wait longer, it fails. */
+const waitMsMax = 3_000;
 /** Messages that have waited this long behind others are planned again, because another broker may have sent them meanwhile. */
 const plannedMsMax = 5_000;
 /** A request that takes longer than this continues in the background, so that it does not delay the other groups for minutes. */
@@ -52,6 +54,7 @@ export class IntegrationSender implements Receiver {
   readonly #limiter: RateLimiter;
   /** Deferred messages by id. A newer message for the group replaces the deferred one. */
   readonly #deferred = new Map<string, Deferred>();
+  readonly #refused = new RefusedAlerts();
   #integration: Integration;
   /** The ids of the messages that are due and not yet sent, in the order in which they became due. */
   #queue = new Set<string>();
@@ -111,9 +114,6 @@ export class IntegrationSender implements Receiver {
   }
 
   async sendTest(alert: Alert, signal: AbortSignal): Promise<Delivery> {
-    const { waitMs } = this.#limiter;
-    if (waitMs > 0 && waitMs <= testWaitMsMax)
-      await new Promise<void>((resolve) => this.#deps.clock.setTimeout(resolve, waitMs));
     const notification: GroupNotification = {
       receiver: this.#receiver,
       groupKey: `{}:${alert.labels}`,
@@ -123,9 +123,8 @@ export class IntegrationSender implements Receiver {
       alerts: [alert],
     };
     const message = { id: "test", notification };
-    if (waitMs <= testWaitMsMax)
-      return (await this.#attempt(this.#integration.send, message, signal)).delivery;
-    const answer = `not sent because of the rate limit: try again in ${Math.ceil(waitMs / 1_000)} s`;
+    if (await this.#hasTurn()) return (await this.#attempt(this.#integration.send, message, signal)).delivery;
+    const answer = `not sent because of the rate limit: try again in ${Math.ceil(this.#limiter.waitMs / 1_000)} s`;
     return { ...this.#deliveryOf(message), answer };
   }
 
@@ -138,19 +137,68 @@ export class IntegrationSender implements Receiver {
   }
 
   async #send(dispatch: Dispatch, signal: AbortSignal): Promise<void> {
-    this.#queue.delete(dispatch.id);
-    this.#sending.add(dispatch.id);
+    const { id, notification } = dispatch;
+    const { alerts } = notification;
+    this.#queue.delete(id);
+    this.#sending.add(id);
     const {
       delivery,
+      outcome,
       retry,
       isRetryable = true,
     } = await this.#attempt(this.#integration.send, dispatch, signal);
-    if (delivery.delivered) dispatch.delivered();
-    else dispatch.failed(isRetryable);
     this.#isFailing = !delivery.delivered;
-    this.#sending.delete(dispatch.id);
-    this.#defer(dispatch, retry, 0);
     this.#ended.push(delivery);
+    this.#defer(dispatch, retry, 0);
+    if (outcome === "accepted") {
+      this.#refused.accepted(alerts);
+      dispatch.delivered();
+    } else if (outcome === "failed" || !(await this.#sendInParts(dispatch, signal)))
+      dispatch.failed(isRetryable);
+    this.#sending.delete(id);
+  }
+
+  /**
+   * Sends a refused message without the alerts that cause the refusal. These are deferred, and are otherwise sent only with the
+   * group's next message, so that they cause no duplicates of the others.
+   *
+   * @returns whether any part was accepted
+   */
+  async #sendInParts(dispatch: Dispatch, signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#deps;
+    const { send } = this.#integration;
+    // Each part has the status of the whole group, because a resolved one would close the group's incident.
+    const messageOf = (alerts: readonly Alert[]): Message => ({
+      id: dispatch.id,
+      notification: { ...dispatch.notification, alerts },
+    });
+    const attempts: Attempt[] = [];
+    const sendPart = async (alerts: readonly Alert[]): Promise<SendOutcome> => {
+      if (!(await this.#hasTurn())) return "failed";
+      attempts.push(await this.#attempt(send, messageOf(alerts), signal));
+      return attempts.at(-1)!.outcome;
+    };
+    const { accepted, refused } = await this.#refused.separate(
+      dispatch.notification.alerts,
+      sendPart,
+      clock.now(),
+    );
+    const deliveries = attempts.map(({ delivery }) => delivery);
+    // The failures come last, so that the status shows them.
+    this.#ended.push(...deliveries.sort((a, b) => Number(b.delivered) - Number(a.delivered)));
+    if (accepted.length === 0) return false;
+    this.#isFailing = false;
+    dispatch.delivered([...accepted, ...refused]);
+    if (refused.length > 0) this.#defer(messageOf(refused), send, 0);
+    return true;
+  }
+
+  /** Waits for the rate limit, unless that takes long. @returns whether a message may be sent */
+  async #hasTurn(): Promise<boolean> {
+    const { waitMs } = this.#limiter;
+    if (waitMs > 0 && waitMs <= waitMsMax)
+      await new Promise<void>((resolve) => this.#deps.clock.setTimeout(resolve, waitMs));
+    return waitMs <= waitMsMax;
   }
 
   /** Puts the groups that have waited first, so that groups that change often cannot starve them. */
@@ -193,11 +241,11 @@ export class IntegrationSender implements Receiver {
         partial = false,
         retry,
       } = await this.#limiter.count(() => send(message.notification, signal));
-      return { delivery: { ...failed, delivered: true, partial, answer }, retry };
+      return { delivery: { ...failed, delivered: true, partial, answer }, outcome: "accepted", retry };
     } catch (error) {
       const { pauseMs = 0, isRetryable = true } = error instanceof RefusalError ? error : {};
       if (pauseMs > 0) this.#limiter.pause(pauseMs);
-      return { delivery: { ...failed, answer: reasonOf(error) }, isRetryable };
+      return { delivery: { ...failed, answer: reasonOf(error) }, outcome: outcomeOf(error), isRetryable };
     }
   }
 

@@ -54,10 +54,12 @@ export function alertFromMessage(message: AlertMessage): Alert {
   };
 }
 
-export function entryMessage({ activeAtMs, sentAtMs, writtenAtMs, ...rest }: LogEntry): NotificationLogEntry {
+export function entryMessage(entry: LogEntry): NotificationLogEntry {
+  const { activeAtMs, firedAtMs = 0, sentAtMs, writtenAtMs, ...rest } = entry;
   return create(NotificationLogEntrySchema, {
     ...rest,
     activeAtMs: BigInt(activeAtMs),
+    firedAtMs: BigInt(firedAtMs),
     sentAtMs: BigInt(sentAtMs),
     writtenAtMs: BigInt(writtenAtMs),
   });
@@ -71,6 +73,7 @@ export function entriesFrom(given: readonly Partial<Record<keyof LogEntry, unkno
       activeAtMs: Number(entry.activeAtMs),
       sentAtMs: Number(entry.sentAtMs),
       writtenAtMs: Number(entry.writtenAtMs),
+      ...(Number(entry.firedAtMs) > 0 && { firedAtMs: Number(entry.firedAtMs) }),
     };
     if (typeof alertKey !== "string" || typeof channel !== "string" || state === undefined) return [];
     return Object.values(times).every(Number.isSafeInteger) ? [{ alertKey, channel, state, ...times }] : [];

@@ -77,6 +77,8 @@ export interface MockService extends Disposable {
     readonly body: string;
   }[];
   response: MockResponse;
+  /** Returns another response for a request's body, if any. */
+  responseTo?: (body: string) => MockResponse | undefined;
 }
 
 /** An HTTP server on loopback that records requests, and gives each the response that is set. */
@@ -88,7 +90,8 @@ export async function startMockService(body: string, port = 0): Promise<MockServ
       headers: request.headers,
       body: Buffer.concat(await request.toArray()).toString(),
     });
-    response.writeHead(mock.response.status ?? 200, mock.response.headers).end(mock.response.body);
+    const given = mock.responseTo?.(requests.at(-1)!.body) ?? mock.response;
+    response.writeHead(given.status ?? 200, given.headers).end(given.body);
   });
   await once(server.listen(port, "127.0.0.1"), "listening");
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
