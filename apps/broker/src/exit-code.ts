@@ -6,7 +6,7 @@ export const ExitCode = {
   portUnavailable: 69,
   /** An internal error occurred, or the shutdown did not complete. */
   broken: 70,
-  /** The data directory is locked, or cannot be written. */
+  /** The data directory is locked, cannot be written, or has data of a newer release. */
   dataUnusable: 73,
   /** The configuration is invalid. */
   configInvalid: 78,

@@ -2,6 +2,7 @@
 import { hostname } from "node:os";
 import { resolve } from "node:path";
 import { checkAlertRouting } from "@mon/alert-node";
+import { isNewerVersion } from "@mon/base";
 import { formatHostAndPort } from "@mon/base/address";
 import { originOf } from "@mon/cluster";
 import { ClusterStartError, configuredRing, IdentityFile, readPeerTls } from "@mon/cluster-node";
@@ -218,13 +219,25 @@ function stopOnSignal(broker: Broker, local: LocalConfig, logger: Logger): void 
 function fail(error: unknown, length?: "one line"): never {
   const code = exitCode(error);
   const isBug = code === ExitCode.broken && length === undefined;
-  const text = error instanceof Error ? (isBug && error.stack) || error.message : String(error);
-  process.stderr.write(`mon-broker: ${text}\n`);
+  process.stderr.write(`mon-broker: ${textOf(error, isBug)}\n`);
   process.exit(code);
+}
+
+function textOf(error: unknown, hasStack: boolean): string {
+  if (!isStateMachineFailure(error))
+    return error instanceof Error ? (hasStack && error.stack) || error.message : String(error);
+  const what = isNewerVersion(error.cause) ? "has data of a newer release" : "cannot be applied";
+  return `the cluster's log ${what}: ${textOf(error.cause ?? error.message, hasStack)}`;
+}
+
+/** Raft wraps what a state machine throws, so the reason is the cause of such an error. */
+function isStateMachineFailure(error: unknown): error is RaftError {
+  return error instanceof RaftError && error.code === "RAFT_FSM_FAILED";
 }
 
 function exitCode(error: unknown): ExitCode {
   if (error instanceof ConfigError) return ExitCode.configInvalid;
+  if (isNewerVersion(isStateMachineFailure(error) ? error.cause : error)) return ExitCode.dataUnusable;
   if (error instanceof StoreError) return ExitCode.dataUnusable;
   if (error instanceof ClusterStartError)
     return error.fault === "data" ? ExitCode.dataUnusable : ExitCode.configInvalid;

@@ -59,7 +59,8 @@ export class MulticastSocket {
     receiver.on("error", (error) => this.#failed(this.#group, error));
     receiver.unref();
     await this.#refresh();
-    this.#timer = setInterval(() => void this.#refresh(), refreshEveryMs);
+    // Listing the interfaces fails while the process has no free file descriptor. The known ones then stay in use.
+    this.#timer = setInterval(() => void this.#refresh().catch(() => {}), refreshEveryMs);
     this.#timer.unref();
     return this.#port;
   }

@@ -1,3 +1,4 @@
+import { asNewerVersion } from "@mon/base";
 import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
 
@@ -79,8 +80,10 @@ export function decodeAlertsCommand(
   }
   const { version, atMs, change } = json;
   if (typeof version === "number" && version > alertsCommandVersion) {
-    throw new Error(
-      `a newer broker wrote a command of version ${version}, and this one reads ${alertsCommandVersion}: upgrade this broker`,
+    throw asNewerVersion(
+      new Error(
+        `a newer broker wrote a command of version ${version}, and this one reads ${alertsCommandVersion}: upgrade this broker`,
+      ),
     );
   }
   if (!Number.isSafeInteger(atMs)) return "expected a time";

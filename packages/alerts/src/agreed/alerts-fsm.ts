@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { asNewerVersion } from "@mon/base";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import type { Acknowledgement } from "../notify/acknowledgement.ts";
 import type { Silence } from "../notify/silence.ts";
@@ -121,8 +122,10 @@ export class AlertsFsm implements FSM<AlertsOutcome> {
   #load(text: string): void {
     const { version, silences, rules, acknowledgements = [] }: Snapshot = Object(JSON.parse(text));
     if (version > snapshotVersion) {
-      throw new RangeError(
-        `a newer version wrote this snapshot of alerts (${version}, and this one reads ${snapshotVersion}): upgrade this broker`,
+      throw asNewerVersion(
+        new RangeError(
+          `a newer version wrote this snapshot of alerts (${version}, and this one reads ${snapshotVersion}): upgrade this broker`,
+        ),
       );
     }
     if (version !== snapshotVersion || ![silences, rules, acknowledgements].every(Array.isArray))

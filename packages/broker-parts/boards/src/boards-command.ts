@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { asNewerVersion } from "@mon/base";
 import { z } from "zod";
 import { type BoardContent, contentSchema } from "./board.ts";
 
@@ -62,8 +63,10 @@ export function decodeBoardsCommand(bytes: Uint8Array): BoardsCommand | undefine
     return undefined;
   }
   if (typeof json.version === "number" && json.version > commandVersion) {
-    throw new Error(
-      `a newer broker wrote a command of version ${json.version}, and this one reads ${commandVersion}: upgrade this broker`,
+    throw asNewerVersion(
+      new Error(
+        `a newer broker wrote a command of version ${json.version}, and this one reads ${commandVersion}: upgrade this broker`,
+      ),
     );
   }
   return commandSchema.safeParse(json).data;

@@ -1,3 +1,4 @@
+import { asNewerVersion } from "@mon/base";
 import { z } from "zod";
 import { type Board, type BoardContent, boardLimits, contentProblem, contentSchema } from "./board.ts";
 import type { BoardsCommand } from "./boards-command.ts";
@@ -100,8 +101,10 @@ export function decodeBoards(text: string): BoardsState {
     throw new RangeError("the boards are not valid JSON", { cause });
   }
   if (typeof json.version === "number" && json.version > formatVersion) {
-    throw new RangeError(
-      `the boards have format ${json.version}, and this broker reads ${formatVersion}: upgrade this broker`,
+    throw asNewerVersion(
+      new RangeError(
+        `the boards have format ${json.version}, and this broker reads ${formatVersion}: upgrade this broker`,
+      ),
     );
   }
   const { data, error } = stateSchema.safeParse(json);

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { asNewerVersion } from "@mon/base";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { isOver, type ScalingAction } from "./scaling-action.ts";
 import { decodeScalingCommand, type ScalingCommand, scalingCommandVersion } from "./scaling-command.ts";
@@ -59,8 +60,10 @@ export class ScalingFsm implements FSM<ScalingOutcome> {
       const decoded = decodeScalingCommand(data);
       switch (decoded.is) {
         case "newer":
-          throw new Error(
-            `a newer broker wrote a command of version ${decoded.version}, and this one reads ${scalingCommandVersion}: upgrade this broker`,
+          throw asNewerVersion(
+            new Error(
+              `a newer broker wrote a command of version ${decoded.version}, and this one reads ${scalingCommandVersion}: upgrade this broker`,
+            ),
           );
         case "malformed":
           return { ok: false, reason: decoded.reason };
@@ -96,8 +99,10 @@ export class ScalingFsm implements FSM<ScalingOutcome> {
     // Written by `encoded`; Raft has verified its checksum.
     const snapshot = JSON.parse(Buffer.concat(parts).toString()) as { version: number; state: ScalingState };
     if (!(snapshot.version <= snapshotVersion))
-      throw new RangeError(
-        `a newer version wrote this snapshot of scaling (${snapshot.version}, and this one reads ${snapshotVersion}): upgrade this broker`,
+      throw asNewerVersion(
+        new RangeError(
+          `a newer version wrote this snapshot of scaling (${snapshot.version}, and this one reads ${snapshotVersion}): upgrade this broker`,
+        ),
       );
     this.#replace(snapshot.state);
   }

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { asNewerVersion } from "@mon/base";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { type HostRecord, recordOfRow, rowOf } from "./host-record.ts";
 import { decodeHostsCommand, hostsCommandVersion } from "./hosts-command.ts";
@@ -84,8 +85,10 @@ export class HostsFsm implements FSM<HostsOutcome> {
     const [head = "", ...lines] = Buffer.concat(parts).toString().trimEnd().split("\n");
     const { version } = JSON.parse(head) as { version: number };
     if (!(version <= snapshotVersion))
-      throw new RangeError(
-        `a newer version wrote this snapshot of hosts (${version}, and this one reads ${snapshotVersion}): upgrade this broker`,
+      throw asNewerVersion(
+        new RangeError(
+          `a newer version wrote this snapshot of hosts (${version}, and this one reads ${snapshotVersion}): upgrade this broker`,
+        ),
       );
     const hosts = new Map<string, Agreed>();
     let sum = 0n;
@@ -112,8 +115,10 @@ export class HostsFsm implements FSM<HostsOutcome> {
     const decoded = decodeHostsCommand(data);
     switch (decoded.is) {
       case "newer":
-        throw new Error(
-          `a newer broker wrote a command of version ${decoded.version}, and this one reads ${hostsCommandVersion}: upgrade this broker`,
+        throw asNewerVersion(
+          new Error(
+            `a newer broker wrote a command of version ${decoded.version}, and this one reads ${hostsCommandVersion}: upgrade this broker`,
+          ),
         );
       case "malformed":
         return { ok: false, reason: decoded.reason };

@@ -63,8 +63,10 @@ export class FsmParts<Result> implements FSM<Result> {
       for (let piece = firstPiece(rest); piece !== undefined; piece = firstPiece(rest)) {
         const pieces = parts[piece.place];
         if (pieces === undefined)
-          throw new RangeError(
-            `the snapshot has a part ${piece.place}, and this version has ${parts.length} parts: upgrade this node`,
+          throw asNewerVersion(
+            new RangeError(
+              `the snapshot has a part ${piece.place}, and this version has ${parts.length} parts: upgrade this node`,
+            ),
           );
         pieces.push(piece.bytes);
         rest = rest.subarray(headBytes + piece.bytes.length);
@@ -83,8 +85,10 @@ export class FsmParts<Result> implements FSM<Result> {
   #ownOf(own: readonly Entry[][], { data, index }: Entry): Entry[] {
     const entries = own[data[0] ?? -1];
     if (entries !== undefined) return entries;
-    throw new Error(
-      `entry ${index} is for part ${data[0]}, and this version has ${own.length} parts: a newer version wrote it, upgrade this node`,
+    throw asNewerVersion(
+      new Error(
+        `entry ${index} is for part ${data[0]}, and this version has ${own.length} parts: a newer version wrote it, upgrade this node`,
+      ),
     );
   }
 }
@@ -116,4 +120,9 @@ function joined(a: Uint8Array, b: Uint8Array): Uint8Array {
 
 async function* each(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array, void> {
   yield* chunks;
+}
+
+/** Lets callers tell data of a newer version from a bug. This package does not depend on `@mon/base`, which has the same code. */
+function asNewerVersion(error: Error): Error {
+  return Object.assign(error, { code: "NEWER_VERSION" });
 }

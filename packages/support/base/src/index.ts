@@ -11,4 +11,5 @@ export { closestNames } from "./closest-names.ts";
 export { copyBytes, copyWords, Memory } from "./copy-bytes.ts";
 export { type DurationOptions, durationUnits, formatDuration, parseDuration } from "./duration.ts";
 export { freeBuffer, freeIfWhole } from "./free-buffer.ts";
+export { asNewerVersion, isNewerVersion } from "./newer-version.ts";
 export { sleep } from "./sleep.ts";

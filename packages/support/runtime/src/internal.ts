@@ -1,4 +1,5 @@
 /** These exports are for the other packages of mon, and are not part of the API. */
 
 export { JsonFile } from "./json-file.ts";
+export { residentMemoryBytes } from "./memory-limit.ts";
 export { durableWriter, replaceFile } from "./write-durably.ts";

@@ -14,6 +14,18 @@ export function privateMemoryBytes(): number {
   try {
     return 1_024 * Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))![1]);
   } catch {
-    return process.memoryUsage.rss();
+    return residentMemoryBytes();
   }
+}
+
+let lastResidentBytes = 0;
+
+/** Returns the resident memory of this process. Measuring needs a file descriptor, and without one it returns the last result. */
+export function residentMemoryBytes(): number {
+  try {
+    lastResidentBytes = process.memoryUsage.rss();
+  } catch {
+    // An outdated figure is better than a failure of the heartbeat or the timer that asks for it.
+  }
+  return lastResidentBytes;
 }

@@ -173,7 +173,9 @@ function pathIn(dataDir: string): string {
 function read(path: string): ClusterIdentity | undefined {
   if (!existsSync(path)) return undefined;
   try {
-    const { version: _, ...identity } = schema.parse(JSON.parse(readFileSync(path, "utf8")));
+    const json: unknown = JSON.parse(readFileSync(path, "utf8"));
+    if (Object(json).version > 1) throw new RangeError("a newer release wrote it: upgrade this broker");
+    const { version: _, ...identity } = schema.parse(json);
     return identity;
   } catch (cause) {
     throw new ClusterStartError(

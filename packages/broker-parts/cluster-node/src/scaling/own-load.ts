@@ -10,6 +10,7 @@ import {
   type RollingLatency,
   RollingRate,
 } from "@mon/runtime";
+import { residentMemoryBytes } from "@mon/runtime/internal";
 import type { Registry } from "prom-client";
 
 /** The dependencies of {@link OwnLoad}. */
@@ -79,7 +80,7 @@ export class OwnLoad {
     const { count, p95Ms } = ackLatency.summary();
     const { cpu } = this;
     return {
-      memory: process.memoryUsage.rss() / memoryLimitBytes(),
+      memory: residentMemoryBytes() / memoryLimitBytes(),
       agentConnections: connections(),
       ...(cpu !== undefined && { cpu }),
       ...(count > 0 && { ackP95Ms: p95Ms }),

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
+import { asNewerVersion } from "@mon/base";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { z } from "zod";
 import { type Claim, electionLimits, evictGroup, type Term, withClaim } from "./terms.ts";
@@ -27,10 +28,15 @@ export function encodeClaims(claims: readonly Claim[]): Uint8Array {
 
 /** @throws {RangeError} for anything but the result of {@link encodeClaims} */
 export function decodeClaims(encoded: Uint8Array | string): Claim[] {
+  let json: unknown;
   try {
-    return claimsSchema.parse(JSON.parse(Buffer.from(encoded).toString())).claims;
+    json = JSON.parse(Buffer.from(encoded).toString());
+    return claimsSchema.parse(json).claims;
   } catch (cause) {
-    throw new RangeError("the elections of HA pairs are malformed, or a newer release wrote them", { cause });
+    const error = new RangeError("the elections of HA pairs are malformed, or a newer release wrote them", {
+      cause,
+    });
+    throw Object(json).version > 1 ? asNewerVersion(error) : error;
   }
 }
 

@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { asNewerVersion } from "@mon/base";
 import type { Entry, FSM, FsmSnapshot } from "@mon/raft";
 import { applyCommand } from "./apply-command.ts";
 import { type ClusterState, decodeState, emptyClusterState, encodeState } from "./cluster-state.ts";
@@ -82,7 +83,9 @@ export class ClusterFsm implements FSM<ClusterOutcome> {
 }
 
 function newerVersion(version: number): Error {
-  return new Error(
-    `the brokers of the cluster use commands of version ${version}, which this one does not know: upgrade it`,
+  return asNewerVersion(
+    new Error(
+      `the brokers of the cluster use commands of version ${version}, which this one does not know: upgrade it`,
+    ),
   );
 }

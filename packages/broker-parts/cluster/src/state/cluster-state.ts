@@ -1,3 +1,4 @@
+import { asNewerVersion } from "@mon/base";
 import type { RingParameters } from "@mon/hashring";
 import { agreedCommandVersion, commandVersion } from "./command-version.ts";
 import type { Member } from "./member.ts";
@@ -234,7 +235,8 @@ export function decodeState(bytes: Uint8Array, knownVersion: number = commandVer
     value !== null && typeof value === "object" && Array.isArray(value.map) ? new Map(value.map) : value,
   ) as { version: number; state: ClusterState };
   if (image.version > knownVersion || typeof image.state !== "object") {
-    throw new RangeError(`expected a state of version ${knownVersion} at most, got ${image.version}`);
+    const error = new RangeError(`expected a state of version ${knownVersion} at most, got ${image.version}`);
+    throw image.version > knownVersion ? asNewerVersion(error) : error;
   }
   return { ...emptyClusterState, ...image.state };
 }

@@ -1,3 +1,4 @@
+import { asNewerVersion } from "@mon/base";
 import * as z from "zod";
 import { type VersionDraft, versionLimits } from "./version.ts";
 
@@ -76,8 +77,8 @@ export function decodeVersionsCommand(bytes: Uint8Array): VersionsCommand | stri
     return "the command is not JSON";
   }
   if (typeof json.format === "number" && json.format > format)
-    throw new Error(
-      `a newer broker wrote a configuration command of format ${json.format}: upgrade this broker`,
+    throw asNewerVersion(
+      new Error(`a newer broker wrote a configuration command of format ${json.format}: upgrade this broker`),
     );
   const { data, error } = commandSchema.safeParse(json.command);
   return data ?? `${String(error.issues[0]?.path.at(-1) ?? "command")}: ${error.issues[0]?.message}`;

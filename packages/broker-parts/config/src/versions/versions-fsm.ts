@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { asNewerVersion } from "@mon/base";
 import { decodeVersionsCommand } from "./command.ts";
 import { nextState, noVersions, type VersionsState } from "./versions-state.ts";
 
@@ -45,8 +46,8 @@ export class VersionsFsm {
     const text = Buffer.concat(parts).toString();
     const { format, state } = text === "" ? { format: snapshotFormat, state: noVersions } : JSON.parse(text);
     if (!(format <= snapshotFormat))
-      throw new RangeError(
-        `a newer broker wrote this configuration in format ${format}: upgrade this broker`,
+      throw asNewerVersion(
+        new RangeError(`a newer broker wrote this configuration in format ${format}: upgrade this broker`),
       );
     this.#set(state);
   }

@@ -30,11 +30,21 @@ export class Senders {
   #isOwn(address: string): boolean {
     const nowMs = performance.now();
     if (nowMs - this.#readAt > rememberedMs) {
-      const known = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
-      this.#addresses = new Set(known.map((each) => each.address));
+      this.#addresses = readAddresses() ?? this.#addresses;
       this.#readAt = nowMs;
     }
     return this.#addresses.has(address);
+  }
+}
+
+/** Returns undefined if the addresses cannot be listed, such as without a free file descriptor. */
+function readAddresses(): Set<string> | undefined {
+  try {
+    return new Set(
+      Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+    );
+  } catch {
+    return undefined;
   }
 }
 

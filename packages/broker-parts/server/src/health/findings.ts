@@ -1,4 +1,5 @@
 import { lengthOfTime } from "@mon/runtime";
+import { limitText } from "../ports/connection-limiter.ts";
 import { withAlerts } from "./alert-findings.ts";
 import { backupFindings } from "./backup-findings.ts";
 import { clusterFindings } from "./cluster-findings.ts";
@@ -122,16 +123,19 @@ function retentionFindings({ pendingRetentions = [] }: HealthFacts): Finding[] {
 
 function connectionLimitFindings({ connectionLimits = [] }: HealthFacts): Finding[] {
   const plurals = { query: "queries", write: "writes", connection: "connections" };
-  return connectionLimits.map(({ refused, count, limit, max, address, port }) => {
+  return connectionLimits.map((facts) => {
+    const { refused, count, limit, openFilesMax, address, port } = facts;
+    const setting =
+      openFilesMax === undefined ? `limits.${limit}` : "that limit with LimitNOFILE or ulimit -n";
     const isClosed = refused === "connection";
     const counted = `${count} ${count === 1 ? refused : plurals[refused]}`;
     const action = isClosed ? `closed ${counted} at` : `refused ${counted} near`;
     return {
       kind: "connection_limit",
       severity: isClosed ? "warning" : "notice",
-      summary: `${action} limits.${limit} (${max}), most recently from ${address} on port ${port}`,
+      summary: `${action} ${limitText(facts)}, most recently from ${address} on port ${port}`,
       meaning: isClosed ? "those clients got no response" : "those clients were told to try again",
-      remedy: `have the clients open fewer connections, or raise limits.${limit}`,
+      remedy: `have the clients open fewer connections, or raise ${setting}`,
       brokerIds: [],
     };
   });

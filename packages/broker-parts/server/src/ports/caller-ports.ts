@@ -34,6 +34,7 @@ import type { FailedWrites } from "../rejections/failed-writes.ts";
 import { createHealthService } from "../services/health-service.ts";
 import type { MonitorHandlers } from "../services/monitor-service.ts";
 import { createReflectionServices } from "../services/reflection-service.ts";
+import { DescriptorBudget } from "./descriptor-budget.ts";
 import { GrpcServer, type SocketLimits } from "./grpc-server.ts";
 import { HttpServer, type HttpServerDeps } from "./http-server.ts";
 import type { Page } from "./page.ts";
@@ -219,9 +220,10 @@ export class CallerPorts {
       },
     });
     const { page, routes, hostNames, refusedName, refusedAtLimit } = deps;
-    this.#grpc = new GrpcServer(byGrpc, limits, tls, refusedAtLimit);
+    const descriptors = new DescriptorBudget();
+    this.#grpc = new GrpcServer(byGrpc, limits, tls, refusedAtLimit, descriptors);
     this.#http = new HttpServer(
-      { rpc: byHttp, page, routes, admit, hostNames, refusedName, refusedAtLimit, logger },
+      { rpc: byHttp, page, routes, admit, hostNames, refusedName, refusedAtLimit, descriptors, logger },
       limits,
       tls,
     );
@@ -230,7 +232,7 @@ export class CallerPorts {
     const byOtlp = only(deps.services.others);
     this.#handlers = { byGrpc, byHttp, byOtlp };
     this.#limits = limits;
-    this.#otlpGrpc = new GrpcServer(byOtlp, limits, tls, refusedAtLimit);
+    this.#otlpGrpc = new GrpcServer(byOtlp, limits, tls, refusedAtLimit, descriptors);
     this.#otlpHttp = new HttpServer(
       {
         rpc: only(() => {}),
@@ -240,6 +242,7 @@ export class CallerPorts {
         logger,
         refusedName,
         refusedAtLimit,
+        descriptors,
         routes: Object.fromEntries(Object.entries(routes).filter(([operation]) => operation === otlpRoute)),
       },
       limits,

@@ -3,6 +3,7 @@ import { Code, ConnectError } from "@connectrpc/connect";
 import { audiences } from "@mon/cluster";
 import { AddressLimit, type NodeRequest, type NodeResponse, refuseCall } from "@mon/rpc";
 import type { FailedWrites } from "../rejections/failed-writes.ts";
+import type { DescriptorBudget } from "./descriptor-budget.ts";
 
 /** The limits on the connections of one port. */
 export type ConnectionLimits = Readonly<Record<"connectionsMax" | "connectionsPerAddressMax", number>>;
@@ -12,6 +13,8 @@ export interface ConnectionRefusal {
   readonly refused: "query" | "write" | "connection";
   readonly limit: keyof ConnectionLimits;
   readonly max: number;
+  /** Set if the process's limit on open files, which this is, allows fewer connections than `limit`. `max` is then what it allows. */
+  readonly openFilesMax?: number;
   /** The client's address. */
   readonly address: string;
   /** The broker's port. */
@@ -23,13 +26,19 @@ interface LimiterOptions {
   readonly stepOf: (max: number) => number;
   readonly refused: ((refusal: ConnectionRefusal) => void) | undefined;
   readonly failedWrites?: FailedWrites | undefined;
+  /** Shared by all ports. Without it, only the configured limits apply. */
+  readonly descriptors?: DescriptorBudget | undefined;
 }
 
 /** The `Retry-After` of a refused request. */
 export const retryAfterSeconds = 1;
 /** How many steps below a limit each threshold is. */
 const steps = { write: 1, query: 2, keepAlive: 3 } as const;
-const limitNames = ["connectionsPerAddressMax", "connectionsMax"] as const;
+const limitNames = ["connectionsPerAddressMax", "connectionsMax", "openFiles"] as const;
+type LimitName = (typeof limitNames)[number];
+type Counts = Readonly<Record<LimitName, number>>;
+/** Each port may take this many descriptors from the reserve, so that operators reach it while another port has used up the rest. */
+const guaranteedConnections = 8;
 
 type Ends = Pick<Socket, "remoteAddress" | "remotePort" | "localPort">;
 
@@ -43,7 +52,7 @@ export class ConnectionLimiter {
   readonly #options: LimiterOptions;
   readonly #addresses: AddressLimit;
   /** The counts when each connection was opened. The key is its remote end, because a request sees only a wrapper of the socket. */
-  readonly #openedAt = new Map<string, ConnectionLimits>();
+  readonly #openedAt = new Map<string, Counts>();
   #limits: ConnectionLimits;
 
   constructor(server: Server, limits: ConnectionLimits, options: LimiterOptions) {
@@ -75,8 +84,10 @@ export class ConnectionLimiter {
     const limit = this.#nearLimit(socket, steps[kind]);
     if (limit === undefined) return undefined;
     this.#report(kind, limit, socket, operation);
+    if (limit === "openFiles")
+      return `the connections to this broker are close to ${this.#textOf(limit)}: try again shortly, with fewer connections`;
     const whose = limit === "connectionsMax" ? "to this port" : `from ${socket.remoteAddress}`;
-    return `the connections ${whose} are close to limits.${limit} (${this.#limits[limit]}): try again shortly, with fewer connections`;
+    return `the connections ${whose} are close to ${this.#textOf(limit)}: try again shortly, with fewer connections`;
   }
 
   #admit(socket: Socket): void {
@@ -86,23 +97,52 @@ export class ConnectionLimiter {
       this.#report("connection", "connectionsPerAddressMax", { remoteAddress, localPort });
       return;
     }
+    const { descriptors } = this.#options;
+    descriptors?.refresh();
+    if (this.#counts(socket).openFiles >= this.#maxOf("openFiles")) {
+      socket.destroy();
+      this.#report("connection", "openFiles", { remoteAddress, localPort });
+      return;
+    }
     const end = remoteEnd(socket);
+    if (descriptors !== undefined) descriptors.used++;
     this.#openedAt.set(end, { ...this.#counts(socket), connectionsMax: this.#openedAt.size + 1 });
-    socket.once("close", () => this.#openedAt.delete(end));
+    socket.once("close", () => {
+      this.#openedAt.delete(end);
+      if (descriptors !== undefined) descriptors.used--;
+    });
+  }
+
+  #maxOf(limit: LimitName): number {
+    return limit === "openFiles"
+      ? (this.#options.descriptors?.max ?? Number.POSITIVE_INFINITY)
+      : this.#limits[limit];
+  }
+
+  #textOf(limit: LimitName): string {
+    return limitText(this.#describe(limit));
+  }
+
+  #describe(limit: LimitName): LimitDescription {
+    const max = this.#maxOf(limit);
+    return limit === "openFiles"
+      ? { limit: "connectionsMax", max, openFilesMax: this.#options.descriptors!.limit }
+      : { limit, max };
   }
 
   /** Returns the number of connections that count towards each limit. */
-  #counts({ remoteAddress = "" }: Ends): ConnectionLimits {
+  #counts({ remoteAddress = "" }: Ends): Counts {
     return {
       connectionsMax: this.#openedAt.size,
       connectionsPerAddressMax: this.#addresses.countOf(remoteAddress),
+      openFiles: this.#openedAt.size < guaranteedConnections ? 0 : (this.#options.descriptors?.used ?? 0),
     };
   }
 
-  #nearLimit(socket: Ends, stepsBelow: number): keyof ConnectionLimits | undefined {
+  #nearLimit(socket: Ends, stepsBelow: number): LimitName | undefined {
     const now = this.#counts(socket);
     return limitNames.find((limit) => {
-      const max = this.#limits[limit];
+      const max = this.#maxOf(limit);
       const threshold = max - stepsBelow * this.#options.stepOf(max);
       return now[limit] > threshold && (this.#openedAt.get(remoteEnd(socket))?.[limit] ?? 0) > threshold;
     });
@@ -110,20 +150,28 @@ export class ConnectionLimiter {
 
   #report(
     refused: ConnectionRefusal["refused"],
-    limit: keyof ConnectionLimits,
+    limit: LimitName,
     { remoteAddress = "", localPort = 0 }: Partial<Ends>,
     operation?: string,
   ): void {
-    const message = `port ${localPort} is at or near limits.${limit} (${this.#limits[limit]})`;
+    const message = `port ${localPort} is at or near ${this.#textOf(limit)}`;
     this.#options.failedWrites?.add("connection_limit", { operation, address: remoteAddress }, message);
     this.#options.refused?.({
       refused,
-      limit,
-      max: this.#limits[limit],
+      ...this.#describe(limit),
       address: remoteAddress,
       port: localPort,
     });
   }
+}
+
+type LimitDescription = Pick<ConnectionRefusal, "limit" | "max" | "openFilesMax">;
+
+/** Names a limit and its value. */
+export function limitText({ limit, max, openFilesMax }: LimitDescription): string {
+  return openFilesMax === undefined
+    ? `limits.${limit} (${max})`
+    : `the limit on open files (${openFilesMax}, of which clients get ${max})`;
 }
 
 /** Refuses a call with a message of {@link ConnectionLimiter.refusalOf}. */

@@ -19,7 +19,10 @@ interface Tally {
 export class ConnectionRefusals {
   readonly #now: () => number;
   readonly #logger: Pick<Logger, "warn">;
-  readonly #tallies = new Map<`${ConnectionRefusal["limit"]} ${ConnectionRefusal["refused"]}`, Tally>();
+  readonly #tallies = new Map<
+    `${ConnectionRefusal["limit"] | "openFiles"} ${ConnectionRefusal["refused"]}`,
+    Tally
+  >();
 
   constructor(now: () => number, logger: Pick<Logger, "warn">) {
     this.#now = now;
@@ -33,7 +36,8 @@ export class ConnectionRefusals {
   }
 
   add(refusal: ConnectionRefusal): void {
-    const { limit, refused } = refusal;
+    const { refused } = refusal;
+    const limit = refusal.openFilesMax === undefined ? refusal.limit : "openFiles";
     const key = `${limit} ${refused}` as const;
     const atMs = this.#now();
     const last = this.#tallies.get(key);
@@ -48,7 +52,10 @@ export class ConnectionRefusals {
     });
     if (!isLogged) return;
     const action = refused === "connection" ? "closed a connection at" : `refused a ${refused} near`;
-    this.#logger.warn(recent, `${action} limits.${limit}`);
+    this.#logger.warn(
+      recent,
+      `${action} ${limit === "openFiles" ? "the limit on open files" : `limits.${limit}`}`,
+    );
   }
 
   addTo(registry: Registry): void {
@@ -59,7 +66,7 @@ export class ConnectionRefusals {
     };
     // All series exist from the start, so that `increase` sees the first refusals.
     addCounters(registry, metric, () =>
-      (["connectionsMax", "connectionsPerAddressMax"] as const).flatMap((limit) =>
+      (["connectionsMax", "connectionsPerAddressMax", "openFiles"] as const).flatMap((limit) =>
         (["query", "write", "connection"] as const).map(
           (refused) => [{ limit, refused }, this.#tallies.get(`${limit} ${refused}`)?.total ?? 0] as const,
         ),

@@ -8,6 +8,7 @@ import {
 import { guardRequests, listen, pathOf, SessionGuard, sessionLimits, withHeaderLimits } from "@mon/rpc";
 import { attemptOf } from "../rejections/write-attempt.ts";
 import { ConnectionLimiter, type ConnectionRefusal, refuseCallNearLimit } from "./connection-limiter.ts";
+import type { DescriptorBudget } from "./descriptor-budget.ts";
 import { watchHandshakes, watchHttp2 } from "./failed-connections.ts";
 import { endRequest, type RpcHandler } from "./rpc-handler.ts";
 import { renewCertificates, type TlsFiles, tlsServerOptions } from "./server-tls.ts";
@@ -40,6 +41,7 @@ export class GrpcServer {
     limits: SocketLimits,
     tls: TlsFiles | undefined,
     refused?: (refusal: ConnectionRefusal) => void,
+    descriptors?: DescriptorBudget,
   ) {
     this.#rpc = rpc;
     const options = withHeaderLimits({
@@ -72,7 +74,12 @@ export class GrpcServer {
       watchHttp2(this.#server, failedWrites);
       if (tls !== undefined) watchHandshakes(this.#server, failedWrites);
     }
-    this.#limiter = new ConnectionLimiter(this.#server, limits, { stepOf, refused, failedWrites });
+    this.#limiter = new ConnectionLimiter(this.#server, limits, {
+      stepOf,
+      refused,
+      failedWrites,
+      descriptors,
+    });
     // The limiter enforces the limit for each address.
     this.#guard = new SessionGuard(
       { ...sessionLimits, unsentBytesMax, connectionsPerAddressMax: Number.POSITIVE_INFINITY },

@@ -22,6 +22,7 @@ import {
   refuseCallNearLimit,
   retryAfterSeconds,
 } from "./connection-limiter.ts";
+import type { DescriptorBudget } from "./descriptor-budget.ts";
 import { watchHandshakes, watchHttp1 } from "./failed-connections.ts";
 import { OwnNames } from "./own-names.ts";
 import type { Page } from "./page.ts";
@@ -43,6 +44,7 @@ export interface HttpServerDeps {
   readonly refusedName?: ((header: "Host" | "Origin", value: string, path: string) => void) | undefined;
   /** Called for each request or connection that is refused because of a limit on connections. */
   readonly refusedAtLimit?: ((refusal: ConnectionRefusal) => void) | undefined;
+  readonly descriptors?: DescriptorBudget | undefined;
   readonly logger: Logger;
 }
 
@@ -127,6 +129,7 @@ export class HttpServer {
     this.#limiter = new ConnectionLimiter(this.#server, limits, {
       stepOf,
       refused: deps.refusedAtLimit,
+      descriptors: deps.descriptors,
       failedWrites,
     });
   }

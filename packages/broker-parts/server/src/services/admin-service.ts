@@ -1,3 +1,4 @@
+import { getHeapStatistics } from "node:v8";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { Clock } from "@mon/base";
@@ -11,6 +12,7 @@ import {
 } from "@mon/proto";
 import { type BrokerIdentity, durabilityMessage, reasonMessage } from "@mon/rpc";
 import { memoryLimitBytes } from "@mon/runtime";
+import { residentMemoryBytes } from "@mon/runtime/internal";
 import type { MetricStore, StoreStats } from "@mon/store";
 import { unlistedHostsRequest } from "@mon/store/internal";
 import type { AlertFacts, HaFacts, LimitedHostFacts } from "../health/facts.ts";
@@ -192,12 +194,11 @@ function segmentStatus(segments: NonNullable<StoreStats["segments"]>) {
 }
 
 function processStatus({ telemetry, memoryBoundsBytes, queryMemoryBoundsBytes }: AdminDeps) {
-  const memory = process.memoryUsage();
   const { user, system } = process.cpuUsage();
   return {
     pid: process.pid,
-    residentBytes: BigInt(memory.rss),
-    heapBytes: BigInt(memory.heapUsed),
+    residentBytes: BigInt(residentMemoryBytes()),
+    heapBytes: BigInt(getHeapStatistics().used_heap_size),
     cpuSeconds: (user + system) / 1e6,
     eventLoopDelayP99Ms: telemetry.eventLoopDelayP99Ms,
     memoryLimitBytes: BigInt(memoryLimitBytes()),
