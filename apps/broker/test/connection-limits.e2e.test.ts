@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { connect, type Socket } from "node:net";
@@ -44,6 +45,35 @@ it("by default, a burst of writes on 600 connections from one address is accepte
   const sockets = await open(broker.httpPort, 600);
   const responses = await Promise.all(sockets.map((socket) => send(socket, "/api/v1/write", emptyWrite)));
   expect(new Set(responses.map(({ status }) => status))).toEqual(new Set([204]));
+});
+
+describe.runIf(process.platform === "linux")("with a limit on open files", () => {
+  const push = () => ({ reports: [reportOf("web-1", Date.now(), [{ name: "up", value: 1 }])] });
+  const setLimit = ({ pid }: BrokerProcess, max: number): void =>
+    void execFileSync("prlimit", [`--pid=${pid}`, `--nofile=${max}:`]);
+
+  it("idle connections leave descriptors for the store and for the other port, and the status names the limit", async () => {
+    await using broker = await BrokerProcess.start();
+    setLimit(broker, 256);
+    await open(broker.httpPort, 300);
+    await broker.logged("closed a connection at the limit on open files");
+    expect((await broker.admin.status({})).findings).toContainEqual(
+      expect.objectContaining({
+        summary: expect.stringContaining("at the limit on open files (256, of which clients get 128)"),
+      }),
+    );
+    expect((await broker.monitor.push(push())).outcome).toMatchObject({ reportsStored: 1 });
+  });
+
+  it("a broker without any free descriptor reports its status, and stores samples afterwards", async () => {
+    await using broker = await BrokerProcess.start();
+    await broker.monitor.push(push());
+    await broker.admin.status({});
+    setLimit(broker, 3);
+    expect((await broker.admin.status({})).process?.residentBytes).toBeGreaterThan(0);
+    setLimit(broker, 256);
+    expect((await broker.monitor.push(push())).outcome).toMatchObject({ reportsStored: 1 });
+  });
 });
 
 // The harness has a few connections of its own, so these tests keep clear of the exact thresholds.
