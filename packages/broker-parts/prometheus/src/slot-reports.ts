@@ -1,11 +1,12 @@
 import { Memory } from "@mon/base";
-import { type SlotIntake, type SlotReport, SlotSuccessors } from "@mon/intake/internal";
+import type { SlotIntake, SlotReport } from "@mon/intake/internal";
 import { fieldEnd, type SampleSlots, type SeriesDictionary, varintEnd } from "@mon/store/driver";
 import { allocateSlots } from "@mon/store/internal";
 import { matchSeries } from "./match-series.ts";
 import { SentSample } from "./sent-sample.ts";
 import type { SentSeries } from "./sent-series.ts";
 import { writeTags } from "./series-labels.ts";
+import { SeriesOrder } from "./series-order.ts";
 
 /** A part of a request whose series all have slots. */
 export interface SlotPart {
@@ -19,7 +20,7 @@ export interface SlotPart {
 interface OpenHost {
   readonly hostId: string;
   readonly dictionary: SeriesDictionary;
-  readonly successors: Int32Array;
+  readonly order: SeriesOrder;
   /** The report that got the last sample. */
   last: OpenReport | undefined;
   /** Its reports by timestamp, once it has more than one. */
@@ -32,12 +33,6 @@ interface OpenReport {
   readonly index: number;
   count: number;
 }
-
-/**
- * A slot becomes a successor only after its series was parsed in full, and its labels alone named the host. The same labels name the
- * same host again, so they need not be parsed when they match.
- */
-const successors = new SlotSuccessors();
 
 /** For each sample of the current part: the index of its report, its slot, and the offset of its value. A part is read without a pause. */
 const sampleFields = 3;
@@ -79,6 +74,11 @@ export class SlotReports {
     return this.#bytes;
   }
 
+  /** The host of the last series that was found. */
+  get hostId(): string | undefined {
+    return this.#host?.hostId;
+  }
+
   /** Must be called before the first sample of each series. */
   beginSeries(): void {
     this.#isFound = undefined;
@@ -96,28 +96,35 @@ export class SlotReports {
   }
 
   /**
-   * Adds series of remote write 1.0 for as long as they are the expected ones, and have one sample each.
+   * Adds series of remote write 1.0 for as long as they are the expected ones, and have one sample each. From half of the limits on,
+   * it stops at the end of a host, where the caller may end the part.
    *
    * @returns the offset in the request at which to continue
    */
   addFollowing(from: number, samplesMax: number, bytesMax: number): number {
-    const host = this.#host;
-    if (host === undefined) return from;
+    let host = this.#host;
+    if (host?.last === undefined) return from;
     const request = this.#request;
     const sample = this.#sample;
-    const { dictionary, successors } = host;
     const { byteLength } = request;
     let at = from;
     while (this.#samples < samplesMax && this.#bytes < bytesMax && at + 3 < byteLength) {
-      const slot = successors[this.#slot]!;
+      let slot = host.order.successors[this.#slot]!;
+      if (slot < -1) {
+        if (2 * this.#samples >= samplesMax || 2 * this.#bytes >= bytesMax) break;
+        host = this.#hostOf(host.order.nextHostId!, host.last!.timestampMs);
+        if (host === undefined) break;
+        slot = host.order.slotOfNextHost(slot, host.hostId);
+      }
       const first = request.getUint8(at + 1);
       const second = first < 0x80 ? 0 : request.getUint8(at + 2);
       const start = at + (first < 0x80 ? 2 : 3);
       const end = start + (first & 0x7f) + (second << 7);
       if (slot < 0 || request.getUint8(at) !== writeTags[1].series || second >= 0x80 || end > byteLength)
         break;
-      const labelsEnd = matchSeries(request, start, end, dictionary, slot);
+      const labelsEnd = matchSeries(request, start, end, host.dictionary, slot);
       if (labelsEnd < 0 || sample.readUsual(labelsEnd, end) !== end || sample.timestampMs === 0) break;
+      this.#host = host;
       this.#slot = slot;
       this.#push(host, sample.timestampMs, sample.valueAt, end - start);
       at = end;
@@ -169,7 +176,10 @@ export class SlotReports {
       follows ? this.#slot + 1 : -1,
     );
     if (slot < 0) return false;
-    if (follows && series.isSelfContained) host.successors[this.#slot] = slot;
+    if (series.isSelfContained) {
+      if (follows) host.order.successors[this.#slot] = slot;
+      else this.#host?.order.link(this.#slot, host.order, hostId, slot);
+    }
     this.#host = host;
     this.#slot = slot;
     return true;
@@ -182,7 +192,7 @@ export class SlotReports {
     const host = dictionary && {
       hostId,
       dictionary,
-      successors: successors.of(dictionary),
+      order: SeriesOrder.of(dictionary),
       last: undefined,
       reports: undefined,
     };

@@ -212,7 +212,9 @@ export class WriteRequest {
     if (this.#version !== 1 || !isOnlySample || this.#slots === undefined) return;
     const request = this.#request;
     const { samples, bytes } = this.#reports;
-    request.position = this.#slots.addFollowing(request.position, samplesMax - samples, partBytesMax - bytes);
+    const end = this.#slots.addFollowing(request.position, samplesMax - samples, partBytesMax - bytes);
+    if (end > request.position) this.#lastHostId = this.#slots.hostId;
+    request.position = end;
   }
 
   #add(timestampMs: number, valueAt: number): void {

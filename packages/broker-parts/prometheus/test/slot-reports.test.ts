@@ -19,7 +19,7 @@ const atMs = 1_800_000_000_000;
 /** Returns each sample with its host and timestamp, or the error. */
 function read(
   bytes: Buffer,
-  dictionary?: SeriesDictionary,
+  dictionary?: SeriesDictionary | Map<string, SeriesDictionary>,
   { version = 1 as 1 | 2, samplesMax = 5_000, sender = "sender" } = {},
 ) {
   const samples: string[] = [];
@@ -32,12 +32,12 @@ function read(
   let withSlots = 0;
   try {
     const request = new WriteRequest(bytes, version, new HostNames(), sender);
-    // All hosts share one dictionary, so that a series would also be found under a wrong host.
+    // Unless there is a map, all hosts share one dictionary, so that a series would also be found under a wrong host.
     for (const part of request.parts(
       samplesMax,
       undefined,
       new SentHistograms(),
-      dictionary && (() => dictionary),
+      dictionary && ((hostId) => (dictionary instanceof Map ? dictionary.get(hostId) : dictionary)),
     )) {
       if ("samples" in part) expect(part.samples).toBeLessThanOrEqual(samplesMax);
       for (const report of "reports" in part ? part.reports : []) {
@@ -139,6 +139,30 @@ it("parses only the first series of a known scrape, also with long labels and a 
   onTestFinished(() => write.mockRestore());
   expect(read(encodeWrite(all), dictionary).withSlots).toBe(1_000);
   expect(write).toHaveBeenCalledTimes(1);
+});
+
+it("expects the next host of a shard, and parses again when the order of hosts or a dictionary has changed", () => {
+  const scrapeOf = (host: string) =>
+    ["a", "b", "c"].map((name) => ({
+      labels: { __name__: name, instance: `${host}:9100` },
+      samples: [[atMs, 1] as const],
+    }));
+  const hosts = ["web-1", "web-2", "web-3", "web-4"];
+  const dictionaries = new Map(hosts.map((host) => [host, dictionaryOf(scrapeOf(host))]));
+  const write = vi.spyOn(SentSeries.prototype, "writeSample");
+  onTestFinished(() => write.mockRestore());
+  const parsedIn = (order: string[]) => {
+    const bytes = encodeWrite(order.flatMap(scrapeOf));
+    const { samples } = read(bytes);
+    write.mockClear();
+    expect(read(bytes, dictionaries)).toEqual({ samples, withSlots: 12 });
+    return write.mock.calls.length;
+  };
+  expect([parsedIn(hosts), parsedIn(hosts)]).toEqual([12, 1]);
+  const reversed = hosts.toReversed();
+  expect([parsedIn(reversed), parsedIn(reversed)]).toEqual([4, 1]);
+  dictionaries.set("web-2", dictionaryOf(scrapeOf("web-2")));
+  expect([parsedIn(reversed), parsedIn(reversed)]).toEqual([5, 1]);
 });
 
 it("finds series without an instance, which is stored among their other labels", () => {

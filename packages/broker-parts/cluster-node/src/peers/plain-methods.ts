@@ -9,6 +9,8 @@ import {
   PeerService,
   QueryPartPeerService,
   ReplicaService,
+  RetentionPeerService,
+  ScrapeGroupPeerService,
 } from "@mon/proto";
 
 /**
@@ -30,6 +32,8 @@ export const plainMethods: readonly DescMethod[] = [
   ReplicaService.method.listSeries,
   ReplicaService.method.scanReplicas,
   ReplicaService.method.surveyReplicas,
+  RetentionPeerService.method.exchangeRetention,
+  ScrapeGroupPeerService.method.pullHeartbeats,
 ];
 
 export const plainContentType = "application/grpc+proto";

@@ -6,6 +6,7 @@ const rankedAtOnce = 4_096;
 const comparisonCost = 32;
 /** A sort key is a rank times this, plus the index of the sample. */
 const indexSpan = 2 ** 24;
+const movesPerKeyMax = 8;
 
 let keys = new Float64Array(0);
 
@@ -33,7 +34,7 @@ export class SlotOrder {
     if (isSorted) return undefined;
     if (keys.length < count) keys = new Float64Array(2 * count);
     for (let i = 0; i < count; i++) keys[i] = ranks[slots[i]!]! * indexSpan + i;
-    keys.subarray(0, count).sort();
+    sortKeys(count);
     const places = new Array<number>(count);
     for (let i = 0; i < count; i++) places[i] = keys[i]! & (indexSpan - 1);
     return places;
@@ -62,6 +63,22 @@ export class SlotOrder {
     for (; next < known; next++) ranks[sorted[next]!] = next + length;
     this.#ranks = ranks;
     this.#comparisons = 0;
+  }
+}
+
+/** Scrapes are nearly sorted, and the rows of a shard are short, so insertion is tried first. It gives up after a few moves per key. */
+function sortKeys(count: number): void {
+  const sorted = keys;
+  for (let i = 1, moves = 0; i < count; i++) {
+    if (moves > movesPerKeyMax * count) {
+      sorted.subarray(0, count).sort();
+      return;
+    }
+    const key = sorted[i]!;
+    let at = i;
+    for (; at > 0 && sorted[at - 1]! > key; at--) sorted[at] = sorted[at - 1]!;
+    sorted[at] = key;
+    moves += i - at;
   }
 }
 
