@@ -11,8 +11,9 @@ import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
 import { freePorts } from "../../../tools/harness/free-port.ts";
 import { RedisServer } from "../../../tools/harness/redis/redis-server.ts";
 import { TempDirectory } from "../../../tools/harness/temp-directory.ts";
+import { writeBody } from "../../../tools/harness/write-body.ts";
 import { monctl } from "./support/monctl.ts";
-import { extractRelease, hasCommit } from "./support/release-sources.ts";
+import { extractRelease, hasCommit, lastRelease } from "./support/release-sources.ts";
 import { reportOf } from "./support/reports.ts";
 
 const releases = join(import.meta.dirname, "fixtures/released");
@@ -397,6 +398,51 @@ describe.each(commits)("what a broker of %s left behind", (commit) => {
       await vi.waitFor(() => admin.setRing({ shardByHost: !shardsByHost }), waiting);
       await expect.poll(isShardedByHost, waiting).toBe(!shardsByHost);
       for (const broker of brokers) await expectAll(await vi.waitFor(() => samplesOf(broker), waiting));
+    },
+  );
+
+  it.runIf(commit === lastRelease)(
+    "a cluster of three in which one member is not upgraded yet stores two copies of repeated scrapes",
+    async ({ skip }) => {
+      skip(!hasCommit(commit), "the clone lacks this commit: run git fetch --unshallow");
+      await using directory = await TempDirectory.create();
+      await promisify(execFile)("tar", ["-xzf", fixture("cluster-of-three.tar.gz"), "-C", directory.path]);
+      await using old = await TempDirectory.create();
+      await extractRelease(commit, old.path);
+      await using running = new AsyncDisposableStack();
+      const brokers = await Promise.all(
+        [undefined, undefined, old.path].map(async (sources, i) => {
+          const args = [...keepsAll, "--node-id", `n${i + 1}`, "--peer-port", `${18641 + i}`];
+          const dataDir = join(directory.path, `n${i + 1}`);
+          return running.use(await BrokerProcess.start({ dataDir, args, sources }));
+        }),
+      );
+      for (const broker of brokers) await expect.poll(() => broker.isReady(), waiting).toBe(true);
+      const startMs = Date.now() - 60_000;
+      // Each broker gets enough scrapes to send the last ones as slots, where the receiver confirms them.
+      for (let scrape = 1; scrape <= 15; scrape++) {
+        const series = Array.from({ length: 60 }, (_, i) => ({
+          labels: { __name__: "mixed", cpu: `${i % 3}`, instance: `node-${Math.floor(i / 3)}` },
+          samples: [[startMs + 1_000 * scrape, scrape * i] as const],
+        }));
+        await vi.waitFor(async () => {
+          const response = await fetch(`${brokers[scrape % 3]!.httpUrl}/api/v1/write`, {
+            method: "POST",
+            headers: { "content-type": "application/x-protobuf", "content-encoding": "snappy" },
+            body: writeBody(series) as Buffer<ArrayBuffer>,
+          });
+          expect(response.status).toBe(204);
+        }, waiting);
+      }
+      await brokers[0]!.stop();
+      const query = new URLSearchParams({ query: "sum(sum_over_time(mixed[1h]))" });
+      const sum = `${((15 * 16) / 2) * ((59 * 60) / 2)}`;
+      for (const broker of brokers.slice(1)) {
+        await expect
+          .poll(async () => (await fetch(`${broker.httpUrl}/api/v1/query?${query}`)).json(), waiting)
+          .toMatchObject({ data: { result: [{ value: [expect.anything(), sum] }] } });
+        await expectAll(await vi.waitFor(() => samplesOf(broker), waiting));
+      }
     },
   );
 
