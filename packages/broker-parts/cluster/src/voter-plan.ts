@@ -56,8 +56,8 @@ export function voterCount(members: number, maxVoters: number): number {
  *
  * In this order: learners that left are removed; new members become learners; departing voters give up their votes; a voter that has
  * been silent for long is replaced by a learner; learners become voters until there are {@link voterCount}, spread over the zones;
- * surplus voters become learners. No plan takes the leader's vote: a departing leader first hands over to {@link planSuccessor}.
- * O(members²), for some dozens.
+ * surplus voters become learners; votes move to zones that have too few. No plan takes the leader's vote: a departing leader first hands
+ * over to {@link planSuccessor}. O(members²), for some dozens.
  *
  * @throws {RangeError} for `maxVoters` that is not 1, 3, 5 or 7
  */
@@ -69,7 +69,7 @@ export function planVoters(
   if (![1, 3, 5, 7].includes(resolved.maxVoters)) {
     throw new RangeError(`expected maxVoters of 1, 3, 5 or 7, got ${resolved.maxVoters}`);
   }
-  const rules = [removal, newcomers, departure, replacement, addition, reduction];
+  const rules = [removal, newcomers, departure, replacement, addition, reduction, balance];
   for (const rule of rules) {
     const plan = rule(situation, resolved);
     if (plan !== undefined && isSafe(situation, plan.steps)) return plan;
@@ -167,6 +167,24 @@ const reduction: Rule = (situation, { maxVoters }) => {
   const steps = surplus(situation, voters, wanted).map(addLearner);
   if (steps.length === 0) return undefined;
   return { steps, reason: `${wanted} voters for ${candidates(members).length} members` };
+};
+
+/** Moves a vote to a zone with at least two voters fewer. Otherwise the order of joining could give one zone the majority. */
+const balance: Rule = (situation) => {
+  const { members, voters, live } = situation;
+  if (stayingVoters(situation).length < voters.length || !voters.every((nodeId) => live.has(nodeId)))
+    return undefined;
+  const [promoted] = spread(situation, voters, 1);
+  const [demoted] = surplus(situation, voters, voters.length - 1);
+  if (promoted === undefined || demoted === undefined) return undefined;
+  const zoneOf = (id: string): string => members.find(({ nodeId }) => nodeId === id)!.zone;
+  const load = (id: string): number => voters.filter((voter) => zoneOf(voter) === zoneOf(id)).length;
+  if (zoneOf(promoted) === "" || zoneOf(demoted) === "" || load(demoted) < load(promoted) + 2)
+    return undefined;
+  return {
+    steps: [addVoter(promoted), addLearner(demoted)],
+    reason: `zone ${zoneOf(promoted)} has too few voters`,
+  };
 };
 
 /**

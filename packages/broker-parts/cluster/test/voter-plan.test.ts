@@ -94,6 +94,13 @@ describe("voters", () => {
     expect(settle(situation(members), { maxVoters: 3 }).voters).toEqual(["a", "d", "e"]);
   });
 
+  it("move to a zone that has joined later", () => {
+    const members = [..."abcdefg"].map((nodeId, i) => member(nodeId, { zone: "xxxyyzz"[i]! }));
+    const joined = situation(members, { voters: [..."abcde"], learners: [..."fg"] });
+    expect(settle(joined).voters).toEqual([..."abdef"]);
+    expect(planVoters({ ...joined, live: new Set("abcdfg") })).toBeUndefined();
+  });
+
   it("that are silent for 5 minutes make room for a learner (R35), not sooner", () => {
     const members = [...named("ab"), member("c", { state: "down" }), member("d")];
     const silentSinceMs = new Map([["c", 700_001]]);
