@@ -133,6 +133,11 @@ describe("findings", () => {
       ],
     ],
     [
+      "two of three copies, which survive the failure of a disk",
+      inCluster({ copies: { wanted: 3, least: 2, missingShare: 1 } }),
+      ["warning: all data has 2 of 3 copies: the cluster tolerates fewer failures"],
+    ],
+    [
       "a dead broker that alone had something",
       inCluster({
         members: [member("a"), member("b", dead)],

@@ -101,13 +101,16 @@ const agreement: Check = ({ isLogUsable, leaderId }) => {
   });
 };
 
+/** What it means that data has no reachable copy, or only one. */
+const copiesMeanings = ["query results are incomplete", "it is lost if another disk fails"];
+
 const fewCopies: Check = ({ copies }) => {
   if (copies === undefined || copies.missingShare === 0) return undefined;
   const { wanted, least, missingShare } = copies;
   const part = least === wanted - 1 ? shareText(missingShare) : "some";
   return about("copies_missing", least === 0 ? "critical" : "warning", [], {
     summary: `${part} data has ${least} of ${wanted} copies`,
-    meaning: least === 0 ? "query results are incomplete" : "it is lost if another disk fails",
+    meaning: copiesMeanings[least] ?? "the cluster tolerates fewer failures",
     remedy: "",
   });
 };
