@@ -44,6 +44,7 @@ const zh: Readonly<Record<string, string | ((alert: Alert) => string)>> = {
   MonNoLeader: "集群没有 Leader，无法就变更达成一致",
   MonElections: "集群在 15 分钟内进行了 {$count} 次 Leader 选举",
   MonClusterSplit: "最近 15 分钟内部分 Broker 之间无法连通",
+  MonResultsPartial: "查询结果不完整，{$count} 条规则无法恢复告警或记录序列",
   MonTargetsUnscraped: "抓取组 {scrape_group} 有 {$count} 个目标没有 agent 抓取",
   MonCopiesMissing: "部分数据只有 {$count} 个可用副本，少于配置的数量",
   HostDown: "{instance} 已宕机",

@@ -155,7 +155,7 @@ export const messages: Catalogue<OverviewMessages> = {
       hosts_scraping: "Agent 的抓取配置或服务发现出现问题",
       hosts_series_limit: "主机的序列数已达上限",
       rule_file: "规则文件有误",
-      alert_evaluation: "规则评估暂停、失败或延迟",
+      alert_evaluation: "规则评估暂停、失败、延迟或结果不完整",
       alert_routing: "告警路由配置有误",
       alert_delivery: "告警通知发送失败",
       config_unusable: "配置无法使用",

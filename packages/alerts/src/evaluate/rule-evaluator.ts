@@ -49,6 +49,8 @@ export interface RuleStatus {
   readonly health: "err" | "ok" | "unknown";
   /** The error of the last evaluation, a description of the data that was missing, or why the rule is held. Otherwise empty. */
   readonly lastError: string;
+  /** Set if the last evaluation got a partial result, so that it resolved no alerts and recorded nothing. */
+  readonly isPartial?: true;
   /** The time of the last evaluation, or 0 before the first one. */
   readonly evaluatedAtMs: number;
   readonly durationMs: number;
@@ -105,7 +107,13 @@ export abstract class RuleEvaluator<Kind extends Rule = Rule> {
       health = "err";
       lastError = error instanceof Error ? error.message : String(error);
     }
-    this.#outcome = { health, lastError, evaluatedAtMs: atMs, durationMs: monotonicNow() - begun };
+    this.#outcome = {
+      health,
+      lastError,
+      evaluatedAtMs: atMs,
+      durationMs: monotonicNow() - begun,
+      ...(health === "ok" && lastError !== "" && { isPartial: true }),
+    };
   }
 
   /** Takes over the alerts and series of earlier evaluators that this rule could have produced. */

@@ -69,6 +69,13 @@ export const clusterRules: readonly StarterRule[] = [
     summary: `some data has ${counted("reachable copy", "reachable copies")}, which is fewer than configured`,
   },
   {
+    alert: "MonResultsPartial",
+    expr: "max without (instance) (mon_rules_partial) > 0",
+    for: "15s",
+    severity: "critical",
+    summary: `query results are partial, so ${counted("rule", "rules")} cannot resolve alerts or record series`,
+  },
+  {
     alert: "MonTargetsUnscraped",
     expr: "max without (instance) (mon_targets_unscraped) > 0",
     for: "15s",

@@ -56,6 +56,15 @@ export const clusterScenarios: readonly Scenario[] = [
     ],
   },
   {
+    alert: "MonResultsPartial",
+    series: { mon_rules_partial: steady(0, 4) },
+    firesMs: 15_000,
+    summaries: [
+      [1, "query results are partial, so 1 rule cannot resolve alerts or record series"],
+      [4, "query results are partial, so 4 rules cannot resolve alerts or record series"],
+    ],
+  },
+  {
     alert: "MonTargetsUnscraped",
     series: { 'mon_targets_unscraped{scrape_group="main"}': steady(0, 6) },
     firesMs: 15_000,

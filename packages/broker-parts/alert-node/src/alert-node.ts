@@ -204,7 +204,7 @@ export class AlertNode {
 
   /** Adds the metrics about failing, late and held rules. */
   addMetrics(registry: Registry): void {
-    this.#coordinator.health.addTo(registry);
+    this.#coordinator.addTo(registry);
   }
 
   async start(): Promise<void> {

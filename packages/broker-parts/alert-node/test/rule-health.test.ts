@@ -31,6 +31,29 @@ it.each([
   await test.until(() => expect(test.node.evaluationProblems).toEqual([]));
 });
 
+it("one finding and one alert say that rules get partial results (P17)", async () => {
+  const store = new MemoryRuleStore();
+  let missing = ["b: it is down"];
+  await using test = await TestNode.start(
+    { series: async () => ({ source: store, missing: () => missing }) },
+    store,
+  );
+  test.node.addMetrics(test.metrics);
+  test.set({ starterRules: true, webhook: { url: test.url("hook") } });
+  await test.client.applyRules({ name: "shop", text: "groups: [{name: g, rules: [{record: r, expr: up}]}]" });
+  const told = () =>
+    test
+      .bodies<WebhookMessage>("hook")
+      .map(({ status, alerts }) => `${status} ${alerts.map(({ labels }) => labels.alertname)}`);
+  await test.until(() => expect(told()).toEqual(["firing MonResultsPartial"]));
+  expect(test.node.evaluationProblems).toEqual([
+    expect.stringMatching(/^query results are partial, so \d+ rules? cannot/),
+  ]);
+  missing = [];
+  await test.until(() => expect(told()).toEqual(["firing MonResultsPartial", "resolved MonResultsPartial"]));
+  expect(test.node.evaluationProblems).toEqual([]);
+});
+
 it("a broker that cannot store samples says that it holds its rules, and still reports hosts (P17)", async () => {
   let canStore = false;
   await using test = await TestNode.start({

@@ -1,7 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type Clock, monotonicNow, sleep, type Timer } from "@mon/base";
 import { EvaluatorState, type EvaluatorStatusSchema, type SyncAlertsResponse } from "@mon/proto";
-import type { Logger } from "@mon/runtime";
+import { addGauges, type Logger } from "@mon/runtime";
+import type { Registry } from "prom-client";
 import type { AlertCluster } from "../alert-cluster.ts";
 import { type Candidate, GroupOwners } from "./group-owners.ts";
 import { Hold, type HoldCause } from "./hold.ts";
@@ -65,13 +66,31 @@ export class EvaluationCoordinator {
 
   /** What the other brokers are told. */
   get status(): MessageInitShape<typeof EvaluatorStatusSchema> {
-    return { state: this.#state, groups: this.#groups.hashes, problems: this.health.problems };
+    const { problems, partialRules } = this.health;
+    return { state: this.#state, groups: this.#groups.hashes, problems, partialRules };
   }
 
-  /** Describes this broker's hold during an outage, and the failing and late rules of all reachable brokers. */
+  /** Describes this broker's hold during an outage, and the rules of all reachable brokers that get partial results, fail or are late. */
   get problems(): string[] {
     const hold = this.health.heldGroups > 0 ? [holdReasons.outage] : [];
-    return [...hold, ...new Set([this.health, ...this.#peers.reachable].flatMap(({ problems }) => problems))];
+    const rules = this.#partialRules;
+    const partial = `query results are partial, so ${rules} ${rules === 1 ? "rule" : "rules"} cannot resolve alerts or record series`;
+    const others = new Set([this.health, ...this.#peers.reachable].flatMap(({ problems }) => problems));
+    return [...hold, ...(rules > 0 ? [partial] : []), ...others];
+  }
+
+  /** Adds the metrics about the health of rules. */
+  addTo(registry: Registry): void {
+    this.health.addTo(registry);
+    addGauges(
+      registry,
+      {
+        name: "mon_rules_partial",
+        help: "The rules of all reachable brokers that keep getting partial results, and so resolve no alerts and record nothing.",
+        labelNames: [],
+      },
+      () => [[{}, this.#partialRules]],
+    );
   }
 
   /** Changes whenever the groups in memory may have become outdated. They must then be restored before they are evaluated. */
@@ -175,6 +194,10 @@ export class EvaluationCoordinator {
     return (
       this.#owners.ownerOf(name, [candidateOf(nodeId, this.#state), ...others], cluster.state) === nodeId
     );
+  }
+
+  get #partialRules(): number {
+    return [this.health, ...this.#peers.reachable].reduce((sum, { partialRules }) => sum + partialRules, 0);
   }
 
   get #nowMs(): number {

@@ -10,6 +10,7 @@ export interface PeerEvaluator {
   /** The hashes of the names of its groups. It is empty if they are unknown. */
   readonly groups: ReadonlySet<number>;
   readonly problems: readonly string[];
+  readonly partialRules: number;
   /** When the request was sent, by the monotonic clock. */
   readonly askedAtMs: number;
 }
@@ -89,6 +90,6 @@ function peerFrom(
   const { status, evaluator } = response ?? {};
   // Version 0.3 reports no state, but it lists its integrations only once it evaluates rules.
   const implied = status?.integrations.length ? EvaluatorState.READY : EvaluatorState.STARTING;
-  const { state = implied, groups = [], problems = [] } = evaluator ?? {};
-  return { nodeId, state, groups: new Set(groups), problems, askedAtMs };
+  const { state = implied, groups = [], problems = [], partialRules = 0 } = evaluator ?? {};
+  return { nodeId, state, groups: new Set(groups), problems, partialRules, askedAtMs };
 }

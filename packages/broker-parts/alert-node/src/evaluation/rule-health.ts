@@ -24,9 +24,11 @@ const lastingMs = 30_000;
 const textsMax = 10;
 const textLengthMax = 400;
 
-/** Tracks which of this broker's rules fail, are late or are held. */
+/** Tracks which of this broker's rules fail, get partial results, are late or are held. */
 export class RuleHealth {
   #problems = new Map<string, Problem>();
+  /** The groups that have rules with partial results, by file and name. */
+  #partial = new Map<string, { readonly rules: number; readonly sinceMs: number }>();
   #heldGroups = 0;
   #updatedAtMs = 0;
 
@@ -37,6 +39,14 @@ export class RuleHealth {
     );
     // An error may quote labels that a sender chose, and the text is printed on terminals.
     return lasting.slice(0, textsMax).map(({ text }) => text.slice(0, textLengthMax).replace(/\p{C}/gu, "?"));
+  }
+
+  /** The number of rules whose groups keep getting partial results. They resolve no alerts and record nothing. */
+  get partialRules(): number {
+    const lasting = [...this.#partial.values()].filter(
+      ({ sinceMs }) => this.#updatedAtMs - sinceMs >= lastingMs,
+    );
+    return lasting.reduce((sum, { rules }) => sum + rules, 0);
   }
 
   /** The number of groups that are held because no samples can be stored. */
@@ -64,8 +74,22 @@ export class RuleHealth {
     for (const [key, problem] of before)
       if (held.has(problem.group) && this.#updatedAtMs - problem.sinceMs >= lastingMs)
         this.#problems.set(key, problem);
+    this.#updatePartial(groups, nowMs);
     this.#heldGroups = isOutage ? held.size : 0;
     this.#updatedAtMs = nowMs;
+  }
+
+  #updatePartial(groups: readonly OwnGroup[], nowMs: number): void {
+    const before = this.#partial;
+    this.#partial = new Map();
+    for (const { file, evaluator, isHeld } of groups) {
+      const key = JSON.stringify([file, evaluator.group.name]);
+      const rules = evaluator.rules.filter(({ isPartial }) => isPartial).length;
+      const sinceMs = before.get(key)?.sinceMs ?? nowMs;
+      // An outage usually begins with a partial result, which must not be reported in addition to the hold.
+      if (rules > 0 && (!isHeld || this.#updatedAtMs - sinceMs >= lastingMs))
+        this.#partial.set(key, { rules, sinceMs });
+    }
   }
 
   addTo(registry: Registry): void {

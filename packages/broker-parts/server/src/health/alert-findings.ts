@@ -20,6 +20,7 @@ const equivalentKinds: Readonly<Record<string, readonly FindingKind[]>> = {
   MonRulesHeld: ["alert_evaluation"],
   MonRuleFailing: ["alert_evaluation"],
   MonRuleGroupLate: ["alert_evaluation"],
+  MonResultsPartial: ["alert_evaluation"],
   MonBrokerDown: ["broker_down"],
   MonBrokerImpaired: ["broker_impaired"],
   MonNoLeader: ["no_leader"],
