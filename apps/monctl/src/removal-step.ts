@@ -7,6 +7,7 @@ import {
   MemberState,
   PeerHealth,
 } from "@mon/proto";
+import { areInCoveredZone } from "./zone-quorum.ts";
 
 /** The state of the cluster, and of the broker that is being removed. */
 export interface RemovalSituation {
@@ -65,13 +66,14 @@ export function nextRemovalStep(situation: RemovalSituation): RemovalStep {
 /** Describes the data that removing a dead broker may lose; undefined if other brokers have all of its reports. */
 export function lossOf({ nodeId, members, ring, member }: RemovalSituation): string | undefined {
   if (members.isStoreShared || member.state === MemberState.JOINING) return undefined;
+  const others = deadOthers(nodeId, members).filter(({ state }) => state !== MemberState.JOINING);
+  if (areInCoveredZone(ring, [member, ...others])) return undefined;
   if (member.state === MemberState.LEFT || (member.state === MemberState.LEAVING && !isOnRing(nodeId, ring)))
     return ring.uncleared.includes(nodeId)
       ? `${nodeId} does not answer, and may hold reports that no other broker has: they are lost with it`
       : undefined;
   if ((ring.ring?.parameters?.replicationFactor ?? 1) < 2)
     return `${nodeId} is down and has the only copy of its reports: they are lost with it`;
-  const others = deadOthers(nodeId, members).filter(({ state }) => state !== MemberState.JOINING);
   if (others.length === 0) return undefined;
   const names = others.map(idOf).join(", ");
   return `${names} is down, too: reports that only ${nodeId} and ${names} have are lost if ${names} does not come back`;

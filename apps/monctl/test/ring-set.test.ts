@@ -86,3 +86,69 @@ it("ring set --shard-by names the brokers that have to be upgraded", async () =>
   const result = await runToEnd(["ring", "set", "--shard-by", "host", "--broker", broker.url]);
   expect(result).toMatchObject({ code: 6, stderr: expect.stringContaining("upgrade b2 first") });
 });
+
+it("ring set --zone-quorum switches the setting, unless the broker would ignore it", async () => {
+  let zoneQuorum: { isOn: boolean } | undefined;
+  const changes: unknown[] = [];
+  await using broker = await startBroker({
+    admin: {
+      getRing: () => ({ ring, ...(zoneQuorum && { zoneQuorum }) }),
+      listMembers: () => ({}),
+      setRing: (request) => ({ isPending: changes.push(request.zoneQuorum) < 0 }),
+    },
+  });
+  const set = (value: string) => runToEnd(["ring", "set", "--zone-quorum", value, "--broker", broker.url]);
+  expect(await set("on")).toMatchObject({ code: 6, stderr: expect.stringContaining("needs 0.5.0") });
+  zoneQuorum = { isOn: false };
+  expect(await set("on")).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining("three zones and three copies"),
+  });
+  expect([(await set("off")).code, (await set("yes")).code, changes]).toEqual([0, 2, [true, false]]);
+});
+
+it.each([
+  [{ isOn: false }, "the zone quorum is off"],
+  [{ isOn: true }, "applies only with three zones"],
+  [{ isOn: true, applies: true, unconfirmed: ["b2"] }, "has yet to be confirmed by: b2"],
+  [{ isOn: true, applies: true }, "results stay complete without any one zone"],
+])("ring describes the zone quorum %j", async (zoneQuorum, text) => {
+  const members = ring.members.map((member) => ({ ...member, zone: member.nodeId }));
+  await using broker = await startBroker({
+    admin: { getRing: () => ({ ring: { ...ring, members }, zoneQuorum }) },
+  });
+  expect((await runToEnd(["ring", "--broker", broker.url])).stderr).toContain(text);
+  expect(JSON.parse((await runToEnd(["ring", "--json", "--broker", broker.url])).stdout)).toMatchObject({
+    zoneQuorum,
+  });
+});
+
+it.each([
+  [["x"], false],
+  [["y"], true],
+])(
+  "cluster remove warns of a loss unless the dead zone is among the covered ones, %j",
+  async (coveredZones, warns) => {
+    const members = ring.members.map((member) => ({ ...member, zone: member.nodeId === "b1" ? "y" : "x" }));
+    let removed = 0;
+    await using broker = await startBroker({
+      admin: {
+        getRing: () => ({ ring: { ...ring, members }, zoneQuorum: { coveredZones } }),
+        listMembers: () => ({
+          members: [
+            { facts: { nodeId: "b1" }, state: MemberState.ACTIVE },
+            ...["b2", "b3"]
+              .slice(removed)
+              .map((nodeId) => ({ facts: { nodeId }, state: MemberState.DOWN, health: PeerHealth.DOWN })),
+          ],
+        }),
+        remove: () => {
+          removed++;
+          return {};
+        },
+      },
+    });
+    const { stderr } = await runToEnd(["cluster", "remove", "b2", "--broker", broker.url]);
+    expect([removed, stderr.includes("is down, too")]).toEqual([1, warns]);
+  },
+);

@@ -1,4 +1,5 @@
 import { type RingState as ClusterRing, previewRing, ringOf } from "@mon/cluster";
+import { allowsZoneQuorum } from "@mon/cluster/internal";
 import { type ListMembersResponse, MemberState } from "@mon/proto";
 import type { Command } from "commander";
 import { confirmed } from "../confirm.ts";
@@ -16,6 +17,7 @@ interface SetOptions {
   weight?: string[];
   zone?: string[];
   shardBy?: string;
+  zoneQuorum?: string;
   ignoreSpace?: boolean;
   dryRun?: boolean;
   yes?: boolean;
@@ -25,6 +27,7 @@ interface SetOptions {
 interface Settings {
   readonly copies: number | undefined;
   readonly shardByHost: boolean | undefined;
+  readonly zoneQuorum: boolean | undefined;
   readonly members: readonly { readonly nodeId: string; readonly weight?: number; readonly zone?: string }[];
 }
 
@@ -32,7 +35,7 @@ interface Settings {
 export function addRingSet(ring: Command, choose: Choose): void {
   ring
     .command("set")
-    .summary("change the number of copies, the shard key, and weights and zones of brokers")
+    .summary("change the number of copies, the shard key, the zone quorum, and weights and zones of brokers")
     .description(
       "Changes how many copies there are of each report, and weights and zones of brokers, all at once. Shows what moves, and asks " +
         "on a terminal before it does. If each broker has its own store, data is then handed over; monctl ring shows the progress.",
@@ -48,6 +51,10 @@ export function addRingSet(ring: Command, choose: Choose): void {
       "--shard-by <key>",
       "host: a host stays with its owners, so that brokers can divide all queries; time: it moves on",
     )
+    .option(
+      "--zone-quorum <on|off>",
+      "with three zones and three copies, acknowledge only reports that are stored in two zones",
+    )
     .option("--ignore-space", "change the shard key even if a broker may lack disk space")
     .option("--dry-run", "show what would move, and change nothing")
     .option("--yes", "do not ask")
@@ -56,6 +63,7 @@ export function addRingSet(ring: Command, choose: Choose): void {
       examples(
         "monctl ring set --copies 3",
         "monctl ring set --shard-by host --dry-run",
+        "monctl ring set --zone-quorum on",
         "monctl ring set --weight mon-3=300 --zone mon-3=east --dry-run",
       ),
     )
@@ -67,11 +75,19 @@ export function addRingSet(ring: Command, choose: Choose): void {
 async function setRing(context: Context, options: SetOptions): Promise<View> {
   const settings = settingsFrom(options);
   const { admin, call } = await context.broker();
-  const [{ ring }, { isStoreShared, members }] = [
+  const [{ ring, zoneQuorum }, { isStoreShared, members }] = [
     await admin.getRing({}, call),
     await admin.listMembers({}, call),
   ];
   if (settings.shardByHost !== undefined) assertUpgraded(members);
+  // An older broker would ignore the setting. A newer one names the members that have to be upgraded.
+  if (settings.zoneQuorum !== undefined && zoneQuorum === undefined)
+    throw new MonctlError(
+      "MONCTL_CONFLICT",
+      isStoreShared
+        ? "--zone-quorum is only for embedded stores: brokers that share a Redis keep no copies"
+        : "--zone-quorum needs 0.5.0 on all brokers: upgrade them first",
+    );
   const before = clusterRing(ring);
   const after = ringWith(before, settings, isStoreShared);
   const preview = previewRing(ringOf(before), ringOf(after));
@@ -80,7 +96,11 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     after.parameters.shardByHost === before.parameters.shardByHost
       ? { needs: [], problems: [] }
       : checkSpace(await admin.listStoreSizes({}, call), preview, before.parameters.replicationFactor);
-  if (options.dryRun) return { ...view, notes: [...needs, ...problems, "nothing was changed"] };
+  const caveats =
+    settings.zoneQuorum && !allowsZoneQuorum(after)
+      ? ["the zone quorum applies only once the ring has three zones and three copies"]
+      : [];
+  if (options.dryRun) return { ...view, notes: [...needs, ...problems, ...caveats, "nothing was changed"] };
   if (problems.length > 0 && !options.ignoreSpace)
     throw new MonctlError(
       "MONCTL_CONFLICT",
@@ -96,6 +116,7 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
     {
       ...(settings.copies !== undefined && { copies: settings.copies }),
       ...(settings.shardByHost !== undefined && { shardByHost: settings.shardByHost }),
+      ...(settings.zoneQuorum !== undefined && { zoneQuorum: settings.zoneQuorum }),
       members: [...settings.members],
     },
     call,
@@ -103,7 +124,7 @@ async function setRing(context: Context, options: SetOptions): Promise<View> {
   const outcome = isPending
     ? "data is being handed over: monctl ring shows the progress"
     : "the change is in force";
-  return { ...view, notes: [outcome] };
+  return { ...view, notes: [outcome, ...caveats] };
 }
 
 /** The cluster refuses the change too, but only after the check of disk space, which older brokers cannot answer. */
@@ -117,11 +138,16 @@ function assertUpgraded(members: ListMembersResponse["members"]): void {
 }
 
 /** Parses the options of `ring set`. @throws {MonctlError} MONCTL_USAGE for an invalid value */
-function settingsFrom({ copies, shardBy, weight = [], zone = [] }: SetOptions): Settings {
-  if (copies === undefined && shardBy === undefined && weight.length + zone.length === 0)
-    throw new MonctlError("MONCTL_USAGE", "missing what to change: --copies, --weight, --zone or --shard-by");
+function settingsFrom({ copies, shardBy, zoneQuorum, weight = [], zone = [] }: SetOptions): Settings {
+  if ((copies ?? shardBy ?? zoneQuorum) === undefined && weight.length + zone.length === 0)
+    throw new MonctlError(
+      "MONCTL_USAGE",
+      "missing what to change: --copies, --weight, --zone, --zone-quorum or --shard-by",
+    );
   if (shardBy !== undefined && shardBy !== "host" && shardBy !== "time")
     throw new MonctlError("MONCTL_USAGE", `expected --shard-by host or time, got "${shardBy}"`);
+  if (zoneQuorum !== undefined && zoneQuorum !== "on" && zoneQuorum !== "off")
+    throw new MonctlError("MONCTL_USAGE", `expected --zone-quorum on or off, got "${zoneQuorum}"`);
   if (copies !== undefined && !/^[1-5]$/.test(copies))
     throw new MonctlError("MONCTL_USAGE", `expected --copies from 1 to 5, got "${copies}"`);
   const members = new Map<string, { nodeId: string; weight?: number; zone?: string }>();
@@ -140,6 +166,7 @@ function settingsFrom({ copies, shardBy, weight = [], zone = [] }: SetOptions): 
   return {
     copies: copies === undefined ? undefined : Number(copies),
     shardByHost: shardBy && shardBy === "host",
+    zoneQuorum: zoneQuorum && zoneQuorum === "on",
     members: [...members.values()],
   };
 }

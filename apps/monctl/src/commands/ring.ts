@@ -8,6 +8,7 @@ import { printable } from "../text.ts";
 import { formatDuration } from "../time.ts";
 import { formatBytes, formatNumber, formatValue } from "../units.ts";
 import type { View } from "../view.ts";
+import { zoneQuorumDocument, zoneQuorumNotes } from "../zone-quorum.ts";
 import { addRingPlan } from "./ring-plan.ts";
 import { addRingSet } from "./ring-set.ts";
 
@@ -69,7 +70,7 @@ export function addRing(program: Command, choose: Choose): void {
 }
 
 function ringView(response: GetRingResponse, stores: readonly StoreSize[]): View {
-  const { ring, pending, undrained, uncopied, waiting, uncleared } = response;
+  const { ring, pending, undrained, uncopied, waiting, uncleared, zoneQuorum } = response;
   const now = ringDocument(ring);
   const sizes = stores.map(({ nodeId, series, bytes, freeBytes }) => ({
     broker: nodeId,
@@ -96,11 +97,13 @@ function ringView(response: GetRingResponse, stores: readonly StoreSize[]): View
       pending: change ?? null,
       waiting,
       uncleared,
+      ...(zoneQuorum !== undefined && { zoneQuorum: zoneQuorumDocument(zoneQuorum) }),
       ...(sizes.length > 0 && { stores: sizes }),
     },
     rows: now.members,
     ids: now.members.map(({ broker }) => printable(broker)),
     notes: [
+      ...zoneQuorumNotes(response),
       ...(change === undefined ? [] : changeNotes(change.epoch, response)),
       ...(waiting.length === 0 ? [] : [`changes that wait: ${printable(waiting.join(", "))}`]),
       ...(uncleared.length === 0

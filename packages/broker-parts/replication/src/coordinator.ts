@@ -54,7 +54,7 @@ const noTargets = { nodeIds: [""], quorum: 1 };
 /**
  * Replicates fragments (R21). Each fragment is sent in parallel to the first live members of its preference list, and is
  * acknowledged as soon as a majority has it on disk. With fewer live members there are fewer copies, down to that majority. In a
- * cluster of two, one member continues alone.
+ * cluster of two, one member continues alone. Under a ring with a zone quorum, the majority must be in two zones.
  *
  * All acknowledgements of a round must be from one epoch. The round is repeated if a peer has a newer epoch (R22), or without a
  * member that is unavailable, or that has stalled and can be replaced. A fragment with too few live members waits for the next
@@ -132,7 +132,8 @@ export class Coordinator {
       const targets = this.#targetsOf(fragment, absent);
       tallies.push(new Tally(targets ?? [noTargets]));
       if (targets === undefined) {
-        tallies[index]!.addAbsent("", this.#retry("too few brokers answer to store it"));
+        const where = topology.forWrites.zoneOf === undefined ? "" : " in two zones";
+        tallies[index]!.addAbsent("", this.#retry(`too few brokers answer to store it${where}`));
       }
       if (targets?.some(({ missing }) => missing > 0)) this.#deps.underReplicated?.(fragment);
       for (const nodeId of new Set(targets?.flatMap(({ nodeIds }) => nodeIds))) {

@@ -2,6 +2,7 @@ import type { Clock } from "@mon/base";
 import type { ClusterCommand, RingChange } from "@mon/cluster";
 import type { Partition } from "@mon/store";
 import { atOnce } from "./at-once.ts";
+import { areInCoveredZone } from "./completeness.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import { isGone, oldHolders } from "./old-holders.ts";
@@ -10,7 +11,7 @@ import type { ReplicaServer } from "./replica-server.ts";
 import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
 import type { Rings } from "./rings.ts";
-import { Placement } from "./topology.ts";
+import { Placement, Topology } from "./topology.ts";
 
 /** Proposes a command to the cluster. Rejects if it was not committed, or if the outcome is unknown. */
 export type Propose = (command: ClusterCommand) => Promise<void>;
@@ -201,9 +202,10 @@ export class HandOver {
     if (awaited.length === 0) return note();
     // While fewer holders than a write quorum are missing, every acknowledged fragment is on a holder that responded (R23).
     // Removed and damaged members count as missing too, because the only other copy of their data may be on an absent member.
-    const gone = [...oldHolders(rings)].filter((holder) => isGone(rings, change, holder)).length;
+    const gone = [...oldHolders(rings)].filter((holder) => isGone(rings, change, holder));
     const quorum = Math.min(...[rings, ...rings.past].map(({ ring }) => new Placement(ring).quorumMin));
-    if (new Set([...awaited, ...damaged]).size + gone < quorum) return note();
+    if (new Set([...awaited, ...damaged]).size + gone.length < quorum) return note();
+    if (areInCoveredZone(new Topology(rings).allHolders(), [...awaited, ...damaged, ...gone])) return note();
     throw new ReplicationError(
       "REPLICATION_PEER_SILENT",
       `too many of the members that hold the data do not answer: ${awaited.join(", ")}`,

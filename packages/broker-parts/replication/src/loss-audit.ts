@@ -9,6 +9,7 @@ import {
   overlaps,
   remainingLoss,
 } from "@mon/store/internal";
+import { areInCoveredZone } from "./completeness.ts";
 import type { Copier } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
 import type { HandOverAudit } from "./hand-over.ts";
@@ -18,7 +19,7 @@ import type { RepairAudit } from "./repair.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import type { RingView } from "./ring-view.ts";
 import { epochOf, type Rings } from "./rings.ts";
-import { Placement } from "./topology.ts";
+import { Placement, Topology } from "./topology.ts";
 
 /** This broker's loss records, and the way to those of other members. */
 export interface ClusterLosses {
@@ -44,7 +45,7 @@ export interface LossAuditDeps {
  *
  * Under one ring, readers notice that by themselves: they count the members that are absent or damaged, and warn at a write quorum. A
  * ring change resets that count, because a dead member is no longer asked and the new owners look intact. So before the new ring takes
- * effect, each of its members does the same count and records the result.
+ * effect, each of its members does the same count and records the result. Members of one covered zone lose nothing together.
  */
 export class LossAudit implements HandOverAudit, RepairAudit {
   readonly #deps: LossAuditDeps;
@@ -63,18 +64,21 @@ export class LossAudit implements HandOverAudit, RepairAudit {
     const present = holders.filter((id) => !gone.includes(id));
     const { silent, lostCopies } = await this.#survey(present, epochOf(rings));
     const { quorum } = new Placement(rings.ring);
+    const coverage = new Topology(rings).allHolders();
+    const isLoss = (ids: readonly string[]): boolean =>
+      ids.length >= quorum && !areInCoveredZone(coverage, ids);
     // A member that the cluster has forgotten was gone when the change began.
     const goneMembers = gone
       .sort()
       .map((id) => members.get(id) ?? { nodeId: id, incarnation: "", sinceMs: change!.sinceMs });
     const { revision } = ledger;
-    if (gone.length >= quorum) ledger.add(lossOfMembers(goneMembers, quorum));
+    if (isLoss(gone)) ledger.add(lossOfMembers(goneMembers, quorum));
     for (const loss of lostCopies) {
       const others = lostCopies.filter(
         (other) => brokerOf(other) !== brokerOf(loss) && overlaps(other, loss),
       );
       const copies = [...newestCopies([loss, ...others]), ...goneMembers.map(copyOfMember)];
-      if (copies.length >= quorum) ledger.add(lossOfCopies(loss, copies, quorum));
+      if (isLoss(copies.map(({ brokerId }) => brokerId))) ledger.add(lossOfCopies(loss, copies, quorum));
     }
     ledger.save();
     // This tells the others early. A member that is missed here gets the records by the regular exchange.
@@ -85,6 +89,11 @@ export class LossAudit implements HandOverAudit, RepairAudit {
           .map((id) => losses.exchangeWith(id)),
       );
     return { silent, damaged: lostCopies.map(brokerOf) };
+  }
+
+  async unreliableHolders(rings: Rings): Promise<readonly string[]> {
+    const { silent, lostCopies } = await this.#survey([...oldHolders(rings)], epochOf(rings));
+    return [...silent, ...lostCopies.map(brokerOf)];
   }
 
   async lossesIn({ startMs, endMs }: TimeRange): Promise<readonly string[]> {

@@ -2,20 +2,24 @@ import { blockMs, type Partition, type TimeRange } from "@mon/store";
 import type { DamagedPart } from "@mon/store/driver";
 import { unknownChecksum } from "@mon/store/internal";
 import { partitionChecksum } from "./checksum.ts";
+import { mayBeIncomplete } from "./completeness.ts";
 import type { Copier, CopyOptions } from "./copier.ts";
 import { ReplicationError } from "./errors.ts";
-import type { HandOverAudit } from "./hand-over.ts";
+import type { HandOverAudit, Propose } from "./hand-over.ts";
 import { hourChecksums } from "./hour-checksums.ts";
 import { cursorAt } from "./partition-cursor.ts";
 import { groupPartitions, inCopyOrder } from "./partition-groups.ts";
 import type { ReplicaStore } from "./replica-store.ts";
 import { retentionOf } from "./retention.ts";
 import type { RingView } from "./ring-view.ts";
+import type { Rings } from "./rings.ts";
 
 /** What repair needs of the broker's loss records. */
 export interface RepairAudit extends HandOverAudit {
   /** Returns why no member may have all samples of the partitions that start in a range. */
   lossesIn(range: TimeRange): Promise<readonly string[]>;
+  /** Lists the holders that have lost samples, or could not be asked whether they have. */
+  unreliableHolders?(rings: Rings): Promise<readonly string[]>;
   /** Lists the stores that this broker has lost as a whole, as parts that other copies can replace. */
   formerStores?(): readonly DamagedPart[];
   /** Called with the `lossId` of a part that has been replaced. */
@@ -73,6 +77,8 @@ type Scope = TimeRange & CopyOptions;
 const differingMax = 16_384;
 /** Pages start with one partition, and double while the peer replies within this many milliseconds. A slower reply resets them. */
 const pageMsMax = 1_000;
+/** The last time that a `Date` can hold, in milliseconds since the Unix epoch. */
+const instantMsMax = 8.64e15;
 
 /**
  * Anti-entropy repair (R26). It compares closed partitions with those of the other members, by checksums that do not depend on
@@ -99,15 +105,50 @@ export class Repair {
     if (rings.change !== undefined) return emptyResult();
     const others = rings.ring.members.map(({ id }) => id).filter((id) => id !== nodeId);
     const endMs = clusterTimeMs() - this.#closedAfterMs - blockMs;
-    const scope = { epoch, startMs: clusterTimeMs() - this.#retentionMs() - blockMs + 1, endMs, signal };
     const total = emptyResult();
-    for (const id of others) {
-      await noteFailure(id, total.absent, async () => {
-        for (const range of await this.#differingRanges(id, scope, total))
-          await this.#compare(id, { ...scope, ...range }, total);
-      });
-    }
+    for (const id of others) await this.#repairFrom(id, { epoch, endMs, signal }, total);
     return total;
+  }
+
+  /**
+   * If the ring waits for this broker's confirmation, fetches all that it lacks, also of open blocks, and proposes `confirmed`. Samples
+   * from before the zone quorum may be in one zone only. Once every owner has them, they are in three.
+   *
+   * @returns undefined if nothing was confirmed; call it again later
+   * @throws {ReplicationError} REPLICATION_NOT_COMMITTED
+   */
+  async confirm(propose: Propose, signal?: AbortSignal): Promise<RepairResult | undefined> {
+    const { book, nodeId, audit, clusterTimeMs } = this.#deps;
+    const { rings, epoch, topology } = book;
+    if (rings.change !== undefined || rings.ring.unconfirmed?.includes(nodeId) !== true) return undefined;
+    const holders = topology.allHolders();
+    const absent: string[] = [];
+    const lacksSources = async (): Promise<boolean> =>
+      mayBeIncomplete(holders, [...absent, ...((await audit?.unreliableHolders?.(rings)) ?? [])]);
+    if (await lacksSources()) return undefined;
+    const total = emptyResult();
+    for (const id of holders.nodeIds) {
+      if (id === nodeId || (await this.#repairFrom(id, { epoch, endMs: instantMsMax, signal }, total)))
+        continue;
+      // Only members that have left may be absent, because they may never return.
+      if (rings.ring.members.some((member) => member.id === id)) return undefined;
+      absent.push(id);
+    }
+    // The comparison may have made a holder find damage.
+    if (await lacksSources()) return undefined;
+    await propose({ kind: "confirmed", epoch, nodeId, atMs: clusterTimeMs() });
+    return total;
+  }
+
+  /** Fetches what a source has and this broker lacks, from the start of the retention period. @returns whether nothing failed */
+  async #repairFrom(source: string, until: Omit<Scope, "startMs">, total: Totals): Promise<boolean> {
+    const scope = { ...until, startMs: this.#deps.clusterTimeMs() - this.#retentionMs() - blockMs + 1 };
+    const failures = total.absent.length;
+    await noteFailure(source, total.absent, async () => {
+      for (const range of await this.#differingRanges(source, scope, total))
+        await this.#compare(source, { ...scope, ...range }, total);
+    });
+    return total.absent.length === failures;
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Durability, WriteFate } from "@mon/store";
-import type { WriteTargets } from "./topology.ts";
+import { spansZones, type WriteTargets } from "./topology.ts";
 
 /** Counts the replies to the write of one fragment under one epoch, and decides its result. */
 export class Tally {
@@ -11,21 +11,21 @@ export class Tally {
   #mayRepeat = false;
 
   /** @param targets - one entry for each ring; the fragment needs a quorum in all of them */
-  constructor(targets: readonly Pick<WriteTargets, "nodeIds" | "quorum">[]) {
-    this.#rings = targets.map(({ nodeIds, quorum }) => ({
-      nodeIds,
+  constructor(targets: readonly Pick<WriteTargets, "nodeIds" | "quorum" | "zoneOf">[]) {
+    this.#rings = targets.map(({ nodeIds, quorum, zoneOf }) => ({
       quorum,
-      copies: 0,
-      pending: nodeIds.length,
+      zoneOf,
+      stored: [],
+      possible: nodeIds,
     }));
   }
 
   /** Counts the reply of a member. */
   add(nodeId: string, fate: WriteFate): void {
     for (const ring of this.#rings) {
-      if (!ring.nodeIds.includes(nodeId)) continue;
-      ring.pending--;
-      if (fate.status === "stored") ring.copies++;
+      if (!ring.possible.includes(nodeId)) continue;
+      if (fate.status === "stored") ring.stored.push(nodeId);
+      else ring.possible = ring.possible.filter((id) => id !== nodeId);
     }
     switch (fate.status) {
       case "stored":
@@ -51,7 +51,7 @@ export class Tally {
 
   /** Whether no further reply can change the result. */
   get isDecided(): boolean {
-    return this.#isStored || this.#rings.some(({ copies, pending, quorum }) => copies + pending < quorum);
+    return this.#isStored || this.#rings.some((ring) => !isQuorum(ring.possible, ring));
   }
 
   /** Whether the fragment is not stored, but an immediate retry might succeed. */
@@ -66,20 +66,26 @@ export class Tally {
     return {
       status: "stored",
       durability: this.#durability,
-      copies: this.#rings[0]!.copies,
+      copies: this.#rings[0]!.stored.length,
       ...(refusedSamples.length > 0 ? { refusedSamples } : {}),
     };
   }
 
   get #isStored(): boolean {
-    return this.#rings.every(({ copies, quorum }) => copies >= quorum);
+    return this.#rings.every((ring) => isQuorum(ring.stored, ring));
   }
 }
 
 /** The replies from the members of one ring. */
-interface RingTally extends Pick<WriteTargets, "nodeIds" | "quorum"> {
-  copies: number;
-  pending: number;
+interface RingTally extends Pick<WriteTargets, "quorum" | "zoneOf"> {
+  /** The members that have the fragment on disk. */
+  readonly stored: string[];
+  /** These, and the members that have not replied yet. */
+  possible: readonly string[];
+}
+
+function isQuorum(nodeIds: readonly string[], { quorum, zoneOf }: RingTally): boolean {
+  return nodeIds.length >= quorum && (zoneOf === undefined || spansZones(nodeIds, zoneOf));
 }
 
 const strength = ["queued", "memory", "process", "fsync"] as const satisfies Durability[];

@@ -19,6 +19,8 @@ export class Placement {
    * read may be incomplete whenever one of them is down.
    */
   readonly quorumMin: number;
+  /** The zones of the members that have one, if an acknowledgement needs copies in two zones. */
+  readonly zoneOf?: ReadonlyMap<string, string> | undefined;
 
   constructor(state: RingState) {
     const ring = built.get(state) ?? ringOf(state);
@@ -28,6 +30,8 @@ export class Placement {
     this.copies = Math.min(ring.parameters.replicationFactor, ring.size);
     this.quorum = Math.floor(this.copies / 2) + 1;
     this.quorumMin = ring.size === 2 ? 1 : this.quorum;
+    this.zoneOf =
+      state.zoneQuorum && new Map(state.members.flatMap(({ id, zone }) => (zone === "" ? [] : [[id, zone]])));
   }
 
   /** How long a host stays with the same owners, in milliseconds. */
@@ -54,6 +58,8 @@ export interface WriteTargets {
   readonly quorum: number;
   /** Copies that are missing because too few members are live. */
   readonly missing: number;
+  /** If this is present, the members that have it on disk must be in two zones. A member without a zone counts as its own. */
+  readonly zoneOf?: ReadonlyMap<string, string> | undefined;
 }
 
 /** The members that a reader has to ask about a bucket. */
@@ -61,6 +67,8 @@ export interface Holders {
   readonly nodeIds: readonly string[];
   /** If this many of them do not respond, acknowledged data may be missing from the result. */
   readonly quorum: number;
+  /** The zones of the members that are in a covered zone. Nothing is missing if all absent members are in the same one. */
+  readonly coveredZoneOf?: ReadonlyMap<string, string> | undefined;
 }
 
 /** Where data is written and where it may be found, according to one broker's rings. Immutable. */
@@ -82,6 +90,7 @@ export class Topology {
   readonly standInsMax: number;
   /** Removed members of past rings. Readers do not ask them, and data that only they held is lost. */
   readonly #removed: ReadonlySet<string>;
+  readonly #coverage: Pick<Holders, "coveredZoneOf">;
 
   /**
    * @param standInsMax - how many members after the owners may accept the copies of owners that are down. Default 2. Readers ask
@@ -92,6 +101,7 @@ export class Topology {
     const past = rings.past.flatMap(({ ring }) => ring.members);
     const here = new Set([...rings.ring.members, ...(rings.change?.ring.members ?? [])].map(({ id }) => id));
     this.#removed = new Set(past.map(({ id }) => id).filter((id) => !here.has(id) && !rings.members.has(id)));
+    this.#coverage = coverageOf(rings);
     this.epoch = epochOf(rings);
     this.inForce = new Placement(rings.ring);
     this.forWrites = rings.change === undefined ? this.inForce : new Placement(rings.change.ring);
@@ -105,7 +115,7 @@ export class Topology {
 
   /**
    * Returns where to send a fragment: for each ring in which it needs a majority, the first live members, one for each copy.
-   * Returns undefined if too few are live for a quorum.
+   * Returns undefined if too few are live for a quorum, or if the ring needs two zones and they are all in one.
    */
   targets(
     hostId: string,
@@ -114,14 +124,16 @@ export class Topology {
   ): readonly WriteTargets[] | undefined {
     const targets: WriteTargets[] = [];
     for (const placement of this.#quorumRings) {
-      const { copies, quorum, quorumMin } = placement;
+      const { copies, quorum, quorumMin, zoneOf } = placement;
       const live = placement.candidates(hostId, timestampMs, this.standInsMax).filter(isLive);
       if (copies === 0 || live.length < quorumMin) return undefined;
       const nodeIds = live.slice(0, copies);
+      if (zoneOf !== undefined && !spansZones(nodeIds, zoneOf)) return undefined;
       targets.push({
         nodeIds,
         quorum: Math.min(quorum, nodeIds.length),
         missing: copies - nodeIds.length,
+        ...(zoneOf !== undefined && { zoneOf }),
       });
     }
     return targets;
@@ -171,6 +183,22 @@ export class Topology {
       // A removed member counts as one that does not answer, so fewer of the others may be absent.
       quorum = Math.min(quorum, Math.max(1, placement.quorumMin - (members.length - left.length)));
     }
-    return { nodeIds: [...nodeIds], quorum };
+    return { nodeIds: [...nodeIds], quorum, ...this.#coverage };
   }
+}
+
+/** Whether members are in at least two zones. A member without a zone counts as its own. */
+export function spansZones(nodeIds: readonly string[], zoneOf: ReadonlyMap<string, string>): boolean {
+  if (nodeIds.length < 2) return false;
+  const first = zoneOf.get(nodeIds[0]!);
+  return first === undefined || nodeIds.some((nodeId) => zoneOf.get(nodeId) !== first);
+}
+
+/** The newest ring says which zones are covered, and a member is in the zone of the newest ring that has it. */
+function coverageOf({ ring, change, past }: Rings): Pick<Holders, "coveredZoneOf"> {
+  const { coveredZones } = change?.ring ?? ring;
+  if (coveredZones === undefined) return {};
+  const members = [...past, { ring }, change].flatMap((each) => each?.ring.members ?? []);
+  const zones = new Map(members.map(({ id, zone }) => [id, zone]));
+  return { coveredZoneOf: new Map([...zones].filter(([, zone]) => coveredZones.includes(zone))) };
 }

@@ -1,7 +1,7 @@
 import { sleep } from "@mon/base";
 import { expect, it } from "vitest";
 import { Topology } from "../src/index.ts";
-import { atMs, Bench, changing, report, ringsOf, silence } from "./support.ts";
+import { atMs, Bench, changing, inZones, report, ringsOf, silence } from "./support.ts";
 
 const rings = ringsOf("abcd", 1, 3);
 const fragment = report("web-1", atMs);
@@ -21,6 +21,17 @@ it("R21: a fragment goes to the first live members of its preference list, and i
   const held = [...bench.brokers].filter(([, { store }]) => store.has(fragment)).map(([id]) => id);
   expect(held).toEqual([first, fourth].sort());
   expect(bench.loop.now).toBeLessThan(5);
+});
+
+it("R21: with a zone quorum, an owner and a substitute in the same zone are no majority", async () => {
+  const bench = new Bench("abcd", inZones(rings, "xxyz"));
+  bench.suspects.add("d");
+  bench.instead.set("c", { write: silence });
+  const write = async () => (await bench.settle(bench.broker("a").coordinator.write([fragment])))[0];
+  expect(await write()).toMatchObject({ status: "retry" });
+  expect(["a", "b"].map((nodeId) => bench.broker(nodeId).store.has(fragment))).toEqual([true, true]);
+  bench.instead.clear();
+  expect(await write()).toMatchObject({ status: "stored" });
 });
 
 it("R21: a write waits for both of two copies (P1)", async () => {

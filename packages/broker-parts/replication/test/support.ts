@@ -47,6 +47,16 @@ export function ringsOf(ids: string, epoch = 1, replicationFactor = 2): Rings {
   return { members: known, ring: { epoch, members, parameters }, change: undefined, past: [] };
 }
 
+/** Returns the rings with a zone quorum. @param zones - one letter for each member */
+export function inZones(
+  rings: Rings,
+  zones: string,
+  coveredZones: readonly string[] = [...new Set(zones)],
+): Rings {
+  const members = rings.ring.members.map((member, i) => ({ ...member, zone: zones[i]! }));
+  return { ...rings, ring: { ...rings.ring, members, zoneQuorum: true, coveredZones } };
+}
+
 /** A change from one ring to another, of which nothing is done yet. */
 export function changing(from: Rings, to: string, wanted: Partial<ClusterState["change"]> = {}): Rings {
   const ring = ringsOf(to, from.ring.epoch + 1, from.ring.parameters.replicationFactor).ring;

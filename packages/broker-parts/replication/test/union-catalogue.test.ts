@@ -10,7 +10,7 @@ import {
   RingView,
   UnionCatalogue,
 } from "../src/index.ts";
-import { atMs, changing, ringsOf, silence } from "./support.ts";
+import { atMs, changing, inZones, ringsOf, silence } from "./support.ts";
 
 const clock = new LoopClock(100);
 
@@ -49,6 +49,22 @@ const spread = {
   b: [report("web-1", atMs + 5, { up: 2, down: 1 }), report("web-2", atMs, { up: 1 })],
   c: [report("web-3", atMs, { up: 1 }), report("web-1", atMs + 5, { up: 7 })],
 };
+
+it.each([
+  ["ab", "xyz", 0],
+  ["ab", "yz", 4],
+  ["bc", "xyz", 4],
+])(
+  "R23: without the members %s, and with the zones %s covered, lists give %i reasons",
+  async (absent, covered, reasons) => {
+    const rings = inZones(ringsOf("abcd", 1, 3), "xxyz", [...covered]);
+    const { peers, catalogue, missing, complain } = await members({ ...spread, d: [] }, rings);
+    for (const nodeId of absent) peers.delete(nodeId);
+    await collect(catalogue.series({}, complain));
+    await catalogue.latest(["web-1"], complain);
+    expect(missing).toHaveLength(reasons);
+  },
+);
 
 it("R23: names the series of all members, each once, host by host in order", async () => {
   const { catalogue, missing, complain } = await members(spread, abc);

@@ -40,6 +40,8 @@ const sweepPeriodMs = 60_000;
 /** How often missing copies are sent to owners that have returned, in milliseconds. */
 const sharePeriodMs = 5_000;
 const repairPeriodMs = 21_600_000;
+/** How soon a confirmation of this broker's copies is repeated if it has failed, in milliseconds. */
+const confirmPeriodMs = 10_000;
 /** How often the store is asked for damage that it has found, in milliseconds. */
 const damagePeriodMs = 5_000;
 /** How long after its end a block counts as closed, and is compared with others'; milliseconds. */
@@ -64,6 +66,7 @@ export class CopyUpkeep {
   readonly #sweeping: Recurring = new Recurring((signal) => this.#sweep(signal), sweepPeriodMs);
   readonly #sharing: Recurring = new Recurring((signal) => this.#share(signal), sharePeriodMs);
   readonly #repairing: Recurring = new Recurring((signal) => this.#repairAll(signal), repairPeriodMs);
+  readonly #confirming: Recurring = new Recurring((signal) => this.#confirm(signal), confirmPeriodMs);
   readonly #replacing: Recurring = new Recurring((signal) => this.#replaceDamaged(signal), damagePeriodMs);
 
   constructor(deps: CopyUpkeepDeps) {
@@ -113,8 +116,9 @@ export class CopyUpkeep {
     this.#handingOver.wake();
   }
 
-  /** Call this when a ring change has taken effect, so that the partitions that have moved away are removed. */
+  /** Call this when a ring change has taken effect, so that the partitions that have moved away are removed, and the rest confirmed. */
   ringInForce(): void {
+    if (this.#deps.server.isServing) this.#confirming.wake();
     this.#sweeping.wake();
   }
 
@@ -130,6 +134,7 @@ export class CopyUpkeep {
   async start(stopped: AbortSignal): Promise<void> {
     this.#sweeping.wake();
     this.#repairing.wake();
+    this.#confirming.wake();
     this.#replacing.wake();
     await this.#attempt("look for missing copies", stopped, () => this.#noteOpen());
     this.#sharing.wake();
@@ -137,7 +142,14 @@ export class CopyUpkeep {
 
   /** Aborts the running tasks. They can resume later from the state in the stores and in Raft. */
   async stop(): Promise<void> {
-    const recurring = [this.#handingOver, this.#sweeping, this.#sharing, this.#repairing, this.#replacing];
+    const recurring = [
+      this.#handingOver,
+      this.#sweeping,
+      this.#sharing,
+      this.#repairing,
+      this.#confirming,
+      this.#replacing,
+    ];
     await Promise.all(recurring.map((each) => each.stop()));
   }
 
@@ -192,6 +204,15 @@ export class CopyUpkeep {
     await this.#attempt("compare with other brokers", signal, async () => {
       const result = await this.#repair.round(signal);
       if (result.differed > 0) this.#deps.logger.warn(result, "copied data that was missing here");
+    });
+  }
+
+  async #confirm(signal: AbortSignal): Promise<void> {
+    const { rings, takesReports, logger } = this.#deps;
+    if (!rings.view.rings.ring.members.every(({ id }) => takesReports(id))) return;
+    await this.#attempt("confirm the copies of older data", signal, async () => {
+      const result = await this.#repair.confirm((command) => rings.propose(command), signal);
+      if (result !== undefined) logger.info(result, "confirmed the copies of older data");
     });
   }
 

@@ -17,6 +17,7 @@ import {
   type StoreScope,
   shardByHostSince,
 } from "@mon/cluster";
+import { zoneQuorumSince } from "@mon/cluster/internal";
 import type { BrokerConfig } from "@mon/config";
 import { defaults as ringDefaults } from "@mon/hashring";
 import { type CallOptions, RaftError } from "@mon/raft";
@@ -108,6 +109,7 @@ export class Membership {
     const { configuredRing = config.cluster } = this.#deps;
     const shardByHost =
       scope === "local" && configuredRing.shardBucketMs === undefined && log.knownVersion >= shardByHostSince;
+    const zoneQuorum = scope === "local" && log.knownVersion >= zoneQuorumSince;
     await log.leaderKnown;
     if (this.#state.clusterId === "") {
       await propose({
@@ -121,6 +123,7 @@ export class Membership {
           shardBucketMs,
           ...(shardByHost && { shardByHost }),
         },
+        ...(zoneQuorum && { zoneQuorum }),
         atMs: Date.now(),
       });
     }

@@ -77,7 +77,7 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
     },
 
     async getRing({ stale }) {
-      const { ring, change, wishes, past } = await stateFor(stale);
+      const { ring, change, wishes, past, scope, zoneQuorum = false } = await stateFor(stale);
       return {
         ring: ringMessage(ring),
         ...(change !== undefined && {
@@ -88,6 +88,14 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
         }),
         waiting: wishes.map((wish) => ("nodeId" in wish ? `${wish.kind} ${wish.nodeId}` : wish.kind)),
         uncleared: [...new Set(past.flatMap(({ uncleared }) => uncleared))].sort(),
+        ...(scope === "local" && {
+          zoneQuorum: {
+            isOn: zoneQuorum,
+            applies: ring.zoneQuorum ?? false,
+            coveredZones: [...((change?.ring ?? ring).coveredZones ?? [])],
+            unconfirmed: [...(ring.unconfirmed ?? [])],
+          },
+        }),
       };
     },
 
@@ -132,9 +140,16 @@ export function createClusterService(cluster: ClusterNode | undefined): ClusterS
       return { state: memberStates[reportedState(member(), member().state, nodeId)] };
     },
 
-    async setRing({ copies, members, shardByHost }) {
+    async setRing({ copies, members, shardByHost, zoneQuorum }) {
       const settings = members.map(({ nodeId, weight, zone }) => ({ nodeId, weight, zone }));
-      const command = { kind: "setRing", copies, members: settings, shardByHost, atMs: Date.now() } as const;
+      const command = {
+        kind: "setRing",
+        copies,
+        members: settings,
+        shardByHost,
+        zoneQuorum,
+        atMs: Date.now(),
+      } as const;
       const { change } = await answered(() => member().propose(command));
       return { isPending: change !== undefined };
     },

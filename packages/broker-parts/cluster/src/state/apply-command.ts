@@ -8,6 +8,7 @@ import * as removal from "./removal.ts";
 import * as ringChange from "./ring-change.ts";
 import * as tokens from "./tokens.ts";
 import { membersWithout, softwareVersion } from "./version.ts";
+import { confirmed } from "./zone-coverage.ts";
 
 /** The state after a command. Pure. @throws {ClusterRefusal} when it is refused, and then nothing has changed */
 export function applyCommand(state: ClusterState, command: ClusterCommand): ClusterState {
@@ -66,6 +67,8 @@ export function applyCommand(state: ClusterState, command: ClusterCommand): Clus
       return deletes.addDelete(state, command);
     case "deleted":
       return deletes.deleted(state, command);
+    case "confirmed":
+      return confirmed(state, command);
     default:
       return command satisfies never;
   }
@@ -118,12 +121,17 @@ function raiseCommandVersion(
 
 function setRing(
   state: ClusterState,
-  { copies, members, shardByHost, atMs }: CommandOf<"setRing">,
+  { copies, members, shardByHost, zoneQuorum, atMs }: CommandOf<"setRing">,
 ): ClusterState {
   if (shardByHost && state.scope === "shared")
     throw new ClusterRefusal(
       "CLUSTER_MALFORMED",
       "brokers that share a store need no sharding by host: each of them can read every host",
+    );
+  if (zoneQuorum && state.scope === "shared")
+    throw new ClusterRefusal(
+      "CLUSTER_MALFORMED",
+      "brokers that share a store keep no copies, so they have no zone quorum: spread the store over the zones",
     );
   for (const { nodeId } of members) {
     if (!state.members.has(nodeId))
@@ -131,7 +139,13 @@ function setRing(
   }
   return ringChange.wish(
     state,
-    { kind: "set", copies, members, ...(shardByHost !== undefined && { shardByHost }) },
+    {
+      kind: "set",
+      copies,
+      members,
+      ...(shardByHost !== undefined && { shardByHost }),
+      ...(zoneQuorum !== undefined && { zoneQuorum }),
+    },
     atMs,
   );
 }

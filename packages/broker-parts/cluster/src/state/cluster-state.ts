@@ -21,6 +21,12 @@ export interface RingState {
   readonly members: readonly RingMember[];
   /** The effective parameters. In local scope, the replication factor is at most the number of members. */
   readonly parameters: RingParameters;
+  /** Set if an acknowledgement needs copies in two zones: the cluster wants that, and the ring has three zones and three copies. */
+  readonly zoneQuorum?: true | undefined;
+  /** The zones outside of which every acknowledged sample has a copy. Any one of them may be absent from a complete read. */
+  readonly coveredZones?: readonly string[] | undefined;
+  /** The members that have yet to confirm that they have all their older data. After the last one, all zones are covered. */
+  readonly unconfirmed?: readonly string[] | undefined;
 }
 
 /** A change of the ring that was asked for. */
@@ -40,6 +46,8 @@ export interface RingSettings {
   readonly copies?: number | undefined;
   /** Whether hosts stay with their owners. It is unchanged if absent. */
   readonly shardByHost?: boolean | undefined;
+  /** Whether an acknowledgement needs copies in two zones. It is unchanged if absent. */
+  readonly zoneQuorum?: boolean | undefined;
   /** New weights and zones of members. Absent values are unchanged. */
   readonly members: readonly {
     readonly nodeId: string;
@@ -164,6 +172,8 @@ export interface ClusterState {
   readonly removed?: ReadonlyMap<string, RemovedBroker> | undefined;
   /** Absent until the first delete. */
   readonly deletes?: AgreedDeletes | undefined;
+  /** Set if rings with enough zones and copies get {@link RingState.zoneQuorum}. */
+  readonly zoneQuorum?: true | undefined;
 }
 
 /** The id that a cluster was formed with, whether it was recovered since or not. */
@@ -210,6 +220,7 @@ export const emptyClusterState: ClusterState = Object.freeze({
   commandVersion: undefined,
   removed: undefined,
   deletes: undefined,
+  zoneQuorum: undefined,
 });
 
 /**

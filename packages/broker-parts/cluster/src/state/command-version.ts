@@ -39,6 +39,9 @@ export const columnBackupsSince = 12;
 /** The version from which boards keep their history, and panels can have their own timing, display and calculation. */
 export const boardExtensionsSince = 12;
 
+/** The version from which a ring can require copies in two zones. */
+export const zoneQuorumSince = 13;
+
 /** Returns the command version that the cluster has agreed on. Newer commands may not be proposed yet. */
 export function agreedCommandVersion({
   commandVersion: agreed = 1,

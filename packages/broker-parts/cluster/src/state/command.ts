@@ -8,7 +8,7 @@ import type {
   SampleDeletion,
   StoreScope,
 } from "./cluster-state.ts";
-import { deletesSince, operatorsSince, shardByHostSince } from "./command-version.ts";
+import { deletesSince, operatorsSince, shardByHostSince, zoneQuorumSince } from "./command-version.ts";
 import type { MemberFacts } from "./member.ts";
 
 interface Commands {
@@ -17,6 +17,7 @@ interface Commands {
     readonly scope: StoreScope;
     readonly member: MemberFacts;
     readonly parameters: RingParameters;
+    readonly zoneQuorum?: true | undefined;
   };
   readonly join: { readonly clusterId: string; readonly member: MemberFacts };
   readonly update: { readonly member: MemberFacts };
@@ -42,6 +43,7 @@ interface Commands {
   readonly setRing: RingSettings;
   readonly delete: { readonly id: string; readonly deletion: SampleDeletion };
   readonly deleted: OfEpoch & OfNode;
+  readonly confirmed: OfEpoch & OfNode;
 }
 
 interface OfNode {
@@ -68,6 +70,7 @@ interface OfEpoch {
  * - `evict` takes the share of a member that is down, so that the others copy its data again; it may join again by itself, and
  *   with an empty disk. `setRing` changes the copies, the shard key, and weights and zones of members, in one hand-over.
  * - `delete` deletes samples on all members; `deleted` reports that a member has applied the deletes up to an epoch.
+ * - `confirmed` reports that repair has given a member all acknowledged samples that it owns; see `RingState.unconfirmed`.
  */
 export type ClusterCommand = {
   readonly [Kind in keyof Commands]: { readonly kind: Kind; readonly atMs: number } & Commands[Kind];
@@ -195,6 +198,19 @@ const version12: z.ZodType<ClusterCommand> = z.lazy(() =>
   ]),
 );
 
+/** What version 13 adds. An older member would acknowledge writes that are in one zone. */
+const version13: z.ZodType<ClusterCommand> = z.lazy(() =>
+  z.discriminatedUnion("kind", [
+    command("form", {
+      ...formation,
+      parameters: parameters.extend({ shardByHost: z.literal(true).exactOptional() }),
+      zoneQuorum: z.literal(true),
+    }),
+    command("setRing", { ...ringSettings, shardByHost: z.boolean().optional(), zoneQuorum: z.boolean() }),
+    command("confirmed", { epoch, nodeId }),
+  ]),
+);
+
 /** The commands that each version introduced. */
 const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [1, version1],
@@ -202,16 +218,19 @@ const versions = new Map<number, z.ZodType<ClusterCommand>>([
   [deletesSince, version7],
   [operatorsSince, version11],
   [shardByHostSince, version12],
+  [zoneQuorumSince, version13],
 ]);
 
 const versionsOfKinds = new Map<string, number>([
   ...version2.options.map(({ shape }) => [shape.kind.value, 2] as const),
   ...version7.options.map(({ shape }) => [shape.kind.value, deletesSince] as const),
+  ["confirmed", zoneQuorumSince],
 ]);
 
 /** Returns the version that introduced a command. */
 export function versionOf(command: ClusterCommand): number {
   if (command.kind === "addToken" && command.isOperator) return operatorsSince;
+  if ("zoneQuorum" in command && command.zoneQuorum !== undefined) return zoneQuorumSince;
   if (command.kind === "form" && command.parameters.shardByHost) return shardByHostSince;
   if (command.kind === "setRing" && command.shardByHost !== undefined) return shardByHostSince;
   return versionsOfKinds.get(command.kind) ?? 1;

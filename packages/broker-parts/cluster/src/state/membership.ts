@@ -1,6 +1,6 @@
 import { type ClusterState, membersMax, originOf } from "./cluster-state.ts";
-import { type CommandOf, isCompatible } from "./command.ts";
-import { agreedCommandVersion, shardByHostSince } from "./command-version.ts";
+import { type CommandOf, isCompatible, versionOf } from "./command.ts";
+import { agreedCommandVersion } from "./command-version.ts";
 import type { Member, MemberFacts, MemberState } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
 import { assertNotRemoved, keepOut } from "./removal.ts";
@@ -9,7 +9,7 @@ import { knownCommandVersion, softwareVersion } from "./version.ts";
 
 /** Makes a cluster of one. */
 export function form(state: ClusterState, command: CommandOf<"form">): ClusterState {
-  const { clusterId, scope, member, parameters, atMs } = command;
+  const { clusterId, scope, member, parameters, zoneQuorum, atMs } = command;
   if (state.clusterId !== "") {
     throw new ClusterRefusal(
       "CLUSTER_ALREADY_FORMED",
@@ -21,12 +21,13 @@ export function form(state: ClusterState, command: CommandOf<"form">): ClusterSt
   }
   const first: Member = { ...member, state: "active", sinceMs: atMs };
   // A cluster that begins with such a ring must never admit a member that does not know it.
-  const version = parameters.shardByHost && {
-    commandVersion: Math.max(agreedCommandVersion(state), shardByHostSince),
+  const version = versionOf(command) > 1 && {
+    commandVersion: Math.max(agreedCommandVersion(state), versionOf(command)),
   };
   const formed = {
     ...state,
     ...version,
+    ...(zoneQuorum && { zoneQuorum }),
     clusterId,
     scope,
     parameters,

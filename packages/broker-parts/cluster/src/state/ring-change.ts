@@ -11,6 +11,7 @@ import type { CommandOf } from "./command.ts";
 import { agreedCommandVersion, evictionsRecordedSince } from "./command-version.ts";
 import type { Member } from "./member.ts";
 import { ClusterRefusal } from "./refusal.ts";
+import { allowsZoneQuorum, beginCoverage, endCoverage } from "./zone-coverage.ts";
 
 /** Under command version 1, in local scope, a ring with fewer members than this keeps only one copy. */
 const replicatedFrom = 3;
@@ -39,7 +40,7 @@ function begin(state: ClusterState, wanted: RingWish, atMs: number): ClusterStat
   if (isSameRing(ring, state.ring)) return complete(next, wanted, atMs);
   if (state.scope === "shared" || oldIds.length === 0) return complete({ ...next, ring }, wanted, atMs);
   const change: RingChange = {
-    ring,
+    ring: beginCoverage(state.ring, ring),
     wish: wanted,
     sinceMs: atMs,
     undrained: oldIds.filter((id) => isThere(state.members.get(id))),
@@ -60,6 +61,10 @@ function parametersAfter({ parameters }: ClusterState, wanted: RingWish): RingPa
   const { shardByHost: before, ...rest } = parameters;
   const { copies: replicationFactor = rest.replicationFactor, shardByHost = before } = wanted;
   return { ...rest, replicationFactor, ...(shardByHost && { shardByHost }) };
+}
+
+function zoneQuorumAfter({ zoneQuorum }: ClusterState, wanted: RingWish): true | undefined {
+  return ((wanted.kind === "set" ? wanted.zoneQuorum : undefined) ?? zoneQuorum) || undefined;
 }
 
 function ringAfter(state: ClusterState, wanted: RingWish, parameters: RingParameters): RingState {
@@ -88,7 +93,12 @@ function ringAfter(state: ClusterState, wanted: RingWish, parameters: RingParame
   }
   const sorted = [...members.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
   const replicationFactor = copiesAmong(sorted.length, state, parameters.replicationFactor);
-  return { epoch: state.ring.epoch + 1, members: sorted, parameters: { ...parameters, replicationFactor } };
+  const ring = {
+    epoch: state.ring.epoch + 1,
+    members: sorted,
+    parameters: { ...parameters, replicationFactor },
+  };
+  return zoneQuorumAfter(state, wanted) && allowsZoneQuorum(ring) ? { ...ring, zoneQuorum: true } : ring;
 }
 
 /** How many copies of the data a ring with this number of members has. */
@@ -99,7 +109,10 @@ function copiesAmong(members: number, state: ClusterState, wanted: number): numb
 }
 
 function isSameRing(a: RingState, b: RingState): boolean {
-  return JSON.stringify([a.members, a.parameters]) === JSON.stringify([b.members, b.parameters]);
+  return (
+    a.zoneQuorum === b.zoneQuorum &&
+    JSON.stringify([a.members, a.parameters]) === JSON.stringify([b.members, b.parameters])
+  );
 }
 
 /** Completes a ring change: updates the members, and begins the next queued change. */
@@ -123,7 +136,8 @@ function complete(state: ClusterState, wanted: RingWish, atMs: number): ClusterS
   }
   const [next, ...wishes] = state.wishes;
   const parameters = parametersAfter(state, wanted);
-  const after: ClusterState = { ...state, members, parameters, wishes, change: undefined };
+  const zoneQuorum = zoneQuorumAfter(state, wanted);
+  const after: ClusterState = { ...state, members, parameters, zoneQuorum, wishes, change: undefined };
   return next === undefined ? after : begin(after, next, atMs);
 }
 
@@ -148,7 +162,8 @@ export function copied(state: ClusterState, command: CommandOf<"copied">): Clust
   const progress = new Map(change.copied).set(nodeId, { partitions, bytes });
   if (uncopied.length > 0) return { ...state, change: { ...change, uncopied, copied: progress } };
   const old: PastRing = { ring: state.ring, uncleared: holdersOf(state, change.wish) };
-  return complete({ ...state, ring: change.ring, past: [...state.past, old] }, change.wish, atMs);
+  const ring = endCoverage(change.ring, state.ring, change.ring.coveredZones);
+  return complete({ ...state, ring, past: [...state.past, old] }, change.wish, atMs);
 }
 
 /**
@@ -181,7 +196,7 @@ export function abort(state: ClusterState, { epoch, atMs }: CommandOf<"abort">):
     ...state,
     members,
     parameters,
-    ring: { ...state.ring, epoch: epoch + 1 },
+    ring: endCoverage({ ...state.ring, epoch: epoch + 1 }, change.ring, change.ring.coveredZones),
     past: [...state.past, { ring: change.ring, uncleared }],
     change: undefined,
   };

@@ -14,9 +14,9 @@ import {
   encodeState,
   nextMembershipChange,
   operatorsSince,
-  shardByHostSince,
   softwareVersion,
 } from "../../src/index.ts";
+import { zoneQuorumSince } from "../../src/internal.ts";
 
 const released = "0.1.0";
 const today = announcedVersion("0.1.0");
@@ -165,9 +165,10 @@ describe("a log that was written before", () => {
     ["with deletes, in version 7 of the commands", "commands-7"],
     ["with evictions, in version 9 of the commands", "commands-9"],
     ["with sharding by host, in version 12 of the commands", "commands-12"],
+    ["with the zone quorum, in version 13 of the commands", "commands-13"],
   ])("%s gives the same outcomes and fingerprints", (_, name) => {
     const url = new URL(`../fixtures/released/${name}.log`, import.meta.url);
-    const fsm = new ClusterFsm(undefined, shardByHostSince);
+    const fsm = new ClusterFsm(undefined, zoneQuorumSince);
     const lines = readFileSync(url, "utf8").trimEnd().split("\n");
     for (const [i, line] of lines.entries()) {
       const [hash, outcome, ...command] = line.split(" ");

@@ -9,6 +9,7 @@ import {
   type TimeRange,
 } from "@mon/store";
 import { callWithin } from "../call.ts";
+import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
 import type { PeerColumns, PeerReply } from "../peer.ts";
 import type { UnionReaderDeps } from "../read/union-reader-deps.ts";
@@ -146,9 +147,9 @@ function sliceOf(
 /** Returns the reasons why data may be missing, for each bucket of which too many holders are absent. */
 function missingOf(holders: readonly Holders[], absent: ReadonlyMap<string, string>): string[] {
   const reasons = new Set<string>();
-  for (const { nodeIds, quorum } of absent.size === 0 ? [] : holders) {
-    const lacking = nodeIds.flatMap((nodeId) => absent.get(nodeId) ?? []);
-    if (lacking.length >= quorum) for (const reason of lacking) reasons.add(reason);
+  for (const bucket of absent.size === 0 ? [] : holders) {
+    const lacking = bucket.nodeIds.filter((nodeId) => absent.has(nodeId));
+    if (mayBeIncomplete(bucket, lacking)) for (const nodeId of lacking) reasons.add(absent.get(nodeId)!);
   }
   return [...reasons];
 }

@@ -1,8 +1,10 @@
 import type { HostRuns, SampleSelector } from "@mon/store";
 import { callWithin, valueIn } from "../call.ts";
+import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
 import { reasonsIn } from "../lost-data.ts";
 import type { DigestRequest, PeerRuns, PeerScanRequest } from "../peer.ts";
+import type { Holders } from "../topology.ts";
 import type { UnionReaderDeps } from "./union-reader-deps.ts";
 
 /** What a round asks of the members, in addition to the selector. */
@@ -18,7 +20,7 @@ export interface RoundOptions extends Pick<PeerScanRequest, "hostSamplesMax"> {
 export class ScanRound implements Disposable {
   readonly epoch: number;
   readonly #members: readonly MemberScan[];
-  readonly #quorum: number;
+  readonly #holders: Holders;
   /** The reasons of the recorded losses in the range. Members repeat them. */
   readonly #recorded: readonly string[];
   readonly #failures: Map<string, string>;
@@ -34,15 +36,14 @@ export class ScanRound implements Disposable {
     failures: Map<string, string>,
   ) {
     const { epoch, topology } = deps.book;
-    const { nodeIds, quorum } = topology.allHolders();
     this.epoch = epoch;
-    this.#quorum = quorum;
+    this.#holders = topology.allHolders();
     this.#recorded = reasonsIn(deps.lostData, selector);
     this.#failures = failures;
     this.#signal = selector.signal;
     this.#signal?.throwIfAborted();
     this.#signal?.addEventListener("abort", this.#abort);
-    this.#members = nodeIds
+    this.#members = this.#holders.nodeIds
       .filter((nodeId) => !failures.has(nodeId))
       .map((nodeId) => {
         // The query's own signal gives the local scan the query's priority. Closing its iterator ends that scan.
@@ -100,7 +101,9 @@ export class ScanRound implements Disposable {
       if (own.length > 0) losses.set(nodeId, own.join("; "));
     }
     const absent =
-      losses.size < this.#quorum ? [] : Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`);
+      losses.size > 0 && mayBeIncomplete(this.#holders, losses.keys())
+        ? Array.from(losses, ([nodeId, reason]) => `${nodeId}: ${reason}`)
+        : [];
     return [...this.#recorded, ...absent];
   }
 

@@ -16,9 +16,11 @@ import { isSameSeries } from "@mon/store/driver";
 import { type LossExtent, textOf } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
 import type { CataloguePeer, CataloguePeersById, HostPage, PeerSeriesRequest } from "../catalogue-peer.ts";
+import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
 import type { PeerReply } from "../peer.ts";
 import type { RingView } from "../ring-view.ts";
+import type { Holders } from "../topology.ts";
 
 export interface UnionCatalogueDeps {
   readonly book: RingView;
@@ -48,21 +50,22 @@ export type Complain = (reasons: readonly string[]) => void;
 /** How much one request depends on each member. */
 interface Reliance {
   readonly signal: AbortSignal | undefined;
-  /** The number of further members that may be absent while the result is still complete. */
-  spare: number;
+  readonly holders: Holders;
+  /** The members that the result already has to do without. */
+  readonly absentIds: Set<string>;
 }
 
 /** The replies of the members, and the failures of those that did not reply. */
 interface Answers<Value> {
   readonly values: readonly { readonly nodeId: string; readonly value: Value }[];
-  readonly absent: readonly string[];
-  /** If this many members are absent, the result may be incomplete. */
-  readonly quorum: number;
+  /** The reasons, by member. */
+  readonly absent: ReadonlyMap<string, string>;
+  readonly holders: Holders;
 }
 
 /**
  * Merges the hosts, series and latest values of all members (R23). A result is complete while fewer members than a write quorum
- * are absent or damaged. Otherwise `complain` is called with those members.
+ * are absent or damaged, or only members of one covered zone. Otherwise `complain` is called with those members.
  */
 export class UnionCatalogue {
   readonly #deps: UnionCatalogueDeps;
@@ -102,13 +105,13 @@ export class UnionCatalogue {
   }
 
   async *#list(request: Omit<PeerSeriesRequest, "epoch">, complain: Complain): AsyncGenerator<HostSeries> {
-    const { values, absent, quorum } = await this.#ask(
+    const { values, absent, holders } = await this.#ask(
       (peer, epoch) => peer.series({ epoch, ...request }),
       request.selector.signal,
     );
     const { range = allTime, hostIds, signal } = request.selector;
     const lost = this.#damaged(values, { range, hostIds });
-    const reliance = { signal, spare: quorum - 1 - absent.length - lost.size };
+    const reliance = { signal, holders, absentIds: new Set([...absent.keys(), ...lost.keys()]) };
     const streams: Stream[] = [];
     try {
       for (const { nodeId, value } of values) {
@@ -127,7 +130,7 @@ export class UnionCatalogue {
     } finally {
       for (const stream of streams) stream.end();
     }
-    this.#complain({ absent, quorum }, complain, lost);
+    this.#complain({ absent, holders }, complain, lost);
   }
 
   /**
@@ -196,12 +199,13 @@ export class UnionCatalogue {
   }
 
   #complain(
-    { absent, quorum }: Omit<Answers<unknown>, "values">,
+    { absent, holders }: Omit<Answers<unknown>, "values">,
     complain: Complain,
     incomplete: Iterable<[nodeId: string, reason: string]> = [],
   ): void {
-    const reasons = [...absent, ...Array.from(incomplete, ([nodeId, reason]) => `${nodeId}: ${reason}`)];
-    if (reasons.length >= quorum) complain(reasons);
+    const reasons = new Map([...absent, ...incomplete]);
+    if (mayBeIncomplete(holders, reasons.keys()))
+      complain(Array.from(reasons, ([nodeId, reason]) => `${nodeId}: ${reason}`));
   }
 
   /** Asks all members, and retries if one of them reveals a newer epoch. */
@@ -212,22 +216,22 @@ export class UnionCatalogue {
     const { book, peers } = this.#deps;
     for (let round = 1; ; round++) {
       const { epoch } = book;
-      const { nodeIds, quorum } = book.topology.allHolders();
-      const absent: string[] = [];
-      const reliance = { signal, spare: quorum - 1 };
+      const holders = book.topology.allHolders();
+      const absent = new Map<string, string>();
+      const reliance = { signal, holders, absentIds: new Set<string>() };
       const answers = await Promise.all(
-        nodeIds.map(async (nodeId) => {
+        holders.nodeIds.map(async (nodeId) => {
           try {
             const ask = async (): Promise<Value> => valueIn(await call(peers(nodeId), epoch), book);
             return [{ nodeId, value: await this.#call(nodeId, ask, reliance) }];
           } catch (error) {
-            absent.push(`${nodeId}: ${ReplicationError.from(error).message}`);
+            absent.set(nodeId, ReplicationError.from(error).message);
             return [];
           }
         }),
       );
       if (book.epoch > epoch && round < this.#roundsMax) continue;
-      return { values: answers.flat(), absent, quorum };
+      return { values: answers.flat(), absent, holders };
     }
   }
 
@@ -235,16 +239,12 @@ export class UnionCatalogue {
   async #call<Value>(nodeId: string, call: () => Promise<Value>, reliance: Reliance): Promise<Value> {
     const { clock, isWorking } = this.#deps;
     const keepsWaiting = (waitedMs: number): boolean =>
-      reliance.spare <= 0 &&
+      mayBeIncomplete(reliance.holders, [...reliance.absentIds, nodeId]) &&
       waitedMs < workMsMax &&
       !reliance.signal?.aborted &&
       isWorking?.(nodeId) === true;
-    let isCounted = false;
     // The timeouts of all members may pass in one turn, so each is counted before its error arrives.
-    const countAbsent = (): void => {
-      if (!isCounted) reliance.spare--;
-      isCounted = true;
-    };
+    const countAbsent = (): void => void reliance.absentIds.add(nodeId);
     try {
       return await callWithin(clock, this.#timeoutMs, call, countAbsent, keepsWaiting);
     } catch (error) {

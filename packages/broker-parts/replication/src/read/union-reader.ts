@@ -64,7 +64,8 @@ interface ScanContext {
 
 /**
  * Reads from all members that may hold data, and merges their copies (R23). A result is complete if fewer members than a write
- * quorum are absent, because every acknowledged fragment is then on a member that replied. Otherwise the absent members are named.
+ * quorum are absent, or only members of one covered zone, because every acknowledged fragment is then on a member that replied.
+ * Otherwise the absent members are named.
  */
 export class UnionReader {
   readonly #deps: UnionReaderDeps;

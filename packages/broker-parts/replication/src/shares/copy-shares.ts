@@ -2,6 +2,7 @@ import type { Clock } from "@mon/base";
 import { blockMs } from "@mon/store";
 import type { HostShare, RangeSelection, ShareCopy } from "@mon/store/internal";
 import { callWithin, valueIn } from "../call.ts";
+import { mayBeIncomplete } from "../completeness.ts";
 import { ReplicationError } from "../errors.ts";
 import type { PeerReply } from "../peer.ts";
 import type { ReplicaServer } from "../replica-server.ts";
@@ -69,7 +70,8 @@ export class CopyShares implements SurveyPeer {
 
     const boundsMs = periodBounds(range).map((boundMs) => Math.max(boundMs, firstMs));
     const request = { epoch, selections, boundsMs, signal };
-    const { nodeIds, quorum } = topology.allHolders();
+    const holders = topology.allHolders();
+    const { nodeIds } = holders;
     const surveys = new Map<string, Survey>();
     const replies = await Promise.allSettled(
       nodeIds.map(async (id) => {
@@ -80,8 +82,13 @@ export class CopyShares implements SurveyPeer {
       }),
     );
     signal.throwIfAborted();
-    const absent = replies.filter(({ status }) => status === "rejected").length;
-    if (book.epoch !== epoch || absent >= quorum || surveys.size + absent < nodeIds.length) return undefined;
+    const absent = nodeIds.filter((_, index) => replies[index]!.status === "rejected");
+    if (
+      book.epoch !== epoch ||
+      mayBeIncomplete(holders, absent) ||
+      surveys.size + absent.length < nodeIds.length
+    )
+      return undefined;
     return await planShares({
       nodeId,
       topology,

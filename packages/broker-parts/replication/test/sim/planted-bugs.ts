@@ -1,8 +1,8 @@
 import type { WriteFate } from "@mon/store";
-import { Copier, RingView, Topology } from "../../src/index.ts";
+import { Copier, ReplicaServer, RingView, Topology } from "../../src/index.ts";
 import { Tally } from "../../src/tally.ts";
 import { SimStore } from "./sim-store.ts";
-import { Simulation, type SimulationOptions } from "./simulation.ts";
+import { type ScriptedEvent, Simulation, type SimulationOptions } from "./simulation.ts";
 
 /** A bug that is injected at run time by replacing methods, so the shipped code contains none of it. */
 export interface PlantedBug {
@@ -42,7 +42,63 @@ function learnLate({ lagMs }: Simulation): void {
   lagMs.set("c", 3_000);
 }
 
+/** Zone x acknowledges reports alone, and forgets which copies are missing. Then the zone quorum is switched on. */
+export const lateZoneQuorum: Partial<SimulationOptions> & { readonly script: readonly ScriptedEvent[] } = {
+  zones: "xxyyz",
+  members: 5,
+  replicationFactor: 3,
+  doubt: 0,
+  doesRepair: false,
+  scans: true,
+  faultsMs: 7_000,
+  script: [
+    { atMs: 3_000, run: (simulation) => simulation.isolate("x", 2_000) },
+    {
+      atMs: 4_900,
+      run(simulation) {
+        simulation.clients.write = false;
+        for (const nodeId of simulation.membersOf("x")) simulation.restart(nodeId, 200);
+      },
+    },
+    {
+      atMs: 5_300,
+      run: (simulation) => simulation.order({ kind: "setRing", members: [], zoneQuorum: true }),
+    },
+  ],
+};
+
 export const plantedBugs: readonly PlantedBug[] = [
+  {
+    rule: "R21",
+    name: "two copies in one zone are acknowledged",
+    seed: 1,
+    options: {
+      zones: "xxyyz",
+      members: 5,
+      replicationFactor: 3,
+      zoneQuorum: true,
+      faultsMs: 6_000,
+      script: [{ atMs: 5_000, run: (simulation) => simulation.isolate("x", 900) }],
+    },
+    plant: () =>
+      method(
+        Topology,
+        "targets",
+        (targets) =>
+          function withoutZones(this: Topology, ...args) {
+            for (const placement of this.placements) Object.assign(placement, { zoneOf: undefined });
+            return targets.apply(this, args);
+          },
+      ),
+  },
+  {
+    rule: "R23",
+    name: "older data is confirmed without a repair",
+    seed: 1,
+    options: lateZoneQuorum,
+    plant: () =>
+      method(ReplicaServer, "hourChecksums", () => async () => ({ status: "ok", epoch: 0, value: [] })),
+  },
   {
     rule: "R21",
     name: "one copy is acknowledged as a majority",

@@ -32,6 +32,7 @@ export interface SimWorld {
   readonly raft: SimRaft;
   readonly graceMs: number;
   readonly doesRepair: boolean;
+  readonly hasZones: boolean;
   /** Whether `from` thinks that `to` answers. */
   isLive(from: string, to: string): boolean;
   clusterTimeMs(): number;
@@ -122,6 +123,10 @@ export class SimBroker {
     this.#every(400, () => this.handoff.sweep());
     this.#every(400, () => this.#share());
     if (this.#world.doesRepair) this.#every(1_500, () => this.repair.round());
+    if (this.#world.hasZones)
+      this.#every(300, () =>
+        this.repair.confirm((command) => this.#world.raft.propose(this.process, command)),
+      );
     if (this.losses === undefined) return;
     this.#every(500, () => this.losses!.sync(this.book.rings.members.keys()));
     this.#every(500, () => this.#audit!.returnCopies());

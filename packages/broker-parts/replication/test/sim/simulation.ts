@@ -1,5 +1,6 @@
 import assert from "node:assert";
-import { announcedVersion, type ClusterCommand, type ClusterState, shardByHostSince } from "@mon/cluster";
+import { announcedVersion, type ClusterCommand, type ClusterState } from "@mon/cluster";
+import { zoneQuorumSince } from "@mon/cluster/internal";
 import { queryInstant } from "@mon/promql";
 import { SeededRandom, VirtualLoop } from "@mon/raft/testing";
 import type { SeriesRun } from "@mon/store";
@@ -38,6 +39,10 @@ export interface SimulationOptions {
   readonly scans?: boolean;
   /** Whether the cluster is formed with a ring that keeps hosts with their owners. Default false. */
   readonly shardByHost?: boolean;
+  /** The zone of each broker, one letter for each: "xxy" puts a and b in zone x. The seed then also draws failures of zones. */
+  readonly zones?: string;
+  /** Whether the cluster is formed with the zone quorum. Default false. */
+  readonly zoneQuorum?: boolean;
   /** Whether brokers also run divided queries. Default false. */
   readonly divides?: boolean;
   /** Whether stores can fill up and lose segments. Brokers then keep loss records. Default false. */
@@ -75,6 +80,8 @@ export const epochMs = 1_767_225_600_000;
 const hostIds = ["web-1", "web-2", "db-1", "db-2", "cache-1"];
 const hours = 4;
 const nodeIds = ["a", "b", "c", "d", "e"];
+/** Scripts may use more brokers than the seed does. */
+const allNodeIds = [...nodeIds, "f", "g"];
 
 /** A cluster under load in virtual time: one seed, one run. */
 export class Simulation implements SimWorld {
@@ -87,6 +94,7 @@ export class Simulation implements SimWorld {
   readonly brokers: Map<string, SimBroker> = new Map();
   readonly graceMs: number;
   readonly doesRepair: boolean;
+  readonly hasZones: boolean;
   readonly violations: string[] = [];
   /** How long a member's state machine is behind, in milliseconds, beyond the usual. */
   readonly lagMs: Map<string, number> = new Map();
@@ -120,6 +128,7 @@ export class Simulation implements SimWorld {
     this.random = new SeededRandom(options.seed);
     this.graceMs = options.graceMs ?? 1_500;
     this.doesRepair = options.doesRepair ?? true;
+    this.hasZones = options.zones !== undefined;
     this.#faultsMs = options.faultsMs ?? 15_000;
     this.#script = options.script;
     this.#drawsDeletes = options.drawsDeletes ?? false;
@@ -169,14 +178,21 @@ export class Simulation implements SimWorld {
       : new SimStore(...disk);
     this.stores.set(nodeId, store);
     this.boot(nodeId);
-    const member = facts(nodeId);
+    const member = { ...facts(nodeId), zone: this.#options.zones?.[allNodeIds.indexOf(nodeId)] ?? "" };
     if (this.raft.state.clusterId === "") {
       const wanted = {
         ...parameters,
         replicationFactor: this.#copies,
         ...(this.#options.shardByHost && { shardByHost: true }),
       };
-      this.order({ kind: "form", clusterId: "c", scope: "local", member, parameters: wanted });
+      this.order({
+        kind: "form",
+        clusterId: "c",
+        scope: "local",
+        member,
+        parameters: wanted,
+        ...(this.#options.zoneQuorum && { zoneQuorum: true }),
+      });
       if (this.#upgradeAtMs === 0) this.upgrade();
     } else {
       this.order({ kind: "join", clusterId: "c", member });
@@ -185,7 +201,7 @@ export class Simulation implements SimWorld {
   }
 
   upgrade(): void {
-    this.order({ kind: "raiseCommandVersion", version: shardByHostSince });
+    this.order({ kind: "raiseCommandVersion", version: zoneQuorumSince });
   }
 
   boot(nodeId: string): void {
@@ -229,6 +245,31 @@ export class Simulation implements SimWorld {
     this.loop.schedule(forMs, () => this.network.cuts.delete(`${from}>${to}`));
   }
 
+  /** Returns the members that the cluster believes to be in a zone. */
+  membersOf(zone: string): string[] {
+    return [...this.raft.state.members.values()]
+      .filter((member) => member.zone === zone)
+      .map(({ nodeId }) => nodeId);
+  }
+
+  /** Cuts all links between a zone and the other brokers. Clients still reach both sides. */
+  isolate(zone: string, forMs: number): void {
+    const inside = this.membersOf(zone);
+    for (const other of this.brokers.keys()) {
+      if (inside.includes(other)) continue;
+      for (const nodeId of inside) {
+        this.cut(nodeId, other, forMs);
+        this.cut(other, nodeId, forMs);
+      }
+    }
+  }
+
+  /** Reads every host through each of these brokers. A partial result is a violation. */
+  checkComplete(readers: readonly string[]): void {
+    for (const nodeId of readers)
+      for (const hostId of hostIds) void this.check(this.brokers.get(nodeId)!, hostId, true);
+  }
+
   /** Kills a broker permanently. It is removed, and is forgotten once its share has been handed over. */
   bury(nodeId: string): void {
     this.#dead.add(nodeId);
@@ -256,7 +297,7 @@ export class Simulation implements SimWorld {
 
   async run(): Promise<SimulationResult> {
     this.join("a");
-    for (let i = 1; i < this.#members; i++) this.loop.schedule(300 * i, () => this.join(nodeIds[i]!));
+    for (let i = 1; i < this.#members; i++) this.loop.schedule(300 * i, () => this.join(allNodeIds[i]!));
     if (this.#upgradeAtMs > 0) this.loop.schedule(this.#upgradeAtMs, () => this.upgrade());
     this.#load();
     this.#read();
@@ -303,6 +344,9 @@ export class Simulation implements SimWorld {
     const deletes = this.random.stream("deletes");
     for (let at = 2_000; this.#drawsDeletes && at < this.#faultsMs - 500; at += deletes.exponential(1_500))
       events.push({ atMs: at, run: (s) => s.delete(deletes) });
+    const zones = this.random.stream("zones");
+    for (let at = 1_500; this.hasZones && at < this.#faultsMs - 500; at += zones.exponential(1_200))
+      events.push({ atMs: at, run: drawZoneFault(zones, this.#options.zones!) });
     return events;
   }
 
@@ -371,6 +415,7 @@ export class Simulation implements SimWorld {
     if (fate!.status === "stored") {
       sent.ackedAtMs = this.loop.now;
       sent.ackedWriteFromMs = fromMs;
+      this.#checkCoverage(this.raft.state, [sent]);
     } else if (tries > 1) this.loop.schedule(150, () => void this.#send(sent, tries - 1));
   }
 
@@ -509,8 +554,13 @@ export class Simulation implements SimWorld {
         if (process.state === "paused") process.resume();
         if (process.state === "dead" && !this.#dead.has(nodeId)) this.boot(nodeId);
       }
-      const { change, past, wishes } = this.raft.state;
-      if (change === undefined && past.length === 0 && wishes.length === 0 && this.#misplaced() === undefined)
+      const { ring, change, past, wishes } = this.raft.state;
+      if (
+        (change ?? ring.unconfirmed) === undefined &&
+        past.length === 0 &&
+        wishes.length === 0 &&
+        this.#misplaced() === undefined
+      )
         return;
     }
     if (!goesOn()) return;
@@ -583,11 +633,32 @@ export class Simulation implements SimWorld {
   }
 
   #onApplied(before: ClusterState, after: ClusterState, command: ClusterCommand): void {
+    this.#checkCoverage(after);
     if (command.kind !== "copied" || before.change === undefined) return;
     if (after.ring.epoch !== before.change.ring.epoch) return;
     this.#changes++;
     // A lost segment takes copies away that the hand-over has made.
     if (!this.#options.hasFaultyStores) this.#checkCommit(before);
+  }
+
+  /** Checks that acknowledged writes have a copy outside each zone that the cluster calls covered (R23). */
+  #checkCoverage({ ring, change }: ClusterState, acked: Iterable<Sent> = this.ledger.acked()): void {
+    const { coveredZones } = change?.ring ?? ring;
+    if (coveredZones === undefined || this.#options.hasFaultyStores) return;
+    const members = [...ring.members, ...(change?.ring.members ?? [])];
+    for (const sent of acked) {
+      if (!this.ledger.isKept(sent)) continue;
+      const { fragment } = sent;
+      const zones = [...this.stores]
+        .filter(([, store]) => store.has(fragment))
+        .map(([nodeId]) => members.find(({ id }) => id === nodeId)?.zone);
+      const only = coveredZones.find((zone) => zones.every((other) => other === zone));
+      if (only === undefined) continue;
+      this.violations.push(
+        `${nameOf(fragment.hostId, fragment)} is only in zone ${only}, which counts as covered`,
+      );
+      return;
+    }
   }
 
   /** Checks that every acknowledged write has enough copies on its owners under the new ring (R24). */
@@ -660,6 +731,36 @@ function drawFault(random: SeededRandom): (simulation: Simulation) => void {
   }
 }
 
+function drawZoneFault(random: SeededRandom, zones: string): (simulation: Simulation) => void {
+  const zone = random.pick([...zones]);
+  const nodeId = random.pick(nodeIds);
+  const forMs = random.between(300, 2_000);
+  const kind = random.pick([
+    "isolate",
+    "isolate",
+    "isolate",
+    "restart",
+    "restart",
+    "switch",
+    "move",
+  ] as const);
+  const zoneQuorum = random.chance(0.7);
+  switch (kind) {
+    case "isolate":
+      return (s) => s.isolate(zone, forMs);
+    case "restart":
+      return (s) => {
+        for (const id of s.membersOf(zone)) s.restart(id, forMs);
+      };
+    case "switch":
+      return (s) => s.order({ kind: "setRing", members: [], zoneQuorum });
+    case "move":
+      return (s) => s.order({ kind: "setRing", members: [{ nodeId, zone }] });
+    default:
+      return kind satisfies never;
+  }
+}
+
 const parameters = {
   vnodes: 20,
   hash: "crc32-fmix32",
@@ -667,7 +768,7 @@ const parameters = {
   shardBucketMs: blockMs,
 };
 
-const version = announcedVersion("0.1.0", shardByHostSince);
+const version = announcedVersion("0.1.0", zoneQuorumSince);
 
 function facts(nodeId: string) {
   const address = `${nodeId}:1`;
