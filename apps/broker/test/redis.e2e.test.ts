@@ -1,7 +1,10 @@
+import { execFile } from "node:child_process";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { Code, createClient } from "@connectrpc/connect";
 import { Durability, HostService, Reason } from "@mon/proto";
+import { verifyBackup } from "@mon/store/backup";
 import { Redis } from "ioredis";
 import { describe, expect, it, vi } from "vitest";
 import { BrokerProcess } from "../../../tools/harness/broker-process.ts";
@@ -223,6 +226,34 @@ describe.concurrent("a broker on Redis", { timeout }, () => {
     expect(await damageAtStart()).toEqual([expect.stringMatching(/came back without the data it had$/)]);
     expect(await damageAtStart(true)).toHaveLength(1);
     expect(await damageAtStart()).toEqual([]);
+  });
+
+  it("a shard that is emptied before a start or a backup makes queries warn, and the backup incomplete (P5)", async () => {
+    await using deployment = await startDeployment("cluster", { clusterReplicas: 0 });
+    await using directory = await TempDirectory.create();
+    const args = redisSettings(deployment).flatMap((setting) => ["--set", setting]);
+    const start = async (): Promise<BrokerProcess> => {
+      const broker = await BrokerProcess.start({ args, dataDir: directory.path });
+      await vi.waitFor(async () => expect((await readiness(broker))[0]).toBe(200), waiting);
+      return broker;
+    };
+    const empty = (shard: number) =>
+      promisify(execFile)("redis-cli", ["-p", `${deployment.servers[shard]!.port}`, "FLUSHALL"]);
+    const lossesOfBackup = async ({ admin }: BrokerProcess) => {
+      const pieces: Uint8Array[] = [];
+      for await (const { chunk } of admin.backup({ versionMax: 2 })) pieces.push(chunk);
+      return (await verifyBackup(pieces)).losses ?? [];
+    };
+    await using first = await start();
+    expect(await lossesOfBackup(first)).toHaveLength(0);
+    await first.stop();
+    await empty(2);
+    await using second = await start();
+    const response = await fetch(`${second.httpUrl}/api/v1/query?query=v[1h]`);
+    expect(await response.text()).toContain("came back without the data it had");
+    expect(await lossesOfBackup(second)).toHaveLength(1);
+    await empty(1);
+    expect(await lossesOfBackup(second)).toHaveLength(2);
   });
 
   it("is degraded and ready while one of several primaries is away, and refuses only what is that one's (D2)", async () => {

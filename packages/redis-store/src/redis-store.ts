@@ -516,8 +516,17 @@ export class RedisStore implements MetricStore {
     };
   }
 
+  /**
+   * Checks now whether the servers have lost data, so that {@link lossRecords} is up to date. It takes two seconds if they have.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE if a primary cannot be checked
+   */
+  async checkForLosses(): Promise<void> {
+    await this.#usable().watch.check();
+  }
+
   async lossRecords(): Promise<readonly Loss[]> {
-    return this.#usable().watch.losses;
+    return this.#usable().watch.takeLosses();
   }
 
   async endLoss(id: string): Promise<void> {

@@ -118,7 +118,7 @@ it("reports no loss when a mark from a broken connection arrives after a newer o
     gapsKey: () => "gaps",
     now: Date.now,
     isPacked: true,
-    last: undefined,
+    misses: () => 0,
     onMarked() {},
     onGap() {},
     onMarkMissing() {},

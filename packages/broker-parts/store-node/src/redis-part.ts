@@ -35,6 +35,8 @@ export interface RedisStoreUse {
   readonly owns: (partition: Partition) => boolean;
   /** Called when the servers or their content may have changed, so that data which was written earlier may be gone (R9). */
   readonly changed: () => void;
+  /** Called when the store has opened, which may be after the start of the broker. */
+  readonly opened?: () => void;
   /** Whether this broker is responsible for cleaning. Only one of the brokers that share a store needs to do it. */
   readonly isCleaner: () => boolean;
 }
@@ -120,6 +122,7 @@ export class RedisPart {
         store.servers?.on("changed", changed);
         if (store.servers !== undefined) logConnectionChanges(store.servers, logger);
         this.#cleaning.start();
+        this.#use?.opened?.();
         void warn(store, logger);
       },
       closing: () => {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import type { LastWrites } from "@mon/redis-store";
 import { type Logger, makeDirectory, writeDurably } from "@mon/runtime";
 import * as z from "zod";
@@ -7,7 +8,18 @@ import * as z from "zod";
 const noted = z.object({
   location: z.string(),
   storeId: z.string(),
-  lastWrites: z.object({ writer: z.string(), marks: z.record(z.string(), z.number()) }).optional(),
+  lastWrites: z
+    .object({
+      writer: z.string(),
+      marks: z.record(z.string(), z.number()),
+      storeId: z.string().optional(),
+      storeMarks: z.record(z.string(), z.string()).optional(),
+      lateWrites: z
+        .array(z.object({ atMs: z.number(), oldestMs: z.number() }))
+        .readonly()
+        .optional(),
+    })
+    .optional(),
 });
 type Noted = z.infer<typeof noted>;
 
@@ -22,6 +34,7 @@ export class StoreIdFile {
   readonly #path: string;
   readonly #location: string;
   readonly #logger: Logger;
+  #newestWrites: LastWrites | undefined;
   #writesNotedAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param location - where the store is */
@@ -36,29 +49,45 @@ export class StoreIdFile {
     return this.#noted?.storeId;
   }
 
-  /** The saved marks of the last writes, or undefined if there are none. */
+  /**
+   * The saved marks of the last writes, or undefined if there are none. Those that name their store apply at any location, because
+   * its addresses change when a server is replaced.
+   */
   get lastWrites(): LastWrites | undefined {
-    return this.#noted?.lastWrites;
+    const { location, lastWrites } = this.#read() ?? {};
+    return location === this.#location || lastWrites?.storeId !== undefined ? lastWrites : undefined;
   }
 
   /** Saves the store's id. It never throws, because a broker with a remote store must work without a disk. */
   note(storeId: string): void {
-    if (storeId !== this.storeId) this.#write({ location: this.#location, storeId });
+    if (storeId !== this.storeId)
+      this.#write({ location: this.#location, storeId, lastWrites: this.#newestWrites });
   }
 
-  /** Saves the last writes, at most every ten seconds. @param isLast - true when the store is closing, to save regardless */
+  /**
+   * Saves the last writes: at once if the servers' marks have changed, and otherwise at most every ten seconds.
+   *
+   * @param isLast - true when the store is closing, to save regardless
+   */
   noteWrites(lastWrites: LastWrites, isLast: boolean): void {
-    const known = this.#noted;
+    const isUrgent = isLast || !isDeepStrictEqual(lastWrites.storeMarks, this.#newestWrites?.storeMarks);
+    this.#newestWrites = lastWrites;
     const nowMs = performance.now();
-    if (known === undefined || (!isLast && nowMs - this.#writesNotedAtMs < writesIntervalMs)) return;
+    if (!isUrgent && nowMs - this.#writesNotedAtMs < writesIntervalMs) return;
+    const known = this.#noted;
+    if (known === undefined) return;
     this.#writesNotedAtMs = nowMs;
-    this.#write({ ...known, lastWrites: { writer: lastWrites.writer, marks: { ...lastWrites.marks } } });
+    this.#write({ ...known, lastWrites });
   }
 
   get #noted(): Noted | undefined {
+    const found = this.#read();
+    return found?.location === this.#location ? found : undefined;
+  }
+
+  #read(): Noted | undefined {
     try {
-      const found = noted.parse(JSON.parse(readFileSync(this.#path, "utf8")));
-      return found.location === this.#location ? found : undefined;
+      return noted.parse(JSON.parse(readFileSync(this.#path, "utf8").trim()));
     } catch {
       return undefined;
     }

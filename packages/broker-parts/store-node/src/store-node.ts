@@ -147,6 +147,7 @@ export class StoreNode {
       owns: (partition) => share?.owns(partition) ?? true,
       isCleaner: () => mayDelete() && !clockCheck.isAhead && (share?.isCaretaker ?? true),
       changed,
+      opened: () => losses.noteOpened(),
     });
     this.queue = new QueueDrain({
       queue: () => this.redis?.store.current?.queue,

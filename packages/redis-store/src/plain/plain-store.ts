@@ -332,9 +332,19 @@ export class PlainRedisStore implements MetricStore {
     return { ...this.#counter.counts, ...ofServers, ...assessment, conflicts: this.#conflicts };
   }
 
+  /**
+   * Checks now whether the servers have lost data, so that {@link lossRecords} is up to date. It takes two seconds if they have.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE if a primary cannot be checked
+   */
+  async checkForLosses(): Promise<void> {
+    this.#assertOpen();
+    await this.#watch.check();
+  }
+
   async lossRecords(): Promise<readonly Loss[]> {
     this.#assertOpen();
-    return this.#watch.losses;
+    return this.#watch.takeLosses();
   }
 
   async endLoss(id: string): Promise<void> {

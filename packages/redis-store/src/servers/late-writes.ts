@@ -2,10 +2,16 @@
 const lateMs = 60_000;
 const entriesMax = 4_096;
 
+/** A write, and the timestamp of its oldest sample. */
+export interface LateWrite {
+  readonly atMs: number;
+  readonly oldestMs: number;
+}
+
 /** Remembers when late samples were written, so that lost writes can be mapped to the timestamps that they affect. */
 export class LateWrites {
   /** Both fields ascend, because a write replaces the earlier entries whose samples are not older than its own. */
-  readonly #entries: { readonly atMs: number; readonly oldestMs: number }[] = [];
+  readonly #entries: LateWrite[] = [];
 
   /** Records a write at `atMs` whose oldest sample has the timestamp `oldestMs`. */
   add(atMs: number, oldestMs: number): void {
@@ -16,6 +22,16 @@ export class LateWrites {
     // Merging the first two entries can only widen a loss.
     if (entries.length > entriesMax)
       entries.splice(0, 2, { atMs: entries[1]!.atMs, oldestMs: entries[0]!.oldestMs });
+  }
+
+  /** Returns at most `countMax` entries that cover the same samples. Neighbours are merged, which can only widen a loss. */
+  summary(countMax: number): LateWrite[] {
+    const size = Math.ceil(this.#entries.length / countMax);
+    const groups = Map.groupBy(this.#entries, (_, i) => Math.floor(i / size));
+    return Array.from(groups.values(), (group) => ({
+      atMs: group.at(-1)!.atMs,
+      oldestMs: group[0]!.oldestMs,
+    }));
   }
 
   /** Returns the oldest timestamp of the late samples written since `sinceMs`, and at most `sinceMs`. */

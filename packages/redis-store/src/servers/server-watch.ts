@@ -14,7 +14,7 @@ import { assertRequiredCommands } from "./required-commands.ts";
 import type { ServerCommands } from "./server-commands.ts";
 import type { CallOptions } from "./servers.ts";
 import { slotOf } from "./slot.ts";
-import { type RedisLayout, StoreMarks, type StoreMarksReport } from "./store-marks.ts";
+import { type MarkIds, namesOf, type RedisLayout, StoreMarks, type StoreMarksReport } from "./store-marks.ts";
 import { describeGap, type LastWrites, touches, WriteMarks } from "./write-marks.ts";
 
 /** Receives the warnings of the store's background checks. A pino logger implements this interface. */
@@ -45,7 +45,10 @@ export interface ServerWatchDeps {
   readonly onDeleted?: () => void;
   /** The store's `storeId` as the previous process knew it. If it has changed, the data is gone as well. */
   readonly lastStoreId?: string | undefined;
-  /** The last value that the previous process received from `onLastWrites`. It reveals data that servers have lost since. */
+  /**
+   * The last value that the previous process received from `onLastWrites`. It reveals data that servers have lost since. Without
+   * `lastStoreId`, a value from another store is ignored.
+   */
   readonly lastWrites?: LastWrites | undefined;
   /** Called with the time of this process's last write, once a second while it writes, and before it closes. */
   readonly onLastWrites?: (last: LastWrites) => void;
@@ -73,6 +76,12 @@ export class ServerWatch {
   readonly #writeMarks: WriteMarks;
   readonly #health: ServerHealthWatch;
   #emptied: Loss[] = [];
+  /** The store marks that the previous process knew. */
+  #expected: MarkIds = {};
+  /** The lost store marks that {@link takeLosses} has not returned yet. The next process must find them missing again. */
+  #untaken: MarkIds = {};
+  /** The tags whose write marks are missing, each with the store marks' count of misses from before. */
+  readonly #unexplained = new Map<string, number>();
 
   constructor(store: WatchedStore, deps: ServerWatchDeps) {
     const { servers, keys, layout } = store;
@@ -84,9 +93,10 @@ export class ServerWatch {
       keyOf: (tag) => keys.mark(tag),
       newStoreId: () => randomBytes(8).toString("hex"),
       cluster: deps.cluster ?? (() => ""),
-      onEmptied: (report) => {
-        this.#noteEmptied(report.emptied, report.store);
-        deps.onEmptied?.(report);
+      onEmptied: (report, lost) => {
+        const isEarlier = Object.entries(lost).some(([tag, id]) => this.#expected[tag] === id);
+        this.#untaken = { ...lost, ...this.#untaken };
+        this.#noteEmptied(report, (isEarlier && deps.lastStoreId) || report.store);
       },
     });
     this.#writeMarks = new WriteMarks({
@@ -94,11 +104,16 @@ export class ServerWatch {
       marksKey: (tag) => keys.written(tag),
       gapsKey: (tag) => keys.gaps(tag),
       now: deps.now,
-      last: deps.lastWrites,
       isPacked: layout === "packed",
-      onMarked: deps.onLastWrites ?? (() => {}),
+      onMarked: (last) => {
+        const storeMarks = { ...this.#marks.ids, ...this.#untaken };
+        deps.onLastWrites?.({ ...last, storeId: this.storeId, storeMarks });
+        // After a failure, the next mark starts another attempt.
+        if (this.#unexplained.size > 0) this.#checkStoreMarks().catch(() => {});
+      },
+      misses: () => this.#marks.misses,
       // FLUSHALL, or a restart behind a proxy, empties a server without closing a connection.
-      onMarkMissing: () => this.#marks.scheduleCheck(),
+      onMarkMissing: (tag, missesBefore) => this.#unexplained.set(tag, missesBefore),
       onDeleted: () => deps.onDeleted?.(),
       onGap: (gap) => deps.logger?.warn({ server: gap.server }, describeGap(gap)),
     });
@@ -114,13 +129,44 @@ export class ServerWatch {
         .map((primary) => assertRequiredCommands(this.#store, primary, AbortSignal.timeout(probeMsMax))),
     );
     const { store } = await this.#marks.start();
-    const { lastStoreId = store } = this.#deps;
-    if (store !== lastStoreId)
-      this.#noteEmptied(
-        servers.primaries().map(({ name }) => name),
-        lastStoreId,
-      );
+    this.#resume(store);
+    // A check that fails, as when a primary is away, is repeated in the background.
+    await this.#checkStoreMarks().catch(() => {});
     await this.#writeMarks.start();
+    if (this.#unexplained.size > 0) await this.#checkStoreMarks().catch(() => {});
+  }
+
+  /** Takes over what the previous process knew of the servers. */
+  #resume(store: string): void {
+    const { lastStoreId, lastWrites } = this.#deps;
+    if (lastStoreId === undefined && (lastWrites?.storeId ?? store) !== store) return;
+    if (lastWrites !== undefined) this.#writeMarks.resume(lastWrites);
+    // If the ids of the marks are unknown, another id of the store still shows that all of them are gone.
+    const replaced = (lastStoreId ?? store) === store ? [] : this.#store.servers.primaries();
+    this.#expected =
+      lastWrites?.storeMarks ?? Object.fromEntries(replaced.map(({ tag }) => [tag, "unknown"]));
+    this.#marks.expect(this.#expected);
+  }
+
+  /** Records the losses that the servers have now, without waiting for the periodic checks. @throws {StoreError} STORE_UNAVAILABLE */
+  async check(): Promise<void> {
+    await this.#writeMarks.check();
+    await this.#checkStoreMarks();
+  }
+
+  /**
+   * Also accounts for the missing write marks. If no store mark was lost with one, the server has a copy from before this writer's
+   * first mark, or the previous process did not save the ids. Either way, the age of the lost samples is unknown.
+   */
+  async #checkStoreMarks(): Promise<void> {
+    const missing = [...this.#unexplained];
+    await this.#marks.check();
+    const tags = missing
+      .filter(([tag, missesBefore]) => this.#unexplained.delete(tag) && missesBefore === this.#marks.misses)
+      .map(([tag]) => tag);
+    if (tags.length === 0) return;
+    const store = this.storeId!;
+    this.#noteEmptied({ store, emptied: namesOf(this.#store.servers.primaries(), tags), marked: [] }, store);
   }
 
   /** Records the time of the last write, and stops watching. */
@@ -194,6 +240,14 @@ export class ServerWatch {
     return [...this.#emptied, ...gaps];
   }
 
+  /** Returns {@link losses} to a caller that records them, so that the next process need not report them again. */
+  takeLosses(): Loss[] {
+    // The look passes the present marks to `onLastWrites`, a round trip after the caller has received the losses.
+    if (Object.keys(this.#untaken).length > 0) void this.#writeMarks.look();
+    this.#untaken = {};
+    return this.losses;
+  }
+
   /** Removes one of {@link losses}. @throws {StoreError} STORE_UNAVAILABLE */
   async endLoss(id: string): Promise<void> {
     this.#emptied = this.#emptied.filter((loss) => loss.id !== id);
@@ -216,8 +270,9 @@ export class ServerWatch {
     };
   }
 
-  #noteEmptied(names: readonly string[], storeId: string): void {
-    for (const name of names) {
+  /** @param storeId - the id that the store had before */
+  #noteEmptied(report: StoreMarksReport, storeId: string): void {
+    for (const name of report.emptied) {
       const message = `redis at ${name} came back without the data it had`;
       const nowMs = this.#deps.now();
       this.#emptied.push({
@@ -230,5 +285,6 @@ export class ServerWatch {
       if (this.#emptied.length > emptiedMax) this.#emptied.shift();
       this.#deps.logger?.warn({ server: name }, message);
     }
+    this.#deps.onEmptied?.(report);
   }
 }

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { StoreError } from "@mon/store";
 import type { PrimarySlots, ServerCommands } from "./server-commands.ts";
 import { ServerError } from "./server-error.ts";
@@ -39,9 +40,12 @@ export interface StoreMarksDeps {
   readonly newStoreId: () => string;
   /** Returns the current name of the broker cluster; empty if it has none. */
   readonly cluster: () => string;
-  /** Called when a background check has found that data is gone, and a second check has confirmed it. */
-  readonly onEmptied: (report: StoreMarksReport) => void;
+  /** Called when data is gone, and a second check has confirmed it. `lost` has the missing marks. */
+  readonly onEmptied: (report: StoreMarksReport, lost: MarkIds) => void;
 }
+
+/** The ids of marks by hash tag. */
+export type MarkIds = Readonly<Record<string, string>>;
 
 /** The mark's fields for each layout. Brokers that know only the packed layout ignore `layout`, and refuse version 2. */
 const formats = {
@@ -80,15 +84,18 @@ export class StoreMarks {
   readonly #lost = new Set<string>();
   /** The ids of the missing marks, by tag. If such a mark reappears, its data is back as well. */
   readonly #missed = new Map<string, string>();
-  /** A loss that the last check found. It is reported if the next check confirms it. */
-  #unconfirmed: StoreMarksReport | undefined;
+  /** The tags that the last check could not read. */
+  readonly #unread = new Set<string>();
   #store: string | undefined;
   /** The version to which all marks must be raised, and the highest version found in any mark. */
   #wantedVersion: number;
   #foundVersion = 0;
+  #misses = 0;
   #timer: NodeJS.Timeout | undefined;
   #look: Promise<StoreMarksReport> | undefined;
-  #isClosed = false;
+  /** The tail of the queue of {@link check}. */
+  #checking: Promise<unknown> = Promise.resolve();
+  readonly #closed = new AbortController();
   readonly #onChanged = (): void => this.scheduleCheck();
 
   constructor(deps: StoreMarksDeps) {
@@ -116,6 +123,21 @@ export class StoreMarks {
   /** The id of the store; undefined before {@link start}. */
   get store(): string | undefined {
     return this.#store;
+  }
+
+  /** The marks that the servers should have. A missing one stays here until its loss is reported. */
+  get ids(): MarkIds {
+    return Object.fromEntries([...this.#tags, ...this.#missed]);
+  }
+
+  /** How often a mark has been found missing, whether or not that was confirmed. */
+  get misses(): number {
+    return this.#misses;
+  }
+
+  /** Adds the marks that an earlier process knew. The next check finds those that are missing. */
+  expect(ids: MarkIds): void {
+    for (const [tag, id] of Object.entries(ids)) this.#tags.set(tag, id);
   }
 
   /** Whether any mark has the version that allows segments. */
@@ -147,57 +169,82 @@ export class StoreMarks {
     return this.#look;
   }
 
-  /** Checks the marks in the background, and reports a loss to `onEmptied`. */
+  /**
+   * Checks the marks, and reports a loss to `onEmptied` once it is confirmed. An unreachable primary does not hide the loss of another.
+   *
+   * @throws the same errors as {@link start}; the check is then repeated in the background
+   */
+  check(): Promise<void> {
+    const check = this.#checking.then(() => this.#check());
+    this.#checking = check.catch(() => this.#schedule(retryDelayMs));
+    return check;
+  }
+
+  /** Runs {@link check} in the background. */
   scheduleCheck(): void {
     this.#schedule(checkDelayMs);
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
     this.#deps.servers.off("changed", this.#onChanged);
     clearTimeout(this.#timer);
   }
 
   #schedule(afterMs: number): void {
-    if (this.#isClosed || this.#timer !== undefined) return;
+    if (this.#closed.signal.aborted || this.#timer !== undefined) return;
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
-      this.look().then(
-        (report) => this.#confirmLoss(report),
-        // Retry until the server responds.
-        () => this.#schedule(retryDelayMs),
-      );
+      // A check that fails schedules the next one.
+      this.check().catch(() => {});
     }, afterMs).unref();
   }
 
-  #confirmLoss(report: StoreMarksReport): void {
-    if (this.#unconfirmed !== undefined && this.#missed.size > 0) {
-      this.#missed.clear();
-      this.#deps.onEmptied(this.#unconfirmed);
+  async #check(): Promise<void> {
+    // A look that is under way may have read the marks before the loss.
+    await Promise.allSettled([this.#look]);
+    let [outcome] = await Promise.allSettled([this.look()]);
+    for (let suspects = this.#suspects; suspects.length > 0; suspects = this.#suspects) {
+      const marked = outcome.status === "fulfilled" ? outcome.value.marked : [];
+      await delay(confirmDelayMs, undefined, { signal: this.#closed.signal });
+      [outcome] = await Promise.allSettled([this.look()]);
+      const tags = this.#suspects.filter((tag) => suspects.includes(tag));
+      if (tags.length === 0) continue;
+      const lost = Object.fromEntries(tags.map((tag) => [tag, this.#missed.get(tag)!]));
+      for (const tag of tags) this.#missed.delete(tag);
+      const emptied = namesOf(this.#deps.servers.primaries(), tags);
+      this.#deps.onEmptied({ store: this.#store!, emptied, marked }, lost);
     }
-    this.#unconfirmed = report.emptied.length > 0 ? report : undefined;
-    if (this.#unconfirmed !== undefined) this.#schedule(confirmDelayMs);
+    if (outcome.status === "rejected") throw outcome.reason;
+  }
+
+  /** The tags whose marks the last look has found missing. */
+  get #suspects(): string[] {
+    return [...this.#missed.keys()].filter((tag) => !this.#unread.has(tag));
   }
 
   async #find(): Promise<StoreMarksReport> {
-    const { servers } = this.#deps;
-    const primaries = servers.primaries();
-    const present = await this.#read([
-      ...new Set([...this.#tags.keys(), ...primaries.map(({ tag }) => tag)]),
-    ]);
+    const primaries = this.#deps.servers.primaries();
+    const tags = new Set([...Object.keys(this.ids), ...primaries.map(({ tag }) => tag)]);
+    const { present, failures } = await this.#readReachable([...tags]);
+    this.#unread.clear();
+    for (const tag of failures.keys()) this.#unread.add(tag);
     // Compare the ids, not just the presence: another broker may already have found the server empty and marked it again.
     for (const [tag, mark] of [...this.#tags]) {
-      if (present.get(tag)?.mark === mark) continue;
+      if (failures.has(tag) || present.get(tag)?.mark === mark) continue;
       this.#tags.delete(tag);
       this.#lost.add(tag);
+      this.#misses++;
       if (!this.#missed.has(tag)) this.#missed.set(tag, mark);
     }
-    for (const [tag, { mark }] of present) {
+    for (const [tag, { mark, store }] of present) {
       this.#tags.set(tag, mark);
       if (this.#missed.get(tag) !== mark) continue;
       this.#missed.delete(tag);
       this.#lost.delete(tag);
+      this.#store = store;
     }
+    if (failures.size > 0) throw failures.values().next().value;
     await this.#claim(present);
     const unmarked = primaries.filter(
       (primary) => ![...this.#tags.keys()].some((tag) => hasTag(primary, tag)),
@@ -211,39 +258,43 @@ export class StoreMarks {
     } else {
       await this.#set(unmarked, store);
     }
-    const emptied = primaries.filter((primary) => [...this.#lost].some((tag) => hasTag(primary, tag)));
+    const emptied = namesOf(primaries, [...this.#lost]);
     this.#lost.clear();
-    return {
-      store,
-      emptied: emptied.map(({ name }) => name),
-      marked: unmarked.map(({ name }) => name),
-    };
+    return { store, emptied, marked: unmarked.map(({ name }) => name) };
   }
 
   async #read(tags: readonly string[]): Promise<Map<string, StoreMark>> {
+    const { present, failures } = await this.#readReachable(tags);
+    if (failures.size > 0) throw failures.values().next().value;
+    return present;
+  }
+
+  /** Returns the marks, and the errors of the servers that did not respond, by tag. */
+  async #readReachable(
+    tags: readonly string[],
+  ): Promise<{ present: Map<string, StoreMark>; failures: Map<string, unknown> }> {
     const { servers, keyOf } = this.#deps;
     const outcomes = await Promise.allSettled(tags.map((tag) => servers.read(tag, [["GET", keyOf(tag)]])));
-    const marks = new Map<string, StoreMark>();
-    let failure: unknown;
+    const present = new Map<string, StoreMark>();
+    const failures = new Map<string, unknown>();
     for (const [i, outcome] of outcomes.entries()) {
       const key = keyOf(tags[i]!);
       if (outcome.status === "rejected") {
         const { reason } = outcome;
         if (reason instanceof ServerError && reason.message.includes("WRONGTYPE"))
           throw new StoreError("STORE_UNUSABLE", `cannot read ${key} as a string: ${reason.message}`);
-        failure ??= reason;
+        failures.set(tags[i]!, reason);
         continue;
       }
       const [text] = outcome.value;
       if (typeof text !== "string") continue;
       const mark = this.#markFrom(key, text);
-      marks.set(tags[i]!, mark);
+      present.set(tags[i]!, mark);
       this.#store ??= mark.store;
       this.#foundVersion = Math.max(this.#foundVersion, mark.version);
       this.#wantedVersion = Math.max(this.#wantedVersion, mark.version);
     }
-    if (failure !== undefined) throw failure;
-    return marks;
+    return { present, failures };
   }
 
   /**
@@ -319,6 +370,11 @@ export class StoreMarks {
       );
     return mark;
   }
+}
+
+/** Returns the names of the primaries that serve any of some tags. */
+export function namesOf(primaries: readonly PrimarySlots[], tags: readonly string[]): string[] {
+  return primaries.filter((primary) => tags.some((tag) => hasTag(primary, tag))).map(({ name }) => name);
 }
 
 function hasTag({ slots }: PrimarySlots, tag: string): boolean {

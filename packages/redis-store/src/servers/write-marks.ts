@@ -1,7 +1,7 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import type { TimeRange } from "@mon/store";
-import { LateWrites } from "./late-writes.ts";
+import { StoreError, type TimeRange } from "@mon/store";
+import { type LateWrite, LateWrites } from "./late-writes.ts";
 import { evenWhenFull } from "./script.ts";
 import { pairsOf, type ServerCommands } from "./server-commands.ts";
 import type { CallOptions } from "./servers.ts";
@@ -13,6 +13,12 @@ export interface LastWrites {
   readonly writer: string;
   /** The time of each mark by hash tag, in milliseconds since the Unix epoch. */
   readonly marks: Readonly<Record<string, number>>;
+  /** The id of the store. This field and the following ones are absent before release 0.5.0. */
+  readonly storeId?: string | undefined;
+  /** The id of each primary's store mark by hash tag. It changes when the primary is emptied. */
+  readonly storeMarks?: Readonly<Record<string, string>> | undefined;
+  /** When samples with old timestamps were written. */
+  readonly lateWrites?: readonly LateWrite[] | undefined;
 }
 
 /** A time range in which a server may have lost samples. */
@@ -28,15 +34,16 @@ export interface WriteMarksDeps {
   readonly marksKey: (tag: string) => string;
   readonly gapsKey: (tag: string) => string;
   readonly now: () => number;
-  readonly last: LastWrites | undefined;
   /** Whether each mark also says that this process reads segments and logs its changes. */
   readonly isPacked?: boolean;
-  /** Called after each check with the state that the next process needs as `last`. */
+  /** Called after each check with the state that the next process passes to `resume`. */
   readonly onMarked: (last: LastWrites) => void;
   /** Called with each gap that this process has found. */
   readonly onGap: (gap: Gap) => void;
-  /** Called when a server has none of this process's earlier marks. */
-  readonly onMarkMissing: () => void;
+  /** Returns how often a store mark has been found missing. */
+  readonly misses: () => number;
+  /** Called when a server has none of this writer's marks, with the value that `misses` had when the last one was set. */
+  readonly onMarkMissing: (tag: string, missesBefore: number) => void;
   /** Called when a process has announced a delete. */
   readonly onDeleted?: () => void;
 }
@@ -44,6 +51,10 @@ export interface WriteMarksDeps {
 /** How often a mark is set while there are writes, and while there are none, in milliseconds. */
 const intervalMs = 1_000;
 const idleIntervalMs = 10_000;
+/** How long a process that crashed may have gone on writing after the last mark that it saved. */
+const unsavedMsMax = 15_000;
+/** The maximum number of entries in {@link LastWrites.lateWrites}. */
+const savedLateWritesMax = 32;
 /** The maximum number of gaps stored for a server. It bounds the set if the server crashes repeatedly. */
 const gapsMax = 100;
 /** A process that reads segments repeats its mark in a field with this prefix. */
@@ -76,10 +87,12 @@ end`;
  */
 export class WriteMarks {
   readonly #deps: WriteMarksDeps;
-  readonly #writer: string;
+  #writer = randomBytes(8).toString("hex");
   /** Unlike the writer id, it changes with each restart. */
   readonly #runId = randomBytes(8).toString("hex");
-  readonly #marks: Map<string, number>;
+  readonly #marks = new Map<string, number>();
+  /** The value of `misses` when each mark was set. The marks of an earlier process have none. */
+  readonly #missesAtMark = new Map<string, number>();
   /** The gaps that each server stores, by hash tag. */
   readonly #gaps = new Map<string, readonly Gap[]>();
   /** The value of {@link deletedField} at the last check, by hash tag. */
@@ -96,9 +109,6 @@ export class WriteMarks {
 
   constructor(deps: WriteMarksDeps) {
     this.#deps = deps;
-    this.#writer = deps.last?.writer ?? randomBytes(8).toString("hex");
-    this.#marks = new Map(Object.entries(deps.last?.marks ?? {}));
-    this.#writtenAtMs = Math.max(0, ...this.#marks.values());
   }
 
   /** All known gaps, whether this process or another found them. */
@@ -125,6 +135,14 @@ export class WriteMarks {
         this.#gaps.get(tag)!.filter((gap) => !matches(gap)),
       );
     }
+  }
+
+  /** Continues with the marks of an earlier process. Call it before {@link start}. */
+  resume({ writer, marks, lateWrites = [] }: LastWrites): void {
+    this.#writer = writer;
+    for (const [tag, atMs] of Object.entries(marks)) this.#marks.set(tag, atMs);
+    this.#writtenAtMs = Math.max(0, ...this.#marks.values());
+    for (const { atMs, oldestMs } of lateWrites) this.#lateWrites.add(atMs, oldestMs);
   }
 
   /** Runs the first check, and starts the periodic ones. */
@@ -222,12 +240,37 @@ export class WriteMarks {
     return this.#looking;
   }
 
+  /**
+   * Finds the losses that the servers have now. Unless there is one, it only reads, so that it works on a server that is full.
+   *
+   * @throws {StoreError} STORE_UNAVAILABLE
+   */
+  async check(): Promise<void> {
+    const isIntact = await this.#hasAllMarks();
+    // A look that is under way may have replaced the evidence, and not have recorded the loss yet.
+    await this.#looking;
+    if (isIntact) return;
+    await this.look();
+    if (!(await this.#hasAllMarks()))
+      throw new StoreError("STORE_UNAVAILABLE", "redis has lost data, and accepts no writes to record that");
+  }
+
+  async #hasAllMarks(): Promise<boolean> {
+    const { servers, marksKey } = this.#deps;
+    const found = Array.from(this.#marks, async ([tag, known]) => {
+      const [stored] = await servers.read(tag, [["HGET", marksKey(tag), this.#writer]]);
+      return Number(stored) >= known;
+    });
+    return (await Promise.all(found)).every(Boolean);
+  }
+
   async #look(): Promise<void> {
     const { servers, marksKey, gapsKey, now } = this.#deps;
     this.#isDue = false;
     this.#lookedAtMs = performance.now();
     const tags = [...new Set([...this.#marks.keys(), ...servers.primaries().map(({ tag }) => tag)])];
     const endMs = this.#writtenAtMs;
+    const misses = this.#deps.misses();
     const marks = tags.map((tag) => Math.max(Math.floor(now()), (this.#marks.get(tag) ?? 0) + 1));
     const signal = AbortSignal.timeout(intervalMs);
     const outcomes = await Promise.allSettled(
@@ -254,22 +297,29 @@ export class WriteMarks {
       if (deleted !== (this.#deleted.get(tag) ?? null)) this.#deps.onDeleted?.();
       this.#deleted.set(tag, deleted);
       const known = this.#marks.get(tag);
+      const missesBefore = this.#missesAtMark.get(tag);
+      this.#missesAtMark.set(tag, misses);
       // The stored mark may be ahead after a restart with a clock that was set back. The next one must exceed it.
       this.#marks.set(tag, Math.max(marks[i]!, Number(before) || 0));
       this.#gaps.set(tag, (gaps as readonly string[]).flatMap(gapFrom));
       if (known === undefined) continue;
       if (before === null) {
-        this.#deps.onMarkMissing();
+        this.#deps.onMarkMissing(tag, missesBefore ?? 0);
         continue;
       }
       const beforeMs = Number(before);
+      const lastMs = missesBefore === undefined ? Math.min(known + unsavedMsMax, marks[i]!) : known;
       if (beforeMs < known)
         await this.#note(tag, {
           startMs: this.#lateWrites.oldestSince(beforeMs),
-          endMs: Math.max(endMs, known),
+          endMs: Math.max(endMs, lastMs),
         });
     }
-    this.#deps.onMarked({ writer: this.#writer, marks: Object.fromEntries(this.#marks) });
+    this.#deps.onMarked({
+      writer: this.#writer,
+      marks: Object.fromEntries(this.#marks),
+      lateWrites: this.#lateWrites.summary(savedLateWritesMax),
+    });
   }
 
   #fieldsOf(mark: number): (string | number)[] {

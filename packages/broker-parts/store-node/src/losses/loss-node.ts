@@ -61,6 +61,7 @@ export class LossNode {
   readonly #failing = new Set<string>();
   /** The last change of the store that has a stamp. */
   #stamped: { readonly changes: ChangeLog; readonly last: number } | undefined;
+  #isLoaded = false;
   #keptFromMs: () => number | undefined = () => undefined;
 
   constructor(deps: LossNodeDeps) {
@@ -102,6 +103,8 @@ export class LossNode {
       fingerprints: (partitions) => fingerprintsOf(store, partitions),
       hosts: (request) => store.hosts(request),
       async lossRecords(foundSinceMs) {
+        // Redis may have lost data since its last periodic check, and the backup would then count as complete.
+        await (migrations?.created ?? created).redis?.store.current?.checkForLosses();
         await ledger.refresh();
         return ledger.ofStore(foundSinceMs);
       },
@@ -111,6 +114,7 @@ export class LossNode {
   /** Loads the ledger, and adds what the store has found while it was opened. */
   async open(): Promise<void> {
     this.ledger.load();
+    this.#isLoaded = true;
     const formerId = this.#lastStore.storeId;
     const storeId = this.#embeddedStore?.storeId;
     // A new store also lacks the stamps that members have seen. With the run id, both findings make one record.
@@ -123,6 +127,11 @@ export class LossNode {
     });
     await this.#stamp();
     await this.#refresh();
+  }
+
+  /** Adds what a store that has opened late has found, before a query reads from it. */
+  noteOpened(): void {
+    if (this.#isLoaded) void this.#refresh();
   }
 
   /** Saves which embedded store is in use, if any. After a migration to Redis, the directory may be deleted without a loss. */
