@@ -7,6 +7,7 @@ function state(brokerId: string, more: Partial<ScheduleState> = {}): ScheduleSta
     everyMs: 100,
     directory: "/backups",
     lastCompleteMs: 50,
+    verifiedUntilMs: 30,
     ringId: "r3",
     failure: "",
     ...more,
@@ -19,7 +20,8 @@ it.each([
     [state("b", { lastCompleteMs: 40 })],
     { restorableUntilMs: 40, unscheduled: [], withoutDirectory: [] },
   ],
-  ["is from another ring", [state("b", { ringId: "r2" })], { restorableUntilMs: 0 }],
+  ["was verified earlier", [state("b", { verifiedUntilMs: 20 })], { verifiedUntilMs: 20 }],
+  ["is from another ring", [state("b", { ringId: "r2" })], { restorableUntilMs: 0, verifiedUntilMs: 0 }],
   ["is unknown", [state("joining", { everyMs: 0 })], { restorableUntilMs: 0, unscheduled: [] }],
   [
     "is not scheduled",
@@ -33,7 +35,11 @@ it.each([
 
 it("any broker's backup covers a shared store", () => {
   const states = [state("a"), state("b", { everyMs: 0, lastCompleteMs: 0 })];
-  expect(coverageOf(states, undefined)).toMatchObject({ restorableUntilMs: 50, unscheduled: [] });
+  expect(coverageOf(states, undefined)).toMatchObject({
+    restorableUntilMs: 50,
+    verifiedUntilMs: 30,
+    unscheduled: [],
+  });
 });
 
 it.each([

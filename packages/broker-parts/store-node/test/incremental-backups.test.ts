@@ -10,6 +10,7 @@ import { expect, it, vi } from "vitest";
 import { seededCount } from "../../../../tools/harness/seeded-count.ts";
 import { TempDirectory } from "../../../../tools/harness/temp-directory.ts";
 import { BackupDirectory } from "../src/backups/backup-directory.ts";
+import { partsToVerify } from "../src/backups/part-files.ts";
 
 const day = 86_400_000;
 /** The samples lie in six hours around midnight. */
@@ -83,10 +84,15 @@ async function setUp(kind = "level") {
         selectors: [[{ label: "__name__", type: "=", value }]],
         range: { startMs: startMs + fromHour * blockMs, endMs: nowMs },
       }),
-    async backUp(afterMs = 1_000) {
+    async backUp(afterMs = 1_000, keep = 100) {
       nowMs += afterMs;
       await directory.removeLeftovers();
-      return await directory.addIncremental(store, { createdAtMs: nowMs, monVersion: "0.4.0", partBytes: 1 });
+      return await directory.addIncremental(store, {
+        createdAtMs: nowMs,
+        monVersion: "0.4.0",
+        partBytes: 1,
+        keep,
+      });
     },
     verify: (name: string) => verifyBackup(storage.read(name), { readPart }),
     async restored(name: string) {
@@ -208,6 +214,49 @@ it.each([
     expect(await test.restored(await test.newest())).toHaveLength(80);
   },
 );
+
+it("damage in any part is repaired within `keep` backups, and the time of the verification follows", async () => {
+  await using test = await setUp("memory");
+  await test.write(hostIds, [0, 3]);
+  await test.backUp();
+  const firstMs = test.now();
+  const verifiedUntilMs = async () =>
+    (await test.directory.describe((await test.directory.list()).at(-1)!)).verifiedUntilMs;
+  expect(test.parts().length).toBeGreaterThan(3);
+  for (const part of test.parts()) test.storage.files.get(part)!.fill(7, 250, 254);
+  await test.backUp(1_000, 3);
+  expect(await verifiedUntilMs()).toBe(firstMs);
+  for (let i = 0; i < 2; i++) await test.backUp(1_000, 3);
+  expect(await verifiedUntilMs()).toBeGreaterThan(firstMs);
+  expect(await test.restored(await test.newest())).toHaveLength(80);
+  const repairedMs = test.now();
+  for (let i = 0; i < 3; i++) expect(await test.backUp(1_000, 3)).toMatchObject({ partitions: 0 });
+  expect(await verifiedUntilMs()).toBeGreaterThan(repairedMs);
+});
+
+it("each part is verified within `keep` backups, and a backup reads about its share of the bytes", () => {
+  const sizes = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, maxLength: 60 });
+  const property = fc.property(sizes, fc.integer({ min: 1, max: 10 }), (sizes, keep) => {
+    const parts = sizes.map((bytes) => ({
+      name: "",
+      bytes,
+      sha256: "",
+      dayMs: 0,
+      cells: "",
+      verifiedAtMs: 0,
+    }));
+    const bytesOf = (some: typeof parts): number => some.reduce((sum, { bytes }) => sum + bytes, 0);
+    const earlierMs = [0];
+    for (let nowMs = 1; nowMs <= 3 * keep; earlierMs.push(nowMs++)) {
+      const chosen = partsToVerify(parts, earlierMs.slice(-keep), { keep, nowMs });
+      const read = parts.filter((part) => chosen.has(part));
+      for (const part of read) part.verifiedAtMs = nowMs;
+      expect(bytesOf(read)).toBeLessThanOrEqual(bytesOf(parts) / keep + 100);
+      expect(Math.min(...parts.map((part) => part.verifiedAtMs))).toBeGreaterThan(nowMs - keep);
+    }
+  });
+  fc.assert(property);
+});
 
 it("a sample that arrives during a backup and is then deleted is not in the next one", async () => {
   await using test = await setUp();

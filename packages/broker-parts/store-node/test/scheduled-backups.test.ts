@@ -67,6 +67,26 @@ async function storeOf(): Promise<MemoryStore> {
 }
 
 describe("scheduled backups", () => {
+  it("stop counting as restorable when their part is damaged and cannot be written again", async () => {
+    await using temp = await TempDirectory.create();
+    await using store = await storeOf();
+    const clock = new VirtualClock(startMs + day);
+    const schedule = { everyMs: day, keep: 2, incremental: true };
+    const { backups } = await setUp(temp.path, clock, store, 2, { schedule });
+    await turn(clock);
+    expect(backups.lastComplete?.verifiedUntilMs).toBe(startMs + day);
+    const [part] = backups.lastComplete!.partNames;
+    await writeFile(`${temp.path}/${part}`, "x", { flag: "r+" });
+    vi.spyOn(store, "partitions").mockImplementationOnce(() => {
+      throw new StoreError("STORE_UNAVAILABLE", "the store is away");
+    });
+    await turn(clock);
+    expect(backups.lastComplete).toBeUndefined();
+    await turn(clock);
+    expect(backups.lastComplete?.partNames.has(part!)).toBe(false);
+    await backups.stop();
+  });
+
   it("are made when they are due, whole, and the oldest go", async () => {
     await using temp = await TempDirectory.create();
     await using store = await storeOf();

@@ -128,7 +128,7 @@ async function writePart(
     }
   };
   const { bytes, sha256 } = await options.writePart(name, pieces());
-  return { name, bytes, sha256, cells: cells.join() };
+  return { name, bytes, sha256, cells: cells.join(), verifiedAtMs: options.createdAtMs };
 }
 
 /** @returns the fingerprints of the cells as they were written */

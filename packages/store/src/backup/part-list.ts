@@ -15,6 +15,8 @@ export interface ListedPart {
   readonly dayMs: number;
   /** For each cell its fingerprint, {@link unknownCell} or {@link unusedCell}, separated by commas. */
   readonly cells: string;
+  /** The start of the last backup that wrote it or read it without finding damage. Release 0.4.0 does not set it. */
+  readonly verifiedAtMs?: number | undefined;
 }
 
 /** The cell belongs to the backup, but no later one may use it. */
@@ -30,10 +32,11 @@ export function decodeParts(bytes: Uint8Array, offset: number): readonly ListedP
 }
 
 function isPart(value: unknown): value is ListedPart {
-  const { name, bytes, sha256, dayMs, cells } = Object(value);
+  const { name, bytes, sha256, dayMs, cells, verifiedAtMs = 0 } = Object(value);
   return (
     [name, sha256, cells].every((text) => typeof text === "string") &&
     [bytes, dayMs].every(Number.isSafeInteger) &&
+    Number.isFinite(verifiedAtMs) &&
     /^[^/\\]+\.part$/.test(name)
   );
 }

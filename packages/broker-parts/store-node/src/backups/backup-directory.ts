@@ -16,7 +16,15 @@ import {
   type CreateBackupOptions,
 } from "@mon/store/backup";
 import { createIncrementalBackup, decodeRecords, summaryOf } from "@mon/store/internal-backup";
-import { originOfPart, partName, partsOf, removeUnusedParts, usableParts } from "./part-files.ts";
+import {
+  originOfPart,
+  type PartCheck,
+  partName,
+  partsOf,
+  removeUnusedParts,
+  usableParts,
+  verifiedAtMsOf,
+} from "./part-files.ts";
 
 /** A backup file that was written to its end. */
 export interface KeptBackup extends ScheduledFile {
@@ -29,6 +37,9 @@ export interface BackupFacts extends Pick<ScheduledFile, "createdAtMs"> {
   /** The size of its file and of all its parts. */
   readonly bytes: number;
   readonly membership: BackupMembership | undefined;
+  readonly partNames: ReadonlySet<string>;
+  /** All its files were found intact at this time or later; 0 if its list of parts cannot be read. */
+  readonly verifiedUntilMs: number;
 }
 
 /** What a new backup has written. */
@@ -87,10 +98,14 @@ export class BackupDirectory {
   /** @throws the storage's error, or a `BackupError` if the header is damaged */
   async describe(backup: ScheduledFile): Promise<BackupFacts> {
     const membership = membershipOf(await readBackupHeader(this.#storage.read(backup.name)));
-    const parts = (await partsOf(this.#storage, backup)) ?? [];
+    const listed = await partsOf(this.#storage, backup);
+    const parts = listed ?? [];
     return {
       createdAtMs: backup.createdAtMs,
       membership,
+      partNames: new Set(parts.map(({ name }) => name)),
+      verifiedUntilMs:
+        listed?.reduce((ms, part) => Math.min(ms, verifiedAtMsOf(part)), backup.createdAtMs) ?? 0,
       bytes: parts.reduce((sum, part) => sum + part.bytes, backup.bytes),
     };
   }
@@ -109,10 +124,10 @@ export class BackupDirectory {
     return this.#add(scheduledName(this.#brokerId, createdAtMs), pieces, known, []);
   }
 
-  /** Like {@link add}, but writes only what has changed since the last backup. The file appears after all its parts. */
+  /** Like {@link add}, but writes only what has changed or was damaged since the last backup. The file appears after all its parts. */
   async addIncremental(
     store: BackupSource,
-    options: CreateBackupOptions & { readonly partBytes?: number },
+    options: CreateBackupOptions & PartCheck & { readonly partBytes?: number },
     known: readonly string[] = [],
   ): Promise<AddedBackup> {
     const { createdAtMs } = options;
@@ -120,11 +135,11 @@ export class BackupDirectory {
     const kept = await this.list();
     if (kept.some((backup) => backup.name === name))
       throw new Error(`${this.#storage.pathOf(name)} already exists`);
-    const last = kept.findLast((backup) => backup.createdAtMs < createdAtMs);
+    const earlier = kept.filter((backup) => backup.createdAtMs < createdAtMs);
     const parts: BackupSummary[] = [];
     const pieces = createIncrementalBackup(store, {
       ...options,
-      previous: last === undefined ? [] : await usableParts(this.#storage, last, createdAtMs),
+      previous: await usableParts(this.#storage, earlier, createdAtMs, options),
       nextName: () => partName(name, parts.length + 1),
       writePart: async (part, content) => {
         const check = async (written: AsyncIterable<Uint8Array>): Promise<void> =>

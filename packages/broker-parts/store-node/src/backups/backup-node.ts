@@ -106,7 +106,12 @@ export class BackupNode {
   async status(): Promise<MessageInitShape<typeof BackupStatusSchema>> {
     await this.#askOthers();
     const states = [this.#own, ...this.#others.values()].sort((a, b) => (a.brokerId < b.brokerId ? -1 : 1));
-    return { restorableUntilMs: BigInt(this.coverage.restorableUntilMs), brokers: states.map(messageOf) };
+    const { restorableUntilMs, verifiedUntilMs } = this.coverage;
+    return {
+      restorableUntilMs: BigInt(restorableUntilMs),
+      verifiedUntilMs: BigInt(verifiedUntilMs),
+      brokers: states.map(messageOf),
+    };
   }
 
   noteRestore(): void {
@@ -139,6 +144,7 @@ export class BackupNode {
       directory,
       everyMs: this.#schedule.everyMs,
       lastCompleteMs: lastComplete?.createdAtMs ?? 0,
+      verifiedUntilMs: lastComplete?.verifiedUntilMs ?? 0,
       ringId: lastComplete?.membership?.ringId ?? "",
       failure: failure?.reason ?? "",
     };
@@ -188,9 +194,19 @@ export class BackupNode {
 }
 
 function messageOf(state: ScheduleState): MessageInitShape<typeof BrokerBackupsSchema> {
-  return { ...state, everyMs: BigInt(state.everyMs), lastCompleteMs: BigInt(state.lastCompleteMs) };
+  return {
+    ...state,
+    everyMs: BigInt(state.everyMs),
+    lastCompleteMs: BigInt(state.lastCompleteMs),
+    verifiedUntilMs: BigInt(state.verifiedUntilMs),
+  };
 }
 
 function stateOf(message: BrokerBackups): ScheduleState {
-  return { ...message, everyMs: Number(message.everyMs), lastCompleteMs: Number(message.lastCompleteMs) };
+  return {
+    ...message,
+    everyMs: Number(message.everyMs),
+    lastCompleteMs: Number(message.lastCompleteMs),
+    verifiedUntilMs: Number(message.verifiedUntilMs),
+  };
 }

@@ -4,6 +4,7 @@ export interface ScheduleState {
   readonly everyMs: number;
   readonly directory: string;
   readonly lastCompleteMs: number;
+  readonly verifiedUntilMs: number;
   readonly ringId: string;
   readonly failure: string;
 }
@@ -18,6 +19,8 @@ export interface CoveredRing {
 export interface BackupCoverage {
   /** The newest backups together have all that was acknowledged before this time; 0 if no such time is known. */
   readonly restorableUntilMs: number;
+  /** All files of those backups were found intact at this time or later; 0 if that is unknown. */
+  readonly verifiedUntilMs: number;
   /** The brokers that hold data and have no schedule, although others have one. */
   readonly unscheduled: readonly string[];
   /** The brokers that back up into their data directory, although others have a directory for backups. */
@@ -32,13 +35,18 @@ export function coverageOf(states: readonly ScheduleState[], ring: CoveredRing |
   const withoutDirectory = inDataDir.length < scheduled.length ? idsOf(inDataDir) : [];
   if (ring === undefined) {
     const restorableUntilMs = Math.max(0, ...states.map(({ lastCompleteMs }) => lastCompleteMs));
-    return { restorableUntilMs, unscheduled: [], withoutDirectory };
+    const { verifiedUntilMs = 0 } =
+      states.find(({ lastCompleteMs }) => lastCompleteMs === restorableUntilMs) ?? {};
+    return { restorableUntilMs, verifiedUntilMs, unscheduled: [], withoutDirectory };
   }
   const holders = states.filter(({ brokerId }) => ring.brokerIds.includes(brokerId));
   // Samples that moved between two backups may be in neither, so only backups of one ring add up.
   const times = holders.map(({ lastCompleteMs, ringId }) => (ringId === ring.id ? lastCompleteMs : 0));
+  const restorableUntilMs =
+    times.length > 0 && times.length === ring.brokerIds.length ? Math.min(...times) : 0;
   return {
-    restorableUntilMs: times.length > 0 && times.length === ring.brokerIds.length ? Math.min(...times) : 0,
+    restorableUntilMs,
+    verifiedUntilMs: Math.min(restorableUntilMs, ...holders.map(({ verifiedUntilMs }) => verifiedUntilMs)),
     unscheduled: scheduled.length === 0 ? [] : idsOf(holders.filter(({ everyMs }) => everyMs === 0)),
     withoutDirectory,
   };

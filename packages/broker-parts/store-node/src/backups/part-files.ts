@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import {
   type BackupStorage,
   parseScheduledName,
@@ -8,7 +7,7 @@ import {
 import { BackupError } from "@mon/store/backup";
 import { isPartIntact, type ListedPart, readPartList } from "@mon/store/internal-backup";
 
-/** Each part is read again once in this time, because all later backups depend on it. */
+/** Each part is read again within this time, even if backups are kept for longer. */
 const verifyEveryMs = 7 * 86_400_000;
 
 /** Returns the name of a part that a backup writes. */
@@ -34,20 +33,69 @@ export async function partsOf(
   }
 }
 
-/** Returns the parts of a backup that the next one may use. It omits those that are missing, truncated, or found damaged. */
+/** Returns when a part was last known to be intact. */
+export function verifiedAtMsOf({ name, verifiedAtMs }: ListedPart): number {
+  return verifiedAtMs ?? originOfPart(name)?.createdAtMs ?? 0;
+}
+
+/**
+ * Chooses the parts that a backup reads again, so that each is read within `keep` backups. Those that were read longest ago come first,
+ * up to an even share of the bytes.
+ *
+ * @param earlierMs - when the kept backups began, ascending; at least one
+ */
+export function partsToVerify(
+  parts: readonly ListedPart[],
+  earlierMs: readonly number[],
+  { keep, nowMs }: { readonly keep: number; readonly nowMs: number },
+): Set<ListedPart> {
+  const share = Math.max(1 / keep, (nowMs - earlierMs.at(-1)!) / verifyEveryMs);
+  let bytesLeft = share * parts.reduce((sum, { bytes }) => sum + bytes, 0);
+  const dueMs = earlierMs.at(-keep) ?? Number.NEGATIVE_INFINITY;
+  const chosen = new Set<ListedPart>();
+  for (const part of parts.toSorted((a, b) => verifiedAtMsOf(a) - verifiedAtMsOf(b))) {
+    // The parts of release 0.4.0 have no time. They get only the share, so that an upgrade does not read them all at once.
+    const isDue = part.verifiedAtMs !== undefined && part.verifiedAtMs <= dueMs;
+    if (bytesLeft <= 0 && !isDue) continue;
+    chosen.add(part);
+    bytesLeft -= part.bytes;
+  }
+  return chosen;
+}
+
+/** How {@link usableParts} checks parts. */
+export interface PartCheck {
+  /** The number of backups within which each part is read again. */
+  readonly keep: number;
+  /** Called with the name of each part that is missing or cannot be read in full. */
+  readonly onDamagedPart?: ((name: string) => void) | undefined;
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Returns the parts of the last backup that the next one may use. It omits those that are missing, truncated, or found damaged.
+ *
+ * @param earlier - the kept backups, oldest first
+ */
 export async function usableParts(
   storage: BackupStorage,
-  last: ScheduledFile,
+  earlier: readonly ScheduledFile[],
   nowMs: number,
+  { keep, onDamagedPart, signal }: PartCheck,
 ): Promise<ListedPart[]> {
+  if (earlier.length === 0) return [];
   const sizes = new Map((await storage.list()).map(({ name, bytes }) => [name, bytes]));
+  const parts = (await partsOf(storage, earlier.at(-1)!)) ?? [];
+  const earlierMs = earlier.map(({ createdAtMs }) => createdAtMs);
+  const toVerify = partsToVerify(parts, earlierMs, { keep, nowMs });
   const usable: ListedPart[] = [];
-  for (const part of (await partsOf(storage, last)) ?? []) {
-    if (sizes.get(part.name) !== part.bytes) continue;
-    // The hash spreads the parts over the period.
-    const periodOf = (ms: number): number => Math.floor((ms + crc32(part.name)) / verifyEveryMs);
-    const isDue = periodOf(nowMs) !== periodOf(last.createdAtMs);
-    if (!isDue || (await isPartIntact(part, storage.read(part.name)).catch(() => false))) usable.push(part);
+  for (const part of parts) {
+    const isIntact =
+      sizes.get(part.name) === part.bytes &&
+      (!toVerify.has(part) || (await isPartIntact(part, storage.read(part.name)).catch(() => false)));
+    signal?.throwIfAborted();
+    if (isIntact) usable.push(toVerify.has(part) ? { ...part, verifiedAtMs: nowMs } : part);
+    else onDamagedPart?.(part.name);
   }
   return usable;
 }

@@ -235,8 +235,13 @@ export class ScheduledBackups {
     this.#triedRingId = membershipOf({ documents })?.ringId;
     const version = this.#deps.version();
     const options = { createdAtMs, monVersion, storeId: storeId(), brokerId, documents, version, signal };
-    return this.#schedule.incremental && version > 1
-      ? await this.#directory.addIncremental(store, options, omissions)
+    const onDamagedPart = (part: string): void => {
+      logger.warn({ part }, "a part of earlier backups is missing or damaged, and is written again");
+      if (this.#last?.partNames.has(part)) this.#last = undefined;
+    };
+    const { incremental, keep } = this.#schedule;
+    return incremental && version > 1
+      ? await this.#directory.addIncremental(store, { ...options, keep, onDamagedPart }, omissions)
       : await this.#directory.add(createdAtMs, createBackup(store, options), omissions);
   }
 

@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file mon/v1/backup_status.proto.
  */
 export const file_mon_v1_backup_status: GenFile = /*@__PURE__*/
-  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIlkKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzEhQKDHJlc3RvcmluZ19tcxgCIAEoDSJTCgxCYWNrdXBTdGF0dXMSGwoTcmVzdG9yYWJsZV91bnRpbF9tcxgBIAEoAxImCgdicm9rZXJzGAIgAygLMhUubW9uLnYxLkJyb2tlckJhY2t1cHMigwEKDUJyb2tlckJhY2t1cHMSEQoJYnJva2VyX2lkGAEgASgJEhAKCGV2ZXJ5X21zGAIgASgEEhEKCWRpcmVjdG9yeRgDIAEoCRIYChBsYXN0X2NvbXBsZXRlX21zGAQgASgDEg8KB3JpbmdfaWQYBSABKAkSDwoHZmFpbHVyZRgGIAEoCTJtChFCYWNrdXBQZWVyU2VydmljZRJYChFHZXRCYWNrdXBTY2hlZHVsZRIgLm1vbi52MS5HZXRCYWNrdXBTY2hlZHVsZVJlcXVlc3QaIS5tb24udjEuR2V0QmFja3VwU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("Chptb24vdjEvYmFja3VwX3N0YXR1cy5wcm90bxIGbW9uLnYxIisKGEdldEJhY2t1cFNjaGVkdWxlUmVxdWVzdBIPCgdub2RlX2lkGAEgASgJIlkKGUdldEJhY2t1cFNjaGVkdWxlUmVzcG9uc2USJgoHYmFja3VwcxgBIAEoCzIVLm1vbi52MS5Ccm9rZXJCYWNrdXBzEhQKDHJlc3RvcmluZ19tcxgCIAEoDSJuCgxCYWNrdXBTdGF0dXMSGwoTcmVzdG9yYWJsZV91bnRpbF9tcxgBIAEoAxImCgdicm9rZXJzGAIgAygLMhUubW9uLnYxLkJyb2tlckJhY2t1cHMSGQoRdmVyaWZpZWRfdW50aWxfbXMYAyABKAMingEKDUJyb2tlckJhY2t1cHMSEQoJYnJva2VyX2lkGAEgASgJEhAKCGV2ZXJ5X21zGAIgASgEEhEKCWRpcmVjdG9yeRgDIAEoCRIYChBsYXN0X2NvbXBsZXRlX21zGAQgASgDEg8KB3JpbmdfaWQYBSABKAkSDwoHZmFpbHVyZRgGIAEoCRIZChF2ZXJpZmllZF91bnRpbF9tcxgHIAEoAzJtChFCYWNrdXBQZWVyU2VydmljZRJYChFHZXRCYWNrdXBTY2hlZHVsZRIgLm1vbi52MS5HZXRCYWNrdXBTY2hlZHVsZVJlcXVlc3QaIS5tb24udjEuR2V0QmFja3VwU2NoZWR1bGVSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * A request for the state of a member's schedule.
@@ -81,6 +81,13 @@ export type BackupStatus = Message<"mon.v1.BackupStatus"> & {
    * @generated from field: repeated mon.v1.BrokerBackups brokers = 2;
    */
   brokers: BrokerBackups[];
+
+  /**
+   * All files of those backups were found intact at this time or later, in milliseconds since the Unix epoch; 0 if that is unknown.
+   *
+   * @generated from field: int64 verified_until_ms = 3;
+   */
+  verifiedUntilMs: bigint;
 };
 
 /**
@@ -137,6 +144,14 @@ export type BrokerBackups = Message<"mon.v1.BrokerBackups"> & {
    * @generated from field: string failure = 6;
    */
   failure: string;
+
+  /**
+   * All files of its newest complete backup were found intact at this time or later, in milliseconds since the Unix epoch; 0 if it has
+   * none, and before release 0.5.0.
+   *
+   * @generated from field: int64 verified_until_ms = 7;
+   */
+  verifiedUntilMs: bigint;
 };
 
 /**
