@@ -12,7 +12,8 @@ import type { View } from "./view.ts";
 export function backupView(file: string, summary: BackupSummary): View {
   const { bytes, partitions, partitionsDamaged, fragments, hosts, startMs, endMs, sha256, damage } = summary;
   const { documents, ...header } = summary.header;
-  const included = documents && Object.keys(documents).filter((name) => name !== "omissions");
+  const names = Object.keys(documents ?? {}).filter((name) => name !== "omissions" && name !== "removals");
+  const included = names.length === 0 ? undefined : names;
   const unreadable = summary.parts?.unreadable.length ?? 0;
   const omissions = documents?.omissions;
   const range =

@@ -3,12 +3,13 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import type { BackupProgress, RestoreRequestSchema, RestoreResponse } from "@mon/proto";
 import {
+  type BackupCounts,
   type BackupSummary,
   type BackupVersion,
   type ReadBackupOptions,
   verifyBackup,
 } from "@mon/store/backup";
-import { encodeRecords, readRecords } from "@mon/store/internal-backup";
+import { type Excerpt, encodeRecords, excerptRecords, readRecords } from "@mon/store/internal-backup";
 import { backupError } from "./backup-file.ts";
 import { fileAt, storageAt } from "./backup-location.ts";
 import { type Broker, eachMessageWithin, sendWithin } from "./broker.ts";
@@ -55,16 +56,42 @@ export async function restoreReports(
   options: RestoreOptions,
 ): Promise<RestoreResponse> {
   const open = () => openBackup(context, "sent", file, bytes);
-  const converted = (version: BackupVersion) => encodeRecords(readRecords(...open()), { version });
+  // A broker cannot read the parts of an incremental backup, so they are joined here.
+  return await sendInKnownVersion(context, options, (version) =>
+    version === 2 && parts === undefined ? open()[0] : encodeRecords(readRecords(...open()), { version }),
+  );
+}
+
+/** Like {@link restoreReports}, for some of the samples. It also returns the counts of those. */
+export async function restoreExcerpt(
+  context: Context,
+  file: string,
+  { bytes }: BackupSummary,
+  excerpt: Excerpt,
+  options: RestoreOptions,
+): Promise<{ response: RestoreResponse; sent: BackupCounts }> {
+  let sent: BackupCounts;
+  const response = await sendInKnownVersion(context, options, async function* (version) {
+    const records = excerptRecords(readRecords(...openBackup(context, "read", file, bytes)), excerpt);
+    sent = yield* encodeRecords(records, { version });
+  });
+  return { response, sent: sent! };
+}
+
+/** Sends a backup, and again in version 1 if the broker reads only that. */
+async function sendInKnownVersion(
+  context: Context,
+  options: RestoreOptions,
+  piecesOf: (version: BackupVersion) => AsyncIterable<Uint8Array>,
+): Promise<RestoreResponse> {
   try {
-    // A broker cannot read the parts of an incremental backup, so they are joined here.
-    return await send(context, parts === undefined ? open()[0] : converted(2), options);
+    return await send(context, piecesOf(2), options);
   } catch (error) {
     const { code, rawMessage } = ConnectError.from(error);
     const isOlderBroker =
       code === Code.InvalidArgument && rawMessage.startsWith("expected a backup of version 1,");
     if (!isOlderBroker) throw error;
-    return await send(context, converted(1), options);
+    return await send(context, piecesOf(1), options);
   }
 }
 

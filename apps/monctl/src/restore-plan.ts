@@ -8,6 +8,7 @@ import {
 } from "@mon/backup-storage";
 import type { BackupHeader, BackupSummary } from "@mon/store/backup";
 import { backupError } from "./backup-file.ts";
+import { type ExpiredSamples, expiredSamplesOf } from "./expired-samples.ts";
 
 /** The names under which `cluster backup --all` saves the reports of a shared store, or of one broker. */
 const manualName = /^reports(-.+)?\.backup$/;
@@ -29,8 +30,18 @@ export interface RestorePlan {
   readonly missingBrokers: readonly string[];
   /** The manual backups, and the newest ones of former members, that newer backups replace. */
   readonly superseded: readonly string[];
+  /** The superseded files, each with its samples that the newer backups lack because they had expired. */
+  readonly expired: readonly (ExpiredSamples & { readonly backup: VerifiedBackup })[];
   /** The chosen files whose store has a newer backup, which may lack samples. */
   readonly fallbacks: readonly string[];
+}
+
+/** Which backups a restore may use. */
+export interface PlanOptions {
+  /** Backups that began later are ignored. */
+  readonly untilMs?: number | undefined;
+  /** Whether the samples of all backups are restored, even of those that newer ones replace. */
+  readonly usesAll?: boolean | undefined;
 }
 
 /** What the header of a file says about its origin. */
@@ -47,12 +58,11 @@ interface Candidate extends Partial<BackupMembership> {
  * since. The choice is by store and not by broker, because the newest backup of a broker with a new disk is empty.
  *
  * @param verify - reads a file to its end
- * @param untilMs - backups that began later are ignored
  */
 export async function planRestore(
   storage: BackupStorage,
   verify: (name: string) => Promise<BackupSummary>,
-  untilMs: number = Number.POSITIVE_INFINITY,
+  { untilMs = Number.POSITIVE_INFINITY, usesAll = false }: PlanOptions = {},
 ): Promise<RestorePlan> {
   const files = new BackupFiles(verify);
   const candidates = await files.list(storage, untilMs);
@@ -68,22 +78,41 @@ export async function planRestore(
     for (const one of whole) chosen.add(one);
   }
 
-  const backups = candidates.filter((one) => chosen.has(one)).map((one) => files.verified(one));
-  for (const part of backups.flatMap(({ parts }) => parts?.unreadable ?? []))
-    files.errors.set(part, new Error("the part is missing or damaged"));
   const superseded = candidates.filter(
-    (one) => !chosen.has(one) && (newest.includes(one) || manualName.test(one.name)),
+    (one) => !usesAll && !chosen.has(one) && (newest.includes(one) || manualName.test(one.name)),
   );
+  const current = candidates.filter((one) => chosen.has(one));
+  const backups = current.map((one) => files.verified(one));
+  const samples = usesAll ? await files.readable(candidates) : backups;
+  const expired: RestorePlan["expired"][number][] = [];
+  for (const one of superseded) {
+    const newer = successorsOf(one, current).map((other) => files.verified(other));
+    for (const backup of newer.length === 0 ? [] : await files.readable([one]))
+      expired.push({ backup, ...expiredSamplesOf(backup.header, newer) });
+  }
+  for (const part of [...samples, ...expired.map(({ backup }) => backup)].flatMap(
+    ({ parts }) => parts?.unreadable ?? [],
+  ))
+    files.errors.set(part, new Error("the part is missing or damaged"));
   return {
-    samples: backups.toSorted((a, b) => Number(isComplete(a)) - Number(isComplete(b))),
+    samples: samples.toSorted((a, b) => Number(isComplete(a)) - Number(isComplete(b))),
+    expired,
     states: newestStates(backups),
     unreadable: Array.from(files.errors, ([name, error]) => ({ name, error })),
     missingBrokers: missingBrokersOf(backups),
     fallbacks: [...chosen]
-      .filter((one) => one !== candidates.find(({ store }) => store === one.store))
+      .filter((one) => !usesAll && one !== candidates.find(({ store }) => store === one.store))
       .map(({ name }) => name),
     superseded: superseded.map(({ name }) => name).filter((name) => !files.errors.has(name)),
   };
+}
+
+/** Returns the chosen backups that replace one. Those of its own store come before those of its cluster. */
+function successorsOf(older: Candidate, chosen: readonly Candidate[]): Candidate[] {
+  const newer = chosen.filter(({ createdAtMs }) => createdAtMs >= older.createdAtMs);
+  const ofStore = newer.filter(({ store }) => store === older.store);
+  const ofCluster = newer.filter(({ clusterId }) => clusterId !== undefined && clusterId === older.clusterId);
+  return [...new Set([...ofStore, ...ofCluster])];
 }
 
 /** Returns the newest backups of the last ring of which every member has a complete one, or none. */
@@ -150,6 +179,13 @@ class BackupFiles {
       }
     }
     return chosen;
+  }
+
+  /** Verifies files, and returns those that can be read. */
+  async readable(candidates: readonly Candidate[]): Promise<VerifiedBackup[]> {
+    const backups: (VerifiedBackup | undefined)[] = [];
+    for (const { name } of candidates) backups.push(await this.#read(name));
+    return backups.filter((backup) => backup !== undefined);
   }
 
   /** @param candidate - from {@link newestOf} */

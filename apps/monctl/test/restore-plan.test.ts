@@ -45,7 +45,7 @@ async function plan(untilMs?: number) {
   const { samples, states, unreadable, missingBrokers } = await planRestore(
     storage,
     (name) => verifyBackup(storage.read(name)),
-    untilMs,
+    { untilMs },
   );
   const names = (files: readonly { name: string }[]) => files.map(({ name }) => name);
   return { samples: names(samples), states: names(states), unreadable: names(unreadable), missingBrokers };

@@ -72,7 +72,7 @@ import { commandsOf } from "./servers/server-commands.ts";
 import type { Servers } from "./servers/servers.ts";
 import { type ResolvedStoreOptions, resolveStoreOptions } from "./store-options.ts";
 import { createParts, type RedisStoreDeps, type StoreParts } from "./store-parts.ts";
-import { RetentionRecords } from "./upkeep/retention-records.ts";
+import { RecordHash } from "./upkeep/record-hash.ts";
 import type { ServerHealth } from "./upkeep/server-health.ts";
 import { describeHost } from "./write/describe-host.ts";
 import { importPartition } from "./write/partition-import.ts";
@@ -136,8 +136,13 @@ export class RedisStore implements MetricStore {
    *
    * @throws {StoreError} STORE_NOT_OPEN
    */
-  get retentionRecords(): RetentionRecords {
-    return new RetentionRecords(commandsOf(this.#usable().servers), this.#keys.retention());
+  get retentionRecords(): RecordHash {
+    return new RecordHash(commandsOf(this.#usable().servers), this.#keys.retention());
+  }
+
+  /** The records in which brokers note deletes and expiry cutoffs for their backups. @throws {StoreError} STORE_NOT_OPEN */
+  get removalRecords(): RecordHash {
+    return new RecordHash(commandsOf(this.#usable().servers), this.#keys.removals());
   }
 
   /** Identifies the content of the servers, the same for all brokers that share it; an emptied store gets a new one. */

@@ -5,6 +5,7 @@
  */
 export { decodeRecords, summaryOf } from "./backup/decode-records.ts";
 export { encodeRecords } from "./backup/encode-records.ts";
+export { type Excerpt, excerptRecords } from "./backup/excerpt.ts";
 export { createIncrementalBackup, isPartIntact, readPartList } from "./backup/incremental.ts";
 export type { ListedPart } from "./backup/part-list.ts";
 export { readRecords } from "./backup/read-records.ts";

@@ -67,6 +67,7 @@ export function composeStorage(
       store: created.ownStore,
       storeSize: () => ownStoreSize(context),
       losses,
+      recordDelete: (deletion, apply) => storeNode.deletes.record(deletion, apply),
       watchHub,
       stored,
       budget: peerBudget,

@@ -8,12 +8,14 @@ import { MonctlError } from "../errors.ts";
 import { examples } from "../help.ts";
 import { parseInstant } from "../instant.ts";
 import { stillLost } from "../loss-view.ts";
-import { checkReports, restoreReports } from "../report-backup.ts";
-import { planRestore, type VerifiedBackup } from "../restore-plan.ts";
+import { checkReports, restoreExcerpt, restoreReports } from "../report-backup.ts";
+import { planRestore, type RestorePlan, type VerifiedBackup } from "../restore-plan.ts";
 import { documentsIn, restoreDocument, stateAfterSamples, stateBeforeSamples } from "../state-restore.ts";
 import { printable } from "../text.ts";
+import { formatInstant } from "../time.ts";
 
 interface RestoreOptions {
+  readonly all?: boolean;
   readonly dryRun?: boolean;
   readonly until?: string;
   readonly state: boolean;
@@ -32,11 +34,13 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
     .description(
       "Restores the newest backup of each store in a directory, from a schedule or from cluster backup --all, into a cluster or a standalone " +
         "broker. It adds the reports, boards, settings, hosts, silences, acknowledgements and rules that are missing, so it is safe to repeat. " +
+        "From older manual backups it adds the samples that had expired since, and were not deleted. " +
         `Exits 1 when a part could not be restored, and names it. ${s3Help}`,
     )
     .argument("<directory>", "the directory or S3 URL with the backups")
     .option("--dry-run", "say what would be restored, and write nothing")
     .option("--until <time>", "ignore the backups that began after this time, such as today or 6h")
+    .option("--all", "restore the samples of all backups, even those that were deleted since")
     .option("--tokens", "also add the tokens, even those revoked since; callers then need a token")
     .option("--no-state", "leave out settings, hosts, silences, acknowledgements and rules")
     .addHelpText(
@@ -45,6 +49,7 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
         "monctl cluster restore /backups --dry-run",
         "monctl cluster restore /backups --tokens",
         "monctl cluster restore /backups --until 2026-11-23T08:00:00Z",
+        "monctl cluster restore /archive --all",
         "monctl cluster restore s3://backups/mon",
       ),
     )
@@ -56,18 +61,17 @@ export function addClusterRestore(cluster: Command, choose: Choose): void {
 async function restoreAll(
   context: Context,
   directory: string,
-  { dryRun = false, state, tokens, until }: RestoreOptions,
+  { all, dryRun = false, state, tokens, until }: RestoreOptions,
 ): Promise<number> {
   const storage = storageAt(context, directory);
   const untilMs =
     until === undefined
       ? undefined
       : parseInstant(until, context.now(), "--until", (text) => context.output.note(text));
-  const plan = await planRestore(
-    storage,
-    (name) => checkReports(context, storage.pathOf(name)),
+  const plan = await planRestore(storage, (name) => checkReports(context, storage.pathOf(name)), {
     untilMs,
-  ).catch((cause: Error) => {
+    usesAll: all,
+  }).catch((cause: Error) => {
     throw new MonctlError("MONCTL_NOT_FOUND", `cannot read ${directory}: ${cause.message}`, { cause });
   });
   const { samples, states, unreadable, missingBrokers, superseded } = plan;
@@ -110,6 +114,9 @@ async function restoreAll(
       run: () => Promise.reject(error),
     })),
     ...(state ? stateParts(stateBeforeSamples) : []),
+    ...plan.expired
+      .filter(({ backup, beforeMs }) => (backup.startMs ?? beforeMs) < beforeMs)
+      .map((one) => expiredPart(context, storage.pathOf(one.backup.name), one, dryRun)),
     ...samples.map(reportsPart),
     ...(state ? stateParts(stateAfterSamples) : []),
     ...(tokens ? tokenParts : []),
@@ -129,7 +136,9 @@ async function restoreAll(
   const code = await runParts(context, { directory, missingBrokers, superseded }, parts);
   if (superseded.length > 0)
     context.output.note(
-      printable(`newer backups replace ${superseded.join(", ")}: monctl backup restore adds such a file`),
+      printable(
+        `newer backups replace ${superseded.join(", ")}: monctl backup restore adds such a file, and --all adds them all`,
+      ),
     );
   if (missingBrokers.length > 0)
     context.output.note(
@@ -146,11 +155,37 @@ async function restoreAll(
   return code;
 }
 
+/**
+ * Restores the samples of a superseded file that had expired. If they cannot be told from deleted ones, it restores none, and fails
+ * unless they are past the broker's retention anyway.
+ */
+function expiredPart(
+  context: Context,
+  file: string,
+  { backup, areDeletesKnown, ...excerpt }: RestorePlan["expired"][number],
+  dryRun: boolean,
+): Part {
+  return {
+    what: `expired samples of ${backup.name}`,
+    file,
+    async run() {
+      const options = { dryRun: dryRun || !areDeletesKnown, samplesOnly: true };
+      const { response, sent } = await withRetries(context, () =>
+        restoreExcerpt(context, file, backup, excerpt, options),
+      );
+      if (areDeletesKnown || response.fragments === 0n)
+        return resultText({ ...response, partitionsDamaged: BigInt(backup.partitionsDamaged) }, dryRun);
+      throw new MonctlError(
+        "MONCTL_FAILURE",
+        `the samples from ${formatInstant(sent.startMs!)} to ${formatInstant(sent.endMs!)} are left out, because the newer backups ` +
+          "do not record whether they expired or were deleted: --all restores them",
+      );
+    },
+  };
+}
+
 /** Repeats a restore after a timeout, or while the broker is unavailable. What the first attempt has stored is not stored twice. */
-async function withRetries(
-  { output, stop }: Context,
-  restore: () => Promise<RestoreResponse>,
-): Promise<RestoreResponse> {
+async function withRetries<T>({ output, stop }: Context, restore: () => Promise<T>): Promise<T> {
   for (const delayMs of retryDelaysMs) {
     try {
       return await restore();

@@ -18,6 +18,8 @@ export interface DeleteApplierDeps {
   readonly clusterId: () => string;
   readonly store: MarkedStore;
   readonly book: RingView;
+  /** Runs each delete, and records it for later backups. */
+  readonly recordDelete?: ((deletion: Deletion, apply: () => Promise<void>) => Promise<void>) | undefined;
 }
 
 const nothing: Deletion = { selectors: [], range: allTime };
@@ -74,10 +76,12 @@ export class DeleteApplier {
   }
 
   async #apply(deletion: Deletion, epoch: number): Promise<void> {
-    const { store, book, clusterId } = this.#deps;
+    const { store, book, clusterId, recordDelete } = this.#deps;
     if (store.deleteSamples === undefined && deletion !== nothing)
       throw new Error("the store of this broker cannot delete samples");
-    await store.deleteSamples?.(deletion, { clusterId: clusterId(), epoch });
+    const apply = async (): Promise<void> =>
+      await store.deleteSamples?.(deletion, { clusterId: clusterId(), epoch });
+    await (recordDelete?.(deletion, apply) ?? apply());
     book.noteDeleted(epoch);
   }
 }

@@ -1,11 +1,13 @@
 import { Code, ConnectError } from "@connectrpc/connect";
 import { pause } from "@mon/runtime";
 import { type Deletion, type MetricStore, StoreError } from "@mon/store";
+import type { RemovalLog } from "./backups/removal-log.ts";
 import type { QueueDrain } from "./queue/queue-drain.ts";
 
 export interface StoreDeletesDeps {
   readonly store: MetricStore;
   readonly queue: Pick<QueueDrain, "holdsOlderThan">;
+  readonly removals: RemovalLog;
   /** Whether a migration is running, or is waiting to resume. */
   readonly isMoving: () => boolean;
   /** Called after samples may have been deleted. */
@@ -50,7 +52,12 @@ export class StoreDeletes {
       throw new ConnectError(`a store of the kind ${store.kind} cannot delete samples`, Code.Unimplemented);
     await this.#awaitQueue();
     this.#assertNotMoving();
-    await store.deleteSamples(deletion).finally(contentChanged);
+    await this.record(deletion, () => store.deleteSamples!(deletion).finally(contentChanged));
+  }
+
+  /** Runs a delete, and records it for later backups. Replication uses this for the deletes that it applies itself. */
+  record(deletion: Deletion, apply: () => Promise<void>): Promise<void> {
+    return this.#deps.removals.record(deletion, apply);
   }
 
   /** Frees the space of deleted samples now, which the upkeep otherwise does within a minute. @throws {StoreError} */

@@ -20,6 +20,8 @@ import type { RestoreTarget } from "@mon/store/backup";
 import type { Registry } from "prom-client";
 import { type BackupDocument, type BackupState, saveState } from "./backups/backup-documents.ts";
 import { type BackupCluster, BackupNode } from "./backups/backup-node.ts";
+import { removalFile } from "./backups/removal-file.ts";
+import { RemovalLog } from "./backups/removal-log.ts";
 import type { BackupFailure } from "./backups/scheduled-backups.ts";
 import type { CreatedStore } from "./create-store.ts";
 import { GraceNode, type PendingMessage } from "./grace/grace-node.ts";
@@ -129,7 +131,12 @@ export class StoreNode {
   readonly #upkeep: Upkeep;
   readonly #losses: LossNode;
   readonly #backups: BackupNode;
-  readonly #expiring: Recurring = new Recurring(async () => this.advanceExpiry(), expiryPeriodMs);
+  readonly #removals: RemovalLog;
+  readonly #expiring: Recurring = new Recurring(async () => {
+    this.advanceExpiry();
+    // A slow Redis must not delay the expiry.
+    void this.#removals.followRetention();
+  }, expiryPeriodMs);
   /** Callbacks that run as soon as the store is in Redis. */
   readonly #awaitingRedis: (() => void)[] = [];
 
@@ -155,7 +162,15 @@ export class StoreNode {
       isRefusing: deps.isRefusing,
       logger,
     });
+    const file = removalFile(deps.config.dataDir);
+    this.#removals = new RemovalLog({
+      storage: () => (this.#inUse.ownStore === undefined ? this.redis?.store.current?.removalRecords : file),
+      shortestRetentionMs: () => this.retention.shortestMs,
+      now: () => clock.now(),
+      logger,
+    });
     this.deletes = new StoreDeletes({
+      removals: this.#removals,
       store: this.store,
       queue: this.queue,
       isMoving: () => migrations?.isMoving === true,
@@ -194,6 +209,7 @@ export class StoreNode {
         target: deps.restoreTarget ?? this.store,
         documents: deps.backupDocuments,
         state: deps.backupState,
+        removals: this.#removals,
         storeId: () => this.#inUse.storeId(),
         retention: () => this.retention,
         onRestoring: () => this.#backups.noteRestore(),
@@ -436,7 +452,13 @@ export class StoreNode {
       store: this.#losses.backupSource,
       storeId: () => this.#inUse.storeId(),
       saveState: (signal) =>
-        saveState(this.#deps.backupDocuments ?? [], this.#deps.backupState, "scheduled", signal),
+        saveState(
+          this.#deps.backupDocuments ?? [],
+          this.#deps.backupState,
+          "scheduled",
+          signal,
+          this.#removals,
+        ),
       retentionMs: () => this.retention.longestMs,
       schedule,
       clock,

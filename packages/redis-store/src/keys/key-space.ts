@@ -56,6 +56,11 @@ export class KeySpace {
     return `${this.prefix}:retention:{0}`;
   }
 
+  /** Hash: the deletes and expiry cutoffs that brokers note for their backups. */
+  removals(): string {
+    return `${this.prefix}:removals:{0}`;
+  }
+
   /** Hash: the latest cutoff of a trim. */
   trimmed(): string {
     return `${this.prefix}:trimmed:{0}`;

@@ -11,7 +11,10 @@ const hostKeyPattern = /^(?:metrics:\{([^{}]+)\}:(-?\d{1,16})|(?:index:metrics|h
 /** The key names of the plain layout. The braces are literal: in a cluster they put all keys of a host into one slot. */
 export class PlainKeys {
   /** The store's marks and records, which have the same names in both layouts. */
-  readonly shared: Pick<KeySpace, "mark" | "written" | "gaps" | "probe" | "retention" | "trimmed">;
+  readonly shared: Pick<
+    KeySpace,
+    "mark" | "written" | "gaps" | "probe" | "retention" | "removals" | "trimmed"
+  >;
   /** Sorted set: the ids of all hosts, each with score 0, so that they are ordered by id. */
   readonly hostList: string;
   /** List: reports that wait to be stored, the oldest first. */

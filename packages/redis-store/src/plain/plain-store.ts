@@ -36,7 +36,7 @@ import { assessServers } from "../servers/redundancy.ts";
 import { ServerWatch, type ServerWatchDeps } from "../servers/server-watch.ts";
 import type { ServersStatus } from "../servers/servers.ts";
 import { type RedisStoreOptions, resolveStoreOptions } from "../store-options.ts";
-import { RetentionRecords } from "../upkeep/retention-records.ts";
+import { RecordHash } from "../upkeep/record-hash.ts";
 import type { ServerHealth } from "../upkeep/server-health.ts";
 import { importPartition } from "../write/partition-import.ts";
 import { type PlainServersOptions, withClientSettings } from "./client-settings.ts";
@@ -80,7 +80,9 @@ export class PlainRedisStore implements MetricStore {
   /** The report queue, which is kept on the same servers. */
   readonly queue: PlainQueue;
   /** The records in which each broker publishes its retention settings. */
-  readonly retentionRecords: RetentionRecords;
+  readonly retentionRecords: RecordHash;
+  /** The records in which brokers note deletes and expiry cutoffs for their backups. */
+  readonly removalRecords: RecordHash;
   readonly #context: PlainContext;
   readonly #watch: ServerWatch;
   readonly #limiter: SeriesLimiter;
@@ -108,7 +110,8 @@ export class PlainRedisStore implements MetricStore {
     this.#counter = new SeriesCounter(this.#context, this.#limiter);
     this.#writer = new PlainWriter(this.#context, this.#limiter, () => this.#counter.invalidate());
     this.queue = new PlainQueue(this.#context, deps.queue);
-    this.retentionRecords = new RetentionRecords(servers, keys.shared.retention());
+    this.retentionRecords = new RecordHash(servers, keys.shared.retention());
+    this.removalRecords = new RecordHash(servers, keys.shared.removals());
   }
 
   /** The servers, for status and metrics. */

@@ -30,7 +30,14 @@ import {
 } from "@mon/replication/internal";
 import type { WatchHub } from "@mon/rpc";
 import { type Logger, pause, Recurring, steadyClock } from "@mon/runtime";
-import { blockMs, type Fragment, type MetricStore, StoreError, type WriteFate } from "@mon/store";
+import {
+  blockMs,
+  type Deletion,
+  type Fragment,
+  type MetricStore,
+  StoreError,
+  type WriteFate,
+} from "@mon/store";
 import type { HostShare } from "@mon/store/internal";
 import { copyColumns, hasDictionaries, rowCountOf, slotsOf } from "@mon/store/internal";
 import { isAvoided, type JudgedMembers } from "../members/heartbeats.ts";
@@ -75,6 +82,8 @@ export interface ReplicationDeps {
   readonly losses?: ClusterLosses | undefined;
   /** Optional, because the released interface lacks it. */
   readonly storeSize?: OwnStoreSize | undefined;
+  /** Runs each delete, and records it for later backups. */
+  readonly recordDelete?: ((deletion: Deletion, apply: () => Promise<void>) => Promise<void>) | undefined;
   readonly watchHub: WatchHub;
   /** Called with the reports whose write this broker has coordinated successfully. */
   readonly stored: (fragments: readonly Fragment[]) => void;
@@ -159,6 +168,7 @@ export class Replication implements IntakeRoutes, ReplicaServices, QuerySource {
       clusterId: () => originOf(cluster.clusterId ?? ""),
       store,
       book,
+      recordDelete: deps.recordDelete,
     });
     const foreign = new ForeignPartitions(nodeId, store);
     const server = new ReplicaServer({

@@ -1,3 +1,5 @@
+import type { RemovalLog } from "./removal-log.ts";
+
 /** What the caller of a restore has asked for. */
 interface RestoreOptions {
   readonly dryRun: boolean;
@@ -46,6 +48,7 @@ export async function saveState(
   state: BackupState | undefined,
   kind: keyof typeof waitMs,
   signal: AbortSignal,
+  removals?: Pick<RemovalLog, "document">,
 ): Promise<SavedState> {
   const prepared = await state?.prepare(signal, waitMs[kind]);
   const saved = [...documents, ...(state?.documents() ?? [])].map((document) => [
@@ -56,6 +59,7 @@ export async function saveState(
   const entries = [
     ...saved,
     ["membership", state?.membership()],
+    ["removals", await removals?.document()],
     ...(kind === "scheduled" ? Object.entries(prepared?.documents ?? {}) : []),
     ["omissions", omissions.join("; ") || undefined],
   ].filter(([, text]) => text !== undefined);

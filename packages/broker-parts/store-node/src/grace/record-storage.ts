@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { durableWriter } from "@mon/runtime/internal";
 
-/** Where encoded retention records are kept. The methods reject when it cannot be read or written. */
+/** Where encoded records, such as those of the retention, are kept. The methods reject when it cannot be read or written. */
 export interface RecordStorage {
   /** Returns the records by broker id. */
   read(): Promise<ReadonlyMap<string, string>>;

@@ -20,6 +20,7 @@ import {
   restoreDocuments,
   saveState,
 } from "../backups/backup-documents.ts";
+import type { RemovalLog } from "../backups/removal-log.ts";
 import type { LossNode } from "../losses/loss-node.ts";
 import type { Retention } from "../retention.ts";
 import { lossMessage } from "./loss-service.ts";
@@ -35,6 +36,7 @@ export interface BackupDeps {
   /** What backups include in addition to the store. */
   readonly documents?: readonly BackupDocument[] | undefined;
   readonly state?: BackupState | undefined;
+  readonly removals?: RemovalLog | undefined;
   /** Returns the id of the store's content, or "" if it has none. */
   readonly storeId: () => string;
   /** Returns the store's retention. Older data is not restored. */
@@ -87,7 +89,7 @@ export function createBackupService(
 }
 
 async function* piecesOf(
-  { identity, store, storeId, documents = [], state, clock, logger, draining }: BackupDeps,
+  { identity, store, storeId, documents = [], state, removals, clock, logger, draining }: BackupDeps,
   version: BackupVersion,
   context: HandlerContext,
 ) {
@@ -95,7 +97,7 @@ async function* piecesOf(
   let counts: BackupCounts | undefined;
   let bytes = 0;
   const signal = AbortSignal.any([context.signal, draining]);
-  const saved = await saveState(documents, state, "manual", signal);
+  const saved = await saveState(documents, state, "manual", signal, removals);
   const pieces = createBackup(store, {
     createdAtMs: clock.now(),
     monVersion: identity.version,

@@ -4,10 +4,10 @@ import { pairsOf, type ServerCommands } from "../servers/server-commands.ts";
 const tag = "0";
 
 /**
- * A hash with one string for each broker, which the store does not interpret. It is stored with the data, so that a broker with an
+ * A hash of strings that the store does not interpret. It is stored with the data, so that a broker with an
  * empty directory finds it. All methods throw a `StoreError` when the server does not respond or refuses the command.
  */
-export class RetentionRecords {
+export class RecordHash {
   readonly #servers: ServerCommands;
   readonly #key: string;
 
@@ -16,19 +16,19 @@ export class RetentionRecords {
     this.#key = key;
   }
 
-  /** Returns all records by broker id. */
+  /** Returns all records by field. */
   async read(): Promise<Map<string, string>> {
     const [records] = await this.#servers.read(tag, [["HGETALL", this.#key]]);
     return new Map(pairsOf(records));
   }
 
-  /** Replaces the record of a broker. */
-  async write(brokerId: string, record: string): Promise<void> {
-    await this.#servers.send(tag, [["HSET", this.#key, brokerId, record]]);
+  /** Replaces a record. */
+  async write(field: string, record: string): Promise<void> {
+    await this.#servers.send(tag, [["HSET", this.#key, field, record]]);
   }
 
-  /** Deletes the record of a broker. */
-  async remove(brokerId: string): Promise<void> {
-    await this.#servers.send(tag, [["HDEL", this.#key, brokerId]]);
+  /** Deletes a record. */
+  async remove(field: string): Promise<void> {
+    await this.#servers.send(tag, [["HDEL", this.#key, field]]);
   }
 }
