@@ -334,18 +334,29 @@ export class Simulation implements SimWorld {
       { atMs: random.between(1_500, 5_000), run: (s) => s.join("d") },
       { atMs: random.between(1_500, 9_000), run: (s) => s.join("e") },
     ];
+    // A cluster with zones first gets the time to confirm its copies. Otherwise most runs would never have a covered zone.
+    const firstMs = this.hasZones ? 6_000 : 700;
     const leaver = random.pick(["a", "b", "c"]);
-    const leave = random.between(4_000, 9_000);
+    const leave = random.between(4_000, 9_000) + (this.hasZones ? 4_000 : 0);
     events.push({ atMs: leave, run: (s) => s.order({ kind: "leave", nodeId: leaver }) });
     if (random.chance(0.4)) events.push({ atMs: leave + random.between(20, 300), run: (s) => s.abort() });
-    for (let at = 700; at < this.#faultsMs - 500; at += random.exponential(700)) {
+    if (this.hasZones) {
+      const { weather } = this.network;
+      this.network.weather = { ...weather, loss: 0, delayMsMax: 5 };
+      events.push({ atMs: firstMs, run: (s) => void Object.assign(s.network, { weather }) });
+    }
+    for (let at = firstMs; at < this.#faultsMs - 500; at += random.exponential(700)) {
       events.push({ atMs: at, run: drawFault(random) });
     }
     const deletes = this.random.stream("deletes");
-    for (let at = 2_000; this.#drawsDeletes && at < this.#faultsMs - 500; at += deletes.exponential(1_500))
+    for (
+      let at = Math.max(firstMs, 2_000);
+      this.#drawsDeletes && at < this.#faultsMs - 500;
+      at += deletes.exponential(1_500)
+    )
       events.push({ atMs: at, run: (s) => s.delete(deletes) });
     const zones = this.random.stream("zones");
-    for (let at = 1_500; this.hasZones && at < this.#faultsMs - 500; at += zones.exponential(1_200))
+    for (let at = firstMs; this.hasZones && at < this.#faultsMs - 500; at += zones.exponential(1_200))
       events.push({ atMs: at, run: drawZoneFault(zones, this.#options.zones!) });
     return events;
   }

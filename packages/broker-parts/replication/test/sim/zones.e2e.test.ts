@@ -26,6 +26,7 @@ it.each(seeds)(
       seed,
       zones: seed % 2 === 0 ? "xyzxy" : "xyzxx",
       replicationFactor: 3,
+      members: 5,
       zoneQuorum: seed % 4 !== 3,
       scans: seed % 3 !== 0,
       drawsDeletes: seed % 5 === 0,
