@@ -61,6 +61,14 @@ it.runIf(isFull)(
   timeout,
 );
 
+it.runIf(isFull)(
+  "a cluster that is offered twice its capacity keeps storing, refuses the rest quickly, and recovers (P6)",
+  async () => {
+    await expectNothingLost("overload");
+  },
+  timeout,
+);
+
 // These run one at a time: nine brokers on a small machine miss the deadlines of their queries.
 describe.runIf(isFull)("a cluster of which one", { timeout }, () => {
   it("stands still loses nothing either", async () => {

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -93,6 +94,11 @@ export class Brokers {
   /** Returns the disk that holds a broker's files. */
   diskOf(nodeId: string): Disk {
     return this.#disks.get(nodeId)!;
+  }
+
+  /** Returns all that a broker has logged. */
+  logOf(nodeId: string): string {
+    return readFileSync(this.#logFileOf(nodeId), "utf8");
   }
 
   /** Starts a broker that joins. */
@@ -231,6 +237,10 @@ export class Brokers {
     await rm(this.#directory, { recursive: true, force: true });
   }
 
+  #logFileOf(nodeId: string): string {
+    return join(this.#options.logs, `${nodeId}.log`);
+  }
+
   async #choosePorts(nodeId: string): Promise<void> {
     const peerPort = this.#proxies?.peerAddress(nodeId, nodeId).port ?? (await freePort());
     this.#ports.set(nodeId, { peerPort, grpcPort: await freePort() });
@@ -238,7 +248,7 @@ export class Brokers {
 
   /** Starts a broker. Every broker gets the same bootstrap arguments at every start. */
   async #start(nodeId: string): Promise<BrokerProcess> {
-    const { args, hasSmallDisks, logs } = this.#options;
+    const { args, hasSmallDisks } = this.#options;
     const disk = this.#disks.get(nodeId) ?? (await Disk.create(this.#directory, nodeId, hasSmallDisks));
     this.#disks.set(nodeId, disk);
     const { peerPort, grpcPort } = this.#ports.get(nodeId)!;
@@ -246,7 +256,7 @@ export class Brokers {
     return await startChaosBroker({
       nodeId,
       dataDir: disk.directory,
-      logFile: join(logs, `${nodeId}.log`),
+      logFile: this.#logFileOf(nodeId),
       args: [
         ...["--bootstrap", "--join", list],
         ...["--peer-port", `${peerPort}`, "--grpc-port", `${grpcPort}`],

@@ -2,6 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { DiskFault } from "../../harness/faulty-disk.ts";
 import { sampleCalls } from "./call-sampler.ts";
 import type { FaultContext, Scenario } from "./fault-context.ts";
+import { throttle } from "./throttle.ts";
 
 /** A fault under which a broker keeps running. */
 interface PartialFault extends Omit<Scenario, "run"> {
@@ -12,7 +13,7 @@ interface PartialFault extends Omit<Scenario, "run"> {
 }
 
 /** A starved process runs for 5 % of each period. */
-const starved = { runMs: 20, stopMs: 380 } as const;
+const starved = { runMs: 20, restMs: 380 } as const;
 const deadGraceMs = 15_000;
 const sampleMs = 20_000;
 /** A broker's first query loads the engine, which only the first of the two measurements would pay for. */
@@ -110,18 +111,5 @@ function diskFault(fault: DiskFault): PartialFault {
 }
 
 async function starve({ brokers }: FaultContext, nodeId: string): Promise<() => Promise<void>> {
-  const broker = brokers.running.get(nodeId)!;
-  let isOver = false;
-  const throttling = (async () => {
-    while (!isOver) {
-      broker.signal("SIGSTOP");
-      await delay(starved.stopMs);
-      broker.signal("SIGCONT");
-      await delay(starved.runMs);
-    }
-  })();
-  return async () => {
-    isOver = true;
-    await throttling;
-  };
+  return throttle([brokers.running.get(nodeId)!], starved);
 }

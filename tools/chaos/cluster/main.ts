@@ -36,6 +36,9 @@ nothing else; no result is partial; all brokers have the same state; and all err
 In the impaired-* scenarios, no write or query through a healthy broker may fail from 15 s after the fault (30 s for
 packet loss and starvation), and their p99 may be at most twice that with the same broker dead, plus 250 ms.
 
+In the overload scenario, throttled brokers are offered twice their capacity for 30 s. They must store 70 % of it, refuse
+95 % of the rest within 3 s, exclude no member, keep their leader, move no data, and recover within 30 s.
+
 A round with too little load is invalid. The exit code is 1 if a round fails or more than one in ten is invalid.
 The full-disk scenario needs root, and is skipped without it.
 `;

@@ -100,6 +100,9 @@ In the \`impaired\` scenarios a broker keeps running with a disk that hangs, tak
 with the delays of 30 % packet loss; or with a link that works in one direction. From 15 s after the fault, or 30 s for starvation and packet
 loss, no write or query through another broker may fail. Their p99 may be twice that with the same broker dead, plus 250 ms.
 
+In \`overload\`, each broker runs for a quarter of the time, and senders offer twice the measured capacity for 30 s. The brokers must store 70 %
+of that capacity, refuse the rest quickly, exclude no member, keep their leader, and recover within 30 s.
+
 \`tools/test/cluster-chaos.e2e.test.ts\` checks that the run finds one lost report in 100,000 (\`--plant\`).
 `;
 }

@@ -5,6 +5,7 @@ import { cutsOf, type PartitionShape } from "../raft/fault.ts";
 import { shiftClock } from "./chaos-broker.ts";
 import type { FaultContext, Scenario } from "./fault-context.ts";
 import { impairedScenarios } from "./impaired-scenarios.ts";
+import { overloadScenario } from "./overload-scenario.ts";
 import { TokenClients } from "./token-clients.ts";
 
 /** How long a killed broker stays stopped, in milliseconds. This is long enough for it to be marked as down. */
@@ -193,6 +194,7 @@ export const scenarios = {
     },
   },
   ...impairedScenarios,
+  overload: overloadScenario,
 } as const satisfies Readonly<Record<string, Scenario>>;
 
 export type ScenarioName = keyof typeof scenarios;

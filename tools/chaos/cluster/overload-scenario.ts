@@ -1,0 +1,95 @@
+import { type BulkResult, BulkWrites } from "./bulk-writes.ts";
+import type { FaultContext, Scenario } from "./fault-context.ts";
+import { throttle } from "./throttle.ts";
+
+/** Each of three brokers runs for a quarter of the time. */
+const quota = { runMs: 25, restMs: 25 } as const;
+const warmUpMs = 8_000;
+/** This many requests in flight to each broker give the most throughput. */
+const saturatingRequests = 16;
+const capacityMs = 14_000;
+const overloadMs = 30_000;
+const storedShareMin = 0.7;
+const refusalP95MsMax = 3_000;
+const recoveryMsMax = 30_000;
+/** The cluster has recovered when it stores every request of this long a period, at half its capacity. */
+const recoveredMs = 5_000;
+/** What a broker logs when it excludes a member, holds an election or moves data. */
+const disturbances = [
+  '"to":"down"',
+  "a member is impaired",
+  "no leader is known",
+  "did a step of the hand-over",
+  "handed partitions to their owners",
+];
+
+/** Senders offer throttled brokers twice what they can take. */
+export const overloadScenario: Scenario = {
+  // Rules begin to run a minute after the start, which would lower the capacity after it was measured.
+  set: ["alerts.starterRules=false"],
+  async run(context) {
+    const brokers = context.members.map((id) => context.brokers.running.get(id)!);
+    using writes = new BulkWrites(brokers);
+    // Brokers would otherwise load their alerting during the overload.
+    await Promise.all(brokers.map(({ alerts }) => alerts.listRuleGroups({})));
+    await writes.saturate(2 * brokers.length, warmUpMs);
+    const endThrottling = throttle(brokers, quota);
+    try {
+      await overload(context, writes);
+    } finally {
+      await endThrottling();
+    }
+  },
+};
+
+async function overload(
+  { brokers, members, note, alarm, log }: FaultContext,
+  writes: BulkWrites,
+): Promise<void> {
+  const report = (isViolation: boolean, text: string): void => (isViolation ? alarm : log)(text);
+  const saturated = await writes.saturate(saturatingRequests * members.length, capacityMs);
+  const capacity = (1_000 * withOutcome(saturated, "stored").length) / capacityMs;
+  const logLengths = members.map((nodeId) => brokers.logOf(nodeId).length);
+
+  note("overload");
+  const offered = await writes.offer(2 * capacity, overloadMs);
+  const endMs = performance.now();
+  const recoveryMs = await recover(writes, capacity / 2);
+  const results = await Promise.all(offered);
+
+  const share =
+    (2 * withOutcome(results, "stored").filter(({ endedAtMs }) => endedAtMs <= endMs).length) /
+    results.length;
+  report(
+    !(share >= storedShareMin),
+    `stored ${Math.round(100 * share)} % of the capacity of ${capacity.toFixed(1)} requests per second`,
+  );
+  const refused = withOutcome(results, "refused");
+  const p95Ms = Math.round(
+    refused.map(({ tookMs }) => tookMs).sort((a, b) => a - b)[Math.floor(0.95 * refused.length)] ?? 0,
+  );
+  report(p95Ms > refusalP95MsMax, `refused ${refused.length} requests, 95 % of them within ${p95Ms} ms`);
+  for (const [reason, { length }] of Map.groupBy(refused, (result) => result.reason))
+    log(`  ${length}: ${reason}`);
+  const failed = withOutcome(results, "failed");
+  if (failed.length > 0) alarm(`${failed.length} requests failed, the first with: ${failed[0]!.reason}`);
+  if (recoveryMs === undefined) alarm(`the cluster did not recover within ${recoveryMsMax} ms`);
+  else log(`the cluster recovered within ${recoveryMs} ms`);
+  for (const [i, nodeId] of members.entries())
+    for (const text of disturbances)
+      if (brokers.logOf(nodeId).includes(text, logLengths[i])) alarm(`${nodeId} logged ${text}`);
+}
+
+/** Returns the time until a period began in which all requests were stored, or undefined if none did in time. */
+async function recover(writes: BulkWrites, perSecond: number): Promise<number | undefined> {
+  const startMs = performance.now();
+  for (let elapsedMs = 0; elapsedMs <= recoveryMsMax; elapsedMs = Math.round(performance.now() - startMs)) {
+    const results = await Promise.all(await writes.offer(perSecond, recoveredMs));
+    if (results.every(({ outcome }) => outcome === "stored")) return elapsedMs;
+  }
+  return undefined;
+}
+
+function withOutcome(results: readonly BulkResult[], wanted: BulkResult["outcome"]): BulkResult[] {
+  return results.filter(({ outcome }) => outcome === wanted);
+}
