@@ -22,6 +22,7 @@ const samples: Readonly<Record<string, readonly unknown[]>> = {
   MigrationError: ["MIGRATION_UNDER_WAY", "under way"],
   PromqlError: ["PROMQL_FAILED", "failed"],
   ProviderError: ["PROVIDER_REFUSED", "refused"],
+  OverloadError: [],
   QueryError: ["QUERY_CANCELLED", "cancelled"],
   RaftError: ["RAFT_BUSY", "busy"],
   RefusalError: ["HTTP 400"],

@@ -73,6 +73,7 @@ export function composeBroker(deps: BrokerDeps): BrokerParts {
     time,
     health,
     intake: () => ingestion.intake,
+    isOverloaded: () => ingestion.shedder.isOverloaded,
     isConfigSettled: () => configuration.isSettled,
   });
   const ingestion: Ingestion = composeIngestion(context, { time, health, storage, hosts: () => hosts.node });

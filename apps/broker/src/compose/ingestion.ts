@@ -2,7 +2,7 @@ import type { HostNode } from "@mon/host-watch";
 import { ByteBudget, type HistoryIntake, Intake, type ProtocolIntake } from "@mon/intake";
 import { steadyClock } from "@mon/runtime";
 import { createHostLookup, MetadataWriter, MetricDescriptions, Telemetry } from "@mon/server";
-import { FailedWrites, HaNode, RejectionFile } from "@mon/server/internal";
+import { FailedWrites, HaNode, LoadShedder, RejectionFile } from "@mon/server/internal";
 import { agreedElections } from "@mon/shared-state/internal";
 import { budgetsOf, intakeOptions } from "../intake-options.ts";
 import type { Context } from "./context.ts";
@@ -19,6 +19,8 @@ export interface Ingestion {
   readonly history: HistoryIntake;
   /** Limits the bytes in flight from callers. */
   readonly budget: ByteBudget;
+  /** Limits the writes that hold a part of `budget` while the CPU is saturated. */
+  readonly shedder: LoadShedder;
   readonly telemetry: Telemetry;
   readonly failedWrites: FailedWrites;
   readonly rejectionFile: RejectionFile;
@@ -55,6 +57,7 @@ export function composeIngestion(
       queue: storeNode.queue,
       routes: replication ?? router,
       refusal,
+      isRefusalBrief: cluster && (() => cluster.expectsConfirmation),
       clock,
       stored,
       judge: time.clockCheck.judgeOf(undefined),
@@ -69,12 +72,18 @@ export function composeIngestion(
     },
     intakeOptions(config, storeNode.retention),
   );
+  const shedder = new LoadShedder({
+    monotonicNow: () => performance.now(),
+    busyMs: () => performance.now() - performance.nodeTiming.idleTime,
+    peerBusyShare: () => cluster?.peerBusyShare ?? 0,
+  });
   return {
     intake,
     foreign: intake.forProtocol(foreignRules),
     // An import limits its batches by their bytes, and its readers have already converted the timestamps.
     history: intake.forHistory({ ...foreignRules, samplesMax: 1_000_000, exactTimestamps: true }),
-    budget: new ByteBudget(budgetsOf(config).agents),
+    budget: new ByteBudget(budgetsOf(config).agents, shedder),
+    shedder,
     telemetry: new Telemetry(steadyClock, intake.counters),
     failedWrites: new FailedWrites(intake.rejected),
     rejectionFile: new RejectionFile({ log: intake.rejected, path: fileOf("rejections.json"), logger }),

@@ -38,6 +38,7 @@ export function composeMetrics(context: Context, deps: MetricsDeps): Metrics {
   addRejectionMetrics(metrics, intake.rejected, () => clock.now());
   addCollisionMetrics(metrics, collisions);
   ages.addTo(metrics);
+  deps.ingestion.shedder.addTo(metrics);
   deps.ingestion.haPairs.addMetrics(metrics);
   deps.health.connectionRefusals.addTo(metrics);
   refusedNames.addTo(metrics);

@@ -37,11 +37,12 @@ interface StorageDeps {
   readonly backups: Backups;
   readonly intake: () => Intake;
   readonly isConfigSettled: () => boolean;
+  readonly isOverloaded: () => boolean;
 }
 
 export function composeStorage(
   context: Context,
-  { time, health, backups, intake, isConfigSettled }: StorageDeps,
+  { time, health, backups, intake, isConfigSettled, isOverloaded }: StorageDeps,
 ): Storage {
   const { config, inForce, identity, created, migrations, store, cluster, member, clock, logger } = context;
   const { knownClock, clockCheck, clockProblem } = time;
@@ -71,6 +72,7 @@ export function composeStorage(
       watchHub,
       stored,
       budget: peerBudget,
+      isOverloaded,
       knownNow: knownClock.now,
       draining,
       logger,

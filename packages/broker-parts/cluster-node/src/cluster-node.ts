@@ -427,6 +427,21 @@ export class ClusterNode {
     return this.#heartbeats?.health.impairmentOf(nodeId);
   }
 
+  /** Whether a member's silence may be due to stalls of this process. */
+  isExcused(nodeId: string): boolean {
+    return this.#heartbeats?.isExcused(nodeId) === true;
+  }
+
+  /** Whether a {@link refusal} after a stall is likely to end with the next heartbeat. */
+  get expectsConfirmation(): boolean {
+    return this.#heartbeats?.expectsConfirmation === true;
+  }
+
+  /** The recent share of the time in which the busiest other member that takes writes was busy. */
+  get peerBusyShare(): number {
+    return this.#heartbeats?.health.peerBusyShare ?? 0;
+  }
+
   /** Records a write or a read that a member did not answer in time. */
   noteTimeout(nodeId: string): void {
     this.#heartbeats?.health.noteTimeout(nodeId);

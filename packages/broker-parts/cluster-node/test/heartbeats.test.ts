@@ -2,7 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import { type ClusterState, emptyClusterState, type Member } from "@mon/cluster";
 import { PingResponseSchema } from "@mon/proto";
 import { beforeEach, describe, expect, it } from "vitest";
-import { Heartbeats } from "../src/members/heartbeats.ts";
+import { Heartbeats, isAvoided } from "../src/members/heartbeats.ts";
 
 const heartbeatMs = 500;
 /** The silence after which a member is down, and how long it must then respond to be alive again. */
@@ -211,4 +211,33 @@ describe("signs of a split", () => {
       expect(heartbeats.splits.secondLeaders).toBe(secondLeaders);
     },
   );
+});
+
+describe("after a stall of this process", () => {
+  const members = () => ({
+    silentMsOf: (id: string) => heartbeats.silentMsOf(id),
+    isExcused: (id: string) => heartbeats.isExcused(id),
+  });
+
+  it("a member gets no substitute for it, while its own silence counts as before", async () => {
+    nowMs += 1_400;
+    expect(isAvoided(members(), "b")).toBe(false);
+    await pass(2 * heartbeatMs);
+    answer = undefined;
+    await pass(2 * heartbeatMs);
+    expect(isAvoided(members(), "b")).toBe(false);
+    nowMs += 101;
+    expect(isAvoided(members(), "b")).toBe(true);
+  });
+
+  it("a confirmation is expected only for as long as the first pings may take (R11)", async () => {
+    expect(heartbeats.expectsConfirmation).toBe(false);
+    answer = undefined;
+    nowMs += 2_000;
+    expect(heartbeats.expectsConfirmation).toBe(true);
+    await pass(3 * heartbeatMs);
+    expect(heartbeats.expectsConfirmation).toBe(true);
+    await pass(heartbeatMs);
+    expect([heartbeats.isDoubtful, heartbeats.expectsConfirmation]).toEqual([true, false]);
+  });
 });

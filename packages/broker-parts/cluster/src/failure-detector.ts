@@ -166,10 +166,12 @@ export class FailureDetector {
   /**
    * Whether a peer has responded too recently to be suspect. A peer that has just returned still counts as down for a while, but
    * can already be asked for its data.
+   *
+   * @param withinMs - another limit on its silence. The stalls of this process do not count towards it.
    */
-  isHeard(nodeId: string, nowMs: number): boolean {
+  isHeard(nodeId: string, nowMs: number, withinMs: number = this.#suspectAfterMs): boolean {
     const peer = this.#peers.get(nodeId);
-    return peer !== undefined && this.#countedSilenceMs(peer, nowMs) <= this.#suspectAfterMs;
+    return peer !== undefined && this.#countedSilenceMs(peer, nowMs) <= withinMs;
   }
 
   /** Whether this process stalled, and no peer has confirmed since that it is still a member (R11). */

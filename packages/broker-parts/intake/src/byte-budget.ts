@@ -6,6 +6,31 @@ interface Waiter {
   readonly admit: () => void;
 }
 
+/** Decides how many requests may hold bytes of a {@link ByteBudget} at a time. */
+export interface RequestGate {
+  /** @param hasTurn - whether the request continues an earlier turn of its sender, and so enters in any case */
+  tryEnter(hasTurn?: boolean): boolean;
+  /** Waits for the request's turn. @throws {OverloadError} if the request is refused; the signal's reason if it aborts first */
+  enter(signal: AbortSignal): Promise<void>;
+  leave(): void;
+}
+
+/** A {@link RequestGate} has refused a request. */
+export class OverloadError extends Error {
+  override readonly name = "OverloadError";
+
+  constructor() {
+    super("the broker is overloaded, try again shortly");
+  }
+
+  /** Matches by name, so that `instanceof` also works when npm has installed two versions of this package. */
+  static override [Symbol.hasInstance](error: unknown): boolean {
+    return this === OverloadError
+      ? error instanceof Error && error.name === "OverloadError"
+      : super[Symbol.hasInstance](error);
+  }
+}
+
 /** Limits the bytes in flight. Requests over the limit wait in FIFO order, so that small ones cannot starve a large one. */
 export class ByteBudget {
   #max = 1;
@@ -14,8 +39,14 @@ export class ByteBudget {
   /** The one request that may exceed the limit; see {@link tryGrow}. */
   #exempt: object | undefined;
 
-  /** @param max - bytes; at least 1 */
-  constructor(max: number) {
+  readonly #gate: RequestGate | undefined;
+
+  /**
+   * @param max - bytes; at least 1
+   * @param gate - is passed with a request's first bytes. Each request must then release all its bytes in one call.
+   */
+  constructor(max: number, gate?: RequestGate) {
+    this.#gate = gate;
     this.resize(max);
   }
 
@@ -44,9 +75,11 @@ export class ByteBudget {
   /**
    * Acquires `bytes` if they fit and no request is waiting. A request for more than the whole budget succeeds when the budget is
    * unused, because it could never succeed otherwise.
+   *
+   * @param hasTurn - as in {@link RequestGate.tryEnter}
    */
-  tryAcquire(bytes: number): boolean {
-    if (this.#waiters.size > 0 || !this.#fits(bytes)) return false;
+  tryAcquire(bytes: number, hasTurn = false): boolean {
+    if (!this.#hasRoom(bytes) || (bytes > 0 && this.#gate?.tryEnter(hasTurn) === false)) return false;
     this.#used += bytes;
     return true;
   }
@@ -58,9 +91,10 @@ export class ByteBudget {
    * @param holder - identifies the request
    */
   tryGrow(bytes: number, holder: object): boolean {
-    if (this.tryAcquire(bytes)) return true;
-    this.#exempt ??= holder;
-    if (this.#exempt !== holder) return false;
+    if (!this.#hasRoom(bytes)) {
+      this.#exempt ??= holder;
+      if (this.#exempt !== holder) return false;
+    }
     this.#used += bytes;
     return true;
   }
@@ -86,7 +120,21 @@ export class ByteBudget {
   async acquire(bytes: number, signal: AbortSignal, holder?: object): Promise<void> {
     signal.throwIfAborted();
     if (holder === undefined ? this.tryAcquire(bytes) : this.tryGrow(bytes, holder)) return;
-    await new Promise<void>((resolve, reject) => {
+    const gate = holder === undefined && bytes > 0 ? this.#gate : undefined;
+    if (gate === undefined) return await this.#wait(bytes, signal, holder);
+    await gate.enter(signal);
+    try {
+      signal.throwIfAborted();
+      if (this.#hasRoom(bytes)) this.#used += bytes;
+      else await this.#wait(bytes, signal, undefined);
+    } catch (error) {
+      gate.leave();
+      throw error;
+    }
+  }
+
+  #wait(bytes: number, signal: AbortSignal, holder: object | undefined): Promise<void> {
+    return new Promise<void>((resolve, reject) => {
       const abort = (): void => {
         this.#waiters.delete(waiter);
         this.#admitWaiting();
@@ -109,6 +157,11 @@ export class ByteBudget {
   release(bytes: number): void {
     this.#used -= bytes;
     this.#admitWaiting();
+    if (bytes > 0) this.#gate?.leave();
+  }
+
+  #hasRoom(bytes: number): boolean {
+    return this.#waiters.size === 0 && this.#fits(bytes);
   }
 
   #fits(bytes: number): boolean {

@@ -96,6 +96,8 @@ export interface IntakeDeps {
   readonly judge?: TimeJudge | undefined;
   /** Returns why nothing may be acknowledged now, or undefined. Called before and after each write (R11). */
   readonly refusal?: (() => string | undefined) | undefined;
+  /** Whether there is a refusal that is about to end. Writes then wait for up to 1.5 s, because a retry would only add load. */
+  readonly isRefusalBrief?: (() => boolean) | undefined;
 }
 
 /** A view of an {@link Intake} with the rules of one protocol. */
@@ -232,7 +234,7 @@ export class Intake {
     this.#deduplicator = new Deduplicator(dedupBytesMax);
     this.#batcher = this.#batcherFor(store);
     this.#queuedRepeats = new Deduplicator(queue === undefined ? 0 : dedupBytesMax / 4);
-    const writeToQueue = queue && guardedWrite(deps.refusal, (fragments) => queue.write(fragments));
+    const writeToQueue = queue && guardedWrite(deps, (fragments) => queue.write(fragments));
     this.#queueLane = writeToQueue && new Batcher(writeToQueue, clock, this.#batcherOptions);
   }
 
@@ -423,7 +425,7 @@ export class Intake {
   #batcherFor(store: IntakeDeps["store"]): Batcher {
     const { stored } = this.#deps;
     this.#dictionaryStore = hasDictionaries(store) ? store : undefined;
-    const writeToStore = guardedWrite(this.#deps.refusal, (fragments) => writeFragments(store, fragments));
+    const writeToStore = guardedWrite(this.#deps, (fragments) => writeFragments(store, fragments));
     const write = async (fragments: readonly Fragment[]): Promise<readonly WriteFate[]> => {
       const fates = await writeToStore(fragments);
       // If the store returned the wrong number of results, the batcher turns that into an error.
@@ -593,7 +595,7 @@ export class Intake {
     if (name === "") return this.#batcher;
     let lane = this.#lanes.get(name);
     if (lane === undefined) {
-      const write = guardedWrite(this.#deps.refusal, (fragments) => routes.write(name, fragments));
+      const write = guardedWrite(this.#deps, (fragments) => routes.write(name, fragments));
       lane = new Batcher(write, this.#deps.clock, this.#batcherOptions);
       this.#lanes.set(name, lane);
     }

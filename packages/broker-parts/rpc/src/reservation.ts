@@ -1,5 +1,5 @@
 import { Code, ConnectError } from "@connectrpc/connect";
-import type { ByteBudget } from "@mon/intake";
+import { type ByteBudget, OverloadError } from "@mon/intake";
 
 /** How long a request waits for room, in milliseconds. */
 const waitMsMax = 5_000;
@@ -28,8 +28,9 @@ export class Reservation implements Disposable {
   async add(bytes: number): Promise<void> {
     if (this.tryAdd(bytes)) return;
     const holder = this.#bytes === 0 ? undefined : this;
-    await this.#budget.acquire(bytes, AbortSignal.timeout(waitMsMax), holder).catch(() => {
-      throw new ConnectError(outOfRoom, Code.Unavailable);
+    await this.#budget.acquire(bytes, AbortSignal.timeout(waitMsMax), holder).catch((cause: unknown) => {
+      const message = cause instanceof OverloadError ? cause.message : outOfRoom;
+      throw new ConnectError(message, Code.Unavailable, undefined, undefined, cause);
     });
     this.#bytes += bytes;
   }
@@ -43,5 +44,7 @@ export class Reservation implements Disposable {
 
 /** Whether an error says that a {@link Reservation} got no room. */
 export function isOutOfRoom(error: unknown): error is ConnectError {
-  return error instanceof ConnectError && error.rawMessage === outOfRoom;
+  return (
+    error instanceof ConnectError && (error.rawMessage === outOfRoom || error.cause instanceof OverloadError)
+  );
 }

@@ -32,11 +32,15 @@ export interface CopyUpkeepDeps {
   readonly knownNow: () => number;
   /** The rate limit for copying. */
   readonly copyBytesPerSecondMax: number;
+  /** Whether this broker has more writes than it can store. */
+  readonly isOverloaded?: (() => boolean) | undefined;
   readonly logger: Logger;
 }
 
 const handOverPeriodMs = 1_000;
 const sweepPeriodMs = 60_000;
+/** A handoff flushes the store and exports partitions, so an overloaded broker skips up to this many sweeps in a row. */
+const skippedSweepsMax = 10;
 /** How often missing copies are sent to owners that have returned, in milliseconds. */
 const sharePeriodMs = 5_000;
 const repairPeriodMs = 21_600_000;
@@ -68,6 +72,7 @@ export class CopyUpkeep {
   readonly #repairing: Recurring = new Recurring((signal) => this.#repairAll(signal), repairPeriodMs);
   readonly #confirming: Recurring = new Recurring((signal) => this.#confirm(signal), confirmPeriodMs);
   readonly #replacing: Recurring = new Recurring((signal) => this.#replaceDamaged(signal), damagePeriodMs);
+  #skippedSweeps = 0;
 
   constructor(deps: CopyUpkeepDeps) {
     this.#deps = deps;
@@ -166,6 +171,8 @@ export class CopyUpkeep {
   }
 
   async #sweep(signal: AbortSignal): Promise<void> {
+    if (this.#deps.isOverloaded?.() && this.#skippedSweeps++ < skippedSweepsMax) return;
+    this.#skippedSweeps = 0;
     await this.#attempt("hand partitions to their owners", signal, async () => {
       const swept = await this.#handoff.sweep(signal);
       if (swept.partitions + swept.kept > 0)

@@ -96,6 +96,8 @@ export interface ReplicationDeps {
   readonly copyBytesPerSecondMax: number;
   /** Called when the epoch changes. Data may have new owners then, so the cache of recent writes is no longer valid (R9). */
   readonly epochChanged: () => void;
+  /** Whether this broker has more writes than it can store. Handoffs are then postponed. */
+  readonly isOverloaded?: () => boolean;
   /** Aborted when the broker stops. */
   readonly draining: AbortSignal;
   readonly logger: Logger;

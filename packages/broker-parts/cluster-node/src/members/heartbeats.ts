@@ -67,11 +67,15 @@ export interface JudgedMembers {
   silentMsOf(nodeId: string): number | undefined;
   /** Why a member does not do its work. Optional, because the released interfaces lack it. */
   impairmentOf?(nodeId: string): string | undefined;
+  /** Whether a member's silence may be due to stalls of this process. Optional, because the released interfaces lack it. */
+  isExcused?(nodeId: string): boolean;
 }
 
 /** Whether writes prefer other members to this one, because it is impaired or may have stalled. */
 export function isAvoided(members: JudgedMembers, nodeId: string): boolean {
-  return (members.silentMsOf(nodeId) ?? 0) > overdueAfterMs || members.impairmentOf?.(nodeId) !== undefined;
+  const isOverdue =
+    (members.silentMsOf(nodeId) ?? 0) > overdueAfterMs && members.isExcused?.(nodeId) !== true;
+  return isOverdue || members.impairmentOf?.(nodeId) !== undefined;
 }
 
 /**
@@ -93,6 +97,8 @@ export class Heartbeats {
   /** The last PERMISSION_DENIED message from a member. Any successful ping clears it. */
   #denial: string | undefined;
   #judgedMs: number;
+  /** When the last stall ended that was long enough to cause doubt. */
+  #resumedMs = Number.NEGATIVE_INFINITY;
   #addresses = new Map<string, string>();
   #departed: ReadonlySet<string> = new Set();
 
@@ -117,6 +123,12 @@ export class Heartbeats {
     // A stall may have just ended, before `beat` could run and detect it.
     const sinceMs = this.#deps.monotonicNow() - this.#judgedMs;
     return this.#detector.isDoubtful || (this.#addresses.size > 0 && sinceMs > timeoutMs);
+  }
+
+  /** Whether this process is doubtful, and its first pings after the stall can still be answered. */
+  get expectsConfirmation(): boolean {
+    const nowMs = this.#deps.monotonicNow();
+    return this.isDoubtful && (nowMs - this.#judgedMs > timeoutMs || nowMs - this.#resumedMs < timeoutMs);
   }
 
   /** The total time for which this process has stalled, in milliseconds. */
@@ -174,6 +186,11 @@ export class Heartbeats {
     return this.#detector.isHeard(nodeId, this.#deps.monotonicNow());
   }
 
+  /** Whether a member is not overdue once the stalls of this process are deducted from its silence. */
+  isExcused(nodeId: string): boolean {
+    return this.#detector.isHeard(nodeId, this.#deps.monotonicNow(), overdueAfterMs);
+  }
+
   /**
    * Whether a member is expected to accept writes. One that has not responded yet is. One that was silent is again as soon as it
    * responds with the current epoch, because it may take another minute to count as alive, and without it there may be too few
@@ -208,6 +225,7 @@ export class Heartbeats {
   /** Pings all members, and judges their health. To be called every heartbeat. @returns what has changed */
   beat(): HealthChange[] {
     const nowMs = this.#deps.monotonicNow();
+    if (nowMs - this.#judgedMs > timeoutMs) this.#resumedMs = nowMs;
     this.#judgedMs = nowMs;
     this.#stalls.tick(nowMs);
     for (const [nodeId, address] of this.#addresses) void this.#ask(nodeId, address);

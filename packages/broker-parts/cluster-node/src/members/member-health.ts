@@ -34,12 +34,16 @@ interface Peer {
   oneWayCount: number;
   /** Whether the last ping failed because its certificate has expired. */
   isExpired: boolean;
+  /** The moving average of the share of the time in which its event loop is busy. */
+  busyShare: number;
 }
 
 /** After a restart or a partition, a member gets this many heartbeats to reconnect. */
 const reconnectHeartbeats = 12;
 /** A member whose event loop is busy for this share of the time is overloaded, and not impaired. */
 const saturatedShare = 0.8;
+/** The weight of each heartbeat in the average, which therefore covers about three seconds. */
+const busyShareWeight = 0.15;
 
 /**
  * Collects the evidence about all members from heartbeats and calls, and holds the verdict that writes, reads, rules, readiness and
@@ -63,6 +67,12 @@ export class MemberHealth {
     return this.#verdicts.get(nodeId);
   }
 
+  /** The recent share of the time in which the event loop was busy, at the busiest other member that responds and is not impaired. */
+  get peerBusyShare(): number {
+    const working = [...this.#peers].filter(([id]) => this.#deps.isHeard(id) && !this.#verdicts.has(id));
+    return Math.max(0, ...working.map(([, { busyShare }]) => busyShare));
+  }
+
   /** Verdicts that were adopted from a peer are not passed on, because the brokers would then confirm each other forever. */
   get report(): HealthReport {
     const { nodeId, meters } = this.#deps;
@@ -79,7 +89,7 @@ export class MemberHealth {
     }
     for (const id of nodeIds)
       if (!this.#peers.has(id))
-        this.#peers.set(id, { calls: new CallOutcomes(), oneWayCount: 0, isExpired: false });
+        this.#peers.set(id, { calls: new CallOutcomes(), oneWayCount: 0, isExpired: false, busyShare: 0 });
   }
 
   /** Records a write or a read that a member did not answer in time. */
@@ -114,6 +124,8 @@ export class MemberHealth {
       return;
     }
     const busyMs = response.busyMs - last.response.busyMs;
+    peer.busyShare +=
+      busyShareWeight * (Math.min(1, busyMs / Math.max(1, atMs - last.atMs)) - peer.busyShare);
     peer.calls.noteHeartbeat({
       waitedMs: atMs - asked.atMs,
       busyMs: busyMs + this.#deps.meters.busyMs() - asked.busyMs,
